@@ -212,15 +212,16 @@ $(BUILD)/obj-check/%.o: %.c Makefile
 	$(Q)$(CC) $(CPPFLAGS_ALL) -DDUET_CHECK=1 $(CFLAGS_PC) $(CFLAGS_ALL) \
 	  -MMD -MP -c -o $@ $<
 
+# q instead of r: objects of different folders may have the same name.
 $(BUILD)/libduet.a: $(call obj,$(LIBRARY))
 	@rm -f $@
 	$(call say,AR)
-	$(Q)$(AR) rcs $@ $^
+	$(Q)$(AR) qcs $@ $^
 
 $(BUILD)/libduet-check.a: $(call checkobj,$(LIBRARY))
 	@rm -f $@
 	$(call say,AR)
-	$(Q)$(AR) rcs $@ $^
+	$(Q)$(AR) qcs $@ $^
 
 $(BUILD)/nbdkit-duet-plugin.so: $(call obj,$(DUET)) $(BUILD)/obj/version.o \
     $(BUILD)/libduet.a
@@ -490,9 +491,9 @@ COVERAGE_SEEDS ?= 5000
 .PHONY: sim-coverage
 sim-coverage: deps
 	@BUILD=$(BUILD) GCOV='$(GCOV)' SEEDS=$(COVERAGE_SEEDS) \
-	  SOURCES='$(filter-out %/core-check.c %/meta.c %/exportname.c,$(PURE))' \
+	  SOURCES='$(filter-out %/invariants.c %/meta.c %/exportname.c,$(PURE))' \
 	  COMPILE='$(CC) $(CPPFLAGS_ALL) $(CFLAGS_PC) $(CFLAGS_ALL)' \
-	  SIM_SOURCES='$(SIM_SRC) replicator/core/core-check.c' LIBS='$(LIBS_CORE)' \
+	  SIM_SOURCES='$(SIM_SRC) replicator/core/invariants.c' LIBS='$(LIBS_CORE)' \
 	  tests/sim/sim-coverage.sh
 
 # Each target for SECONDS, from tests/fuzz/corpus/NAME; TARGETS= chooses some.

@@ -121,7 +121,7 @@ while read -r part owner; do
 done << 'EOF'
 gen_record replicator/core/record.c
 saving replicator/core/record.c
-link_phase replicator/core/core-link.c
+link_phase replicator/core/link.c
 change replicator/core/change.c
 peering replicator/core/peering.c
 reconnect replicator/core/reconnect.c

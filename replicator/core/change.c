@@ -5,9 +5,9 @@
  */
 #include <errno.h>
 
-#include "core-agree.h"
-#include "core-client.h"
-#include "core-internal.h"
+#include "agree.h"
+#include "client.h"
+#include "internal.h"
 
 /* Constant for the others only, as the record (record.c). */
 static struct change *

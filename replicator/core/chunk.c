@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * chunk.c: the chunks that a resync sends and a verify compares.  Only this
- * file changes core->chunks.  core-sync.c and core-verify.c have the rules.
+ * file changes core->chunks.  source.c and verify.c have the rules.
  */
-#include "core-internal.h"
+#include "internal.h"
 
 /* Constant for the others only, as the record (record.c). */
 static struct chunk *

@@ -7,7 +7,7 @@
  * hold now (core_advance).  Rules look at the state, not at the event.  So an
  * event that comes early, late or twice does no harm.
  *
- * What holds in each state that users see (core-check.c checks it):
+ * What holds in each state that users see (invariants.c checks it):
  *
  *   waiting    no handshake is complete; this process has not served or lost
  *              its link
@@ -19,36 +19,36 @@
  *   diverged   no data is sent; serves only if it is solo
  *   failed     does not serve or link until it is restarted
  *
- * This file and core-*.c must never block, allocate memory or make system
+ * The files of this folder must never block, allocate memory or make system
  * calls.
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "core-admin.h"
-#include "core-agree.h"
-#include "core-alone.h"
-#include "core-clear.h"
-#include "core-client.h"
-#include "core-copy.h"
-#include "core-disk.h"
-#include "core-etcd.h"
-#include "core-flush.h"
-#include "core-holder.h"
-#include "core-holes.h"
-#include "core-internal.h"
-#include "core-lease.h"
-#include "core-link.h"
-#include "core-open.h"
-#include "core-pause.h"
-#include "core-resize.h"
-#include "core-rollback.h"
-#include "core-snapshot.h"
-#include "core-sync.h"
-#include "core-target.h"
-#include "core-verify.h"
-#include "core-view.h"
+#include "admin.h"
+#include "agree.h"
+#include "alone.h"
+#include "clear.h"
+#include "client.h"
+#include "peer-copy.h"
+#include "disk.h"
+#include "etcd.h"
+#include "flush.h"
+#include "holder.h"
+#include "holes.h"
+#include "internal.h"
+#include "lease.h"
+#include "link.h"
+#include "open.h"
+#include "pause.h"
+#include "resize.h"
+#include "rollback.h"
+#include "snapshot.h"
+#include "source.h"
+#include "target.h"
+#include "verify.h"
+#include "view.h"
 
 struct core *
 core_new (const struct core_config *config, const struct gen_record *record,

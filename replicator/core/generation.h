@@ -73,7 +73,7 @@ struct gen_compared {
 
 enum { GEN_HOST = 32 }; /* longest host name of a client, with its zero */
 
-/* clients=one: the client that may write (core-holder.c). */
+/* clients=one: the client that may write (holder.c). */
 struct gen_holder {
   uint64_t turns;        /* the newest turn that a client was given; 0: none */
   uint64_t turn;         /* older turns are refused */

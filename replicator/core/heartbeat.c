@@ -4,7 +4,7 @@
  * acknowledge what it gets, or does not answer in time.  Only this file changes
  * core->heartbeat.
  */
-#include "core-internal.h"
+#include "internal.h"
 
 /* Constant for the others only, as the record (record.c). */
 static struct heartbeat *

@@ -99,7 +99,7 @@ void meta_encode_page (uint32_t page, const uint8_t *bits,
 bool meta_decode_page (uint32_t page, const uint8_t in[META_PAGE],
                        uint8_t *bits);
 
-/* How far both nodes have come, as one of them remembers it (core-copy.c). */
+/* How far both nodes have come, as one of them remembers it (peer-copy.c). */
 struct meta_count {
   uint32_t own;  /* 0: never counted; META_UNKNOWN: the page was damaged */
   uint32_t peer; /* newest that is known of the peer's; 0: none */

@@ -14,7 +14,7 @@
  *
  * What was agreed on is void when the link is lost.
  */
-#include "core-internal.h"
+#include "internal.h"
 
 /* Constant for the others only, as the record (record.c). */
 static struct peering *

@@ -4,7 +4,7 @@
  * often, and at once for a client that waits.  Only this file changes
  * core->reconnect.
  */
-#include "core-internal.h"
+#include "internal.h"
 
 /* Constant for the others only, as the record (record.c). */
 static struct reconnect *

@@ -20,9 +20,9 @@
  */
 #include <string.h>
 
-#include "core-flush.h"
-#include "core-internal.h"
-#include "core-lease.h"
+#include "flush.h"
+#include "internal.h"
+#include "lease.h"
 
 /* A core is allocated, so that its record is constant for the others only. */
 static struct gen_record *

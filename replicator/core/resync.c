@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resync.c: how far the resync has come that this node is the source of.  Only
- * this file changes core->resync.  core-sync.c has the rules.
+ * this file changes core->resync.  source.c has the rules.
  *
  *   off --> marks --> copy --> drain --> join --> off
  *
  * A reconcile ends after copy.  A lost link ends each phase.
  */
-#include "core-internal.h"
+#include "internal.h"
 
 /* Constant for the others only, as the record (record.c). */
 static struct resync *

@@ -2,12 +2,12 @@
 /*
  * speed.c: how fast a resync goes.  Only this file changes core->speed.
  *
- * The number of chunks that are on their way is the window of core-pace.h or of
- * core-throttle.h.  resync-rate= is the user's limit.
+ * The number of chunks that are on their way is the window of pace.h or of
+ * throttle.h.  resync-rate= is the user's limit.
  */
-#include "core-ahead.h"
-#include "core-internal.h"
-#include "core-sync.h"
+#include "ahead.h"
+#include "internal.h"
+#include "source.h"
 
 enum {
   RATE_MS = 1000, /* what was not sent for longer is not made up */

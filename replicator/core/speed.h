@@ -6,8 +6,8 @@
 #ifndef DUET_SPEED_H
 #define DUET_SPEED_H
 
-#include "core-pace.h"
-#include "core-throttle.h"
+#include "pace.h"
+#include "throttle.h"
 #include "core.h"
 
 struct speed {

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "client-internal.h"
-#include "proxy/proxy-status.h"
+#include "proxy/status.h"
 
 static const struct {
   const char *name;

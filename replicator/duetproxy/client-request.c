@@ -14,7 +14,7 @@
 
 #include "client-internal.h"
 #include "notice.h"
-#include "proxy/proxy-status.h"
+#include "proxy/status.h"
 
 enum {
   TASKS_MAX = 256, /* limit for requests in progress, for each client */

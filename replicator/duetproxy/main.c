@@ -25,7 +25,7 @@
 #include "notice.h"
 #include "process.h"
 #include "parameters.h"
-#include "proxy/proxy-http.h"
+#include "proxy/http.h"
 #include "proxy/tls-files.h"
 #include "reload.h"
 #include "upgrade.h"

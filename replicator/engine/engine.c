@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "engine-internal.h"
+#include "internal.h"
 #include "thread.h"
 #include "version.h"
 

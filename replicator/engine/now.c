@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 #include <time.h>
 
-#include "engine-internal.h"
+#include "internal.h"
 
 enum { JUMP_MS = 50 }; /* less is a clock that is being adjusted */
 

@@ -15,7 +15,7 @@
 
 #include "clock.h"
 #include "net/keepalive.h"
-#include "proxy-internal.h"
+#include "internal.h"
 #include "proxy/core/nbd-client.h"
 #include "tls-files.h"
 

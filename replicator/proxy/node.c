@@ -16,7 +16,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "proxy-internal.h"
+#include "internal.h"
 #include "clock.h"
 
 void

@@ -18,7 +18,7 @@
 #include "clock.h"
 #include "fileio.h"
 #include "notice.h"
-#include "proxy-internal.h"
+#include "internal.h"
 #include "thread.h"
 #include "turnfile.h"
 

@@ -227,7 +227,7 @@ struct proxy_request {
   bool again;   /* it was sent before */
   bool dropped; /* no client waits for the answer */
   bool fenced;  /* refused, because its client is fenced */
-  /* For proxy-unflushed.c: */
+  /* For unflushed.c: */
   /* A copy of the write, until it is answered; or NULL. */
   struct unflushed_data *copy;
   /* The writes that a flush makes durable, see unflushed_newest. */

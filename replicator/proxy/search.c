@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "clock.h"
-#include "proxy-internal.h"
+#include "internal.h"
 #include "search.h"
 #include "thread.h"
 

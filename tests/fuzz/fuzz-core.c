@@ -66,7 +66,7 @@ has_payload_here (uint8_t type)
     type == WIRE_CLEAR || type == WIRE_HOLES || type == WIRE_HOLDER_FRAME;
 }
 
-/* As engine-peer.c does it. */
+/* As engine/peer.c does it. */
 static void
 give_frame (const struct wire_frame *frame, const uint8_t *payload)
 {

@@ -47,7 +47,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/core-internal.h"
+#include "core/internal.h"
 
 enum {
   NODES = 2,

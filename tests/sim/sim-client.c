@@ -347,7 +347,7 @@ feed (struct sim *sim, struct client *client, enum route_event_type type,
     .now_ms = sim->now_us / SIM_MS,
     .attempt = attempt,
     .sent_ms = oldest_sent_ms (client),
-    .fresh = client->live && memory_lacks (&client->memory, client->served),
+    .fresh = client->live && memory_is_old (&client->memory, client->served),
   };
   struct route_step step = route_step (&client->route, &event);
 
@@ -646,10 +646,10 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
     client->session = 0;
     client->saved = (struct gen_id){ 0, 0 };
   }
-  /* Proxies tell when they were started: core-session.c. */
+  /* Proxies tell when they were started: core/session.c. */
   client->session = client->session >> 32 << 32 |
     (uint32_t) (sim->now_us / SIM_MS / 1000 + 1);
-  if (memory_lacks (&client->memory, client->saved))
+  if (memory_is_old (&client->memory, client->saved))
     client->bound = false;
   /* What it was shown may have been given up, with the size. */
   if (amnesia && sim->model->force)

@@ -498,7 +498,7 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
 
 /* Both copies are equal.  From now on, each node knows the turns that the other
  * one has given alone.  Until then, both may give the same turn, which does no
- * harm (core-holder.c).
+ * harm (core/holder.c).
  */
 void
 hosts_equal (struct sim *sim)

@@ -318,7 +318,7 @@ settle_next (struct sim *sim, struct node *node)
     applied (sim, node, &waiter);
 }
 
-/* As engine-sync.c: while there is more to write, or something is being
+/* As engine/sync.c: while there is more to write, or something is being
  * synced already, that is done beside the worker.
  */
 static bool

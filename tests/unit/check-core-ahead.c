@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "check-suite.h"
-#include "core/core-ahead.h"
+#include "core/ahead.h"
 #define OWNED
-#include "core/core-internal.h"
+#include "core/internal.h"
 
 enum { CHUNKS = 4, OURS = 2, SEQ = 7 };
 

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "check-suite.h"
-#include "core/core-clear.h"
+#include "core/clear.h"
 #define OWNED
-#include "core/core-internal.h"
+#include "core/internal.h"
 
 enum { ME = 1, PEER, WROTE_MS = 1000, HANDED_MS = 1100 };
 

@@ -7,7 +7,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/core-pace.h"
+#include "core/pace.h"
 #include "core/marks.h"
 #include "check-suite.h"
 

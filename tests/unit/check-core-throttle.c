@@ -7,7 +7,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/core-throttle.h"
+#include "core/throttle.h"
 #include "check-suite.h"
 
 enum { START_MS = 1000 };

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * check-engine-sync.c: when the peer's writes are made durable, by which
- * thread, and what is reported to the core.  engine-sync.c is included; the
+ * thread, and what is reported to the core.  engine/sync.c is included; the
  * store, the jobs and the core are this file's.
  */
-#include "engine/engine-sync.c"
+#include "engine/sync.c"
 #include "check-suite.h"
 
 #include <check.h>

@@ -7,7 +7,7 @@
  */
 #include "check-store.h"
 #include "check-suite.h"
-#include "engine/engine-internal.h"
+#include "engine/internal.h"
 #include "splitmix.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "check-suite.h"
-#include "engine/engine-internal.h"
+#include "engine/internal.h"
 
 static int64_t boot_ms = 5000000, wall_ms = 1700000000000;
 

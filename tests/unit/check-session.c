@@ -8,7 +8,7 @@
 
 #include "check-suite.h"
 #define OWNED
-#include "core/core-internal.h"
+#include "core/internal.h"
 
 enum { ME = 7, OTHER = 8 };
 

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/core-internal.h"
+#include "core/internal.h"
 #include "splitmix.h"
 
 struct model_disk {

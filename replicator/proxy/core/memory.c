@@ -16,7 +16,7 @@ memory_init (struct memory *memory, struct gen_id generation, uint64_t volume,
 }
 
 bool
-memory_lacks (const struct memory *memory, struct gen_id generation)
+memory_is_old (const struct memory *memory, struct gen_id generation)
 {
   return !gen_id_equal (generation, memory->generation);
 }
@@ -25,7 +25,7 @@ uint64_t
 memory_answered (struct memory *memory, struct gen_id generation,
                  uint64_t volume)
 {
-  if (memory_lacks (memory, generation) || volume != memory->volume) {
+  if (memory_is_old (memory, generation) || volume != memory->volume) {
     memory->generation = generation;
     memory->volume = volume;
     memory->noted++;

@@ -31,7 +31,7 @@ void memory_init (struct memory *memory, struct gen_id generation,
                   uint64_t volume, bool has_file);
 
 /* Would an answer of GENERATION change the memory? */
-bool memory_lacks (const struct memory *memory, struct gen_id generation);
+bool memory_is_old (const struct memory *memory, struct gen_id generation);
 
 /* Records that a session of GENERATION has answered.  Returns the change that
  * must be in the file before the answer is passed on.

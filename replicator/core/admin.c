@@ -1,0 +1,630 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * admin.c: commands of the administrator, one at a time.  In each step,
+ * the node checks whether the command is complete, has become impossible, or
+ * has timed out.  Then it is answered once.  A refusal says why and what to do.
+ *
+ * Commands use the same transitions as clients and failures: a switchover is
+ * the same T4, and a copy that was given up is a target because of its record.
+ * So a node or a link may fail at any moment of a command.
+ */
+#include <errno.h>
+
+#include "admin.h"
+#include "agree.h"
+#include "client.h"
+#include "etcd.h"
+#include "flush.h"
+#include "internal.h"
+#include "lease.h"
+#include "link.h"
+#include "pause.h"
+#include "resize.h"
+#include "snapshot.h"
+#include "verify.h"
+
+/* Constant for the others only, as the record (record.c). */
+static struct admin *
+own (struct core *core)
+{
+  return (struct admin *) &core->admin;
+}
+
+static void
+answer (struct core *core, int error, enum reason reason)
+{
+  struct core_action *action = core_emit (core, ACT_ADMIN_DONE);
+
+  action->slot = core->admin.slot;
+  action->error = error;
+  action->reason = reason;
+  own (core)->busy = false;
+}
+
+static void
+answer_now (struct core *core, enum reason why_not)
+{
+  answer (core, why_not != REASON_NONE ? EPERM : 0, why_not);
+}
+
+/* --------------------------------------------------------- switchover */
+
+/* Has the switchover ended, with the right node as the primary? */
+static bool
+switched (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    core->record.primary != 0 && core_is_primary (core) == core->admin.to_me &&
+    core->peering.peer_joined && core->change.kind == GEN_NONE &&
+    core_settled (core) && core->peering.switching == SWITCH_NONE;
+}
+
+/* Why the two linked copies are not in sync; NONE: they are, or the volume is
+ * being created.
+ */
+enum reason
+admin_out_of_sync (const struct core *core)
+{
+  switch (core->peering.relation) {
+  case REL_SOURCE: return REASON_SWITCH_RESYNC_THERE;
+  case REL_TARGET: return REASON_SWITCH_RESYNC_HERE;
+  case REL_DIVERGED: return REASON_DIVERGED;
+  default: return REASON_NONE;
+  }
+}
+
+/* Why there can be no switchover; NONE: it can happen, now or soon. */
+static enum reason
+no_switch (const struct core *core)
+{
+  enum reason why;
+
+  if (core->disk.failed || core->record.data == DATA_FAILED)
+    return REASON_STORE_FAILED;
+  if (core->pause.here || core->pause.there)
+    return pause_reason (core);
+  if (core->phase == LINK_NONE || core->phase == LINK_DROPPING)
+    return core->admin.asked ? REASON_SWITCH_LINK_LOST : REASON_SWITCH_NO_PEER;
+  if (core->phase != LINK_DECIDED)
+    return REASON_NONE;
+  why = admin_out_of_sync (core);
+  if (why != REASON_NONE || core->peering.relation != REL_SYNC)
+    return why;
+  if (core->record.primary == 0)
+    return REASON_NO_PRIMARY;
+  if (!core->admin.asked && !etcd_lets_switch (core))
+    return REASON_SWITCH_ETCD;
+  if (core->admin.asked && core->peering.switching == SWITCH_NONE &&
+      core->admin.denied != REASON_NONE)
+    return core->admin.denied;
+  if (core_is_primary (core) && !core->admin.wanted.end_plain &&
+      client_any_plain (core))
+    return REASON_SWITCH_PLAIN_CLIENTS;
+  return REASON_NONE;
+}
+
+/* Is a change of the primary or of the members in progress, or not durable yet?
+ */
+bool
+admin_changes (const struct core *core)
+{
+  return core->change.kind != GEN_NONE || !core_settled (core) ||
+    !core_synced (core) || !core->peering.peer_joined ||
+    core->peering.switching != SWITCH_NONE;
+}
+
+/* What on this node has to end first. */
+static enum reason
+not_yet (const struct core *core)
+{
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC)
+    return REASON_LINK_SETTLING;
+  if (core->resync.phase != SYNC_OFF && core_is_primary (core))
+    return REASON_RECONCILING;
+  if (resize_runs (core))
+    return REASON_GROWING;
+  if (admin_changes (core))
+    return REASON_CHANGE_RUNS;
+  return REASON_NONE;
+}
+
+static void
+ask_for_switch (struct core *core)
+{
+  static const struct conn operator_conn;
+  uint64_t how = core->admin.wanted.end_plain ? WIRE_SWITCH_END_PLAIN : 0;
+
+  own (core)->asked = true;
+  if (core->admin.to_me)
+    link_ask_switch (core, &operator_conn, how);
+  else
+    link_send (core, WIRE_SWITCH_OFFER)->frame.arg = how;
+}
+
+static void
+advance_switch (struct core *core)
+{
+  enum reason why;
+
+  if (switched (core)) {
+    answer (core, 0, REASON_NONE);
+    return;
+  }
+  why = no_switch (core);
+  if (why != REASON_NONE) {
+    answer (core, EPERM, why);
+    return;
+  }
+  why = core->admin.asked ? REASON_SWITCH_FAILED : not_yet (core);
+  if (why == REASON_NONE)
+    ask_for_switch (core);
+  else if (core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, why);
+}
+
+/* The administrator of the primary wants a switchover.  It continues as if
+ * this node had requested it.
+ */
+void
+on_switch_offer (struct core *core, uint64_t how)
+{
+  static const struct conn operator_conn;
+
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
+      core_is_primary (core) || core->record.primary == 0) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_OFFER);
+    return;
+  }
+  if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
+      core->peering.switching != SWITCH_NONE ||
+      core->this_link.resigning != RESIGN_NONE || !etcd_lets_switch (core))
+    link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
+  else
+    link_ask_switch (core, &operator_conn, how);
+}
+
+/* Why the peer's request for a switchover is denied. */
+uint64_t
+admin_why_denied (const struct core *core)
+{
+  if (core_is_primary (core) && core->resync.phase == SYNC_OFF &&
+      core->peering.peer_joined && core->peering.switching == SWITCH_NONE &&
+      client_any_plain (core))
+    return WIRE_DENY_PLAIN;
+  return WIRE_DENY_BUSY;
+}
+
+void
+admin_denied (struct core *core, uint64_t why)
+{
+  own (core)->denied = why == WIRE_DENY_PLAIN ? REASON_SWITCH_PLAIN_CLIENTS
+                                              : REASON_SWITCH_PEER_BUSY;
+}
+
+/* ------------------------------------------------- promoted by force: T5 */
+
+/* With arbiter=etcd, only the key creates generations, and copies do not
+ * diverge.
+ */
+static enum reason
+etcd_decides (const struct core *core)
+{
+  return core_by_etcd (core) ? REASON_ETCD_DECIDES : REASON_NONE;
+}
+
+/* Why this node cannot be promoted by force; NONE: it can, now or later. */
+static enum reason
+no_force (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (core->disk.failed || record->data == DATA_FAILED)
+    return REASON_STORE_FAILED_FORCE;
+  if (record->data == DATA_BLANK)
+    return REASON_FORCE_BLANK;
+  if (record->data == DATA_SYNCING)
+    return REASON_FORCE_INCOMPLETE;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
+    return REASON_FORCE_IN_SYNC;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE)
+    return REASON_FORCE_SOURCE;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_TARGET)
+    return REASON_FORCE_PEER_NEWER;
+  if (core->admin.attempt != 0 && core->reconnect.held >= core->admin.attempt)
+    return core->peer.refused != REASON_NONE ? core->peer.refused
+                                             : REASON_FORCE_PAUSED;
+  if (!record->both && record->answered && !record->outdated)
+    return REASON_FORCE_SERVES;
+  return REASON_NONE;
+}
+
+/* Nothing is in progress that decides who may serve. */
+static bool
+is_quiet (const struct core *core)
+{
+  return core->change.kind == GEN_NONE && core_settled (core) &&
+    core_synced (core) && core_drained (core);
+}
+
+/* The peer is diverged, has refused the link, or was not reached just now. */
+static bool
+may_force (const struct core *core)
+{
+  if (core->phase == LINK_DECIDED)
+    return core->peering.relation == REL_DIVERGED;
+  return core->phase == LINK_NONE && flush_hardened (core) &&
+    core->admin.attempt != 0 &&
+    (core->reconnect.failed >= core->admin.attempt ||
+     core->peer.refused != REASON_NONE);
+}
+
+static void
+advance_force (struct core *core)
+{
+  enum reason why;
+
+  if (core->admin.asked) {
+    if (core->disk.failed)
+      answer (core, EIO, REASON_STORE_FAILED);
+    else if (core->change.kind == GEN_NONE)
+      answer (core, 0, REASON_NONE);
+    return;
+  }
+  why = etcd_decides (core);
+  if (why == REASON_NONE)
+    why = no_force (core);
+  if (why != REASON_NONE) {
+    answer (core, EPERM, why);
+    return;
+  }
+  if (core->admin.attempt == 0 && core->phase == LINK_NONE && is_quiet (core) &&
+      flush_hardened (core))
+    own (core)->attempt = reconnect_ask (core);
+  if (is_quiet (core) && may_force (core)) {
+    own (core)->asked = true;
+    change_begin (core, GEN_FORCE, 0, 0);
+    record_confirm (core);
+  }
+  else if (core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, REASON_LINK_SETTLING);
+}
+
+/* ----------------------------------------------------------- discard */
+
+static enum reason
+no_discard (const struct core *core)
+{
+  if (core->disk.failed)
+    return REASON_STORE_FAILED_DISCARD;
+  if (core->record.outdated)
+    return REASON_DISCARDED_ALREADY;
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_DIVERGED)
+    return REASON_DISCARD_NOT_DIVERGED;
+  if (core->peer.hello.record.data != DATA_CURRENT)
+    return REASON_DISCARD_PEER_FAILED;
+  return REASON_NONE;
+}
+
+/* First the decision is durable.  Then the link is dropped, and the next
+ * handshake makes this node the target.  Regions that either node has written
+ * since they parted are compared.
+ */
+static void
+advance_discard (struct core *core)
+{
+  enum reason why;
+
+  if (!core->admin.asked) {
+    why = etcd_decides (core);
+    if (why == REASON_NONE)
+      why = no_discard (core);
+    if (why != REASON_NONE) {
+      answer (core, EPERM, why);
+      return;
+    }
+    own (core)->asked = true;
+    record_outdate (core);
+    client_end (core, true, ESHUTDOWN);
+  }
+  if (core->disk.failed)
+    answer (core, EIO, REASON_STORE_FAILED);
+  else if (core_settled (core)) {
+    if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
+      link_drop_now (core, REASON_DISCARDED);
+    answer (core, 0, REASON_NONE);
+  }
+}
+
+/* --------------------------------------------------- pause and resume */
+
+bool
+admin_pauses (const struct core *core)
+{
+  return core->admin.busy && core->admin.wanted.kind == ADMIN_PAUSE;
+}
+
+/* A change of the primary, of the members or of the link is in progress. */
+static bool
+in_between (const struct core *core)
+{
+  return core->change.kind != GEN_NONE || !core_settled (core) ||
+    etcd_undecided (core) || core->resync.phase == SYNC_JOIN ||
+    core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
+    core->peering.relation == REL_CREATE;
+}
+
+/* Has etcd been read since the command was given? */
+static bool
+has_read (const struct core *core)
+{
+  return !core_by_etcd (core) ||
+    (core->admin.read != 0 && etcd_read_done (core, core->admin.read));
+}
+
+/* Why the primary could not go on alone; NONE: it could, or etcd has to be read
+ * first.
+ */
+static enum reason
+not_alone (const struct core *core)
+{
+  return has_read (core) && !etcd_lets_switch (core) ? REASON_ETCD_NOT_ALONE
+                                                     : REASON_NONE;
+}
+
+/* Why the link cannot be paused; NONE: it can, now or later. */
+static enum reason
+no_pause (const struct core *core)
+{
+  if (core->pause.here)
+    return REASON_PAUSED_ALREADY;
+  if (core->disk.failed)
+    return REASON_PAUSE_FAILED;
+  if (core->record.data == DATA_BLANK)
+    return REASON_PAUSE_BLANK;
+  if (in_between (core))
+    return REASON_NONE;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
+    return REASON_PAUSE_DIVERGED;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
+    return core->record.primary == 0 ? REASON_NO_PRIMARY : not_alone (core);
+  if (core->phase != LINK_DECIDED && !pause_fits (core))
+    return REASON_PAUSE_NO_LINK;
+  return REASON_NONE;
+}
+
+/* Both are members: have the backup resign.  Returns why it cannot yet, or
+ * NONE.
+ */
+static enum reason
+ask_to_resign (struct core *core)
+{
+  enum reason why;
+
+  if (core_by_etcd (core) && core->admin.read == 0)
+    own (core)->read = etcd_read_soon (core);
+  why = has_read (core) ? not_yet (core) : REASON_ETCD_ASKING;
+  if (why != REASON_NONE)
+    return why;
+  own (core)->asked = true;
+  if (core_is_primary (core)) {
+    core->this_link.resign_asked = true;
+    link_send (core, WIRE_YIELD);
+  }
+  else
+    pause_resign (core);
+  return REASON_NONE;
+}
+
+/* The backup has resigned, and this primary drops the link. */
+void
+admin_backup_resigned (struct core *core)
+{
+  struct admin *admin = own (core);
+
+  if (!admin->busy || !admin->asked)
+    return;
+  if (admin->wanted.kind == ADMIN_PAUSE)
+    pause_begin (core);
+  if (admin->wanted.kind == ADMIN_RESYNC) {
+    marks_dirty_all (core->marks);
+    admin->marked = true;
+  }
+}
+
+/* The command waits until the peer has resigned, or until this node is solo. */
+static void
+advance_resigning (struct core *core, bool done)
+{
+  bool apart = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
+  bool told = core->pause.here || core->admin.marked;
+
+  if (done)
+    answer (core, 0, REASON_NONE);
+  else if (core->disk.failed)
+    answer (core, EIO, REASON_STORE_FAILED);
+  else if (apart && !told)
+    answer (core, EPERM, REASON_SWITCH_LINK_LOST);
+  else if (core->now_ms >= core->admin.deadline_ms) {
+    if (core->pause.here && admin_pauses (core))
+      pause_end (core);
+    answer (core, ETIMEDOUT,
+            told ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
+  }
+}
+
+static void
+advance_pause (struct core *core)
+{
+  enum reason why;
+  bool apart = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
+
+  if (core->admin.asked) {
+    advance_resigning (core,
+                       core->pause.here && apart && pause_fits (core) &&
+                         !in_between (core));
+    return;
+  }
+  why = no_pause (core);
+  if (why != REASON_NONE) {
+    answer (core, EPERM, why);
+    return;
+  }
+  why = REASON_LINK_SETTLING;
+  if (!in_between (core) && core->peering.relation == REL_SYNC)
+    why = ask_to_resign (core);
+  else if (!in_between (core) && pause_fits (core)) {
+    pause_begin (core);
+    link_bye (core, WIRE_BYE_PAUSE, REASON_PAUSED_HERE);
+    answer (core, 0, REASON_NONE);
+    return;
+  }
+  if (why != REASON_NONE && core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, why);
+}
+
+static enum reason
+resume (struct core *core)
+{
+  if (!core->pause.here)
+    return core->pause.there ? REASON_NOT_PAUSED_HERE : REASON_NOT_PAUSED;
+  pause_end (core);
+  return REASON_NONE;
+}
+
+/* ------------------------------------------------------- full resync */
+
+static enum reason
+no_resync (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (core->disk.failed || record->data != DATA_CURRENT || record->outdated)
+    return REASON_RESYNC_NOT_CURRENT;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
+    return REASON_RESYNC_DIVERGED;
+  if (!core_is_primary (core) || core->peering.relation == REL_TARGET)
+    return REASON_NOT_PRIMARY;
+  if (in_between (core))
+    return REASON_NONE;
+  if (core->phase != LINK_DECIDED && record->both)
+    return REASON_RESYNC_NO_PEER;
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC
+    ? not_alone (core)
+    : REASON_NONE;
+}
+
+/* The peer's whole copy counts as different.  That is durable, so it is still
+ * known after a restart.  The peer is the target now, or when it returns.
+ */
+static void
+advance_resync (struct core *core)
+{
+  const struct gen_record *record = &core->record;
+  enum reason why;
+  bool alone = !record->both || core->peering.relation == REL_SYNC;
+
+  if (core->admin.asked) {
+    advance_resigning (core,
+                       core->admin.marked && alone && !in_between (core) &&
+                         !marks_pages_urgent (core->marks) &&
+                         !core->disk.map_writing);
+    return;
+  }
+  why = no_resync (core);
+  if (why != REASON_NONE) {
+    answer (core, EPERM, why);
+    return;
+  }
+  why = REASON_LINK_SETTLING;
+  if (!in_between (core) && core->peering.relation == REL_SYNC)
+    why = ask_to_resign (core);
+  else if (!in_between (core) && !record->both) {
+    own (core)->asked = own (core)->marked = true;
+    link_drop_now (core, REASON_RESYNC_FULL);
+    marks_dirty_all (core->marks);
+    return;
+  }
+  if (why != REASON_NONE && core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, why);
+}
+
+/* --------------------------------------------------------- snapshots */
+
+static void
+advance_snapshot (struct core *core)
+{
+  struct admin *admin = own (core);
+
+  if (!admin->asked) {
+    admin->asked = snapshot_begin (core, admin->wanted.snapshot,
+                                   admin->wanted.id, false);
+    if (admin->asked && admin->wanted.size != 0)
+      snapshot_set_size (core, admin->wanted.size);
+    if (admin->asked)
+      snapshot_advance (core);
+  }
+  if (admin->asked && !snapshot_runs (core))
+    answer_now (core, core->snapshot.why);
+  else if (core->now_ms >= admin->deadline_ms)
+    answer (core, ETIMEDOUT,
+            admin->asked ? REASON_SNAPSHOT_TIMEOUT_HERE
+                         : REASON_SNAPSHOT_BUSY_HERE);
+}
+
+/* ----------------------------------------------------- all commands */
+
+void
+on_admin (struct core *core, const struct core_event *event)
+{
+  struct core_action *action;
+
+  if (core->admin.busy) {
+    action = core_emit (core, ACT_ADMIN_DONE);
+    action->slot = event->slot;
+    action->error = EBUSY;
+    action->reason = REASON_ADMIN_BUSY;
+    return;
+  }
+  *own (core) = (struct admin){
+    .busy = true,
+    .slot = event->slot,
+    .wanted = event->wanted,
+    .to_me = event->wanted.to == ADMIN_TO_ME ||
+      (event->wanted.to == ADMIN_TO_OTHER && !core_is_primary (core)),
+    .deadline_ms = core->now_ms + 2 * core->config.dead_ms + CORE_RETRY_MS,
+  };
+}
+
+void
+admin_advance (struct core *core)
+{
+  if (!core->admin.busy)
+    return;
+  if (core->stopping) {
+    answer (core, ESHUTDOWN, REASON_STOPPING);
+    return;
+  }
+  switch (core->admin.wanted.kind) {
+  case ADMIN_SWITCH: advance_switch (core); break;
+  case ADMIN_FORCE: advance_force (core); break;
+  case ADMIN_DISCARD: advance_discard (core); break;
+  case ADMIN_VERIFY:
+    answer_now (core, verify_begin (core, &core->admin.wanted));
+    break;
+  case ADMIN_VERIFY_STOP: answer_now (core, verify_stop (core)); break;
+  case ADMIN_PAUSE: advance_pause (core); break;
+  case ADMIN_RESUME: answer_now (core, resume (core)); break;
+  case ADMIN_RESYNC: advance_resync (core); break;
+  case ADMIN_RESIZE:
+    answer_now (core, resize_begin (core, &core->admin.wanted));
+    break;
+  case ADMIN_SNAPSHOT: advance_snapshot (core); break;
+  case ADMIN_KINDS: break;
+  }
+}
+
+uint64_t
+admin_deadline (const struct core *core)
+{
+  return core->admin.busy ? core->admin.deadline_ms : UINT64_MAX;
+}

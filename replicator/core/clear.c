@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * clear.c: clears the bits of regions that nobody has written for a while
+ * and that are durable on both members (I5).  The primary clears them first,
+ * then tells the backup.  Only this file changes core->clearing.
+ */
+#include "clear.h"
+#include "peer-copy.h"
+#include "flush.h"
+#include "internal.h"
+#include "link.h"
+
+enum { TICK_MS = 1000 };
+
+/* Constant for the others only, as the record (record.c). */
+static struct clearing *
+own (struct core *core)
+{
+  return (struct clearing *) &core->clearing;
+}
+
+/* The peer's switch is durable here.  Before its grant this node had
+ * drained: both copies are equal and durable, and the peer has served
+ * nobody since.  So no mark of this node says anything.  If the link or a
+ * node was lost in between, the peer has this node's marks instead, and
+ * reconciles them.
+ */
+void
+clear_switched (struct core *core)
+{
+  marks_forget (core->marks);
+  if (!core->this_link.marks_sent)
+    own (core)->handed_ms = core->now_ms;
+}
+
+void
+clear_lost (struct core *core)
+{
+  own (core)->handed_ms = 0;
+}
+
+/* Regions that this node wrote as the primary, and the new one has not: no
+ * clear of its will ever name those that only this node has.
+ */
+static void
+clear_handed (struct core *core)
+{
+  struct clearing *clearing = own (core);
+
+  if (clearing->handed_ms == 0 || copy_counted_ms (core) < clearing->handed_ms)
+    return;
+  while (!core_is_primary (core) &&
+         marks_clear_idle (core->marks, clearing->handed_ms, clearing->regions,
+                           WIRE_REGIONS_MAX) > 0)
+    continue;
+  clearing->handed_ms = 0;
+}
+
+void
+clear_tick (struct core *core)
+{
+  struct core_action *action;
+  uint64_t idle_before;
+  uint32_t count;
+
+  if (core->now_ms < core->clearing.next_ms)
+    return;
+  own (core)->next_ms = core->now_ms + TICK_MS;
+  copy_tick (core);
+  clear_handed (core);
+  if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
+      core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
+      core->now_ms < CORE_REGION_IDLE_MS)
+    return;
+  idle_before = flush_clear_before (core, core->now_ms - CORE_REGION_IDLE_MS);
+  if (copy_counted_ms (core) < idle_before)
+    idle_before = copy_counted_ms (core);
+  count = marks_clear_idle (core->marks, idle_before, own (core)->regions,
+                            WIRE_REGIONS_MAX);
+  if (count == 0)
+    return;
+  action = link_send (core, WIRE_CLEAR);
+  action->frame.payload_length = count * (uint32_t) sizeof (uint64_t);
+}
+
+uint64_t
+clear_deadline (const struct core *core)
+{
+  uint64_t next_ms = core->clearing.next_ms;
+
+  if (core->phase != LINK_DECIDED)
+    return UINT64_MAX;
+  return next_ms > core->now_ms ? next_ms : core->now_ms + 1;
+}
+
+void
+on_clear (struct core *core, const struct wire_frame *frame,
+          const uint8_t *payload)
+{
+  uint32_t i, j;
+
+  if (core->peering.relation != REL_SYNC || core_is_primary (core)) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_CLEAR);
+    return;
+  }
+  for (i = 0; i + 8 <= frame->payload_length; i += 8) {
+    uint64_t region = 0;
+
+    for (j = 0; j < 8; j++)
+      region |= (uint64_t) payload[i + j] << (8 * j);
+    if (region < marks_regions (core->marks))
+      marks_clear_region (core->marks, region);
+  }
+}

@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * disk.c: makes this node's files durable, and reacts to a disk that has
+ * failed, and to one that hangs.  Only this file changes core->disk.
+ *
+ * The age of the oldest operation on this node's files counts.  After dead_ms,
+ * the reason reports it.  After CORE_STALL_FACTOR times dead_ms, a primary
+ * gives its role to a backup that is in sync, as if its disk had failed: a
+ * system call that hangs can neither be cancelled nor waited for.
+ *
+ * Such a node counts as failed, even if all its calls return a moment later:
+ * they may have changed the data after the peer took over (I1, I8).
+ */
+#include <errno.h>
+
+#include "client.h"
+#include "peer-copy.h"
+#include "disk.h"
+#include "internal.h"
+#include "link.h"
+
+/* Constant for the others only, as the record (record.c). */
+static struct disk *
+own (struct core *core)
+{
+  return (struct disk *) &core->disk;
+}
+
+/* ------------------------------------------------------- durable files */
+
+void
+core_want_sync (struct core *core)
+{
+  struct disk *disk = own (core);
+  struct core_action *action = core_emit (core, ACT_SYNC_STORE);
+
+  if (core_synced (core))
+    disk->sync_ms = core->now_ms;
+  action->version = ++disk->sync_version;
+}
+
+bool
+core_synced (const struct core *core)
+{
+  return core->disk.sync_durable == core->disk.sync_version;
+}
+
+void
+on_store_synced (struct core *core, const struct core_event *event)
+{
+  struct disk *disk = own (core);
+
+  if (event->error != 0)
+    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
+  else if (event->version > disk->sync_durable) {
+    disk->sync_durable = event->version;
+    disk->sync_ms = core->now_ms;
+  }
+}
+
+/* Write the pages of the region map that have changed, unless some are being
+ * written.
+ */
+void
+disk_save_map (struct core *core)
+{
+  struct core_action *action;
+  uint32_t first, last;
+
+  if (core->disk.map_writing || !marks_take_pages (core->marks, &first, &last))
+    return;
+  own (core)->map_writing = true;
+  own (core)->map_ms = core->now_ms;
+  action = core_emit (core, ACT_PERSIST_MAP);
+  action->first = first;
+  action->last = last;
+  if (first == 0)
+    copy_taken (core);
+}
+
+void
+on_map_durable (struct core *core, const struct core_event *event)
+{
+  own (core)->map_writing = false;
+  if (event->error != 0) {
+    core_fail (core, event->error, REASON_METADATA_ERROR);
+    return;
+  }
+  marks_pages_durable (core->marks);
+  copy_durable (core);
+}
+
+/* Cleared bits of the region map are not urgent: they are written at the next
+ * tick.
+ */
+void
+disk_save (struct core *core)
+{
+  if (!copy_forgets_peer (core))
+    record_write (core);
+  if (marks_pages_urgent (core->marks) || copy_forgets_peer (core))
+    disk_save_map (core);
+}
+
+/* If the superblock cannot be written, the failure cannot be recorded either:
+ * the peer is told now, and the link ends.
+ */
+void
+on_sb_durable (struct core *core, const struct core_event *event)
+{
+  if (event->error == 0) {
+    record_written (core, event->version);
+    return;
+  }
+  core_fail (core, event->error, REASON_METADATA_ERROR);
+  record_written (core, core->saving.version);
+  core->this_link.notice_pending = false;
+  link_bye (core, WIRE_BYE_STORE, REASON_METADATA_ERROR);
+}
+
+/* ------------------------------------------------------ a disk that hangs */
+
+/* If the timer is late by a large part of dead_ms, this node was stopped, and
+ * the disk is not to blame.  There is always a deadline in that time: of the
+ * next heartbeat, or of an operation that is in progress.
+ */
+void
+disk_note_time (struct core *core, uint64_t now_ms)
+{
+  uint64_t dead_ms = core->config.dead_ms, due_ms;
+
+  if (now_ms - core->now_ms <= dead_ms)
+    return;
+  due_ms = core_deadline (core);
+  if (now_ms > due_ms && now_ms - due_ms > dead_ms / 2)
+    own (core)->awake_ms = now_ms;
+}
+
+static void
+earlier (uint64_t *since_ms, bool runs, uint64_t began_ms)
+{
+  if (runs && began_ms < *since_ms)
+    *since_ms = began_ms;
+}
+
+/* When the oldest operation that is in progress began; UINT64_MAX: there is
+ * none.  If that is a request of a client, it may have begun later.
+ */
+static uint64_t
+busy_since (const struct core *core)
+{
+  uint64_t since_ms = UINT64_MAX;
+  unsigned i;
+
+  earlier (&since_ms, core->requests.local > 0, core->requests.local_ms);
+  earlier (&since_ms, core->saving.writing != 0, core->saving.began_ms);
+  earlier (&since_ms, core->disk.map_writing, core->disk.map_ms);
+  earlier (&since_ms, !core_synced (core), core->disk.sync_ms);
+  earlier (&since_ms, core->flush.running && !core->flush.local_done,
+           core->flush.began_ms);
+  earlier (&since_ms, core->flush.target_version != 0, core->flush.target_ms);
+  earlier (&since_ms, core->snapshot.here_out, core->snapshot.here_ms);
+  earlier (&since_ms,
+           core->phase != LINK_NONE &&
+             core->target.named_seq > core->target.applied_seq,
+           core->target.since_ms);
+  for (i = 0; i < CORE_CHUNKS_MAX; i++)
+    earlier (&since_ms, core->chunks[i].state == CHUNK_READING,
+             core->chunks[i].since_ms);
+  /* While this node was stopped, its disk could not answer. */
+  return since_ms < core->disk.awake_ms ? core->disk.awake_ms : since_ms;
+}
+
+static uint64_t
+late_at (const struct core *core, uint64_t factor)
+{
+  uint64_t since_ms = busy_since (core);
+  uint64_t wait_ms = core->config.dead_ms * factor;
+
+  return since_ms > UINT64_MAX - wait_ms ? UINT64_MAX : since_ms + wait_ms;
+}
+
+/* Is there a backup that has all acknowledged writes? */
+static bool
+may_give_away (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    core->record.both && core->record.data == DATA_CURRENT &&
+    core_is_primary (core) && core->peering.peer_joined && !core->disk.failed &&
+    !core->stopping;
+}
+
+void
+disk_advance (struct core *core)
+{
+  if (core->requests.local > 0 && core->now_ms >= late_at (core, 1))
+    client_find_oldest (core);
+  own (core)->late = !core->disk.failed && core->now_ms >= late_at (core, 1);
+  if (core->disk.late && may_give_away (core) &&
+      core->now_ms >= late_at (core, CORE_STALL_FACTOR))
+    core_fail (core, EIO, REASON_DISK_HANGS);
+}
+
+/* How long it has not answered, when that is too long; else 0. */
+uint64_t
+disk_late_ms (const struct core *core)
+{
+  return core->disk.late ? core->now_ms - busy_since (core) : 0;
+}
+
+uint64_t
+disk_deadline (const struct core *core)
+{
+  if (core->disk.failed)
+    return UINT64_MAX;
+  if (!core->disk.late)
+    return late_at (core, 1);
+  return may_give_away (core) ? late_at (core, CORE_STALL_FACTOR) : UINT64_MAX;
+}
+
+/* ------------------------------------------------------ a disk that fails */
+
+/* The peer is told when the failure is durable here (disk_tell_peer), so that
+ * it may rely on it.
+ */
+static void
+prepare_notice (struct core *core, enum reason reason)
+{
+  enum relation relation = core->peering.relation;
+
+  if (relation != REL_SYNC && relation != REL_TARGET) {
+    link_bye (core, WIRE_BYE_STORE, reason);
+    return;
+  }
+  core->this_link.notice_pending = true;
+  core->this_link.notice_type = relation == REL_SYNC && core_is_primary (core)
+    ? WIRE_HANDOVER
+    : WIRE_NACK;
+  heartbeat_await_answer (core);
+}
+
+void
+core_fail (struct core *core, int error, enum reason reason)
+{
+  struct disk *disk = own (core);
+
+  if (disk->failed)
+    return;
+  disk->failed = true;
+  disk->error = error;
+  disk->reason = error == ENOSPC ? REASON_DATA_NO_SPACE
+    : error == EDQUOT            ? REASON_DATA_NO_QUOTA
+                                 : reason;
+  /* The peer must not take over from a copy that may lack a write. */
+  if (core->peering.switching == SWITCH_GRANTING)
+    peering_switch (core, SWITCH_NONE, 0);
+  record_fail (core);
+  change_give_up (core);
+  /* A proxy connects to the other node, if there is one.  All other clients
+   * get the error.
+   */
+  if (core->record.both)
+    client_end (core, false, ESHUTDOWN);
+  client_end (core, true, error);
+  prepare_notice (core, reason);
+}
+
+void
+disk_tell_peer (struct core *core)
+{
+  if (!core->this_link.notice_pending || !core_settled (core))
+    return;
+  core->this_link.notice_pending = false;
+  link_send (core, (enum wire_type) core->this_link.notice_type)
+    ->frame.arg = (uint64_t) core->disk.error;
+  heartbeat_await_answer (core);
+}

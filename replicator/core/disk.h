@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * disk.h: this node's files: what is durable, and a disk that fails or
+ * hangs.  Everybody reads core->disk.
+ */
+#ifndef DUET_CORE_DISK_H
+#define DUET_CORE_DISK_H
+
+#include "core.h"
+
+struct disk {
+  /* fdatasyncs of the data file: the newest, and the newest that has ended. */
+  uint64_t sync_version, sync_durable;
+  bool map_writing; /* pages of the region map */
+  /* When the oldest operation of each kind that is in progress began. */
+  uint64_t map_ms, sync_ms;
+  uint64_t awake_ms; /* the last time that this node had been stopped */
+  bool late;         /* an operation has taken longer than dead_ms */
+  /* The store failed in this process. */
+  bool failed;
+  enum reason reason;
+  int error;
+};
+
+/* Have all that was written to the data file made durable. */
+void core_want_sync (struct core *core);
+/* Is it? */
+bool core_synced (const struct core *core);
+void disk_save (struct core *core);
+void disk_save_map (struct core *core);
+void on_sb_durable (struct core *core, const struct core_event *event);
+void on_map_durable (struct core *core, const struct core_event *event);
+void on_store_synced (struct core *core, const struct core_event *event);
+
+/* This copy serves nobody until it was resynced. */
+void core_fail (struct core *core, int error, enum reason reason);
+void disk_tell_peer (struct core *core);
+void disk_note_time (struct core *core, uint64_t now_ms);
+void disk_advance (struct core *core);
+uint64_t disk_late_ms (const struct core *core);
+uint64_t disk_deadline (const struct core *core);
+
+#endif /* DUET_CORE_DISK_H */

@@ -1,0 +1,673 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * etcd.c: arbiter=etcd: creates generations by the volume's key, which
+ * holds the newest one.
+ *
+ * In each step, the node derives from its state which generation it wants.
+ * Then
+ *
+ *   wanted --the key was read, an attempt to reach the peer has failed-->
+ *   attempt: its name is made durable --> requested, with this name and
+ *   revision only, until the result is definite --> done: the record's new
+ *   generation; or void: forgotten
+ *
+ * From the moment at which an attempt has a name until its end, the node sends
+ * no hello (core_drained) and makes no other generation.  Before that moment
+ * nothing was requested, so the node can simply stop wanting it.
+ *
+ * Only one request is in flight.  Answers to earlier ones are ignored (ticket).
+ */
+#include <errno.h>
+
+#include "client.h"
+#include "etcd.h"
+#include "internal.h"
+#include "lease.h"
+#include "link.h"
+
+enum {
+  WAIT_MAX_MS = 1000, /* between questions that are not answered */
+};
+
+/* Constant for the others only, as the record (record.c). */
+static struct etcd *
+own (struct core *core)
+{
+  return (struct etcd *) &core->etcd;
+}
+
+/* An attempt of the process before may have reached etcd. */
+void
+etcd_init (struct core *core)
+{
+  own (core)->sent = etcd_undecided (core);
+}
+
+void
+etcd_start (struct core *core)
+{
+  own (core)->start_ms = core->now_ms;
+}
+
+static struct core_action *
+ask (struct core *core, enum core_action_type type, enum etcd_swap swap)
+{
+  struct core_action *action = core_emit (core, type);
+  struct etcd *etcd = own (core);
+
+  assert (!etcd->out);
+  etcd->out = true;
+  etcd->swap = swap;
+  action->version = ++etcd->ticket;
+  return action;
+}
+
+/* --------------------------------------------------- what the key holds */
+
+/* A generation of RECORD, as it is stored in the key. */
+static struct arbiter_value
+value_of (const struct gen_record *record, const struct generation *gen,
+          struct gen_id parent, uint64_t primary, bool both)
+{
+  return (struct arbiter_value){
+    .volume = record->volume,
+    .gen = gen->gen,
+    .parent = parent,
+    .kind = gen->kind,
+    .maker = record->node,
+    .primary = primary,
+    .members = { record->node, both ? record->peer : 0 },
+  };
+}
+
+/* The present generation. */
+static struct arbiter_value
+present_value (const struct gen_record *record)
+{
+  struct gen_id none = { 0, 0 };
+
+  return value_of (record, &record->history[0],
+                   record->history_count > 1 ? record->history[1].gen : none,
+                   record->primary, record->both);
+}
+
+const struct arbiter_value *
+core_arbiter_value (const struct core *core)
+{
+  return &core->etcd.value;
+}
+
+/* This process has granted a switchover in the present generation. */
+void
+etcd_switch_granted (struct core *core)
+{
+  own (core)->granted = gen_current (&core->record);
+}
+
+/* The present generation is newer than what was read. */
+void
+etcd_forget_key (struct core *core)
+{
+  own (core)->key = KEY_UNREAD;
+}
+
+/* What the key holds, compared with this node's generation. */
+static enum key_state
+judge (const struct core *core, const struct arbiter_answer *answer)
+{
+  const struct gen_record *record = &core->record;
+  const struct arbiter_value *value = &answer->value;
+  bool child;
+
+  if (answer->revision == 0)
+    return KEY_ABSENT;
+  if (!answer->understood || value->volume != record->volume ||
+      value->gen.epoch == 0)
+    return KEY_FOREIGN;
+  if (gen_id_equal (value->gen, gen_current (record)))
+    return KEY_MINE;
+  if (gen_holds (record, value->gen))
+    return KEY_PAST;
+  child = gen_id_equal (value->parent, gen_current (record)) &&
+    value->gen.epoch == gen_current (record).epoch + 1;
+  if (child && value->maker == record->node && value->kind >= GEN_SOLO &&
+      value->kind <= GEN_SWITCH)
+    return KEY_OWN_CHILD;
+  if (child && value->maker == record->peer && value->kind == GEN_SWITCH &&
+      gen_id_equal (core->etcd.granted, gen_current (record)))
+    return KEY_PEER_SWITCH;
+  return KEY_AHEAD;
+}
+
+/* ------------------------------------------------- the wanted generation */
+
+/* The peer is linked, or has reported that it cannot serve.  So no attempt to
+ * reach it has to fail, and the key may be missing or old.
+ */
+static bool
+agreed (const struct core *core)
+{
+  return core->phase == LINK_DECIDED || core->alone.consent;
+}
+
+static enum gen_kind
+wanted_alone (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (!record->both || record->possibly_outdated)
+    return GEN_NONE;
+  if (core->alone.consent)
+    return core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER;
+  if (core->pause.here)
+    return GEN_NONE;
+  /* A node that has just started gives its peer time to do so, too. */
+  if (core->peer.lost == REASON_NONE &&
+      core->now_ms < core->etcd.start_ms + core->config.grace_ms)
+    return GEN_NONE;
+  if (core_is_primary (core))
+    return GEN_SOLO;
+  if (core->config.takeover == TAKEOVER_MANUAL ||
+      core->now_ms < lease_free_ms (core))
+    return GEN_NONE;
+  return GEN_TAKEOVER;
+}
+
+static enum gen_kind
+wanted_linked (const struct core *core)
+{
+  if (core->peering.relation == REL_SYNC)
+    return core->peering.switch_granted ? GEN_SWITCH : GEN_NONE;
+  if (core->peering.relation != REL_SOURCE)
+    return GEN_NONE;
+  /* The peer has durably marked its copy as outdated: it cannot take over. */
+  if (core->record.both)
+    return core->resync.phase == SYNC_COPY ? GEN_SOLO : GEN_NONE;
+  return core->resync.phase == SYNC_DRAIN &&
+      core->stream.acked_seq >= core->resync.drain_seq
+    ? GEN_JOIN
+    : GEN_NONE;
+}
+
+static enum gen_kind
+wanted_generation (const struct core *core)
+{
+  if (core->record.data != DATA_CURRENT || core->disk.failed ||
+      core->stopping || core->change.kind != GEN_NONE || !core_settled (core))
+    return GEN_NONE;
+  if (core->phase == LINK_NONE)
+    return wanted_alone (core);
+  return core->phase == LINK_DECIDED ? wanted_linked (core) : GEN_NONE;
+}
+
+/* ------------------------------------------------------------- attempts */
+
+bool
+etcd_undecided (const struct core *core)
+{
+  return core->record.attempt.kind != GEN_NONE;
+}
+
+/* Give the wanted generation a name.  etcd is asked when that is durable. */
+static void
+begin_attempt (struct core *core, enum gen_kind kind)
+{
+  record_attempt (core, kind);
+  own (core)->version = core->saving.version;
+  own (core)->wanted = GEN_NONE;
+  own (core)->allowed = false;
+  own (core)->sent = false;
+  own (core)->agreed = agreed (core);
+  change_agreed (core);
+  peering_switch_granted (core, false);
+}
+
+/* The generation was not created, and never will be. */
+static void
+attempt_void (struct core *core)
+{
+  bool was_switch = core->record.attempt.kind == GEN_SWITCH;
+
+  record_attempt_void (core);
+  if (was_switch && core->change.link == core->link)
+    link_drop_now (core, REASON_ETCD_SWITCH_LOST);
+}
+
+/* The generation was created: this node is in it now. */
+static void
+attempt_done (struct core *core)
+{
+  enum gen_kind kind = (enum gen_kind) core->record.attempt.kind;
+  bool here = core->phase == LINK_DECIDED && core->change.link == core->link;
+
+  record_attempt_done (core);
+  own (core)->key = KEY_MINE;
+  if (core->record.data != DATA_CURRENT)
+    return;
+  if (kind == GEN_JOIN && here && core->resync.phase == SYNC_DRAIN)
+    resync_join (core);
+  else if (kind == GEN_JOIN)
+    client_end (core, false, ESHUTDOWN);
+  change_enter (core, kind);
+  if (core->etcd.agreed && !gen_keeps_both (kind))
+    record_confirm (core);
+}
+
+/* Request the generation, always with the same name.  If this copy has failed
+ * meanwhile, the new generation would keep the peer from serving.  Then the
+ * node writes the present generation once more, so that the earlier request can
+ * no longer succeed.
+ */
+static void
+ask_attempt (struct core *core)
+{
+  struct etcd *etcd = own (core);
+  const struct gen_record *record = &core->record;
+  bool takes_back = record->data != DATA_CURRENT;
+
+  if (etcd->out || core->now_ms < etcd->next_ms)
+    return;
+  if (takes_back)
+    etcd->value = present_value (record);
+  else if (core->saving.durable < etcd->version)
+    return;
+  else
+    etcd->value = value_of (record, &record->attempt, gen_current (record),
+                            record->node,
+                            gen_keeps_both (record->attempt.kind));
+  ask (core, ACT_KEY_CAS, takes_back ? SWAP_BACK : SWAP_ATTEMPT)
+    ->seq = record->attempt_revision;
+}
+
+/* -------------------------------------------------------------- answers */
+
+static void
+ask_later (struct core *core)
+{
+  struct etcd *etcd = own (core);
+
+  etcd->wait_ms = etcd->wait_ms == 0 ? CORE_ARBITER_WAIT_MS : etcd->wait_ms * 2;
+  if (etcd->wait_ms > WAIT_MAX_MS)
+    etcd->wait_ms = WAIT_MAX_MS;
+  etcd->next_ms = core->now_ms + etcd->wait_ms;
+}
+
+static void
+on_attempt_answer (struct core *core, const struct arbiter_answer *answer)
+{
+  const struct gen_record *record = &core->record;
+
+  switch (answer->result) {
+  case ARBITER_DONE:
+    if (core->etcd.swap == SWAP_BACK)
+      attempt_void (core);
+    else
+      attempt_done (core);
+    break;
+  case ARBITER_CONFLICT:
+    if (answer->understood && answer->value.volume == record->volume &&
+        gen_id_equal (answer->value.gen, record->attempt.gen))
+      attempt_done (core);
+    else
+      attempt_void (core);
+    break;
+  case ARBITER_UNKNOWN: own (core)->sent = true; break;
+  case ARBITER_UNREACHABLE:
+    /* Etcd has never got this request, so this node can forget it. */
+    if (!core->etcd.sent)
+      attempt_void (core);
+    break;
+  }
+}
+
+/* The peer has created a generation by a switchover that this node has granted,
+ * and could not report it.  No client was served in it yet.  A node that was
+ * restarted does not know that it has granted a switchover: it waits.
+ */
+static void
+adopt_from_key (struct core *core, const struct arbiter_value *value)
+{
+  record_adopt_switch (core, value->gen);
+  client_end (core, true, ESHUTDOWN);
+  change_await (core, GEN_SWITCH, true);
+}
+
+/* Does the key hold a generation that this node does not know? */
+static bool
+key_is_later (const struct core *core)
+{
+  return core->etcd.key == KEY_AHEAD || core->etcd.key == KEY_OWN_CHILD;
+}
+
+/* The key does not allow the wanted generation. */
+static void
+refuse_wanted (struct core *core)
+{
+  own (core)->next_ms = core->now_ms + WAIT_MAX_MS;
+  if (core->peering.switch_granted)
+    link_drop_now (core, REASON_ETCD_SWITCH_BARRED);
+  if (key_is_later (core))
+    client_end (core, true, ESHUTDOWN);
+}
+
+static void
+on_read (struct core *core, const struct arbiter_answer *answer)
+{
+  struct etcd *etcd = own (core);
+  enum gen_kind wanted = wanted_generation (core);
+
+  if (wanted == GEN_NONE || wanted != etcd->wanted)
+    return;
+  etcd->judged = true;
+  if (answer->result != ARBITER_DONE) {
+    if (core->peering.switch_granted)
+      link_drop_now (core, REASON_ETCD_SWITCH_UNREACHED);
+    return;
+  }
+  if (core->phase == LINK_NONE && core_drained (core) &&
+      etcd->key == KEY_PEER_SWITCH) {
+    adopt_from_key (core, &answer->value);
+    return;
+  }
+  etcd->allowed = etcd->key == KEY_MINE ||
+    (agreed (core) && (etcd->key == KEY_ABSENT || etcd->key == KEY_PAST));
+  if (!etcd->allowed)
+    refuse_wanted (core);
+}
+
+void
+on_arbiter (struct core *core, const struct core_event *event)
+{
+  const struct arbiter_answer *answer = event->arbiter;
+  struct etcd *etcd = own (core);
+  bool told = answer->result == ARBITER_DONE ||
+    answer->result == ARBITER_CONFLICT;
+
+  if (!etcd->out || event->version != etcd->ticket)
+    return;
+  etcd->out = false;
+  etcd->reached = told;
+  if (told) {
+    etcd->known = true;
+    etcd->wait_ms = 0;
+    etcd->next_ms = core->now_ms;
+    etcd->revision = answer->revision;
+    etcd->key = etcd->swap != SWAP_NONE && answer->result == ARBITER_DONE
+      ? KEY_MINE
+      : judge (core, answer);
+    if (etcd_outruns (core))
+      client_end (core, true, ESHUTDOWN);
+  }
+  else
+    ask_later (core);
+  etcd->probe_ms = told ? core->now_ms + CORE_PROBE_MS : etcd->next_ms;
+  if (etcd->swap == SWAP_ATTEMPT || etcd->swap == SWAP_BACK)
+    on_attempt_answer (core, answer);
+  else if (etcd->swap == SWAP_NONE) {
+    etcd->read_done = etcd->ticket;
+    on_read (core, answer);
+  }
+}
+
+/* ------------------------------------------------------- what follows */
+
+/* Both nodes are in the same generation, but the key is missing or old: one of
+ * them writes it.  Nothing depends on the answer.
+ */
+static bool
+publishes (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    core->peering.peer_joined && core->change.kind == GEN_NONE &&
+    core_settled (core) && core->peering.switching == SWITCH_NONE &&
+    !core->peering.switch_granted &&
+    (record->primary == 0 ? record->node < record->peer
+                          : core_is_primary (core)) &&
+    (core->etcd.key == KEY_ABSENT || core->etcd.key == KEY_PAST);
+}
+
+static void
+publish (struct core *core)
+{
+  own (core)->value = present_value (&core->record);
+  ask (core, ACT_KEY_CAS, SWAP_PUBLISH)->seq = core->etcd.revision;
+  own (core)->key = KEY_UNREAD;
+}
+
+/* The number of a read that begins now or later. */
+uint64_t
+etcd_read_soon (struct core *core)
+{
+  own (core)->probe_ms = core->now_ms;
+  return core->etcd.ticket + 1;
+}
+
+bool
+etcd_read_done (const struct core *core, uint64_t number)
+{
+  return core->etcd.read_done >= number;
+}
+
+/* Would etcd allow a switchover, as far as is known? */
+bool
+etcd_lets_switch (const struct core *core)
+{
+  if (!core_by_etcd (core))
+    return true;
+  return core->etcd.reached &&
+    (core->etcd.key == KEY_MINE || core->etcd.key == KEY_ABSENT ||
+     core->etcd.key == KEY_PAST);
+}
+
+/* Before this node goes on alone, it tries once more to reach its peer.  If
+ * the peer has paused the link, the regular attempts are enough.
+ */
+static void
+reach_out (struct core *core)
+{
+  if (agreed (core))
+    own (core)->attempt = 0;
+  else if (core->pause.there)
+    own (core)->attempt = core->reconnect.number + 1;
+  else
+    own (core)->attempt = reconnect_ask (core);
+}
+
+static void
+follow_wanted (struct core *core)
+{
+  struct etcd *etcd = own (core);
+
+  if (!etcd->allowed) {
+    if (etcd->out || core->now_ms < etcd->next_ms)
+      return;
+    ask (core, ACT_KEY_READ, SWAP_NONE);
+    if (core->reconnect.failed >= etcd->attempt)
+      reach_out (core);
+  }
+  else if (core->phase == LINK_DECIDED ||
+           (core->reconnect.failed >= etcd->attempt && core_drained (core)))
+    begin_attempt (core, etcd->wanted);
+}
+
+static bool
+takes_part (const struct core *core)
+{
+  return core_by_etcd (core) && core->record.volume != 0 && !core->stopping &&
+    (!core->disk.failed || etcd_undecided (core));
+}
+
+void
+etcd_advance (struct core *core)
+{
+  struct etcd *etcd = own (core);
+  enum gen_kind wanted;
+
+  if (!takes_part (core))
+    return;
+  if (etcd_undecided (core)) {
+    ask_attempt (core);
+    return;
+  }
+  wanted = wanted_generation (core);
+  if (wanted != etcd->wanted) {
+    etcd->wanted = wanted;
+    etcd->allowed = etcd->judged = false;
+    if (etcd->reached)
+      etcd->next_ms = core->now_ms;
+    if (wanted != GEN_NONE)
+      reach_out (core);
+  }
+  if (wanted != GEN_NONE)
+    follow_wanted (core);
+  else if (!etcd->out && core->now_ms >= etcd->next_ms) {
+    if (etcd->reached && publishes (core))
+      publish (core);
+    else if (core->now_ms >= etcd->probe_ms)
+      ask (core, ACT_KEY_READ, SWAP_NONE);
+  }
+}
+
+static void
+no_later (const struct core *core, uint64_t time_ms, uint64_t *deadline_ms)
+{
+  if (time_ms > core->now_ms && time_ms < *deadline_ms)
+    *deadline_ms = time_ms;
+}
+
+/* When a request to etcd is due, or a generation is wanted because time has
+ * passed.
+ */
+uint64_t
+etcd_deadline (const struct core *core)
+{
+  const struct etcd *etcd = &core->etcd;
+  uint64_t deadline_ms = UINT64_MAX;
+
+  if (!takes_part (core))
+    return UINT64_MAX;
+  if (!etcd->out) {
+    no_later (core, etcd->next_ms, &deadline_ms);
+    if (etcd->wanted == GEN_NONE)
+      no_later (core, etcd->probe_ms, &deadline_ms);
+  }
+  if (core->phase == LINK_NONE && core->record.both) {
+    no_later (core, lease_free_ms (core), &deadline_ms);
+    no_later (core, core->etcd.start_ms + core->config.grace_ms, &deadline_ms);
+  }
+  return deadline_ms;
+}
+
+/* Can this node serve only after something else has changed?  Then a client had
+ * better connect to the other node.
+ */
+bool
+etcd_bars (const struct core *core)
+{
+  const struct etcd *etcd = &core->etcd;
+
+  if (core->config.takeover == TAKEOVER_MANUAL && !core_is_primary (core) &&
+      !core->alone.consent)
+    return true;
+  if (!etcd->judged || etcd_undecided (core))
+    return false;
+  return !etcd->reached || key_is_later (core) || etcd->key == KEY_ABSENT ||
+    etcd->key == KEY_PAST || etcd->key == KEY_FOREIGN;
+}
+
+/* Is this node the one that the key knows? */
+bool
+etcd_confirms (const struct core *core)
+{
+  return core_by_etcd (core) && core->etcd.reached &&
+    core->etcd.key == KEY_MINE;
+}
+
+/* Does the key have a newer generation, although this node is solo?  Then this
+ * node was restored to an earlier moment.
+ */
+bool
+etcd_outruns (const struct core *core)
+{
+  return core_by_etcd (core) && !core->record.both && !etcd_undecided (core) &&
+    key_is_later (core);
+}
+
+/* Both nodes are linked, and each knows what the other one has. */
+static enum reason
+pair_reason (const struct core *core)
+{
+  const struct etcd *etcd = &core->etcd;
+  bool missed = etcd->read_done > 0 && !etcd->reached;
+  bool source = core->peering.relation == REL_SOURCE;
+
+  if (!source && core_is_primary (core) && !lease_holds (core))
+    return REASON_ETCD_LEASE_OVER;
+  if (source ? etcd->wanted == GEN_NONE : core->resync.phase != SYNC_OFF)
+    return REASON_NONE;
+  if (missed)
+    return source ? REASON_ETCD_JOIN_UNREACHED : REASON_ETCD_SYNC_UNREACHED;
+  return key_is_later (core) ? REASON_ETCD_BOTH_BEHIND : REASON_NONE;
+}
+
+/* The reason that users see, if it is etcd or the lease; else NONE. */
+enum reason
+etcd_reason (const struct core *core)
+{
+  const struct etcd *etcd = &core->etcd;
+
+  if (!core_by_etcd (core) || core->record.data != DATA_CURRENT ||
+      core->record.possibly_outdated)
+    return REASON_NONE;
+  if (core->phase == LINK_DECIDED &&
+      (core->peering.relation == REL_SYNC ||
+       core->peering.relation == REL_SOURCE))
+    return pair_reason (core);
+  if (etcd_outruns (core))
+    return etcd->key == KEY_OWN_CHILD ? REASON_ETCD_FORGOT
+                                      : REASON_ETCD_PEER_AHEAD;
+  if (!core->record.both)
+    return lease_holds (core) ? REASON_NONE : REASON_ETCD_TOOK_OVER;
+  if (etcd_undecided (core))
+    return REASON_ETCD_ATTEMPT;
+  if (core->phase != LINK_NONE)
+    return REASON_NONE;
+  if (etcd->judged && !etcd->reached)
+    return REASON_ETCD_ALONE_UNREACHED;
+  switch (etcd->judged ? etcd->key : KEY_UNREAD) {
+  case KEY_AHEAD: return REASON_ETCD_PEER_AHEAD;
+  case KEY_OWN_CHILD: return REASON_ETCD_FORGOT;
+  case KEY_ABSENT:
+  case KEY_PAST: return REASON_ETCD_UNKNOWN_GENERATION;
+  case KEY_FOREIGN: return REASON_ETCD_FOREIGN_KEY;
+  default: break;
+  }
+  if (core->config.takeover == TAKEOVER_MANUAL && !core_is_primary (core))
+    return REASON_ETCD_MANUAL;
+  return lease_wait_ms (core) > 0 ? REASON_ETCD_LEASE_WAITS : REASON_NONE;
+}
+
+void
+etcd_check (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (!core_by_etcd (core)) {
+    assert (!core->etcd.out);
+    assert (core->etcd.ticket == 0);
+    return;
+  }
+  if (core->etcd.allowed)
+    assert (core->etcd.wanted != GEN_NONE);
+  if (!etcd_undecided (core))
+    return;
+  /* While an attempt has a name: no hello, and no other generation. */
+  assert (record->attempt.gen.epoch == gen_current (record).epoch + 1);
+  assert (core->change.kind == GEN_NONE);
+  assert (core->phase != LINK_HELLO);
+  assert (record->data == DATA_CURRENT || record->data == DATA_FAILED);
+  if (core->etcd.out && core->etcd.swap == SWAP_ATTEMPT)
+    assert (core->saving.durable >= core->etcd.version || core->disk.failed);
+}

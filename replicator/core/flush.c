@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * flush.c: durability=flush: writes that were acknowledged and are not
+ * durable yet.
+ *
+ * A write is acknowledged when it is written on both members, a flush when all
+ * writes before it are durable on both.  The peer is asked by WIRE_FLUSH.
+ * Flushes are numbered on each link.  If no data was sent since the newest one,
+ * a flush shares it.
+ *
+ * The node flushes by itself when too many bytes are not durable, or any of
+ * them for too long.  Before a switchover, both nodes flush.
+ *
+ * The end of a node's process counts as a loss of these writes.  So
+ *
+ *   - a node that was one of two members and was restarted is possibly
+ *     outdated.  If the peer stayed up, the peer is the source of a resync.
+ *     Alone, the node makes no T1 or T2 (generation.c, open.c);
+ *   - if both were restarted, neither copy is better, and they reconcile: all
+ *     flushed writes are on both;
+ *   - a node that has lost its peer makes its store durable before T1 or T2.
+ *     Otherwise it could lose writes that the peer's outdated copy still has;
+ *   - a region bit is cleared only when both nodes have flushed after the last
+ *     write there (I5).  So a region that a restarted node lacks is marked.
+ */
+
+#include "client.h"
+#include "disk.h"
+#include "flush.h"
+#include "internal.h"
+#include "link.h"
+
+/* Constant for the others only, as the record (record.c). */
+static struct flush *
+own (struct core *core)
+{
+  return (struct flush *) &core->flush;
+}
+
+bool
+core_by_flush (const struct core *core)
+{
+  return core->config.durability == DURABILITY_FLUSH;
+}
+
+/* This node serves clients, so it has to flush. */
+static bool
+is_flusher (const struct core *core)
+{
+  return core_by_flush (core) && core_may_serve (core);
+}
+
+/* -------------------------------------------------------------- the link */
+
+void
+flush_link_up (struct core *core)
+{
+  struct flush *f = own (core);
+
+  f->asked = f->done = 0;
+  f->wanted = f->wanted_seq = f->begun = 0;
+  f->fresh = true;
+}
+
+void
+flush_link_lost (struct core *core)
+{
+  struct flush *f = own (core);
+
+  f->asked = f->done = 0;
+  f->whole = false;
+  f->running = false;
+  f->target_version = 0;
+  f->wanted = f->begun = 0;
+  if (core_by_flush (core) && core->record.both)
+    f->soft = true;
+}
+
+/* Is everything durable that this node had when it lost its peer?  Before that,
+ * the node must not go on alone: after a power cut, its copy could miss writes
+ * that the peer's outdated copy still has.
+ */
+bool
+flush_hardened (const struct core *core)
+{
+  return !core_by_flush (core) || (!core->flush.soft && core_synced (core));
+}
+
+/* --------------------------------------------------------- both members */
+
+/* Request a flush from the peer, unless the newest one covers everything that
+ * was sent.  Returns the number of the flush.
+ */
+static uint64_t
+ask_peer (struct core *core)
+{
+  struct flush *f = own (core);
+
+  if (f->fresh) {
+    f->fresh = false;
+    if (core->unacked.count == 0 && f->asked == f->done)
+      heartbeat_progress (core);
+    link_send (core, WIRE_FLUSH)->frame.arg = ++f->asked;
+  }
+  return f->asked;
+}
+
+/* Data is sent that no flush covers yet. */
+void
+flush_sends (struct core *core)
+{
+  own (core)->fresh = true;
+}
+
+/* A flush has ended.  It began at BEGAN_MS, when MARK bytes had been
+ * written.  MUTUAL: both members have flushed.
+ */
+static void
+flushed (struct flush *f, uint64_t mark, uint64_t began_ms, bool mutual)
+{
+  if (mark > f->safe)
+    f->safe = mark;
+  /* A write that ended in the same millisecond may not be covered. */
+  if (f->oldest_ms <= began_ms)
+    f->oldest_ms = f->newest_ms >= began_ms ? began_ms : 0;
+  if (!mutual)
+    return;
+  if (!f->whole || began_ms > f->whole_ms)
+    f->whole_ms = began_ms;
+  if (!f->whole || mark > f->whole_mark)
+    f->whole_mark = mark;
+  f->whole = true;
+}
+
+static void
+maybe_flushed (struct core *core)
+{
+  struct flush *f = own (core);
+
+  if (!f->running || !f->local_done || (f->mutual && f->done < f->number))
+    return;
+  f->running = false;
+  flushed (f, f->mark, f->began_ms, f->mutual);
+}
+
+void
+on_flushed (struct core *core, uint64_t number)
+{
+  struct flush *f = own (core);
+
+  if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
+      number > f->asked || number < f->done) {
+    link_error (core, REASON_BAD_FLUSH_DONE);
+    return;
+  }
+  f->done = number;
+  heartbeat_progress (core);
+  maybe_flushed (core);
+  client_flushed (core, number);
+}
+
+/* Have both members flushed since the last write? */
+bool
+flush_whole (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  return !core_by_flush (core) || !core_is_primary (core) ||
+    (f->whole && f->whole_mark == f->wrote && f->asked == f->done);
+}
+
+/* Regions that were last written before this moment may be cleared. */
+uint64_t
+flush_clear_before (const struct core *core, uint64_t idle_before_ms)
+{
+  const struct flush *f = &core->flush;
+
+  if (!core_by_flush (core))
+    return idle_before_ms;
+  if (!f->whole)
+    return 0;
+  return f->whole_ms < idle_before_ms ? f->whole_ms : idle_before_ms;
+}
+
+/* How long a change of roles may take, because both nodes flush before. */
+uint64_t
+flush_patience_ms (const struct core *core)
+{
+  return core->config.dead_ms *
+    (core_by_flush (core) ? (uint64_t) CORE_STALL_FACTOR : 1);
+}
+
+/* ----------------------------------------------------------- requests */
+
+void
+flush_begin_request (struct core *core, struct request *r)
+{
+  r->mark = core->flush.wrote;
+  r->flush = 0;
+  if (!core->record.both)
+    return;
+  r->flush = ask_peer (core);
+  r->peer_needed = r->flush > core->flush.done;
+}
+
+void
+flush_end_request (struct core *core, const struct request *r)
+{
+  if (core_by_flush (core))
+    flushed (own (core), r->mark, r->local_ms, r->flush != 0);
+}
+
+/* A write has ended. */
+void
+flush_wrote (struct core *core, uint64_t bytes)
+{
+  struct flush *f = own (core);
+
+  if (!core_by_flush (core))
+    return;
+  f->wrote += bytes;
+  f->newest_ms = core->now_ms;
+  if (f->oldest_ms == 0)
+    f->oldest_ms = core->now_ms;
+}
+
+/* Do writes have to wait for the flush that runs?  Otherwise the amount of data
+ * that is not durable would have no limit.
+ */
+bool
+flush_holds_back (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  return f->running && f->wrote - f->mark >= core->config.flush_bytes;
+}
+
+/* ----------------------------------------------------- the node's own */
+
+static bool
+is_due (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  if (f->running || !is_flusher (core))
+    return false;
+  if (core->peering.switching == SWITCH_GRANTING)
+    return !client_running (core) && !flush_whole (core);
+  return f->wrote - f->safe >= core->config.flush_bytes ||
+    (f->oldest_ms != 0 && core->now_ms >= f->oldest_ms + core->config.flush_ms);
+}
+
+static void
+begin (struct core *core)
+{
+  struct flush *f = own (core);
+
+  f->running = true;
+  f->local_done = false;
+  f->mark = f->wrote;
+  f->began_ms = core->now_ms;
+  f->local_version = ++f->version;
+  core_emit (core, ACT_FLUSH_STORE)->version = f->local_version;
+  f->mutual = core->record.both;
+  f->number = f->mutual ? ask_peer (core) : 0;
+}
+
+/* ------------------------------------------------------------- backup */
+
+void
+on_flush (struct core *core, uint64_t number)
+{
+  struct flush *f = own (core);
+
+  if (core->disk.failed)
+    return;
+  if (!core_by_flush (core) || core->peering.relation != REL_SYNC ||
+      core_is_primary (core) || number != f->wanted + 1) {
+    link_error (core, REASON_BAD_FLUSH);
+    return;
+  }
+  f->wanted = number;
+  f->wanted_seq = core->target.rx_seq;
+}
+
+/* All that came before the newest flush is written: make it durable. */
+static void
+advance_backup (struct core *core)
+{
+  struct flush *f = own (core);
+
+  if (core->phase != LINK_DECIDED || core->disk.failed ||
+      f->target_version != 0 || f->begun == f->wanted ||
+      core->target.applied_seq < f->wanted_seq || !core_settled (core))
+    return;
+  f->begun = f->wanted;
+  f->target_version = ++f->version;
+  f->target_ms = core->now_ms;
+  core_emit (core, ACT_FLUSH_STORE)->version = f->target_version;
+}
+
+void
+on_store_flushed (struct core *core, const struct core_event *event)
+{
+  struct flush *f = own (core);
+
+  if (event->error != 0) {
+    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
+    return;
+  }
+  if (f->target_version == event->version) {
+    f->target_version = 0;
+    link_send (core, WIRE_FLUSHED)->frame.arg = f->begun;
+  }
+  if (f->running && f->local_version == event->version) {
+    f->local_done = true;
+    maybe_flushed (core);
+  }
+}
+
+/* --------------------------------------------------------- what follows */
+
+void
+flush_advance (struct core *core)
+{
+  struct flush *f = own (core);
+
+  /* The volume had durability=flush before.  Now everything is durable. */
+  if (!core_by_flush (core)) {
+    if (core->record.cached && !core->record.possibly_outdated &&
+        core_synced (core))
+      record_flushed (core);
+    return;
+  }
+  if (f->soft && core->phase == LINK_NONE && core->requests.local == 0 &&
+      !core->disk.failed) {
+    f->soft = false;
+    core_want_sync (core);
+  }
+  advance_backup (core);
+  if (!core_is_primary (core)) {
+    f->safe = f->wrote;
+    f->oldest_ms = 0;
+    f->whole = false;
+    return;
+  }
+  /* What was written before this link, or before this node became the primary,
+   * has to be flushed too.
+   */
+  if (core->record.both && !f->whole && f->oldest_ms == 0 && is_flusher (core))
+    f->oldest_ms = core->now_ms;
+  if (is_due (core))
+    begin (core);
+}
+
+uint64_t
+flush_deadline (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  if (f->running || f->oldest_ms == 0 || !is_flusher (core))
+    return UINT64_MAX;
+  return f->oldest_ms + core->config.flush_ms;
+}

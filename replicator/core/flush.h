@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * flush.h: durability=flush: what was answered and is not durable.
+ */
+#ifndef DUET_CORE_FLUSH_H
+#define DUET_CORE_FLUSH_H
+
+#include "core.h"
+
+struct request;
+
+/* Bytes are counted since the start, when the write is answered. */
+struct flush {
+  /* As primary or alone. */
+  uint64_t wrote;     /* bytes */
+  uint64_t safe;      /* of these, durable on all members */
+  uint64_t oldest_ms; /* since then some may not be; 0: none */
+  uint64_t newest_ms; /* when the last was written */
+  bool running;       /* a flush of the node's own */
+  bool local_done;
+  bool mutual; /* the peer flushes, too */
+  uint64_t mark, began_ms, number, local_version;
+  /* Of both members, since the link was decided: */
+  uint64_t asked, done; /* numbers of WIRE_FLUSH */
+  bool fresh;           /* data went out since the newest, or before it */
+  bool whole;           /* one has ended */
+  uint64_t whole_mark, whole_ms; /* when the newest of these began */
+  /* As backup. */
+  uint64_t wanted, wanted_seq, begun;
+  uint64_t target_version, target_ms; /* 0: none runs */
+  /* Either. */
+  uint64_t version; /* of the newest ACT_FLUSH_STORE */
+  bool soft;        /* the link was lost and the store not synced since */
+};
+
+bool core_by_flush (const struct core *core);
+void flush_link_up (struct core *core);
+void flush_link_lost (struct core *core);
+void flush_sends (struct core *core);
+void flush_wrote (struct core *core, uint64_t bytes);
+bool flush_holds_back (const struct core *core);
+void flush_begin_request (struct core *core, struct request *r);
+void flush_end_request (struct core *core, const struct request *r);
+bool flush_hardened (const struct core *core);
+bool flush_whole (const struct core *core);
+uint64_t flush_clear_before (const struct core *core, uint64_t idle_before_ms);
+uint64_t flush_patience_ms (const struct core *core);
+void on_flush (struct core *core, uint64_t number);
+void on_flushed (struct core *core, uint64_t number);
+void on_store_flushed (struct core *core, const struct core_event *event);
+void flush_advance (struct core *core);
+uint64_t flush_deadline (const struct core *core);
+
+#endif /* DUET_CORE_FLUSH_H */

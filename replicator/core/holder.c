@@ -1,0 +1,458 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * holder.c: clients=one: a volume has one holder, the client that may
+ * write.
+ *
+ * Each client that attaches gets a turn, a number above all earlier ones.
+ * Whoever writes becomes the holder.  From then on, clients with older turns
+ * are refused.  So a virtual machine that has moved to another host takes the
+ * volume along, and the old host cannot write any more, whenever it wakes up.
+ *
+ * The order at the first write of a new holder:
+ *
+ *   sessions with older turns end --> their requests in flight end -->
+ *   the holder is durable on this node --> on the peer, if it is a member -->
+ *   the write is carried out
+ *
+ * If the link is lost while one client replaces another, only the peer can take
+ * over: it knows either holder, and this node cannot tell which.
+ *
+ * So whoever may serve knows the holder, as it knows each acknowledged write,
+ * with any arbiter and after any failure.  A new turn is made durable in the
+ * same way before its client is accepted.  Only that client waits for it.
+ *
+ * If a client leaves a node that serves alone for the other one, before it got
+ * an answer, both nodes may give the same turn to different clients.  This does
+ * no harm: the first of them to write becomes the holder, and the others with
+ * the same turn are refused (fences).  When the nodes have met, both know all
+ * turns.
+ *
+ * A client without a proxy, or with one of an older release, counts no turns.
+ * It has the turn that was the newest when it connected, and is newer than the
+ * client with that turn.
+ *
+ * If the peer does not know holders (WIRE_CAN_HOLD), there is none while both
+ * nodes are members.
+ */
+#include <string.h>
+
+#include "agree.h"
+#include "client.h"
+#include "holder.h"
+#include "internal.h"
+#include "link.h"
+
+/* Constant for the others only, as the record (record.c). */
+static struct holder *
+own (struct core *core)
+{
+  return (struct holder *) &core->holder;
+}
+
+bool
+holder_counts (const struct core *core)
+{
+  return core->config.clients == CLIENTS_ONE &&
+    (!core->record.both || core->phase != LINK_DECIDED ||
+     link_can (core, WIRE_CAN_HOLD));
+}
+
+static bool
+is_held (const struct gen_holder *holder)
+{
+  return holder->host[0] != '\0';
+}
+
+/* ------------------------------------------------------------ the record */
+
+/* BINDING: it is another holder, and requests wait until it is known.  If there
+ * was none before, the new one may choose this node even if the peer does not
+ * know it yet: nobody else has a right to choose the peer.
+ */
+static void
+change (struct core *core, const struct gen_holder *next, bool binding)
+{
+  struct holder *holder = own (core);
+  const struct gen_holder *now = &core->record.holder;
+  bool replaces = is_held (now) && now->client != next->client;
+
+  if (binding)
+    record_hold_pending (core,
+                         core->record.both && link_can (core, WIRE_CAN_HOLD) &&
+                           (replaces || core->record.holder_pending));
+  record_hold (core, next, binding);
+  holder->version = core->saving.version;
+  holder->number++;
+  if (binding)
+    holder->binding = holder->number;
+}
+
+/* With clients=any there is none, and a version that knows no holders can read
+ * the superblock.
+ */
+void
+holder_start (struct core *core)
+{
+  static const struct gen_holder none;
+
+  own (core)->number = own (core)->binding = 1;
+  if (core->config.clients == CLIENTS_ANY &&
+      memcmp (&core->record.holder, &none, sizeof none) != 0)
+    change (core, &none, false);
+}
+
+/* ------------------------------------------------------------- the peer */
+
+/* Does this node know the holder for the peer, too? */
+static bool
+decides (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->change.kind == GEN_NONE &&
+    (core->peering.relation == REL_SOURCE ||
+     (core->peering.relation == REL_SYNC && core_is_primary (core) &&
+      core->peering.switching != SWITCH_GRANTED));
+}
+
+static bool
+follows (const struct core *core)
+{
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_TARGET ||
+     (core->peering.relation == REL_SYNC &&
+      (!core_is_primary (core) || core->peering.switching == SWITCH_GRANTED)));
+}
+
+/* NUMBER: the peer is to answer with it; 0: it is not to answer. */
+static void
+send (struct core *core, uint64_t number)
+{
+  struct core_action *action = link_send (core, WIRE_HOLDER_FRAME);
+
+  own (core)->told = core->record.holder;
+  action->frame.payload_length = WIRE_HOLDER;
+  action->frame.arg = number;
+}
+
+/* A peer that is to become a member is told before. */
+void
+holder_tell (struct core *core)
+{
+  struct holder *holder = own (core);
+
+  if (!decides (core) || !link_can (core, WIRE_CAN_HOLD) ||
+      holder->sent == holder->number || core->saving.durable < holder->version)
+    return;
+  holder->sent = holder->number;
+  send (core, holder->number);
+  if (holder_awaits (core))
+    heartbeat_await_answer (core);
+}
+
+static bool
+is_newer (const struct gen_holder *a, const struct gen_holder *b)
+{
+  return a->turns != b->turns ? a->turns > b->turns : a->turn > b->turn;
+}
+
+const struct gen_holder *
+core_holder (const struct core *core)
+{
+  return &core->holder.told;
+}
+
+/* The backup knows a newer holder, or the target newer turns, because it has
+ * served alone: no turn may be given twice.
+ */
+static void
+on_correction (struct core *core, const struct gen_holder *told)
+{
+  struct gen_holder next = core->record.holder;
+
+  if (core->peering.relation == REL_SYNC && is_newer (told, &next))
+    change (core, told, true);
+  else if (told->turns > next.turns) {
+    next.turns = told->turns;
+    change (core, &next, false);
+  }
+}
+
+/* Of two members, the one with the newer holder is right: a primary that was
+ * restored from a backup has an old one.
+ */
+void
+on_holder (struct core *core, const struct core_event *event)
+{
+  const struct gen_holder *now = &core->record.holder;
+  bool member = core->peering.relation == REL_SYNC;
+  struct gen_holder next;
+
+  if (core->disk.failed)
+    return;
+  if (core->peering.relation < REL_SYNC ||
+      core->peering.relation == REL_DIVERGED ||
+      !link_can (core, WIRE_CAN_HOLD) ||
+      !wire_decode_holder (event->payload, &next) ||
+      next.turns > GEN_EPOCH_MAX) {
+    link_error (core, REASON_BAD_HOLDER);
+    return;
+  }
+  if (!follows (core)) {
+    on_correction (core, &next);
+    return;
+  }
+  if (!member && now->turns > next.turns) {
+    next.turns = now->turns;
+    own (core)->corrects = true;
+  }
+  if (member && is_newer (now, &next))
+    own (core)->corrects = true;
+  else {
+    if (core->record.holder_pending || memcmp (now, &next, sizeof next) != 0)
+      change (core, &next, true);
+    record_hold_pending (core, false);
+  }
+  own (core)->owes = true;
+  own (core)->answer = event->frame->arg;
+}
+
+void
+on_held (struct core *core, uint64_t number)
+{
+  if (number > core->holder.sent) {
+    link_error (core, REASON_BAD_HOLDER);
+    return;
+  }
+  own (core)->known = number;
+  if (number >= core->holder.binding)
+    record_hold_pending (core, false);
+}
+
+void
+holder_link_lost (struct core *core)
+{
+  struct holder *holder = own (core);
+
+  holder->sent = holder->known = 0;
+  holder->owes = holder->corrects = false;
+}
+
+/* Do requests wait for the word of the peer, which is a member? */
+bool
+holder_awaits (const struct core *core)
+{
+  return core->record.both && core->holder.sent >= core->holder.binding &&
+    core->holder.known < core->holder.binding;
+}
+
+/* Does the peer have change NUMBER, if it is a member that knows holders? */
+static bool
+is_known (const struct core *core, uint64_t number)
+{
+  return !core->record.both || !link_can (core, WIRE_CAN_HOLD) ||
+    core->holder.known >= number;
+}
+
+bool
+holder_is_told (const struct core *core)
+{
+  return is_known (core, core->holder.binding);
+}
+
+void
+holder_advance (struct core *core)
+{
+  struct gen_holder next = core->record.holder;
+
+  holder_tell (core);
+  /* All clients are served, and nobody records which. */
+  if ((core->peering.relation == REL_SYNC ||
+       core->peering.relation == REL_TARGET) &&
+      !link_can (core, WIRE_CAN_HOLD) && is_held (&next)) {
+    next.client = 0;
+    memset (next.host, 0, sizeof next.host);
+    change (core, &next, false);
+  }
+  if (!core->holder.owes || core->saving.durable < core->holder.version)
+    return;
+  if (core->holder.corrects)
+    send (core, 0);
+  own (core)->owes = own (core)->corrects = false;
+  link_send (core, WIRE_HELD)->frame.arg = core->holder.answer;
+}
+
+/* ------------------------------------------------------------ the clients */
+
+/* Does HOLDER keep out a client with this TURN? */
+static bool
+fences (const struct gen_holder *holder, const struct core_open *open,
+        uint64_t turn)
+{
+  if (open->rollback != 0)
+    return false;
+  if (!open->counts_turns)
+    return turn < holder->turn && open->client != holder->client;
+  return turn < holder->turn ||
+    (turn == holder->turn && is_held (holder) &&
+     open->client != holder->client);
+}
+
+bool
+holder_replaces (const struct gen_holder *next, const struct conn *conn)
+{
+  return fences (next, &conn->open, conn->turn);
+}
+
+/* The turn that a client shows, if a node has given it to somebody.  One that
+ * none has is of a copy that was given up: 0, as that of a new client.
+ */
+static uint64_t
+shown (const struct core *core, const struct core_open *open)
+{
+  return open->counts_turns && open->turn <= core->record.holder.turns
+    ? open->turn
+    : 0;
+}
+
+/* Why this client is refused permanently; NONE: it is not. */
+enum reason
+holder_bars (const struct core *core, const struct core_open *open)
+{
+  const struct gen_holder *holder = &core->record.holder;
+  uint64_t turn = shown (core, open);
+
+  if (!holder_counts (core))
+    return REASON_NONE;
+  if (turn != 0 && fences (holder, open, turn))
+    return REASON_FENCED;
+  return open->proxied && !open->counts_turns && is_held (holder) &&
+      open->client != holder->client
+    ? REASON_FENCED_OLD_PROXY
+    : REASON_NONE;
+}
+
+/* May this client have a node go on without its peer?  Others may be in touch
+ * with the other node, and so may the holder.  While the holder changes, the
+ * nodes may know different ones: then only the backup can be chosen.
+ */
+bool
+holder_may_choose (const struct core *core, const struct core_open *open)
+{
+  const struct gen_holder *holder = &core->record.holder;
+
+  if (core->config.clients == CLIENTS_ANY || open->fence)
+    return true;
+  return !core->record.holder_pending &&
+    (!is_held (holder) || open->client == holder->client);
+}
+
+static void
+place (struct core *core, struct conn *conn)
+{
+  struct gen_holder next = core->record.holder;
+
+  conn->placed = true;
+  conn->turn = shown (core, &conn->open);
+  /* Who takes the volume is newer than all that are attached already. */
+  if (conn->turn != 0 && !conn->open.take)
+    return;
+  if (next.turns == 0)
+    next.turns = 1;
+  if (conn->open.counts_turns) {
+    next.turns++;
+    change (core, &next, false);
+    conn->known = core->holder.number;
+  }
+  if (conn->turn != 0)
+    conn->open.turn = next.turns;
+  conn->turn = next.turns;
+}
+
+static bool
+holds (const struct gen_holder *holder, const struct conn *conn)
+{
+  return is_held (holder) && conn->open.client == holder->client &&
+    (conn->open.counts_turns ? conn->turn == holder->turn
+                             : conn->turn <= holder->turn);
+}
+
+/* May CONN write now?  If not, it is on its way to become the holder. */
+bool
+holder_lets_write (struct core *core, struct conn *conn)
+{
+  const struct gen_holder *now = &core->record.holder;
+  struct gen_holder next = *now;
+  bool same = is_held (now) && conn->open.client == now->client;
+
+  if (!holder_counts (core) || conn->open.rollback != 0)
+    return true;
+  if (!conn->placed)
+    place (core, conn);
+  if (holds (now, conn))
+    return true;
+  next.turn = conn->turn;
+  if (next.turns < next.turn)
+    next.turns = next.turn; /* the first one */
+  next.client = conn->open.client;
+  memcpy (next.host, conn->open.host, sizeof next.host);
+  if (!same) {
+    next.since_s = core->wall_s;
+    memcpy (next.fenced, now->host, sizeof next.fenced);
+  }
+  if (!client_replace (core, &next))
+    return false;
+  change (core, &next, true);
+  return false;
+}
+
+static void
+release (struct core *core, const struct conn *conn)
+{
+  struct gen_holder next = core->record.holder;
+
+  /* Its programs have ended, so it may have a newer turn by now. */
+  if (!is_held (&next) || conn->open.client != next.client)
+    return;
+  next.client = 0;
+  memset (next.host, 0, sizeof next.host);
+  change (core, &next, true);
+}
+
+/* What a client that may be served has to wait for; NONE: nothing. */
+enum reason
+holder_admit (struct core *core, struct conn *conn)
+{
+  if (!holder_counts (core))
+    return REASON_NONE;
+  /* Somebody else became the holder before it was accepted. */
+  if (conn->placed && fences (&core->record.holder, &conn->open, conn->turn))
+    conn->placed = false;
+  /* The peer may have given newer turns. */
+  if (!conn->placed && decides (core) && link_can (core, WIRE_CAN_HOLD) &&
+      core->holder.known == 0)
+    return REASON_HOLDER_SAVING;
+  if (!conn->placed)
+    place (core, conn);
+  if (conn->open.take &&
+      (!core_may_serve (core) || !holder_lets_write (core, conn)))
+    return REASON_HOLDER_SAVING;
+  if (conn->open.release)
+    release (core, conn);
+  return core->saving.durable >= core->holder.version &&
+      holder_is_told (core) && is_known (core, conn->known)
+    ? REASON_NONE
+    : REASON_HOLDER_SAVING;
+}
+
+void
+holder_check (const struct core *core)
+{
+  uint32_t i;
+
+  assert (core->holder.sent <= core->holder.number);
+  assert (core->holder.known <= core->holder.sent);
+  if (!holder_counts (core))
+    return;
+  for (i = 0; i < CORE_CONNS_MAX; i++)
+    if (core->conns.list[i].state == CONN_OPEN && core->conns.list[i].placed)
+      assert (!holder_replaces (&core->record.holder, &core->conns.list[i]));
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * holes.h: where there is nothing to compare.
+ */
+#ifndef DUET_CORE_HOLES_H
+#define DUET_CORE_HOLES_H
+
+#include "core.h"
+#include "marks.h"
+
+struct holes {
+  enum {
+    HOLES_OFF,
+    HOLES_NEXT,  /* the next page is to be looked at */
+    HOLES_HERE,  /* this node is asked */
+    HOLES_THERE, /* the peer is */
+  } phase;
+  bool asked; /* by the peer, as its target */
+  uint32_t page;
+  uint64_t ticket; /* of the newest ACT_HOLES */
+  uint64_t since_ms;
+  uint8_t bits[MARKS_PAGE_BYTES];
+};
+
+void holes_start (struct core *core);
+bool holes_wanted (const struct core *core);
+void holes_reset (struct core *core);
+void holes_advance (struct core *core);
+void on_holes_request (struct core *core, const struct wire_frame *frame);
+void on_holes (struct core *core, const struct core_event *event);
+void on_holes_reply (struct core *core, const struct wire_frame *frame,
+                     const uint8_t *payload);
+
+#endif /* DUET_CORE_HOLES_H */

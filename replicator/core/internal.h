@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * internal.h: the core's state as a whole, and what core.c does for the
+ * files around it; theirs alone.
+ *
+ * core-NAME.h has the part of the state that is core-NAME.c's, and what that
+ * file does for others.  docs/architecture.md says what each is for.
+ */
+#ifndef DUET_CORE_INTERNAL_H
+#define DUET_CORE_INTERNAL_H
+
+#include <assert.h>
+
+#include "change.h"
+#include "chunk.h"
+#include "admin.h"
+#include "agree.h"
+#include "alone.h"
+#include "clear.h"
+#include "client.h"
+#include "peer-copy.h"
+#include "disk.h"
+#include "etcd.h"
+#include "flush.h"
+#include "frames.h"
+#include "holder.h"
+#include "holes.h"
+#include "lease.h"
+#include "link.h"
+#include "open.h"
+#include "pause.h"
+#include "resize.h"
+#include "session.h"
+#include "snapshot.h"
+#include "source.h"
+#include "target.h"
+#include "verify.h"
+#include "view.h"
+#include "core.h"
+#include "heartbeat.h"
+#include "marks.h"
+#include "peering.h"
+#include "ranges.h"
+#include "reconnect.h"
+#include "record.h"
+#include "resync.h"
+#include "speed.h"
+
+#define NO_SLOT UINT32_MAX /* of requests, chunks, connections: none */
+
+/* What one file changes is constant for all others.  Tests change all. */
+#ifndef OWNED
+#define OWNED const
+#endif
+
+/* Behind each OWNED part: the file that changes it. */
+struct core {
+  struct core_config config;
+  uint64_t now_ms;
+  uint64_t wall_s;
+  uint64_t random; /* splitmix state, fed by each event */
+  bool started, stopping;
+
+  /* This copy. */
+  OWNED struct gen_record record, previous; /* record.c */
+  OWNED struct saving saving;               /* record.c */
+  OWNED struct change change;               /* change.c */
+  OWNED struct disk disk;                   /* disk.c */
+  OWNED struct copy copy;                   /* peer-copy.c */
+  OWNED uint64_t size; /* resize.c; of the volume, durable: what counts */
+  struct marks *marks;
+
+  /* The peer, and whether this node may serve without it. */
+  OWNED enum link_phase phase;        /* link.c */
+  OWNED uint32_t link;                /* link.c; its number */
+  OWNED struct heartbeat heartbeat;   /* heartbeat.c */
+  OWNED struct reconnect reconnect;   /* reconnect.c */
+  OWNED struct peer peer;             /* peering.c */
+  OWNED struct peering peering;       /* peering.c */
+  OWNED struct switchover switchover; /* agree.c */
+  OWNED struct pause pause;           /* pause.c */
+  OWNED struct alone alone;           /* alone.c */
+  OWNED struct etcd etcd;             /* etcd.c */
+  OWNED struct lease lease;           /* lease.c */
+  OWNED struct holder holder;         /* holder.c */
+  struct this_link this_link;
+  struct wire_hello hello; /* scratch for HELLO and ADOPT */
+
+  /* Data frames. */
+  struct stream stream;
+  struct unacked unacked;
+  OWNED struct target target; /* target.c */
+
+  /* Resync. */
+  OWNED struct resync resync;                 /* resync.c */
+  OWNED struct chunk chunks[CORE_CHUNKS_MAX]; /* chunk.c */
+  OWNED struct speed speed;                   /* speed.c */
+  OWNED struct clearing clearing;             /* clear.c */
+
+  /* Clients. */
+  OWNED struct conns conns;       /* open.c */
+  OWNED struct sessions sessions; /* session.c */
+  OWNED struct requests requests; /* client.c */
+  OWNED struct flush flush;       /* flush.c */
+  struct ranges *ranges;          /* tags: requests, then chunks */
+
+  /* Commands. */
+  OWNED struct admin admin;       /* admin.c */
+  OWNED struct grow grow;         /* resize.c */
+  OWNED struct snapshot snapshot; /* snapshot.c */
+  OWNED uint64_t rollback;        /* rollback.c; noted durably here: to this
+                              snapshot; 0: none */
+  OWNED uint64_t limit;       /* the same; size of the volume; 0: that of its
+                              copies */
+  OWNED struct verify verify; /* verify.c */
+  OWNED struct holes holes;   /* holes.c */
+
+  OWNED struct reported reported; /* view.c */
+  struct core_actions out;
+};
+
+/* B after A, for times that may be UINT64_MAX: never. */
+static inline uint64_t
+core_later (uint64_t a, uint64_t b)
+{
+  return a > UINT64_MAX - b ? UINT64_MAX : a + b;
+}
+
+uint64_t core_random (struct core *core);
+struct core_action *core_emit (struct core *core, enum core_action_type type);
+bool core_room (const struct core *core);
+bool core_settled (const struct core *core);
+bool core_may_serve (const struct core *core);
+bool core_is_primary (const struct core *core);
+bool core_drained (const struct core *core);
+
+#endif /* DUET_CORE_INTERNAL_H */

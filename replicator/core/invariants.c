@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * invariants.c: what the heads of core.c, link.h and client.h say, as
+ * assertions.  For test builds: it looks at everything at each call, but for
+ * the marks of large volumes.
+ */
+#include "admin.h"
+#include "etcd.h"
+#include "holder.h"
+#include "internal.h"
+#include "lease.h"
+#include "pause.h"
+#include "resize.h"
+#include "snapshot.h"
+
+/* The marks of larger volumes take so long that heartbeats would be late. */
+enum { MARKS_CHECKED_MAX = 1024 }; /* regions: 4 GiB of 4 MiB each */
+
+static void
+check_lists (const struct core *core)
+{
+  uint32_t state, slot, prev, listed = 0;
+
+  for (state = R_HELD; state < R_STATES; state++) {
+    prev = NO_SLOT;
+    for (slot = core->requests.lists[state].head; slot != NO_SLOT;
+         slot = core->requests.list[slot].next) {
+      assert (core->requests.list[slot].state == state);
+      assert (core->requests.list[slot].prev == prev);
+      prev = slot;
+      listed++;
+      assert (listed <= CORE_REQUESTS_MAX);
+    }
+    assert (core->requests.lists[state].tail == prev);
+  }
+  assert (listed == core->requests.used);
+}
+
+static void
+check_request (const struct core *core, uint32_t slot)
+{
+  const struct request *r = &core->requests.list[slot];
+  bool write = r->kind != REQ_READ && r->kind != REQ_FLUSH;
+  bool holds = r->state == R_MARKING || r->state == R_READY ||
+    r->state == R_RUNNING;
+
+  assert (core->conns.list[r->conn].state == CONN_OPEN ||
+          core->conns.list[r->conn].state == CONN_ENDED);
+  assert (r->offset + r->length <= core->size);
+  assert (ranges_entered (core->ranges, slot) ==
+          (holds || r->state == R_LOCKING));
+  if (holds)
+    assert (ranges_held (core->ranges, slot));
+  assert (r->used == (holds && write));
+  /* I5: the region bit is durable before the data. */
+  if (write && (r->state == R_READY || r->state == R_RUNNING))
+    assert (marks_durable (core->marks, r->offset, r->length));
+  if (r->local_out || r->peer_needed)
+    assert (r->state == R_RUNNING);
+  /* An earlier role can have left a request at this node's disk, but none that
+   * waits for the peer.
+   */
+  if (r->peer_needed)
+    assert (core->phase == LINK_DECIDED && core_is_primary (core));
+}
+
+static void
+check_counts (const struct core *core)
+{
+  uint32_t i, used = 0, opening = 0, requests = 0, writes = 0;
+
+  for (i = 0; i < CORE_CONNS_MAX; i++) {
+    used += core->conns.list[i].state != CONN_FREE;
+    opening += core->conns.list[i].state == CONN_OPENING;
+    requests += core->conns.list[i].state != CONN_FREE
+      ? core->conns.list[i].requests
+      : 0;
+  }
+  assert (used == core->conns.used);
+  assert (opening == core->conns.opening);
+  assert (requests == core->requests.used);
+  for (i = 0; i < CORE_REQUESTS_MAX; i++)
+    writes += core->requests.list[i].state != R_FREE &&
+      core->requests.list[i].kind != REQ_READ &&
+      core->requests.list[i].kind != REQ_FLUSH;
+  assert (writes == core->requests.writes);
+}
+
+static void
+check_requests (const struct core *core)
+{
+  uint32_t i, local = 0;
+
+  for (i = 0; i < CORE_REQUESTS_MAX; i++)
+    if (core->requests.list[i].state != R_FREE) {
+      check_request (core, i);
+      local += core->requests.list[i].local_out;
+    }
+  assert (local == core->requests.local);
+}
+
+static void
+check_link (const struct core *core)
+{
+  if (core->phase != LINK_DECIDED) {
+    assert (core->peering.relation == REL_NONE);
+    assert (core->resync.phase == SYNC_OFF);
+    assert (core->peering.switching == SWITCH_NONE);
+    assert (core->unacked.count == 0);
+  }
+  /* Between hello and decision, no request is at the disk. */
+  if (core->phase == LINK_HELLO)
+    assert (core->requests.local == 0);
+  assert (core->stream.acked_seq <= core->stream.tx_seq);
+  assert (core->target.reply_seq <= core->target.applied_seq);
+  assert (core->target.hard_seq <= core->target.applied_seq);
+  assert (core->target.ack_seq <= core->target.hard_seq);
+  assert (core->unacked.seen <= core->unacked.count);
+  assert (core->flush.done <= core->flush.asked);
+  assert (core->flush.safe <= core->flush.wrote);
+  assert (core->target.applied_seq <= core->target.named_seq);
+  assert (core->target.named_seq <= core->target.rx_seq);
+  if (core->peering.relation == REL_SYNC ||
+      core->peering.relation == REL_TARGET)
+    assert (core->record.data != DATA_BLANK ||
+            core->peering.relation == REL_TARGET);
+}
+
+static void
+check_generation (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  record_check (record);
+  /* A failed copy stays failed, and its node grants no switchover. */
+  if (core->disk.failed) {
+    assert (record->data == DATA_FAILED || record->data == DATA_BLANK);
+    assert (core->peering.switching != SWITCH_GRANTING);
+  }
+  assert (core->saving.durable <= core->saving.version);
+  assert (core->saving.binding <= core->saving.version);
+  /* While the link is paused, this node is solo or outdated, or it is about to
+   * go on alone because the peer has failed.
+   */
+  if (core->pause.here && !pause_fits (core))
+    assert (admin_pauses (core) || core->stopping || core->alone.consent);
+  if (core->pause.here && core->phase == LINK_DECIDED)
+    assert (core->this_link.resigning == RESIGN_REPORTED);
+  if (core_may_serve (core)) {
+    /* I2, I7 */
+    assert (record->data == DATA_CURRENT);
+    assert (!record->outdated);
+    assert (core_is_primary (core));
+    assert (core_settled (core) && core_synced (core));
+    assert (!record->both || core->peering.relation == REL_SYNC);
+    assert (!record->both || !record->possibly_outdated);
+    assert (lease_holds (core));
+  }
+}
+
+void
+core_check (const struct core *core)
+{
+  check_lists (core);
+  check_counts (core);
+  check_requests (core);
+  check_link (core);
+  check_generation (core);
+  resize_check (core);
+  snapshot_check (core);
+  holder_check (core);
+  lease_check (core);
+  etcd_check (core);
+  ranges_check (core->ranges);
+  if (marks_regions (core->marks) <= MARKS_CHECKED_MAX)
+    marks_check (core->marks);
+}

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * lease.c: arbiter=etcd: how long a primary of two members may serve
+ * without an answer from its backup, and how long a backup waits before it
+ * takes over.
+ *
+ * The primary counts lease_ms from the moment at which it sent a ping that was
+ * answered.  The backup counts grace_ms, which is longer, from the moment at
+ * which it answered.  So the primary has stopped before the backup serves,
+ * whatever happens to the frames in between (I2, I3).
+ *
+ * The backup need not wait if the primary has resigned: by a goodbye, a hello
+ * on a new link, a granted switchover, or by closing the connection.  A node
+ * resigns before it closes a link.  This assumes that only the nodes reset
+ * their connection.
+ *
+ * Time is CLOCK_BOOTTIME.  A virtual machine that was paused must have its
+ * clock set forward when it continues.
+ */
+#include "internal.h"
+#include "lease.h"
+
+/* Constant for the others only, as the record (record.c). */
+static struct lease *
+own (struct core *core)
+{
+  return (struct lease *) &core->lease;
+}
+
+bool
+core_by_etcd (const struct core *core)
+{
+  return core->config.arbiter == ARBITER_ETCD;
+}
+
+/* ----------------------------------------------------- the primary's side */
+
+/* A new link begins: answers to earlier pings grant nothing. */
+void
+lease_reset (struct core *core)
+{
+  own (core)->ends_ms = 0;
+  own (core)->closing = false;
+  own (core)->first_ping = core->heartbeat.ping_token + 1;
+}
+
+void
+lease_pinged (struct core *core)
+{
+  own (core)->pinged_ms[core->heartbeat.ping_token % CORE_PINGS] = core->now_ms;
+}
+
+/* The answer to ping TOKEN of this link has come. */
+void
+lease_answered (struct core *core, uint64_t token)
+{
+  uint64_t ends_ms;
+
+  if (!core_by_etcd (core) || core->lease.closing ||
+      token < core->lease.first_ping ||
+      core->heartbeat.ping_token - token >= CORE_PINGS)
+    return;
+  ends_ms = core_later (core->lease.pinged_ms[token % CORE_PINGS],
+                        core->config.lease_ms);
+  if (ends_ms > core->lease.ends_ms)
+    own (core)->ends_ms = ends_ms;
+}
+
+/* The link is about to be closed.  The peer may conclude from that that this
+ * node has given up its lease, so the lease has to end before.
+ */
+void
+on_link_closing (struct core *core, const struct core_event *event)
+{
+  if (core->phase == LINK_NONE || event->link != core->link)
+    return;
+  own (core)->ends_ms = 0;
+  own (core)->closing = true;
+}
+
+/* ------------------------------------------------------ the backup's side */
+
+/* A ping is answered now: the peer may serve by it. */
+void
+lease_grant (struct core *core)
+{
+  own (core)->granted_ms = core->now_ms;
+  own (core)->peer_resigned = false;
+}
+
+/* The peer has given up its right to serve, whatever was granted. */
+void
+lease_resigned (struct core *core)
+{
+  own (core)->peer_resigned = true;
+}
+
+/* The time from which on the peer has no lease.  If this node has resigned, it
+ * gives the peer the whole time in any case.
+ */
+uint64_t
+lease_free_ms (const struct core *core)
+{
+  return core->lease.peer_resigned && !core->record.outdated
+    ? 0
+    : core_later (core->lease.granted_ms, core->config.grace_ms);
+}
+
+/* ------------------------------------------------------------------- both */
+
+/* Has this node taken over, but not served yet? */
+static bool
+took_over (const struct core *core)
+{
+  return core->record.history_count > 0 && !core->record.both &&
+    core->record.history[0].kind == GEN_TAKEOVER && !core->record.answered;
+}
+
+/* The peer is the target of this node.  So its lease had ended at the
+ * handshake, and it serves no client, although its pings are answered.
+ */
+static bool
+peer_is_target (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE;
+}
+
+/* May this node serve, as far as both leases are concerned?  A solo node needs
+ * no lease, because only it can create the next generation.
+ */
+bool
+lease_holds (const struct core *core)
+{
+  if (!core_by_etcd (core))
+    return true;
+  if (core->record.both)
+    return core->now_ms < core->lease.ends_ms;
+  return !took_over (core) || peer_is_target (core) ||
+    core->now_ms >= lease_free_ms (core);
+}
+
+uint64_t
+lease_left_ms (const struct core *core)
+{
+  return core->now_ms < core->lease.ends_ms ? core->lease.ends_ms - core->now_ms
+                                            : 0;
+}
+
+uint64_t
+lease_wait_ms (const struct core *core)
+{
+  uint64_t free_ms = lease_free_ms (core);
+
+  return core_by_etcd (core) && core->now_ms < free_ms ? free_ms - core->now_ms
+                                                       : 0;
+}
+
+uint64_t
+lease_deadline (const struct core *core)
+{
+  return core_by_etcd (core) && took_over (core) && !peer_is_target (core) &&
+      lease_free_ms (core) > core->now_ms
+    ? lease_free_ms (core)
+    : UINT64_MAX;
+}
+
+void
+lease_check (const struct core *core)
+{
+  uint64_t newest_ms = 0;
+  unsigned i;
+
+  assert (core_by_etcd (core) || core->lease.ends_ms == 0);
+  if (core->phase != LINK_DECIDED)
+    assert (core->lease.ends_ms == 0);
+  for (i = 0; i < CORE_PINGS; i++)
+    if (core->lease.pinged_ms[i] > newest_ms)
+      newest_ms = core->lease.pinged_ms[i];
+  assert (newest_ms <= core->now_ms);
+  if (core->lease.ends_ms != 0)
+    assert (core->lease.ends_ms <=
+            core_later (newest_ms, core->config.lease_ms));
+  assert (core->lease.granted_ms <= core->now_ms);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * lease.h: arbiter=etcd: how long a primary may serve, a backup must wait.
+ */
+#ifndef DUET_CORE_LEASE_H
+#define DUET_CORE_LEASE_H
+
+#include "core.h"
+
+struct lease {
+  uint64_t ends_ms;               /* this node's right as primary of two */
+  bool closing;                   /* this link grants nothing any more */
+  uint64_t first_ping;            /* of this link */
+  uint64_t pinged_ms[CORE_PINGS]; /* by token, when it was sent */
+  uint64_t granted_ms;            /* newest ping answered, or start */
+  bool peer_resigned;             /* since then: it has no right any more */
+};
+
+bool core_by_etcd (const struct core *core);
+void on_link_closing (struct core *core, const struct core_event *event);
+void lease_reset (struct core *core);
+void lease_pinged (struct core *core);
+void lease_answered (struct core *core, uint64_t token);
+void lease_grant (struct core *core);
+void lease_resigned (struct core *core);
+uint64_t lease_free_ms (const struct core *core);
+bool lease_holds (const struct core *core);
+uint64_t lease_left_ms (const struct core *core);
+uint64_t lease_wait_ms (const struct core *core);
+uint64_t lease_deadline (const struct core *core);
+void lease_check (const struct core *core);
+
+#endif /* DUET_CORE_LEASE_H */

@@ -1,0 +1,531 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resize.c: the copies of the volume grow.  They never shrink.  After a
+ * rollback, the volume can be smaller than its copies (rollback.c); then a
+ * resize only has to raise this limit.
+ *
+ * A node grows in three steps, each durable before the next begins:
+ *
+ *   noting   the superblock says that the data file may be longer (grow_to)
+ *   making   the data file gets its length, the region map its pages (ACT_GROW)
+ *   saving   the superblock has the new size
+ *
+ * Clients get the new size after the last step (core->size).  If
+ * the node crashes before that, it shortens the file when it is started again.
+ *
+ * On a pair, the primary does the steps that can be undone, then the backup
+ * does all three, then the primary does the last one:
+ *
+ *   primary: noting, making                                     saving
+ *                          |--resize-->                --resized-->| |
+ *   backup:                            noting, making, saving        |
+ *                                                      <--resized----+
+ *
+ * So the size that a primary of two members shows is durable on both, and a
+ * disk that is too small is found before either size has changed.  If the link
+ * is lost, the backup continues: a larger copy does no harm.
+ *
+ * If two copies of a volume differ in size when they meet, they drop the link,
+ * and the smaller one grows first (resize_meet).  So two members always have
+ * the same size, and no write is acknowledged behind the end of a member's
+ * copy.  A solo node may acknowledge such a write, because then the other copy
+ * is outdated by its generation.
+ */
+#include <errno.h>
+
+#include "admin.h"
+#include "client.h"
+#include "internal.h"
+#include "link.h"
+#include "pause.h"
+#include "resize.h"
+#include "rollback.h"
+#include "snapshot.h"
+
+enum { RETRY_MS = 10000 }; /* between growths that fail, to meet a peer */
+
+uint64_t
+core_size (const struct core *core)
+{
+  return core->limit != 0 && core->limit < core->size ? core->limit
+                                                      : core->size;
+}
+
+/* Constant for the others only, as the record (record.c). */
+static struct grow *
+own (struct core *core)
+{
+  return (struct grow *) &core->grow;
+}
+
+/* This size is durable here, and on every other copy that has to have what
+ * clients write.
+ */
+void
+resize_publish (struct core *core)
+{
+  *(uint64_t *) &core->size = core->record.size; /* see own () */
+}
+
+/* Is this copy growing, or is a failed attempt being undone? */
+bool
+resize_runs (const struct core *core)
+{
+  return core->grow.phase != GROW_OFF;
+}
+
+static bool
+asked_here (const struct core *core)
+{
+  return core->grow.cause == GROW_BY_OPERATOR;
+}
+
+static void
+end_view (struct core *core, enum reason why)
+{
+  struct core_resize *view = &own (core)->view;
+
+  if (!view->active)
+    return;
+  view->active = false;
+  view->ended = why;
+}
+
+static void
+emit_grow (struct core *core, uint64_t size)
+{
+  own (core)->begun_ms = core->now_ms;
+  core_emit (core, ACT_GROW)->length = size;
+}
+
+/* The copy does not grow: undo what was done. */
+static void
+undo (struct core *core)
+{
+  struct grow *grow = own (core);
+
+  marks_free (grow->room);
+  grow->room = NULL;
+  if (core->disk.failed)
+    grow->phase = GROW_OFF; /* the next start shortens the file */
+  else {
+    grow->phase = GROW_UNDOING;
+    emit_grow (core, core->record.size);
+  }
+}
+
+static void
+begin (struct core *core, enum grow_cause cause, uint64_t to)
+{
+  struct grow *grow = own (core);
+
+  assert (grow->phase == GROW_OFF && grow->room == NULL);
+  grow->phase = GROW_NOTING;
+  grow->cause = cause;
+  grow->to = to;
+  grow->link = core->link;
+  record_grow (core, to);
+  grow->version = core->saving.version;
+}
+
+/* Both files are ready: record the new size. */
+static void
+save (struct core *core)
+{
+  struct grow *grow = own (core);
+
+  marks_grow (core->marks, grow->room);
+  grow->room = NULL;
+  record_grown (core, grow->to);
+  grow->version = core->saving.version;
+  grow->phase = GROW_SAVING;
+}
+
+/* ------------------------------------------------------------- the answer */
+
+static bool
+link_stays (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->link == core->grow.link &&
+    core->peering.relation == REL_SYNC;
+}
+
+static void
+tell_peer (struct core *core, enum wire_resized result, uint64_t bytes)
+{
+  struct core_action *action = link_send (core, WIRE_RESIZED);
+
+  action->frame.arg = result;
+  action->frame.offset = bytes;
+}
+
+static enum wire_resized
+result_of (int error, uint64_t bytes)
+{
+  if (error == 0)
+    return WIRE_RESIZED_DONE;
+  if (error == ENOSPC && bytes > 0)
+    return WIRE_RESIZED_SMALL;
+  if (error == ENOSPC || error == EFBIG || error == EDQUOT)
+    return WIRE_RESIZED_SPACE;
+  return error == E2BIG ? WIRE_RESIZED_MAP : WIRE_RESIZED_ERROR;
+}
+
+/* Why a copy cannot grow, this node's or the peer's. */
+static enum reason
+why_not (uint64_t result, bool here)
+{
+  switch (result) {
+  case WIRE_RESIZED_SMALL:
+    return here ? REASON_DISK_SMALL_HERE : REASON_DISK_SMALL_THERE;
+  case WIRE_RESIZED_SPACE:
+    return here ? REASON_FILES_FULL_HERE : REASON_FILES_FULL_THERE;
+  case WIRE_RESIZED_MAP: return REASON_REGION_SMALL;
+  default: return here ? REASON_DISK_ERROR_HERE : REASON_DISK_ERROR_THERE;
+  }
+}
+
+/* ---------------------------------------------------------- the operator */
+
+static enum reason
+no_partner (const struct core *core)
+{
+  enum reason why = admin_out_of_sync (core);
+
+  if (core->pause.here || core->pause.there)
+    return pause_reason (core);
+  if (core->phase != LINK_DECIDED)
+    return REASON_RESIZE_NO_PEER;
+  if (why != REASON_NONE)
+    return why;
+  if (core->peering.relation != REL_SYNC)
+    return REASON_RESIZE_CREATING;
+  if (core->record.primary == 0)
+    return REASON_NO_PRIMARY;
+  return core_is_primary (core) ? REASON_NONE : REASON_NOT_PRIMARY;
+}
+
+static enum reason
+not_between (const struct core *core)
+{
+  if (core->resync.phase != SYNC_OFF)
+    return REASON_RESIZE_RECONCILING;
+  if (core->verify.view.active)
+    return REASON_RESIZE_VERIFY;
+  if (admin_changes (core) || core->this_link.resign_asked || core->stopping)
+    return REASON_RESIZE_CHANGE_RUNS;
+  return REASON_NONE;
+}
+
+/* The copies are large enough, but a rollback has limited the volume to a part
+ * of them.  Behind that are zeros, since no client can write there.
+ */
+static void
+raise_limit (struct core *core)
+{
+  const struct grow *grow = &core->grow;
+
+  if (core_size (core) == grow->view.to_bytes)
+    end_view (core, REASON_NONE);
+  else if (grow->raised)
+    end_view (core,
+              core->snapshot.why != REASON_NONE ? core->snapshot.why
+                                                : REASON_NOT_SERVING);
+  else {
+    own (core)->raised = true;
+    snapshot_begin (core, WIRE_SNAPSHOT_ROLLBACK, core->rollback, false);
+    snapshot_set_size (core, grow->view.to_bytes);
+    snapshot_advance (core);
+  }
+}
+
+/* Returns NONE if the growth has begun.  It continues by itself. */
+enum reason
+resize_begin (struct core *core, const struct core_command *wanted)
+{
+  enum reason why;
+
+  if (resize_runs (core))
+    return REASON_RESIZE_RUNS;
+  if (core->disk.failed || core->record.data == DATA_FAILED)
+    return REASON_STORE_FAILED;
+  if (wanted->size == core_size (core))
+    return REASON_RESIZE_SAME;
+  if (wanted->size < core_size (core))
+    return REASON_RESIZE_SMALLER;
+  if (wanted->size > INT64_MAX)
+    return REASON_RESIZE_TOO_LARGE;
+  why = rollback_reason (core);
+  if (why == REASON_NONE)
+    why = no_partner (core);
+  if (why == REASON_NONE)
+    why = not_between (core);
+  if (why != REASON_NONE)
+    return why;
+  own (core)->view = (struct core_resize){
+    .active = true,
+    .started_ms = core->now_ms,
+    .from_bytes = core_size (core),
+    .to_bytes = wanted->size,
+  };
+  own (core)->raised = false;
+  if (wanted->size > core->size)
+    begin (core, GROW_BY_OPERATOR, wanted->size);
+  else if (!snapshot_runs (core))
+    raise_limit (core);
+  return REASON_NONE;
+}
+
+/* ------------------------------------------------------------- by message */
+
+/* The files of the primary are ready, and it waits for this copy.  This copy
+ * may still be undoing a failed attempt.
+ */
+void
+on_resize (struct core *core, uint64_t to)
+{
+  if (core->peering.relation != REL_SYNC || core_is_primary (core) ||
+      core->record.primary == 0 || to <= core->record.size || to > INT64_MAX ||
+      core->grow.wanted != 0) {
+    link_error (core, REASON_BAD_SIZE);
+    return;
+  }
+  own (core)->wanted = to;
+}
+
+/* The new size is durable on the primary too. */
+static void
+primary_has_grown (struct core *core, uint64_t result, uint64_t bytes)
+{
+  if (core->peering.relation != REL_SYNC || result != WIRE_RESIZED_DONE ||
+      bytes > core->size || bytes < core->peer.hello.record.size)
+    link_error (core, REASON_BAD_SIZE);
+  else
+    peer_grown (core, bytes);
+}
+
+void
+on_resized (struct core *core, uint64_t result, uint64_t bytes)
+{
+  struct grow *grow = own (core);
+
+  /* This node's store has failed, and the peer does not know that yet. */
+  if (core->disk.failed)
+    return;
+  if (!core_is_primary (core)) {
+    primary_has_grown (core, result, bytes);
+    return;
+  }
+  if (grow->phase != GROW_ASKED || !link_stays (core) ||
+      (result == WIRE_RESIZED_DONE && bytes != grow->to)) {
+    link_error (core, REASON_BAD_GROWTH);
+    return;
+  }
+  if (result == WIRE_RESIZED_DONE) {
+    peer_grown (core, bytes);
+    save (core);
+    return;
+  }
+  grow->view.disk_bytes = result == WIRE_RESIZED_SMALL ? bytes : 0;
+  end_view (core, why_not (result, false));
+  undo (core);
+}
+
+/* -------------------------------------------------------- at a handshake */
+
+/* The two copies never get the same size.  May this node go on without the
+ * peer?  Yes, if it has the newer copy or was the primary.
+ */
+static bool
+may_go_on (const struct core *core, enum gen_verdict verdict)
+{
+  return verdict == GEN_SOURCE || verdict == GEN_DIVERGED ||
+    verdict == GEN_ADOPT_MINE ||
+    (verdict == GEN_SYNC && core_is_primary (core));
+}
+
+/* If the copies differ in size, the smaller one grows before the handshake
+ * continues.  Returns true if the link was dropped for that.
+ */
+bool
+resize_meet (struct core *core, enum gen_verdict verdict)
+{
+  struct grow *grow = own (core);
+  uint64_t peer_size = core->peer.hello.record.size;
+  bool smaller = core->record.size < peer_size;
+  bool again = grow->met == peer_size;
+
+  if (verdict >= GEN_REFUSE_VOLUME)
+    return false;
+  grow->met = 0;
+  if (peer_size == core->record.size)
+    return false;
+  grow->met = peer_size;
+  if (smaller && core->now_ms >= grow->retry_ms)
+    begin (core, GROW_TO_MEET, peer_size);
+  if (again) {
+    reconnect_refused (core, !may_go_on (core, verdict));
+    peer_refused (core,
+                  !smaller                        ? REASON_SMALLER_THERE
+                    : grow->failed != REASON_NONE ? grow->failed
+                                                  : REASON_SMALLER_HERE);
+  }
+  link_drop_now (core, smaller ? REASON_SMALLER_HERE : REASON_SMALLER_THERE);
+  return true;
+}
+
+/* Has this copy been growing for so long that the peer should not wait? */
+bool
+resize_is_long (const struct core *core)
+{
+  return core->grow.phase == GROW_MAKING &&
+    core->now_ms - core->grow.begun_ms >= core->config.dead_ms / 2;
+}
+
+/* A resize by the administrator needs the backup, so it is given up.  A copy
+ * that grows for its peer continues.
+ */
+void
+resize_link_lost (struct core *core)
+{
+  struct grow *grow = own (core);
+
+  grow->wanted = 0;
+  if (!resize_runs (core) || !asked_here (core) || grow->phase == GROW_SAVING ||
+      grow->phase == GROW_UNDOING)
+    return;
+  end_view (core, REASON_RESIZE_LINK_LOST);
+  if (grow->phase == GROW_MAKING)
+    grow->cause = GROW_FOR_NOTHING;
+  else
+    undo (core);
+}
+
+/* ---------------------------------------------------------------- advance */
+
+static void
+grow_failed (struct core *core, int error, uint64_t bytes)
+{
+  struct grow *grow = own (core);
+  enum wire_resized result = result_of (error, bytes);
+
+  if (grow->cause == GROW_BY_PEER && link_stays (core) && !core->disk.failed)
+    tell_peer (core, result, bytes);
+  if (grow->cause == GROW_TO_MEET) {
+    grow->failed = why_not (result, true);
+    grow->retry_ms = core->now_ms + RETRY_MS;
+    if (core->phase == LINK_NONE)
+      peer_refused (core, grow->failed);
+  }
+  grow->view.disk_bytes = result == WIRE_RESIZED_SMALL ? bytes : 0;
+  end_view (core, why_not (result, true));
+  undo (core);
+}
+
+void
+on_grown (struct core *core, const struct core_event *event)
+{
+  struct grow *grow = own (core);
+
+  assert (grow->phase == GROW_MAKING || grow->phase == GROW_UNDOING);
+  assert (grow->room == NULL);
+  if (grow->phase == GROW_UNDOING) {
+    marks_free (event->room);
+    grow->phase = GROW_OFF;
+    if (event->error == 0)
+      record_grow_undone (core);
+    return;
+  }
+  grow->room = event->room;
+  if (event->error != 0)
+    grow_failed (core, event->error, event->bytes);
+  else if (grow->cause == GROW_FOR_NOTHING || core->disk.failed) {
+    end_view (core, REASON_STORE_FAILED);
+    undo (core);
+  }
+  else if (asked_here (core))
+    grow->phase = GROW_MADE;
+  else
+    save (core);
+}
+
+/* The new size is durable on all copies that need it. */
+static void
+finish (struct core *core)
+{
+  struct grow *grow = own (core);
+
+  resize_publish (core);
+  grow->phase = GROW_OFF;
+  grow->failed = REASON_NONE;
+  grow->retry_ms = 0;
+  if ((grow->cause == GROW_BY_PEER || asked_here (core)) && link_stays (core))
+    tell_peer (core, WIRE_RESIZED_DONE, core->size);
+  if (grow->cause == GROW_TO_MEET && core->phase == LINK_NONE) {
+    peer_refused (core, REASON_NONE);
+    reconnect_now (core);
+  }
+  if (core->limit == 0)
+    end_view (core, REASON_NONE);
+  /* A proxy reconnects at once, and gets the new size. */
+  client_end (core, false, ESHUTDOWN);
+}
+
+void
+resize_advance (struct core *core)
+{
+  struct grow *grow = own (core);
+
+  if (core->disk.failed && resize_runs (core) && grow->phase != GROW_MAKING &&
+      grow->phase != GROW_UNDOING) {
+    end_view (core, REASON_STORE_FAILED);
+    undo (core);
+  }
+  if (grow->phase == GROW_OFF && grow->wanted != 0 && !core->disk.failed) {
+    begin (core, GROW_BY_PEER, grow->wanted);
+    grow->wanted = 0;
+  }
+  if (grow->phase == GROW_NOTING && core->saving.durable >= grow->version) {
+    grow->phase = GROW_MAKING;
+    emit_grow (core, grow->to);
+  }
+  if (grow->phase == GROW_MADE) {
+    grow->phase = GROW_ASKED;
+    link_send (core, WIRE_RESIZE)->frame.arg = grow->to;
+  }
+  if (grow->phase == GROW_SAVING && core->saving.durable >= grow->version)
+    finish (core);
+  if (grow->phase == GROW_OFF && grow->view.active && !snapshot_runs (core))
+    raise_limit (core);
+}
+
+/* ------------------------------------------------------------- what holds */
+
+void
+resize_check (const struct core *core)
+{
+  const struct grow *grow = &core->grow;
+  const struct gen_record *record = &core->record;
+  uint64_t there = core->peer.hello.record.size;
+
+  assert (core->size <= record->size);
+  assert (marks_size (core->marks) == record->size);
+  assert (record->grow_to == 0 || record->grow_to > record->size);
+  if (record->size > core->size)
+    assert (grow->phase == GROW_SAVING || core->disk.failed);
+  if (grow->phase == GROW_MADE || grow->phase == GROW_ASKED)
+    assert (asked_here (core) && link_stays (core) && core_is_primary (core));
+  if (grow->room != NULL)
+    assert (grow->phase == GROW_MADE || grow->phase == GROW_ASKED);
+  if (core->phase == LINK_HELLO)
+    assert (!resize_runs (core) && core->size == record->size);
+  if (core->phase != LINK_DECIDED)
+    return;
+  /* Two linked copies have the same size, but a backup may have grown already.
+   */
+  if (core->peering.relation == REL_SYNC && core_is_primary (core))
+    assert (core->size <= there);
+  if (core->peering.relation == REL_SOURCE ||
+      core->peering.relation == REL_TARGET)
+    assert (record->size == there);
+}

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * rollback.c: during a rollback to a snapshot, the volume is served only
+ * to the client that writes the snapshot back.
+ *
+ * That client or a node may fail in the middle.  So both nodes durably record
+ * the snapshot before the first write and until after the last one
+ * (WIRE_SNAPSHOT_ROLLBACK, an operation of snapshot.c).  Only another
+ * rollback or a command of the operator ends this state.  The primary's record
+ * is valid: a peer that was away is corrected before it becomes a member.
+ *
+ * The end of a rollback also records the size that the volume had at the time
+ * of the snapshot (core->limit).  The copies stay as large as they are, because
+ * the nodes of a pair compare their sizes when they meet, and the smaller one
+ * grows.
+ */
+#include "agree.h"
+#include "internal.h"
+#include "rollback.h"
+#include "snapshot.h"
+
+/* The snapshot and the size that this node has recorded durably; 0: none. */
+void
+rollback_note (struct core *core, uint64_t id, uint64_t limit)
+{
+  *(uint64_t *) &core->rollback = id; /* constant for the others only */
+  *(uint64_t *) &core->limit = limit;
+}
+
+static bool
+is_writing (const struct core *core)
+{
+  for (uint32_t i = 0; i < CORE_CONNS_MAX; i++)
+    if (core->conns.list[i].state == CONN_OPEN &&
+        core->conns.list[i].open.rollback != 0)
+      return true;
+  return false;
+}
+
+/* Why no client is served; NONE: they are. */
+enum reason
+rollback_reason (const struct core *core)
+{
+  if (core->rollback == 0)
+    return REASON_NONE;
+  return is_writing (core) ? REASON_ROLLBACK_RUNS : REASON_ROLLBACK_INTERRUPTED;
+}
+
+/* Why this client is not. */
+enum reason
+rollback_bars (const struct core *core, const struct core_open *open)
+{
+  if (open->rollback == core->rollback)
+    return REASON_NONE;
+  return core->rollback == 0 || open->rollback != 0 ? REASON_ROLLBACK_OTHER
+                                                    : rollback_reason (core);
+}
+
+void
+on_peers_rollback (struct core *core, uint64_t id, uint64_t limit)
+{
+  core->this_link.rollback_heard = true;
+  core->this_link.rollback = id;
+  core->this_link.limit = limit;
+}
+
+/* Whatever came of it at the peer: it is not told again and again. */
+void
+rollback_told (struct core *core)
+{
+  core->this_link.rollback = core->rollback;
+  core->this_link.limit = core->limit;
+}
+
+static bool
+is_same_there (const struct core *core)
+{
+  return core->this_link.rollback == core->rollback &&
+    core->this_link.limit == core->limit;
+}
+
+/* Does the peer know?  One of an older release never does. */
+bool
+rollback_is_told (const struct core *core)
+{
+  if (core->rollback == 0 && !link_can (core, WIRE_CAN_SNAPSHOT))
+    return true; /* it shows clients the whole copy, which does no harm */
+  return (core->rollback == 0 && core->limit == 0) ||
+    (core->this_link.rollback_heard && is_same_there (core));
+}
+
+/* What this node has noted is right: nobody else may serve. */
+bool
+rollback_decides (const struct core *core)
+{
+  if (!core_is_primary (core) || core->record.data != DATA_CURRENT ||
+      core->record.outdated)
+    return false;
+  return core->record.both
+    ? core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC
+    : core->peering.relation != REL_TARGET;
+}
+
+/* Tell the peer, also that it is over. */
+void
+rollback_advance (struct core *core)
+{
+  enum relation relation = core->peering.relation;
+
+  if (core->phase == LINK_DECIDED && rollback_decides (core) &&
+      (relation == REL_SYNC || relation == REL_SOURCE) &&
+      link_can (core, WIRE_CAN_SNAPSHOT) && core->this_link.rollback_heard &&
+      !is_same_there (core) && !snapshot_runs (core))
+    snapshot_begin (core, WIRE_SNAPSHOT_ROLLBACK, core->rollback, false);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * rollback.h: a volume on its way back to a snapshot.
+ */
+#ifndef DUET_CORE_ROLLBACK_H
+#define DUET_CORE_ROLLBACK_H
+
+#include "core.h"
+
+void rollback_note (struct core *core, uint64_t id, uint64_t limit);
+enum reason rollback_reason (const struct core *core);
+enum reason rollback_bars (const struct core *core,
+                           const struct core_open *open);
+bool rollback_is_told (const struct core *core);
+bool rollback_decides (const struct core *core);
+void on_peers_rollback (struct core *core, uint64_t id, uint64_t limit);
+void rollback_told (struct core *core);
+void rollback_advance (struct core *core);
+
+#endif /* DUET_CORE_ROLLBACK_H */

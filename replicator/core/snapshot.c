@@ -1,0 +1,617 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot.c: a snapshot has the same content on both copies.
+ *
+ * The primary starts no write until all running writes are over, so both copies
+ * are equal.  Then its store creates the snapshot, and the backup is told to do
+ * the same.  This message is sent in order with the data frames, so it arrives
+ * at the same moment of the data.  Writes continue when this node's store has
+ * the snapshot.  The command ends when both have it.
+ *
+ *   waiting   for a resize, a reconcile or a switchover to end
+ *   holding   no write begins; running ones end
+ *   running   both stores create the snapshot
+ *   asked     on a backup: the primary does this for the operator here
+ *
+ * If either store fails, or the link is lost meanwhile, the snapshot is deleted
+ * on both: the peer may serve by then, and this copy may be outdated.  A
+ * primary without a second member creates it alone.  A rollback is recorded in
+ * the same way (rollback.c).
+ *
+ * To delete or release a snapshot, the peer goes first.  If it refuses, for
+ * example because a client reads the snapshot there, nothing has changed.  If
+ * the peer is away, the engine remembers the command and repeats it when both
+ * copies are members again (EV_SNAPSHOT_MISSED).
+ *
+ * The core knows a snapshot only by its number, which is never used again.  The
+ * engine has its name.
+ */
+#include <errno.h>
+
+#include "admin.h"
+#include "agree.h"
+#include "client.h"
+#include "internal.h"
+#include "link.h"
+#include "resize.h"
+#include "rollback.h"
+#include "snapshot.h"
+
+/* Constant for the others only, as the record (record.c). */
+static struct snapshot *
+own (struct core *core)
+{
+  return (struct snapshot *) &core->snapshot;
+}
+
+static enum wire_snapshot_result
+result_of (int error)
+{
+  switch (error) {
+  case 0: return WIRE_SNAPSHOT_OK;
+  case EEXIST: return WIRE_SNAPSHOT_EXISTS;
+  case ENOENT: return WIRE_SNAPSHOT_MISSING;
+  case EBUSY:
+  case ETXTBSY: return WIRE_SNAPSHOT_READ;
+  case EMFILE: return WIRE_SNAPSHOT_MANY;
+  case ENOSPC:
+  case EDQUOT: return WIRE_SNAPSHOT_SPACE;
+  default: return WIRE_SNAPSHOT_ERROR;
+  }
+}
+
+static enum reason
+why_not (uint64_t result, bool here)
+{
+  switch (result) {
+  case WIRE_SNAPSHOT_OK: return REASON_NONE;
+  case WIRE_SNAPSHOT_EXISTS:
+    return here ? REASON_SNAPSHOT_EXISTS_HERE : REASON_SNAPSHOT_EXISTS_THERE;
+  case WIRE_SNAPSHOT_MISSING: return REASON_SNAPSHOT_NONE;
+  case WIRE_SNAPSHOT_READ:
+    return here ? REASON_SNAPSHOT_IN_USE : REASON_SNAPSHOT_READ_THERE;
+  case WIRE_SNAPSHOT_MANY: return REASON_SNAPSHOT_TOO_MANY;
+  case WIRE_SNAPSHOT_SPACE:
+    return here ? REASON_SNAPSHOT_FULL_HERE : REASON_SNAPSHOT_FULL_THERE;
+  case WIRE_SNAPSHOT_BUSY: return REASON_SNAPSHOT_BUSY_THERE;
+  case WIRE_SNAPSHOT_NOT_NOW: return REASON_SNAPSHOT_NOT_NOW;
+  default:
+    return here ? REASON_SNAPSHOT_ERROR_HERE : REASON_SNAPSHOT_ERROR_THERE;
+  }
+}
+
+bool
+snapshot_runs (const struct core *core)
+{
+  return core->snapshot.phase != SNAPSHOT_OFF;
+}
+
+/* Do writes have to wait? */
+bool
+snapshot_holds (const struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  return snapshot->phase == SNAPSHOT_HOLDING ||
+    (snapshot->phase == SNAPSHOT_RUNNING && snapshot->here_out &&
+     snapshot->op == WIRE_SNAPSHOT_MAKE);
+}
+
+/* ---------------------------------------------------------------- begin */
+
+/* Returns false if another command is in progress. */
+bool
+snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
+                bool for_peer)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (snapshot_runs (core))
+    return false;
+  *snapshot = (struct snapshot){
+    .phase = SNAPSHOT_WAITING,
+    .op = op,
+    .id = id,
+    .limit = core->limit,
+    .for_peer = for_peer,
+    .deadline_ms = core->now_ms + core->config.dead_ms + CORE_RETRY_MS / 2,
+    .held_ms = snapshot->held_ms,
+  };
+  return true;
+}
+
+void
+snapshot_set_size (struct core *core, uint64_t size)
+{
+  own (core)->limit = size < core->size ? size : 0;
+}
+
+static void
+answer_peer (struct core *core, uint64_t id, uint64_t result)
+{
+  struct core_action *action = link_send (core, WIRE_SNAPSHOT_DONE);
+
+  action->frame.arg = id;
+  action->frame.offset = result;
+  action->frame.length = (uint32_t) core->snapshot.held_ms;
+}
+
+static void
+finish (struct core *core, uint64_t result, enum reason why)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot->phase = SNAPSHOT_OFF;
+  snapshot->why = why;
+  if (snapshot->for_peer && core->phase == LINK_DECIDED &&
+      core->link == snapshot->link && !core->disk.failed)
+    answer_peer (core, snapshot->id, result);
+}
+
+/* ------------------------------------------------------------- may it be? */
+
+static bool
+is_linked (const struct core *core)
+{
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_SYNC ||
+     core->peering.relation == REL_SOURCE ||
+     core->peering.relation == REL_TARGET);
+}
+
+/* The peer is the primary, so it creates the snapshot. */
+static bool
+asks_peer (const struct core *core)
+{
+  return is_linked (core) && !core_is_primary (core) &&
+    core->record.primary != 0 && core->peering.relation != REL_SOURCE;
+}
+
+static enum reason
+no_snapshot (const struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  if (core->disk.failed || core->record.data == DATA_FAILED)
+    return REASON_STORE_FAILED;
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && !rollback_decides (core))
+    return REASON_NOT_SERVING;
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0 &&
+      is_linked (core) && !link_can (core, WIRE_CAN_SNAPSHOT))
+    return REASON_SNAPSHOT_PEER_OLD;
+  if (snapshot->op != WIRE_SNAPSHOT_MAKE)
+    return REASON_NONE;
+  if (core->record.data == DATA_BLANK)
+    return REASON_SNAPSHOT_BLANK;
+  if (is_linked (core) && !link_can (core, WIRE_CAN_SNAPSHOT) &&
+      core->peering.relation != REL_SOURCE)
+    return REASON_SNAPSHOT_PEER_OLD;
+  if (is_linked (core) && core->record.primary == 0)
+    return REASON_NO_PRIMARY;
+  return REASON_NONE;
+}
+
+/* Is a change of the primary or of the members in progress? */
+static enum reason
+role_changes (const struct core *core)
+{
+  return (core->peering.relation == REL_SYNC && admin_changes (core)) ||
+      core->this_link.resign_asked
+    ? REASON_CHANGE_RUNS
+    : REASON_NONE;
+}
+
+/* Why no snapshot can be created now.  If there is no reason, both copies are
+ * equal when no write runs, or only this copy is a member.
+ */
+static enum reason
+no_moment (const struct core *core)
+{
+  if (resize_runs (core))
+    return REASON_GROWING;
+  if (!core_may_serve (core))
+    return REASON_NOT_SERVING;
+  if (core->peering.relation == REL_SYNC && core->resync.phase != SYNC_OFF)
+    return REASON_RECONCILING;
+  return role_changes (core);
+}
+
+/* What has to end first. */
+static enum reason
+not_yet (const struct core *core)
+{
+  switch (core->snapshot.op) {
+  case WIRE_SNAPSHOT_MAKE: return no_moment (core);
+  /* A new primary would replace this record by its own. */
+  case WIRE_SNAPSHOT_ROLLBACK: return role_changes (core);
+  default: return REASON_NONE;
+  }
+}
+
+/* -------------------------------------------------------------- running */
+
+static void
+tell_peer (struct core *core, enum wire_snapshot op)
+{
+  struct snapshot *snapshot = own (core);
+  struct core_action *action = link_send (core, WIRE_SNAPSHOT);
+
+  action->frame.arg = snapshot->id;
+  action->frame.offset = op;
+  action->frame.payload_length = WIRE_SNAPSHOT_LABEL;
+  if (op == WIRE_SNAPSHOT_ROLLBACK)
+    action->frame.seq = snapshot->limit;
+  snapshot->there_out = true;
+  snapshot->link = core->link;
+}
+
+static void
+carry_out (struct core *core, enum wire_snapshot op)
+{
+  struct core_action *action = core_emit (core, ACT_SNAPSHOT);
+
+  action->slot = SNAPSHOT_FOR_ME;
+  action->seq = core->snapshot.id;
+  action->version = op;
+  if (op == WIRE_SNAPSHOT_ROLLBACK)
+    action->length = core->snapshot.limit;
+  own (core)->here_out = true;
+  own (core)->here_ms = core->now_ms;
+}
+
+/* May the peer refuse, so that this node must wait for its answer? */
+static bool
+peer_is_first (const struct snapshot *snapshot)
+{
+  return !snapshot->alone && snapshot->undone == WIRE_SNAPSHOT_OK &&
+    (snapshot->op == WIRE_SNAPSHOT_DELETE ||
+     snapshot->op == WIRE_SNAPSHOT_RELEASE);
+}
+
+/* Does the peer have to do the same? */
+static bool
+wants_peer (const struct core *core)
+{
+  return is_linked (core) && link_can (core, WIRE_CAN_SNAPSHOT) &&
+    (core->snapshot.op != WIRE_SNAPSHOT_MAKE ||
+     core->peering.relation == REL_SYNC);
+}
+
+static void
+run (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot->phase = SNAPSHOT_RUNNING;
+  snapshot->deadline_ms = core->now_ms + core->config.dead_ms;
+  snapshot->here = snapshot->there = WIRE_SNAPSHOT_OK;
+  snapshot->alone = !wants_peer (core);
+  if (!snapshot->alone)
+    tell_peer (core, snapshot->op);
+  snapshot->here_due = peer_is_first (snapshot);
+  /* The peer may wait for clients that are about to leave the snapshot. */
+  if (snapshot->here_due)
+    snapshot->deadline_ms += CORE_RETRY_MS * 3 / 4;
+  else
+    carry_out (core, snapshot->op);
+}
+
+/* Repeat a deletion or release at the peer that this node has carried out. */
+static void
+repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot_begin (core, op, id, false);
+  snapshot->phase = SNAPSHOT_RUNNING;
+  snapshot->deadline_ms = core->now_ms + core->config.dead_ms;
+  tell_peer (core, op);
+}
+
+/* The peer has answered, or is gone. */
+static void
+follow_peer (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot->here_due = false;
+  if (snapshot->there == WIRE_SNAPSHOT_OK ||
+      snapshot->there == WIRE_SNAPSHOT_MISSING)
+    carry_out (core, snapshot->op);
+}
+
+/* If neither node has the snapshot, the command fails.  If one of them had it,
+ * it succeeds.
+ */
+static void
+finish_delete (struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+  uint64_t here = snapshot->here, there = snapshot->there;
+
+  if (snapshot->undone != WIRE_SNAPSHOT_OK)
+    finish (core, snapshot->undone,
+            why_not (snapshot->undone, snapshot->undone_here));
+  else if (here != WIRE_SNAPSHOT_OK && here != WIRE_SNAPSHOT_MISSING)
+    finish (core, here, why_not (here, true));
+  else if (!snapshot->alone && there != WIRE_SNAPSHOT_OK &&
+           there != WIRE_SNAPSHOT_MISSING)
+    finish (core, there, why_not (there, false));
+  else if (here == WIRE_SNAPSHOT_MISSING &&
+           (snapshot->alone || there == WIRE_SNAPSHOT_MISSING))
+    finish (core, here, why_not (here, true));
+  else
+    finish (core, WIRE_SNAPSHOT_OK, REASON_NONE);
+}
+
+static void
+finish_running (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK)
+    rollback_told (core);
+  if (snapshot->op != WIRE_SNAPSHOT_MAKE) {
+    finish_delete (core);
+    return;
+  }
+  if (snapshot->here == WIRE_SNAPSHOT_OK &&
+      snapshot->there == WIRE_SNAPSHOT_OK) {
+    finish (core, WIRE_SNAPSHOT_OK, REASON_NONE);
+    return;
+  }
+  if (core->disk.failed) {
+    finish (core, WIRE_SNAPSHOT_ERROR, REASON_STORE_FAILED);
+    return;
+  }
+  /* Both copies have the snapshot, or neither. */
+  snapshot->undone_here = snapshot->here != WIRE_SNAPSHOT_OK;
+  snapshot->undone = snapshot->undone_here ? snapshot->here : snapshot->there;
+  snapshot->op = WIRE_SNAPSHOT_DELETE;
+  run (core);
+}
+
+static void
+advance_waiting (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+  enum reason why = no_snapshot (core);
+
+  if (why != REASON_NONE) {
+    finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
+    return;
+  }
+  if (snapshot->op == WIRE_SNAPSHOT_MAKE && asks_peer (core) &&
+      !snapshot->for_peer) {
+    snapshot->phase = SNAPSHOT_ASKED;
+    /* The primary waits, and creates the snapshot, before it answers. */
+    snapshot->deadline_ms += core->config.dead_ms + CORE_RETRY_MS / 4;
+    tell_peer (core, WIRE_SNAPSHOT_ASK);
+    return;
+  }
+  why = not_yet (core);
+  if (why == REASON_NONE && snapshot->op != WIRE_SNAPSHOT_MAKE)
+    run (core);
+  else if (why == REASON_NONE) {
+    snapshot->phase = SNAPSHOT_HOLDING;
+    snapshot->hold_ms = core->now_ms;
+  }
+  else if (core->now_ms >= snapshot->deadline_ms)
+    finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
+}
+
+/* If something has changed, writes continue, and the command waits again. */
+static void
+advance_holding (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (no_snapshot (core) != REASON_NONE || not_yet (core) != REASON_NONE)
+    snapshot->phase = SNAPSHOT_WAITING;
+  else if (!client_writes (core))
+    run (core);
+  else if (core->now_ms >= snapshot->deadline_ms)
+    finish (core, WIRE_SNAPSHOT_NOT_NOW, REASON_SNAPSHOT_WRITES_HANG);
+}
+
+/* ------------------------------------------------------------ at the peer */
+
+/* The primary has waited until all earlier frames were written here. */
+static void
+on_peers_command (struct core *core, const struct wire_frame *frame)
+{
+  struct core_action *action;
+
+  if (core->this_link.snapshot_out) {
+    /* The primary waits no longer for the last one, which still runs here. */
+    answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
+    return;
+  }
+  if (frame->offset == WIRE_SNAPSHOT_MAKE &&
+      (core->peering.relation != REL_SYNC || core_is_primary (core) ||
+       core->record.primary == 0 ||
+       core->target.applied_seq != core->target.rx_seq)) {
+    link_error (core, REASON_BAD_SNAPSHOT);
+    return;
+  }
+  core->this_link.snapshot_out = true;
+  action = core_emit (core, ACT_SNAPSHOT);
+  action->slot = SNAPSHOT_FOR_PEER;
+  action->seq = frame->arg;
+  action->version = frame->offset;
+  if (frame->offset == WIRE_SNAPSHOT_ROLLBACK)
+    action->length = frame->seq;
+}
+
+void
+on_snapshot (struct core *core, const struct wire_frame *frame)
+{
+  if (core->disk.failed)
+    return;
+  if (!link_can (core, WIRE_CAN_SNAPSHOT) ||
+      frame->offset > WIRE_SNAPSHOT_ROLLBACK ||
+      (frame->arg == 0 && frame->offset != WIRE_SNAPSHOT_ROLLBACK)) {
+    link_error (core, REASON_BAD_SNAPSHOT);
+    return;
+  }
+  if (frame->offset != WIRE_SNAPSHOT_ASK)
+    on_peers_command (core, frame);
+  else if (snapshot_begin (core, WIRE_SNAPSHOT_MAKE, frame->arg, true))
+    own (core)->link = core->link;
+  else
+    answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
+}
+
+/* --------------------------------------------------------------- answers */
+
+/* The peer has carried out a command, or has answered this node's request. */
+void
+on_snapshot_done (struct core *core, const struct wire_frame *frame)
+{
+  struct snapshot *snapshot = own (core);
+  uint64_t result = frame->offset;
+
+  /* It may be the late answer to a command that was given up. */
+  if (!snapshot->there_out || frame->arg != snapshot->id)
+    return;
+  snapshot->there_out = false;
+  snapshot->there = result;
+  if (snapshot->phase == SNAPSHOT_ASKED) {
+    snapshot->held_ms = frame->length;
+    finish (core, result, why_not (result, false));
+  }
+}
+
+void
+on_snapshot_made (struct core *core, const struct core_event *event)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (event->slot == SNAPSHOT_FOR_ME) {
+    assert (snapshot->here_out && event->seq == snapshot->id);
+    snapshot->here_out = false;
+    snapshot->here = result_of (event->error);
+    if (snapshot->op == WIRE_SNAPSHOT_MAKE)
+      snapshot->held_ms = core->now_ms - snapshot->hold_ms;
+    return;
+  }
+  if (event->link != core->link || core->phase != LINK_DECIDED ||
+      !core->this_link.snapshot_out)
+    return;
+  core->this_link.snapshot_out = false;
+  if (!core->disk.failed)
+    answer_peer (core, event->seq, result_of (event->error));
+}
+
+void
+snapshot_link_lost (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  /* The peer may serve from now on, without the snapshot. */
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->there_out &&
+      (snapshot->op == WIRE_SNAPSHOT_MAKE ||
+       (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0)) &&
+      core->record.both)
+    snapshot->there = WIRE_SNAPSHOT_NOT_NOW;
+  snapshot->there_out = false;
+  if (snapshot->phase == SNAPSHOT_ASKED)
+    finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_LINK_LOST);
+}
+
+/* Send the list of this node's snapshots to the peer. */
+static void
+tell_list (struct core *core)
+{
+  struct core_action *action;
+
+  if (core->this_link.listed || core->phase != LINK_DECIDED ||
+      core->disk.failed || !link_can (core, WIRE_CAN_SNAPSHOT))
+    return;
+  core->this_link.listed = true;
+  action = link_send (core, WIRE_SNAPSHOTS);
+  action->frame.arg = core->rollback;
+  action->frame.offset = core->limit;
+}
+
+void
+on_snapshots (struct core *core, const struct core_event *event)
+{
+  bool is_resized = core->limit != event->bytes;
+
+  rollback_note (core, event->seq, event->bytes);
+  core->this_link.listed = false;
+  /* Proxies connect again at once, and get the new size. */
+  if (is_resized)
+    client_end (core, false, ESHUTDOWN);
+}
+
+void
+snapshot_advance (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  tell_list (core);
+  if (snapshot->phase == SNAPSHOT_WAITING)
+    advance_waiting (core);
+  if (snapshot->phase == SNAPSHOT_HOLDING)
+    advance_holding (core);
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->here_due &&
+      !snapshot->there_out)
+    follow_peer (core);
+  if (snapshot->phase == SNAPSHOT_RUNNING && !snapshot->here_out &&
+      !snapshot->there_out)
+    finish_running (core);
+  if (snapshot->there_out && core->now_ms >= snapshot->deadline_ms &&
+      !snapshot->here_out) {
+    snapshot->there_out = false;
+    finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_TIMEOUT_THERE);
+  }
+}
+
+uint64_t
+snapshot_deadline (const struct core *core)
+{
+  return snapshot_runs (core) && core->now_ms < core->snapshot.deadline_ms
+    ? core->snapshot.deadline_ms
+    : UINT64_MAX;
+}
+
+/* ----------------------------------------------- what the peer has missed */
+
+/* This copy must be current.  Otherwise the operator may have given it up, with
+ * all that was done to its snapshots.
+ */
+bool
+core_may_tell_missed (const struct core *core)
+{
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_SYNC ||
+     core->peering.relation == REL_SOURCE) &&
+    link_can (core, WIRE_CAN_SNAPSHOT) && !core->disk.failed &&
+    !core->stopping && core->record.data == DATA_CURRENT &&
+    !core->record.outdated && !snapshot_runs (core);
+}
+
+void
+on_snapshot_missed (struct core *core, const struct core_event *event)
+{
+  if (core_may_tell_missed (core))
+    repeat_at_peer (core, (enum wire_snapshot) event->version, event->seq);
+}
+
+/* ------------------------------------------------------------- what holds */
+
+void
+snapshot_check (const struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->here_out &&
+      snapshot->op == WIRE_SNAPSHOT_MAKE)
+    assert (!client_writes (core));
+  if (snapshot->here_out)
+    assert (snapshot->phase == SNAPSHOT_RUNNING);
+  if (snapshot->there_out)
+    assert (core->phase == LINK_DECIDED && core->link == snapshot->link);
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot.h: a point in time that is the same on both copies.
+ */
+#ifndef DUET_CORE_SNAPSHOT_H
+#define DUET_CORE_SNAPSHOT_H
+
+#include "core.h"
+
+/* Where a snapshot is. */
+enum snapshot_phase {
+  SNAPSHOT_OFF,
+  SNAPSHOT_WAITING,
+  SNAPSHOT_HOLDING,
+  SNAPSHOT_RUNNING,
+  SNAPSHOT_ASKED,
+};
+
+struct snapshot {
+  enum snapshot_phase phase;
+  enum wire_snapshot op;
+  uint64_t id;
+  uint64_t limit; /* ROLLBACK: as core->limit */
+  bool for_peer;  /* whose operator has asked this node, the primary */
+  bool alone;     /* the peer has no part in it */
+  bool here_out, there_out;
+  bool here_due; /* this node's store follows when the peer has done it */
+  uint32_t link; /* on which the peer was told, or has asked */
+  uint64_t here, there; /* enum wire_snapshot_result */
+  uint64_t undone;      /* why what was made is deleted; OK: it is not */
+  bool undone_here;     /* by this node's store */
+  uint64_t deadline_ms, hold_ms, here_ms;
+  uint64_t held_ms; /* the last time that writes had to wait */
+  enum reason why;  /* it came to nothing; NONE: it came true */
+};
+
+bool snapshot_runs (const struct core *core);
+bool snapshot_holds (const struct core *core);
+bool snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
+                     bool for_peer);
+/* The rollback that has just begun also sets the size of the volume. */
+void snapshot_set_size (struct core *core, uint64_t size);
+void on_snapshot (struct core *core, const struct wire_frame *frame);
+void on_snapshot_done (struct core *core, const struct wire_frame *frame);
+void on_snapshot_made (struct core *core, const struct core_event *event);
+void on_snapshots (struct core *core, const struct core_event *event);
+void on_snapshot_missed (struct core *core, const struct core_event *event);
+void snapshot_link_lost (struct core *core);
+void snapshot_advance (struct core *core);
+uint64_t snapshot_deadline (const struct core *core);
+void snapshot_check (const struct core *core);
+
+#endif /* DUET_CORE_SNAPSHOT_H */

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * verify.h: comparison of both copies, when asked for.
+ */
+#ifndef DUET_CORE_VERIFY_H
+#define DUET_CORE_VERIFY_H
+
+#include "core.h"
+
+/* The comparison under way, or the last one. */
+struct verify {
+  struct core_verify view;
+  bool stop;
+  uint32_t slot;    /* chunk under way, NO_SLOT: none */
+  uint64_t next;    /* number of the next chunk */
+  uint64_t rate;    /* bytes per second */
+  uint64_t wait_ms; /* no chunk before */
+};
+
+enum reason verify_begin (struct core *core, const struct core_command *wanted);
+enum reason verify_stop (struct core *core);
+bool verify_runs (const struct core *core);
+void verify_advance (struct core *core);
+void verify_locked (struct core *core, uint32_t slot);
+void verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
+                      uint64_t peer_unreadable);
+uint64_t verify_deadline (const struct core *core);
+void verify_forget (struct core *core);
+
+#endif /* DUET_CORE_VERIFY_H */

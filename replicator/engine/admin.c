@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * admin.c: the administrator's commands on their way into the core
+ * and its answers on their way out.
+ */
+#include <errno.h>
+#include <stdio.h>
+
+#include "internal.h"
+
+int
+engine_admin (struct engine *engine, const struct core_command *wanted,
+              char *error, size_t error_size)
+{
+  struct core_event event = { .type = EV_ADMIN, .wanted = *wanted };
+  int failed = EBUSY;
+
+  snprintf (error, error_size, "%s", reason_text (REASON_ADMIN_BUSY));
+  pthread_mutex_lock (&engine->lock);
+  if (!engine->wanted.busy) {
+    engine->wanted.busy = true;
+    engine->wanted.done = false;
+    engine_step_locked (engine, &event);
+    engine_unlock_and_send (engine);
+    pthread_mutex_lock (&engine->lock);
+    while (!engine->wanted.done)
+      pthread_cond_wait (&engine->wanted.wake, &engine->lock);
+    engine->wanted.busy = false;
+    failed = engine->wanted.error;
+    if (failed != 0)
+      snprintf (error, error_size, "%s", reason_text (engine->wanted.reason));
+  }
+  engine_unlock_and_send (engine);
+  errno = failed;
+  return failed == 0 ? 0 : -1;
+}

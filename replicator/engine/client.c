@@ -1,0 +1,622 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * client.c: requests of clients.  nbdkit's thread reports the request to
+ * the core, sends the frames that the core queued (so that the peer starts
+ * first), does the local read or write, and waits for the core's answer.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "internal.h"
+#include "exportname.h"
+#include "clock.h"
+
+static bool
+client_gone (struct engine *engine)
+{
+  return engine->config.gone != NULL && engine->config.gone ();
+}
+
+/* Wait for WAKE on behalf of the connection SLOT; now and then look
+ * whether its client has hung up or the server wants to end, neither of
+ * which can go on while a request waits: then false.
+ */
+static bool
+wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
+{
+  struct core_event hangup = { .type = EV_HANGUP, .slot = slot };
+  struct timespec until;
+
+  for (;;) {
+    clock_gettime (CLOCK_MONOTONIC, &until);
+    until.tv_nsec += ENGINE_WAIT_MS * 1000000L;
+    until.tv_sec += until.tv_nsec / 1000000000;
+    until.tv_nsec %= 1000000000;
+    if (sem_clockwait (wake, CLOCK_MONOTONIC, &until) == 0)
+      return true;
+    if (errno == ETIMEDOUT && client_gone (engine)) {
+      engine_step (engine, &hangup);
+      return false;
+    }
+  }
+}
+
+/* --------------------------------------------------------- connections */
+
+/* A place for a client, or NO_SLOT.  The last ones are for proxies: when the
+ * other node dies its clients come here, and strangers may have been here
+ * first.
+ */
+static uint32_t
+take_conn_locked (struct engine *engine, bool stranger)
+{
+  enum { FOR_PROXIES = CORE_CONNS_MAX / 8 };
+
+  if (stranger && engine->config.at_client_limit != NULL &&
+      engine->config.at_client_limit ()) {
+    engine_turned_away (engine);
+    return NO_SLOT;
+  }
+  if (engine->free_conn_count <= (stranger ? FOR_PROXIES : 0)) {
+    atomic_store (&engine->no_place_ms, engine_now_ms ());
+    return NO_SLOT;
+  }
+  return engine->free_conns[--engine->free_conn_count];
+}
+
+/* What the last open in this thread was told: the connection's own, which may
+ * ask for it.
+ */
+static _Thread_local struct {
+  struct engine_told told;
+  char text[ENGINE_REASON]; /* a reason that is no constant */
+} refused;
+
+void
+engine_note_refusal (const char *reason)
+{
+  refused.told = (struct engine_told){ .why = NULL };
+  if (reason == NULL)
+    return;
+  snprintf (refused.text, sizeof refused.text, "%s", reason);
+  refused.told.why = refused.text;
+}
+
+static struct engine_conn *
+refuse (struct engine *engine, int error, const char *reason, char *message,
+        size_t message_size)
+{
+  char text[EXPORTNAME_DESCRIPTION_MAX];
+
+  refused.told.why = reason;
+  engine_describe (engine, text);
+  snprintf (message, message_size, "this node does not serve: %s (%s)", reason,
+            text);
+  errno = error;
+  return NULL;
+}
+
+void
+engine_describe_list (struct engine *engine, char *text)
+{
+  engine_describe_to (engine, &refused.told, text);
+}
+
+void
+engine_turned_away (struct engine *engine)
+{
+  atomic_store (&engine->no_file_ms, engine_now_ms ());
+}
+
+static int
+read_name (const char *name, struct export_ask *ask, struct core_open *open)
+{
+  enum exportname_kind kind = exportname_parse (name, ask);
+
+  if (kind == EXPORTNAME_BAD)
+    return -1;
+  *open = (struct core_open){
+    .proxied = kind == EXPORTNAME_PROXY,
+    .client = ask->client,
+    .session = ask->session,
+    .shown = ask->shown,
+    .unreachable = ask->unreachable,
+  };
+  return 0;
+}
+
+struct engine_conn *
+engine_open (struct engine *engine, const char *name, char *error,
+             size_t error_size)
+{
+  struct core_event event = { .type = EV_OPEN };
+  char client[ENGINE_CLIENT] = "";
+  bool here = engine->config.who != NULL &&
+    engine->config.who (client, sizeof client);
+  struct export_ask ask = { .client = 0 };
+  struct engine_conn *conn;
+  int why;
+
+  if (exportname_snapshot (name) != NULL)
+    return engine_open_snapshot (engine, exportname_snapshot (name), error,
+                                 error_size);
+  if (read_name (name, &ask, &event.open) == -1)
+    return refuse (engine, EINVAL, "malformed export name", error, error_size);
+  engine_read_turn (engine, &ask, client, here, &event.open);
+  pthread_mutex_lock (&engine->lock);
+  if (exportname_rollback (name) != NULL) {
+    event.open.rollback = engine_rollback_id_locked (
+      engine, exportname_rollback (name));
+    if (event.open.rollback == 0) {
+      pthread_mutex_unlock (&engine->lock);
+      return refuse (engine, ENOENT, reason_text (REASON_SNAPSHOT_NONE), error,
+                     error_size);
+    }
+  }
+  event.slot = take_conn_locked (
+    engine, !event.open.proxied && exportname_rollback (name) == NULL);
+  if (event.slot == NO_SLOT) {
+    pthread_mutex_unlock (&engine->lock);
+    return refuse (engine, EMFILE, "too many clients are connected", error,
+                   error_size);
+  }
+  conn = &engine->conns[event.slot];
+  conn->done = false;
+  memcpy (conn->client, client, sizeof client);
+  conn->idle = ask.idle;
+  engine_step_locked (engine, &event);
+  while (!conn->done) {
+    engine_unlock_and_send (engine);
+    wait_for_wake (engine, &conn->wake, conn->slot);
+    pthread_mutex_lock (&engine->lock);
+  }
+  why = conn->error;
+  refused.told = (struct engine_told){
+    .newest = conn->newest, .fenced = conn->reason == REASON_FENCED
+  };
+  engine_refusal_locked (engine, conn->reason, refused.text);
+  if (why != 0) {
+    conn->idle = false;
+    engine->free_conns[engine->free_conn_count++] = conn->slot;
+  }
+  engine_unlock_and_send (engine);
+  return why == 0 ? conn
+                  : refuse (engine, why, refused.text, error, error_size);
+}
+
+void
+engine_close (struct engine_conn *conn)
+{
+  struct engine *engine = conn->engine;
+  struct core_event event = { .type = EV_CLOSE, .slot = conn->slot };
+
+  if (conn->snapshot != 0) {
+    engine_close_snapshot (conn);
+    return;
+  }
+  pthread_mutex_lock (&engine->lock);
+  atomic_store (&conn->open, false);
+  conn->idle = false;
+  engine_step_locked (engine, &event);
+  engine->free_conns[engine->free_conn_count++] = conn->slot;
+  engine_unlock_and_send (engine);
+}
+
+/* ------------------------------------------------------------ requests */
+
+/* The local part, what ACT_LOCAL asks for, but for its durability. */
+static int
+access_store (struct engine *engine, const struct engine_request *request)
+{
+  const struct core_event *event = &request->event;
+  uint64_t offset = event->request.offset, length = event->request.length;
+
+  switch (event->request.kind) {
+  case REQ_READ:
+    return store_read (engine->store, request->buffer, offset, length);
+  case REQ_WRITE:
+    return store_write (engine->store, request->buffer, offset, length);
+  case REQ_TRIM:
+  case REQ_ZERO:
+    return store_zero (engine->store, offset, length,
+                       event->request.punch || event->request.kind == REQ_TRIM,
+                       false);
+  case REQ_FLUSH:
+  default: return 0;
+  }
+}
+
+/* access_store, and what can be done about blocks that cannot be read; DONE
+ * gets the rest.
+ */
+static void
+carry_out_locally (struct engine *engine, const struct engine_request *request,
+                   struct core_event *done)
+{
+  const struct core_event *event = &request->event;
+  bool is_read = event->request.kind == REQ_READ;
+
+  if (access_store (engine, request) == 0)
+    return;
+  done->error = errno;
+  if (!store_is_medium_error (done->error))
+    return;
+  switch (engine_repair (engine, event->request.offset, event->request.length,
+                         !is_read)) {
+  case REPAIR_DONE:
+    done->error = access_store (engine, request) == -1 ? errno : 0;
+    break;
+  case REPAIR_LOST: done->lost = is_read; break;
+  case REPAIR_AGAIN: done->again = true; break;
+  case REPAIR_ALONE:
+  case REPAIR_FAILED: break;
+  }
+}
+
+void
+engine_on_synced (void *opaque, struct commit_waiter *list, int error)
+{
+  struct engine *engine = opaque;
+  struct engine_request *request;
+  struct core_event done;
+  uint64_t now_us = clock_us ();
+
+  pthread_mutex_lock (&engine->lock);
+  while (list != NULL) {
+    request = caa_container_of (list, struct engine_request, synced);
+    list = list->next; /* a new request may use it after the step */
+    done = (struct core_event){ .type = EV_LOCAL_DONE,
+                                .slot = (uint32_t) (request - engine->requests),
+                                .error = error,
+                                .fatal = error != 0,
+                                .took_us = now_us - request->local_us };
+    engine_step_locked (engine, &done);
+  }
+  engine_unlock_and_send (engine);
+}
+
+static uint32_t
+take_request_locked (struct engine *engine)
+{
+  while (engine->free_request_count == 0 && !engine->stopping)
+    pthread_cond_wait (&engine->slot_free, &engine->lock);
+  if (engine->stopping)
+    return NO_SLOT;
+  return engine->free_requests[--engine->free_request_count];
+}
+
+static void
+give_request_locked (struct engine *engine, uint32_t slot)
+{
+  if (engine->free_request_count == 0)
+    pthread_cond_signal (&engine->slot_free);
+  engine->free_requests[engine->free_request_count++] = slot;
+}
+
+/* A worker that receives the acknowledgement for its request. */
+struct ack_wait {
+  struct engine *engine;
+  const struct engine_request *request;
+};
+
+static bool
+is_done (void *opaque)
+{
+  const struct ack_wait *wait = opaque;
+
+  pthread_mutex_lock (&wait->engine->lock);
+  bool done = wait->request->done;
+  pthread_mutex_unlock (&wait->engine->lock);
+  return done;
+}
+
+/* If this is the only request, and only the peer's acknowledgement is missing,
+ * receives it in this thread.  Returns false if the link's receiver does not
+ * pause for that.  Apart from the acknowledgement, only the loss of the link
+ * can change such a request, and that ends link_receive_acks.  LOCK is held
+ * before and after.
+ */
+static bool
+receive_ack_locked (struct engine *engine, const struct engine_request *request,
+                    uint32_t slot, uint32_t conn)
+{
+  struct core_event hangup = { .type = EV_HANGUP, .slot = conn };
+  struct ack_wait wait = { engine, request };
+
+  if (engine->free_request_count != CORE_REQUESTS_MAX - 1 ||
+      !core_waits_for_ack (engine->core, slot))
+    return false;
+  engine_unlock_and_send (engine);
+  bool received = link_receive_acks (engine->link, is_done, &wait);
+  bool gone = received && !is_done (&wait) && client_gone (engine);
+  pthread_mutex_lock (&engine->lock);
+  if (gone)
+    engine_step_locked (engine, &hangup);
+  return received;
+}
+
+/* Sleep until something has changed for the request, or its client has
+ * disconnected.  LOCK is held before and after.
+ */
+static void
+sleep_locked (struct engine *engine, struct engine_request *request,
+              uint32_t conn)
+{
+  request->asleep = true;
+  engine_unlock_and_send (engine);
+  link_resume_receiver (engine->link);
+  bool woken = wait_for_wake (engine, &request->wake, conn);
+  pthread_mutex_lock (&engine->lock);
+  if (!woken && !request->asleep) {
+    /* The core has woken this thread at the same moment: the post will come. */
+    engine_unlock_and_send (engine);
+    while (sem_wait (&request->wake) == -1)
+      ;
+    pthread_mutex_lock (&engine->lock);
+  }
+  request->asleep = false;
+}
+
+/* Wait until something has changed for the request.  LOCK is held before and
+ * after.
+ *
+ * A worker that waits for an acknowledgement alone reads the link itself, so
+ * that the receiver need not wake it.  This saves 10 us for each write at depth
+ * 1, which is a sixth with both copies in memory (docs/performance.md).
+ */
+static void
+wait_for_change_locked (struct engine *engine, struct engine_request *request,
+                        uint32_t conn)
+{
+  uint32_t slot = (uint32_t) (request - engine->requests);
+
+  if (!receive_ack_locked (engine, request, slot, conn) && !request->done &&
+      !request->local_go)
+    sleep_locked (engine, request, conn);
+}
+
+/* Until the core has answered; LOCK is held before and after. */
+static void
+serve_locked (struct engine *engine, struct engine_request *request,
+              uint32_t slot, uint32_t conn)
+{
+  struct core_event done;
+
+  while (!request->done) {
+    if (!request->local_go) {
+      wait_for_change_locked (engine, request, conn);
+      continue;
+    }
+    request->local_go = false;
+    engine_unlock_and_send (engine);
+    request->local_us = clock_us ();
+    done = (struct core_event){ .type = EV_LOCAL_DONE, .slot = slot };
+    carry_out_locally (engine, request, &done);
+    bool sync = done.error == 0 && request->local_sync;
+    /* engine_on_synced reports the end, perhaps in this thread. */
+    if (sync)
+      store_start_sync (engine->store, &request->synced);
+    pthread_mutex_lock (&engine->lock);
+    if (sync)
+      continue;
+    done.fatal = done.error != 0 && request->event.request.kind != REQ_READ &&
+      store_write_errors_are_fatal (engine->store);
+    engine_step_locked (engine, &done);
+  }
+}
+
+/* The buffer is the client's again only when no frame refers to it.  LOCK
+ * is not held.
+ */
+static void
+wait_for_frames (struct engine *engine, struct engine_request *request,
+                 uint32_t conn)
+{
+  if (atomic_load (&request->frames_out) == 0)
+    return;
+  if (atomic_fetch_add (&request->frames_out, ENGINE_FRAMES_AWAITED) > 0)
+    while (!wait_for_wake (engine, &request->wake, conn))
+      ;
+  atomic_fetch_sub (&request->frames_out, ENGINE_FRAMES_AWAITED);
+}
+
+static int
+carry_out (struct engine_conn *conn, struct core_event *event, void *buffer)
+{
+  struct engine *engine = conn->engine;
+  struct engine_request *request;
+  uint32_t slot;
+  int error;
+
+  if (conn->snapshot != 0) {
+    errno = EROFS;
+    return event->request.kind == REQ_FLUSH ? 0 : -1;
+  }
+  event->type = EV_REQUEST;
+  event->request.conn = conn->slot;
+  pthread_mutex_lock (&engine->lock);
+  slot = take_request_locked (engine);
+  if (slot == NO_SLOT) {
+    pthread_mutex_unlock (&engine->lock);
+    errno = ESHUTDOWN;
+    return -1;
+  }
+  request = &engine->requests[slot];
+  event->slot = slot;
+  request->event = *event;
+  request->buffer = buffer;
+  request->done = request->local_go = request->asleep = false;
+  engine_step_locked (engine, event);
+  serve_locked (engine, request, slot, conn->slot);
+  error = request->error;
+  if (atomic_load (&request->frames_out) > 0) {
+    engine_unlock_and_send (engine);
+    wait_for_frames (engine, request, conn->slot);
+    pthread_mutex_lock (&engine->lock);
+  }
+  give_request_locked (engine, slot);
+  engine_unlock_and_send (engine);
+  errno = error;
+  return error == 0 ? 0 : -1;
+}
+
+/* Enter a request of KIND, which began at BEGAN_US and ended with R and
+ * errno, into the figures.
+ */
+static int
+count (struct engine *engine, enum engine_kind kind, uint64_t began_us,
+       uint64_t length, int r)
+{
+  if (r == -1) {
+    atomic_fetch_add_explicit (&engine->errors[kind], 1, memory_order_relaxed);
+    return r;
+  }
+  atomic_fetch_add_explicit (&engine->count[kind], 1, memory_order_relaxed);
+  atomic_fetch_add_explicit (&engine->bytes[kind], length,
+                             memory_order_relaxed);
+  latency_add (&engine->latency[kind], clock_us () - began_us);
+  return r;
+}
+
+/* While the core lets reads go past it, one that finds its data in the page
+ * cache takes no lock: if that time has not ended when it has read, and its
+ * connection has not, then no write had begun by then and this node served.
+ * Else the core is asked, and so it is about every read that has to wait
+ * for the disk, since it must notice one that does not answer, and when it
+ * is due to look at the clock: this process may have been stopped for long.
+ *
+ * The number is looked at after the data: the kernel's copying ends with
+ * an atomic operation on the page that orders both.
+ */
+static bool
+read_freely (struct engine_conn *conn, void *buffer, uint64_t length,
+             uint64_t offset)
+{
+  struct engine *engine = conn->engine;
+  uint64_t number = atomic_load (&engine->free_reads);
+  uint64_t size = atomic_load (&engine->size);
+
+  return number != 0 && offset <= size && length <= size - offset &&
+    store_read_cached (engine->store, buffer, offset, length) &&
+    engine_now_ms () < atomic_load (&engine->deadline_ms) &&
+    atomic_load (&engine->free_reads) == number && atomic_load (&conn->open);
+}
+
+int
+engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
+             uint64_t offset)
+{
+  uint64_t began_us = clock_us ();
+  struct core_event event = {
+    .request = { .kind = REQ_READ, .offset = offset, .length = length },
+  };
+
+  if (conn->snapshot != 0)
+    return snapshots_read (store_snapshots (conn->engine->store),
+                           conn->snapshot, buffer, length, offset);
+  if (read_freely (conn, buffer, length, offset))
+    return count (conn->engine, ENGINE_READ, began_us, length, 0);
+  return count (conn->engine, ENGINE_READ, began_us, length,
+                carry_out (conn, &event, buffer));
+}
+
+int
+engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
+              uint64_t offset)
+{
+  uint64_t began_us = clock_us ();
+  struct core_event event = {
+    .request = { .kind = REQ_WRITE, .offset = offset, .length = length },
+  };
+
+  return count (conn->engine, ENGINE_WRITE, began_us, length,
+                carry_out (conn, &event, (void *) buffer));
+}
+
+int
+engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset)
+{
+  uint64_t began_us = clock_us ();
+  struct core_event event = {
+    .request = { .kind = REQ_TRIM, .offset = offset, .length = length },
+  };
+
+  return count (conn->engine, ENGINE_TRIM, began_us, length,
+                carry_out (conn, &event, NULL));
+}
+
+int
+engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
+             bool punch, bool fast)
+{
+  uint64_t began_us = clock_us ();
+  struct core_event event = {
+    .request = { .kind = REQ_ZERO,
+                 .offset = offset,
+                 .length = length,
+                 .punch = punch },
+  };
+
+  if (fast && !store_zero_is_fast (conn->engine->store, punch)) {
+    errno = EOPNOTSUPP;
+    return -1;
+  }
+  return count (conn->engine, ENGINE_ZERO, began_us, length,
+                carry_out (conn, &event, NULL));
+}
+
+/* Extents and read-ahead are hints about the primary's own file: what a
+ * read of nothing asks of the core is only whether this connection is
+ * served at all.
+ */
+static int
+ask_served (struct engine_conn *conn)
+{
+  struct core_event event = { .request = { .kind = REQ_READ } };
+
+  return carry_out (conn, &event, NULL);
+}
+
+int
+engine_flush (struct engine_conn *conn)
+{
+  uint64_t began_us = clock_us ();
+  struct core_event event = { .request = { .kind = REQ_FLUSH } };
+
+  return count (conn->engine, ENGINE_FLUSH, began_us, 0,
+                carry_out (conn, &event, NULL));
+}
+
+int
+engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
+                int (*extent) (void *opaque, uint64_t extent_offset,
+                               uint64_t extent_length, bool hole),
+                void *opaque)
+{
+  uint64_t began_us = clock_us ();
+
+  if (conn->snapshot != 0)
+    return snapshots_extents (store_snapshots (conn->engine->store),
+                              conn->snapshot, offset, length, extent, opaque);
+  int r = ask_served (conn);
+
+  if (r == 0)
+    r = store_extents (conn->engine->store, offset, length, extent, opaque);
+  return count (conn->engine, ENGINE_EXTENTS, began_us, length, r);
+}
+
+int
+engine_cache (struct engine_conn *conn, uint64_t length, uint64_t offset)
+{
+  uint64_t began_us = clock_us ();
+
+  if (conn->snapshot != 0)
+    return 0; /* it is only a hint */
+  int r = ask_served (conn);
+
+  if (r == 0)
+    r = store_cache (conn->engine->store, offset, length);
+  return count (conn->engine, ENGINE_CACHE, began_us, length, r);
+}

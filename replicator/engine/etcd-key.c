@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * etcd-key.c: the engine's way to the volume's key in etcd: what the
+ * core asks is carried out by a thread of its own, one call at a time, and
+ * never on the way of a client's request.
+ */
+#include <stdio.h>
+
+#include "internal.h"
+
+/* A request to etcd, as the core wanted it at that moment. */
+struct key_job {
+  struct core_action action;
+  struct arbiter_value value; /* ACT_KEY_READ: only its volume */
+};
+
+/* Log once when etcd stops answering, and once when it answers again. */
+static void
+note_answer_locked (struct engine *engine, const struct arbiter_answer *answer)
+{
+  bool answered = answer->result == ARBITER_DONE ||
+    answer->result == ARBITER_CONFLICT;
+  char *reason = engine->arbiter_reason;
+
+  if (engine->stopping)
+    return;
+  if (answered && reason[0] != '\0')
+    engine_log (engine, "etcd answers again");
+  if (!answered && reason[0] == '\0')
+    engine_log (engine, "etcd does not answer: %s",
+                arbiter_reason (engine->arbiter));
+  if (answered && answer->revision != 0 && !answer->understood)
+    engine_log_once_locked (engine,
+                            "etcd: the volume's key holds something that this "
+                            "version of duet did not write");
+  snprintf (reason, ETCD_REASON_MAX, "%s",
+            answered ? "" : arbiter_reason (engine->arbiter));
+}
+
+/* Etcd may answer reads but refuse writes.  The user has to know that before a
+ * takeover needs etcd.
+ */
+static void
+note_writable_locked (struct engine *engine)
+{
+  const char *refusal = arbiter_write_refusal (engine->arbiter);
+
+  if (engine->stopping)
+    return;
+  if (refusal[0] != '\0' && engine->arbiter_refusal[0] == '\0')
+    engine_log (engine, ENGINE_READ_ONLY_ETCD, refusal);
+  if (refusal[0] == '\0' && engine->arbiter_refusal[0] != '\0')
+    engine_log (engine, "etcd accepts writes again");
+  snprintf (engine->arbiter_refusal, ETCD_REASON_MAX, "%s", refusal);
+}
+
+static void
+run_key (void *opaque, void *data)
+{
+  struct engine *engine = opaque;
+  const struct key_job *job = data;
+  struct arbiter_answer answer;
+  struct core_event event = { .type = EV_ARBITER,
+                              .version = job->action.version,
+                              .arbiter = &answer };
+
+  if (job->action.type == ACT_KEY_READ)
+    arbiter_read (engine->arbiter, job->value.volume, &answer);
+  else
+    arbiter_swap (engine->arbiter, job->action.seq, &job->value, &answer);
+  pthread_mutex_lock (&engine->lock);
+  note_answer_locked (engine, &answer);
+  note_writable_locked (engine);
+  engine_step_locked (engine, &event);
+  engine_unlock_and_send (engine);
+}
+
+void
+engine_ask_arbiter_locked (struct engine *engine,
+                           const struct core_action *action)
+{
+  struct key_job *job;
+
+  if (engine->keys_ended)
+    return;
+  job = job_new (sizeof *job);
+  job->action = *action;
+  if (action->type == ACT_KEY_CAS)
+    job->value = *core_arbiter_value (engine->core);
+  else
+    job->value.volume = core_record (engine->core)->volume;
+  jobs_add (engine->key_jobs, run_key, job);
+}

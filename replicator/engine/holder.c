@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * holder.c: clients=one: where a client is, and what people are told of
+ * the client that holds the volume.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "internal.h"
+#include "exportname.h"
+
+_Static_assert((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
+               "a host name is as long everywhere");
+
+/* What the export name says of turns, or CLIENT, if it does not say where that
+ * is: an address, or a program on this machine, with HERE.
+ */
+void
+engine_read_turn (const struct engine *engine, const struct export_ask *ask,
+                  const char *client, bool here, struct core_open *open)
+{
+  const char *node = engine->config.names.node;
+
+  open->counts_turns = ask->has_turn;
+  open->turn = ask->turn;
+  open->take = ask->claim == EXPORT_CLAIM_TAKE ||
+    ask->claim == EXPORT_CLAIM_FENCE;
+  open->fence = ask->claim == EXPORT_CLAIM_FENCE;
+  open->release = ask->claim == EXPORT_CLAIM_RELEASE;
+  if (here && node != NULL)
+    client = node;
+  if (ask->host[0] != '\0')
+    client = ask->host;
+  exportname_set_host (open->host, client[0] != '\0' ? client : "unknown");
+}
+
+/* "beta holds it since 2026-01-31 12:00:00", or "". */
+static void
+holder_text (const struct gen_holder *holder, char text[ENGINE_HOLDER])
+{
+  time_t seconds = (time_t) holder->since_s;
+  struct tm local;
+  char since[32];
+
+  text[0] = '\0';
+  if (holder->host[0] == '\0')
+    return;
+  if (localtime_r (&seconds, &local) == NULL ||
+      strftime (since, sizeof since, "%Y-%m-%d %H:%M:%S", &local) == 0)
+    snprintf (since, sizeof since, "%llu", (unsigned long long) seconds);
+  snprintf (text, ENGINE_HOLDER, "%s holds it since %s", holder->host, since);
+}
+
+/* Why a client is refused, with the holder if that is the cause. */
+void
+engine_refusal_locked (const struct engine *engine, enum reason reason,
+                       char text[ENGINE_REASON])
+{
+  char holder[ENGINE_HOLDER];
+
+  if (reason != REASON_FENCED && reason != REASON_FENCED_OLD_PROXY &&
+      reason != REASON_HOLDER_CHOOSES) {
+    snprintf (text, ENGINE_REASON, "%s",
+              reason != REASON_NONE ? reason_text (reason) : "not ready");
+    return;
+  }
+  holder_text (&core_record (engine->core)->holder, holder);
+  snprintf (text, ENGINE_REASON, holder[0] != '\0' ? "%s (%s)" : "%s",
+            reason_text (reason), holder);
+}
+
+bool
+engine_holder_changed (const struct gen_holder *before,
+                       const struct gen_holder *now)
+{
+  return before->client != now->client || before->since_s != now->since_s ||
+    strcmp (before->host, now->host) != 0;
+}
+
+/* One sentence for the log and the events. */
+void
+engine_holder_news (const struct gen_holder *now, char text[ENGINE_REASON])
+{
+  if (now->host[0] == '\0')
+    snprintf (text, ENGINE_REASON, "no client holds the volume any more");
+  else if (now->fenced[0] == '\0')
+    snprintf (text, ENGINE_REASON, "%s holds the volume now", now->host);
+  else
+    snprintf (text, ENGINE_REASON,
+              "%s holds the volume now; %s is refused from now on", now->host,
+              now->fenced);
+}

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot-command.c: what the administrator asks about snapshots.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "internal.h"
+
+/* Create a label for NAME, and prepare its files.  Returns its id, or 0 after
+ * a message.
+ */
+static uint64_t
+new_snapshot (struct engine *engine, const char *name, char *error,
+              size_t error_size)
+{
+  struct timespec now;
+  struct snapshot_label label = { 0 };
+
+  while (label.id == 0)
+    if (getrandom (&label.id, sizeof label.id, 0) == -1 && errno != EINTR) {
+      snprintf (error, error_size, "cannot get random numbers: %m");
+      return 0;
+    }
+  clock_gettime (CLOCK_REALTIME, &now);
+  label.made_ms = (uint64_t) now.tv_sec * 1000 +
+    (uint64_t) now.tv_nsec / 1000000;
+  memcpy (label.name, name, strlen (name) + 1);
+  pthread_mutex_lock (&engine->lock);
+  engine_note_label_locked (engine, &label);
+  pthread_mutex_unlock (&engine->lock);
+  /* Writes continue meanwhile.  If this fails, the rest fails too. */
+  snapshots_prepare (store_snapshots (engine->store), label.id);
+  return label.id;
+}
+
+/* Returns the id of the snapshot, which is new for WIRE_SNAPSHOT_MAKE, or 0
+ * after a message.
+ */
+static uint64_t
+name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,
+            char *error, size_t error_size)
+{
+  const struct snapshot_label *found;
+  uint64_t id = 0;
+
+  if (!snapshot_is_name (name)) {
+    snprintf (error, error_size,
+              "the name of a snapshot has 1 to %d letters, digits and .:_+@- "
+              "and begins with a letter or digit",
+              SNAPSHOT_NAME - 1);
+    return 0;
+  }
+  pthread_mutex_lock (&engine->lock);
+  found = engine_find_snapshot_locked (engine, name, error, error_size);
+  if (found != NULL)
+    id = found->id;
+  pthread_mutex_unlock (&engine->lock);
+  if (what != WIRE_SNAPSHOT_MAKE)
+    return id;
+  if (id == 0 && errno == ENOENT)
+    return new_snapshot (engine, name, error, error_size);
+  if (id != 0)
+    snprintf (error, error_size, "there is a snapshot \"%s\" already", name);
+  return 0;
+}
+
+/* Delete or release the snapshot on both nodes, or on neither.  While the peer
+ * is asked, no client can open it here.
+ */
+static int
+end_snapshot (struct engine *engine, const struct core_command *wanted,
+              char *error, size_t error_size)
+{
+  struct snapshots *snapshots = store_snapshots (engine->store);
+
+  if (snapshots_close_one (snapshots, wanted->id,
+                           wanted->snapshot == WIRE_SNAPSHOT_DELETE
+                             ? SNAPSHOT_DELETED
+                             : SNAPSHOT_RELEASED) == -1 &&
+      errno != ENOENT) {
+    enum reason reason = errno == EBUSY ? REASON_SNAPSHOT_READ_HERE
+      : errno == ETXTBSY                ? REASON_SNAPSHOT_ROLLBACK
+                                        : REASON_SNAPSHOT_LOST;
+
+    snprintf (error, error_size, "%s", reason_text (reason));
+    return -1;
+  }
+  int r = engine_admin (engine, wanted, error, error_size), saved = errno;
+
+  snapshots_reopen_one (snapshots, wanted->id);
+  errno = saved;
+  return r;
+}
+
+int
+engine_snapshot (struct engine *engine, enum wire_snapshot what,
+                 const char *name, uint64_t size, char *error,
+                 size_t error_size)
+{
+  bool end = what == WIRE_SNAPSHOT_ROLLBACK && name[0] == '\0';
+  struct core_command wanted = {
+    .kind = ADMIN_SNAPSHOT,
+    .snapshot = what,
+    .id = end ? 0 : name_to_id (engine, what, name, error, error_size),
+    .size = size,
+  };
+
+  if (wanted.id == 0 && !end) {
+    errno = EINVAL;
+    return -1;
+  }
+  return what == WIRE_SNAPSHOT_DELETE || what == WIRE_SNAPSHOT_RELEASE
+    ? end_snapshot (engine, &wanted, error, error_size)
+    : engine_admin (engine, &wanted, error, error_size);
+}
+
+static int
+compare_ages (const void *a, const void *b)
+{
+  const struct engine_snapshot *x = a, *y = b;
+
+  return x->info.label.made_ms < y->info.label.made_ms ? -1
+    : x->info.label.made_ms > y->info.label.made_ms    ? 1
+                                                       : 0;
+}
+
+uint32_t
+engine_snapshots (struct engine *engine, struct engine_snapshot *list)
+{
+  struct snapshot_info *here = calloc (SNAPSHOTS_MAX, sizeof *here);
+  const struct engine_snapshot_list *there = &engine->snapshots.there;
+  struct core_view view;
+  uint32_t count, i, j;
+
+  if (here == NULL)
+    return 0;
+  count = snapshots_list (store_snapshots (engine->store), here);
+  for (i = 0; i < count; i++)
+    list[i] = (struct engine_snapshot){ .info = here[i], .here = true };
+  free (here);
+  pthread_mutex_lock (&engine->lock);
+  core_view (engine->core, &view);
+  for (i = 0; i < there->count; i++) {
+    /* A peer that is away deletes it when it returns. */
+    if (!view.linked &&
+        engine_is_deleted_locked (engine, there->list[i].label.id))
+      continue;
+    for (j = 0; j < count; j++)
+      if (list[j].info.label.id == there->list[i].label.id)
+        break;
+    if (j == count)
+      list[count++] = (struct engine_snapshot){ .info = there->list[i] };
+    list[j].there = true;
+    list[j].there_state = there->list[i].state;
+  }
+  pthread_mutex_unlock (&engine->lock);
+  qsort (list, count, sizeof *list, compare_ages);
+  return count;
+}
+
+int
+engine_changes (struct engine *engine, struct engine_interval *interval,
+                uint64_t offset,
+                int (*changed) (void *opaque, uint64_t offset, uint64_t length),
+                void *opaque)
+{
+  struct snapshot_info old, new = { .size = engine_size (engine) };
+  char error[ENGINE_REASON];
+
+  if (engine_find_snapshot_here (engine, interval->from, &old, error,
+                                 sizeof error) == -1 ||
+      (interval->to != NULL &&
+       engine_find_snapshot_here (engine, interval->to, &new, error,
+                                  sizeof error) == -1))
+    return -1;
+  interval->size = new.size;
+  return snapshots_changes (store_snapshots (engine->store), old.label.id,
+                            new.label.id, offset, changed, opaque);
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot-missed.c: deletions and releases of snapshots that the peer
+ * has missed while it was away, or has refused.
+ *
+ * The store remembers them.  The peer's list shows which of them it has carried
+ * out: those are forgotten, and the core is offered the others, one at a time.
+ * Only a list of the present link counts, and not while a snapshot is under
+ * way: the peer may have made it, and not said so yet.
+ */
+#include <string.h>
+
+#include "clock.h"
+#include "internal.h"
+
+enum { AGAIN_MS = 60000 }; /* a client that reads a snapshot may take hours */
+
+static const struct snapshot_info *
+find (const struct engine_snapshot_list *list, uint64_t id)
+{
+  for (uint32_t i = 0; i < list->count; i++)
+    if (list->list[i].label.id == id)
+      return &list->list[i];
+  return NULL;
+}
+
+/* Does the peer still have to do something about snapshot ID?  Then WHAT. */
+static bool
+is_due_locked (const struct engine_snapshots *all, uint64_t id,
+               enum wire_snapshot *what)
+{
+  const struct snapshot_info *there = find (&all->there, id);
+
+  *what = find (&all->here, id) == NULL ? WIRE_SNAPSHOT_DELETE
+                                        : WIRE_SNAPSHOT_RELEASE;
+  return there != NULL &&
+    (*what == WIRE_SNAPSHOT_DELETE || there->state == SNAPSHOT_KEPT);
+}
+
+static void
+offer_locked (struct engine *engine, uint32_t i, enum wire_snapshot what)
+{
+  struct engine_missed *missed = &engine->snapshots.missed[i];
+  struct core_event event = { .type = EV_SNAPSHOT_MISSED,
+                              .seq = missed->id,
+                              .version = what };
+  uint64_t now_ms = clock_ms ();
+
+  if ((missed->told_ms != 0 && now_ms - missed->told_ms < AGAIN_MS) ||
+      !core_may_tell_missed (engine->core))
+    return;
+  missed->told_ms = now_ms;
+  engine_step_locked (engine, &event);
+}
+
+void
+engine_tell_missed (struct engine *engine, bool tell)
+{
+  struct engine_snapshots *all = &engine->snapshots;
+  uint64_t done[SNAPSHOTS_MISSED];
+  uint32_t count = 0;
+  enum wire_snapshot what;
+
+  pthread_mutex_lock (&engine->lock);
+  /* This copy is given up for the peer's.  So the peer keeps the snapshots
+   * that were deleted here.
+   */
+  bool given_up = core_record (engine->core)->outdated;
+  bool known = all->there_known && core_may_tell_missed (engine->core);
+
+  for (uint32_t i = 0; i < all->missed_count; i++)
+    if (given_up || (known && !is_due_locked (all, all->missed[i].id, &what)))
+      done[count++] = all->missed[i].id;
+    else if (known && tell)
+      offer_locked (engine, i, what);
+  engine_unlock_and_send (engine);
+  if (count == 0)
+    return;
+  snapshots_forget_missed (store_snapshots (engine->store), done, count);
+  count = snapshots_missed (store_snapshots (engine->store), done);
+  pthread_mutex_lock (&engine->lock);
+  engine_note_missed_locked (engine, done, count);
+  pthread_mutex_unlock (&engine->lock);
+}
+
+void
+engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
+                           uint32_t count)
+{
+  struct engine_snapshots *all = &engine->snapshots;
+  struct engine_missed before[SNAPSHOTS_MISSED];
+  uint32_t before_count = all->missed_count;
+
+  memcpy (before, all->missed, before_count * sizeof before[0]);
+  for (uint32_t i = 0; i < count; i++) {
+    all->missed[i] = (struct engine_missed){ .id = ids[i] };
+    for (uint32_t j = 0; j < before_count; j++)
+      if (before[j].id == ids[i])
+        all->missed[i] = before[j];
+  }
+  all->missed_count = count;
+}

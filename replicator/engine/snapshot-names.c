@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot-names.c: which snapshot a name means.
+ *
+ * On one node a name is unique.  While the nodes are apart, each can make a
+ * snapshot of the same name, and afterwards there are two: then the name is
+ * refused, and each of them is chosen by its id.  A snapshot of the peer that
+ * was deleted here does not count: the peer is about to delete it, too.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "internal.h"
+
+bool
+engine_is_deleted_locked (const struct engine *engine, uint64_t id)
+{
+  const struct engine_snapshots *all = &engine->snapshots;
+
+  for (uint32_t i = 0; i < all->missed_count; i++)
+    if (all->missed[i].id == id) {
+      /* One that was released is still here. */
+      for (uint32_t j = 0; j < all->here.count; j++)
+        if (all->here.list[j].label.id == id)
+          return false;
+      return true;
+    }
+  return false;
+}
+
+/* The snapshot in LIST with this ID (0: none has) or NAME ("": none has). */
+static const struct snapshot_label *
+find_in (const struct engine *engine, const struct engine_snapshot_list *list,
+         uint64_t id, const char *name)
+{
+  for (uint32_t i = 0; i < list->count; i++) {
+    const struct snapshot_label *label = &list->list[i].label;
+
+    if ((label->id == id || strcmp (label->name, name) == 0) &&
+        (list == &engine->snapshots.here ||
+         !engine_is_deleted_locked (engine, label->id)))
+      return label;
+  }
+  return NULL;
+}
+
+const struct snapshot_label *
+engine_snapshot_by_id_locked (const struct engine *engine, uint64_t id)
+{
+  const struct snapshot_label *label = find_in (engine, &engine->snapshots.here,
+                                                id, "");
+
+  return label != NULL ? label
+                       : find_in (engine, &engine->snapshots.there, id, "");
+}
+
+/* Returns 0 if NAME is not an id. */
+static uint64_t
+read_id (const char *name)
+{
+  enum { DIGITS = 16 };
+  uint64_t id;
+
+  return strlen (name) == DIGITS &&
+      strspn (name, "0123456789abcdef") == DIGITS &&
+      sscanf (name, "%" SCNx64, &id) == 1
+    ? id
+    : 0;
+}
+
+static void
+when (const struct snapshot_label *label, char *text, size_t size)
+{
+  time_t seconds = (time_t) (label->made_ms / 1000);
+  struct tm local;
+
+  if (localtime_r (&seconds, &local) == NULL ||
+      strftime (text, size, "%Y-%m-%d %H:%M:%S", &local) == 0)
+    snprintf (text, size, "%" PRIu64 " ms", label->made_ms);
+}
+
+static void
+tell_both (const struct snapshot_label *here,
+           const struct snapshot_label *there, char *error, size_t error_size)
+{
+  enum { WHEN = 32 };
+  char here_when[WHEN], there_when[WHEN];
+
+  when (here, here_when, sizeof here_when);
+  when (there, there_when, sizeof there_when);
+  snprintf (error, error_size,
+            "there are two snapshots of that name: %016" PRIx64
+            ", made %s, on this node, and %016" PRIx64
+            ", made %s, on the peer; use that number instead of the name, and "
+            "delete the one that is not wanted",
+            here->id, here_when, there->id, there_when);
+}
+
+const struct snapshot_label *
+engine_find_snapshot_locked (const struct engine *engine, const char *name,
+                             char *error, size_t error_size)
+{
+  const struct snapshot_label *here = find_in (engine, &engine->snapshots.here,
+                                               0, name);
+  const struct snapshot_label *there = find_in (
+    engine, &engine->snapshots.there, 0, name);
+
+  if (here != NULL && there != NULL && here->id != there->id) {
+    tell_both (here, there, error, error_size);
+    errno = ENOTUNIQ;
+    return NULL;
+  }
+  if (here == NULL)
+    here = there;
+  if (here == NULL && read_id (name) != 0)
+    here = engine_snapshot_by_id_locked (engine, read_id (name));
+  if (here == NULL) {
+    snprintf (error, error_size, "there is no snapshot \"%s\"", name);
+    errno = ENOENT;
+  }
+  return here;
+}
+
+uint64_t
+engine_rollback_id_locked (const struct engine *engine, const char *name)
+{
+  const struct snapshot_label *label = engine_snapshot_by_id_locked (
+    engine, engine->snapshots.rollback);
+  char error[ENGINE_REASON];
+
+  /* While there are two of that name, only one can be meant. */
+  if (label == NULL || strcmp (label->name, name) != 0)
+    label = engine_find_snapshot_locked (engine, name, error, sizeof error);
+  return label != NULL ? label->id : 0;
+}
+
+int
+engine_find_snapshot_here (struct engine *engine, const char *name,
+                           struct snapshot_info *info, char *error,
+                           size_t error_size)
+{
+  const struct snapshot_label *found;
+  struct snapshot_label label;
+
+  pthread_mutex_lock (&engine->lock);
+  found = engine_find_snapshot_locked (engine, name, error, error_size);
+  if (found != NULL)
+    label = *found;
+  pthread_mutex_unlock (&engine->lock);
+  if (found == NULL && errno != ENOENT)
+    return -1;
+  if (found != NULL &&
+      snapshots_find (store_snapshots (engine->store), label.name, info) == 0 &&
+      info->label.id == label.id)
+    return 0;
+  snprintf (error, error_size, "this node has no snapshot \"%s\"", name);
+  errno = ENOENT;
+  return -1;
+}

@@ -1,0 +1,351 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot.c: snapshots: the core says when, the store makes them, and
+ * here they have names.  What the peer has is known by its own word.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/little-endian.h"
+#include "internal.h"
+#include "fileio.h"
+
+/* --------------------------------------------------------------- labels */
+
+/* The format is in docs/protocol.md. */
+static void
+encode (const struct snapshot_info *info, uint8_t *to)
+{
+  memset (to, 0, WIRE_SNAPSHOT_LABEL);
+  put_u64 (to, info->label.id);
+  put_u64 (to + 8, info->label.made_ms);
+  put_u64 (to + 16, info->size);
+  put_u32 (to + 24, info->state);
+  put_u32 (to + 28, (uint32_t) info->error);
+  memcpy (to + 32, info->label.name, SNAPSHOT_NAME);
+}
+
+static bool
+decode (const uint8_t *from, struct snapshot_info *info)
+{
+  *info = (struct snapshot_info){
+    .label = { .id = get_u64 (from), .made_ms = get_u64 (from + 8) },
+    .size = get_u64 (from + 16),
+    .state = (enum snapshot_state) get_u32 (from + 24),
+    .error = (int) get_u32 (from + 28),
+  };
+  memcpy (info->label.name, from + 32, SNAPSHOT_NAME);
+  return info->label.id != 0 && info->state < SNAPSHOT_DELETED &&
+    memchr (info->label.name, '\0', SNAPSHOT_NAME) != NULL &&
+    snapshot_is_name (info->label.name);
+}
+
+void
+engine_note_label_locked (struct engine *engine,
+                          const struct snapshot_label *label)
+{
+  struct engine_snapshots *all = &engine->snapshots;
+
+  all->labels[all->labels_noted++ % ENGINE_LABELS] = *label;
+}
+
+static struct snapshot_label
+find_label_locked (const struct engine *engine, uint64_t id)
+{
+  for (unsigned i = 0; i < ENGINE_LABELS; i++)
+    if (engine->snapshots.labels[i].id == id)
+      return engine->snapshots.labels[i];
+  return (struct snapshot_label){ .id = id };
+}
+
+size_t
+engine_snapshot_payload (const struct engine *engine,
+                         const struct core_action *action)
+{
+  return action->frame.type == WIRE_SNAPSHOT
+    ? WIRE_SNAPSHOT_LABEL
+    : engine->snapshots.here.count * (size_t) WIRE_SNAPSHOT_LABEL;
+}
+
+void
+engine_fill_snapshot_locked (const struct engine *engine,
+                             const struct core_action *action, uint8_t *payload)
+{
+  const struct engine_snapshot_list *here = &engine->snapshots.here;
+  struct snapshot_info info = { 0 };
+
+  if (action->frame.type == WIRE_SNAPSHOT) {
+    info.label = find_label_locked (engine, action->frame.arg);
+    encode (&info, payload);
+    return;
+  }
+  for (uint32_t i = 0; i < here->count; i++)
+    encode (&here->list[i], payload + i * (size_t) WIRE_SNAPSHOT_LABEL);
+}
+
+static void
+run_tell_missed (void *engine, void *job)
+{
+  (void) job;
+  engine_tell_missed (engine, true);
+}
+
+void
+engine_hear_snapshots_locked (struct engine *engine,
+                              const struct wire_frame *frame,
+                              const uint8_t *payload)
+{
+  struct engine_snapshot_list *there = &engine->snapshots.there;
+  struct snapshot_info info;
+
+  if (frame->type == WIRE_SNAPSHOT) {
+    if (decode (payload, &info))
+      engine_note_label_locked (engine, &info.label);
+    return;
+  }
+  jobs_add (engine->jobs, run_tell_missed, job_new (0));
+  engine->snapshots.there_known = true;
+  there->count = 0;
+  for (uint32_t i = 0; i < frame->payload_length / WIRE_SNAPSHOT_LABEL; i++)
+    if (decode (payload + i * (size_t) WIRE_SNAPSHOT_LABEL, &info))
+      there->list[there->count++] = info;
+}
+
+/* ------------------------------------------------------------- the list */
+
+static void
+log_lost (struct engine *engine, const struct engine_snapshot_list *now)
+{
+  const struct snapshot_info *newest = NULL;
+  uint32_t lost = 0, lost_before = 0, i;
+
+  for (i = 0; i < now->count; i++)
+    if (now->list[i].state == SNAPSHOT_LOST) {
+      lost++;
+      newest = &now->list[i];
+    }
+  for (i = 0; i < engine->snapshots.here.count; i++)
+    lost_before += engine->snapshots.here.list[i].state == SNAPSHOT_LOST;
+  if (newest != NULL && lost > lost_before)
+    engine_log (engine,
+                "the snapshot \"%s\" and all that are older are lost: %s; the "
+                "volume is not concerned",
+                newest->label.name,
+                fileio_error (newest->error, engine->config.file));
+}
+
+/* Read the list, without figures that change all the time.  Returns the bytes
+ * that the snapshots take.
+ */
+static uint64_t
+read_list (const struct engine *engine, struct engine_snapshot_list *list)
+{
+  uint64_t disk_bytes = 0;
+
+  list->count = snapshots_list (store_snapshots (engine->store), list->list);
+  for (uint32_t i = 0; i < list->count; i++) {
+    disk_bytes += list->list[i].disk_bytes;
+    list->list[i].changed_bytes = list->list[i].disk_bytes = 0;
+  }
+  return disk_bytes;
+}
+
+/* If this node's snapshots have changed, log those that were lost, and report
+ * the change to the core.
+ */
+void
+engine_look_at_snapshots (struct engine *engine, bool tell)
+{
+  struct core_event changed = { .type = EV_SNAPSHOTS };
+  struct engine_snapshot_list *now = calloc (1, sizeof *now);
+  struct engine_snapshot_list *here = &engine->snapshots.here;
+  uint64_t disk_bytes, free_bytes, missed[SNAPSHOTS_MISSED];
+  uint64_t rollback, limit;
+  uint32_t missed_count;
+  bool nearly_full;
+
+  if (now == NULL)
+    return;
+  disk_bytes = read_list (engine, now);
+  missed_count = snapshots_missed (store_snapshots (engine->store), missed);
+  rollback = snapshots_rollback (store_snapshots (engine->store));
+  limit = snapshots_limit (store_snapshots (engine->store));
+  nearly_full = snapshots_nearly_full (store_snapshots (engine->store),
+                                       &free_bytes);
+  pthread_mutex_lock (&engine->lock);
+  engine->snapshots.disk_bytes = disk_bytes;
+  engine->snapshots.free_bytes = free_bytes;
+  if (nearly_full && !engine->snapshots.nearly_full)
+    engine_log (engine, "%s", ENGINE_SNAPSHOTS_FULL);
+  engine->snapshots.nearly_full = nearly_full;
+  engine_note_missed_locked (engine, missed, missed_count);
+  if (rollback != engine->snapshots.rollback ||
+      limit != engine->snapshots.limit || now->count != here->count ||
+      memcmp (now->list, here->list, now->count * sizeof now->list[0]) != 0) {
+    log_lost (engine, now);
+    *here = *now;
+    engine->snapshots.rollback = changed.seq = rollback;
+    engine->snapshots.limit = changed.bytes = limit;
+    engine_step_locked (engine, &changed);
+  }
+  engine_unlock_and_send (engine);
+  engine_tell_missed (engine, tell);
+  free (now);
+}
+
+void
+engine_snapshot_status_locked (const struct engine *engine,
+                               struct engine_status *status)
+{
+  const struct engine_snapshots *all = &engine->snapshots;
+  const struct snapshot_label *rollback = engine_snapshot_by_id_locked (
+    engine, all->rollback);
+
+  status->snapshots = all->here.count;
+  status->snapshot_bytes = all->disk_bytes;
+  for (uint32_t i = 0; i < all->here.count; i++)
+    status->snapshots_lost += all->here.list[i].state == SNAPSHOT_LOST;
+  if (status->snapshots_lost > 0)
+    snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
+              ENGINE_SNAPSHOTS_LOST);
+  if (rollback != NULL)
+    snprintf (status->rollback, SNAPSHOT_NAME, "%s", rollback->name);
+  if (all->nearly_full)
+    snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
+              ENGINE_SNAPSHOTS_FULL);
+}
+
+/* ----------------------------------------------------------- carrying out */
+
+static void
+run_tidy (void *opaque, void *job)
+{
+  struct engine *engine = opaque;
+
+  (void) job;
+  while (!atomic_load (&engine->snapshots.ending) &&
+         snapshots_tidy (store_snapshots (engine->store)))
+    continue;
+}
+
+static void
+tidy_soon (struct engine *engine)
+{
+  jobs_add (engine->snapshot_jobs, run_tidy, job_new (0));
+}
+
+/* A snapshot that this node does not have may exist on the peer, and the peer
+ * may be away.  So the deletion is remembered in any case.
+ */
+static int
+delete_one (struct engine *engine, const struct core_action *action)
+{
+  struct snapshots *snapshots = store_snapshots (engine->store);
+  int r = snapshots_delete (snapshots, action->seq);
+
+  if (r == 0 || errno != ENOENT || action->slot == SNAPSHOT_FOR_PEER)
+    return r;
+  pthread_mutex_lock (&engine->lock);
+  const struct snapshot_label *found = engine_snapshot_by_id_locked (
+    engine, action->seq);
+  struct snapshot_label label = found != NULL
+    ? *found
+    : find_label_locked (engine, action->seq);
+
+  pthread_mutex_unlock (&engine->lock);
+  return snapshots_delete_at_peer (snapshots, &label);
+}
+
+/* The peer may release a snapshot that is lost here. */
+static int
+release_one (struct engine *engine, const struct core_action *action)
+{
+  int r = snapshots_release (store_snapshots (engine->store), action->seq);
+
+  return r == -1 && errno == ENODATA && action->slot == SNAPSHOT_FOR_PEER ? 0
+                                                                          : r;
+}
+
+static int
+carry_out (struct engine *engine, const struct core_action *action)
+{
+  struct snapshots *snapshots = store_snapshots (engine->store);
+  struct snapshot_label label;
+
+  switch ((enum wire_snapshot) action->version) {
+  case WIRE_SNAPSHOT_DELETE: return delete_one (engine, action);
+  case WIRE_SNAPSHOT_RELEASE: return release_one (engine, action);
+  case WIRE_SNAPSHOT_ROLLBACK:
+    return snapshots_set_rollback (snapshots, action->seq, action->length);
+  default: break;
+  }
+  pthread_mutex_lock (&engine->lock);
+  label = find_label_locked (engine, action->seq);
+  pthread_mutex_unlock (&engine->lock);
+  return snapshots_make (snapshots, &label);
+}
+
+void
+engine_run_snapshot (struct engine *engine, const struct core_action *action)
+{
+  struct core_event done = {
+    .type = EV_SNAPSHOT,
+    .slot = action->slot,
+    .link = action->link,
+    .seq = action->seq,
+  };
+
+  if (carry_out (engine, action) == -1) {
+    done.error = errno;
+    if (errno != EEXIST && errno != ENOENT && errno != EBUSY &&
+        errno != ETXTBSY)
+      engine_log (engine, "a snapshot could not be made or deleted: %s",
+                  fileio_error (done.error, engine->config.file));
+  }
+  /* The peer gets the list before the answer. */
+  engine_look_at_snapshots (engine, false);
+  engine_step (engine, &done);
+  tidy_soon (engine);
+}
+
+static void
+run_action (void *engine, void *action)
+{
+  engine_run_snapshot (engine, action);
+}
+
+bool
+engine_snapshot_has_place (uint64_t what)
+{
+  return what == WIRE_SNAPSHOT_MAKE || what == WIRE_SNAPSHOT_ROLLBACK;
+}
+
+void
+engine_snapshot_locked (struct engine *engine, const struct core_action *action)
+{
+  struct core_action *job;
+
+  job = job_new (sizeof *job);
+  *job = *action;
+  jobs_add (engine->jobs, run_action, job);
+}
+
+void
+engine_start_snapshots (struct engine *engine)
+{
+  const char *why = store_snapshots_why (engine->store);
+
+  if (why[0] != '\0')
+    engine_log (engine, "%s", why);
+  uint64_t missed[SNAPSHOTS_MISSED];
+  uint32_t missed_count = snapshots_missed (store_snapshots (engine->store),
+                                            missed);
+
+  engine_note_missed_locked (engine, missed, missed_count);
+  read_list (engine, &engine->snapshots.here);
+  engine->snapshots.rollback = engine->config.core.rollback;
+  engine->snapshots.limit = engine->config.core.limit;
+  tidy_soon (engine);
+}

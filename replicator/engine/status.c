@@ -1,0 +1,421 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * status.c: what a node says of itself: its figures, its export
+ * description, and the reason for its state, to which the engine adds what
+ * the core cannot know or may not put into words.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "internal.h"
+#include "exportname.h"
+#include "text/values.h"
+
+/* -------------------------------------------------------------- reason */
+
+/* What has to happen before a node without its peer serves. */
+static const char *
+how_to_serve (const struct engine *engine, const struct core_view *view)
+{
+  const struct gen_record *record = &view->record;
+  bool alone = view->state == STATE_CANDIDATE || view->state == STATE_WAITING;
+
+  /* With arbiter=etcd, the reason of the core says all. */
+  if (engine->arbiter != NULL)
+    return "";
+  if (!alone || view->linked || view->refused || view->peer_paused ||
+      !record->both || record->data != DATA_CURRENT ||
+      record->possibly_outdated)
+    return "";
+  if (engine->config.core.takeover == TAKEOVER_MANUAL &&
+      record->primary != record->node)
+    return reason_text (REASON_SERVE_MANUAL);
+  if (record->holder.host[0] != '\0')
+    return reason_text (REASON_SERVE_HOLDER);
+  if (engine->config.core.takeover == TAKEOVER_ANY)
+    return reason_text (REASON_SERVE_ANY);
+  return reason_text (REASON_SERVE_PROXY);
+}
+
+void
+engine_reason_locked (const struct engine *engine, const struct core_view *view,
+                      char text[ENGINE_REASON])
+{
+  const char *reason = reason_text (view->reason);
+  const struct snapshot_label *snapshot = engine_snapshot_by_id_locked (
+    engine, engine->snapshots.rollback);
+  char here[VALUES_TEXT], there[VALUES_TEXT];
+  bool refused = !view->linked && engine->refused[0] != '\0';
+
+  if (view->refused && view->peer_size_bytes != view->record.size)
+    snprintf (text, ENGINE_REASON, "%s (%s here, %s there)", reason,
+              values_people (view->record.size, true, here),
+              values_people (view->peer_size_bytes, true, there));
+  else if (view->rolling_back && snapshot != NULL)
+    snprintf (text, ENGINE_REASON, "%s (to %s)", reason, snapshot->name);
+  else if (view->queue_ms >= ENGINE_SLOW_MS)
+    snprintf (text, ENGINE_REASON,
+              "%s; writes wait for the peer, the oldest for %llu ms: a slow "
+              "link, or its disk",
+              reason, (unsigned long long) view->queue_ms);
+  else
+    snprintf (text, ENGINE_REASON, "%s%s%s%s", reason, refused ? "; " : "",
+              refused ? engine->refused : "", how_to_serve (engine, view));
+}
+
+/* ------------------------------------------------------ speed of a resync */
+
+void
+engine_sample_locked (struct engine *engine, uint64_t now_ms)
+{
+  struct engine_samples *samples = &engine->samples;
+  uint32_t last = samples->count - 1;
+  struct core_view view;
+
+  if (samples->count > 0 && now_ms < samples->list[last].ms + ENGINE_SAMPLE_MS)
+    return;
+  core_view (engine->core, &view);
+  if (!view.resyncing || view.resync_total_bytes == 0 ||
+      view.resync_started_ms != samples->started_ms)
+    samples->count = 0;
+  if (!view.resyncing || view.resync_total_bytes == 0)
+    return;
+  samples->started_ms = view.resync_started_ms;
+  if (samples->count == ENGINE_SAMPLES)
+    memmove (&samples->list[0], &samples->list[1],
+             (size_t) --samples->count * sizeof samples->list[0]);
+  samples->list[samples->count].ms = now_ms;
+  samples->list[samples->count++].left_bytes = view.dirty_bytes;
+}
+
+/* The speed since the oldest sample, or since the start of the resync. */
+static uint64_t
+speed_locked (const struct engine *engine, const struct core_view *view)
+{
+  const struct engine_samples *samples = &engine->samples;
+  uint64_t from_ms = view->resync_started_ms;
+  uint64_t from_bytes = view->resync_total_bytes;
+  uint64_t now_ms = engine_now_ms ();
+
+  if (!view->resyncing)
+    return 0;
+  if (samples->started_ms == view->resync_started_ms &&
+      samples->count == ENGINE_SAMPLES) {
+    from_ms = samples->list[0].ms;
+    from_bytes = samples->list[0].left_bytes;
+  }
+  if (now_ms <= from_ms || view->dirty_bytes >= from_bytes)
+    return 0;
+  return (from_bytes - view->dirty_bytes) * 1000 / (now_ms - from_ms);
+}
+
+static uint64_t
+verify_speed (const struct core_verify *verify)
+{
+  uint64_t now_ms = engine_now_ms ();
+
+  if (!verify->active || now_ms <= verify->started_ms)
+    return 0;
+  return verify->checked_bytes * 1000 / (now_ms - verify->started_ms);
+}
+
+/* -------------------------------------------------------------- status */
+
+const char *
+engine_kind_name (enum engine_kind kind)
+{
+  static const char *const names[] = {
+    "read", "write", "trim", "zero", "flush", "extents", "cache",
+  };
+
+  return kind < ENGINE_KINDS ? names[kind] : "?";
+}
+
+static void
+fill_syncs (struct engine *engine, struct engine_status *status)
+{
+  struct latency_counts duration, group;
+
+  store_sync_counts (engine->store, &status->fdatasyncs, &status->sync_callers);
+  store_sync_histograms (engine->store, &duration, &group);
+  status->sync = (struct engine_figures){
+    .count = duration.count,
+    .p50_us = latency_counts_quantile (&duration, 500),
+    .p99_us = latency_counts_quantile (&duration, 990),
+    .max_us = duration.max_us,
+  };
+  status->sync_group = (struct engine_figures){
+    .count = group.count,
+    .p50_us = latency_counts_quantile (&group, 500),
+    .p99_us = latency_counts_quantile (&group, 990),
+    .max_us = group.max_us,
+  };
+}
+
+static void
+fill_figures (struct engine *engine, struct engine_status *status)
+{
+  struct link_counts counts;
+  unsigned i;
+
+  for (i = 0; i < ENGINE_KINDS; i++) {
+    struct engine_figures *f = &status->requests[i];
+
+    f->count = atomic_load (&engine->count[i]);
+    f->errors = atomic_load (&engine->errors[i]);
+    f->bytes = atomic_load (&engine->bytes[i]);
+    f->p50_us = latency_quantile (&engine->latency[i], 500);
+    f->p99_us = latency_quantile (&engine->latency[i], 990);
+    f->max_us = atomic_load (&engine->latency[i].max_us);
+  }
+  fill_syncs (engine, status);
+  status->tls = engine->config.tls.psk != NULL ? "psk"
+    : engine->config.tls.ca != NULL            ? "x509"
+                                               : NULL;
+  link_counts (engine->link, &counts);
+  status->bytes_sent = counts.bytes_sent;
+  status->bytes_received = counts.bytes_received;
+  status->frames_sent = counts.frames_sent;
+  status->frames_received = counts.frames_received;
+  status->link_sends = counts.sends;
+  status->link_receives = counts.receives;
+}
+
+/* If the peer is away, this node is healthy, and the peer is not. */
+static bool
+is_healthy (const struct core_view *view)
+{
+  if (view->rollback != 0)
+    return false;
+  switch (view->state) {
+  case STATE_PRIMARY:
+    return view->serving && view->disk_late_ms == 0 &&
+      view->record.compared.different_blocks == 0;
+  case STATE_SOLO: return view->serving && view->disk_late_ms == 0;
+  case STATE_BACKUP: return view->linked && view->disk_late_ms == 0;
+  default: return false;
+  }
+}
+
+static void
+fill_resize (struct engine_status *status)
+{
+  const struct core_resize *resize = &status->view.resize;
+  char size[VALUES_TEXT];
+
+  if (resize->ended == REASON_NONE)
+    return;
+  if (resize->disk_bytes == 0)
+    snprintf (status->resize_ended, ENGINE_REASON, "%s",
+              reason_text (resize->ended));
+  else
+    snprintf (status->resize_ended, ENGINE_REASON, "%s (it has %s)",
+              reason_text (resize->ended),
+              values_people (resize->disk_bytes, true, size));
+}
+
+static bool
+was_lately (uint64_t ms)
+{
+  enum { LATELY_MS = 60000 };
+
+  return ms != 0 && engine_now_ms () < ms + LATELY_MS;
+}
+
+/* While there is a link, the reason does not mention refused connections. */
+static void
+warn_of_refused_locked (const struct engine *engine,
+                        struct engine_status *status)
+{
+  if (status->view.linked && engine->refused[0] != '\0' &&
+      was_lately (engine->refused_ms))
+    snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
+              engine->refused);
+}
+
+static void
+warn_of_changes_locked (const struct engine *engine,
+                        struct engine_status *status)
+{
+  if (engine->changed)
+    snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
+              "%s: " ENGINE_CHANGED, store_changed_why (engine->store));
+}
+
+static void
+warn (struct engine_status *status, enum reason reason)
+{
+  snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
+            reason_text (reason));
+}
+
+static void
+warn_of_clients (const struct engine *engine, struct engine_status *status)
+{
+  if (was_lately (atomic_load (&engine->no_file_ms)))
+    warn (status, REASON_CLIENTS_NO_FILES);
+  if (was_lately (atomic_load (&engine->no_place_ms)))
+    warn (status, REASON_CLIENTS_NO_PLACES);
+}
+
+/* Names the first range; the status has all. */
+static void
+warn_of_unreadable (struct engine_status *status)
+{
+  const struct store_unreadable *unreadable = &status->unreadable;
+  char size[VALUES_TEXT];
+
+  if (unreadable->bytes > 0)
+    snprintf (
+      status->warnings[status->warning_count++], ENGINE_REASON,
+      "%s of this copy cannot be read, the first %llu bytes at %llu: duetctl "
+      "verify repairs what the other copy has; write the rest anew, from a "
+      "backup",
+      values_people (unreadable->bytes, true, size),
+      (unsigned long long) unreadable->list.ranges[0].length,
+      (unsigned long long) unreadable->list.ranges[0].offset);
+}
+
+static void
+warn_of_arbiter_locked (const struct engine *engine,
+                        struct engine_status *status)
+{
+  status->arbiter_writable = status->view.arbiter_reached &&
+    engine->arbiter_refusal[0] == '\0';
+  if (engine->arbiter_refusal[0] != '\0')
+    snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
+              ENGINE_READ_ONLY_ETCD, engine->arbiter_refusal);
+}
+
+static void
+fill_warnings (const struct engine *engine, struct engine_status *status)
+{
+  const char *path = store_in_memory (engine->store);
+
+  warn_of_clients (engine, status);
+  warn_of_unreadable (status);
+  if (path != NULL)
+    snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
+              "%s is in memory, and lost when this machine is restarted: let "
+              "file= and meta= lead to a disk",
+              path);
+  if (status->view.cloned)
+    warn (status, REASON_CLIENT_CLONED);
+  if (engine->config.core.clients == CLIENTS_ONE && !status->view.exclusive)
+    warn (status, REASON_CLIENTS_NOT_ONE);
+}
+
+/* A client with several connections is named once. */
+static void
+name_clients_locked (const struct engine *engine, struct engine_status *status)
+{
+  for (uint32_t i = 0; i < CORE_CONNS_MAX; i++) {
+    const struct engine_conn *conn = &engine->conns[i];
+    uint32_t known = 0;
+
+    /* The session of an idle proxy may have ended without its knowledge. */
+    status->idle_connections += conn->idle;
+    if (!atomic_load (&conn->open) || conn->client[0] == '\0')
+      continue;
+    while (known < status->client_count &&
+           strcmp (status->clients[known], conn->client) != 0)
+      known++;
+    if (known < status->client_count)
+      status->clients_idle[known] &= conn->idle;
+    else if (known < ENGINE_CLIENTS) {
+      memcpy (status->clients[known], conn->client, ENGINE_CLIENT);
+      status->clients_idle[known] = conn->idle;
+      status->client_count++;
+    }
+  }
+}
+
+void
+engine_status (struct engine *engine, struct engine_status *status)
+{
+  memset (status, 0, sizeof *status);
+  pthread_mutex_lock (&engine->lock);
+  core_view (engine->core, &status->view);
+  engine_reason_locked (engine, &status->view, status->reason);
+  status->verify_bytes_per_second = verify_speed (&status->view.verify);
+  memcpy (status->arbiter_reason, engine->arbiter_reason,
+          sizeof status->arbiter_reason);
+  status->resync_bytes_per_second = speed_locked (engine, &status->view);
+  status->rtt_us = engine->rtt_us;
+  status->events = engine->events.count;
+  warn_of_refused_locked (engine, status);
+  warn_of_arbiter_locked (engine, status);
+  warn_of_changes_locked (engine, status);
+  status->used_bytes = engine->space.used_bytes;
+  status->free_bytes = engine->space.free_bytes;
+  status->disk_bytes = engine->space.size_bytes;
+  engine_snapshot_status_locked (engine, status);
+  name_clients_locked (engine, status);
+  pthread_mutex_unlock (&engine->lock);
+  store_unreadable (engine->store, &status->unreadable);
+  fill_resize (status);
+  status->names = engine->config.names;
+  fill_warnings (engine, status);
+  status->healthy = is_healthy (&status->view) && status->unreadable.bytes == 0;
+  status->arbiter = engine->config.core.arbiter;
+  status->durability = engine->config.core.durability;
+  snprintf (status->peer_address, sizeof status->peer_address, "%s",
+            engine->config.peer != NULL ? engine->config.peer : "");
+  fill_figures (engine, status);
+}
+
+void
+engine_histograms (struct engine *engine, struct engine_histograms *histograms)
+{
+  for (unsigned i = 0; i < ENGINE_KINDS; i++)
+    latency_read (&engine->latency[i], &histograms->requests[i]);
+  latency_read (&engine->rtt, &histograms->rtt);
+  store_sync_histograms (engine->store, &histograms->sync,
+                         &histograms->sync_group);
+}
+
+void
+engine_describe (struct engine *engine, char *text)
+{
+  engine_describe_to (engine, &(struct engine_told){ .why = NULL }, text);
+}
+
+void
+engine_describe_to (struct engine *engine, const struct engine_told *told,
+                    char *text)
+{
+  struct export_description description = { .size_bytes = engine->size,
+                                            .newest = told->newest,
+                                            .has_turn = true,
+                                            .turn = told->turn,
+                                            .fenced = told->fenced };
+  struct core_view view;
+  const char *address = "";
+
+  pthread_mutex_lock (&engine->lock);
+  core_view (engine->core, &view);
+  pthread_mutex_unlock (&engine->lock);
+  if (view.record.primary == view.record.node)
+    address = engine->config.listen != NULL ? engine->config.listen : "";
+  else if (view.record.primary != 0 && engine->config.peer != NULL)
+    address = engine->config.peer;
+  snprintf (description.state, sizeof description.state, "%s",
+            core_state_name (view.state));
+  snprintf (description.primary, sizeof description.primary, "%s", address);
+  description.generation = gen_current (&view.record);
+  description.node = view.record.node;
+  description.volume = view.record.volume;
+  if (engine->config.core.durability == DURABILITY_FLUSH) {
+    description.cached = true;
+    description.boot = engine->config.core.boot;
+  }
+  description.parallel = engine->config.parallel;
+  description.knows_idle = true;
+  description.held = view.record.holder.turn;
+  description.since = view.record.holder.since_s;
+  snprintf (description.holder, sizeof description.holder, "%s",
+            view.record.holder.host);
+  snprintf (description.why, sizeof description.why, "%s",
+            told->why != NULL ? told->why : "");
+  exportname_describe (&description, text);
+}

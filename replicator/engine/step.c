@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * step.c: calls the core under the mutex and distributes its actions.
+ * The timer calls the core at its next deadline.
+ *
+ * A client's thread does the local part of its request, the receiver thread the
+ * peer's writes, job threads metadata and syncs, and the chunk thread the reads
+ * of a resync.  Under the mutex, actions are only queued, and threads woken.
+ */
+#include <assert.h>
+#include <string.h>
+#include <time.h>
+
+#include "internal.h"
+
+static void
+drop_link_locked (struct engine *engine, const struct core_action *action)
+{
+  engine->dead_link = action->link;
+  engine->dead_reason = action->reason;
+  engine->due.drop_link = action->link;
+  pthread_cond_broadcast (&engine->applied);
+}
+
+/* Its thread has news; if that is asleep, it is woken after the lock was
+ * released, so that it does not wake up only to wait for the lock.
+ */
+static void
+wake_request_locked (struct engine *engine, uint32_t slot)
+{
+  struct engine_request *request = &engine->requests[slot];
+
+  if (!request->asleep)
+    return;
+  request->asleep = false;
+  engine->due.woken[engine->due.woken_count++] = slot;
+}
+
+/* How large is the volume for clients?  May reads go past the core, from
+ * now on, and how long?  An exchange, because what comes after it may not
+ * be seen before it.
+ */
+static void
+publish_locked (struct engine *engine)
+{
+  bool is_free = core_reads_freely (engine->core);
+
+  atomic_store (&engine->deadline_ms, core_deadline (engine->core));
+  if (atomic_load (&engine->size) != core_size (engine->core))
+    atomic_store (&engine->size, core_size (engine->core));
+  if (is_free == (atomic_load (&engine->free_reads) != 0))
+    return;
+  atomic_exchange (&engine->free_reads,
+                   is_free ? ++engine->free_reads_count : 0);
+}
+
+static void
+open_done_locked (struct engine *engine, const struct core_action *action)
+{
+  struct engine_conn *conn = &engine->conns[action->slot];
+
+  conn->done = true;
+  conn->error = action->error;
+  conn->reason = action->reason;
+  conn->newest = action->version;
+  conn->turn = action->seq;
+  atomic_store (&conn->open, action->error == 0);
+  sem_post (&conn->wake);
+}
+
+static void
+carry_out_locked (struct engine *engine, const struct core_action *action)
+{
+  struct engine_request *request;
+
+  switch (action->type) {
+  case ACT_LOCAL:
+    request = &engine->requests[action->slot];
+    request->local_go = true;
+    request->local_sync = action->durable;
+    wake_request_locked (engine, action->slot);
+    break;
+  case ACT_COMPLETE:
+    request = &engine->requests[action->slot];
+    request->done = true;
+    request->error = action->error;
+    wake_request_locked (engine, action->slot);
+    break;
+  case ACT_OPEN_DONE: open_done_locked (engine, action); break;
+  case ACT_CONN_ENDED:
+    atomic_store (&engine->conns[action->slot].open, false);
+    /* Its next request gets ESHUTDOWN; nbdkit lets a plugin hang up only
+     * from within a request.
+     */
+    break;
+  case ACT_SEND: engine_queue_locked (engine, action); break;
+  case ACT_APPLY:
+    engine->apply_link = action->link;
+    engine->apply_seq = action->seq;
+    engine->apply_sync = action->durable;
+    pthread_cond_broadcast (&engine->applied);
+    break;
+  case ACT_HASH: break; /* see is_for_receiver */
+  case ACT_PERSIST_SB:
+  case ACT_PERSIST_MAP:
+  case ACT_HOLES:
+  case ACT_SYNC_STORE:
+  case ACT_FLUSH_STORE:
+  case ACT_GROW:
+  case ACT_CHUNK: engine_store_locked (engine, action); break;
+  case ACT_SNAPSHOT: engine_snapshot_locked (engine, action); break;
+  case ACT_CONNECT:
+    link_connect (engine->link, (uint32_t) action->version);
+    break;
+  case ACT_DROP_LINK: drop_link_locked (engine, action); break;
+  case ACT_STATE:
+    /* If the node has failed, no frame may wait any longer. */
+    pthread_cond_broadcast (&engine->applied);
+    engine_log_state_locked (engine);
+    break;
+  case ACT_ADMIN_DONE:
+    engine->wanted.done = true;
+    engine->wanted.error = action->error;
+    engine->wanted.reason = action->reason;
+    pthread_cond_signal (&engine->wanted.wake);
+    break;
+  case ACT_KEY_READ:
+  case ACT_KEY_CAS: engine_ask_arbiter_locked (engine, action); break;
+  }
+}
+
+uint64_t
+engine_random_locked (struct engine *engine)
+{
+  /* Generation ids must differ between nodes and runs, not be secret:
+   * the kernel seeds, xorshift64* (Marsaglia; Vigna 2016) goes on.
+   */
+  engine->random ^= engine->random >> 12;
+  engine->random ^= engine->random << 25;
+  engine->random ^= engine->random >> 27;
+  return engine->random * UINT64_C (0x2545f4914f6cdd1d);
+}
+
+/* Does ACTION belong between the peer's frames?  Then the thread that has
+ * received the frame carries it out.
+ */
+static bool
+is_for_receiver (const struct core_action *action)
+{
+  return action->type == ACT_HASH ||
+    (action->type == ACT_SNAPSHOT && action->slot == SNAPSHOT_FOR_PEER &&
+     engine_snapshot_has_place (action->version));
+}
+
+bool
+engine_step_frame_locked (struct engine *engine, struct core_event *event,
+                          struct core_action *own)
+{
+  const struct core_actions *actions;
+  bool has_own = false;
+  uint32_t i;
+
+  do {
+    event->now_ms = engine_now_ms ();
+    if (event->now_ms >= atomic_load (&engine->deadline_ms))
+      link_look (engine->link, event->now_ms, &event->path);
+    event->wall_s = (uint64_t) time (NULL);
+    event->random = engine_random_locked (engine);
+    actions = core_step (engine->core, event);
+    publish_locked (engine);
+    for (i = 0; i < actions->count; i++)
+      if (is_for_receiver (&actions->list[i])) {
+        *own = actions->list[i];
+        has_own = true;
+      }
+      else
+        carry_out_locked (engine, &actions->list[i]);
+    engine_news_locked (engine);
+    *event = (struct core_event){ .type = EV_TICK };
+  } while (actions->more);
+#ifdef DUET_CHECK
+  core_check (engine->core);
+#endif
+  if (atomic_load (&engine->deadline_ms) < engine->timer_target)
+    pthread_cond_signal (&engine->timer_wake);
+  return has_own;
+}
+
+void
+engine_step_locked (struct engine *engine, struct core_event *event)
+{
+  struct core_action own;
+  bool has_own = engine_step_frame_locked (engine, event, &own);
+
+  assert (!has_own); /* only a frame leads to such an action */
+}
+
+void
+engine_unlock_and_send (struct engine *engine)
+{
+  struct engine_due *due = &engine->due;
+  bool flush = due->flush ||
+    (due->gathered > 0 && !core_gathers (engine->core, due->gathered));
+  uint32_t drop = due->drop_link;
+  uint32_t woken[CORE_REQUESTS_MAX], woken_count = due->woken_count, i;
+
+  due->flush = false;
+  if (flush)
+    due->gathered = 0;
+  due->drop_link = 0;
+  due->woken_count = 0;
+  memcpy (woken, due->woken, woken_count * sizeof woken[0]);
+  pthread_mutex_unlock (&engine->lock);
+  if (flush)
+    link_flush (engine->link);
+  for (i = 0; i < woken_count; i++)
+    sem_post (&engine->requests[woken[i]].wake);
+  /* A goodbye has to leave before the link is closed. */
+  if (drop != 0)
+    link_drop (engine->link, drop);
+}
+
+void
+engine_step (struct engine *engine, struct core_event *event)
+{
+  pthread_mutex_lock (&engine->lock);
+  engine_step_locked (engine, event);
+  engine_unlock_and_send (engine);
+}
+
+/* --------------------------------------------------------------- timer */
+
+static struct timespec
+monotonic_after (uint64_t ms)
+{
+  struct timespec at;
+
+  clock_gettime (CLOCK_MONOTONIC, &at);
+  at.tv_sec += (time_t) (ms / 1000);
+  at.tv_nsec += (long) (ms % 1000) * 1000000;
+  if (at.tv_nsec >= 1000000000) {
+    at.tv_sec++;
+    at.tv_nsec -= 1000000000;
+  }
+  return at;
+}
+
+void *
+engine_timer (void *opaque)
+{
+  enum { LONGEST_MS = 1000, LOOK_MS = 1000 };
+  struct engine *engine = opaque;
+  uint64_t look_ms = 0, missed = 0;
+
+  pthread_mutex_lock (&engine->lock);
+  while (engine->running) {
+    uint64_t now = engine_now_ms ();
+    uint64_t deadline = core_deadline (engine->core);
+    struct core_event tick = { .type = EV_TICK };
+    struct timespec at;
+
+    engine_sample_locked (engine, now);
+    if (missed != engine_missed_ms ()) {
+      missed = engine_missed_ms ();
+      engine_log (engine,
+                  "the clock was set forward, as after a pause of this "
+                  "machine: its right to serve is asked for anew");
+    }
+    if (look_ms <= now) {
+      engine_look_at_store_locked (engine);
+      look_ms = now + LOOK_MS;
+    }
+    if (deadline <= now) {
+      engine->timer_target = 0;
+      engine_step_locked (engine, &tick);
+      engine_unlock_and_send (engine);
+      pthread_mutex_lock (&engine->lock);
+      if (core_deadline (engine->core) > now)
+        continue;
+      deadline = now + 1;
+    }
+    if (deadline > now + LONGEST_MS)
+      deadline = now + LONGEST_MS;
+    engine->timer_target = deadline;
+    at = monotonic_after (deadline - now);
+    pthread_cond_timedwait (&engine->timer_wake, &engine->lock, &at);
+  }
+  pthread_mutex_unlock (&engine->lock);
+  return NULL;
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * store.c: what the core wants of the store.  The disk may take its
+ * time, or hang: threads of their own wait for it, and tell the core.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "internal.h"
+#include "fileio.h"
+
+struct store_job {
+  struct core_action action;
+  struct gen_record record; /* as it was then */
+};
+
+struct map_job {
+  uint32_t first, count; /* pages */
+  struct meta_count counts;
+  uint8_t pages[];
+};
+
+struct holes_job {
+  uint64_t version;
+  uint64_t region_size, offset; /* bytes */
+  uint8_t bits[MARKS_PAGE_BYTES];
+};
+
+static void
+run_persist_sb (void *opaque, void *data)
+{
+  struct engine *engine = opaque;
+  const struct store_job *job = data;
+  struct core_event event = { .type = EV_SB_DURABLE,
+                              .version = job->action.version };
+
+  if (store_save_record (engine->store, &job->record) == -1)
+    event.error = errno;
+  engine_step (engine, &event);
+}
+
+static void
+run_persist_map (void *opaque, void *data)
+{
+  struct engine *engine = opaque;
+  const struct map_job *job = data;
+  struct core_event event = { .type = EV_MAP_DURABLE };
+
+  if (store_save_pages (engine->store, job->first, job->count, job->pages,
+                        job->counts) == -1)
+    event.error = errno;
+  engine_step (engine, &event);
+}
+
+static void
+persist_map_locked (struct engine *engine, const struct core_action *action)
+{
+  uint32_t count = action->last - action->first + 1;
+  size_t bytes = (size_t) count * MARKS_PAGE_BYTES;
+  struct map_job *job = job_new (sizeof *job + bytes);
+
+  job->first = action->first;
+  job->count = count;
+  job->counts = core_count (engine->core);
+  memcpy (job->pages, core_map_page (engine->core, action->first), bytes);
+  jobs_add (engine->jobs, run_persist_map, job);
+}
+
+static void
+run_holes (void *opaque, void *data)
+{
+  struct engine *engine = opaque;
+  struct holes_job *job = data;
+  struct core_event event = { .type = EV_HOLES,
+                              .version = job->version,
+                              .payload = job->bits };
+
+  store_holes (engine->store, job->offset, job->region_size, job->bits,
+               sizeof job->bits);
+  engine_step (engine, &event);
+}
+
+static void
+look_for_holes_locked (struct engine *engine, const struct core_action *action)
+{
+  struct holes_job *job = job_new (sizeof *job);
+
+  job->version = action->version;
+  job->region_size = core_record (engine->core)->region_size;
+  job->offset = action->first * (uint64_t) MARKS_PAGE_BYTES * 8 *
+    job->region_size;
+  jobs_add (engine->jobs, run_holes, job);
+}
+
+static void
+run_sync (void *opaque, void *data)
+{
+  struct engine *engine = opaque;
+  const struct store_job *job = data;
+  struct core_event event = { .type = job->action.type == ACT_SYNC_STORE
+                                ? EV_STORE_SYNCED
+                                : EV_STORE_FLUSHED,
+                              .version = job->action.version };
+
+  if (store_sync (engine->store) == -1)
+    event.error = errno;
+  engine_step (engine, &event);
+}
+
+static void
+run_grow (void *opaque, void *data)
+{
+  struct engine *engine = opaque;
+  const struct store_job *job = data;
+  struct core_event event = { .type = EV_GROWN };
+  uint64_t size = job->action.length;
+
+  if (store_grow (engine->store, size, &event.bytes) == -1)
+    event.error = errno;
+  else if (size > job->record.size) {
+    event.room = marks_new (size, job->record.region_size);
+    if (event.room == NULL)
+      event.error = ENOMEM;
+  }
+  if (event.bytes != 0)
+    engine_log (engine,
+                "cannot make this copy %" PRIu64 " bytes long: its disk has "
+                "%" PRIu64,
+                size, event.bytes);
+  else if (event.error != 0)
+    engine_log (engine, "cannot make this copy %" PRIu64 " bytes long: %s",
+                size, fileio_error (event.error, engine->config.file));
+  engine_step (engine, &event);
+}
+
+static void
+run_chunk (void *engine, void *action)
+{
+  engine_read_chunk (engine, action);
+}
+
+void
+engine_store_locked (struct engine *engine, const struct core_action *action)
+{
+  struct store_job *job;
+  struct core_action *chunk;
+
+  switch (action->type) {
+  case ACT_PERSIST_MAP: persist_map_locked (engine, action); return;
+  case ACT_HOLES: look_for_holes_locked (engine, action); return;
+  case ACT_CHUNK:
+    chunk = job_new (sizeof *chunk);
+    *chunk = *action;
+    jobs_add (engine->chunk_jobs, run_chunk, chunk);
+    return;
+  default: break;
+  }
+  job = job_new (sizeof *job);
+  *job = (struct store_job){ *action, *core_record (engine->core) };
+  jobs_add (engine->jobs,
+            action->type == ACT_PERSIST_SB ? run_persist_sb
+              : action->type == ACT_GROW   ? run_grow
+                                           : run_sync,
+            job);
+}
+
+/* ------------------------------------------------------------ now and then */
+
+static bool
+in_sync_locked (const struct engine *engine)
+{
+  struct core_view view;
+
+  core_view (engine->core, &view);
+  return view.linked && !view.resyncing &&
+    (view.state == STATE_PRIMARY || view.state == STATE_BACKUP);
+}
+
+static void
+run_look (void *opaque, void *job)
+{
+  struct engine *engine = opaque;
+  struct core_event event = { .type = EV_STORE_SHORT };
+  bool whole = store_is_whole (engine->store);
+  struct store_space space = store_space (engine->store);
+
+  (void) job;
+  store_look (engine->store, engine_now_ms ());
+  store_save_unreadable (engine->store);
+  engine_look_at_snapshots (engine, true);
+  pthread_mutex_lock (&engine->lock);
+  engine->looking = false;
+  engine->space = space;
+  engine->changed = engine->changed && !in_sync_locked (engine);
+  if (!whole)
+    engine_step_locked (engine, &event);
+  engine_unlock_and_send (engine);
+}
+
+void
+engine_look_at_store_locked (struct engine *engine)
+{
+  if (engine->looking)
+    return;
+  engine->looking = true;
+  jobs_add (engine->jobs, run_look, job_new (0));
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * claim.c: takes the volume for this host, or releases it, for a cluster
+ * manager or a hook.  The next session requests this from the nodes.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "program-id.h"
+#include "internal.h"
+
+enum { CLAIM_MS = 15000 }; /* a node may need this time to find its peer */
+
+/* Cancels a command that is not finished. */
+void
+proxy_leave_claim (struct proxy *proxy)
+{
+  proxy->claim = NULL;
+  if (proxy->turns.claim != EXPORT_CLAIM_WRITES)
+    turns_claim (&proxy->turns, EXPORT_CLAIM_WRITES);
+}
+
+static void
+finish (struct proxy *proxy, const char *error)
+{
+  struct proxy_claim *claim = proxy->claim;
+
+  proxy_leave_claim (proxy);
+  claim->done (claim, error);
+}
+
+void
+proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
+{
+  const struct program *user = turns_user (&proxy->turns);
+  char error[192], text[PROGRAM_TEXT];
+
+  if (proxy->claim != NULL) {
+    claim->done (claim, "another command waits for the nodes: try again later");
+    return;
+  }
+  if (claim->claim == EXPORT_CLAIM_RELEASE && user != NULL) {
+    snprintf (error, sizeof error, "%s still uses it on this host: %s first",
+              program_id_text (user->id, text),
+              program_id_device (user->id) != 0 ? "detach it" : "end it");
+    claim->done (claim, error);
+    return;
+  }
+  proxy->claim = claim;
+  claim->end_ms = proxy->now_us / 1000 + CLAIM_MS;
+  turns_claim (&proxy->turns, claim->claim);
+}
+
+/* Collects the last answer of each node. */
+static void
+explain (const struct proxy *proxy, char *why, size_t size)
+{
+  size_t length = 0;
+
+  snprintf (why, size, "no node has answered");
+  for (uint32_t i = 0; i < proxy->config.nodes && length < size; i++)
+    if (proxy->nodes[i].logged[0] != '\0')
+      length += (size_t) snprintf (why + length, size - length, "%s%s %s",
+                                   length > 0 ? "; " : "", proxy->nodes[i].uri,
+                                   proxy->nodes[i].logged);
+}
+
+void
+claim_step (struct proxy *proxy)
+{
+  const struct turns *turns = &proxy->turns;
+  char why[EXPORTNAME_WHY_MAX];
+
+  if (proxy->claim == NULL)
+    return;
+  if (proxy->live && proxy->session.version == turns->version)
+    finish (proxy,
+            turns->one ? NULL
+                       : "it has no holder: clients=one is not set for "
+                         "it, or a node runs an older release");
+  else if (proxy->stopping)
+    finish (proxy, "the proxy is ending");
+  else if (proxy->now_us / 1000 >= proxy->claim->end_ms) {
+    explain (proxy, why, sizeof why);
+    finish (proxy, why);
+  }
+}

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * info.c: new clients wait until the size and features of the volume are
+ * known.
+ */
+#include <errno.h>
+
+#include "internal.h"
+
+static bool
+is_duet (const struct proxy *proxy)
+{
+  return (proxy->info.can & UPSTREAM_IS_DUET) != 0;
+}
+
+static void
+on_first (struct proxy_request *request, int error)
+{
+  struct proxy *proxy = request->proxy;
+
+  proxy->has_answer = error == 0;
+  proxy->first_ms = proxy->now_us / 1000 + PROXY_RETRY_MS;
+}
+
+static void
+on_look (struct proxy_request *request, int error)
+{
+  struct proxy *proxy = request->proxy;
+
+  (void) error;
+  proxy->looks_done = proxy->looks_begun;
+}
+
+void
+waits_init (struct proxy *proxy)
+{
+  TAILQ_INIT (&proxy->waits);
+  proxy->first = (struct proxy_request){
+    .call.kind = UPSTREAM_FLUSH,
+    .own = true,
+    .done = on_first,
+  };
+  proxy->look = (struct proxy_request){
+    .call = { .kind = UPSTREAM_PREAD, .length = 1, .in = &proxy->look_byte },
+    .own = true,
+    .done = on_look,
+  };
+}
+
+/* Sends a request of the proxy itself, before any request of a client.  The
+ * proxy remembers a generation only after an answer.  Without a generation, the
+ * proxy cannot make a backup the primary.  So a primary that loses its backup
+ * before its first answer would have to refuse this proxy until the backup
+ * returns (docs/architecture.md, "Who may serve").
+ */
+static void
+ask_first (struct proxy *proxy)
+{
+  if (proxy->has_answer || !proxy->info_known || proxy->stopping ||
+      proxy->first.stage != REQUEST_NEW ||
+      proxy->now_us / 1000 < proxy->first_ms)
+    return;
+  if (is_duet (proxy))
+    proxy_begin (proxy, &proxy->first);
+  else
+    proxy->has_answer = true;
+}
+
+void
+proxy_look (struct proxy *proxy)
+{
+  if (!proxy->has_answer || proxy->stopping || proxy->look.stage != REQUEST_NEW)
+    return;
+  proxy->looks_begun = proxy->looks_wanted;
+  proxy_begin (proxy, &proxy->look);
+}
+
+/* Does the node know that the proxy has a client?  A new client waits for this,
+ * but only for a moment.
+ */
+static bool
+is_counted (const struct proxy *proxy, struct proxy_wait *wait, uint64_t now_ms)
+{
+  if (wait->count_ms == 0)
+    wait->count_ms = now_ms + PROXY_LOOK_MS;
+  return !users_are_untold (proxy) || now_ms >= wait->count_ms;
+}
+
+/* Tests whether the session still works, before a client learns the size.  A
+ * node whose volume has grown ends its sessions, and an idle proxy has not
+ * noticed that.  The wait is short, because all nodes may be down.
+ */
+static bool
+has_looked (struct proxy *proxy, struct proxy_wait *wait, uint64_t now_ms)
+{
+  if (wait->look == 0) {
+    if (!proxy->live || !is_duet (proxy))
+      return true;
+    wait->look = ++proxy->looks_wanted;
+    wait->look_ms = now_ms + PROXY_LOOK_MS;
+  }
+  if (proxy->looks_done >= wait->look || now_ms >= wait->look_ms)
+    return true;
+  proxy_look (proxy);
+  return false;
+}
+
+static bool
+is_resized (const struct proxy *proxy)
+{
+  return proxy->live && is_duet (proxy) &&
+    proxy->session.info.size_bytes != proxy->info.size_bytes;
+}
+
+/* Sends a request if an idle proxy has a session in a new generation, so that
+ * the answer is saved.  Otherwise the proxy would show an older generation
+ * later, and could be served by a node that lacks writes of another client.
+ * The same if the volume has another size, because clients wait for it.
+ */
+static void
+note_change (struct proxy *proxy)
+{
+  if (proxy_is_fresh (proxy) || is_resized (proxy))
+    proxy_look (proxy);
+}
+
+void
+waits_step (struct proxy *proxy)
+{
+  uint64_t now_ms = proxy->now_us / 1000;
+  struct proxy_wait *wait, *next;
+  int error;
+
+  ask_first (proxy);
+  note_change (proxy);
+  for (wait = TAILQ_FIRST (&proxy->waits); wait != NULL; wait = next) {
+    next = TAILQ_NEXT (wait, next);
+    if (proxy->stopping)
+      error = ESHUTDOWN;
+    else if (proxy->has_answer && is_counted (proxy, wait, now_ms) &&
+             has_looked (proxy, wait, now_ms))
+      error = 0;
+    else if (now_ms >= wait->end_ms)
+      error = EIO;
+    else
+      continue;
+    TAILQ_REMOVE (&proxy->waits, wait, next);
+    wait->info = proxy->info;
+    if (wait->info.size_bytes > proxy->told_bytes)
+      proxy->told_bytes = wait->info.size_bytes;
+    wait->done (wait, error);
+  }
+}
+
+uint64_t
+proxy_size_bytes (const struct proxy *proxy)
+{
+  return proxy->info_known ? proxy->info.size_bytes : 0;
+}
+
+void
+proxy_await_info (struct proxy *proxy, struct proxy_wait *wait)
+{
+  uint64_t give_up_ms = proxy->config.give_up_ms;
+
+  wait->end_ms = give_up_ms > 0 ? proxy->now_us / 1000 + give_up_ms
+                                : UINT64_MAX;
+  wait->look = wait->count_ms = 0;
+  TAILQ_INSERT_TAIL (&proxy->waits, wait, next);
+}
+
+void
+proxy_cancel_wait (struct proxy *proxy, struct proxy_wait *wait)
+{
+  TAILQ_REMOVE (&proxy->waits, wait, next);
+}

@@ -1,0 +1,486 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * internal.h: shared by the files of the proxy.
+ *
+ *   proxy.c           start and stop, state file, log
+ *   loop.c      the thread that processes requests
+ *   session.c   the live session and its connections
+ *   conn.c            a connection to a node
+ *   node.c            a thread for each node, which opens sessions
+ *   request.c   a request and its answer
+ *   info.c      clients that wait for the size of the volume
+ *   status.c    the status of the proxy
+ *   unflushed.c copies of unflushed writes
+ *   users.c     which programs may use the volume
+ *   claim.c     commands that take the volume or release it
+ *   snapshot.c  clients that read snapshots
+ *   search.c          searches for a snapshot
+ *
+ * The mutex protects all fields, unless their comment says otherwise.  The loop
+ * releases it only while it waits.  Other threads call proxy_lock, and never
+ * hold it while they connect, write a file or write to the log.  A function
+ * that needs the mutex has a name with "_locked", or belongs to the loop.
+ */
+#ifndef DUET_PROXY_INTERNAL_H
+#define DUET_PROXY_INTERNAL_H
+
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include "exportname.h"
+#include "latency.h"
+#include "proxy.h"
+#include "proxy/core/unflushed.h"
+#include "proxy/core/memory.h"
+#include "proxy/core/inflight.h"
+#include "proxystate.h"
+#include "upstream.h"
+
+/* Session numbers that one write of the state file reserves. */
+#define PROXY_SESSIONS_AHEAD (1000 * PROXYSTATE_STEP)
+
+enum {
+  PROXY_THREADS = 2, /* in addition to one thread for each node */
+  PROXY_LOG_LINES = 64,
+  PROXY_LOG_MAX = 1024,
+  PROXY_PROBE_S = 1, /* time between tests of an idle connection */
+  /* Tests without an answer until the connection counts as dead. */
+  PROXY_PROBES = 9,
+  /* A connection without packets for so many time limits counts as dead. */
+  PROXY_PATH_LIMITS = 3,
+  PROXY_RETRY_MS = 1000, /* pause after a failed attempt */
+  /* A new client may wait for so long until the size is known. */
+  PROXY_LOOK_MS = 500,
+  PROXY_AGAIN_MAX = 32, /* unflushed writes that are sent again at a time */
+  PROXY_SNAPSHOT_MAX = 1024, /* requests to snapshots at a time */
+  /* The low bits of a cookie are an index of "sendings". */
+  PROXY_SENDINGS_MAX = PROXY_REQUESTS_MAX + PROXY_AGAIN_MAX +
+    PROXY_SNAPSHOT_MAX,
+  PROXY_COOKIE_BITS = 16,
+};
+
+TAILQ_HEAD (sending_list, sending);
+TAILQ_HEAD (request_list, proxy_request);
+TAILQ_HEAD (wait_list, proxy_wait);
+TAILQ_HEAD (snapshot_list, proxy_snapshot);
+
+/* One connection of a session, or of a client that reads a snapshot. */
+struct conn {
+  struct proxy_source source;
+  struct proxy *proxy;
+  struct proxy_snapshot *snapshot;
+  struct channel channel;   /* CHANNEL_NONE: it is closed */
+  struct tls_context *keys; /* for the channel; NULL: without TLS */
+  uint64_t session;
+  struct sending_list sendings; /* requests in flight */
+  uint32_t load;                /* their number */
+  uint64_t bytes;               /* data of the requests in flight */
+  uint64_t used_ms;             /* when the last request was sent */
+  uint64_t large_ms;            /* when the last large one was sent; 0: never */
+  /* Gets no more requests, and is closed after the last answer. */
+  bool retiring;
+  bool is_dead;              /* the node's machine does not answer */
+  struct sending *unwritten; /* the next request to be sent */
+  size_t written;            /* bytes of it that were sent */
+  struct intake intake;
+  size_t need;     /* size of the answer that has begun to arrive */
+  uint32_t events; /* events that the loop waits for */
+  bool is_writing; /* it is in the list "writing" */
+  STAILQ_ENTRY (conn) writing;
+  STAILQ_ENTRY (conn) closed;
+};
+STAILQ_HEAD (conn_list, conn);
+
+/* A session that a node's thread has opened. */
+struct session {
+  uint64_t number;
+  uint32_t node;
+  struct export_ask ask; /* what its connections show to the node */
+  uint64_t version;      /* version of "ask", see turns.h */
+  struct export_info info;
+};
+
+/* A task for a node's thread. */
+struct node_task {
+  enum route_ask ask;
+  uint64_t attempt;
+  bool unreachable;
+  uint64_t greet_by_ms;
+  uint64_t answer_by_ms;
+};
+
+struct node {
+  struct proxy *proxy; /* does not change */
+  uint32_t index;      /* does not change */
+  const char *uri;     /* does not change */
+  struct uri parts;    /* parsed "uri"; does not change */
+  /* Only the node's thread uses it, and the next field. */
+  struct resolver *resolver;
+  struct resolver_result addresses;
+  int cancel; /* eventfd: wakes up the thread, and cancels what it does */
+  bool has_task;
+  struct node_task task;
+  bool joins; /* open more connections of the live session */
+  /* The node is of an older release, which refuses turns; only its thread uses
+   * this.
+   */
+  bool is_old;
+  bool knows_idle; /* the same: a proxy may say that it is idle */
+  /* The last message, so that it is not logged twice. */
+  char logged[UPSTREAM_MESSAGE_MAX];
+};
+
+enum proxy_level { PROXY_NEWS, PROXY_ERROR };
+
+struct log_line {
+  enum proxy_level level;
+  char text[PROXY_LOG_MAX];
+};
+
+/* An unflushed write that is being sent again. */
+struct again {
+  struct proxy *proxy;
+  struct sending sending;
+  struct unflushed_data *data; /* NULL: this entry is free */
+  uint64_t number;
+};
+
+struct proxy {
+  struct proxy_config config; /* does not change */
+  int state_lock;             /* does not change; -1: there is no state file */
+  /* A thread takes "door" before the mutex, also the loop.  So the loop cannot
+   * take the mutex again before a thread that waits for it.
+   */
+  pthread_mutex_t door, mutex;
+
+  /* Only the loop uses the following fields. */
+  int epoll, kick, timer;
+  struct proxy_source rings; /* called when the timer expires, at */
+  uint64_t timer_ms;         /* this time; UINT64_MAX: never */
+  /* Newest first; used without the mutex. */
+  _Atomic (struct proxy_task *) tasks;
+  void (*on_round) (void *opaque);
+  void *round_opaque;
+  uint64_t now_us; /* start of this round */
+  uint64_t tick_ms;
+  bool ended;
+
+  struct route route;
+  struct inflight *table;
+  /* The requests in the table, by slot. */
+  struct proxy_request *requests[PROXY_REQUESTS_MAX];
+  /* Requests in flight, by the low bits of their cookie. */
+  struct sending *sendings[PROXY_SENDINGS_MAX];
+  struct request_list entering, unsaved;
+  uint32_t waiting; /* requests that cannot be sent yet */
+  bool may_send;    /* a waiting request can perhaps be sent now */
+
+  bool live; /* there is a live session */
+  struct session session;
+  struct conn *conns[PROXY_CONNECTIONS_MAX];
+  uint32_t conn_count;
+  uint32_t conn_max;      /* limit for its connections */
+  bool joining;           /* more connections are being opened */
+  uint32_t join_max;      /* how many there should be then */
+  uint32_t join_failures; /* failed attempts to open more, in a row */
+  uint64_t join_ms;       /* start of this attempt or of the next */
+  /* Connections with data to be sent in this round. */
+  struct conn_list writing;
+  /* Connections that are freed at the end of the round. */
+  struct conn_list closed;
+  struct pool pool;
+  uint64_t rest_ms; /* time of the next pool_rest */
+
+  /* The session that the route is about to accept. */
+  const struct session *accepted;
+  /* Its connection; NULL after session_adopt_locked. */
+  struct conn *accepted_conn;
+
+  bool info_known;
+  /* What clients were told; later, only the size changes. */
+  struct export_info info;
+  /* The generation is saved, or need not be saved, see info.c. */
+  bool has_answer;
+  struct proxy_request first; /* a request that gets the first answer */
+  uint64_t first_ms;          /* time of this request */
+  struct wait_list waits;
+  /* A request that tests whether the session still works. */
+  struct proxy_request look;
+  uint64_t looks_wanted, looks_begun, looks_done;
+  char look_byte;
+
+  int state_error;         /* why the file could not be written; 0: it was */
+  struct proxystate state; /* the rest is in "memory" and "turns" */
+  struct memory memory;
+  uint64_t next_session; /* see proxystate_session_after */
+  /* Held while the file is written; taken before the other locks. */
+  pthread_mutex_t save_mutex;
+  sem_t clerk_wake; /* posted when there is something to save or to log */
+
+  char host[EXPORTNAME_HOST_MAX]; /* name of this machine; does not change */
+  struct turns turns;
+  struct proxy_holder holder; /* as far as known */
+  bool fences;         /* programs were fenced, so their requests must end */
+  uint32_t users;      /* connections of clients that know the volume */
+  uint64_t idle_ms;    /* since when there are none */
+  uint64_t told_bytes; /* the largest size that a connected client was told */
+  bool renaming; /* the session was left to be opened under another name */
+  uint64_t renewed_ms;       /* when it was left for a new session, or 0 */
+  struct proxy_claim *claim; /* the command in progress, or NULL */
+
+  bool stopping;
+  struct unflushed *unflushed;
+  bool by_flush; /* the node of the live session has durability=flush */
+  struct again again[PROXY_AGAIN_MAX];
+  uint32_t again_out;  /* writes that are being sent again */
+  uint64_t again_sent; /* number since the start */
+  /* Time of the last progress; UINT64_MAX: none are being sent. */
+  uint64_t again_ms;
+  int flush_error; /* error for the client's next flush */
+  struct proxy_request unflushed_flush;
+  /* Time of the next flush by the proxy, unless there is no room. */
+  uint64_t next_flush_ms;
+  uint64_t retry_flush_ms; /* time of the next attempt */
+
+  bool troubled; /* a problem was logged since the last session began */
+  struct log_line log[PROXY_LOG_LINES]; /* lines that the clerk will write */
+  uint32_t log_first, log_count;
+
+  /* For status.c. */
+  uint64_t sessions, replays;
+  /* Time of the last answer, or of the last moment without requests. */
+  uint64_t quiet_us;
+  uint64_t longest_pause_us; /* longest time between a request and an answer */
+  struct proxy_figures {     /* not under the mutex */
+    struct latency latency;
+    _Atomic uint64_t bytes, errors;
+  } figures[UPSTREAM_KINDS];
+
+  struct snapshot_list snapshots;
+  /* Searches in progress; the loop waits for them at its end. */
+  uint32_t searches;
+  uint64_t snapshot_sent;  /* requests to snapshots since the start */
+  bool snapshots_may_send; /* a reader of a snapshot waits for a free place */
+
+  struct node nodes[ROUTE_NODES_MAX];
+  pthread_t threads[PROXY_THREADS + ROUTE_NODES_MAX];
+  uint32_t thread_count;
+};
+
+/* -------------------------------------------------------------- proxy.c */
+
+void proxy_lock (struct proxy *proxy);
+void proxy_unlock (struct proxy *proxy);
+
+/* Writes a line to the log.  The clerk does this later.  A node that is lost or
+ * returns is a notice, not an error.
+ */
+void proxy_log_locked (struct proxy *proxy, enum proxy_level level,
+                       const char *format, ...)
+  __attribute__ ((format (printf, 3, 4)));
+
+/* Returns a number for a new session, which is reserved in the state file, or 0
+ * if the file cannot be written.
+ */
+uint64_t proxy_take_session (struct proxy *proxy);
+
+/* ---------------------------------------------------------- loop.c */
+
+/* Reports an event to the route, and does what it decides. */
+void proxy_event_locked (struct proxy *proxy, enum route_event_type type,
+                         uint64_t attempt);
+
+/* Its files.  0, or -1 with errno set. */
+int loop_init (struct proxy *proxy);
+
+/* Has the live session not answered yet?  Then the next session would show
+ * another generation.
+ */
+bool proxy_is_fresh (const struct proxy *proxy);
+
+/* Wakes up the loop, or the thread that waits for this eventfd. */
+void proxy_kick (int eventfd);
+void *loop_main (void *argument);
+
+/* ------------------------------------------------------- session.c */
+
+/* Makes SESSION the live one, with its first connection. */
+void session_adopt_locked (struct proxy *proxy, const struct session *session,
+                           struct conn *conn);
+/* Adds a connection to the live session.  Closes it if its session is another
+ * one.
+ */
+void session_add_conn_locked (struct proxy *proxy, struct conn *conn);
+
+/* Called when all connections that could be opened were added.  WHY explains
+ * why one could not be opened, or is NULL.
+ */
+void session_joined_locked (struct proxy *proxy, const char *why);
+
+/* Returns how many connections the session lacks although clients need them. */
+uint32_t session_missing_locked (const struct proxy *proxy);
+
+/* Leaves the live session.  Requests that it has not answered will be sent
+ * again.
+ */
+void session_abandon_locked (struct proxy *proxy);
+
+/* Ends connections whose node does not answer, and those that are not needed.
+ */
+void session_tick (struct proxy *proxy);
+
+/* Leaves the live session because of WHY, if its number is NUMBER. */
+void session_lost_locked (struct proxy *proxy, uint64_t number,
+                          enum route_event_type type, const char *why);
+
+/* Returns a connection for one more request, or NULL if the request must wait.
+ */
+struct conn *session_pick_conn (struct proxy *proxy);
+
+/* ---------------------------------------------------------------- conn.c */
+
+/* Creates a connection of the session NUMBER from an opening that is ready, and
+ * takes its channel.  Returns NULL if there is no memory; then OPENING keeps
+ * the channel.  Any thread may call this, without the mutex.
+ */
+struct conn *conn_new (struct proxy *proxy, struct opening *opening,
+                       uint64_t number);
+/* Begins to wait for data on the connection.  Returns 0, or -1 with errno. */
+int conn_watch (struct conn *conn);
+
+/* Sends SENDING->call at the end of the round.  INDEX is that in
+ * proxy->sendings.  COOKIE is unique and has INDEX in its low bits.
+ */
+void conn_send (struct conn *conn, struct sending *sending, uint64_t cookie);
+void conn_flush (struct conn *conn);
+
+/* Closes the connection.  Its requests in flight count as not sent. */
+void conn_close (struct conn *conn);
+void conn_free (struct conn *conn);
+
+/* ------------------------------------------------------- request.c */
+
+static inline struct proxy_request *
+request_of (struct sending *sending)
+{
+  return (struct proxy_request *) ((char *) sending -
+                                   offsetof (struct proxy_request, sending));
+}
+
+/* Sends all requests that may be sent. */
+void requests_send (struct proxy *proxy);
+/* Ends requests whose session is lost, whose program was fenced, or whose time
+ * is over, or all when the proxy ends.
+ */
+void requests_lost (struct proxy *proxy);
+void requests_fence (struct proxy *proxy);
+void requests_tick (struct proxy *proxy);
+void requests_end (struct proxy *proxy);
+/* Continue requests that have waited for the state file, or for room in the
+ * table.
+ */
+void requests_saved (struct proxy *proxy);
+void requests_enter (struct proxy *proxy);
+
+/* Saves the generation of the live session, because it has answered. */
+void request_note_generation (struct proxy *proxy);
+
+/* --------------------------------------------------------- info.c */
+
+void waits_init (struct proxy *proxy);
+void waits_step (struct proxy *proxy);
+
+/* ---------------------------------------------------------- unflushed.c
+ */
+
+/* Allocates memory for copies of unflushed writes.  Returns false if there is
+ * none.
+ */
+bool unflushed_init (struct proxy *proxy);
+void unflushed_end (struct proxy *proxy);
+
+/* Makes a copy of REQUEST before it is added to the table, and reserves room
+ * for it, if this is needed.  Returns false if there is no room yet.
+ */
+bool unflushed_enter (struct proxy *proxy, struct proxy_request *request);
+/* Frees the copy of a request that has ended, unless it is needed. */
+void unflushed_discard (struct proxy *proxy, struct proxy_request *request);
+
+/* The first function is called when a part of a request is sent, the second one
+ * when it was answered without an error.
+ */
+void unflushed_sending (struct proxy *proxy, struct proxy_request *request);
+void unflushed_answer (struct proxy *proxy, struct proxy_request *request);
+
+/* The first function is called when a session becomes the live one, the second
+ * one when it is left.
+ */
+void unflushed_adopted_locked (struct proxy *proxy);
+void unflushed_abandoned_locked (struct proxy *proxy);
+
+/* Sends unflushed writes again, and flushes if it is time. */
+void unflushed_step (struct proxy *proxy);
+
+/* Drops all copies: they are not sent again. */
+void unflushed_forget (struct proxy *proxy);
+
+/* --------------------------------------------------------- users.c */
+
+/* Registers a request of USER.  Returns false if it must fail. */
+bool user_enter (struct proxy *proxy, struct proxy_user *user);
+/* May the request be sent to the live session? */
+bool user_may_send (const struct proxy *proxy, const struct proxy_user *user);
+/* Records that the request is sent. */
+void user_begins (struct proxy_user *user);
+
+/* Records that SESSION has become the live one. */
+void users_adopted_locked (struct proxy *proxy, struct session *session);
+/* Processes a refusal of SESSION.  IS is the description of the node. */
+void users_refused_locked (struct proxy *proxy, const struct session *session,
+                           const struct export_description *is);
+/* Records that the live session has carried out a write. */
+void users_wrote (struct proxy *proxy);
+
+/* Leaves a session that shows outdated values.  Ends requests that must fail.
+ */
+void users_step (struct proxy *proxy);
+
+/* Were there no clients for a moment? */
+bool users_are_none (const struct proxy *proxy);
+/* Are there clients, although the node believes that there are none? */
+bool users_are_untold (const struct proxy *proxy);
+
+/* --------------------------------------------------------- claim.c */
+
+/* Checks whether the command is finished. */
+void claim_step (struct proxy *proxy);
+
+/* ------------------------------------------------------ snapshot.c */
+
+/* Begins a request to a snapshot. */
+void snapshot_begin (struct proxy *proxy, struct proxy_request *request);
+/* Closes the connection of a client that reads a snapshot. */
+void snapshot_lost (struct proxy_snapshot *snapshot, const char *why);
+/* The first function is called regularly, the second one when there is a free
+ * place, the third one when the proxy ends.
+ */
+void snapshots_tick (struct proxy *proxy);
+void snapshots_send (struct proxy *proxy);
+void snapshots_end (struct proxy *proxy);
+
+/* ---------------------------------------------------------------- node.c */
+
+/* Runs the thread of a node, which is the argument. */
+void *node_main (void *argument);
+
+/* Logs why the node does not serve, unless this was the last message. */
+void node_log_locked (struct node *node, const char *verb, const char *message);
+
+/* Gives the node's thread a new task, and cancels the last one. */
+void node_ask_locked (struct node *node, const struct node_task *task);
+/* Lets the node's thread open more connections of the live session. */
+void node_join_locked (struct node *node);
+
+#endif /* DUET_PROXY_INTERNAL_H */

@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * loop.c: the thread that serves all clients and nodes.
+ *
+ * In each round, the thread takes everything that has arrived, and then sends
+ * everything that this allows, with one call for each connection.  The thread
+ * also has the clock and the timers of the route.  It never waits for a node, a
+ * file, or a lock that is held during such a wait, so that nothing delays a
+ * failover.
+ */
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include "clock.h"
+#include "internal.h"
+
+enum {
+  TICK_MS = 250, /* longest time between two events for the route */
+  EVENTS_MAX = 64,
+  REST_MS = 5000, /* how often unused memory is returned */
+};
+
+void
+proxy_kick (int eventfd)
+{
+  uint64_t one = 1;
+
+  if (write (eventfd, &one, sizeof one) == -1)
+    assert (errno == EAGAIN);
+}
+
+/* ------------------------------------------------------------- the route */
+
+bool
+proxy_is_fresh (const struct proxy *proxy)
+{
+  const struct export_info *info = &proxy->session.info;
+
+  return proxy->live && (info->can & UPSTREAM_IS_DUET) != 0 &&
+    memory_is_old (&proxy->memory, info->description.generation);
+}
+
+/* Returns when the oldest request in flight was sent. */
+static uint64_t
+oldest_sent_ms (const struct proxy *proxy)
+{
+  uint64_t sent_ms = inflight_sent_ms (proxy->table);
+
+  return proxy->again_ms < sent_ms ? proxy->again_ms : sent_ms;
+}
+
+void
+proxy_event_locked (struct proxy *proxy, enum route_event_type type,
+                    uint64_t attempt)
+{
+  struct route_event event = {
+    .type = type,
+    .now_ms = clock_ms (),
+    .attempt = attempt,
+    .sent_ms = oldest_sent_ms (proxy),
+    .fresh = proxy_is_fresh (proxy),
+  };
+  struct route_step step;
+  struct node_task task;
+
+  if (proxy->stopping)
+    return;
+  if (type == ROUTE_TICK && proxy->route.ask != ROUTE_ASK_NONE &&
+      event.now_ms >= proxy->route.ask_until_ms)
+    node_log_locked (&proxy->nodes[proxy->route.ask_node], "cannot be reached",
+                     "no answer in time");
+  step = route_step (&proxy->route, &event);
+  if (step.abandon && step.adopt)
+    proxy_log_locked (proxy, PROXY_NEWS,
+                      "session %" PRIu64 " with %s left: no answer "
+                      "for %" PRIu64 " ms",
+                      proxy->session.number,
+                      proxy->nodes[proxy->session.node].uri,
+                      event.now_ms - event.sent_ms);
+  if (step.abandon)
+    session_abandon_locked (proxy);
+  if (step.adopt) {
+    assert (proxy->accepted_conn != NULL);
+    session_adopt_locked (proxy, proxy->accepted, proxy->accepted_conn);
+    proxy->accepted_conn = NULL;
+    if (proxy->troubled)
+      proxy_log_locked (proxy, PROXY_NEWS, "session %" PRIu64 " with %s",
+                        proxy->session.number,
+                        proxy->nodes[proxy->session.node].uri);
+    proxy->troubled = false;
+  }
+  if (step.ask != ROUTE_ASK_NONE) {
+    task = (struct node_task){
+      .ask = step.ask,
+      .attempt = step.attempt,
+      .unreachable = step.unreachable,
+      .greet_by_ms = step.greet_by_ms,
+      .answer_by_ms = step.answer_by_ms,
+    };
+    node_ask_locked (&proxy->nodes[step.node], &task);
+  }
+  /* The route may want the next event earlier. */
+  proxy->tick_ms = 0;
+  if (type != ROUTE_TICK)
+    proxy_kick (proxy->kick);
+}
+
+static uint64_t
+next_tick_ms (const struct proxy *proxy, uint64_t now_ms)
+{
+  uint64_t tick_ms = now_ms + TICK_MS;
+  uint64_t deadline_ms;
+
+  /* A request may be sent after this, and the route must notice soon if it is
+   * not answered.
+   */
+  if (proxy->config.timeout_ms / 4 < TICK_MS)
+    tick_ms = now_ms + proxy->config.timeout_ms / 4 + 1;
+  deadline_ms = route_deadline (&proxy->route, oldest_sent_ms (proxy));
+  if (deadline_ms < now_ms)
+    return now_ms;
+  return deadline_ms < tick_ms ? deadline_ms : tick_ms;
+}
+
+/* ---------------------------------------------------------------- sources */
+
+int
+proxy_watch (struct proxy *proxy, int fd, uint32_t events,
+             struct proxy_source *source, bool before)
+{
+  struct epoll_event event = { .events = events, .data.ptr = source };
+
+  return epoll_ctl (proxy->epoll, before ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd,
+                    &event);
+}
+
+void
+proxy_post (struct proxy *proxy, struct proxy_task *task)
+{
+  struct proxy_task *before = atomic_load (&proxy->tasks);
+
+  do
+    task->next = before;
+  while (!atomic_compare_exchange_weak (&proxy->tasks, &before, task));
+  /* Adds TASK to the list.  Only the first one in the list has to wake the
+   * loop.
+   */
+  if (before == NULL)
+    proxy_kick (proxy->kick);
+}
+
+static void
+run_tasks (struct proxy *proxy)
+{
+  struct proxy_task *task = atomic_exchange (&proxy->tasks, NULL);
+  struct proxy_task *oldest = NULL, *next;
+
+  for (; task != NULL; task = next) {
+    next = task->next;
+    task->next = oldest;
+    oldest = task;
+  }
+  for (task = oldest; task != NULL; task = next) {
+    next = task->next;
+    task->run (task);
+  }
+}
+
+/* ------------------------------------------------------------- the rounds */
+
+static void
+flush_all (struct proxy *proxy)
+{
+  struct conn *conn;
+
+  while ((conn = STAILQ_FIRST (&proxy->writing)) != NULL) {
+    STAILQ_REMOVE_HEAD (&proxy->writing, writing);
+    conn_flush (conn);
+  }
+}
+
+/* Ends a round: sends requests and answers, and frees closed connections. */
+static void
+end_round (struct proxy *proxy)
+{
+  struct conn *conn;
+
+  if (proxy->stopping) {
+    requests_end (proxy);
+    snapshots_end (proxy);
+  }
+  do {
+    users_step (proxy);
+    claim_step (proxy);
+    requests_saved (proxy);
+    waits_step (proxy);
+    unflushed_step (proxy);
+    requests_enter (proxy);
+    if (proxy->may_send)
+      requests_send (proxy);
+    snapshots_send (proxy);
+    if (proxy->on_round != NULL)
+      proxy->on_round (proxy->round_opaque);
+    flush_all (proxy);
+  } while (proxy->may_send && proxy->waiting > 0 && proxy->live);
+  /* Now no event of this round can refer to them. */
+  while ((conn = STAILQ_FIRST (&proxy->closed)) != NULL) {
+    STAILQ_REMOVE_HEAD (&proxy->closed, closed);
+    conn_free (conn);
+  }
+}
+
+/* Sets the timer for the next event of the route, but only if it must be
+ * earlier than now set.  A time limit for epoll_wait would be slower, because
+ * the kernel would set it for each request.
+ */
+static void
+set_timer (struct proxy *proxy)
+{
+  struct itimerspec at = { 0 };
+
+  if (proxy->tick_ms == 0)
+    proxy->tick_ms = next_tick_ms (proxy, proxy->now_us / 1000);
+  if (proxy->timer_ms <= proxy->tick_ms)
+    return;
+  proxy->timer_ms = proxy->tick_ms;
+  at.it_value.tv_sec = (time_t) (proxy->timer_ms / 1000);
+  at.it_value.tv_nsec = (long) (proxy->timer_ms % 1000) * 1000000;
+  if (timerfd_settime (proxy->timer, TFD_TIMER_ABSTIME, &at, NULL) == -1)
+    abort ();
+}
+
+static void
+on_timer (struct proxy_source *source, uint32_t events)
+{
+  struct proxy *proxy = (struct proxy *) ((char *) source -
+                                          offsetof (struct proxy, rings));
+  uint64_t times;
+
+  (void) events;
+  proxy->timer_ms = UINT64_MAX;
+  if (read (proxy->timer, &times, sizeof times) == -1)
+    assert (errno == EAGAIN);
+}
+
+static void
+tick (struct proxy *proxy)
+{
+  if (proxy->now_us / 1000 < proxy->tick_ms)
+    return;
+  proxy_event_locked (proxy, ROUTE_TICK, 0);
+  requests_tick (proxy);
+  snapshots_tick (proxy);
+  session_tick (proxy);
+  if (proxy->now_us / 1000 >= proxy->rest_ms) {
+    proxy->rest_ms = proxy->now_us / 1000 + REST_MS;
+    pool_rest (&proxy->pool);
+  }
+  proxy->tick_ms = 0;
+}
+
+int
+loop_init (struct proxy *proxy)
+{
+  proxy->epoll = epoll_create1 (EPOLL_CLOEXEC);
+  proxy->kick = eventfd (0, EFD_CLOEXEC | EFD_NONBLOCK);
+  proxy->timer = timerfd_create (CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  proxy->timer_ms = UINT64_MAX;
+  proxy->rings.ready = on_timer;
+  if (proxy->epoll == -1 || proxy->kick == -1 || proxy->timer == -1 ||
+      proxy_watch (proxy, proxy->kick, EPOLLIN, NULL, false) == -1)
+    return -1;
+  return proxy_watch (proxy, proxy->timer, EPOLLIN, &proxy->rings, false);
+}
+
+void *
+loop_main (void *argument)
+{
+  struct proxy *proxy = argument;
+  struct epoll_event events[EVENTS_MAX];
+  struct proxy_source *source;
+  uint64_t kicks;
+  int count, i;
+
+  proxy_lock (proxy);
+  proxy->now_us = clock_us ();
+  proxy_event_locked (proxy, ROUTE_START, 0);
+  while (!proxy->ended || proxy->searches > 0) {
+    end_round (proxy);
+    set_timer (proxy);
+    proxy_unlock (proxy);
+    count = epoll_wait (proxy->epoll, events, EVENTS_MAX, -1);
+    proxy_lock (proxy);
+    proxy->now_us = clock_us ();
+    for (i = 0; i < count; i++) {
+      source = events[i].data.ptr;
+      if (source != NULL)
+        source->ready (source, events[i].events);
+      else if (read (proxy->kick, &kicks, sizeof kicks) == -1)
+        assert (errno == EAGAIN);
+    }
+    run_tasks (proxy);
+    tick (proxy);
+  }
+  end_round (proxy);
+  proxy_unlock (proxy);
+  return NULL;
+}

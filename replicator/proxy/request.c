@@ -1,0 +1,512 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * request.c: a request, from proxy_begin to its answer.
+ *
+ *   NEW ---> ENTERS --> WAITS --> SENT --> UNSAVED --> done
+ *            the table  ^  |      |  |     the state file
+ *            is full    |  |      |  '---- must be written
+ *                       |  |      |
+ *                       '--'------' session lost, or next part
+ *
+ * A read or write that is too long for the node is sent in parts.  It locks its
+ * range until all are answered.  After a failover, only the unanswered part is
+ * sent again.
+ */
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "internal.h"
+
+enum { NO_SLOT = UINT32_MAX, SECTOR_MAX = 4096 };
+
+static const enum inflight_kind kinds[] = {
+  [UPSTREAM_PREAD] = INFLIGHT_READ,   [UPSTREAM_PWRITE] = INFLIGHT_WRITE,
+  [UPSTREAM_FLUSH] = INFLIGHT_FLUSH,  [UPSTREAM_TRIM] = INFLIGHT_WRITE,
+  [UPSTREAM_ZERO] = INFLIGHT_WRITE,   [UPSTREAM_CACHE] = INFLIGHT_READ,
+  [UPSTREAM_EXTENTS] = INFLIGHT_READ,
+};
+
+static void on_answer (struct sending *sending, int error);
+
+/* ------------------------------------------------------------------- end */
+
+/* Returns the error, once, if unflushed writes could not be sent again. */
+static int
+take_flush_error (struct proxy *proxy)
+{
+  int error = proxy->flush_error;
+
+  proxy->flush_error = 0;
+  return error;
+}
+
+static void
+count (struct proxy *proxy, const struct proxy_request *request, int error)
+{
+  struct proxy_figures *figures = &proxy->figures[request->call.kind];
+
+  if (error == 0) {
+    latency_add (&figures->latency, proxy->now_us - request->began_us);
+    atomic_fetch_add_explicit (&figures->bytes, request->call.length,
+                               memory_order_relaxed);
+  }
+  else if (error != ESHUTDOWN) /* no client has waited for the answer */
+    atomic_fetch_add_explicit (&figures->errors, 1, memory_order_relaxed);
+}
+
+static void
+leave_table (struct proxy *proxy, struct proxy_request *request)
+{
+  uint64_t pause_us = proxy->now_us - proxy->quiet_us;
+
+  if (pause_us > proxy->longest_pause_us)
+    proxy->longest_pause_us = pause_us;
+  proxy->quiet_us = proxy->now_us;
+  inflight_end (proxy->table, request->slot);
+  proxy->requests[request->slot] = NULL;
+  /* The range and the slot are free again. */
+  proxy->may_send = true;
+}
+
+/* Ends a request that is not in flight.  It belongs to the caller again. */
+static void
+end (struct proxy_request *request, int error)
+{
+  struct proxy *proxy = request->proxy;
+
+  assert (request->sending.conn == NULL);
+  if (request->stage == REQUEST_ENTERS)
+    TAILQ_REMOVE (&proxy->entering, request, queue);
+  if (request->stage == REQUEST_UNSAVED)
+    TAILQ_REMOVE (&proxy->unsaved, request, queue);
+  proxy->waiting -= request->stage == REQUEST_WAITS;
+  if (request->slot != NO_SLOT)
+    leave_table (proxy, request);
+  unflushed_discard (proxy, request);
+  if (error != 0) {
+    chunk_unref (request->chunk);
+    request->chunk = NULL;
+  }
+  request->stage = REQUEST_NEW;
+  if (!request->own) {
+    if (error == 0 && request->call.kind == UPSTREAM_FLUSH)
+      error = take_flush_error (proxy);
+    count (proxy, request, error);
+  }
+  request->done (request, error);
+}
+
+/* Passes the answer on when its generation is durable in the state file, see
+ * "Who may serve" in docs/architecture.md.
+ */
+static void
+remember (struct proxy *proxy, struct proxy_request *request)
+{
+  if (memory_may_pass (&proxy->memory, request->noted)) {
+    end (request, request->error);
+    return;
+  }
+  request->stage = REQUEST_UNSAVED;
+  TAILQ_INSERT_TAIL (&proxy->unsaved, request, queue);
+  sem_post (&proxy->clerk_wake);
+}
+
+/* ------------------------------------------------------------------ parts */
+
+/* Prepares the next part, from request->length_done on. */
+static void
+set_part (struct proxy *proxy, struct proxy_request *request)
+{
+  const struct upstream_call *call = &request->call;
+  struct upstream_call *part = &request->sending.call;
+  uint32_t done = request->length_done;
+
+  *part = *call;
+  part->offset += done;
+  part->length -= done;
+  if (call->kind == UPSTREAM_PREAD && call->in != NULL)
+    part->in = (char *) call->in + done;
+  else if (call->kind == UPSTREAM_PWRITE)
+    part->out = (const char *) call->out + done;
+  if ((call->kind == UPSTREAM_PREAD || call->kind == UPSTREAM_PWRITE) &&
+      part->length > proxy->info.payload_max_bytes)
+    part->length = proxy->info.payload_max_bytes;
+  request->last = done + part->length == call->length;
+}
+
+static void
+set_first_part (struct proxy *proxy, struct proxy_request *request)
+{
+  request->length_done = 0;
+  request->begun = request->torn = request->has_no_copy = request
+                                                            ->closing = false;
+  set_part (proxy, request);
+}
+
+/* Prepares the next part, because the last one was answered without an error.
+ * Returns false if there is none.
+ */
+static bool
+set_next_part (struct proxy *proxy, struct proxy_request *request)
+{
+  if (!request->closing) {
+    request->length_done += request->sending.call.length;
+    if (request->length_done < request->call.length) {
+      set_part (proxy, request);
+      return true;
+    }
+    if (request->has_no_copy) {
+      request->closing = true;
+      request->sending.call = (struct upstream_call){ .kind = UPSTREAM_FLUSH };
+      return true;
+    }
+  }
+  if (!request->torn || request->call.kind == UPSTREAM_PREAD)
+    return false;
+  set_first_part (proxy, request);
+  return true;
+}
+
+/* ---------------------------------------------------------------- sending */
+
+static bool
+may_send (struct proxy *proxy, const struct proxy_request *request)
+{
+  return proxy->live && unflushed_all_sent (proxy->unflushed) &&
+    user_may_send (proxy, request->user) &&
+    inflight_may_send (proxy->table, request->slot);
+}
+
+static void
+send_part (struct proxy *proxy, struct proxy_request *request,
+           struct conn *conn)
+{
+  bool replays = inflight_replays (proxy->table) > 0;
+  uint64_t tag = inflight_sent (proxy->table, request->slot,
+                                proxy->now_us / 1000);
+
+  proxy->replays += request->again;
+  request->again = true;
+  request->stage = REQUEST_SENT;
+  if (kinds[request->call.kind] != INFLIGHT_READ)
+    user_begins (request->user);
+  unflushed_sending (proxy, request);
+  conn_send (conn, &request->sending, tag);
+  if (replays && inflight_replays (proxy->table) == 0)
+    proxy->may_send = true;
+}
+
+static void
+send_or_wait (struct proxy *proxy, struct proxy_request *request)
+{
+  struct conn *conn = may_send (proxy, request) ? session_pick_conn (proxy)
+                                                : NULL;
+
+  if (conn != NULL) {
+    send_part (proxy, request, conn);
+    return;
+  }
+  request->stage = REQUEST_WAITS;
+  proxy->waiting++;
+}
+
+void
+requests_send (struct proxy *proxy)
+{
+  uint32_t slot = NO_SLOT;
+  struct proxy_request *request;
+  struct conn *conn;
+
+  proxy->may_send = false;
+  if (proxy->waiting == 0 || !proxy->live ||
+      !unflushed_all_sent (proxy->unflushed))
+    return;
+  while (proxy->waiting > 0 && inflight_next (proxy->table, &slot)) {
+    request = proxy->requests[slot];
+    if (request->stage != REQUEST_WAITS ||
+        !user_may_send (proxy, request->user))
+      continue;
+    conn = session_pick_conn (proxy);
+    if (conn == NULL)
+      return;
+    proxy->waiting--;
+    send_part (proxy, request, conn);
+  }
+}
+
+/* ---------------------------------------------------------------- answers */
+
+/* Tells new clients that the size of the volume has changed.  Not before the
+ * session has answered: until then, a session at the other node may replace it.
+ */
+static void
+note_size (struct proxy *proxy)
+{
+  uint64_t bytes = proxy->session.info.size_bytes;
+
+  if (bytes == proxy->info.size_bytes)
+    return;
+  proxy_log_locked (proxy, PROXY_NEWS,
+                    bytes > proxy->info.size_bytes
+                      ? "the volume has grown to %llu bytes: clients see it "
+                        "when they connect anew"
+                      : "the volume has %llu bytes, as before a resize",
+                    (unsigned long long) bytes);
+  proxy->info.size_bytes = bytes;
+}
+
+void
+request_note_generation (struct proxy *proxy)
+{
+  const struct export_info *info = &proxy->session.info;
+
+  if (!(info->can & UPSTREAM_IS_DUET))
+    return;
+  note_size (proxy);
+  memory_answered (&proxy->memory, info->description.generation,
+                   info->description.volume);
+}
+
+/* A program that has read data could use outdated data later.  The first
+ * sector does not count: QEMU reads it when it opens a disk, also while a
+ * machine waits for its migration.
+ */
+static bool
+has_read_data (const struct proxy_request *request)
+{
+  const struct upstream_call *call = &request->call;
+
+  return kinds[call->kind] == INFLIGHT_READ && !request->dropped &&
+    (call->offset != 0 || call->length > SECTOR_MAX);
+}
+
+static void
+on_answer (struct sending *sending, int error)
+{
+  struct proxy_request *request = request_of (sending);
+  struct proxy *proxy = request->proxy;
+  uint32_t slot;
+
+  assert (request->stage == REQUEST_SENT);
+  if (!inflight_answered (proxy->table, sending->cookie, &slot))
+    abort (); /* its connection would have been closed */
+  assert (slot == request->slot);
+  request->again = false;
+  proxy->may_send = true; /* the connection has room again */
+  request_note_generation (proxy);
+  request->noted = proxy->memory.noted;
+  request->error = error;
+  if (sending->chunk != NULL) {
+    request->chunk = sending->chunk;
+    request->data = sending->data;
+    sending->chunk = NULL;
+  }
+  if (error == 0) {
+    if (kinds[request->call.kind] == INFLIGHT_WRITE)
+      users_wrote (proxy);
+    if (has_read_data (request))
+      user_begins (request->user);
+    unflushed_answer (proxy, request);
+    if (set_next_part (proxy, request)) {
+      send_or_wait (proxy, request);
+      return;
+    }
+  }
+  remember (proxy, request);
+}
+
+/* ------------------------------------------------------------------ begin */
+
+/* Puts the request into the table.  Returns false if the table is full. */
+static bool
+enter (struct proxy *proxy, struct proxy_request *request)
+{
+  const struct upstream_call *call = &request->call;
+
+  if (!unflushed_enter (proxy, request) ||
+      !inflight_begin (proxy->table, kinds[call->kind], call->offset,
+                       call->length, &request->slot))
+    return false;
+  proxy->requests[request->slot] = request;
+  if (inflight_count (proxy->table) == 1)
+    proxy->quiet_us = proxy->now_us;
+  set_first_part (proxy, request);
+  send_or_wait (proxy, request);
+  return true;
+}
+
+void
+requests_enter (struct proxy *proxy)
+{
+  struct proxy_request *request;
+
+  while ((request = TAILQ_FIRST (&proxy->entering)) != NULL &&
+         enter (proxy, request))
+    TAILQ_REMOVE (&proxy->entering, request, queue);
+}
+
+/* Allocates memory for the data of a read in parts. */
+static bool
+has_room (struct proxy *proxy, struct proxy_request *request)
+{
+  if (request->call.kind != UPSTREAM_PREAD || request->call.in != NULL ||
+      request->call.length <= proxy->info.payload_max_bytes)
+    return true;
+  request->chunk = chunk_new (&proxy->pool, request->call.length);
+  if (request->chunk == NULL)
+    return false;
+  request->data = request->call.in = request->chunk->bytes;
+  return true;
+}
+
+void
+proxy_begin (struct proxy *proxy, struct proxy_request *request)
+{
+  uint64_t give_up_ms = proxy->config.give_up_ms;
+
+  assert (request->stage == REQUEST_NEW);
+  request->proxy = proxy;
+  request->slot = NO_SLOT;
+  request->sending.conn = NULL;
+  request->sending.answered = on_answer;
+  request->began_us = proxy->now_us;
+  request->end_ms = give_up_ms > 0 ? proxy->now_us / 1000 + give_up_ms
+                                   : UINT64_MAX;
+  request->noted = 0;
+  request->copy = NULL;
+  request->again = request->dropped = request->may_enter = false;
+  request->chunk = NULL;
+  request->fenced = !user_enter (proxy, request->user);
+  if (request->fenced) {
+    request->done (request, EIO);
+    return;
+  }
+  if (request->snapshot != NULL && !proxy->stopping) {
+    snapshot_begin (proxy, request);
+    return;
+  }
+  if (proxy->stopping || !has_room (proxy, request)) {
+    request->done (request, proxy->stopping ? ESHUTDOWN : ENOMEM);
+    return;
+  }
+  if ((request->own || TAILQ_EMPTY (&proxy->entering)) &&
+      enter (proxy, request))
+    return;
+  request->stage = REQUEST_ENTERS;
+  if (request->own)
+    TAILQ_INSERT_HEAD (&proxy->entering, request, queue);
+  else
+    TAILQ_INSERT_TAIL (&proxy->entering, request, queue);
+}
+
+/* ------------------------------------------------------- all that happens */
+
+void
+proxy_drop (struct proxy_request *request)
+{
+  request->dropped = true;
+}
+
+/* Calls LOOK for each request that is not finished.  LOOK may end it. */
+static void
+for_all (struct proxy *proxy, void (*look) (struct proxy_request *request))
+{
+  struct proxy_request *request, *next;
+  uint32_t slot;
+
+  for (request = TAILQ_FIRST (&proxy->entering); request != NULL;
+       request = next) {
+    next = TAILQ_NEXT (request, queue);
+    look (request);
+  }
+  for (slot = 0; slot < PROXY_REQUESTS_MAX; slot++)
+    if (proxy->requests[slot] != NULL)
+      look (proxy->requests[slot]);
+}
+
+static void
+look_lost (struct proxy_request *request)
+{
+  if (request->stage != REQUEST_SENT)
+    return;
+  assert (request->sending.conn == NULL);
+  request->stage = REQUEST_WAITS;
+  request->proxy->waiting++;
+}
+
+void
+requests_lost (struct proxy *proxy)
+{
+  inflight_lost (proxy->table);
+  for_all (proxy, look_lost);
+}
+
+static void
+look_fenced (struct proxy_request *request)
+{
+  if (request->user == NULL || !request->user->program->fenced ||
+      (request->stage != REQUEST_WAITS && request->stage != REQUEST_ENTERS))
+    return;
+  request->fenced = true;
+  end (request, EIO);
+}
+
+void
+requests_fence (struct proxy *proxy)
+{
+  for_all (proxy, look_fenced);
+}
+
+static void
+look_late (struct proxy_request *request)
+{
+  struct proxy *proxy = request->proxy;
+
+  if (request->dropped &&
+      (request->stage == REQUEST_WAITS || request->stage == REQUEST_ENTERS))
+    end (request, ESHUTDOWN);
+  else if (proxy->now_us / 1000 < request->end_ms)
+    return;
+  else if (request->stage != REQUEST_SENT)
+    end (request, EIO);
+  else {
+    session_lost_locked (proxy, proxy->session.number, ROUTE_LOST_TIMEOUT,
+                         "no answer for give-up= seconds");
+    end (request, EIO);
+  }
+}
+
+void
+requests_tick (struct proxy *proxy)
+{
+  if (proxy->waiting > 0 || !TAILQ_EMPTY (&proxy->entering) ||
+      proxy->config.give_up_ms > 0)
+    for_all (proxy, look_late);
+}
+
+static void
+look_end (struct proxy_request *request)
+{
+  end (request, ESHUTDOWN);
+}
+
+void
+requests_end (struct proxy *proxy)
+{
+  for_all (proxy, look_end);
+}
+
+void
+requests_saved (struct proxy *proxy)
+{
+  struct proxy_request *request, *next;
+
+  for (request = TAILQ_FIRST (&proxy->unsaved); request != NULL;
+       request = next) {
+    next = TAILQ_NEXT (request, queue);
+    if (memory_may_pass (&proxy->memory, request->noted))
+      end (request, request->error);
+  }
+}

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * session.c: the live session and its connections.
+ */
+#include <assert.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "clock.h"
+#include "net/keepalive.h"
+#include "internal.h"
+
+enum {
+  /* By default, nbdkit has so many threads for a connection. */
+  SESSION_PACK = 16,
+  SESSION_PACK_BYTES = 512 << 10,
+  SESSION_PACK_MIN = 4, /* requests at a time, even if they are large */
+  /* Time without a large request until a connection is closed. */
+  LARGE_REST_MS = 10000,
+  UNUSED_MS = 60000, /* time without a request until a connection is closed */
+  /* Longest time that requests wait for more connections. */
+  JOIN_PATIENCE_MS = 100,
+  JOIN_PAUSE_MS = 250, /* first pause after some could not be opened */
+  JOIN_DOUBLINGS = 7,  /* how often the pause doubles, up to 32 s */
+};
+
+void
+session_add_conn_locked (struct proxy *proxy, struct conn *conn)
+{
+  if (!proxy->live || conn->session != proxy->session.number ||
+      conn_watch (conn) == -1) {
+    conn_close (conn);
+    return;
+  }
+  assert (proxy->conn_count < PROXY_CONNECTIONS_MAX);
+  proxy->conns[proxy->conn_count++] = conn;
+  proxy->may_send = true;
+  proxy_kick (proxy->kick);
+}
+
+void
+session_adopt_locked (struct proxy *proxy, const struct session *session,
+                      struct conn *conn)
+{
+  assert (!proxy->live);
+  proxy->live = true;
+  /* One that is opened anew is the same to whoever counts them. */
+  proxy->sessions += proxy->renewed_ms == 0 ||
+    session->node != proxy->session.node;
+  proxy->renewed_ms = 0;
+  proxy->session = *session;
+  users_adopted_locked (proxy, &proxy->session);
+  proxy->conn_count = 0;
+  proxy->conn_max = session->info.is_multi_conn ? proxy->config.connections : 1;
+  proxy->join_failures = 0;
+  proxy->join_ms = 0;
+  unflushed_adopted_locked (proxy);
+  /* Clients learn the size and features only after the first answer. */
+  if (!proxy->has_answer) {
+    proxy->info = session->info;
+    proxy->info_known = true;
+  }
+  session_add_conn_locked (proxy, conn);
+}
+
+uint32_t
+session_missing_locked (const struct proxy *proxy)
+{
+  return proxy->live && proxy->join_failures > 0
+    ? proxy->conn_max - proxy->conn_count
+    : 0;
+}
+
+/* Logs only the first problem, and its end. */
+void
+session_joined_locked (struct proxy *proxy, const char *why)
+{
+  uint32_t failures = proxy->join_failures;
+
+  proxy->joining = false;
+  if (proxy->conn_count < proxy->join_max) {
+    if (failures == 0)
+      proxy_log_locked (proxy, PROXY_NEWS,
+                        "session %" PRIu64 ": %" PRIu32 " of %" PRIu32
+                        " connections could be opened; the others are tried "
+                        "again: %.600s",
+                        proxy->session.number, proxy->conn_count,
+                        proxy->join_max, why != NULL ? why : "no answer");
+    proxy->join_ms = clock_ms () + ((uint64_t) JOIN_PAUSE_MS << failures);
+    if (failures < JOIN_DOUBLINGS)
+      proxy->join_failures++;
+  }
+  else {
+    if (failures > 0)
+      proxy_log_locked (proxy, PROXY_NEWS,
+                        "session %" PRIu64 " has all %" PRIu32 " connections",
+                        proxy->session.number, proxy->join_max);
+    proxy->join_failures = 0;
+  }
+  proxy->may_send = true;
+  proxy_kick (proxy->kick);
+}
+
+void
+session_abandon_locked (struct proxy *proxy)
+{
+  uint32_t i;
+
+  assert (proxy->live);
+  proxy->live = false;
+  proxy->joining = false;
+  for (i = 0; i < proxy->conn_count; i++)
+    conn_close (proxy->conns[i]);
+  proxy->conn_count = 0;
+  requests_lost (proxy);
+  unflushed_abandoned_locked (proxy);
+  /* The thread may still be opening more connections. */
+  proxy_kick (proxy->nodes[proxy->session.node].cancel);
+  proxy_kick (proxy->kick);
+}
+
+void
+session_lost_locked (struct proxy *proxy, uint64_t number,
+                     enum route_event_type type, const char *why)
+{
+  if (!proxy->live || proxy->session.number != number)
+    return;
+  proxy_log_locked (proxy, PROXY_NEWS, "session %llu with %s lost: %s",
+                    (unsigned long long) number,
+                    proxy->nodes[proxy->session.node].uri, why);
+  proxy_event_locked (proxy, type, 0);
+}
+
+/* Will more connections be ready soon?  Not if some have failed. */
+static bool
+is_awaited (const struct proxy *proxy, uint64_t now_ms)
+{
+  return proxy->joining && proxy->join_failures == 0 &&
+    now_ms < proxy->join_ms + JOIN_PATIENCE_MS;
+}
+
+/* Lets the session open connections until there are COUNT, if it may. */
+static void
+open_more (struct proxy *proxy, uint32_t count, uint64_t now_ms)
+{
+  if (proxy->conn_count == proxy->conn_max || proxy->joining ||
+      now_ms < proxy->join_ms)
+    return;
+  proxy->joining = true;
+  proxy->join_max = count;
+  proxy->join_ms = now_ms;
+  node_join_locked (&proxy->nodes[proxy->session.node]);
+}
+
+/* Selects the connection for the next request.  Requests that are sent together
+ * need less than half of the node's processor time.  So the first connection
+ * gets as many as the node processes at a time, and then the next one.  But a
+ * node that processes only one request of a connection at a time gets one on
+ * each.  A node has threads for each connection, so there are no more
+ * connections than needed.
+ */
+struct conn *
+session_pick_conn (struct proxy *proxy)
+{
+  bool parallel = proxy->session.info.description.parallel;
+  uint64_t now_ms = proxy->now_us / 1000;
+  uint32_t full = parallel ? SESSION_PACK : 1;
+  struct conn *best = NULL, *conn;
+  uint32_t i;
+
+  for (i = 0; i < proxy->conn_count; i++) {
+    conn = proxy->conns[i];
+    if (conn->retiring)
+      continue;
+    if (conn->load < full &&
+        (conn->bytes < SESSION_PACK_BYTES || conn->load < SESSION_PACK_MIN))
+      return conn;
+    if (best == NULL || conn->load < best->load)
+      best = conn;
+  }
+  if (best != NULL)
+    open_more (proxy, proxy->conn_max, now_ms);
+  /* More connections will be ready soon, and here the request would be the last
+   * in a queue.
+   */
+  return is_awaited (proxy, now_ms) ? NULL : best;
+}
+
+static bool
+is_rested (const struct conn *conn, uint64_t now_ms)
+{
+  return conn->large_ms != 0 && now_ms >= conn->large_ms + LARGE_REST_MS;
+}
+
+static void
+remove_conn (struct proxy *proxy, uint32_t i)
+{
+  struct conn *conn = proxy->conns[i];
+
+  proxy->conn_count--;
+  memmove (&proxy->conns[i], &proxy->conns[i + 1],
+           (proxy->conn_count - i) * sizeof proxy->conns[0]);
+  conn_close (conn);
+}
+
+/* Closes connections that are not needed.  A node has threads for each, and
+ * they keep memory for their largest request until the connection ends.  This
+ * can be hundreds of MiB after a large copy.  So a connection without large
+ * requests for a while is closed, too; the last one only when there is another.
+ */
+static void
+retire_conns (struct proxy *proxy)
+{
+  uint64_t now_ms = proxy->now_us / 1000;
+  uint32_t i, rested = 0;
+
+  for (i = 0; i < proxy->conn_count; i++)
+    rested += is_rested (proxy->conns[i], now_ms);
+  if (rested > 0 && proxy->conn_count == 1)
+    open_more (proxy, 2, now_ms);
+  while (i-- > 0) {
+    struct conn *conn = proxy->conns[i];
+    bool unused = i > 0 && now_ms >= conn->used_ms + UNUSED_MS;
+
+    conn->retiring = is_rested (conn, now_ms) &&
+      (i > 0 || rested < proxy->conn_count);
+    if (conn->load > 0 || (!conn->retiring && !unused))
+      continue;
+    rested -= is_rested (conn, now_ms);
+    conn->retiring = true;
+    remove_conn (proxy, i);
+  }
+}
+
+void
+session_tick (struct proxy *proxy)
+{
+  uint64_t limit_ms = PROXY_PATH_LIMITS * proxy->config.timeout_ms +
+    PROXY_PROBE_S * 1000;
+
+  /* Without requests, a connection is given up after two probes: nothing has to
+   * be sent again, and the other node may be waiting for this proxy to serve.
+   */
+  for (uint32_t i = 0; i < proxy->conn_count; i++)
+    proxy->conns[i]->is_dead |= keepalive_end_dead (
+      proxy->conns[i]->channel.fd,
+      proxy->conns[i]->load > 0 ? limit_ms : PROXY_PROBE_S * 1000);
+  /* Connections that are being opened are counted later. */
+  if (proxy->live && !proxy->joining)
+    retire_conns (proxy);
+  /* Requests have perhaps waited long enough for more connections. */
+  if (proxy->joining)
+    proxy->may_send = true;
+}

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot.c: clients that read snapshots.
+ *
+ *   search --> known: requests are sent over the client's own connection
+ *     ^            |
+ *     '-- lost <---'   its requests are sent again after the next search
+ *
+ * A snapshot never changes.  So requests may be sent in any order, again, and
+ * to any node that has the snapshot with the same id.  The node that does not
+ * serve the volume is preferred, because it has less to do.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "net/keepalive.h"
+#include "internal.h"
+#include "search.h"
+
+enum { FIRST = PROXY_REQUESTS_MAX + PROXY_AGAIN_MAX };
+
+static void on_found (struct search *search);
+
+/* ----------------------------------------------------------------- search */
+
+static void
+look (struct proxy_snapshot *snapshot)
+{
+  struct proxy *proxy = snapshot->proxy;
+  struct search wanted = {
+    .proxy = proxy,
+    .owner = snapshot,
+    .ended = on_found,
+    .last = snapshot->known ? snapshot->node : proxy->session.node,
+  };
+
+  memcpy (wanted.name, snapshot->name, sizeof wanted.name);
+  memcpy (wanted.description, snapshot->description, sizeof wanted.description);
+  snapshot->search = search_begin (&wanted);
+  snapshot->search_ms = proxy->now_us / 1000 + PROXY_RETRY_MS / 2;
+}
+
+/* Reports to the client that the snapshot was found, or an error. */
+static void
+tell (struct proxy_snapshot *snapshot, int error)
+{
+  snapshot->known = true;
+  snapshot->done (snapshot, error);
+}
+
+/* Ends the requests that are not in flight.  ONLY_DROPPED: only those whose
+ * client has disconnected.
+ */
+static void
+end_requests (struct proxy_snapshot *snapshot, int error, bool only_dropped)
+{
+  struct proxy_request *request, *next;
+
+  for (request = TAILQ_FIRST (&snapshot->requests); request != NULL;
+       request = next) {
+    next = TAILQ_NEXT (request, queue);
+    if (request->stage != REQUEST_WAITS || (only_dropped && !request->dropped))
+      continue;
+    TAILQ_REMOVE (&snapshot->requests, request, queue);
+    request->stage = REQUEST_NEW;
+    request->done (request, error);
+  }
+}
+
+/* Reports that no node has the snapshot.  But one that cannot be reached now
+ * may have it, so a client that already reads it waits.
+ */
+static void
+on_missing (struct proxy_snapshot *snapshot, const struct search *search)
+{
+  if (search->refused == 0 || (search->unreachable > 0 && snapshot->known))
+    return;
+  memcpy (snapshot->why, search->why, sizeof snapshot->why);
+  if (!snapshot->known) {
+    tell (snapshot, ENOENT);
+    return;
+  }
+  proxy_log_locked (snapshot->proxy, PROXY_ERROR,
+                    "%s cannot be read any more: %.700s", snapshot->name,
+                    search->why);
+  end_requests (snapshot, EIO, false);
+}
+
+static void
+on_found (struct search *search)
+{
+  struct proxy_snapshot *snapshot = search->owner;
+  struct conn *conn = search->conn;
+
+  snapshot->search = NULL;
+  if (search->list != NULL) {
+    snapshot->list = search->list;
+    search->list = NULL;
+    tell (snapshot, 0);
+    return;
+  }
+  if (conn == NULL || conn_watch (conn) == -1) {
+    on_missing (snapshot, search);
+    return;
+  }
+  search->conn = NULL;
+  conn->snapshot = snapshot;
+  snapshot->conn = conn;
+  snapshot->node = search->node;
+  snapshot->proxy->snapshots_may_send = true;
+  if (snapshot->known)
+    return;
+  snapshot->info = search->info;
+  memcpy (snapshot->description, search->description,
+          sizeof snapshot->description);
+  tell (snapshot, 0);
+}
+
+/* --------------------------------------------------------------- requests */
+
+static void
+on_answer (struct sending *sending, int error)
+{
+  struct proxy_request *request = request_of (sending);
+  struct proxy_snapshot *snapshot = request->snapshot;
+
+  request->proxy->snapshots_may_send = true;
+  request->stage = REQUEST_WAITS;
+  /* Tries another node: this one may have lost the snapshot, or its disk may
+   * have a bad sector.
+   */
+  if (error != 0 && !request->again) {
+    request->again = true;
+    snapshot_lost (snapshot, "it cannot read the snapshot");
+    return;
+  }
+  request->chunk = sending->chunk;
+  request->data = sending->data;
+  sending->chunk = NULL;
+  TAILQ_REMOVE (&snapshot->requests, request, queue);
+  request->stage = REQUEST_NEW;
+  request->done (request, error);
+}
+
+/* Sends the request.  Returns false if too many are in flight. */
+static bool
+send_request (struct proxy *proxy, struct proxy_request *request)
+{
+  uint64_t i, slot;
+
+  for (i = 0; i < PROXY_SNAPSHOT_MAX; i++) {
+    slot = FIRST + ++proxy->snapshot_sent % PROXY_SNAPSHOT_MAX;
+    if (proxy->sendings[slot] == NULL)
+      break;
+  }
+  if (i == PROXY_SNAPSHOT_MAX)
+    return false;
+  request->stage = REQUEST_SENT;
+  request->sending.call = request->call;
+  conn_send (request->snapshot->conn, &request->sending,
+             proxy->snapshot_sent << PROXY_COOKIE_BITS | slot);
+  return true;
+}
+
+void
+snapshots_send (struct proxy *proxy)
+{
+  struct proxy_snapshot *snapshot;
+  struct proxy_request *request;
+
+  if (!proxy->snapshots_may_send)
+    return;
+  proxy->snapshots_may_send = false;
+  TAILQ_FOREACH (snapshot, &proxy->snapshots, next)
+    TAILQ_FOREACH (request, &snapshot->requests, queue)
+      if (snapshot->conn != NULL && request->stage == REQUEST_WAITS &&
+          !send_request (proxy, request))
+        return;
+}
+
+void
+snapshot_begin (struct proxy *proxy, struct proxy_request *request)
+{
+  /* The limit for clients is not higher than that of the node, so one request
+   * is enough.
+   */
+  if (request->call.length > request->snapshot->info.payload_max_bytes &&
+      request->call.kind == UPSTREAM_PREAD) {
+    request->done (request, EINVAL);
+    return;
+  }
+  request->stage = REQUEST_WAITS;
+  request->sending.answered = on_answer;
+  TAILQ_INSERT_TAIL (&request->snapshot->requests, request, queue);
+  proxy->snapshots_may_send = true;
+}
+
+/* --------------------------------------------------------------- the rest */
+
+static void
+disconnect (struct proxy_snapshot *snapshot)
+{
+  struct proxy_request *request;
+
+  if (snapshot->conn == NULL)
+    return;
+  snapshot->conn->retiring = true;
+  conn_close (snapshot->conn);
+  snapshot->conn = NULL;
+  TAILQ_FOREACH (request, &snapshot->requests, queue)
+    request->stage = REQUEST_WAITS;
+}
+
+void
+snapshot_lost (struct proxy_snapshot *snapshot, const char *why)
+{
+  struct proxy *proxy = snapshot->proxy;
+
+  proxy_log_locked (proxy, PROXY_NEWS, "%s at %s is lost: %s", snapshot->name,
+                    proxy->nodes[snapshot->node].uri, why);
+  disconnect (snapshot);
+  if (snapshot->search == NULL)
+    look (snapshot);
+}
+
+static void
+tick (struct proxy_snapshot *snapshot, uint64_t now_ms)
+{
+  const struct proxy *proxy = snapshot->proxy;
+  bool is_needed = !snapshot->known || !TAILQ_EMPTY (&snapshot->requests);
+
+  end_requests (snapshot, ESHUTDOWN, true);
+  if (snapshot->conn != NULL)
+    keepalive_end_dead (snapshot->conn->channel.fd,
+                        PROXY_PATH_LIMITS * proxy->config.timeout_ms +
+                          PROXY_PROBE_S * 1000);
+  else if (snapshot->search == NULL && is_needed &&
+           now_ms >= snapshot->search_ms)
+    look (snapshot);
+  if (!snapshot->known && now_ms >= snapshot->end_ms)
+    tell (snapshot, EIO);
+}
+
+void
+snapshots_tick (struct proxy *proxy)
+{
+  struct proxy_snapshot *snapshot, *next;
+
+  for (snapshot = TAILQ_FIRST (&proxy->snapshots); snapshot != NULL;
+       snapshot = next) {
+    next = TAILQ_NEXT (snapshot, next);
+    tick (snapshot, proxy->now_us / 1000);
+  }
+}
+
+static void
+stop (struct proxy_snapshot *snapshot)
+{
+  if (snapshot->search != NULL)
+    search_cancel (snapshot->search);
+  snapshot->search = NULL;
+  disconnect (snapshot);
+  end_requests (snapshot, ESHUTDOWN, false);
+}
+
+void
+snapshots_end (struct proxy *proxy)
+{
+  struct proxy_snapshot *snapshot, *next;
+
+  for (snapshot = TAILQ_FIRST (&proxy->snapshots); snapshot != NULL;
+       snapshot = next) {
+    next = TAILQ_NEXT (snapshot, next);
+    stop (snapshot);
+    if (!snapshot->known)
+      tell (snapshot, ESHUTDOWN);
+  }
+}
+
+void
+proxy_open_snapshot (struct proxy *proxy, struct proxy_snapshot *snapshot)
+{
+  uint64_t give_up_ms = proxy->config.give_up_ms;
+
+  snapshot->proxy = proxy;
+  snapshot->end_ms = give_up_ms > 0 ? proxy->now_us / 1000 + give_up_ms
+                                    : UINT64_MAX;
+  TAILQ_INIT (&snapshot->requests);
+  TAILQ_INSERT_TAIL (&proxy->snapshots, snapshot, next);
+  if (!proxy->stopping)
+    look (snapshot);
+}
+
+void
+proxy_close_snapshot (struct proxy_snapshot *snapshot)
+{
+  TAILQ_REMOVE (&snapshot->proxy->snapshots, snapshot, next);
+  stop (snapshot);
+  free (snapshot->list);
+}

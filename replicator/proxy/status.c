@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * status.c: the status of a proxy, also as JSON.
+ */
+#include <string.h>
+
+#include "internal.h"
+#include "status.h"
+#include "text/json-values.h"
+#include "clock.h"
+
+const char *
+proxy_kind_name (enum upstream_kind kind)
+{
+  static const char *const names[] = {
+    [UPSTREAM_PREAD] = "read",      [UPSTREAM_PWRITE] = "write",
+    [UPSTREAM_FLUSH] = "flush",     [UPSTREAM_TRIM] = "trim",
+    [UPSTREAM_ZERO] = "zero",       [UPSTREAM_CACHE] = "cache",
+    [UPSTREAM_EXTENTS] = "extents",
+  };
+
+  return names[kind];
+}
+
+static void
+fill_requests (struct proxy *proxy, struct proxy_status *status)
+{
+  for (unsigned i = 0; i < UPSTREAM_KINDS; i++) {
+    latency_read (&proxy->figures[i].latency, &status->requests[i].latency);
+    status->requests[i].bytes = atomic_load (&proxy->figures[i].bytes);
+    status->requests[i].errors = atomic_load (&proxy->figures[i].errors);
+  }
+}
+
+void
+proxy_status (struct proxy *proxy, struct proxy_status *status)
+{
+  uint32_t i;
+
+  memset (status, 0, sizeof *status);
+  proxy_lock (proxy);
+  status->node_count = proxy->config.nodes;
+  for (i = 0; i < proxy->config.nodes; i++) {
+    status->nodes[i].uri = proxy->nodes[i].uri;
+    memcpy (status->nodes[i].problem, proxy->nodes[i].logged,
+            sizeof status->nodes[i].problem);
+  }
+  status->state_error = proxy->state_error;
+  /* A session that is opened anew takes a moment. */
+  status->live = proxy->live ||
+    (proxy->renewed_ms != 0 &&
+     clock_ms () < proxy->renewed_ms + proxy->config.timeout_ms);
+  status->node = proxy->session.node;
+  status->session = proxy->session.number;
+  status->connections = proxy->live ? proxy->conn_count : 0;
+  status->missing = session_missing_locked (proxy);
+  status->client = proxy->state.client;
+  status->generation = proxy->memory.generation;
+  status->size_bytes = proxy->info_known ? proxy->info.size_bytes : 0;
+  status->turn = proxy->turns.turn;
+  status->holder = proxy->holder;
+  for (i = 0; i < TURNS_PROGRAMS; i++)
+    if (program_is_known (&proxy->turns.programs[i]) &&
+        proxy->turns.programs[i].fenced)
+      status->fenced[status->fenced_count++] =
+        (uint32_t) proxy->turns.programs[i].id.pid;
+  status->reconnects = proxy->sessions > 0 ? proxy->sessions - 1 : 0;
+  status->replays = proxy->replays;
+  status->inflight = inflight_count (proxy->table);
+  if (status->inflight > 0)
+    status->pause_us = clock_us () - proxy->quiet_us;
+  status->longest_pause_us = proxy->longest_pause_us > status->pause_us
+    ? proxy->longest_pause_us
+    : status->pause_us;
+  proxy_unlock (proxy);
+  status->healthy = status->live && status->state_error == 0 &&
+    status->pause_us < proxy->config.timeout_ms * 1000;
+  fill_requests (proxy, status);
+}
+
+/* ----------------------------------------------------------------- JSON */
+
+static json_t *
+nodes_json (const struct proxy_status *status)
+{
+  json_t *list = json_array ();
+  uint32_t i;
+
+  for (i = 0; i < status->node_count; i++)
+    json_array_append_new (
+      list,
+      json_pack ("{s:o, s:b, s:o}", "uri",
+                 text_or_null_json (status->nodes[i].uri), "current",
+                 (int) (status->live && status->node == i), "problem",
+                 text_or_null_json (status->nodes[i].problem)));
+  return list;
+}
+
+static json_t *
+holder_json (const struct proxy_holder *holder)
+{
+  if (holder->host[0] == '\0')
+    return json_null ();
+  return json_pack ("{s:s, s:o, s:o}", "host", holder->host, "since",
+                    number_json (holder->since), "turn",
+                    number_json (holder->turn));
+}
+
+static json_t *
+fenced_json (const struct proxy_status *status)
+{
+  json_t *list = json_array ();
+  uint32_t i;
+
+  for (i = 0; i < status->fenced_count; i++)
+    json_array_append_new (list, number_json (status->fenced[i]));
+  return list;
+}
+
+static json_t *
+requests_json (const struct proxy_status *status)
+{
+  json_t *requests = json_object ();
+
+  for (unsigned i = 0; i < UPSTREAM_KINDS; i++) {
+    const struct latency_counts *counts = &status->requests[i].latency;
+
+    json_object_set_new (
+      requests, proxy_kind_name ((enum upstream_kind) i),
+      json_pack ("{s:o, s:o, s:o, s:o, s:o, s:o}", "count",
+                 number_json (counts->count), "bytes",
+                 number_json (status->requests[i].bytes), "errors",
+                 number_json (status->requests[i].errors), "p50_us",
+                 number_json (latency_counts_quantile (counts, 500)), "p99_us",
+                 number_json (latency_counts_quantile (counts, 990)), "max_us",
+                 number_json (counts->max_us)));
+  }
+  return requests;
+}
+
+json_t *
+proxy_status_json (const struct proxy_status *status)
+{
+  return json_pack (
+    "{s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:{s:o, s:o}, s:o, s:o, s:o,"
+    " s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+    "healthy", (int) status->healthy, "live", (int) status->live, "nodes",
+    nodes_json (status), "state_problem",
+    text_or_null_json (status->state_error != 0 ? strerror (status->state_error)
+                                                : ""),
+    "client", id_json (status->client), "session",
+    number_json (status->session), "connections",
+    number_json (status->connections), "connections_missing",
+    number_json (status->missing), "generation", "epoch",
+    number_json (status->generation.epoch), "id",
+    id_json (status->generation.id), "size_bytes",
+    number_json (status->size_bytes), "turn", number_json (status->turn),
+    "holder", holder_json (&status->holder), "fenced", fenced_json (status),
+    "reconnects", number_json (status->reconnects), "replays",
+    number_json (status->replays), "unanswered", number_json (status->inflight),
+    "pause_us", number_json (status->pause_us), "longest_pause_us",
+    number_json (status->longest_pause_us), "requests", requests_json (status));
+}

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * status.h: the status of a proxy.
+ */
+#ifndef DUET_PROXY_STATUS_H
+#define DUET_PROXY_STATUS_H
+
+#include <jansson.h>
+
+#include "latency.h"
+#include "proxy.h"
+
+/* With 20 KB, this is too large for the stack. */
+struct proxy_status {
+  struct {
+    const char *uri; /* valid as long as the proxy */
+    /* Why the node does not serve, or "". */
+    char problem[UPSTREAM_MESSAGE_MAX];
+  } nodes[ROUTE_NODES_MAX];
+  uint32_t node_count;
+  int state_error; /* why the state file cannot be written; 0: it can */
+  bool live;
+  uint32_t node;        /* index of the live session's node */
+  uint64_t session;     /* number of the newest session; 0: there was none */
+  uint32_t connections; /* connections of the live session */
+  uint32_t missing; /* connections that are needed and could not be opened */
+  uint64_t client;  /* id of this proxy */
+  struct gen_id generation; /* generation that has answered last */
+  uint64_t size_bytes;      /* size of the volume; 0: unknown */
+  uint64_t turn; /* turn of the programs that use the volume here; 0: none */
+  struct proxy_holder holder;
+  /* Processes that have lost the volume; 0: connected over TCP. */
+  uint64_t fenced[TURNS_PROGRAMS];
+  uint32_t fenced_count;
+  uint64_t reconnects, replays;
+  uint32_t inflight;
+  uint64_t pause_us, longest_pause_us;
+  bool healthy; /* see docs/metrics.md */
+  struct {
+    struct latency_counts latency;
+    uint64_t bytes, errors;
+  } requests[UPSTREAM_KINDS];
+};
+
+void proxy_status (struct proxy *proxy, struct proxy_status *status);
+
+/* Returns the name of a kind of request, for example "read". */
+const char *proxy_kind_name (enum upstream_kind kind);
+
+/* Returns the status as JSON, or NULL if there is no memory.
+ * nbdkit-duetproxy-plugin(1) lists the keys; they must not change.
+ */
+json_t *proxy_status_json (const struct proxy_status *status);
+
+#endif /* DUET_PROXY_STATUS_H */

@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * unflushed.c: copies of unflushed writes, for nodes with
+ * durability=flush. If a session begins at another process, they are sent
+ * again.  unflushed.h has the rules.
+ *
+ * A copy is made before the write is sent.  It is added to the table at the
+ * same moment as the write counts as answered, so the next session finds it. If
+ * there is no copy, because the write is too long or there is no memory, the
+ * same process must carry out a flush before the client gets its answer.
+ *
+ * The writes are sent again on the first connection of the live session, while
+ * all other requests wait.  The proxy also sends a flush by itself when half of
+ * the room is used, or after some seconds.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "internal.h"
+
+enum {
+  UNFLUSHED_WRITES = 32768,
+  UNFLUSHED_BYTES = 64 << 20,
+  /* Bytes that each write counts in addition to its data. */
+  UNFLUSHED_COST = 64,
+  UNFLUSHED_FLUSH_MS = 5000, /* the longest time between two flushes */
+};
+
+struct unflushed_data {
+  struct upstream_call call;
+  uint8_t bytes[];
+};
+
+static void on_flushed (struct proxy_request *request, int error);
+
+bool
+unflushed_init (struct proxy *proxy)
+{
+  uint32_t i;
+
+  proxy->unflushed = unflushed_new (UNFLUSHED_WRITES, UNFLUSHED_BYTES);
+  proxy->again_ms = UINT64_MAX;
+  proxy->unflushed_flush = (struct proxy_request){
+    .call.kind = UPSTREAM_FLUSH,
+    .own = true,
+    .done = on_flushed,
+  };
+  for (i = 0; i < PROXY_AGAIN_MAX; i++)
+    proxy->again[i].proxy = proxy;
+  return proxy->unflushed != NULL;
+}
+
+static uint64_t
+cost (const struct unflushed_data *data)
+{
+  return UNFLUSHED_COST +
+    (data->call.kind == UPSTREAM_PWRITE ? data->call.length : 0);
+}
+
+/* Removes a write that was flushed, so that there is room again. */
+static void
+drop (struct proxy *proxy, uint64_t number)
+{
+  struct unflushed_write write;
+
+  while (unflushed_flushed (proxy->unflushed, number, &write))
+    free (write.data);
+}
+
+void
+unflushed_forget (struct proxy *proxy)
+{
+  unflushed_lost (proxy->unflushed);
+  /* All writes that had to be sent again. */
+  unflushed_session (proxy->unflushed, 0);
+  while (unflushed_count (proxy->unflushed) > 0) {
+    uint64_t number;
+
+    while (unflushed_next (proxy->unflushed, &number)) {
+      unflushed_sent (proxy->unflushed, number);
+      unflushed_answered (proxy->unflushed, number);
+    }
+    drop (proxy, UINT64_MAX);
+  }
+  proxy->flush_error = 0;
+}
+
+void
+unflushed_end (struct proxy *proxy)
+{
+  unflushed_forget (proxy);
+  unflushed_free (proxy->unflushed);
+}
+
+/* -------------------------------------------------------- a write begins */
+
+static bool
+is_write (enum upstream_kind kind)
+{
+  return kind == UPSTREAM_PWRITE || kind == UPSTREAM_TRIM ||
+    kind == UPSTREAM_ZERO;
+}
+
+static struct unflushed_data *
+copy (const struct upstream_call *call)
+{
+  bool payload = call->kind == UPSTREAM_PWRITE;
+  struct unflushed_data *data = malloc (sizeof *data +
+                                        (payload ? call->length : 0));
+
+  if (data == NULL)
+    return NULL;
+  data->call = *call;
+  data->call.flags &= ~(uint32_t) NBD_CMD_FLAG_FAST_ZERO;
+  if (payload) {
+    memcpy (data->bytes, call->out, call->length);
+    data->call.out = data->bytes;
+  }
+  return data;
+}
+
+bool
+unflushed_enter (struct proxy *proxy, struct proxy_request *request)
+{
+  const struct upstream_call *call = &request->call;
+
+  if (request->may_enter)
+    return true;
+  if (request->copy == NULL && proxy->by_flush && is_write (call->kind) &&
+      (call->kind != UPSTREAM_PWRITE ||
+       call->length <= proxy->info.payload_max_bytes))
+    request->copy = copy (call);
+  request->may_enter = request->copy == NULL ||
+    unflushed_reserve (proxy->unflushed, cost (request->copy));
+  return request->may_enter;
+}
+
+/* Frees the copy, because the request has ended without a valid answer. */
+void
+unflushed_discard (struct proxy *proxy, struct proxy_request *request)
+{
+  if (request->copy == NULL)
+    return;
+  if (request->may_enter)
+    unflushed_release (proxy->unflushed, cost (request->copy));
+  free (request->copy);
+  request->copy = NULL;
+}
+
+/* -------------------------------------------------------------- answers */
+
+void
+unflushed_sending (struct proxy *proxy, struct proxy_request *request)
+{
+  request->flush_mark = unflushed_newest (proxy->unflushed);
+}
+
+void
+unflushed_answer (struct proxy *proxy, struct proxy_request *request)
+{
+  const struct export_description *node = &proxy->session.info.description;
+  enum upstream_kind kind = request->sending.call.kind;
+  struct unflushed_write write;
+
+  /* All parts of a write must be answered by the same process. */
+  if (!request->begun)
+    request->boot = node->boot;
+  request->begun = true;
+  request->torn |= request->boot != node->boot;
+  if (kind == UPSTREAM_FLUSH) {
+    if (unflushed_count (proxy->unflushed) > 0)
+      drop (proxy, request->flush_mark);
+    return;
+  }
+  if (!is_write (kind) || !request->last || request->torn)
+    return;
+  request->has_no_copy = node->cached && request->copy == NULL;
+  if (!node->cached || request->copy == NULL)
+    return;
+  write = (struct unflushed_write){ .offset = request->copy->call.offset,
+                                    .length = request->copy->call.length,
+                                    .data = request->copy };
+  unflushed_add (proxy->unflushed, &write, cost (request->copy));
+  request->copy = NULL;
+  if (unflushed_count (proxy->unflushed) == 1)
+    proxy->next_flush_ms = proxy->now_us / 1000 + UNFLUSHED_FLUSH_MS;
+}
+
+/* ------------------------------------------------------------- sessions */
+
+void
+unflushed_adopted_locked (struct proxy *proxy)
+{
+  const struct export_description *node = &proxy->session.info.description;
+
+  proxy->by_flush = (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 &&
+    node->cached;
+  unflushed_session (proxy->unflushed, proxy->by_flush ? node->boot : 0);
+  if (!unflushed_all_sent (proxy->unflushed))
+    proxy_log_locked (proxy, PROXY_NEWS,
+                      "%lu writes that were answered and not flushed are sent "
+                      "again",
+                      (unsigned long) unflushed_count (proxy->unflushed));
+}
+
+void
+unflushed_abandoned_locked (struct proxy *proxy)
+{
+  uint32_t i;
+
+  for (i = 0; i < PROXY_AGAIN_MAX; i++)
+    proxy->again[i].data = NULL;
+  proxy->again_out = 0;
+  proxy->again_ms = UINT64_MAX;
+  unflushed_lost (proxy->unflushed);
+}
+
+static void
+on_again (struct sending *sending, int error)
+{
+  struct again *again = (struct again *) ((char *) sending -
+                                          offsetof (struct again, sending));
+  struct proxy *proxy = again->proxy;
+
+  request_note_generation (proxy);
+  if (error != 0 && proxy->flush_error == 0) {
+    proxy->flush_error = error;
+    proxy_log_locked (proxy, PROXY_ERROR,
+                      "a write that had been answered cannot be repeated: "
+                      "%s; the next flush fails",
+                      strerror (error));
+  }
+  again->data = NULL;
+  unflushed_answered (proxy->unflushed, again->number);
+  proxy->again_out--;
+  proxy->again_ms = proxy->again_out > 0 ? proxy->now_us / 1000 : UINT64_MAX;
+  if (unflushed_all_sent (proxy->unflushed))
+    proxy->may_send = true;
+}
+
+static void
+send_again (struct proxy *proxy, uint64_t number)
+{
+  struct again *again = proxy->again;
+
+  while (again->data != NULL)
+    again++;
+  again->data = unflushed_write (proxy->unflushed, number).data;
+  again->number = number;
+  again->sending.call = again->data->call;
+  again->sending.conn = NULL;
+  again->sending.answered = on_again;
+  unflushed_sent (proxy->unflushed, number);
+  proxy->again_out++;
+  proxy->again_ms = proxy->now_us / 1000;
+  conn_send (proxy->conns[0], &again->sending,
+             ++proxy->again_sent << PROXY_COOKIE_BITS |
+               (uint64_t) (PROXY_REQUESTS_MAX + (again - proxy->again)));
+}
+
+/* ------------------------------------------------------------ own flushes */
+
+static void
+on_flushed (struct proxy_request *request, int error)
+{
+  struct proxy *proxy = request->proxy;
+  uint64_t now_ms = proxy->now_us / 1000;
+
+  proxy->next_flush_ms = now_ms + UNFLUSHED_FLUSH_MS;
+  proxy->retry_flush_ms = error != 0 ? now_ms + PROXY_RETRY_MS : 0;
+}
+
+void
+unflushed_step (struct proxy *proxy)
+{
+  uint64_t now_ms = proxy->now_us / 1000, number;
+
+  while (proxy->live && proxy->conn_count > 0 &&
+         proxy->again_out < PROXY_AGAIN_MAX &&
+         unflushed_next (proxy->unflushed, &number))
+    send_again (proxy, number);
+  if (unflushed_count (proxy->unflushed) > 0 && !proxy->stopping &&
+      proxy->unflushed_flush.stage == REQUEST_NEW &&
+      now_ms >= proxy->retry_flush_ms &&
+      (now_ms >= proxy->next_flush_ms ||
+       unflushed_wants_flush (proxy->unflushed)))
+    proxy_begin (proxy, &proxy->unflushed_flush);
+}
+
+bool
+proxy_is_flushed (struct proxy *proxy)
+{
+  proxy->next_flush_ms = 0;
+  return unflushed_count (proxy->unflushed) == 0;
+}

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * users.c: which programs may use the volume, if the nodes have
+ * clients=one.  turns.h has the rules.
+ *
+ * Sometimes the proxy must show other values to the nodes: when a program
+ * connects and no other one is attached, when a node refuses the turn, and
+ * after a command.  Then a new session is opened.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "program-id.h"
+#include "internal.h"
+
+enum { IDLE_MS = 1000 }; /* after so long without a client, the nodes know */
+
+static void
+save_if_due (struct proxy *proxy)
+{
+  if (turns_is_due (&proxy->turns))
+    sem_post (&proxy->clerk_wake);
+}
+
+/* ----------------------------------------------------------------- users */
+
+bool
+user_enter (struct proxy *proxy, struct proxy_user *user)
+{
+  if (user == NULL)
+    return true;
+  if (user->program == NULL) {
+    turns_forget_ended (&proxy->turns, program_id_is_alive);
+    user->program = turns_attach (&proxy->turns, user->id);
+    save_if_due (proxy);
+  }
+  return !user->program->fenced;
+}
+
+void
+proxy_count_user (struct proxy *proxy, struct proxy_user *user)
+{
+  if (!user->counted)
+    proxy->users++;
+  user->counted = true;
+}
+
+void
+proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
+{
+  if (user->counted && --proxy->users == 0) {
+    proxy->idle_ms = proxy->now_us / 1000;
+    proxy->told_bytes = 0;
+  }
+  user->counted = false;
+  if (user->program == NULL)
+    return;
+  turns_detach (&proxy->turns, user->program, closed);
+  user->program = NULL;
+  save_if_due (proxy);
+}
+
+bool
+user_may_send (const struct proxy *proxy, const struct proxy_user *user)
+{
+  return proxy->session.version == proxy->turns.version &&
+    (user == NULL || turns_may_send (&proxy->turns, user->program));
+}
+
+void
+user_begins (struct proxy_user *user)
+{
+  if (user != NULL)
+    user->program->began = true;
+}
+
+/* ---------------------------------------------------------------- holder */
+
+static void
+note_holder (struct proxy *proxy, const struct export_description *is)
+{
+  if (!is->has_turn || is->held < proxy->holder.turn)
+    return;
+  proxy->holder.turn = is->held;
+  proxy->holder.since = is->since;
+  memcpy (proxy->holder.host, is->holder, sizeof is->holder);
+}
+
+struct proxy_holder
+proxy_holder (const struct proxy *proxy)
+{
+  return proxy->holder;
+}
+
+void
+users_wrote (struct proxy *proxy)
+{
+  struct proxy_holder *holder = &proxy->holder;
+  uint64_t turn = proxy->session.ask.turn;
+
+  if (!proxy->turns.one || (holder->turn == turn && holder->host[0] != '\0'))
+    return;
+  holder->turn = turn;
+  holder->since = (uint64_t) time (NULL);
+  memcpy (holder->host, proxy->host, sizeof proxy->host);
+}
+
+/* ------------------------------------------------------------------ idle */
+
+/* A client that connects again soon does not count as gone.  Otherwise, each
+ * new client would cost a session.
+ */
+bool
+users_are_none (const struct proxy *proxy)
+{
+  return proxy->users == 0 && proxy->now_us / 1000 >= proxy->idle_ms + IDLE_MS;
+}
+
+/* Does the live session show the node something wrong about clients?  If it has
+ * not answered yet, it is not left for this reason, because the next one would
+ * create a generation.
+ */
+static bool
+is_mistaken (const struct proxy *proxy)
+{
+  const struct session *session = &proxy->session;
+
+  if (!proxy->live || !proxy->has_answer || proxy_is_fresh (proxy))
+    return false;
+  if (session->ask.idle)
+    return proxy->users > 0;
+  return session->info.description.knows_idle && users_are_none (proxy);
+}
+
+bool
+users_are_untold (const struct proxy *proxy)
+{
+  return proxy->users > 0 && (proxy->renaming || is_mistaken (proxy));
+}
+
+/* -------------------------------------------------------------- sessions */
+
+void
+users_adopted_locked (struct proxy *proxy, struct session *session)
+{
+  const struct export_description *is = &session->info.description;
+
+  proxy->renaming = false;
+  turns_accepted (&proxy->turns, session->version, is->turn);
+  session->ask.turn = is->turn;
+  session->ask.claim = EXPORT_CLAIM_WRITES;
+  note_holder (proxy, is);
+  save_if_due (proxy);
+}
+
+/* Logs which programs have lost the volume, if there are any. */
+static void
+log_fenced (struct proxy *proxy)
+{
+  char who[PROXY_LOG_MAX / 2] = "", since[32] = "", text[PROGRAM_TEXT];
+  time_t time = (time_t) proxy->holder.since;
+  const struct program *program = proxy->turns.programs;
+  struct tm parts;
+
+  for (; program < proxy->turns.programs + TURNS_PROGRAMS; program++) {
+    size_t length = strlen (who);
+
+    if (program->connections == 0 || !program->fenced)
+      continue;
+    snprintf (who + length, sizeof who - length, "%s%s", length > 0 ? ", " : "",
+              program_id_text (program->id, text));
+  }
+  if (who[0] == '\0')
+    return;
+  if (localtime_r (&time, &parts) != NULL)
+    strftime (since, sizeof since, "%F %T", &parts);
+  proxy_log_locked (proxy, PROXY_NEWS,
+                    "%s has used the volume since %s: requests of %s fail "
+                    "until these programs open the volume again",
+                    proxy->holder.host[0] != '\0' ? proxy->holder.host
+                                                  : "another client",
+                    since, who);
+}
+
+void
+users_refused_locked (struct proxy *proxy, const struct session *session,
+                      const struct export_description *is)
+{
+  note_holder (proxy, is);
+  if (!is->fenced || !turns_fenced (&proxy->turns, session->version))
+    return;
+  if (proxy->live)
+    proxy_event_locked (proxy, ROUTE_LOST_SHUTDOWN, 0);
+  unflushed_forget (proxy);
+  proxy->fences = true;
+  log_fenced (proxy);
+  save_if_due (proxy);
+  proxy_kick (proxy->kick);
+}
+
+/* Leaves the session, so that the next one sends new values to the node. */
+static void
+renew (struct proxy *proxy)
+{
+  proxy->renewed_ms = proxy->now_us / 1000;
+  proxy_event_locked (proxy, ROUTE_LOST_SHUTDOWN, 0);
+}
+
+void
+users_step (struct proxy *proxy)
+{
+  if (proxy->live && proxy->session.version != proxy->turns.version)
+    renew (proxy);
+  if (is_mistaken (proxy)) {
+    proxy->renaming = true;
+    renew (proxy);
+  }
+  if (!proxy->fences)
+    return;
+  proxy->fences = false;
+  requests_fence (proxy);
+}
