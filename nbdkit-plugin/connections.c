@@ -213,7 +213,7 @@ watch (void *opaque)
   unsigned passed_ms = 0;
 
   (void) opaque;
-  while (!atomic_load (&done) && nbdkit_nanosleep (KEEPALIVE_LOOK_S, 0) == 0)
+  while (!atomic_load (&done) && nbdkit_nanosleep (KEEPALIVE_CHECK_S, 0) == 0)
     client_sockets_each (check_alive, 0);
   /* Repeat the shutdown of the sockets, because nbdkit may just have accepted
    * one more client.

@@ -77,7 +77,7 @@ duetproxy_config_complete (void)
  * without this bug export this function.
  */
 static bool
-is_sound_server (void)
+is_parallel_safe (void)
 {
   return dlsym (RTLD_DEFAULT, "nbdkit_disconnect") != NULL;
 }
@@ -85,8 +85,8 @@ is_sound_server (void)
 static int
 duetproxy_thread_model (void)
 {
-  return is_sound_server () ? NBDKIT_THREAD_MODEL_PARALLEL
-                            : NBDKIT_THREAD_MODEL_SERIALIZE_REQUESTS;
+  return is_parallel_safe () ? NBDKIT_THREAD_MODEL_PARALLEL
+                             : NBDKIT_THREAD_MODEL_SERIALIZE_REQUESTS;
 }
 
 static void
@@ -100,7 +100,7 @@ duetproxy_dump_plugin (void)
   printf ("duetproxy_default_timeout_ms=%" PRIu64 "\n",
           options_default (&proxy_table, "timeout"));
   printf ("duetproxy_default_give_up_seconds=%d\n", 0);
-  printf ("duetproxy_parallel=%d\n", is_sound_server ());
+  printf ("duetproxy_parallel=%d\n", is_parallel_safe ());
   printf ("duetproxy_tls=1\n");
 }
 

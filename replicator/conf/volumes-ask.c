@@ -25,7 +25,7 @@ enum {
 
 static const char request[] = "{\"command\":\"status\"}\n";
 
-struct question {
+struct query {
   const struct volume *volume;
   int me; /* number of the node that is this machine; -1: none */
   char *control;
@@ -33,16 +33,16 @@ struct question {
   int failed; /* errno of the request; 0: no answer yet, or answered */
   char *text;
   size_t length;
-  json_t *told; /* the volume's object in the list; NULL: not yet */
+  json_t *entry; /* the volume's object in the list; NULL: not yet */
 };
 
 /* -------------------------------------------------------------- telling */
 
 /* Can the node perhaps be asked a little later? */
 static bool
-is_busy (const struct question *question)
+is_busy (const struct query *query)
 {
-  return question->failed == EAGAIN || question->failed == EMFILE;
+  return query->failed == EAGAIN || query->failed == EMFILE;
 }
 
 static const char *
@@ -99,19 +99,19 @@ size_json (const struct volume *volume)
  * knows none.
  */
 static const char *
-server_of (const struct question *question, const json_t *status)
+server_of (const struct query *query, const json_t *status)
 {
   const json_t *peer = json_object_get (status, "peer");
-  const struct volume_conf *conf = question->volume->conf;
+  const struct volume_conf *conf = query->volume->conf;
   const char *its = text_of (peer, "state");
 
   if (status == NULL)
     return NULL;
   if (is_true (status, "serving"))
-    return conf->nodes[question->me].name;
+    return conf->nodes[query->me].name;
   if (is_true (peer, "connected") && conf->node_count == CONF_NODES &&
       (strcmp (its, "primary") == 0 || strcmp (its, "solo") == 0))
-    return conf->nodes[1 - question->me].name;
+    return conf->nodes[1 - query->me].name;
   return NULL;
 }
 
@@ -119,26 +119,26 @@ server_of (const struct question *question, const json_t *status)
  * in BUFFER.
  */
 static const char *
-problem_of (const struct question *question, const json_t *status,
+problem_of (const struct query *query, const json_t *status,
             char buffer[CONF_ERROR])
 {
-  const struct volume *volume = question->volume;
+  const struct volume *volume = query->volume;
 
   if (volume->conf == NULL)
     return volume->error;
-  if (question->me == -1)
+  if (query->me == -1)
     return NULL;
   if (status == NULL) {
     const char *unit = "systemctl status duet@";
 
-    if (question->failed == 0 || is_busy (question))
+    if (query->failed == 0 || is_busy (query))
       snprintf (buffer, CONF_ERROR, "does not answer: %s%s", unit,
                 volume->name);
-    else if (question->failed == ENOENT || question->failed == ECONNREFUSED)
+    else if (query->failed == ENOENT || query->failed == ECONNREFUSED)
       snprintf (buffer, CONF_ERROR, "does not run: %s%s", unit, volume->name);
     else
-      snprintf (buffer, CONF_ERROR, "%s: %s", question->control,
-                strerror (question->failed));
+      snprintf (buffer, CONF_ERROR, "%s: %s", query->control,
+                strerror (query->failed));
     return buffer;
   }
   /* A node without its peer is healthy, but the next failure would stop the
@@ -153,16 +153,16 @@ problem_of (const struct question *question, const json_t *status,
 
 /* STATUS is the node's answer, or NULL if there is none. */
 static json_t *
-volume_json (const struct question *question, const json_t *status)
+volume_json (const struct query *query, const json_t *status)
 {
-  const struct volume *volume = question->volume;
+  const struct volume *volume = query->volume;
   const char *state = NULL, *http = NULL;
   char buffer[CONF_ERROR];
-  const char *problem = problem_of (question, status, buffer);
+  const char *problem = problem_of (query, status, buffer);
 
   if (volume->conf != NULL) {
-    state = question->me == -1 ? "client" : NULL;
-    http = question->me == -1 ? NULL : conf_value (volume->conf, "http");
+    state = query->me == -1 ? "client" : NULL;
+    http = query->me == -1 ? NULL : conf_value (volume->conf, "http");
   }
   if (status != NULL)
     state = text_of (status, "state");
@@ -171,9 +171,9 @@ volume_json (const struct question *question, const json_t *status)
     volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
-    "used_bytes", used_json (volume), "served_by", server_of (question, status),
+    "used_bytes", used_json (volume), "served_by", server_of (query, status),
     "holder", json_object_get (status, "holder"), "healthy", problem == NULL,
-    "problem", problem, "control", question->control, "http", http);
+    "problem", problem, "control", query->control, "http", http);
 }
 
 /* --------------------------------------------------------------- asking */
@@ -182,81 +182,79 @@ volume_json (const struct question *question, const json_t *status)
  * all of it.
  */
 static void
-ask (struct question *question)
+ask (struct query *query)
 {
-  int fd = socketfile_connect (question->control);
+  int fd = socketfile_connect (query->control);
 
   if (fd != -1 &&
       send (fd, request, sizeof request - 1, MSG_NOSIGNAL) ==
         (ssize_t) sizeof request - 1) {
-    question->fd = fd;
-    question->failed = 0;
+    query->fd = fd;
+    query->failed = 0;
     return;
   }
-  question->failed = errno;
+  query->failed = errno;
   if (fd != -1)
     close (fd);
 }
 
 static void
-end (struct question *question)
+end (struct query *query)
 {
-  if (question->fd != -1)
-    close (question->fd);
-  question->fd = -1;
-  free (question->text);
-  question->text = NULL;
+  if (query->fd != -1)
+    close (query->fd);
+  query->fd = -1;
+  free (query->text);
+  query->text = NULL;
 }
 
 /* Reads what has arrived.  The answer is one line. */
 static void
-listen_to (struct question *question)
+receive (struct query *query)
 {
   ssize_t got = -1;
 
-  if (question->text == NULL)
-    question->text = malloc (ANSWER_BYTES);
-  if (question->text != NULL)
-    got = recv (question->fd, question->text + question->length,
-                ANSWER_BYTES - question->length, 0);
-  if (got == -1 && question->text != NULL &&
-      (errno == EAGAIN || errno == EINTR))
+  if (query->text == NULL)
+    query->text = malloc (ANSWER_BYTES);
+  if (query->text != NULL)
+    got = recv (query->fd, query->text + query->length,
+                ANSWER_BYTES - query->length, 0);
+  if (got == -1 && query->text != NULL && (errno == EAGAIN || errno == EINTR))
     return;
   if (got > 0) {
-    question->length += (size_t) got;
-    if (question->text[question->length - 1] != '\n' &&
-        question->length < ANSWER_BYTES)
+    query->length += (size_t) got;
+    if (query->text[query->length - 1] != '\n' && query->length < ANSWER_BYTES)
       return;
-    json_t *status = json_loadb (question->text, question->length, 0, NULL);
-    question->told = volume_json (question, status);
+    json_t *status = json_loadb (query->text, query->length, 0, NULL);
+    query->entry = volume_json (query, status);
     json_decref (status);
   }
-  end (question);
+  end (query);
 }
 
 /* Waits until all nodes have answered, UNTIL_MS has passed, or STOP is
  * readable.  POLLED has room for one more entry than there are questions.
  */
 static void
-ask_all (struct question *questions, struct pollfd *polled, size_t count,
+ask_all (struct query *queries, struct pollfd *polled, size_t count,
          uint64_t until_ms, int stop)
 {
   uint64_t now;
 
   for (size_t i = 0; i < count; i++)
-    if (questions[i].me != -1 && questions[i].control != NULL)
-      ask (&questions[i]);
+    if (queries[i].me != -1 && queries[i].control != NULL)
+      ask (&queries[i]);
   while ((now = clock_ms ()) < until_ms) {
     int wait_ms = (int) (until_ms - now);
     bool any = false;
 
     for (size_t i = 0; i < count; i++) {
-      if (is_busy (&questions[i]))
-        ask (&questions[i]);
-      if (is_busy (&questions[i]) && wait_ms > BUSY_MS)
+      if (is_busy (&queries[i]))
+        ask (&queries[i]);
+      if (is_busy (&queries[i]) && wait_ms > BUSY_MS)
         wait_ms = BUSY_MS;
-      any = any || questions[i].fd != -1 || is_busy (&questions[i]);
-      polled[i] = (struct pollfd){ .fd = questions[i].fd, .events = POLLIN };
+      any = any || queries[i].fd != -1 || is_busy (&queries[i]);
+      polled[i] = (struct pollfd){ .fd = queries[i].fd, .events = POLLIN };
     }
     polled[count] = (struct pollfd){ .fd = stop, .events = POLLIN };
     if (!any)
@@ -266,7 +264,7 @@ ask_all (struct question *questions, struct pollfd *polled, size_t count,
       return;
     for (size_t i = 0; i < count; i++)
       if (polled[i].revents != 0)
-        listen_to (&questions[i]);
+        receive (&queries[i]);
   }
 }
 
@@ -274,11 +272,11 @@ json_t *
 volumes_json (const struct volumes *volumes, int stop)
 {
   size_t count = volumes->count;
-  struct question *questions = calloc (count + 1, sizeof *questions);
+  struct query *queries = calloc (count + 1, sizeof *queries);
   struct pollfd *polled = calloc (count + 1, sizeof *polled);
   json_t *list = json_array ();
 
-  if (questions == NULL || polled == NULL) {
+  if (queries == NULL || polled == NULL) {
     json_decref (list);
     list = NULL;
     count = 0;
@@ -287,22 +285,22 @@ volumes_json (const struct volumes *volumes, int stop)
     const struct volume *volume = &volumes->list[i];
     char host[CONF_HOST];
 
-    questions[i] = (struct question){
+    queries[i] = (struct query){
       .volume = volume,
       .me = volume->conf != NULL ? conf_this_node (volume->conf, host) : -1,
       .control = volume_control (volume->name, volume->conf),
       .fd = -1,
     };
   }
-  ask_all (questions, polled, count, clock_ms () + VOLUMES_MS, stop);
+  ask_all (queries, polled, count, clock_ms () + VOLUMES_MS, stop);
   for (size_t i = 0; i < count; i++) {
-    end (&questions[i]);
-    if (questions[i].told == NULL)
-      questions[i].told = volume_json (&questions[i], NULL);
-    json_array_append_new (list, questions[i].told);
-    free (questions[i].control);
+    end (&queries[i]);
+    if (queries[i].entry == NULL)
+      queries[i].entry = volume_json (&queries[i], NULL);
+    json_array_append_new (list, queries[i].entry);
+    free (queries[i].control);
   }
-  free (questions);
+  free (queries);
   free (polled);
   return list;
 }

@@ -182,7 +182,7 @@ receive_line (int fd, char *buffer, size_t *length)
 }
 
 static void
-complain_stranger (const char *path)
+complain_not_a_node (const char *path)
 {
   complain ("%s: the answer makes no sense.\n"
             "Is this the control socket of a duet node?  Clients' sockets and "
@@ -195,7 +195,7 @@ static void
 complain_answer (const char *path, int failed)
 {
   if (failed == EPROTO)
-    complain_stranger (path);
+    complain_not_a_node (path);
   else if (failed == EAGAIN)
     complain ("%s: no answer in %d s.\n"
               "Is the node stopped, or its disk hanging?",
@@ -229,7 +229,7 @@ ask (const char *path, json_t *request)
   }
   answer = json_loadb (buffer, length, 0, NULL);
   if (!json_is_object (answer)) {
-    complain_stranger (path);
+    complain_not_a_node (path);
     json_decref (answer);
     answer = NULL;
   }
@@ -273,7 +273,7 @@ ask_and_check (const char *path, json_t *request, int *status)
 }
 
 void
-tell_primary (const char *path)
+report_primary (const char *path)
 {
   json_t *status = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
   const json_t *peer = json_object_get (status, "peer");

@@ -30,9 +30,9 @@
 enum {
   POLL_MS = 100,
   /* After this time, tell the user what the command waits for. */
-  TELL_MS = 3000,
-  LINK_MS = 10000,            /* limit for udev to create the link */
-  OTHERS_PATIENCE_MS = 30000, /* the kernel's default */
+  REPORT_MS = 3000,
+  LINK_MS = 10000,               /* limit for udev to create the link */
+  DEFAULT_IO_TIMEOUT_MS = 30000, /* the kernel's default */
 };
 
 /* Returns the number in /dev/nbdN or nbdN, or DEVICE_NONE after a message. */
@@ -158,7 +158,7 @@ static int
 await_device (const char *volume, const char *name)
 {
   uint64_t began_ms = clock_ms ();
-  bool told = false;
+  bool reported = false;
   int index;
 
   while ((index = device_find (DEVICES, name)) == DEVICE_NONE) {
@@ -167,8 +167,8 @@ await_device (const char *volume, const char *name)
                 volume, volume);
       return DEVICE_NONE;
     }
-    if (!told && clock_ms () >= began_ms + TELL_MS) {
-      told = true;
+    if (!reported && clock_ms () >= began_ms + REPORT_MS) {
+      reported = true;
       complain ("waiting until a node serves %s.  If you press ctrl-C, the "
                 "volume\nis attached later.",
                 volume);
@@ -219,7 +219,7 @@ run_attach (const struct command_line *line)
       return EXIT_USAGE;
   }
   if (!is_volume (volume) && !has_proxy (volume)) {
-    tell_no_volume (volume);
+    report_no_volume (volume);
     return EXIT_NO_VOLUME;
   }
   if (is_given (line, OPTION_FOREGROUND))
@@ -274,7 +274,7 @@ disconnect (struct driver *driver, const char *volume, int index, bool force)
               strerror (status));
     return EXIT_REFUSED;
   }
-  device_set_patience (DEVICES, index, OTHERS_PATIENCE_MS);
+  device_set_timeout (DEVICES, index, DEFAULT_IO_TIMEOUT_MS);
   return EXIT_OK;
 }
 

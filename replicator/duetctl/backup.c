@@ -35,8 +35,8 @@ enum {
   /* Low priority, because clients of the volume may run on this machine. */
   NICE = 19,
   SHOW_MS = 500,
-  AGAIN_MS = 500,      /* pause between searches for a node with the snapshot */
-  PATIENCE_MS = 30000, /* time limit for such a search */
+  AGAIN_MS = 500,     /* pause between searches for a node with the snapshot */
+  TIMEOUT_MS = 30000, /* time limit for such a search */
   LINE = 1024,
 };
 
@@ -135,7 +135,7 @@ open_again (struct backup *backup)
   nbd_close (backup->source);
   backup->source = NULL;
   while (!open_source (backup)) {
-    if (clock_ms () - began_ms > PATIENCE_MS)
+    if (clock_ms () - began_ms > TIMEOUT_MS)
       return false;
     sleep_ms (AGAIN_MS);
   }
@@ -420,7 +420,7 @@ check_base (const struct backup *backup)
   label_of (backup->identity, " since=", label);
   state = qcow2_check (backup->base, label, &which);
   switch (state) {
-  case QCOW2_SOUND: break;
+  case QCOW2_INTACT: break;
   case QCOW2_OTHER:
     complain ("%s is not a finished backup of this volume's snapshot %s.\n"
               "Without --since all of the volume is copied.",
@@ -442,7 +442,7 @@ check_base (const struct backup *backup)
     break;
   }
   free (which);
-  return state == QCOW2_SOUND;
+  return state == QCOW2_INTACT;
 }
 
 /* Finds the file of the older snapshot, which must be in the same folder. */
@@ -475,7 +475,7 @@ make_backup (struct backup *backup)
               options->file);
     return false;
   }
-  if (qcow2_is_in_use (backup->part)) {
+  if (qcow2_stays_locked (backup->part)) {
     complain ("%s is in use: another duetctl backup is writing this file.  "
               "Wait for its end.",
               backup->part);

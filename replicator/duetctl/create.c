@@ -172,7 +172,7 @@ create_on_both (struct creation *creation)
 }
 
 static int
-tell_peer_follows (const struct creation *creation)
+defer_peer (const struct creation *creation)
 {
   const char *peer = peer_of (creation)->name;
 
@@ -186,7 +186,7 @@ tell_peer_follows (const struct creation *creation)
 }
 
 static void
-tell_second_step (const struct creation *creation)
+show_second_step (const struct creation *creation)
 {
   const struct volume_request *request = creation->request;
 
@@ -220,7 +220,7 @@ write_task (const struct creation *creation)
  * older than the command, and is not deleted.
  */
 static void
-take_back (const struct creation *creation, bool keep)
+undo_creation (const struct creation *creation, bool keep)
 {
   const char *name = creation->request->name;
 
@@ -277,7 +277,7 @@ make (struct creation *creation, bool *away)
   /* If the node ran, it could still connect to the other one. */
   stop_units (request->name);
   known = place_volume_id (NULL, creation->file, id);
-  take_back (creation, request->keep);
+  undo_creation (creation, request->keep);
   if (made_there)
     delete_made_on_peer (
       request, peer_of (creation),
@@ -287,7 +287,7 @@ make (struct creation *creation, bool *away)
 }
 
 static int
-create_anew (struct creation *creation)
+create_from_scratch (struct creation *creation)
 {
   const struct volume_request *request = creation->request;
   bool away = creation->peer_is_away;
@@ -304,10 +304,10 @@ create_anew (struct creation *creation)
   if (is_on_peer (creation) || creation->pair->node_count < CONF_NODES) {
     status = wait_for_peer (creation);
     if (away)
-      return status == EXIT_OK ? tell_peer_follows (creation) : status;
+      return status == EXIT_OK ? defer_peer (creation) : status;
   }
   else if (!request->second)
-    tell_second_step (creation);
+    show_second_step (creation);
   if (status == EXIT_OK)
     task_end (request->name, TASK_CREATE);
   return status;
@@ -359,7 +359,7 @@ finish_begun (struct creation *creation, const struct volume_conf *conf)
   if (status == EXIT_OK)
     status = finish_on_peer (creation);
   if (status == PEER_LOST)
-    return tell_peer_follows (creation);
+    return defer_peer (creation);
   if (status == EXIT_OK)
     status = wait_for_peer (creation);
   if (status == EXIT_OK)
@@ -403,13 +403,13 @@ create_locked (struct creation *creation, const struct found *before)
   if (place_is_repeated (creation, before, &now))
     status = finish_begun (creation, now.conf);
   else if (now.exists && !place_is_unfinished (creation, &now)) {
-    tell_volume_exists (creation);
+    report_volume_exists (creation);
     status = EXIT_REFUSED;
   }
   else {
     if (now.exists || now.begun)
-      take_back (creation, creation->request->keep || now.keep);
-    status = create_anew (creation);
+      undo_creation (creation, creation->request->keep || now.keep);
+    status = create_from_scratch (creation);
   }
   conf_free (now.conf);
   return status;

@@ -44,7 +44,7 @@ bool check_pair (const struct volume_conf *pair);
 int write_new_conf (struct creation *creation);
 /* Writes the configuration again.  Returns false after a message. */
 bool rewrite_conf (struct creation *creation);
-void tell_volume_exists (const struct creation *creation);
+void report_volume_exists (const struct creation *creation);
 
 /* --------------------------------------------------------- earlier files */
 

@@ -15,7 +15,7 @@
 enum { IDS_TEXT = 256 };
 
 static bool
-task_says (const json_t *task, const char *key)
+task_flag (const json_t *task, const char *key)
 {
   return json_is_true (json_object_get (task, key));
 }
@@ -47,10 +47,10 @@ delete_make_task (const struct volume_request *request,
   json_t *before = task_read (request->name, TASK_DELETE);
   char *file = volume_file (request->name, conf);
   bool worthless = conf != NULL && file != NULL &&
-    delete_is_worthless (request->name, conf, file);
+    delete_loses_nothing (request->name, conf, file);
   json_t *task = json_pack (
     "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", 1, "data",
-    request->data || worthless || (conf == NULL && task_says (before, "data")),
+    request->data || worthless || (conf == NULL && task_flag (before, "data")),
     "unused", 0, "file", file, "peer_via", request->peer_via, "peer",
     peer != NULL ? peer->name : NULL, "address",
     peer != NULL ? peer->address : NULL, "ports", "ids");
@@ -123,15 +123,15 @@ delete_on_peer (const char *name, const json_t *task)
   size_t count = 4, older;
   int status;
 
-  if (task_says (task, "data"))
+  if (task_flag (task, "data"))
     words[count++] = "--data";
   older = count;
   if (join_ids (task, ids))
     words[count++] = ids;
-  if (task_says (task, "unused"))
+  if (task_flag (task, "unused"))
     words[count++] = "--unused";
   status = peer_run (via, &peer, words);
-  if (status == EXIT_USAGE && !task_says (task, "unused")) {
+  if (status == EXIT_USAGE && !task_flag (task, "unused")) {
     words[older] = NULL;
     status = peer_run (via, &peer, words);
   }
@@ -147,8 +147,8 @@ carry_out_here (const char *name, json_t *task)
 {
   int status = EXIT_OK;
 
-  if (task_says (task, "here")) {
-    status = delete_here (name, text (task, "file"), task_says (task, "data"));
+  if (task_flag (task, "here")) {
+    status = delete_here (name, text (task, "file"), task_flag (task, "data"));
     json_object_set_new (task, "here", json_false ());
     if (status == EXIT_OK && !task_write (name, TASK_DELETE, task))
       status = EXIT_REFUSED;

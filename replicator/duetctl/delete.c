@@ -52,7 +52,7 @@ bool
 delete_data (const char *name, const char *file)
 {
   char *paths[4] = { strdup (file) };
-  bool gone = true;
+  bool deleted = true;
 
   if (asprintf (&paths[1], "%s.duet", file) == -1)
     paths[1] = NULL;
@@ -64,11 +64,11 @@ delete_data (const char *name, const char *file)
     if (paths[i] != NULL && strncmp (paths[i], "/dev/", 5) != 0 &&
         unlink (paths[i]) == -1 && errno != ENOENT) {
       complain ("%s: %s", paths[i], strerror (errno));
-      gone = false;
+      deleted = false;
     }
     free (paths[i]);
   }
-  return gone;
+  return deleted;
 }
 
 /* Deletes only files that a node has written.  The folder stays if it has other
@@ -98,8 +98,8 @@ delete_snapshots (const char *path)
 }
 
 bool
-delete_is_worthless (const char *name, const struct volume_conf *conf,
-                     const char *file)
+delete_loses_nothing (const char *name, const struct volume_conf *conf,
+                      const char *file)
 {
   json_t *begun = task_read (name, TASK_CREATE);
   bool fresh = begun != NULL && !json_is_true (json_object_get (begun, "keep"));
@@ -115,7 +115,7 @@ delete_here (const char *name, const char *file, bool with_data)
   char *path = conf_path (name), error[CONF_ERROR];
   struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
   char *snapshots = volume_snapshots (name, conf);
-  bool data = with_data || delete_is_worthless (name, conf, file);
+  bool data = with_data || delete_loses_nothing (name, conf, file);
   int status = EXIT_REFUSED;
 
   stop_units (name);
@@ -229,7 +229,7 @@ delete_there (const struct volume_request *request,
   if (peer == NULL || request->peer_via == NULL || !request->sure ||
       peer_reach (request->peer_via, peer) != PEER_READY ||
       peer_run (request->peer_via, peer, words) != EXIT_OK) {
-    tell_no_volume (request->name);
+    report_no_volume (request->name);
     return EXIT_NO_VOLUME;
   }
   return EXIT_OK;
@@ -277,7 +277,7 @@ delete_volume (const struct volume_request *request)
 
   if (!conf_is_volume (request->name) ||
       strcmp (request->name, PAIR_NAME) == 0) {
-    tell_no_volume (request->name);
+    report_no_volume (request->name);
     return absent;
   }
   lock = task_lock (request->name, !request->second);

@@ -22,8 +22,8 @@ bool delete_data (const char *name, const char *file);
 /* Can the data in FILE be deleted without loss?  This is true if no client has
  * changed it, for example if the volume was not completed.
  */
-bool delete_is_worthless (const char *name, const struct volume_conf *conf,
-                          const char *file);
+bool delete_loses_nothing (const char *name, const struct volume_conf *conf,
+                           const char *file);
 /* Deletes the units, the configuration and the record of the creation.  Also
  * deletes the data, if WITH_DATA is true or if the data has no value.  Returns
  * the exit status.

@@ -290,7 +290,7 @@ run_at_socket (const struct command_line *line)
   int status = line->command->run (line);
 
   if (status == EXIT_REFUSED && line->command->scope != SCOPE_NODE)
-    tell_primary (line->socket);
+    report_primary (line->socket);
   return status;
 }
 
@@ -375,7 +375,7 @@ finish (int status)
  * NULL.
  */
 static int
-tell_version (const char *socket)
+show_versions (const char *socket)
 {
   int status = EXIT_OK;
   json_t *answer = NULL;
@@ -404,6 +404,6 @@ main (int argc, char **argv)
   if (!read_options (&line, argc, argv))
     return wrong_usage (NULL);
   if (is_given (&line, OPTION_VERSION))
-    return finish (tell_version (line.socket));
+    return finish (show_versions (line.socket));
   return finish (run_command (&line, argc - optind, argv + optind));
 }

@@ -53,7 +53,7 @@ json_t *ask_quietly (const char *path, json_t *request);
 /* Call this after a node has refused a command.  If another node serves, tells
  * the user which one.
  */
-void tell_primary (const char *path);
+void report_primary (const char *path);
 /* Like ask, but a refusal is an error, too.  STATUS is the exit status after an
  * error.
  */
@@ -102,7 +102,7 @@ bool is_volume (const char *name);
  */
 bool check_access (void);
 /* Reports that WORD is no volume, and suggests a similar name. */
-void tell_no_volume (const char *word);
+void report_no_volume (const char *word);
 
 void show_status (FILE *out, const json_t *status);
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */

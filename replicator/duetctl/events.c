@@ -82,7 +82,7 @@ show_new (const json_t *answer, struct seen *seen, bool json)
 
 /* Has the reader of the pipe ended?  Only poll reports this without a write. */
 static bool
-is_reader_gone (void)
+is_pipe_closed (void)
 {
   struct pollfd out = { .fd = STDOUT_FILENO };
 
@@ -108,7 +108,7 @@ run_events (const struct command_line *line)
     if (answer != NULL)
       show_new (answer, &seen, is_given (line, OPTION_JSON));
     json_decref (answer);
-    if (is_given (line, OPTION_ONCE) || ferror (stdout) || is_reader_gone ())
+    if (is_given (line, OPTION_ONCE) || ferror (stdout) || is_pipe_closed ())
       return EXIT_OK;
     sleep_ms (POLL_MS);
     answer = ask_quietly (path,

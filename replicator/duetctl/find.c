@@ -164,7 +164,7 @@ is_node (const char *word)
 }
 
 void
-tell_no_volume (const char *word)
+report_no_volume (const char *word)
 {
   char *meant = meant_volume (word);
 
@@ -183,7 +183,7 @@ tell_no_volume (const char *word)
 
 /* Reports that no node of VOLUME has a socket. */
 static void
-tell_no_node (const char *volume)
+report_no_node (const char *volume)
 {
   char error[CONF_ERROR], host[CONF_HOST], *path = conf_path (volume);
   struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
@@ -201,7 +201,7 @@ tell_no_node (const char *volume)
   else if (path != NULL && access (path, F_OK) == 0)
     complain ("%s", error);
   else
-    tell_no_volume (volume);
+    report_no_volume (volume);
   conf_free (conf);
   free (path);
 }
@@ -223,12 +223,12 @@ only_volume (void)
 /* Reports that the user must name a volume, because not exactly one node runs.
  */
 static void
-tell_which (const struct node *nodes, size_t count)
+report_volume_needed (const struct node *nodes, size_t count)
 {
   char *only = count == 0 ? only_volume () : NULL;
 
   if (only != NULL)
-    tell_no_node (only);
+    report_no_node (only);
   else if (count == 0)
     complain ("no node runs here.  duetctl list says what volumes there are, "
               "and\n"
@@ -261,9 +261,9 @@ find_node (const char *volume, char name[CONF_VOLUME])
       snprintf (name, CONF_VOLUME, "%s", nodes[i].volume);
     }
   if (found == NULL && volume != NULL)
-    tell_no_node (volume);
+    report_no_node (volume);
   else if (found == NULL)
-    tell_which (nodes, count);
+    report_volume_needed (nodes, count);
   for (size_t i = 0; i < count; i++) {
     free (nodes[i].volume);
     free (nodes[i].socket);

@@ -15,7 +15,7 @@ enum {
   FOLLOW_MS = 300,
   SPEED_MS = 5000, /* the speed is the average of this time */
   /* If the link is lost for this time, the resync has stopped. */
-  PATIENCE_MS = 5000
+  TIMEOUT_MS = 5000
 };
 
 static volatile sig_atomic_t interrupted;
@@ -117,7 +117,7 @@ follow_resync (const char *path)
     if (json_is_true (
           json_object_get (json_object_get (status, "peer"), "connected")))
       linked_ms = clock_ms ();
-    over = is_in_sync (status) || clock_ms () > linked_ms + PATIENCE_MS;
+    over = is_in_sync (status) || clock_ms () > linked_ms + TIMEOUT_MS;
     if (over) {
       clear_line ();
       printf ("%s\n",

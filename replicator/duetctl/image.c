@@ -220,11 +220,11 @@ ask_qemu (const char *from, const char *format, struct image *image)
                           NULL };
   json_t *info = run_for_json_limited (words, INFO_MS);
   const char *found = json_string_value (json_object_get (info, "format"));
-  bool sound = false;
+  bool valid = false;
 
   if (found != NULL && format == NULL && strcmp (found, "raw") == 0 &&
       is_fixed_vhd (image->path))
-    sound = ask_qemu (from, "vpc", image);
+    valid = ask_qemu (from, "vpc", image);
   else if (found == NULL)
     complain ("--from=%s: nothing was made, because qemu-img (of the package "
               "qemu-utils) cannot read it.",
@@ -242,11 +242,11 @@ ask_qemu (const char *from, const char *format, struct image *image)
                 "qemu-img.",
                 from);
     else
-      sound = (format != NULL || check_found_format (from, image, info)) &&
+      valid = (format != NULL || check_found_format (from, image, info)) &&
         check_complete (from, image);
   }
   json_decref (info);
-  return sound;
+  return valid;
 }
 
 /* ------------------------------------------------------------- the whole */

@@ -243,7 +243,7 @@ make_plan (struct plan *plan, struct nbd_handle *source, enum plan_kind kind)
 void
 clip_plan (struct plan *plan, uint64_t from)
 {
-  size_t kept = 0;
+  size_t remaining = 0;
 
   for (size_t i = 0; i < plan->count; i++) {
     struct extent extent = plan->list[i];
@@ -255,9 +255,9 @@ clip_plan (struct plan *plan, uint64_t from)
       extent.offset = from;
       extent.length = end - from;
     }
-    plan->list[kept++] = extent;
+    plan->list[remaining++] = extent;
   }
-  plan->count = kept;
+  plan->count = remaining;
 }
 
 /* ---------------------------------------------------------------- nodes */

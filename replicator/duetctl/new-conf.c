@@ -162,7 +162,7 @@ write_conf (const struct creation *creation, int folder)
 }
 
 void
-tell_volume_exists (const struct creation *creation)
+report_volume_exists (const struct creation *creation)
 {
   const char *name = creation->request->name;
 
@@ -214,7 +214,7 @@ write_new_conf (struct creation *creation)
   if (folder == -1)
     return status;
   if (!creation->conf_written && access (creation->path, F_OK) == 0)
-    tell_volume_exists (creation);
+    report_volume_exists (creation);
   else if (read_volumes (&volumes)) {
     taken = find_number (creation, &volumes);
     if (taken != 0) {

@@ -117,7 +117,7 @@ run_switchover (const struct command_line *line)
 
 /* Sends REQUEST and prints the new state of the node. */
 static int
-tell_node (const struct command_line *line, json_t *request)
+send_command (const struct command_line *line, json_t *request)
 {
   int status;
   json_t *answer = ask_and_check (line->socket, request, &status);
@@ -134,11 +134,11 @@ tell_node (const struct command_line *line, json_t *request)
   return status;
 }
 
-/* Like tell_node, but also shows the progress of the resync that follows. */
+/* Like send_command, but also shows the progress of the resync that follows. */
 static int
-tell_and_follow (const struct command_line *line, json_t *request)
+send_and_follow (const struct command_line *line, json_t *request)
 {
-  int status = tell_node (line, request);
+  int status = send_command (line, request);
 
   if (status == EXIT_OK && !is_given (line, OPTION_JSON))
     follow_resync (line->socket);
@@ -155,8 +155,8 @@ run_promote (const struct command_line *line)
       "If both nodes are well, use duetctl switchover.");
     return EXIT_USAGE;
   }
-  return tell_node (line,
-                    json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
+  return send_command (
+    line, json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
 }
 
 static void
@@ -211,19 +211,19 @@ run_discard (const struct command_line *line)
     complain ("nothing was changed.");
     return EXIT_REFUSED;
   }
-  return tell_and_follow (line, json_pack ("{s:s}", "command", "discard"));
+  return send_and_follow (line, json_pack ("{s:s}", "command", "discard"));
 }
 
 int
 run_pause (const struct command_line *line)
 {
-  return tell_node (line, json_pack ("{s:s}", "command", "pause"));
+  return send_command (line, json_pack ("{s:s}", "command", "pause"));
 }
 
 int
 run_resume (const struct command_line *line)
 {
-  return tell_node (line, json_pack ("{s:s}", "command", "resume"));
+  return send_command (line, json_pack ("{s:s}", "command", "resume"));
 }
 
 static void
@@ -272,15 +272,15 @@ run_resync (const struct command_line *line)
       return EXIT_REFUSED;
     }
   }
-  return tell_and_follow (
+  return send_and_follow (
     line, json_pack ("{s:s, s:b}", "command", "resync", "full", 1));
 }
 
 int
 run_verify_stop (const struct command_line *line)
 {
-  return tell_node (line,
-                    json_pack ("{s:s, s:b}", "command", "verify", "stop", 1));
+  return send_command (
+    line, json_pack ("{s:s, s:b}", "command", "verify", "stop", 1));
 }
 
 /* ----------------------------------------------------------------- wait */
@@ -310,7 +310,7 @@ is_awaited (const char *word)
 }
 
 static void
-tell_awaited (const char *word)
+report_unknown_state (const char *word)
 {
   enum { COUNT = sizeof awaited_words / sizeof awaited_words[0] };
   const char *meant = suggest (word, awaited_words, COUNT);
@@ -348,20 +348,20 @@ run_wait (const struct command_line *line)
   struct follow follow = { .since_ms = 0 };
 
   if (!is_awaited (line->words[0])) {
-    tell_awaited (line->words[0]);
+    report_unknown_state (line->words[0]);
     return EXIT_USAGE;
   }
   for (;;) {
     json_t *status = ask_quietly (line->socket,
                                   json_pack ("{s:s}", "command", "status"));
-    bool so = status != NULL && status_is (status, line->words[0]);
+    bool reached = status != NULL && status_is (status, line->words[0]);
 
     passed_ms = clock_ms () - began_ms;
-    if (so)
+    if (reached)
       clear_line ();
     else
       show_waiting (&follow, status);
-    if (!so && is_given (line, OPTION_TIMEOUT) &&
+    if (!reached && is_given (line, OPTION_TIMEOUT) &&
         passed_ms >= line->timeout_ms) {
       clear_line ();
       if (status == NULL)
@@ -374,7 +374,7 @@ run_wait (const struct command_line *line)
       return EXIT_TIMEOUT;
     }
     json_decref (status);
-    if (so)
+    if (reached)
       return EXIT_OK;
     sleep_ms (WAIT_POLL_MS);
   }

@@ -51,7 +51,7 @@ has_lock (int fd)
 }
 
 bool
-qcow2_is_in_use (const char *file)
+qcow2_stays_locked (const char *file)
 {
   uint64_t began_ms = clock_ms ();
   int fd = open (file, O_RDONLY | O_CLOEXEC);
@@ -221,7 +221,7 @@ read_bitmap (const char *path, const char *name)
   else {
     written.size = (uint64_t) nbd_get_size (nbd);
     if (make_plan (&written, nbd, PLAN_FLAGGED))
-      state = written.count > 0 ? QCOW2_CHANGED : QCOW2_SOUND;
+      state = written.count > 0 ? QCOW2_CHANGED : QCOW2_INTACT;
   }
   free (written.list);
   nbd_close (nbd);
@@ -248,13 +248,13 @@ check_image (const json_t *image)
 
   /* A backing file without a bitmap was perhaps converted by the user. */
   if (bitmap == NULL)
-    return QCOW2_SOUND;
+    return QCOW2_INTACT;
   /* A program has the file open for writing, or has died before it closed it.
    */
   if (has_flag (bitmap, "in-use"))
     return QCOW2_CHANGED;
   if (!has_flag (bitmap, "auto"))
-    return QCOW2_SOUND;
+    return QCOW2_INTACT;
   return read_bitmap (text (image, "filename"), text (bitmap, "name"));
 }
 
@@ -262,7 +262,7 @@ enum qcow2_state
 qcow2_check (const char *file, const char *label, char **which)
 {
   json_t *chain = read_chain (file), *image;
-  enum qcow2_state state = QCOW2_SOUND;
+  enum qcow2_state state = QCOW2_INTACT;
   const char *at = file;
   size_t i;
 
@@ -271,7 +271,7 @@ qcow2_check (const char *file, const char *label, char **which)
   else if (find_bitmap (json_array_get (chain, 0), label) == NULL)
     state = QCOW2_OTHER;
   json_array_foreach (chain, i, image) {
-    if (state != QCOW2_SOUND)
+    if (state != QCOW2_INTACT)
       break;
     state = check_image (image);
     at = text (image, "filename");

@@ -22,7 +22,7 @@ char *qcow2_path (const char *path);
 /* Has another process opened FILE?  If it is the qemu-nbd of a backup that was
  * just killed, waits for its end.
  */
-bool qcow2_is_in_use (const char *file);
+bool qcow2_stays_locked (const char *file);
 
 /* Creates FILE for SIZE bytes.  BASE is its backing file in the same folder, or
  * NULL.  Returns false after a message.
@@ -40,7 +40,7 @@ struct nbd_handle *qcow2_open (const char *file);
 bool qcow2_finish (const char *file, const char *label);
 
 enum qcow2_state {
-  QCOW2_SOUND,
+  QCOW2_INTACT,
   QCOW2_OTHER, /* FILE has another label, or none */
   /* FILE, or one of its backing files, has changed since it was completed. */
   QCOW2_CHANGED,

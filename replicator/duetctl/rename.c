@@ -186,7 +186,7 @@ rename_volume (const struct volume_request *request)
     status = EXIT_USAGE;
   }
   else if (conf == NULL) {
-    tell_no_volume (request->name);
+    report_no_volume (request->name);
     status = EXIT_NO_VOLUME;
   }
   else if (has_old && !check_unused (request))
@@ -202,7 +202,7 @@ rename_volume (const struct volume_request *request)
   if (status == EXIT_NO_VOLUME && renamed_there)
     status = EXIT_OK;
   else if (status == EXIT_NO_VOLUME && !request->second && conf != NULL)
-    tell_no_volume (request->name);
+    report_no_volume (request->name);
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
     if (both && request->peer_via == NULL)

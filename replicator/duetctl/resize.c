@@ -9,7 +9,7 @@
 #include "duetctl.h"
 #include "text/values.h"
 
-enum { LOOK_MS = 100 };
+enum { RESIZE_POLL_MS = 100 };
 
 /* Waits until the enlargement has ended, and returns its result.  Sets *NODE to
  * the node's status, which the caller frees.  Returns NULL if the node does not
@@ -22,7 +22,7 @@ wait_for_end (const char *path, json_t **node, int *status)
 
   do {
     json_decref (*node);
-    sleep_ms (LOOK_MS);
+    sleep_ms (RESIZE_POLL_MS);
     *node = ask_and_check (path, json_pack ("{s:s}", "command", "status"),
                            status);
     if (*node == NULL)

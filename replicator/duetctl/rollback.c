@@ -26,7 +26,7 @@ enum {
   PIECE = 1024 * 1024,
   NAME = 64,
   LEAVE_MS = 3000, /* time for clients to disconnect */
-  LOOK_MS = 100,
+  LEAVE_POLL_MS = 100,
 };
 
 static const char safety_start[] = "before-rollback-";
@@ -142,7 +142,7 @@ ask_without_clients (const struct rollback *rollback, int *status)
         clock_ms () - began_ms >= LEAVE_MS)
       return answer;
     json_decref (answer);
-    sleep_ms (LOOK_MS);
+    sleep_ms (LEAVE_POLL_MS);
   }
 }
 
@@ -184,8 +184,8 @@ ask_for (const struct rollback *rollback, json_t *request, int *status)
 }
 
 static bool
-tell_node (const struct rollback *rollback, const char *what, const char *name,
-           int *status)
+send_command (const struct rollback *rollback, const char *what,
+              const char *name, int *status)
 {
   return ask_for (rollback,
                   json_pack ("{s:s, s:s, s:s}", "command", "snapshot", "do",
@@ -197,8 +197,8 @@ tell_node (const struct rollback *rollback, const char *what, const char *name,
  * NAME is "".  From then on, the volume has SIZE bytes.
  */
 static bool
-tell_size (const struct rollback *rollback, const char *name, uint64_t size,
-           int *status)
+send_rollback (const struct rollback *rollback, const char *name, uint64_t size,
+               int *status)
 {
   return ask_for (rollback,
                   json_pack ("{s:s, s:s, s:s, s:I}", "command", "snapshot",
@@ -242,7 +242,7 @@ make_safety (struct rollback *rollback, int *status)
                       "%Y-%m-%dT%H%M%S", &local);
   snprintf (rollback->safety + length, NAME - length, ".%03ld",
             now.tv_nsec / 1000000);
-  return tell_node (rollback, "create", rollback->safety, status);
+  return send_command (rollback, "create", rollback->safety, status);
 }
 
 /* Finds the snapshot that the interrupted rollback has created.  It is the
@@ -287,17 +287,17 @@ begin (struct rollback *rollback, int *status)
 
   if (rollback->goes_on)
     return find_safety (rollback, status) &&
-      tell_size (rollback, name, larger_size (rollback), status);
+      send_rollback (rollback, name, larger_size (rollback), status);
   if (!make_safety (rollback, status))
     return false;
-  if (tell_size (rollback, name, larger_size (rollback), status) &&
+  if (send_rollback (rollback, name, larger_size (rollback), status) &&
       (rollback->force ||
        (check_idle (rollback, status) && check_unchanged (rollback, status))))
     return true;
   int ignored;
 
-  tell_size (rollback, "", rollback->size, &ignored);
-  tell_node (rollback, "delete", rollback->safety, &ignored);
+  send_rollback (rollback, "", rollback->size, &ignored);
+  send_command (rollback, "delete", rollback->safety, &ignored);
   *status = EXIT_REFUSED;
   return false;
 }
@@ -398,7 +398,7 @@ roll_back (struct rollback *rollback, int *status)
     complain ("%s", nbd_get_error ());
   if (rollback->to != NULL)
     nbd_shutdown (rollback->to, 0);
-  done = done && tell_size (rollback, "", final_size (rollback), status);
+  done = done && send_rollback (rollback, "", final_size (rollback), status);
   if (done)
     return true;
   complain ("The volume is neither as it was nor as it shall be, and serves no "
@@ -410,7 +410,7 @@ roll_back (struct rollback *rollback, int *status)
 }
 
 static void
-tell_done (const struct rollback *rollback)
+report_done (const struct rollback *rollback)
 {
   const char *name = rollback->options->name;
   char size[SIZE_TEXT];
@@ -433,7 +433,7 @@ run_rollback_stop (const struct command_line *line)
   const struct rollback rollback = { .socket = line->socket };
   int status;
 
-  if (tell_node (&rollback, "rollback", "", &status))
+  if (send_command (&rollback, "rollback", "", &status))
     printf ("clients are served with what the volume holds now\n");
   return status;
 }
@@ -454,7 +454,7 @@ run_rollback (const struct command_line *line)
                                  rollback.id);
     if (rollback.from != NULL && begin (&rollback, &status) &&
         roll_back (&rollback, &status)) {
-      tell_done (&rollback);
+      report_done (&rollback);
       status = EXIT_OK;
     }
   }

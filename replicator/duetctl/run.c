@@ -119,7 +119,7 @@ static int
 wait_for_program (const struct program *program, pid_t child)
 {
   uint64_t until_ms = clock_ms () + program->limit_ms;
-  bool late = false, told = false;
+  bool late = false, signalled = false;
   int status = -1;
   pid_t ended;
 
@@ -127,12 +127,12 @@ wait_for_program (const struct program *program, pid_t child)
   while ((ended = waitpid (child, &status, WNOHANG)) == 0 ||
          (ended == -1 && errno == EINTR)) {
     late = late || (program->limit_ms != 0 && clock_ms () >= until_ms);
-    if ((late || run_was_interrupted ()) && !told) {
+    if ((late || run_was_interrupted ()) && !signalled) {
       end_program (child);
       until_ms = clock_ms () + 2000;
-      told = true;
+      signalled = true;
     }
-    else if (told && clock_ms () >= until_ms) {
+    else if (signalled && clock_ms () >= until_ms) {
       kill (child, SIGKILL);
       kill (-child, SIGKILL);
     }

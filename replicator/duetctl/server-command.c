@@ -341,8 +341,8 @@ print_command (FILE *out, const struct command *command)
 }
 
 void
-print_taken (FILE *out, const char *prefix, const struct volume_conf *conf,
-             bool proxy)
+print_converted (FILE *out, const char *prefix, const struct volume_conf *conf,
+                 bool proxy)
 {
   for (size_t i = 0; i < conf->count; i++) {
     const struct conf_line *line = &conf->lines[i];

@@ -2,8 +2,8 @@
 /*
  * server-command.h: the command line of the nbdkit that VOLUME.conf describes.
  */
-#ifndef DUET_DUETCTL_COMMAND_H
-#define DUET_DUETCTL_COMMAND_H
+#ifndef DUET_DUETCTL_SERVER_COMMAND_H
+#define DUET_DUETCTL_SERVER_COMMAND_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -40,7 +40,7 @@ void print_command (FILE *out, const struct command *command);
 /* Prints the values that the user has written in another unit, after their
  * conversion.
  */
-void print_taken (FILE *out, const char *prefix, const struct volume_conf *conf,
-                  bool proxy);
+void print_converted (FILE *out, const char *prefix,
+                      const struct volume_conf *conf, bool proxy);
 
-#endif /* DUET_DUETCTL_COMMAND_H */
+#endif /* DUET_DUETCTL_SERVER_COMMAND_H */

@@ -35,7 +35,7 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
   else if (print)
     print_command (stdout, command);
   else {
-    print_taken (stderr, "duet-start: ", conf, proxy);
+    print_converted (stderr, "duet-start: ", conf, proxy);
     /* With DUET_CONF, the plugin can report the line of an invalid parameter.
      */
     setenv ("DUET_CONF", conf->path, 1);
@@ -110,11 +110,11 @@ check_volume (const char *volume)
   int me;
 
   if (path == NULL) {
-    tell_no_volume (volume);
+    report_no_volume (volume);
     return false;
   }
   if (access (path, F_OK) == -1 && errno == ENOENT) {
-    tell_no_volume (volume);
+    report_no_volume (volume);
     free (path);
     return false;
   }
@@ -131,8 +131,8 @@ check_volume (const char *volume)
             i == me ? ", this machine" : "");
   if (me == -1)
     printf ("this machine, %s, is no node of it, but may be a client\n", host);
-  print_taken (stdout, "", conf, false);
-  print_taken (stdout, "", conf, true);
+  print_converted (stdout, "", conf, false);
+  print_converted (stdout, "", conf, true);
   good = me == -1 || show_command (conf, volume, false);
   good = show_command (conf, volume, true) && good;
   conf_free (conf);

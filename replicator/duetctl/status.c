@@ -94,7 +94,7 @@ static void
 show_dirty (FILE *out, const json_t *status)
 {
   const json_t *peer = json_object_get (status, "peer");
-  uint64_t lacked = number (status, "filling_total_bytes");
+  uint64_t stale_bytes = number (status, "filling_total_bytes");
   char buffer[SIZE_TEXT];
 
   if (strcmp (text (status, "state"), "failed") == 0 ||
@@ -102,10 +102,10 @@ show_dirty (FILE *out, const json_t *status)
     fprintf (out,
              "dirty       not known: a copy that has failed is compared as "
              "a whole\n");
-  else if (lacked > 0)
+  else if (stale_bytes > 0)
     fprintf (
       out, "dirty       this copy lacks %s\n",
-      size_text (lacked - number (status, "filling_done_bytes"), buffer));
+      size_text (stale_bytes - number (status, "filling_done_bytes"), buffer));
   else if (strcmp (text (status, "state"), "syncing") == 0 &&
            number (status, "dirty_bytes") == 0)
     fprintf (out, "dirty       the peer knows how much this copy lacks\n");

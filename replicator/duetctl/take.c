@@ -55,7 +55,7 @@ claim (const char *volume, const char *export,
   bool known;
 
   if (!is_volume (volume)) {
-    tell_no_volume (volume);
+    report_no_volume (volume);
     return EXIT_NO_VOLUME;
   }
   answer = ask_proxy (volume, export);

@@ -35,10 +35,10 @@ answer (struct client *client, const char *error)
   description.since = holder.since;
   memcpy (description.holder, holder.host, sizeof holder.host);
   exportname_describe (&description, text);
-  client->stage = CLIENT_LISTENS;
+  client->stage = CLIENT_READS;
   client->intake.begin += client->claim_bytes;
-  if (!client_say (client, bytes, nbd_server_inform (text, bytes)))
-    client_lose (client);
+  if (!client_send (client, bytes, nbd_server_inform (text, bytes)))
+    client_close (client);
 }
 
 static void

@@ -69,17 +69,17 @@ on_info (struct proxy_wait *wait, int error)
                                              offsetof (struct client, wait));
   const struct export_info *info = &wait->info;
 
-  client->stage = CLIENT_LISTENS;
+  client->stage = CLIENT_READS;
   if (error != 0) {
     notice_error ("no node serves: %s", strerror (error));
-    client_lose (client);
+    client_close (client);
     return;
   }
   describe (client, info, &client->export);
   /* With durability=flush, a write with FUA would make all earlier writes
    * durable, too.  So a flush follows the write instead.
    */
-  client->forces = (info->can & UPSTREAM_CAN_FUA) != 0 &&
+  client->native_fua = (info->can & UPSTREAM_CAN_FUA) != 0 &&
     !info->description.cached;
   client->knows_export = true;
   client_make_busy (client);
@@ -118,14 +118,14 @@ on_snapshot (struct proxy_snapshot *snapshot, int error)
   struct client *client = asked->client;
 
   asked->answered = true;
-  client->stage = CLIENT_LISTENS;
+  client->stage = CLIENT_READS;
   if (error == ENOENT)
     refuse (asked, exportname_snapshot (snapshot->name),
             NBD_HANDSHAKE_NAME_MAX);
   else if (error != 0) {
     notice_error ("no node can be asked for %s: %s", snapshot->name,
                   strerror (error));
-    client_lose (client);
+    client_close (client);
     return;
   }
   else if (snapshot->list == NULL) {
@@ -152,7 +152,7 @@ ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)
   drop_snapshot (client);
   asked = client->snapshot = calloc (1, sizeof *asked);
   if (asked == NULL) {
-    client_lose (client);
+    client_close (client);
     return true;
   }
   asked->client = client;
@@ -175,7 +175,7 @@ ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)
 /* ----------------------------------------------------------------- options */
 
 bool
-client_must_wait (struct client *client, const struct nbd_message *option)
+client_await_export (struct client *client, const struct nbd_message *option)
 {
   const uint8_t *bytes = intake_bytes (&client->intake), *name;
   size_t length;

@@ -19,7 +19,7 @@ clients_pause (struct clients *clients, bool paused)
 
   clients->paused = paused;
   TAILQ_FOREACH (client, &clients->all, all) {
-    if (client->stage == CLIENT_GONE)
+    if (client->stage == CLIENT_DISCONNECTED)
       continue;
     client_watch (client, client->events & EPOLLOUT);
     if (paused)
@@ -67,8 +67,14 @@ save_flight (const struct client *client, struct handover *handover)
   TAILQ_FOREACH (task, &client->flight, flight) {
     const struct nbd_message *message = &task->message;
 
-    nbd_client_request (header, message->command, message->flags,
-                        message->cookie, message->offset, message->length);
+    nbd_client_request (header,
+                        &(struct nbd_request_header){
+                          .command = message->command,
+                          .flags = message->flags,
+                          .cookie = message->cookie,
+                          .offset = message->offset,
+                          .length = message->length,
+                        });
     handover_put_bytes (handover, header, sizeof header);
     handover_put_bytes (handover, task->data, message->size - message->header);
   }
@@ -132,7 +138,7 @@ save_client (const struct client *client, struct handover *handover)
   handover_put (handover,
                 client->knows_export |
                   (uint64_t) program_id_device (client->user.id) << 1);
-  handover_put (handover, client->forces);
+  handover_put (handover, client->native_fua);
   handover_put (handover, export->size_bytes);
   handover_put (handover, export->flags);
   handover_put (handover, export->extents);
@@ -152,7 +158,7 @@ save_snapshots (const struct clients *clients, struct handover *handover)
   const struct client *client;
 
   TAILQ_FOREACH (client, &clients->all, all) {
-    if (client->stage == CLIENT_GONE)
+    if (client->stage == CLIENT_DISCONNECTED)
       continue;
     handover_put (handover, reads_snapshot (client));
     if (!reads_snapshot (client))
@@ -170,10 +176,10 @@ clients_save (struct clients *clients, struct handover *handover)
   uint64_t count = 0;
 
   TAILQ_FOREACH (client, &clients->all, all)
-    count += client->stage != CLIENT_GONE;
+    count += client->stage != CLIENT_DISCONNECTED;
   handover_put (handover, count);
   TAILQ_FOREACH (client, &clients->all, all)
-    if (client->stage != CLIENT_GONE)
+    if (client->stage != CLIENT_DISCONNECTED)
       save_client (client, handover);
   save_snapshots (clients, handover);
   return !handover->failed;
@@ -205,7 +211,7 @@ load_answers (struct client *client, struct handover *handover)
   if (bytes == NULL)
     return length == 0 && !handover->failed;
   handover_get_bytes (handover, bytes, length);
-  whole = !handover->failed && client_say (client, bytes, length);
+  whole = !handover->failed && client_send (client, bytes, length);
   free (bytes);
   return whole;
 }
@@ -238,7 +244,7 @@ load_snapshots (struct clients *clients, struct handover *handover)
     if (handover_get (handover) == 0)
       continue;
     ends = handover_get (handover) != 0;
-    client->stage = CLIENT_LISTENS;
+    client->stage = CLIENT_READS;
     if (!client_load_snapshot (client, handover) ||
         !load_requests (client, handover, ends))
       return false;
@@ -266,7 +272,7 @@ load_client (struct clients *clients, struct handover *handover)
     client->user.id = program_id_of_device ((uint32_t) (known >> 1));
   if (client->knows_export)
     proxy_count_user (clients->proxy, &client->user);
-  client->forces = handover_get (handover) != 0;
+  client->native_fua = handover_get (handover) != 0;
   client->export.size_bytes = handover_get (handover);
   client->export.flags = (uint16_t) handover_get (handover);
   client->export.extents = handover_get (handover) != 0;

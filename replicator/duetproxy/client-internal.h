@@ -38,12 +38,12 @@ struct task {
 TAILQ_HEAD (flight, task);
 
 enum client_stage {
-  CLIENT_LISTENS,
-  CLIENT_WAITS,   /* waits for information about the export */
-  CLIENT_CLAIMS,  /* waits until the nodes have changed the holder */
-  CLIENT_SECURES, /* TLS begins when all earlier answers are sent */
-  CLIENT_ENDS,    /* nothing more is read; the last answers are sent */
-  CLIENT_GONE,    /* the socket is closed, but some requests are in progress */
+  CLIENT_READS,
+  CLIENT_WAITS,        /* waits for information about the export */
+  CLIENT_CLAIMS,       /* waits until the nodes have changed the holder */
+  CLIENT_SECURES,      /* TLS begins when all earlier answers are sent */
+  CLIENT_ENDS,         /* nothing more is read; the last answers are sent */
+  CLIENT_DISCONNECTED, /* the socket is closed; requests may be in progress */
 };
 
 struct client {
@@ -51,14 +51,14 @@ struct client {
   struct clients *clients;
   struct channel channel;
   uint32_t events;
-  uint64_t came_us;
+  uint64_t connected_us;
   enum client_stage stage;
   bool is_busy; /* in the list clients->busy */
   struct nbd_server nbd;
   bool knows_export;
   struct nbd_export export;
   /* The nodes support FUA, and an answer means that the write is durable. */
-  bool forces;
+  bool native_fua;
   struct proxy_wait wait;
   struct proxy_claim claim;
   size_t claim_bytes; /* size of the message with the command */
@@ -88,7 +88,7 @@ void client_take_messages (struct client *client);
 /* Reads nothing more, and sends the last answers. */
 void client_end_reading (struct client *client);
 /* Ends a client that has disconnected. */
-void client_lose (struct client *client);
+void client_close (struct client *client);
 
 /* From client-claim.c: begins a command.  MESSAGE is at the beginning of the
  * intake.  Returns false if it is not such a command.
@@ -99,7 +99,8 @@ bool client_take_claim (struct client *client,
 /* From client-export.c.  Must this option wait for information from nodes?  It
  * is at the beginning of the intake.
  */
-bool client_must_wait (struct client *client, const struct nbd_message *option);
+bool client_await_export (struct client *client,
+                          const struct nbd_message *option);
 /* The first function returns the information for the option.  The second one is
  * called when it was answered.
  */
@@ -130,7 +131,7 @@ bool client_is_full (const struct client *client,
 void client_take_request (struct client *client,
                           const struct nbd_message *message);
 /* Sends a copy of a few bytes.  Returns false if there is no memory. */
-bool client_say (struct client *client, const uint8_t *bytes, size_t length);
+bool client_send (struct client *client, const uint8_t *bytes, size_t length);
 /* Frees a task whose answer was sent, or is not needed any more. */
 void task_free (struct task *task);
 

@@ -87,7 +87,7 @@ queue_answer (struct task *task)
   TAILQ_REMOVE (&client->flight, task, flight);
   chunk_unref (task->payload);
   task->payload = NULL;
-  if (client->stage == CLIENT_GONE)
+  if (client->stage == CLIENT_DISCONNECTED)
     task_free (task);
   else
     STAILQ_INSERT_TAIL (&client->answers, task, next);
@@ -95,7 +95,7 @@ queue_answer (struct task *task)
 }
 
 bool
-client_say (struct client *client, const uint8_t *bytes, size_t length)
+client_send (struct client *client, const uint8_t *bytes, size_t length)
 {
   static const struct nbd_message none = { .command = NBD_CMD_DISC };
   struct task *task = task_new (client, &none);
@@ -175,7 +175,8 @@ on_done (struct proxy_request *request, int error)
   /* ENOTSUP is a normal answer to a request for fast zeros.  If the client has
    * lost the volume, this was already logged.
    */
-  if (error != 0 && !request->fenced && task->client->stage != CLIENT_GONE &&
+  if (error != 0 && !request->fenced &&
+      task->client->stage != CLIENT_DISCONNECTED &&
       !(request->call.flags & NBD_CMD_FLAG_FAST_ZERO))
     notice_error ("%s of %u bytes at %llu: %s",
                   proxy_kind_name (request->call.kind), request->call.length,
@@ -216,7 +217,7 @@ fill_call (const struct client *client, struct task *task)
       (call->kind != UPSTREAM_PWRITE && call->kind != UPSTREAM_TRIM &&
        call->kind != UPSTREAM_ZERO))
     return;
-  if (client->forces)
+  if (client->native_fua)
     call->flags |= NBD_CMD_FLAG_FUA;
   else
     task->then_flush = true;
@@ -235,7 +236,7 @@ client_take_request (struct client *client, const struct nbd_message *message)
   }
   task = task_new (client, message);
   if (task == NULL) {
-    client_lose (client);
+    client_close (client);
     return;
   }
   error = nbd_server_check (&client->nbd, message, &client->export);

@@ -49,7 +49,7 @@ client_make_busy (struct client *client)
 void
 client_watch (struct client *client, uint32_t events)
 {
-  if (events == client->events || client->stage == CLIENT_GONE)
+  if (events == client->events || client->stage == CLIENT_DISCONNECTED)
     return;
   proxy_watch (client->clients->proxy, client->channel.fd, events,
                &client->source, true);
@@ -59,17 +59,17 @@ client_watch (struct client *client, uint32_t events)
 /* ---------------------------------------------------------------- the end */
 
 void
-client_lose (struct client *client)
+client_close (struct client *client)
 {
   struct task *task;
   bool waits;
 
-  if (client->stage == CLIENT_GONE)
+  if (client->stage == CLIENT_DISCONNECTED)
     return;
   waits = client->stage == CLIENT_WAITS;
   if (client->stage == CLIENT_CLAIMS)
     proxy_leave_claim (client->clients->proxy);
-  client->stage = CLIENT_GONE;
+  client->stage = CLIENT_DISCONNECTED;
   client_leave (client, waits);
   channel_close (&client->channel);
   intake_end (&client->intake);
@@ -175,7 +175,7 @@ write_answers (struct client *client)
       return;
     }
     if (count == -1) {
-      client_lose (client);
+      client_close (client);
       return;
     }
     advance (client, (size_t) count);
@@ -189,14 +189,14 @@ write_answers (struct client *client)
  * may set it.
  */
 static void
-note_device (struct client *client, const struct nbd_message *message)
+note_device (struct client *client, const struct nbd_query *query)
 {
   char pid[16];
   unsigned long number;
 
   if (client->user.id.pid == 0 ||
-      !nbd_server_opens (&client->nbd, message, intake_bytes (&client->intake),
-                         EXPORTNAME_DEVICE, pid, sizeof pid))
+      !nbd_server_opens (&client->nbd, query, EXPORTNAME_DEVICE, pid,
+                         sizeof pid))
     return;
   number = strtoul (pid, NULL, 10);
   if (number > 0 && number <= INT32_MAX)
@@ -208,17 +208,16 @@ static void
 take_option (struct client *client, const struct nbd_message *message)
 {
   static uint8_t bytes[NBD_ANSWER_MAX];
-  const struct nbd_list *snapshots;
-  const struct nbd_export *export = client_export (client, message, &snapshots);
+  struct nbd_query query = { .message = message,
+                             .bytes = intake_bytes (&client->intake) };
   enum nbd_next next;
   size_t length;
 
-  note_device (client, message);
-  next = nbd_server_answer (&client->nbd, message,
-                            intake_bytes (&client->intake), export, snapshots,
-                            bytes, &length);
+  query.export = client_export (client, message, &query.snapshots);
+  note_device (client, &query);
+  next = nbd_server_answer (&client->nbd, &query, bytes, &length);
   client_answered (client, message);
-  if (length > 0 && !client_say (client, bytes, length))
+  if (length > 0 && !client_send (client, bytes, length))
     next = NBD_HANG_UP;
   if (next == NBD_HANG_UP)
     client->stage = CLIENT_ENDS;
@@ -237,14 +236,14 @@ client_take_messages (struct client *client)
 
   if (client->clients->paused)
     return;
-  while (client->stage == CLIENT_LISTENS && intake->chunk != NULL) {
+  while (client->stage == CLIENT_READS && intake->chunk != NULL) {
     parsed = nbd_server_parse (&client->nbd, intake_bytes (intake),
                                intake_count (intake), &message);
     client->need = message.size;
     if (parsed == NBD_BROKEN) {
       notice_error (
         "a client broke the NBD protocol: its connection is closed");
-      client_lose (client);
+      client_close (client);
       return;
     }
     if (parsed == NBD_PART)
@@ -260,7 +259,7 @@ client_take_messages (struct client *client)
       client_watch (client, (client->events & EPOLLOUT) | EPOLLRDHUP);
       return;
     }
-    if (client_must_wait (client, &message)) {
+    if (client_await_export (client, &message)) {
       client_watch (client, (client->events & EPOLLOUT) | EPOLLRDHUP);
       return;
     }
@@ -274,7 +273,7 @@ client_take_messages (struct client *client)
     client_make_busy (client);
   client_watch (client,
                 (client->events & EPOLLOUT) |
-                  (client->stage == CLIENT_LISTENS ? EPOLLIN | EPOLLRDHUP : 0));
+                  (client->stage == CLIENT_READS ? EPOLLIN | EPOLLRDHUP : 0));
 }
 
 void
@@ -308,7 +307,7 @@ receive (struct client *client)
 
   do {
     if (intake_room (intake, client->need) == -1) {
-      client_lose (client);
+      client_close (client);
       return;
     }
     room = intake_left (intake);
@@ -321,14 +320,14 @@ receive (struct client *client)
       return;
     }
     if (count == -1) {
-      client_lose (client);
+      client_close (client);
       return;
     }
     intake->end += (size_t) count;
     client_take_messages (client);
     /* With TLS, data may already be in memory, and poll does not report it. */
   } while (((size_t) count == room || client->channel.tls != NULL) &&
-           (client->events & EPOLLIN) != 0 && client->stage == CLIENT_LISTENS);
+           (client->events & EPOLLIN) != 0 && client->stage == CLIENT_READS);
 }
 
 /* Begins TLS, because the client has requested it and has the answer. */
@@ -344,7 +343,7 @@ secure (struct client *client)
   if (progress == CHANNEL_OVER) {
     notice_error ("a client's TLS handshake has failed: %s",
                   why != NULL ? why : "the connection ended");
-    client_lose (client);
+    client_close (client);
     return;
   }
   client_watch (client,
@@ -353,11 +352,11 @@ secure (struct client *client)
   if (progress == CHANNEL_PART)
     return;
   client->nbd.secure = true;
-  client->stage = CLIENT_LISTENS;
+  client->stage = CLIENT_READS;
   client->need = 1;
   /* Requests may have arrived with the end of the handshake. */
   receive (client);
-  intake_rest (&client->intake);
+  intake_trim (&client->intake);
 }
 
 static void
@@ -365,7 +364,7 @@ on_ready (struct proxy_source *source, uint32_t events)
 {
   struct client *client = (struct client *) source;
 
-  if (client->stage == CLIENT_GONE)
+  if (client->stage == CLIENT_DISCONNECTED)
     return;
   if (client->stage == CLIENT_SECURES) {
     if (client->channel.tls != NULL)
@@ -376,13 +375,13 @@ on_ready (struct proxy_source *source, uint32_t events)
   }
   if (events & EPOLLOUT)
     client_make_busy (client);
-  if (client->stage == CLIENT_LISTENS && (client->events & EPOLLIN) &&
+  if (client->stage == CLIENT_READS && (client->events & EPOLLIN) &&
       (events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
     receive (client);
-    intake_rest (&client->intake);
+    intake_trim (&client->intake);
   }
   else if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
-    client_lose (client);
+    client_close (client);
 }
 
 /* -------------------------------------------------------------- all of them */
@@ -404,7 +403,7 @@ client_new (struct clients *clients, int fd)
   client->intake.pool = proxy_pool (clients->proxy);
   client->user.id = program_id_of_socket (fd);
   client->events = EPOLLIN | EPOLLRDHUP;
-  client->came_us = proxy_now_us (clients->proxy);
+  client->connected_us = proxy_now_us (clients->proxy);
   keepalive_client (fd);
   TAILQ_INIT (&client->flight);
   STAILQ_INIT (&client->answers);
@@ -412,7 +411,7 @@ client_new (struct clients *clients, int fd)
   clients->count++;
   if (proxy_watch (clients->proxy, fd, client->events, &client->source,
                    false) == -1)
-    client_lose (client);
+    client_close (client);
   return client;
 }
 
@@ -422,11 +421,11 @@ clients_add (struct clients *clients, int fd)
   struct client *client = client_new (clients, fd);
   uint8_t greeting[NBD_GREETING_BYTES];
 
-  if (client == NULL || client->stage == CLIENT_GONE)
+  if (client == NULL || client->stage == CLIENT_DISCONNECTED)
     return;
   nbd_server_greeting (greeting);
-  if (!client_say (client, greeting, sizeof greeting))
-    client_lose (client);
+  if (!client_send (client, greeting, sizeof greeting))
+    client_close (client);
 }
 
 void
@@ -438,8 +437,8 @@ clients_end_silent (struct clients *clients)
   TAILQ_FOREACH (client, &clients->all, all)
     if (!client->knows_export && client->snapshot == NULL &&
         client->stage != CLIENT_WAITS && client->stage != CLIENT_CLAIMS &&
-        now_us >= client->came_us + SILENT_US)
-      client_lose (client);
+        now_us >= client->connected_us + SILENT_US)
+      client_close (client);
 }
 
 /* Has the client asked for the size, but not opened the volume? */
@@ -447,7 +446,7 @@ static bool
 waits_for_growth (const struct client *client)
 {
   return client->knows_export && client->nbd.phase != NBD_SERVING &&
-    client->stage == CLIENT_LISTENS;
+    client->stage == CLIENT_READS;
 }
 
 static void
@@ -461,7 +460,7 @@ look_for_growth (struct clients *clients)
   clients->ask_us = now_us + GROWTH_US;
   TAILQ_FOREACH (client, &clients->all, all)
     if (waits_for_growth (client)) {
-      proxy_look (clients->proxy);
+      proxy_check_session (clients->proxy);
       return;
     }
 }
@@ -490,11 +489,11 @@ clients_end_dead (struct clients *clients)
   uint64_t now_us = proxy_now_us (clients->proxy);
   const struct client *client;
 
-  if (now_us < clients->look_us)
+  if (now_us < clients->keepalive_us)
     return;
-  clients->look_us = now_us + KEEPALIVE_LOOK_S * UINT64_C (1000000);
+  clients->keepalive_us = now_us + KEEPALIVE_CHECK_S * UINT64_C (1000000);
   TAILQ_FOREACH (client, &clients->all, all)
-    if (client->stage != CLIENT_GONE)
+    if (client->stage != CLIENT_DISCONNECTED)
       keepalive_client (client->channel.fd);
 }
 
@@ -508,30 +507,30 @@ clients_flush (struct clients *clients)
   while ((client = TAILQ_FIRST (&busy)) != NULL) {
     TAILQ_REMOVE (&busy, client, busy);
     client->is_busy = false;
-    if (client->stage != CLIENT_GONE)
+    if (client->stage != CLIENT_DISCONNECTED)
       write_answers (client);
-    if (client->stage == CLIENT_LISTENS && !(client->events & EPOLLIN) &&
+    if (client->stage == CLIENT_READS && !(client->events & EPOLLIN) &&
         !clients->paused) {
       client_take_messages (client);
-      if (client->channel.tls != NULL && client->stage == CLIENT_LISTENS &&
+      if (client->channel.tls != NULL && client->stage == CLIENT_READS &&
           (client->events & EPOLLIN))
         receive (client);
       /* Requests that need no node are answered already. */
-      if (client->is_busy && client->stage != CLIENT_GONE)
+      if (client->is_busy && client->stage != CLIENT_DISCONNECTED)
         write_answers (client);
     }
     if (client->stage == CLIENT_SECURES && client->tasks == 0 &&
         client->channel.tls == NULL) {
       if (intake_count (&client->intake) > 0)
         /* The client has sent data before TLS has begun. */
-        client_lose (client);
+        client_close (client);
       else
         secure (client);
     }
     if (client->stage == CLIENT_ENDS && client->tasks == 0 &&
         !channel_has_unsent (&client->channel))
-      client_lose (client);
-    if (client->stage == CLIENT_GONE && client->tasks == 0) {
+      client_close (client);
+    if (client->stage == CLIENT_DISCONNECTED && client->tasks == 0) {
       if (client->is_busy)
         TAILQ_REMOVE (&clients->busy, client, busy);
       free_client (client);
@@ -547,8 +546,8 @@ clients_hang_up (struct clients *clients)
   TAILQ_FOREACH (client, &clients->all, all)
     if (client->stage == CLIENT_WAITS || client->stage == CLIENT_CLAIMS ||
         client->stage == CLIENT_SECURES)
-      client_lose (client);
-    else if (client->stage == CLIENT_LISTENS)
+      client_close (client);
+    else if (client->stage == CLIENT_READS)
       client_end_reading (client);
 }
 
@@ -559,7 +558,7 @@ clients_free (struct clients *clients)
   struct task *task;
 
   TAILQ_FOREACH (client, &clients->all, all)
-    client_lose (client);
+    client_close (client);
   clients_flush (clients);
   while ((task = STAILQ_FIRST (&clients->spare)) != NULL) {
     STAILQ_REMOVE_HEAD (&clients->spare, next);

@@ -35,10 +35,10 @@ struct clients {
   struct client_list busy;
   struct task_list spare;
   uint32_t count;
-  bool paused;         /* nothing is read from clients */
-  uint64_t size_bytes; /* size of the volume that all clients know */
-  uint64_t ask_us;     /* when clients_grow may ask for the size again */
-  uint64_t look_us;    /* time of the next clients_end_dead */
+  bool paused;           /* nothing is read from clients */
+  uint64_t size_bytes;   /* size of the volume that all clients know */
+  uint64_t ask_us;       /* when clients_grow may ask for the size again */
+  uint64_t keepalive_us; /* time of the next clients_end_dead */
 };
 
 void clients_init (struct clients *clients, struct proxy *proxy,

@@ -22,7 +22,7 @@
 enum {
   BACKLOG = SOMAXCONN,
   /* SD_LISTEN_FDS_START: the first descriptor from systemd. */
-  FIRST_HANDED = 3,
+  FIRST_ACTIVATED = 3,
   PAUSE_US = 200000,
 };
 
@@ -123,7 +123,7 @@ listen_tcp (struct listeners *listeners, const char *host, const char *port)
 }
 
 int
-listen_handed (struct listeners *listeners)
+listen_activated (struct listeners *listeners)
 {
   const char *pid = getenv ("LISTEN_PID"), *fds = getenv ("LISTEN_FDS");
   int count, i;
@@ -132,12 +132,12 @@ listen_handed (struct listeners *listeners)
     return 0;
   count = atoi (fds);
   for (i = 0; i < count; i++) {
-    if (fcntl (FIRST_HANDED + i, F_SETFD, FD_CLOEXEC) == -1 ||
-        fcntl (FIRST_HANDED + i, F_SETFL, O_NONBLOCK) == -1) {
+    if (fcntl (FIRST_ACTIVATED + i, F_SETFD, FD_CLOEXEC) == -1 ||
+        fcntl (FIRST_ACTIVATED + i, F_SETFL, O_NONBLOCK) == -1) {
       notice_error ("LISTEN_FDS=%s: %m", fds);
       return -1;
     }
-    if (add (listeners, FIRST_HANDED + i) == -1)
+    if (add (listeners, FIRST_ACTIVATED + i) == -1)
       return -1;
   }
   unsetenv ("LISTEN_PID");

@@ -29,7 +29,7 @@ int listen_unix (struct listeners *listeners, const char *path);
 int listen_tcp (struct listeners *listeners, const char *host,
                 const char *port);
 /* Adds the sockets that systemd has opened, see sd_listen_fds(3). */
-int listen_handed (struct listeners *listeners);
+int listen_activated (struct listeners *listeners);
 
 /* Saves the sockets for the next program, and restores them there.  Return 0 or
  * -1.

@@ -33,7 +33,7 @@
 
 enum {
   MESSAGE = 1024,
-  PATIENCE_MS = 300, /* time for requests in progress, and for their answers */
+  DRAIN_MS = 300, /* time for requests in progress, and for their answers */
   EXIT_USAGE = 2,
 };
 
@@ -199,7 +199,7 @@ open_sockets (void)
 
   if (inherited != NULL)
     return listen_load (&listeners, inherited);
-  if (listen_handed (&listeners) == -1)
+  if (listen_activated (&listeners) == -1)
     return -1;
   if (listeners.count > 0) {
     if (command.socket == NULL && command.port == NULL)
@@ -344,7 +344,7 @@ wait_ended (void)
   struct timespec until;
 
   clock_gettime (CLOCK_MONOTONIC, &until);
-  until.tv_nsec += PATIENCE_MS * 1000000L;
+  until.tv_nsec += DRAIN_MS * 1000000L;
   until.tv_sec += until.tv_nsec / 1000000000;
   until.tv_nsec %= 1000000000;
   while (sem_clockwait (&ended, CLOCK_MONOTONIC, &until) == -1)

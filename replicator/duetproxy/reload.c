@@ -24,7 +24,7 @@
 #include "reload.h"
 
 enum {
-  PATIENCE_MS = 30000,
+  TIMEOUT_MS = 30000,
   TEXT_MAX = 2048,
   NAME_MAX_BYTES = 16, /* longest name of a program in the kernel */
 };
@@ -41,7 +41,7 @@ address_of (pid_t proxy, struct sockaddr_un *address)
 }
 
 void
-reload_report (const char *trouble)
+reload_report (const char *error)
 {
   struct sockaddr_un address;
   socklen_t length = address_of (getpid (), &address);
@@ -49,9 +49,8 @@ reload_report (const char *trouble)
 
   if (fd == -1)
     return;
-  if (connect (fd, (struct sockaddr *) &address, length) == 0 &&
-      trouble != NULL)
-    send (fd, trouble, strlen (trouble), MSG_NOSIGNAL);
+  if (connect (fd, (struct sockaddr *) &address, length) == 0 && error != NULL)
+    send (fd, error, strlen (error), MSG_NOSIGNAL);
   close (fd);
 }
 
@@ -80,7 +79,7 @@ is_duetproxy (pid_t pid)
 static bool
 await_report (int listener, int process, pid_t pid, char text[TEXT_MAX])
 {
-  uint64_t until_ms = clock_ms () + PATIENCE_MS, now_ms;
+  uint64_t until_ms = clock_ms () + TIMEOUT_MS, now_ms;
   struct pollfd polls[] = { { .fd = listener, .events = POLLIN },
                             { .fd = process, .events = POLLIN } };
 
@@ -138,7 +137,7 @@ reload_proxy (const char *number)
   else if (!await_report (listener, process, pid, text))
     notice_error ("--reload=%s: it has not said within %d s what came of it: "
                   "see its log",
-                  number, PATIENCE_MS / 1000);
+                  number, TIMEOUT_MS / 1000);
   else if (text[0] != '\0')
     notice_error ("--reload=%s: %s", number, text);
   else

@@ -14,6 +14,6 @@ int reload_proxy (const char *text);
 /* Reports the result to the command and to the log.  TROUBLE is NULL after
  * success.  Does nothing if there is no command, but only a signal.
  */
-void reload_report (const char *trouble);
+void reload_report (const char *error);
 
 #endif /* DUET_RELOAD_H */

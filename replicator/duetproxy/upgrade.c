@@ -75,7 +75,7 @@ save_state (struct handover *handover, char turns[TURNFILE_MAX])
   handover_put (handover, saved.volume);
   handover_put (handover, saved.generation.epoch);
   handover_put (handover, saved.generation.id);
-  handover_put (handover, saved.promised);
+  handover_put (handover, saved.advertised);
   handover_put (handover, saved.info.size_bytes);
   handover_put (handover, saved.info.can);
   handover_put (handover, saved.info.is_rotational);
@@ -93,7 +93,7 @@ load_state (struct handover *handover)
   saved.volume = handover_get (handover);
   saved.generation.epoch = handover_get (handover);
   saved.generation.id = handover_get (handover);
-  saved.promised = handover_get (handover) != 0;
+  saved.advertised = handover_get (handover) != 0;
   saved.info.size_bytes = handover_get (handover);
   saved.info.can = (uint32_t) handover_get (handover);
   saved.info.is_rotational = handover_get (handover) != 0;
@@ -126,6 +126,7 @@ upgrade_step (void)
 
   if (!upgrade.wanted)
     return;
+  proxy_flush_soon (proxy);
   flushed = proxy_is_flushed (proxy);
   if (!(flushed && clients_are_idle (clients)) &&
       proxy_now_us (proxy) < upgrade.until_us)
@@ -219,7 +220,7 @@ run (char **words, char why[TEXT_MAX])
  * VOLUME.conf?  If not, WHY has the errors.
  */
 static bool
-is_accepted (char why[TEXT_MAX])
+check_new_program (char why[TEXT_MAX])
 {
   size_t count = 0, i;
   char **words;
@@ -246,10 +247,10 @@ upgrade_run (void)
   static struct proxy_task task = { .run = begin_upgrade };
   char why[TEXT_MAX];
 
-  if (fchdir (upgrade.home) == -1 || !is_accepted (why))
+  if (fchdir (upgrade.home) == -1 || !check_new_program (why))
     refuse ("%s%s%s does not take this command line: the old program goes on",
             why, why[0] != '\0' ? ": " : "", upgrade.program);
-  else if (!proxy_may_be_followed (proxy))
+  else if (!proxy_write_state_file (proxy))
     refuse ("another program could not read and write the file of state=: the "
             "old one goes on");
   else {
@@ -287,11 +288,11 @@ upgrade_inherited (void)
 
 void
 upgrade_ready (struct proxy *ours, struct listeners *sockets,
-               struct clients *everybody)
+               struct clients *all_clients)
 {
   proxy = ours;
   listeners = sockets;
-  clients = everybody;
+  clients = all_clients;
   if (upgrade.is_successor)
     load_state (&upgrade.left);
 }

@@ -24,7 +24,7 @@
 
 enum {
   BLOCK_BYTES = 512, /* partition tables depend on it: never change it */
-  PATIENCE_MS = 1000,
+  IO_TIMEOUT_MS = 1000,
   RETRY_MS = 100,
   RESIZE_S = 5,
 };
@@ -135,11 +135,11 @@ has_ended (int fd)
  * shows when the connection ends.
  */
 static void
-keep_line (int *line, struct nbd_handle *nbd)
+keep_connection (int *connection, struct nbd_handle *nbd)
 {
-  if (*line != -1)
-    close (*line);
-  *line = dup (nbd_aio_get_fd (nbd));
+  if (*connection != -1)
+    close (*connection);
+  *connection = dup (nbd_aio_get_fd (nbd));
   nbd_close (nbd);
 }
 
@@ -163,8 +163,8 @@ connect_new (struct attachment *attachment, const char *name,
     if (attachment->index == DEVICE_NONE)
       return ENODEV;
     device.index = (uint32_t) attachment->index;
-    if (!device_set_patience (attachment->devices, attachment->index,
-                              PATIENCE_MS))
+    if (!device_set_timeout (attachment->devices, attachment->index,
+                             IO_TIMEOUT_MS))
       return errno;
     status = driver_connect (attachment->driver, &device, nbd_aio_get_fd (nbd),
                              forever_s);
@@ -194,13 +194,13 @@ explain (const struct attachment *attachment, int status,
 
 /* False after a message in ERROR. */
 static bool
-attach (struct attachment *attachment, const char *name, int *line,
+attach (struct attachment *attachment, const char *name, int *connection,
         char error[ATTACHMENT_ERROR])
 {
   struct nbd_handle *nbd = reach_proxy (attachment, nbd_opt_go);
   int status = connect_new (attachment, name, nbd);
 
-  keep_line (line, nbd);
+  keep_connection (connection, nbd);
   if (status != 0) {
     explain (attachment, status, error);
     return false;
@@ -214,7 +214,7 @@ attach (struct attachment *attachment, const char *name, int *line,
  * started.  False: the volume was detached meanwhile.
  */
 static bool
-reconnect (struct attachment *attachment, const char *name, int *line,
+reconnect (struct attachment *attachment, const char *name, int *connection,
            uint64_t lost_ms)
 {
   struct nbd_handle *nbd = reach_proxy (attachment, nbd_opt_go);
@@ -222,9 +222,9 @@ reconnect (struct attachment *attachment, const char *name, int *line,
                                  (uint32_t) attachment->index, name,
                                  nbd_aio_get_fd (nbd));
 
-  keep_line (line, nbd);
+  keep_connection (connection, nbd);
   /* Reports of what is repaired now. */
-  driver_has_lost (attachment->driver, (uint32_t) attachment->index);
+  driver_read_link_dead (attachment->driver, (uint32_t) attachment->index);
   if (status != 0)
     return false;
   if (lost_ms != 0)
@@ -269,13 +269,13 @@ refuse_swap (const struct attachment *attachment, int swaps)
 
 /* Until the device has lost its connection, or the watch has ended. */
 static void
-wait_for_change (const struct attachment *attachment, int *line,
+wait_for_change (const struct attachment *attachment, int *connection,
                  struct nbd_handle *watch)
 {
   int swaps = swap_open ();
   struct pollfd fds[] = {
     { .fd = nbd_aio_get_fd (watch), .events = POLLIN | POLLRDHUP },
-    { .fd = *line, .events = POLLRDHUP },
+    { .fd = *connection, .events = POLLRDHUP },
     { .fd = driver_events (attachment->driver), .events = POLLIN },
     { .fd = swaps, .events = POLLPRI },
   };
@@ -288,14 +288,15 @@ wait_for_change (const struct attachment *attachment, int *line,
       refuse_swap (attachment, swaps);
     lost = fds[1].revents != 0 ||
       (fds[2].revents != 0 &&
-       driver_has_lost (attachment->driver, (uint32_t) attachment->index));
+       driver_read_link_dead (attachment->driver,
+                              (uint32_t) attachment->index));
   } while (!lost && fds[0].revents == 0);
   if (swaps != -1)
     close (swaps);
   if (!lost)
     return;
-  close (*line);
-  *line = -1;
+  close (*connection);
+  *connection = -1;
 }
 
 bool
@@ -305,7 +306,7 @@ attachment_keep (struct attachment *attachment, char error[ATTACHMENT_ERROR])
   struct nbd_handle *watch;
   uint64_t changed_ms = 0;
   bool attached = false;
-  int index, line = -1;
+  int index, connection = -1;
 
   attachment_name (attachment->volume, name);
   for (;;) {
@@ -314,27 +315,27 @@ attachment_keep (struct attachment *attachment, char error[ATTACHMENT_ERROR])
     if (index == DEVICE_NONE && attached)
       break;
     if (index == DEVICE_NONE) {
-      if (!attach (attachment, name, &line, error)) {
+      if (!attach (attachment, name, &connection, error)) {
         nbd_close (watch);
         return false;
       }
     }
     else {
       attachment->index = index;
-      if ((line == -1 || has_ended (line)) &&
-          !reconnect (attachment, name, &line, changed_ms))
+      if ((connection == -1 || has_ended (connection)) &&
+          !reconnect (attachment, name, &connection, changed_ms))
         break;
     }
     attached = true;
     if (size_of (watch) > device_size (attachment->devices, attachment->index))
       grow (attachment, name, size_of (watch));
-    wait_for_change (attachment, &line, watch);
+    wait_for_change (attachment, &connection, watch);
     nbd_close (watch);
     changed_ms = clock_ms ();
   }
   nbd_close (watch);
-  if (line != -1)
-    close (line);
+  if (connection != -1)
+    close (connection);
   report (attachment, "was detached");
   return true;
 }

@@ -145,7 +145,7 @@ device_process (const char *folder, int index)
 }
 
 bool
-device_set_patience (const char *folder, int index, unsigned ms)
+device_set_timeout (const char *folder, int index, unsigned ms)
 {
   char path[PATH], value[VALUE];
 

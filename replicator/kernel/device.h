@@ -27,7 +27,7 @@ unsigned device_process (const char *folder, int index);
  * connected, because some kernels first wait for all requests.  Returns false
  * with errno after an error.
  */
-bool device_set_patience (const char *folder, int index, unsigned ms);
+bool device_set_timeout (const char *folder, int index, unsigned ms);
 /* Tells udev to read the device and its partitions again. */
 void device_announce (const char *folder, int index);
 

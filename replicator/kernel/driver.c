@@ -214,7 +214,7 @@ on_event (struct nl_msg *message, void *opaque)
 }
 
 bool
-driver_has_lost (struct driver *driver, uint32_t index)
+driver_read_link_dead (struct driver *driver, uint32_t index)
 {
   struct report report = { .index = index };
   int status;

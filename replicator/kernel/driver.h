@@ -59,6 +59,6 @@ int driver_disconnect (struct driver *driver, uint32_t index);
  */
 int driver_events (const struct driver *driver);
 /* Has the driver reported this device since the last call? */
-bool driver_has_lost (struct driver *driver, uint32_t index);
+bool driver_read_link_dead (struct driver *driver, uint32_t index);
 
 #endif /* DUET_KERNEL_DRIVER_H */

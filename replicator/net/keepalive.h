@@ -28,9 +28,9 @@ void keepalive_start (int fd, int idle_s, int interval_s, int probes);
 bool keepalive_end_dead (int fd, uint64_t limit_ms);
 
 /* Finds dead machines at the other end of a client's connection, within 60 to
- * 80 seconds.  Call this every KEEPALIVE_LOOK_S.
+ * 80 seconds.  Call this every KEEPALIVE_CHECK_S.
  */
-enum { KEEPALIVE_LOOK_S = 10 };
+enum { KEEPALIVE_CHECK_S = 10 };
 
 void keepalive_client (int fd);
 

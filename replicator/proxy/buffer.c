@@ -74,11 +74,11 @@ pool_empty (struct pool *pool)
 }
 
 void
-pool_rest (struct pool *pool)
+pool_trim (struct pool *pool)
 {
-  if (pool->untidy && !pool->freed)
+  if (pool->needs_trim && !pool->freed)
     malloc_trim (0);
-  pool->untidy = pool->freed;
+  pool->needs_trim = pool->freed;
   pool->freed = false;
 }
 
@@ -114,7 +114,7 @@ intake_end (struct intake *intake)
 }
 
 void
-intake_rest (struct intake *intake)
+intake_trim (struct intake *intake)
 {
   if (intake->chunk != NULL && intake->chunk->refs == 1 &&
       intake->begin == intake->end)

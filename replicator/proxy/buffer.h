@@ -25,8 +25,8 @@ enum {
 struct pool {
   struct chunk *spare;
   unsigned count;
-  bool freed;  /* chunks of other sizes were freed since pool_rest */
-  bool untidy; /* malloc may still have the memory of freed chunks */
+  bool freed;      /* chunks of other sizes were freed since pool_trim */
+  bool needs_trim; /* malloc may still have the memory of freed chunks */
 };
 
 struct chunk {
@@ -48,7 +48,7 @@ void pool_empty (struct pool *pool);
  * Call this every few seconds.  While much data is in flight, the memory is
  * needed again soon.
  */
-void pool_rest (struct pool *pool);
+void pool_trim (struct pool *pool);
 
 /* The received data of a connection that was not processed yet: chunk->bytes
  * from BEGIN to END.
@@ -86,6 +86,6 @@ intake_left (const struct intake *intake)
 
 void intake_end (struct intake *intake);
 /* Gives the memory to other connections, if no data is here. */
-void intake_rest (struct intake *intake);
+void intake_trim (struct intake *intake);
 
 #endif /* DUET_BUFFER_H */

@@ -89,7 +89,7 @@ disconnect (struct conn *conn)
   uint8_t header[NBD_REQUEST_BYTES];
   const struct iovec iov = { header, sizeof header };
 
-  nbd_client_request (header, NBD_CMD_DISC, 0, 0, 0, 0);
+  nbd_client_disconnect (header);
   if (channel_send (&conn->channel, &iov, 1) == -1)
     return; /* the node notices the end of the connection anyway */
 }
@@ -464,8 +464,14 @@ conn_send (struct conn *conn, struct sending *sending, uint64_t cookie)
   conn->used_ms = conn->proxy->now_us / 1000;
   if (cost (sending) > LARGE)
     conn->large_ms = conn->used_ms;
-  nbd_client_request (sending->header, commands[call->kind], call->flags,
-                      cookie, call->offset, call->length);
+  nbd_client_request (sending->header,
+                      &(struct nbd_request_header){
+                        .command = commands[call->kind],
+                        .flags = call->flags,
+                        .cookie = cookie,
+                        .offset = call->offset,
+                        .length = call->length,
+                      });
   if (conn->unwritten == NULL)
     conn->unwritten = sending;
   want_flush (conn);
@@ -491,5 +497,5 @@ on_ready (struct proxy_source *source, uint32_t events)
     write_requests (conn);
   if (conn->channel.fd != -1 && (events & ~(uint32_t) EPOLLOUT))
     receive (conn);
-  intake_rest (&conn->intake);
+  intake_trim (&conn->intake);
 }

@@ -84,8 +84,8 @@ put_requests (struct metrics *m, const struct proxy_status *status)
 }
 
 static void
-say_metrics (const struct proxy_status *status, bool openmetrics,
-             struct http_answer *answer)
+answer_metrics (const struct proxy_status *status, bool openmetrics,
+                struct http_answer *answer)
 {
   struct metrics *m = metrics_new (openmetrics);
   size_t length = 0;
@@ -103,7 +103,7 @@ say_metrics (const struct proxy_status *status, bool openmetrics,
 /* --------------------------------------------------------------- others */
 
 static void
-say_health (const struct proxy_status *status, struct http_answer *answer)
+answer_health (const struct proxy_status *status, struct http_answer *answer)
 {
   unsigned number = status->healthy ? 200 : 503;
 
@@ -146,11 +146,11 @@ on_request (void *opaque, const struct http_request *request,
       .length = sizeof front - 1,
     };
   else if (strcmp (path, "/metrics") == 0)
-    say_metrics (status, request->openmetrics, answer);
+    answer_metrics (status, request->openmetrics, answer);
   else if (strcmp (path, "/status.json") == 0)
     http_json (answer, proxy_status_json (status));
   else if (strcmp (path, "/healthz") == 0)
-    say_health (status, answer);
+    answer_health (status, answer);
   free (status);
 }
 

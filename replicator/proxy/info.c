@@ -23,12 +23,12 @@ on_first (struct proxy_request *request, int error)
 }
 
 static void
-on_look (struct proxy_request *request, int error)
+on_check (struct proxy_request *request, int error)
 {
   struct proxy *proxy = request->proxy;
 
   (void) error;
-  proxy->looks_done = proxy->looks_begun;
+  proxy->checks_done = proxy->checks_begun;
 }
 
 void
@@ -40,10 +40,10 @@ waits_init (struct proxy *proxy)
     .own = true,
     .done = on_first,
   };
-  proxy->look = (struct proxy_request){
-    .call = { .kind = UPSTREAM_PREAD, .length = 1, .in = &proxy->look_byte },
+  proxy->check = (struct proxy_request){
+    .call = { .kind = UPSTREAM_PREAD, .length = 1, .in = &proxy->check_byte },
     .own = true,
-    .done = on_look,
+    .done = on_check,
   };
 }
 
@@ -67,23 +67,25 @@ ask_first (struct proxy *proxy)
 }
 
 void
-proxy_look (struct proxy *proxy)
+proxy_check_session (struct proxy *proxy)
 {
-  if (!proxy->has_answer || proxy->stopping || proxy->look.stage != REQUEST_NEW)
+  if (!proxy->has_answer || proxy->stopping ||
+      proxy->check.stage != REQUEST_NEW)
     return;
-  proxy->looks_begun = proxy->looks_wanted;
-  proxy_begin (proxy, &proxy->look);
+  proxy->checks_begun = proxy->checks_wanted;
+  proxy_begin (proxy, &proxy->check);
 }
 
 /* Does the node know that the proxy has a client?  A new client waits for this,
  * but only for a moment.
  */
 static bool
-is_counted (const struct proxy *proxy, struct proxy_wait *wait, uint64_t now_ms)
+await_client_report (const struct proxy *proxy, struct proxy_wait *wait,
+                     uint64_t now_ms)
 {
   if (wait->count_ms == 0)
-    wait->count_ms = now_ms + PROXY_LOOK_MS;
-  return !users_are_untold (proxy) || now_ms >= wait->count_ms;
+    wait->count_ms = now_ms + PROXY_CHECK_MS;
+  return !users_are_unreported (proxy) || now_ms >= wait->count_ms;
 }
 
 /* Tests whether the session still works, before a client learns the size.  A
@@ -91,17 +93,18 @@ is_counted (const struct proxy *proxy, struct proxy_wait *wait, uint64_t now_ms)
  * noticed that.  The wait is short, because all nodes may be down.
  */
 static bool
-has_looked (struct proxy *proxy, struct proxy_wait *wait, uint64_t now_ms)
+await_session_check (struct proxy *proxy, struct proxy_wait *wait,
+                     uint64_t now_ms)
 {
-  if (wait->look == 0) {
+  if (wait->check == 0) {
     if (!proxy->live || !is_duet (proxy))
       return true;
-    wait->look = ++proxy->looks_wanted;
-    wait->look_ms = now_ms + PROXY_LOOK_MS;
+    wait->check = ++proxy->checks_wanted;
+    wait->check_ms = now_ms + PROXY_CHECK_MS;
   }
-  if (proxy->looks_done >= wait->look || now_ms >= wait->look_ms)
+  if (proxy->checks_done >= wait->check || now_ms >= wait->check_ms)
     return true;
-  proxy_look (proxy);
+  proxy_check_session (proxy);
   return false;
 }
 
@@ -121,7 +124,7 @@ static void
 note_change (struct proxy *proxy)
 {
   if (proxy_is_fresh (proxy) || is_resized (proxy))
-    proxy_look (proxy);
+    proxy_check_session (proxy);
 }
 
 void
@@ -137,8 +140,8 @@ waits_step (struct proxy *proxy)
     next = TAILQ_NEXT (wait, next);
     if (proxy->stopping)
       error = ESHUTDOWN;
-    else if (proxy->has_answer && is_counted (proxy, wait, now_ms) &&
-             has_looked (proxy, wait, now_ms))
+    else if (proxy->has_answer && await_client_report (proxy, wait, now_ms) &&
+             await_session_check (proxy, wait, now_ms))
       error = 0;
     else if (now_ms >= wait->end_ms)
       error = EIO;
@@ -146,8 +149,8 @@ waits_step (struct proxy *proxy)
       continue;
     TAILQ_REMOVE (&proxy->waits, wait, next);
     wait->info = proxy->info;
-    if (wait->info.size_bytes > proxy->told_bytes)
-      proxy->told_bytes = wait->info.size_bytes;
+    if (wait->info.size_bytes > proxy->advertised_bytes)
+      proxy->advertised_bytes = wait->info.size_bytes;
     wait->done (wait, error);
   }
 }
@@ -165,7 +168,7 @@ proxy_await_info (struct proxy *proxy, struct proxy_wait *wait)
 
   wait->end_ms = give_up_ms > 0 ? proxy->now_us / 1000 + give_up_ms
                                 : UINT64_MAX;
-  wait->look = wait->count_ms = 0;
+  wait->check = wait->count_ms = 0;
   TAILQ_INSERT_TAIL (&proxy->waits, wait, next);
 }
 

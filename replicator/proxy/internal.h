@@ -52,11 +52,11 @@ enum {
   PROXY_PATH_LIMITS = 3,
   PROXY_RETRY_MS = 1000, /* pause after a failed attempt */
   /* A new client may wait for so long until the size is known. */
-  PROXY_LOOK_MS = 500,
-  PROXY_AGAIN_MAX = 32, /* unflushed writes that are sent again at a time */
+  PROXY_CHECK_MS = 500,
+  PROXY_RESEND_MAX = 32, /* unflushed writes that are sent again at a time */
   PROXY_SNAPSHOT_MAX = 1024, /* requests to snapshots at a time */
   /* The low bits of a cookie are an index of "sendings". */
-  PROXY_SENDINGS_MAX = PROXY_REQUESTS_MAX + PROXY_AGAIN_MAX +
+  PROXY_SENDINGS_MAX = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX +
     PROXY_SNAPSHOT_MAX,
   PROXY_COOKIE_BITS = 16,
 };
@@ -132,7 +132,7 @@ struct node {
   char logged[UPSTREAM_MESSAGE_MAX];
 };
 
-enum proxy_level { PROXY_NEWS, PROXY_ERROR };
+enum proxy_level { PROXY_NOTICE, PROXY_ERROR };
 
 struct log_line {
   enum proxy_level level;
@@ -140,7 +140,7 @@ struct log_line {
 };
 
 /* An unflushed write that is being sent again. */
-struct again {
+struct resend {
   struct proxy *proxy;
   struct sending sending;
   struct unflushed_data *data; /* NULL: this entry is free */
@@ -150,15 +150,15 @@ struct again {
 struct proxy {
   struct proxy_config config; /* does not change */
   int state_lock;             /* does not change; -1: there is no state file */
-  /* A thread takes "door" before the mutex, also the loop.  So the loop cannot
-   * take the mutex again before a thread that waits for it.
+  /* Each thread, also the loop, takes "turnstile" before the mutex.  So the
+   * loop cannot starve a thread that waits for the mutex.
    */
-  pthread_mutex_t door, mutex;
+  pthread_mutex_t turnstile, mutex;
 
   /* Only the loop uses the following fields. */
   int epoll, kick, timer;
-  struct proxy_source rings; /* called when the timer expires, at */
-  uint64_t timer_ms;         /* this time; UINT64_MAX: never */
+  struct proxy_source timer_source; /* called when the timer expires, at */
+  uint64_t timer_ms;                /* this time; UINT64_MAX: never */
   /* Newest first; used without the mutex. */
   _Atomic (struct proxy_task *) tasks;
   void (*on_round) (void *opaque);
@@ -191,7 +191,7 @@ struct proxy {
   /* Connections that are freed at the end of the round. */
   struct conn_list closed;
   struct pool pool;
-  uint64_t rest_ms; /* time of the next pool_rest */
+  uint64_t trim_ms; /* time of the next pool_trim */
 
   /* The session that the route is about to accept. */
   const struct session *accepted;
@@ -207,9 +207,9 @@ struct proxy {
   uint64_t first_ms;          /* time of this request */
   struct wait_list waits;
   /* A request that tests whether the session still works. */
-  struct proxy_request look;
-  uint64_t looks_wanted, looks_begun, looks_done;
-  char look_byte;
+  struct proxy_request check;
+  uint64_t checks_wanted, checks_begun, checks_done;
+  char check_byte;
 
   int state_error;         /* why the file could not be written; 0: it was */
   struct proxystate state; /* the rest is in "memory" and "turns" */
@@ -217,34 +217,35 @@ struct proxy {
   uint64_t next_session; /* see proxystate_session_after */
   /* Held while the file is written; taken before the other locks. */
   pthread_mutex_t save_mutex;
-  sem_t clerk_wake; /* posted when there is something to save or to log */
+  sem_t writer_wake; /* posted when there is something to save or to log */
 
   char host[EXPORTNAME_HOST_MAX]; /* name of this machine; does not change */
   struct turns turns;
   struct proxy_holder holder; /* as far as known */
-  bool fences;         /* programs were fenced, so their requests must end */
-  uint32_t users;      /* connections of clients that know the volume */
-  uint64_t idle_ms;    /* since when there are none */
-  uint64_t told_bytes; /* the largest size that a connected client was told */
-  bool renaming; /* the session was left to be opened under another name */
+  bool fences;      /* programs were fenced, so their requests must end */
+  uint32_t users;   /* connections of clients that know the volume */
+  uint64_t idle_ms; /* since when there are none */
+  uint64_t
+    advertised_bytes; /* the largest size that a connected client was told */
+  bool renaming;      /* the session was left to be opened under another name */
   uint64_t renewed_ms;       /* when it was left for a new session, or 0 */
   struct proxy_claim *claim; /* the command in progress, or NULL */
 
   bool stopping;
   struct unflushed *unflushed;
   bool by_flush; /* the node of the live session has durability=flush */
-  struct again again[PROXY_AGAIN_MAX];
-  uint32_t again_out;  /* writes that are being sent again */
-  uint64_t again_sent; /* number since the start */
+  struct resend resend[PROXY_RESEND_MAX];
+  uint32_t resends_inflight; /* writes that are being sent again */
+  uint64_t resends_total;    /* number since the start */
   /* Time of the last progress; UINT64_MAX: none are being sent. */
-  uint64_t again_ms;
+  uint64_t resend_ms;
   int flush_error; /* error for the client's next flush */
   struct proxy_request unflushed_flush;
   /* Time of the next flush by the proxy, unless there is no room. */
   uint64_t next_flush_ms;
   uint64_t retry_flush_ms; /* time of the next attempt */
 
-  bool troubled; /* a problem was logged since the last session began */
+  bool problem_logged; /* a problem was logged since the last session began */
   struct log_line log[PROXY_LOG_LINES]; /* lines that the clerk will write */
   uint32_t log_first, log_count;
 
@@ -253,10 +254,10 @@ struct proxy {
   /* Time of the last answer, or of the last moment without requests. */
   uint64_t quiet_us;
   uint64_t longest_pause_us; /* longest time between a request and an answer */
-  struct proxy_figures {     /* not under the mutex */
+  struct proxy_stats {       /* not under the mutex */
     struct latency latency;
     _Atomic uint64_t bytes, errors;
-  } figures[UPSTREAM_KINDS];
+  } stats[UPSTREAM_KINDS];
 
   struct snapshot_list snapshots;
   /* Searches in progress; the loop waits for them at its end. */
@@ -450,7 +451,7 @@ void users_step (struct proxy *proxy);
 /* Were there no clients for a moment? */
 bool users_are_none (const struct proxy *proxy);
 /* Are there clients, although the node believes that there are none? */
-bool users_are_untold (const struct proxy *proxy);
+bool users_are_unreported (const struct proxy *proxy);
 
 /* --------------------------------------------------------- claim.c */
 

@@ -24,7 +24,7 @@
 enum {
   TICK_MS = 250, /* longest time between two events for the route */
   EVENTS_MAX = 64,
-  REST_MS = 5000, /* how often unused memory is returned */
+  TRIM_MS = 5000, /* how often unused memory is returned */
 };
 
 void
@@ -53,7 +53,7 @@ oldest_sent_ms (const struct proxy *proxy)
 {
   uint64_t sent_ms = inflight_sent_ms (proxy->table);
 
-  return proxy->again_ms < sent_ms ? proxy->again_ms : sent_ms;
+  return proxy->resend_ms < sent_ms ? proxy->resend_ms : sent_ms;
 }
 
 void
@@ -78,7 +78,7 @@ proxy_event_locked (struct proxy *proxy, enum route_event_type type,
                      "no answer in time");
   step = route_step (&proxy->route, &event);
   if (step.abandon && step.adopt)
-    proxy_log_locked (proxy, PROXY_NEWS,
+    proxy_log_locked (proxy, PROXY_NOTICE,
                       "session %" PRIu64 " with %s left: no answer "
                       "for %" PRIu64 " ms",
                       proxy->session.number,
@@ -90,11 +90,11 @@ proxy_event_locked (struct proxy *proxy, enum route_event_type type,
     assert (proxy->accepted_conn != NULL);
     session_adopt_locked (proxy, proxy->accepted, proxy->accepted_conn);
     proxy->accepted_conn = NULL;
-    if (proxy->troubled)
-      proxy_log_locked (proxy, PROXY_NEWS, "session %" PRIu64 " with %s",
+    if (proxy->problem_logged)
+      proxy_log_locked (proxy, PROXY_NOTICE, "session %" PRIu64 " with %s",
                         proxy->session.number,
                         proxy->nodes[proxy->session.node].uri);
-    proxy->troubled = false;
+    proxy->problem_logged = false;
   }
   if (step.ask != ROUTE_ASK_NONE) {
     task = (struct node_task){
@@ -241,7 +241,8 @@ static void
 on_timer (struct proxy_source *source, uint32_t events)
 {
   struct proxy *proxy = (struct proxy *) ((char *) source -
-                                          offsetof (struct proxy, rings));
+                                          offsetof (struct proxy,
+                                                    timer_source));
   uint64_t times;
 
   (void) events;
@@ -259,9 +260,9 @@ tick (struct proxy *proxy)
   requests_tick (proxy);
   snapshots_tick (proxy);
   session_tick (proxy);
-  if (proxy->now_us / 1000 >= proxy->rest_ms) {
-    proxy->rest_ms = proxy->now_us / 1000 + REST_MS;
-    pool_rest (&proxy->pool);
+  if (proxy->now_us / 1000 >= proxy->trim_ms) {
+    proxy->trim_ms = proxy->now_us / 1000 + TRIM_MS;
+    pool_trim (&proxy->pool);
   }
   proxy->tick_ms = 0;
 }
@@ -273,11 +274,12 @@ loop_init (struct proxy *proxy)
   proxy->kick = eventfd (0, EFD_CLOEXEC | EFD_NONBLOCK);
   proxy->timer = timerfd_create (CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
   proxy->timer_ms = UINT64_MAX;
-  proxy->rings.ready = on_timer;
+  proxy->timer_source.ready = on_timer;
   if (proxy->epoll == -1 || proxy->kick == -1 || proxy->timer == -1 ||
       proxy_watch (proxy, proxy->kick, EPOLLIN, NULL, false) == -1)
     return -1;
-  return proxy_watch (proxy, proxy->timer, EPOLLIN, &proxy->rings, false);
+  return proxy_watch (proxy, proxy->timer, EPOLLIN, &proxy->timer_source,
+                      false);
 }
 
 void *

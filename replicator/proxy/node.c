@@ -43,7 +43,7 @@ node_log_locked (struct node *node, const char *verb, const char *message)
   if (strcmp (line, node->logged) == 0)
     return;
   memcpy (node->logged, line, sizeof line);
-  proxy_log_locked (node->proxy, PROXY_NEWS, "node %s %s", node->uri, line);
+  proxy_log_locked (node->proxy, PROXY_NOTICE, "node %s %s", node->uri, line);
 }
 
 static const char *
@@ -79,7 +79,7 @@ needed_bytes (const struct proxy *proxy, const struct export_info *info)
 {
   if (!(info->can & UPSTREAM_IS_DUET))
     return proxy->info.size_bytes;
-  return proxy->users > 0 ? proxy->told_bytes : 0;
+  return proxy->users > 0 ? proxy->advertised_bytes : 0;
 }
 
 /* Does the node have the size and features that clients were told?  Otherwise
@@ -89,7 +89,7 @@ static bool
 fits_locked (const struct proxy *proxy, const struct export_info *info,
              char *message)
 {
-  const struct export_info *promised = &proxy->info;
+  const struct export_info *advertised = &proxy->info;
   uint32_t missing;
 
   if (info->block_min_bytes > 1) {
@@ -106,17 +106,17 @@ fits_locked (const struct proxy *proxy, const struct export_info *info,
               info->size_bytes, needed_bytes (proxy, info));
     return false;
   }
-  if (info->payload_max_bytes < promised->payload_max_bytes) {
+  if (info->payload_max_bytes < advertised->payload_max_bytes) {
     snprintf (message, UPSTREAM_MESSAGE_MAX,
               "its largest request is %" PRIu32 " bytes, %" PRIu32
               " are needed",
-              info->payload_max_bytes, promised->payload_max_bytes);
+              info->payload_max_bytes, advertised->payload_max_bytes);
     return false;
   }
   /* Fast zeros may be missing, because ENOTSUP is always a valid answer to
    * them.
    */
-  missing = promised->can & ~info->can & ~(uint32_t) UPSTREAM_CAN_FAST_ZERO;
+  missing = advertised->can & ~info->can & ~(uint32_t) UPSTREAM_CAN_FAST_ZERO;
   if (missing != 0)
     snprintf (message, UPSTREAM_MESSAGE_MAX, "it lacks %s",
               missing_capability (missing));
@@ -247,7 +247,7 @@ join (struct node *node, const struct session *session, uint32_t count)
   do {
     moving = 0;
     for (i = 0; i < count; i++) {
-      if (openings[i].stage == UPSTREAM_GREETED)
+      if (openings[i].stage == UPSTREAM_NEGOTIATING)
         upstream_go (&openings[i], name);
       if (openings[i].stage == UPSTREAM_READY && openings[i].channel.fd != -1)
         add_joined (proxy, session, &openings[i]);
@@ -396,12 +396,9 @@ offer_session (struct node *node, const struct node_task *task,
  * since?
  */
 static bool
-is_upgraded (struct node *node, const struct session *session)
+is_upgraded (const struct session *session)
 {
-  if (session->ask.has_turn || !session->info.description.has_turn)
-    return false;
-  node->is_old = false;
-  return true;
+  return !session->ask.has_turn && session->info.description.has_turn;
 }
 
 static void
@@ -412,7 +409,7 @@ open_session (struct node *node, const struct node_task *task,
   char name[EXPORTNAME_MAX];
   struct conn *conn;
 
-  if (opening->stage == UPSTREAM_GREETED) {
+  if (opening->stage == UPSTREAM_NEGOTIATING) {
     if (name_session (node, task, &session)) {
       exportname_format (&session.ask, name);
       upstream_go (opening, name);
@@ -430,8 +427,10 @@ open_session (struct node *node, const struct node_task *task,
     if (!upstream_info (opening, &session.info))
       snprintf (opening->message, sizeof opening->message,
                 "it speaks another version of the duet protocol");
-    else if (is_upgraded (node, &session))
+    else if (is_upgraded (&session)) {
+      node->is_old = false;
       snprintf (opening->message, sizeof opening->message, "it was upgraded");
+    }
     else if ((conn = conn_new (node->proxy, opening, session.number)) == NULL)
       snprintf (opening->message, sizeof opening->message, "%s",
                 strerror (errno));
@@ -461,8 +460,8 @@ carry_out (struct node *node, const struct node_task *task)
     return;
   }
   upstream_start (&opening, &node->parts, &node->addresses, task->greet_by_ms);
-  wait_stage (node, &opening, UPSTREAM_GREETED, task->greet_by_ms);
-  if (opening.stage == UPSTREAM_GREETED) {
+  wait_stage (node, &opening, UPSTREAM_NEGOTIATING, task->greet_by_ms);
+  if (opening.stage == UPSTREAM_NEGOTIATING) {
     /* All connections of the session must be to the same node. */
     node->addresses.addresses[0] = dial_best (&opening.dial)->address;
     node->addresses.count = 1;
@@ -470,7 +469,7 @@ carry_out (struct node *node, const struct node_task *task)
   }
   if (task->ask == ROUTE_ASK_OPEN)
     open_session (node, task, &opening);
-  else if (opening.stage == UPSTREAM_GREETED) {
+  else if (opening.stage == UPSTREAM_NEGOTIATING) {
     proxy_lock (proxy);
     proxy_event_locked (proxy, ROUTE_REACHED, task->attempt);
     proxy_unlock (proxy);

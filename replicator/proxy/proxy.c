@@ -25,9 +25,9 @@
 void
 proxy_lock (struct proxy *proxy)
 {
-  pthread_mutex_lock (&proxy->door);
+  pthread_mutex_lock (&proxy->turnstile);
   pthread_mutex_lock (&proxy->mutex);
-  pthread_mutex_unlock (&proxy->door);
+  pthread_mutex_unlock (&proxy->turnstile);
 }
 
 void
@@ -73,8 +73,8 @@ proxy_log_locked (struct proxy *proxy, enum proxy_level level,
   va_start (arguments, format);
   vsnprintf (proxy->log[line].text, PROXY_LOG_MAX, format, arguments);
   va_end (arguments);
-  proxy->troubled = true;
-  sem_post (&proxy->clerk_wake);
+  proxy->problem_logged = true;
+  sem_post (&proxy->writer_wake);
 }
 
 static void
@@ -188,13 +188,13 @@ proxy_take_session (struct proxy *proxy)
     proxy->next_session += PROXYSTATE_STEP;
   }
   if (proxy->config.state_path != NULL && !has_sessions_locked (proxy))
-    sem_post (&proxy->clerk_wake);
+    sem_post (&proxy->writer_wake);
   proxy_unlock (proxy);
   return session;
 }
 
 bool
-proxy_may_be_followed (struct proxy *proxy)
+proxy_write_state_file (struct proxy *proxy)
 {
   return proxy->config.state_path == NULL || save (proxy, true);
 }
@@ -203,7 +203,7 @@ proxy_may_be_followed (struct proxy *proxy)
  * needed, so that a failover does not wait for the disk.
  */
 static void *
-clerk_main (void *argument)
+writer_main (void *argument)
 {
   struct proxy *proxy = argument;
   struct timespec until = { 0 };
@@ -212,9 +212,9 @@ clerk_main (void *argument)
   while (!ended) {
     /* After an error, tries again after some time. */
     if (until.tv_sec > 0)
-      sem_clockwait (&proxy->clerk_wake, CLOCK_MONOTONIC, &until);
+      sem_clockwait (&proxy->writer_wake, CLOCK_MONOTONIC, &until);
     else
-      sem_wait (&proxy->clerk_wake);
+      sem_wait (&proxy->writer_wake);
     write_log (proxy);
     proxy_lock (proxy);
     ended = proxy->ended;
@@ -262,7 +262,7 @@ random_id (void)
 
 /* Can the state file become writable again without a restart of the proxy? */
 static bool
-is_passing (int error)
+is_transient (int error)
 {
   return error == ENOSPC || error == EDQUOT || error == EROFS || error == EIO;
 }
@@ -272,7 +272,7 @@ is_passing (int error)
  * then it starts in spite of a temporary error, and reports it.
  */
 static bool
-reserve_first (struct proxy *proxy, bool has_past)
+reserve_first (struct proxy *proxy, bool has_saved_state)
 {
   struct proxystate ahead = proxy->state;
 
@@ -282,7 +282,7 @@ reserve_first (struct proxy *proxy, bool has_past)
     return true;
   }
   proxy->state_error = errno;
-  return has_past && is_passing (proxy->state_error);
+  return has_saved_state && is_transient (proxy->state_error);
 }
 
 /* Reads the state file, or creates a new state.  Returns false with a message
@@ -292,7 +292,7 @@ static bool
 init_state (struct proxy *proxy, char *error, size_t error_size)
 {
   const char *path = proxy->config.state_path, *why;
-  bool has_past;
+  bool has_saved_state;
 
   proxy->state_lock = -1;
   if (path != NULL) {
@@ -312,12 +312,12 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
                               : strerror (errno));
     return false;
   }
-  has_past = proxy->state.client != 0;
-  if (!has_past)
+  has_saved_state = proxy->state.client != 0;
+  if (!has_saved_state)
     proxy->state.client = random_id ();
   proxy->next_session = proxystate_session_after (proxy->state.session,
                                                   (uint32_t) time (NULL));
-  if (path == NULL || reserve_first (proxy, has_past))
+  if (path == NULL || reserve_first (proxy, has_saved_state))
     return true;
   snprintf (error, error_size, "state=%s: cannot write it: %s", path,
             fileio_error (errno, path));
@@ -373,10 +373,10 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
   }
   proxy->config = *config;
   proxy->epoll = proxy->kick = proxy->timer = proxy->state_lock = -1;
-  pthread_mutex_init (&proxy->door, NULL);
+  pthread_mutex_init (&proxy->turnstile, NULL);
   pthread_mutex_init (&proxy->mutex, NULL);
   pthread_mutex_init (&proxy->save_mutex, NULL);
-  sem_init (&proxy->clerk_wake, 0, 0);
+  sem_init (&proxy->writer_wake, 0, 0);
   TAILQ_INIT (&proxy->entering);
   TAILQ_INIT (&proxy->unsaved);
   STAILQ_INIT (&proxy->writing);
@@ -409,10 +409,10 @@ proxy_load_state (struct proxy *proxy, const struct proxy_saved *saved)
    */
   proxy->next_session = proxystate_session_after (proxy->next_session,
                                                   (uint32_t) saved->session);
-  proxy->info_known = proxy->has_answer = saved->promised;
-  if (saved->promised) {
+  proxy->info_known = proxy->has_answer = saved->advertised;
+  if (saved->advertised) {
     proxy->info = saved->info;
-    proxy->told_bytes = saved->info.size_bytes;
+    proxy->advertised_bytes = saved->info.size_bytes;
   }
 }
 
@@ -424,7 +424,7 @@ proxy_save_state (const struct proxy *proxy, struct proxy_saved *saved)
     .session = proxy->next_session,
     .generation = proxy->memory.generation,
     .volume = proxy->memory.volume,
-    .promised = proxy->has_answer,
+    .advertised = proxy->has_answer,
     .info = proxy->info,
   };
   turnfile_format (&proxy->turns, proxy->state.client, saved->turns);
@@ -454,7 +454,7 @@ proxy_start (struct proxy *proxy)
   for (i = 0; i < proxy->config.nodes && result == 0; i++)
     result = start_thread (proxy, "proxy-node", node_main, &proxy->nodes[i]);
   if (result == 0)
-    result = start_thread (proxy, "proxy-clerk", clerk_main, proxy);
+    result = start_thread (proxy, "proxy-clerk", writer_main, proxy);
   if (result == 0)
     result = start_thread (proxy, "proxy-loop", loop_main, proxy);
   if (result == 0)
@@ -475,7 +475,7 @@ stop_locked (struct proxy *proxy)
     session_abandon_locked (proxy);
   for (i = 0; i < proxy->config.nodes; i++)
     proxy_kick (proxy->nodes[i].cancel);
-  sem_post (&proxy->clerk_wake);
+  sem_post (&proxy->writer_wake);
   proxy_kick (proxy->kick);
 }
 

@@ -41,7 +41,7 @@ struct proxy_saved {
   uint64_t client, session, volume;
   char turns[TURNFILE_MAX]; /* "": not known */
   struct gen_id generation;
-  bool promised; /* clients know the size and features in "info" */
+  bool advertised; /* clients know the size and features in "info" */
   struct export_info info;
 };
 
@@ -55,16 +55,17 @@ void proxy_free (struct proxy *proxy);
 /* Writes the state file.  Returns false if another process could not use it
  * now.
  */
-bool proxy_may_be_followed (struct proxy *proxy);
+bool proxy_write_state_file (struct proxy *proxy);
 /* Continues with the state of the predecessor.  Call this before proxy_start.
  */
 void proxy_load_state (struct proxy *proxy, const struct proxy_saved *saved);
 /* Returns the state for the successor.  In the loop. */
 void proxy_save_state (const struct proxy *proxy, struct proxy_saved *saved);
-/* Are all writes flushed, so that a successor needs no copies?  If not, begins
- * a flush.  In the loop.
- */
-bool proxy_is_flushed (struct proxy *proxy);
+/* Sends a flush in the next round, if writes are unflushed.  In the loop. */
+void proxy_flush_soon (struct proxy *proxy);
+
+/* Are all writes flushed, so that a successor needs no copies?  In the loop. */
+bool proxy_is_flushed (const struct proxy *proxy);
 
 /* Starts the threads.  Call this after fork.  Returns 0, or -1 with errno. */
 int proxy_start (struct proxy *proxy);
@@ -110,7 +111,7 @@ uint64_t proxy_size_bytes (const struct proxy *proxy);
 /* Sends a request to the node.  Without requests, the proxy does not notice
  * that the volume has grown.  In the loop.
  */
-void proxy_look (struct proxy *proxy);
+void proxy_check_session (struct proxy *proxy);
 
 /* Runs a function in the loop.  Any thread may call this. */
 struct proxy_task {
@@ -262,7 +263,7 @@ struct proxy_wait {
   struct export_info info; /* valid if the error is 0 */
   /* Only the proxy uses the following fields. */
   TAILQ_ENTRY (proxy_wait) next;
-  uint64_t end_ms, count_ms, look_ms, look;
+  uint64_t end_ms, count_ms, check_ms, check;
 };
 
 /* Begins and cancels a wait for the size and features of the volume.  The error

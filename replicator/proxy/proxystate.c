@@ -127,7 +127,7 @@ proxystate_load (const char *path, struct proxystate *state, const char **why)
     *why = "cannot read it";
   }
   else if (parse (text, length, state) == 0) {
-    smallfile_settle (path);
+    smallfile_sync_folder (path);
     return fd;
   }
   else {

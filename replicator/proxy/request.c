@@ -45,15 +45,15 @@ take_flush_error (struct proxy *proxy)
 static void
 count (struct proxy *proxy, const struct proxy_request *request, int error)
 {
-  struct proxy_figures *figures = &proxy->figures[request->call.kind];
+  struct proxy_stats *stats = &proxy->stats[request->call.kind];
 
   if (error == 0) {
-    latency_add (&figures->latency, proxy->now_us - request->began_us);
-    atomic_fetch_add_explicit (&figures->bytes, request->call.length,
+    latency_add (&stats->latency, proxy->now_us - request->began_us);
+    atomic_fetch_add_explicit (&stats->bytes, request->call.length,
                                memory_order_relaxed);
   }
   else if (error != ESHUTDOWN) /* no client has waited for the answer */
-    atomic_fetch_add_explicit (&figures->errors, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit (&stats->errors, 1, memory_order_relaxed);
 }
 
 static void
@@ -110,7 +110,7 @@ remember (struct proxy *proxy, struct proxy_request *request)
   }
   request->stage = REQUEST_UNSAVED;
   TAILQ_INSERT_TAIL (&proxy->unsaved, request, queue);
-  sem_post (&proxy->clerk_wake);
+  sem_post (&proxy->writer_wake);
 }
 
 /* ------------------------------------------------------------------ parts */
@@ -248,7 +248,7 @@ note_size (struct proxy *proxy)
 
   if (bytes == proxy->info.size_bytes)
     return;
-  proxy_log_locked (proxy, PROXY_NEWS,
+  proxy_log_locked (proxy, PROXY_NOTICE,
                     bytes > proxy->info.size_bytes
                       ? "the volume has grown to %llu bytes: clients see it "
                         "when they connect anew"
@@ -349,7 +349,7 @@ requests_enter (struct proxy *proxy)
 
 /* Allocates memory for the data of a read in parts. */
 static bool
-has_room (struct proxy *proxy, struct proxy_request *request)
+allocate_read_buffer (struct proxy *proxy, struct proxy_request *request)
 {
   if (request->call.kind != UPSTREAM_PREAD || request->call.in != NULL ||
       request->call.length <= proxy->info.payload_max_bytes)
@@ -387,7 +387,7 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
     snapshot_begin (proxy, request);
     return;
   }
-  if (proxy->stopping || !has_room (proxy, request)) {
+  if (proxy->stopping || !allocate_read_buffer (proxy, request)) {
     request->done (request, proxy->stopping ? ESHUTDOWN : ENOMEM);
     return;
   }
@@ -411,7 +411,7 @@ proxy_drop (struct proxy_request *request)
 
 /* Calls LOOK for each request that is not finished.  LOOK may end it. */
 static void
-for_all (struct proxy *proxy, void (*look) (struct proxy_request *request))
+for_all (struct proxy *proxy, void (*call) (struct proxy_request *request))
 {
   struct proxy_request *request, *next;
   uint32_t slot;
@@ -419,15 +419,15 @@ for_all (struct proxy *proxy, void (*look) (struct proxy_request *request))
   for (request = TAILQ_FIRST (&proxy->entering); request != NULL;
        request = next) {
     next = TAILQ_NEXT (request, queue);
-    look (request);
+    call (request);
   }
   for (slot = 0; slot < PROXY_REQUESTS_MAX; slot++)
     if (proxy->requests[slot] != NULL)
-      look (proxy->requests[slot]);
+      call (proxy->requests[slot]);
 }
 
 static void
-look_lost (struct proxy_request *request)
+requeue_if_sent (struct proxy_request *request)
 {
   if (request->stage != REQUEST_SENT)
     return;
@@ -440,11 +440,11 @@ void
 requests_lost (struct proxy *proxy)
 {
   inflight_lost (proxy->table);
-  for_all (proxy, look_lost);
+  for_all (proxy, requeue_if_sent);
 }
 
 static void
-look_fenced (struct proxy_request *request)
+end_if_fenced (struct proxy_request *request)
 {
   if (request->user == NULL || !request->user->program->fenced ||
       (request->stage != REQUEST_WAITS && request->stage != REQUEST_ENTERS))
@@ -456,11 +456,11 @@ look_fenced (struct proxy_request *request)
 void
 requests_fence (struct proxy *proxy)
 {
-  for_all (proxy, look_fenced);
+  for_all (proxy, end_if_fenced);
 }
 
 static void
-look_late (struct proxy_request *request)
+end_if_late (struct proxy_request *request)
 {
   struct proxy *proxy = request->proxy;
 
@@ -483,11 +483,11 @@ requests_tick (struct proxy *proxy)
 {
   if (proxy->waiting > 0 || !TAILQ_EMPTY (&proxy->entering) ||
       proxy->config.give_up_ms > 0)
-    for_all (proxy, look_late);
+    for_all (proxy, end_if_late);
 }
 
 static void
-look_end (struct proxy_request *request)
+end_for_shutdown (struct proxy_request *request)
 {
   end (request, ESHUTDOWN);
 }
@@ -495,7 +495,7 @@ look_end (struct proxy_request *request)
 void
 requests_end (struct proxy *proxy)
 {
-  for_all (proxy, look_end);
+  for_all (proxy, end_for_shutdown);
 }
 
 void

@@ -135,9 +135,9 @@ advance (struct targets *targets, uint32_t i)
   struct search *search = targets->search;
   struct opening *opening = &targets->openings[i];
 
-  if (opening->stage == UPSTREAM_GREETED && search->list != NULL)
+  if (opening->stage == UPSTREAM_NEGOTIATING && search->list != NULL)
     upstream_list (opening, search->list);
-  else if (opening->stage == UPSTREAM_GREETED)
+  else if (opening->stage == UPSTREAM_NEGOTIATING)
     upstream_go (opening, search->name);
   else if (opening->stage == UPSTREAM_READY && search->list == NULL &&
            i != targets->found)

@@ -16,10 +16,10 @@ enum {
   SESSION_PACK_BYTES = 512 << 10,
   SESSION_PACK_MIN = 4, /* requests at a time, even if they are large */
   /* Time without a large request until a connection is closed. */
-  LARGE_REST_MS = 10000,
+  LARGE_IDLE_MS = 10000,
   UNUSED_MS = 60000, /* time without a request until a connection is closed */
   /* Longest time that requests wait for more connections. */
-  JOIN_PATIENCE_MS = 100,
+  JOIN_WAIT_MS = 100,
   JOIN_PAUSE_MS = 250, /* first pause after some could not be opened */
   JOIN_DOUBLINGS = 7,  /* how often the pause doubles, up to 32 s */
 };
@@ -80,7 +80,7 @@ session_joined_locked (struct proxy *proxy, const char *why)
   proxy->joining = false;
   if (proxy->conn_count < proxy->join_max) {
     if (failures == 0)
-      proxy_log_locked (proxy, PROXY_NEWS,
+      proxy_log_locked (proxy, PROXY_NOTICE,
                         "session %" PRIu64 ": %" PRIu32 " of %" PRIu32
                         " connections could be opened; the others are tried "
                         "again: %.600s",
@@ -92,7 +92,7 @@ session_joined_locked (struct proxy *proxy, const char *why)
   }
   else {
     if (failures > 0)
-      proxy_log_locked (proxy, PROXY_NEWS,
+      proxy_log_locked (proxy, PROXY_NOTICE,
                         "session %" PRIu64 " has all %" PRIu32 " connections",
                         proxy->session.number, proxy->join_max);
     proxy->join_failures = 0;
@@ -125,7 +125,7 @@ session_lost_locked (struct proxy *proxy, uint64_t number,
 {
   if (!proxy->live || proxy->session.number != number)
     return;
-  proxy_log_locked (proxy, PROXY_NEWS, "session %llu with %s lost: %s",
+  proxy_log_locked (proxy, PROXY_NOTICE, "session %llu with %s lost: %s",
                     (unsigned long long) number,
                     proxy->nodes[proxy->session.node].uri, why);
   proxy_event_locked (proxy, type, 0);
@@ -136,7 +136,7 @@ static bool
 is_awaited (const struct proxy *proxy, uint64_t now_ms)
 {
   return proxy->joining && proxy->join_failures == 0 &&
-    now_ms < proxy->join_ms + JOIN_PATIENCE_MS;
+    now_ms < proxy->join_ms + JOIN_WAIT_MS;
 }
 
 /* Lets the session open connections until there are COUNT, if it may. */
@@ -187,9 +187,9 @@ session_pick_conn (struct proxy *proxy)
 }
 
 static bool
-is_rested (const struct conn *conn, uint64_t now_ms)
+has_idle_buffers (const struct conn *conn, uint64_t now_ms)
 {
-  return conn->large_ms != 0 && now_ms >= conn->large_ms + LARGE_REST_MS;
+  return conn->large_ms != 0 && now_ms >= conn->large_ms + LARGE_IDLE_MS;
 }
 
 static void
@@ -212,21 +212,21 @@ static void
 retire_conns (struct proxy *proxy)
 {
   uint64_t now_ms = proxy->now_us / 1000;
-  uint32_t i, rested = 0;
+  uint32_t i, oversized = 0;
 
   for (i = 0; i < proxy->conn_count; i++)
-    rested += is_rested (proxy->conns[i], now_ms);
-  if (rested > 0 && proxy->conn_count == 1)
+    oversized += has_idle_buffers (proxy->conns[i], now_ms);
+  if (oversized > 0 && proxy->conn_count == 1)
     open_more (proxy, 2, now_ms);
   while (i-- > 0) {
     struct conn *conn = proxy->conns[i];
     bool unused = i > 0 && now_ms >= conn->used_ms + UNUSED_MS;
 
-    conn->retiring = is_rested (conn, now_ms) &&
-      (i > 0 || rested < proxy->conn_count);
+    conn->retiring = has_idle_buffers (conn, now_ms) &&
+      (i > 0 || oversized < proxy->conn_count);
     if (conn->load > 0 || (!conn->retiring && !unused))
       continue;
-    rested -= is_rested (conn, now_ms);
+    oversized -= has_idle_buffers (conn, now_ms);
     conn->retiring = true;
     remove_conn (proxy, i);
   }

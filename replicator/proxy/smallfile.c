@@ -35,7 +35,7 @@ smallfile_read (const char *path, char *text, size_t size)
  * still be PATH on disk, and must not be overwritten.
  */
 int
-smallfile_settle (const char *path)
+smallfile_sync_folder (const char *path)
 {
   char *name;
   int error;
@@ -96,7 +96,7 @@ smallfile_replace (const char *path, const char *text, size_t length)
     return -1;
   if (write_synced (name, text, length) == 0 &&
       exchange (name, path, text, length) == 0)
-    result = smallfile_settle (path);
+    result = smallfile_sync_folder (path);
   free (name);
   return result;
 }

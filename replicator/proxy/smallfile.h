@@ -23,6 +23,6 @@ int smallfile_replace (const char *path, const char *text, size_t length);
  * Call this before the first smallfile_replace, if PATH exists.  Returns 0, or
  * -1 with errno.
  */
-int smallfile_settle (const char *path);
+int smallfile_sync_folder (const char *path);
 
 #endif /* DUET_SMALLFILE_H */

@@ -18,14 +18,14 @@
 #include "internal.h"
 #include "search.h"
 
-enum { FIRST = PROXY_REQUESTS_MAX + PROXY_AGAIN_MAX };
+enum { FIRST = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX };
 
 static void on_found (struct search *search);
 
 /* ----------------------------------------------------------------- search */
 
 static void
-look (struct proxy_snapshot *snapshot)
+begin_search (struct proxy_snapshot *snapshot)
 {
   struct proxy *proxy = snapshot->proxy;
   struct search wanted = {
@@ -43,7 +43,7 @@ look (struct proxy_snapshot *snapshot)
 
 /* Reports to the client that the snapshot was found, or an error. */
 static void
-tell (struct proxy_snapshot *snapshot, int error)
+report_result (struct proxy_snapshot *snapshot, int error)
 {
   snapshot->known = true;
   snapshot->done (snapshot, error);
@@ -78,7 +78,7 @@ on_missing (struct proxy_snapshot *snapshot, const struct search *search)
     return;
   memcpy (snapshot->why, search->why, sizeof snapshot->why);
   if (!snapshot->known) {
-    tell (snapshot, ENOENT);
+    report_result (snapshot, ENOENT);
     return;
   }
   proxy_log_locked (snapshot->proxy, PROXY_ERROR,
@@ -97,7 +97,7 @@ on_found (struct search *search)
   if (search->list != NULL) {
     snapshot->list = search->list;
     search->list = NULL;
-    tell (snapshot, 0);
+    report_result (snapshot, 0);
     return;
   }
   if (conn == NULL || conn_watch (conn) == -1) {
@@ -114,7 +114,7 @@ on_found (struct search *search)
   snapshot->info = search->info;
   memcpy (snapshot->description, search->description,
           sizeof snapshot->description);
-  tell (snapshot, 0);
+  report_result (snapshot, 0);
 }
 
 /* --------------------------------------------------------------- requests */
@@ -217,11 +217,11 @@ snapshot_lost (struct proxy_snapshot *snapshot, const char *why)
 {
   struct proxy *proxy = snapshot->proxy;
 
-  proxy_log_locked (proxy, PROXY_NEWS, "%s at %s is lost: %s", snapshot->name,
+  proxy_log_locked (proxy, PROXY_NOTICE, "%s at %s is lost: %s", snapshot->name,
                     proxy->nodes[snapshot->node].uri, why);
   disconnect (snapshot);
   if (snapshot->search == NULL)
-    look (snapshot);
+    begin_search (snapshot);
 }
 
 static void
@@ -237,9 +237,9 @@ tick (struct proxy_snapshot *snapshot, uint64_t now_ms)
                           PROXY_PROBE_S * 1000);
   else if (snapshot->search == NULL && is_needed &&
            now_ms >= snapshot->search_ms)
-    look (snapshot);
+    begin_search (snapshot);
   if (!snapshot->known && now_ms >= snapshot->end_ms)
-    tell (snapshot, EIO);
+    report_result (snapshot, EIO);
 }
 
 void
@@ -274,7 +274,7 @@ snapshots_end (struct proxy *proxy)
     next = TAILQ_NEXT (snapshot, next);
     stop (snapshot);
     if (!snapshot->known)
-      tell (snapshot, ESHUTDOWN);
+      report_result (snapshot, ESHUTDOWN);
   }
 }
 
@@ -289,7 +289,7 @@ proxy_open_snapshot (struct proxy *proxy, struct proxy_snapshot *snapshot)
   TAILQ_INIT (&snapshot->requests);
   TAILQ_INSERT_TAIL (&proxy->snapshots, snapshot, next);
   if (!proxy->stopping)
-    look (snapshot);
+    begin_search (snapshot);
 }
 
 void

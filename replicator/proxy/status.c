@@ -26,9 +26,9 @@ static void
 fill_requests (struct proxy *proxy, struct proxy_status *status)
 {
   for (unsigned i = 0; i < UPSTREAM_KINDS; i++) {
-    latency_read (&proxy->figures[i].latency, &status->requests[i].latency);
-    status->requests[i].bytes = atomic_load (&proxy->figures[i].bytes);
-    status->requests[i].errors = atomic_load (&proxy->figures[i].errors);
+    latency_read (&proxy->stats[i].latency, &status->requests[i].latency);
+    status->requests[i].bytes = atomic_load (&proxy->stats[i].bytes);
+    status->requests[i].errors = atomic_load (&proxy->stats[i].errors);
   }
 }
 

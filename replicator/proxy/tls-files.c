@@ -77,7 +77,7 @@ load_certificates (gnutls_certificate_credentials_t certificate,
 static bool
 find_folder (char folder[FOLDER])
 {
-  static const char *const places[] = { ".pki", ".config/pki" };
+  static const char *const folders[] = { ".pki", ".config/pki" };
   const char *home = getenv ("HOME");
   char ca[PATH];
 
@@ -85,7 +85,7 @@ find_folder (char folder[FOLDER])
   if (geteuid () == 0 || home == NULL)
     return access ("/etc/pki/libnbd/ca-cert.pem", R_OK) == 0;
   for (size_t i = 0; i < 2; i++) {
-    snprintf (folder, FOLDER, "%s/%s/libnbd", home, places[i]);
+    snprintf (folder, FOLDER, "%s/%s/libnbd", home, folders[i]);
     snprintf (ca, sizeof ca, "%s/ca-cert.pem", folder);
     if (access (ca, R_OK) == 0)
       return true;

@@ -149,7 +149,7 @@ turnfile_load (const char *state_path, uint64_t client, struct turns *turns)
     return -1;
   length = smallfile_read (path, text, sizeof text);
   if (length != -1)
-    smallfile_settle (path);
+    smallfile_sync_folder (path);
   free (path);
   if (length == -1)
     return errno == ENOENT ? 0 : -1;

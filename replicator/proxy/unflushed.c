@@ -39,14 +39,14 @@ unflushed_init (struct proxy *proxy)
   uint32_t i;
 
   proxy->unflushed = unflushed_new (UNFLUSHED_WRITES, UNFLUSHED_BYTES);
-  proxy->again_ms = UINT64_MAX;
+  proxy->resend_ms = UINT64_MAX;
   proxy->unflushed_flush = (struct proxy_request){
     .call.kind = UPSTREAM_FLUSH,
     .own = true,
     .done = on_flushed,
   };
-  for (i = 0; i < PROXY_AGAIN_MAX; i++)
-    proxy->again[i].proxy = proxy;
+  for (i = 0; i < PROXY_RESEND_MAX; i++)
+    proxy->resend[i].proxy = proxy;
   return proxy->unflushed != NULL;
 }
 
@@ -197,7 +197,7 @@ unflushed_adopted_locked (struct proxy *proxy)
     node->cached;
   unflushed_session (proxy->unflushed, proxy->by_flush ? node->boot : 0);
   if (!unflushed_all_sent (proxy->unflushed))
-    proxy_log_locked (proxy, PROXY_NEWS,
+    proxy_log_locked (proxy, PROXY_NOTICE,
                       "%lu writes that were answered and not flushed are sent "
                       "again",
                       (unsigned long) unflushed_count (proxy->unflushed));
@@ -208,19 +208,19 @@ unflushed_abandoned_locked (struct proxy *proxy)
 {
   uint32_t i;
 
-  for (i = 0; i < PROXY_AGAIN_MAX; i++)
-    proxy->again[i].data = NULL;
-  proxy->again_out = 0;
-  proxy->again_ms = UINT64_MAX;
+  for (i = 0; i < PROXY_RESEND_MAX; i++)
+    proxy->resend[i].data = NULL;
+  proxy->resends_inflight = 0;
+  proxy->resend_ms = UINT64_MAX;
   unflushed_lost (proxy->unflushed);
 }
 
 static void
-on_again (struct sending *sending, int error)
+on_resent (struct sending *sending, int error)
 {
-  struct again *again = (struct again *) ((char *) sending -
-                                          offsetof (struct again, sending));
-  struct proxy *proxy = again->proxy;
+  struct resend *resend = (struct resend *) ((char *) sending -
+                                             offsetof (struct resend, sending));
+  struct proxy *proxy = resend->proxy;
 
   request_note_generation (proxy);
   if (error != 0 && proxy->flush_error == 0) {
@@ -230,10 +230,11 @@ on_again (struct sending *sending, int error)
                       "%s; the next flush fails",
                       strerror (error));
   }
-  again->data = NULL;
-  unflushed_answered (proxy->unflushed, again->number);
-  proxy->again_out--;
-  proxy->again_ms = proxy->again_out > 0 ? proxy->now_us / 1000 : UINT64_MAX;
+  resend->data = NULL;
+  unflushed_answered (proxy->unflushed, resend->number);
+  proxy->resends_inflight--;
+  proxy->resend_ms = proxy->resends_inflight > 0 ? proxy->now_us / 1000
+                                                 : UINT64_MAX;
   if (unflushed_all_sent (proxy->unflushed))
     proxy->may_send = true;
 }
@@ -241,21 +242,21 @@ on_again (struct sending *sending, int error)
 static void
 send_again (struct proxy *proxy, uint64_t number)
 {
-  struct again *again = proxy->again;
+  struct resend *resend = proxy->resend;
 
-  while (again->data != NULL)
-    again++;
-  again->data = unflushed_write (proxy->unflushed, number).data;
-  again->number = number;
-  again->sending.call = again->data->call;
-  again->sending.conn = NULL;
-  again->sending.answered = on_again;
+  while (resend->data != NULL)
+    resend++;
+  resend->data = unflushed_write (proxy->unflushed, number).data;
+  resend->number = number;
+  resend->sending.call = resend->data->call;
+  resend->sending.conn = NULL;
+  resend->sending.answered = on_resent;
   unflushed_sent (proxy->unflushed, number);
-  proxy->again_out++;
-  proxy->again_ms = proxy->now_us / 1000;
-  conn_send (proxy->conns[0], &again->sending,
-             ++proxy->again_sent << PROXY_COOKIE_BITS |
-               (uint64_t) (PROXY_REQUESTS_MAX + (again - proxy->again)));
+  proxy->resends_inflight++;
+  proxy->resend_ms = proxy->now_us / 1000;
+  conn_send (proxy->conns[0], &resend->sending,
+             ++proxy->resends_total << PROXY_COOKIE_BITS |
+               (uint64_t) (PROXY_REQUESTS_MAX + (resend - proxy->resend)));
 }
 
 /* ------------------------------------------------------------ own flushes */
@@ -276,7 +277,7 @@ unflushed_step (struct proxy *proxy)
   uint64_t now_ms = proxy->now_us / 1000, number;
 
   while (proxy->live && proxy->conn_count > 0 &&
-         proxy->again_out < PROXY_AGAIN_MAX &&
+         proxy->resends_inflight < PROXY_RESEND_MAX &&
          unflushed_next (proxy->unflushed, &number))
     send_again (proxy, number);
   if (unflushed_count (proxy->unflushed) > 0 && !proxy->stopping &&
@@ -287,9 +288,14 @@ unflushed_step (struct proxy *proxy)
     proxy_begin (proxy, &proxy->unflushed_flush);
 }
 
-bool
-proxy_is_flushed (struct proxy *proxy)
+void
+proxy_flush_soon (struct proxy *proxy)
 {
   proxy->next_flush_ms = 0;
+}
+
+bool
+proxy_is_flushed (const struct proxy *proxy)
+{
   return unflushed_count (proxy->unflushed) == 0;
 }

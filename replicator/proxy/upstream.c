@@ -35,8 +35,8 @@ fail (struct opening *opening, const char *format, ...)
   if (opening->message[0] == '\0')
     vsnprintf (opening->message, sizeof opening->message, format, arguments);
   va_end (arguments);
-  opening->stage = opening->stage > UPSTREAM_GREETED ? UPSTREAM_REFUSED
-                                                     : UPSTREAM_UNREACHABLE;
+  opening->stage = opening->stage > UPSTREAM_NEGOTIATING ? UPSTREAM_REFUSED
+                                                         : UPSTREAM_UNREACHABLE;
 }
 
 /* Ends the opening because the connection has ended.  WHY is NULL if the node
@@ -112,7 +112,7 @@ secure_step (struct opening *opening)
   const char *why;
 
   switch (channel_handshake (&opening->channel, &why)) {
-  case CHANNEL_READY: opening->stage = UPSTREAM_GREETED; break;
+  case CHANNEL_READY: opening->stage = UPSTREAM_NEGOTIATING; break;
   case CHANNEL_PART: break;
   case CHANNEL_OVER:
     fail (opening, "%s",
@@ -155,7 +155,7 @@ answer_greeting (struct opening *opening)
   send_bytes (opening, bytes, length);
   if (opening->stage == UPSTREAM_GREETING)
     opening->stage = opening->uri->has_tls ? UPSTREAM_STARTTLS
-                                           : UPSTREAM_GREETED;
+                                           : UPSTREAM_NEGOTIATING;
 }
 
 /* Parses the received data. */
@@ -232,7 +232,8 @@ receive_step (struct opening *opening)
 static bool
 is_moving (const struct opening *opening)
 {
-  return opening->stage < UPSTREAM_READY && opening->stage != UPSTREAM_GREETED;
+  return opening->stage < UPSTREAM_READY &&
+    opening->stage != UPSTREAM_NEGOTIATING;
 }
 
 static void
@@ -267,7 +268,7 @@ upstream_go (struct opening *opening, const char *name)
 {
   uint8_t bytes[NBD_HANDSHAKE_SENT_MAX];
 
-  assert (opening->stage == UPSTREAM_GREETED);
+  assert (opening->stage == UPSTREAM_NEGOTIATING);
   opening->stage = UPSTREAM_OPENING;
   send_bytes (opening, bytes,
               nbd_handshake_go (&opening->handshake, name, bytes));
@@ -438,10 +439,10 @@ upstream_drop (struct opening *opening)
     return;
   if (opening->stage == UPSTREAM_READY &&
       opening->handshake.option == NBD_OPT_GO) {
-    nbd_client_request (bytes, NBD_CMD_DISC, 0, 0, 0, 0);
+    nbd_client_disconnect (bytes);
     send_bytes (opening, bytes, NBD_REQUEST_BYTES);
   }
-  else if (opening->stage == UPSTREAM_GREETED ||
+  else if (opening->stage == UPSTREAM_NEGOTIATING ||
            opening->stage == UPSTREAM_READY ||
            opening->stage == UPSTREAM_REFUSED)
     send_bytes (

@@ -50,13 +50,13 @@ struct export_info {
 
 enum upstream_stage {
   UPSTREAM_CONNECTING,
-  UPSTREAM_GREETING, /* waits for the first bytes of the server */
-  UPSTREAM_STARTTLS, /* has requested TLS */
-  UPSTREAM_SECURING, /* TLS handshake in progress */
-  UPSTREAM_GREETED,  /* waits for upstream_go */
-  UPSTREAM_OPENING,  /* waits for the node's decision */
-  UPSTREAM_READY,    /* requests can be sent */
-  UPSTREAM_REFUSED,  /* the node has refused the export */
+  UPSTREAM_GREETING,    /* waits for the first bytes of the server */
+  UPSTREAM_STARTTLS,    /* has requested TLS */
+  UPSTREAM_SECURING,    /* TLS handshake in progress */
+  UPSTREAM_NEGOTIATING, /* waits for upstream_go */
+  UPSTREAM_OPENING,     /* waits for the node's decision */
+  UPSTREAM_READY,       /* requests can be sent */
+  UPSTREAM_REFUSED,     /* the node has refused the export */
   UPSTREAM_UNREACHABLE,
 };
 

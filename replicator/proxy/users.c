@@ -20,7 +20,7 @@ static void
 save_if_due (struct proxy *proxy)
 {
   if (turns_is_due (&proxy->turns))
-    sem_post (&proxy->clerk_wake);
+    sem_post (&proxy->writer_wake);
 }
 
 /* ----------------------------------------------------------------- users */
@@ -51,7 +51,7 @@ proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
 {
   if (user->counted && --proxy->users == 0) {
     proxy->idle_ms = proxy->now_us / 1000;
-    proxy->told_bytes = 0;
+    proxy->advertised_bytes = 0;
   }
   user->counted = false;
   if (user->program == NULL)
@@ -122,7 +122,7 @@ users_are_none (const struct proxy *proxy)
  * create a generation.
  */
 static bool
-is_mistaken (const struct proxy *proxy)
+is_idle_flag_stale (const struct proxy *proxy)
 {
   const struct session *session = &proxy->session;
 
@@ -134,9 +134,9 @@ is_mistaken (const struct proxy *proxy)
 }
 
 bool
-users_are_untold (const struct proxy *proxy)
+users_are_unreported (const struct proxy *proxy)
 {
-  return proxy->users > 0 && (proxy->renaming || is_mistaken (proxy));
+  return proxy->users > 0 && (proxy->renaming || is_idle_flag_stale (proxy));
 }
 
 /* -------------------------------------------------------------- sessions */
@@ -175,7 +175,7 @@ log_fenced (struct proxy *proxy)
     return;
   if (localtime_r (&time, &parts) != NULL)
     strftime (since, sizeof since, "%F %T", &parts);
-  proxy_log_locked (proxy, PROXY_NEWS,
+  proxy_log_locked (proxy, PROXY_NOTICE,
                     "%s has used the volume since %s: requests of %s fail "
                     "until these programs open the volume again",
                     proxy->holder.host[0] != '\0' ? proxy->holder.host
@@ -212,7 +212,7 @@ users_step (struct proxy *proxy)
 {
   if (proxy->live && proxy->session.version != proxy->turns.version)
     renew (proxy);
-  if (is_mistaken (proxy)) {
+  if (is_idle_flag_stale (proxy)) {
     proxy->renaming = true;
     renew (proxy);
   }

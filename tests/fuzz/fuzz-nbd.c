@@ -72,10 +72,11 @@ try_client (const uint8_t *bytes, size_t size, unsigned how)
     if (server.phase == NBD_SERVING)
       try_request (&server, &message, &export);
     else {
-      next = nbd_server_answer (
-        &server, &message, bytes,
-        nbd_server_needs_export (&server, &message) ? &export : NULL, &list,
-        answer, &length);
+      struct nbd_query query = { &message, bytes, NULL, &list };
+
+      if (nbd_server_needs_export (&server, &message))
+        query.export = &export;
+      next = nbd_server_answer (&server, &query, answer, &length);
       assert (length <= sizeof answer);
       if (next == NBD_START_TLS)
         server.secure = true;

@@ -241,9 +241,14 @@ send_request (size_t i)
   uint8_t bytes[NBD_REQUEST_BYTES + BLOCK];
   size_t length = NBD_REQUEST_BYTES + (requests[i].is_write ? BLOCK : 0);
 
-  nbd_client_request (bytes,
-                      requests[i].is_write ? NBD_CMD_WRITE : NBD_CMD_READ, 0, i,
-                      (uint64_t) requests[i].block * BLOCK, BLOCK);
+  nbd_client_request (
+    bytes,
+    &(struct nbd_request_header){
+      .command = requests[i].is_write ? NBD_CMD_WRITE : NBD_CMD_READ,
+      .cookie = i,
+      .offset = (uint64_t) requests[i].block * BLOCK,
+      .length = BLOCK,
+    });
   memset (bytes + NBD_REQUEST_BYTES, requests[i].letter, BLOCK);
   if (send (connection, bytes, length, MSG_NOSIGNAL) != (ssize_t) length)
     lose_connection ();
@@ -340,7 +345,7 @@ take_command (const char *line)
       remove_value (index, "backend");
       remove_value (index, "pid");
     }
-    nbd_client_request (goodbye, NBD_CMD_DISC, 0, 0, 0, 0);
+    nbd_client_disconnect (goodbye);
     if (send (connection, goodbye, sizeof goodbye, MSG_NOSIGNAL) == -1)
       warn ("goodbye");
     shutdown (connection, SHUT_RDWR);

@@ -48,8 +48,9 @@ ask (uint32_t option, const void *data, uint32_t data_length)
   ck_assert_int_eq (
     nbd_server_parse (&server, bytes, (size_t) (at - bytes), &message),
     NBD_WHOLE);
-  return nbd_server_answer (&server, &message, bytes, &export, &list, answer,
-                            &length);
+  return nbd_server_answer (
+    &server, &(struct nbd_query){ &message, bytes, &export, &list }, answer,
+    &length);
 }
 
 /* The type of the reply that begins at *AT of the answer, which moves on. */
@@ -87,10 +88,12 @@ START_TEST (old_client)
   static const uint8_t flags[4] = { 0 };
   struct nbd_message message;
 
-  server.phase = NBD_GREETED;
+  server.phase = NBD_CLIENT_FLAGS;
   ck_assert_int_eq (nbd_server_parse (&server, flags, sizeof flags, &message),
                     NBD_WHOLE);
-  nbd_server_answer (&server, &message, flags, NULL, NULL, answer, &length);
+  nbd_server_answer (&server,
+                     &(struct nbd_query){ &message, flags, NULL, NULL }, answer,
+                     &length);
   ck_assert_uint_eq (length, 0);
   ck_assert_int_eq (ask (NBD_OPT_EXPORT_NAME, "x", 1), NBD_GO_ON);
   ck_assert_int_eq (server.phase, NBD_SERVING);
@@ -217,7 +220,9 @@ negotiate (struct nbd_handshake *handshake, const uint8_t *sent,
     ck_assert_int_eq (progress, NBD_HANDSHAKE_NEXT);
     ck_assert_int_eq (nbd_server_parse (&server, sent, sent_length, &message),
                       NBD_WHOLE);
-    nbd_server_answer (&server, &message, sent, &export, NULL, answer, &length);
+    nbd_server_answer (&server,
+                       &(struct nbd_query){ &message, sent, &export, NULL },
+                       answer, &length);
     for (size_t at = 0; at < length; at += size) {
       size_t whole = 20 + nbd_get (answer + at + 16, 4);
 
@@ -396,7 +401,14 @@ START_TEST (requests_and_replies_as_the_protocol_has_them)
   size_t size;
 
   server.phase = NBD_SERVING;
-  nbd_client_request (bytes, NBD_CMD_WRITE, NBD_CMD_FLAG_FUA, 7, 4096, 3);
+  nbd_client_request (bytes,
+                      &(struct nbd_request_header){
+                        .command = NBD_CMD_WRITE,
+                        .flags = NBD_CMD_FLAG_FUA,
+                        .cookie = 7,
+                        .offset = 4096,
+                        .length = 3,
+                      });
   ck_assert_int_eq (
     nbd_server_parse (&server, bytes, NBD_REQUEST_BYTES, &request), NBD_PART);
   ck_assert_uint_eq (request.size, sizeof bytes);
@@ -421,7 +433,12 @@ START_TEST (requests_and_replies_as_the_protocol_has_them)
   ck_assert_int_eq (
     nbd_server_parse (&server, (const uint8_t *) "GET /", 5, &request),
     NBD_BROKEN);
-  nbd_client_request (bytes, NBD_CMD_WRITE, 0, 7, 0, UINT32_MAX);
+  nbd_client_request (bytes,
+                      &(struct nbd_request_header){
+                        .command = NBD_CMD_WRITE,
+                        .cookie = 7,
+                        .length = UINT32_MAX,
+                      });
   ck_assert_int_eq (nbd_server_parse (&server, bytes, sizeof bytes, &request),
                     NBD_BROKEN);
 }

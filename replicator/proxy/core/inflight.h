@@ -81,4 +81,4 @@ uint32_t inflight_count (const struct inflight *table);
 /* Checks all invariants, and aborts if one is broken. */
 void inflight_check (const struct inflight *table);
 
-#endif /* DUET_UNANSWERED_H */
+#endif /* DUET_INFLIGHT_H */

@@ -8,15 +8,22 @@
 #include "nbd-client.h"
 
 void
-nbd_client_request (uint8_t *at, enum nbd_command command, uint32_t flags,
-                    uint64_t cookie, uint64_t offset, uint32_t length)
+nbd_client_request (uint8_t *at, const struct nbd_request_header *request)
 {
   at = nbd_put (at, NBD_REQUEST_MAGIC, 4);
-  at = nbd_put (at, flags, 2);
-  at = nbd_put (at, command, 2);
-  at = nbd_put (at, cookie, 8);
-  at = nbd_put (at, offset, 8);
-  nbd_put (at, length, 4);
+  at = nbd_put (at, request->flags, 2);
+  at = nbd_put (at, request->command, 2);
+  at = nbd_put (at, request->cookie, 8);
+  at = nbd_put (at, request->offset, 8);
+  nbd_put (at, request->length, 4);
+}
+
+void
+nbd_client_disconnect (uint8_t *at)
+{
+  const struct nbd_request_header request = { .command = NBD_CMD_DISC };
+
+  nbd_client_request (at, &request);
 }
 
 int

@@ -12,9 +12,16 @@
 
 #include "nbd-protocol.h"
 
-/* Writes a request to AT, which has room for NBD_REQUEST_BYTES. */
-void nbd_client_request (uint8_t *at, enum nbd_command command, uint32_t flags,
-                         uint64_t cookie, uint64_t offset, uint32_t length);
+struct nbd_request_header {
+  enum nbd_command command;
+  uint32_t flags; /* NBD_CMD_FLAG_* */
+  uint64_t cookie, offset;
+  uint32_t length;
+};
+
+/* Write REQUEST, or NBD_CMD_DISC, to AT, which has NBD_REQUEST_BYTES. */
+void nbd_client_request (uint8_t *at, const struct nbd_request_header *request);
+void nbd_client_disconnect (uint8_t *at);
 
 /* The header of a simple reply, or of a chunk of a structured reply. */
 struct nbd_reply {

@@ -66,7 +66,7 @@ nbd_server_parse (const struct nbd_server *server, const uint8_t *bytes,
 {
   memset (message, 0, sizeof *message);
   switch (server->phase) {
-  case NBD_GREETED:
+  case NBD_CLIENT_FLAGS:
     message->header = message->size = 4;
     if (count < 4)
       return NBD_PART;
@@ -333,10 +333,12 @@ put_list (struct answer *answer, const struct nbd_list *snapshots)
 }
 
 static enum nbd_next
-answer_option (struct nbd_server *server, const struct nbd_message *message,
-               const uint8_t *data, const struct nbd_export *export,
-               const struct nbd_list *snapshots, struct answer *answer)
+answer_option (struct nbd_server *server, const struct nbd_query *query,
+               struct answer *answer)
 {
+  const struct nbd_message *message = query->message;
+  const struct nbd_export *export = query->export;
+  const uint8_t *data = query->bytes + message->header;
   uint32_t length = message->length;
   bool good = true;
 
@@ -375,7 +377,7 @@ answer_option (struct nbd_server *server, const struct nbd_message *message,
   case NBD_OPT_LIST:
     good = length == 0;
     if (good)
-      put_list (answer, snapshots);
+      put_list (answer, query->snapshots);
     break;
   case NBD_OPT_INFO:
   case NBD_OPT_GO:
@@ -405,39 +407,37 @@ answer_option (struct nbd_server *server, const struct nbd_message *message,
 }
 
 enum nbd_next
-nbd_server_answer (struct nbd_server *server, const struct nbd_message *message,
-                   const uint8_t *bytes, const struct nbd_export *export,
-                   const struct nbd_list *snapshots, uint8_t *start,
-                   size_t *length)
+nbd_server_answer (struct nbd_server *server, const struct nbd_query *query,
+                   uint8_t *start, size_t *length)
 {
+  const struct nbd_message *message = query->message;
   struct answer answer = { message->option, start, start };
   enum nbd_next next = NBD_GO_ON;
 
   assert (server->phase != NBD_SERVING);
-  assert (export != NULL || !nbd_server_needs_export (server, message));
-  if (server->phase == NBD_GREETED) {
+  assert (query->export != NULL || !nbd_server_needs_export (server, message));
+  if (server->phase == NBD_CLIENT_FLAGS) {
     server->no_zeroes = (message->length & NBD_FLAG_NO_ZEROES) != 0;
     server->phase = NBD_OPTIONS;
   }
   else
-    next = answer_option (server, message, bytes + message->header, export,
-                          snapshots, &answer);
+    next = answer_option (server, query, &answer);
   *length = (size_t) (answer.end - start);
   return next;
 }
 
 bool
 nbd_server_opens (const struct nbd_server *server,
-                  const struct nbd_message *message, const uint8_t *bytes,
-                  const char *prefix, char *rest, size_t size)
+                  const struct nbd_query *query, const char *prefix, char *rest,
+                  size_t size)
 {
   size_t length, begin = strlen (prefix);
   const uint8_t *name;
 
   if (server->phase != NBD_OPTIONS || is_locked (server) ||
-      message->option != NBD_OPT_GO)
+      query->message->option != NBD_OPT_GO)
     return false;
-  name = export_name (message, bytes, &length);
+  name = export_name (query->message, query->bytes, &length);
   if (name == NULL || length < begin || memcmp (name, prefix, begin) != 0)
     return false;
   length -= begin;

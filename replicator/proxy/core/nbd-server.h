@@ -3,7 +3,7 @@
  * nbd-server.h: NBD of a server: parses the messages of a client, answers its
  * options and returns its requests.
  *
- *   NBD_GREETED --flags--> NBD_OPTIONS --GO, EXPORT_NAME--> NBD_SERVING
+ *   NBD_CLIENT_FLAGS --flags--> NBD_OPTIONS --GO, EXPORT_NAME--> NBD_SERVING
  *
  * Makes no system call and allocates no memory.  A client may send any bytes.
  * If they are invalid, the result is NBD_BROKEN, and the connection cannot be
@@ -41,7 +41,7 @@ struct nbd_export {
 
 enum nbd_tls { NBD_TLS_OFF, NBD_TLS_ON, NBD_TLS_REQUIRE };
 
-enum nbd_phase { NBD_GREETED, NBD_OPTIONS, NBD_SERVING };
+enum nbd_phase { NBD_CLIENT_FLAGS, NBD_OPTIONS, NBD_SERVING };
 
 struct nbd_server {
   enum nbd_phase phase;
@@ -97,25 +97,28 @@ enum nbd_next {
   NBD_HANG_UP,   /* close the connection after the answer was sent */
 };
 
-/* In the phases GREETED and OPTIONS: answers the complete MESSAGE at BYTES.
- * ANSWER has room for NBD_ANSWER_MAX; send *LENGTH bytes of it.  EXPORT may be
- * NULL if nbd_server_needs_export is false.  SNAPSHOTS has the exports of the
- * nodes, or is NULL.
+/* A complete message of the handshake, and what its answer may contain. */
+struct nbd_query {
+  const struct nbd_message *message;
+  const uint8_t *bytes; /* the message as it was received */
+  /* May be NULL if nbd_server_needs_export is false. */
+  const struct nbd_export *export;
+  const struct nbd_list *snapshots; /* the exports of the nodes, or NULL */
+};
+
+/* Answers QUERY, before the phase SERVING.  ANSWER has room for NBD_ANSWER_MAX;
+ * send *LENGTH bytes of it.
  */
 enum nbd_next nbd_server_answer (struct nbd_server *server,
-                                 const struct nbd_message *message,
-                                 const uint8_t *bytes,
-                                 const struct nbd_export *export,
-                                 const struct nbd_list *snapshots,
-                                 uint8_t *answer, size_t *length);
+                                 const struct nbd_query *query, uint8_t *answer,
+                                 size_t *length);
 
-/* Phase OPTIONS: does MESSAGE open an export whose name begins with PREFIX?
- * The rest of its name is written to REST, of SIZE bytes, and cut if it is
- * longer.
+/* Is QUERY an NBD_OPT_GO for an export whose name begins with PREFIX?  If so,
+ * REST gets the rest of the name, cut to fit SIZE bytes.
  */
 bool nbd_server_opens (const struct nbd_server *server,
-                       const struct nbd_message *message, const uint8_t *bytes,
-                       const char *prefix, char *rest, size_t size);
+                       const struct nbd_query *query, const char *prefix,
+                       char *rest, size_t size);
 /* In the phase OPTIONS: does MESSAGE request information about the export NAME?
  */
 bool nbd_server_informs (const struct nbd_server *server,

@@ -65,8 +65,9 @@ stall_ms (const struct route *route)
   uint64_t timeout_ms = route->config.timeout_ms;
 
   if (route->fresh)
-    return timeout_ms << route->patience;
-  return at_least_1 (timeout_ms >> (ROUTE_CAUTION_MAX - route->caution));
+    return timeout_ms << route->answer_backoff;
+  return at_least_1 (timeout_ms >>
+                     (ROUTE_PROBE_BACKOFF_MAX - route->probe_backoff));
 }
 
 static uint64_t
@@ -194,7 +195,7 @@ on_accepted (struct route *route, uint64_t now_ms, struct route_step *step)
   step->abandon = route->live;
   step->adopt = true;
   route->live = true;
-  route->caution = 0;
+  route->probe_backoff = 0;
   route->node = route->ask_node;
   route->ask = ROUTE_ASK_NONE;
   forget (route, now_ms);
@@ -249,15 +250,15 @@ on_event (struct route *route, const struct route_event *event,
  * again.
  */
 static void
-calm_down (struct route *route, uint64_t now_ms)
+end_probing (struct route *route, uint64_t now_ms)
 {
   if (route->failed_rounds > 0 || route->in_round) {
-    if (route->caution < ROUTE_CAUTION_MAX)
-      route->caution++;
-    route->alarm_ms = now_ms;
+    if (route->probe_backoff < ROUTE_PROBE_BACKOFF_MAX)
+      route->probe_backoff++;
+    route->false_alarm_ms = now_ms;
   }
-  else if (now_ms - route->alarm_ms >= ROUTE_CALM_MS)
-    route->caution = 0;
+  else if (now_ms - route->false_alarm_ms >= ROUTE_BACKOFF_RESET_MS)
+    route->probe_backoff = 0;
   forget (route, now_ms);
 }
 
@@ -289,12 +290,12 @@ go_on (struct route *route, const struct route_event *event,
   uint64_t now_ms = event->now_ms;
 
   if (route->live && !is_stalled (route, now_ms, event->sent_ms)) {
-    calm_down (route, now_ms);
+    end_probing (route, now_ms);
     return;
   }
   if (route->live && event->fresh && route->config.nodes > 1) {
-    if (route->patience < ROUTE_PATIENCE_MAX)
-      route->patience++;
+    if (route->answer_backoff < ROUTE_ANSWER_BACKOFF_MAX)
+      route->answer_backoff++;
     on_lost (route, ROUTE_LOST_TIMEOUT, now_ms, step);
   }
   if (!route->in_round) {
@@ -328,7 +329,7 @@ route_step (struct route *route, const struct route_event *event)
 
   route->fresh = event->fresh;
   if (route->live && !event->fresh)
-    route->patience = 0;
+    route->answer_backoff = 0;
   on_event (route, event, &step);
   /* Requests that have waited for the old session do not count as late in the
    * new one.

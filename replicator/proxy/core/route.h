@@ -49,13 +49,13 @@ enum {
   /* How often the time until a probe doubles, once for each that was not
    * needed.
    */
-  ROUTE_CAUTION_MAX = 2,
+  ROUTE_PROBE_BACKOFF_MAX = 2,
   /* After this time without an unnecessary probe, the doubling ends. */
-  ROUTE_CALM_MS = 60000,
+  ROUTE_BACKOFF_RESET_MS = 60000,
   /* How often the time limit for a first answer doubles, once for each lost
    * session.
    */
-  ROUTE_PATIENCE_MAX = 6,
+  ROUTE_ANSWER_BACKOFF_MAX = 6,
 };
 
 #define ROUTE_NEVER UINT64_MAX
@@ -130,11 +130,12 @@ struct route {
   uint32_t failed_rounds;
   uint64_t round_at_ms; /* when the next round begins */
   enum route_result last[ROUTE_NODES_MAX];
-  bool fresh;        /* as in the last event */
-  uint32_t patience; /* sessions in a row that were lost without an answer */
-  uint32_t caution;  /* probes that were not needed */
-  uint64_t alarm_ms; /* time of the last unnecessary probe */
-  bool pinged;       /* a ping was sent since the answer is late, at: */
+  bool fresh; /* as in the last event */
+  uint32_t
+    answer_backoff; /* sessions in a row that were lost without an answer */
+  uint32_t probe_backoff;  /* probes that were not needed */
+  uint64_t false_alarm_ms; /* time of the last unnecessary probe */
+  bool pinged;             /* a ping was sent since the answer is late, at: */
   uint64_t ping_ms;
   uint64_t random;
 };

@@ -85,4 +85,4 @@ uint32_t unflushed_count (const struct unflushed *unflushed);
 /* Checks all invariants, and aborts if one is broken. */
 void unflushed_check (const struct unflushed *unflushed);
 
-#endif /* DUET_KEPT_H */
+#endif /* DUET_UNFLUSHED_H */
