@@ -123,7 +123,7 @@ is_client (int fd)
   return listener != NULL && listener->server && !is_listening (fd);
 }
 
-/* -1: there are no more. */
+/* Returns the next descriptor in /proc/self/fd, or -1 at the end. */
 static int
 next_descriptor (DIR *folder)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * connections.c: does what nbdkit does not do for connections: refuses clients
+ * connections.c: connection handling that nbdkit does not have: refuses clients
  * if few descriptors are left, recognizes clients, and ends connections.
  */
 #include "connections.h"
@@ -30,7 +30,7 @@
 enum {
   SILENT_MS = 5000,
   SILENT_CHECK_MS = 1000,
-  /* The shortest request, with the client flags before it. */
+  /* The client flags and the shortest NBD option. */
   REQUEST_BYTES = 20,
   SHUTDOWN_STEP_MS = 10,  /* between two searches for connections to end */
   SHUTDOWN_GRACE_MS = 300 /* for requests in progress */
@@ -38,7 +38,7 @@ enum {
 
 /* ----------------------------------------------------------- new clients */
 
-/* Ends a connection without requests. */
+/* Ends a TCP connection that has sent no option and is silent for SILENT_MS. */
 static void
 end_silent (int fd, int unused)
 {
@@ -52,8 +52,7 @@ end_silent (int fd, int unused)
     shutdown (fd, SHUT_RDWR);
 }
 
-/* Ends all connections without requests.  Only one thread at a time does this.
- */
+/* Calls end_silent for all clients, at most once in SILENT_CHECK_MS. */
 static void
 end_all_silent (void)
 {
@@ -68,8 +67,8 @@ end_all_silent (void)
 
 /* Without this, nbdkit would accept clients until no descriptor is left, and
  * the node could not connect to its peer.  Connections without a request, for
- * example of port scanners, are ended first.  So a proxy whose other node has
- * died is accepted.
+ * example of port scanners, are ended first.  This makes room for a proxy that
+ * fails over to this node.
  */
 int
 connections_preconnect (int readonly)
@@ -148,9 +147,9 @@ connection_enter (atomic_bool *closed)
   current = closed;
 }
 
-/* Only nbdkit_nanosleep can tell this.  If the client has disconnected, each
- * call writes a line to the log.  So it is not called again for this
- * connection.
+/* nbdkit reveals a closed connection only by an error of nbdkit_nanosleep.  If
+ * the client has disconnected, each call writes a line to the log.  So it is
+ * not called again for this connection.
  */
 bool
 connection_check_closed (void)
@@ -205,7 +204,8 @@ pause_ms (unsigned ms)
  * Also ends idle connections when nbdkit shuts down, because nbdkit waits for
  * their end.  Its thread waits in recv, and only a shutdown of the socket wakes
  * it.  First, only receiving is shut down, so that requests in progress are
- * answered.  Later the rest, for clients that do not read their answers.
+ * answered.  Later, sending is shut down too, for clients that do not read
+ * their answers.
  */
 static void *
 watch (void *opaque)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * connections.h: does what nbdkit does not do for connections: ends dead and
- * idle ones, and reserves file descriptors.
+ * connections.h: connection handling that nbdkit does not have: ends dead and
+ * idle connections, and reserves file descriptors.
  */
 #ifndef DUET_CONNECTIONS_H
 #define DUET_CONNECTIONS_H
@@ -14,16 +14,15 @@
 /* nbdkit's .preconnect: refuses a client while few descriptors are left. */
 int connections_preconnect (int readonly);
 
-/* Sets NAME to the client of the connection that is being opened: its address,
- * or its process if it is on this machine; then returns true.  NAME is "" if it
- * is unknown.
+/* Sets NAME to the address or the process of the client that is connecting, or
+ * to "" if that is unknown.  Returns true if the client uses a unix socket.
  */
 bool connection_client (char *name, size_t size);
 /* Returns the process id of that client, or 0 if it is not at a unix socket. */
 int64_t connection_process (void);
 
-/* Sets the connection whose request this thread now processes, by its CLOSED.
- * NULL: none.
+/* Sets the connection that this thread works for.  CLOSED is that connection's
+ * flag for connection_check_closed; NULL: no connection.
  */
 void connection_enter (atomic_bool *closed);
 /* Asks nbdkit, and remembers in CLOSED, whether the client of that connection
@@ -36,8 +35,9 @@ bool connection_check_closed (void);
  * END_REQUESTS.  Call this in .after_fork.  Returns 0, or -1 with errno.
  */
 int connections_start (void (*end_requests) (void));
-/* Stops this.  Call it in .unload.  In .cleanup it would be too early: nbdkit
- * may have just accepted a connection, and then waits for its end.
+/* Stops the thread of connections_start.  Call it in .unload.  In .cleanup it
+ * would be too early: nbdkit may have just accepted a connection, and then
+ * waits for its end.
  */
 void connections_stop (void);
 

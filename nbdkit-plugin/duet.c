@@ -55,9 +55,10 @@ struct handle {
 static void
 duet_load (void)
 {
-  /* Returns memory to the system.  Each thread of nbdkit keeps a buffer for its
-   * largest request.  It is freed with the thread only if malloc has mapped it,
-   * and without a fixed limit, malloc soon maps nothing below 32 MiB.
+  /* Each thread of nbdkit keeps a buffer for its largest request.  When the
+   * thread ends, this memory returns to the system only if malloc has used mmap
+   * for it.  Without a fixed threshold, malloc soon stops using mmap below 32
+   * MiB.
    */
   mallopt (M_MMAP_THRESHOLD, MAPPED_BYTES);
   options_print_help (&node_table, help);

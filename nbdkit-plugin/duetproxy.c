@@ -47,7 +47,7 @@ struct client {
   struct proxy_task leave; /* run when the client has disconnected */
   struct proxy_user user;
   struct export_info info;
-  struct reader *reader; /* of a snapshot; NULL: it has the volume */
+  struct reader *reader; /* the open snapshot; NULL: the volume */
   atomic_bool closed;    /* see connections.h */
 };
 
@@ -74,7 +74,7 @@ duetproxy_config_complete (void)
 
 /* Can nbdkit process several requests of a connection at a time?  nbdkit 1.32.4
  * to 1.33.9 aborts if a client disconnects meanwhile.  Only the versions
- * without this bug export this function.
+ * without this bug export nbdkit_disconnect.
  */
 static bool
 is_parallel_safe (void)
@@ -259,10 +259,10 @@ leave_info (struct proxy_task *task)
 /* A snapshot, or the list of snapshots. */
 struct reader {
   struct proxy_snapshot snapshot;
-  struct wait *wait; /* until it is open */
+  struct wait *wait; /* the waiting thread; NULL after the open */
 };
 
-/* What a thread wants done to it. */
+/* A request to the loop to open or close a reader. */
 struct reader_wait {
   struct wait wait;
   struct reader *reader;
@@ -403,7 +403,7 @@ open_snapshot (const char *name)
 }
 
 /* Ends the connection of a client.  nbdkit does not report whether the client
- * has said goodbye.
+ * has sent NBD_CMD_DISC.
  */
 static void
 leave (struct proxy_task *task)
@@ -542,8 +542,8 @@ duetproxy_can_fua (void *handle)
 {
   struct client *client = handle;
 
-  /* With durability=flush, a write with FUA would make all earlier writes
-   * durable, too.  nbdkit sends a write and a flush instead.
+  /* With durability=flush, FUA must make all earlier writes durable, too.  So
+   * nbdkit sends a flush after the write.
    */
   if (can (handle, UPSTREAM_CAN_FUA) && !client->info.description.cached)
     return NBDKIT_FUA_NATIVE;
@@ -626,8 +626,8 @@ finish (void *handle, const struct upstream_call *what)
   error = wait_for (&call.wait);
   if (error == 0)
     return 0;
-  /* ENOTSUP is a normal answer to a request for fast zeros.  If the client has
-   * lost the volume, this was already logged.
+  /* ENOTSUP is a normal answer to a request for fast zeros.  If the client is
+   * fenced, this was already logged.
    */
   if (!call.request.fenced && !(what->flags & NBD_CMD_FLAG_FAST_ZERO))
     notice_error ("%s of %u bytes at %llu: %s", proxy_kind_name (what->kind),

@@ -62,7 +62,7 @@ node_parameter (struct node_options *options, const char *name,
     : parameters_refuse (&node_table, name, error);
 }
 
-/* ---------------------------------------------------------- all together */
+/* ---------------------------------------------------------- combinations */
 
 /* Each check returns NULL, or a message that says what is wrong. */
 

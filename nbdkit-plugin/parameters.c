@@ -4,7 +4,7 @@
  * of nodes and proxies.
  *
  * nbdkit exits with status 1 after any error.  After an error in VOLUME.conf,
- * the status is another one, so that systemd does not restart the unit
+ * the status is EX_CONFIG, so that systemd does not restart the unit
  * (RestartPreventExitStatus=): the file must be corrected first.
  */
 #include "parameters.h"
@@ -43,7 +43,7 @@ parameters_refuse (const struct option_table *table, const char *name,
   else
     notice_error ("%s: correct it, then start again", path);
   conf_free (conf);
-  /* As nbdkit does after a refused parameter: no thread runs yet. */
+  /* Exiting is safe, because no thread runs yet.  nbdkit does the same. */
   exit (EX_CONFIG);
 }
 
@@ -67,7 +67,7 @@ parameters_names (const char **volume, const char **node, const char **peer)
   conf_free (conf);
 }
 
-/* ----------------------------------------------------------- of a proxy */
+/* ----------------------------------------------------- proxy parameters */
 
 static int
 add_node (struct proxy_options *options, const char *value,

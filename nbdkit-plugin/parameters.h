@@ -8,7 +8,7 @@
 
 #include "conf/table.h"
 
-/* The first function reads one parameter.  The second one is called after the
+/* *_parameter reads one parameter.  *_parameters_complete is called after the
  * last parameter.  It sets the defaults and checks what the table of options
  * (conf/table.c) cannot express.  They return 0, or -1 after an error was
  * reported.  OPTIONS is zero at first; its owner calls options_free.
@@ -21,10 +21,10 @@ int proxy_parameter (struct proxy_options *options, const char *name,
                      const char *value);
 int proxy_parameters_complete (struct proxy_options *options);
 
-/* Reports ERROR, which a restart cannot cure: the value of the parameter NAME
- * is wrong, or, if NAME is NULL, the parameters do not go together.  If they
- * come from VOLUME.conf, reports the line, and ends the process.  Otherwise
- * returns -1.
+/* Reports ERROR, which a restart cannot fix: the value of the parameter NAME is
+ * wrong, or, if NAME is NULL, the parameters do not go together.  If they come
+ * from VOLUME.conf, reports the line, and ends the process.  Otherwise returns
+ * -1.
  */
 int parameters_refuse (const struct option_table *table, const char *name,
                        const char *error);

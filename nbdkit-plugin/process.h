@@ -22,9 +22,13 @@ void process_prepare_threads (void);
  */
 void process_report_ready (void);
 
-/* Are only the descriptors left that are reserved for the server itself? */
+/* Must new clients be refused?  The last descriptors are reserved for the
+ * server.
+ */
 bool process_is_at_client_limit (void);
-/* For a node: are only these and those for proxies left? */
+/* Must a node refuse clients without a proxy?  Their limit is lower, so that
+ * proxies can still fail over to a busy node.
+ */
 bool process_is_at_plain_client_limit (void);
 /* Returns how many descriptors the process may have. */
 uint64_t process_descriptor_limit (void);

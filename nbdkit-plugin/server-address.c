@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * server-address.c: finds the addresses on which nbdkit listens from its
- * sockets.  Finds its TLS options, and its unix socket before it exists, in its
- * command line.
+ * sockets.  The TLS options come from nbdkit's command line.  So does the path
+ * of the unix socket, before that exists.
  */
 #include "server-address.h"
 

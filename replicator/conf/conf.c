@@ -251,7 +251,7 @@ check_together (struct volume_conf *conf, char error[CONF_ERROR])
   return 0;
 }
 
-/* ------------------------------------------------------------- the whole */
+/* ---------------------------------------------------------- entry points */
 
 static int
 take_text (struct volume_conf *conf, char error[CONF_ERROR])

@@ -105,8 +105,8 @@ bool conf_suggest (const char *key, char meant[OPTION_ERROR]);
  * limits.  If this returns false, WHY says what is wrong.
  */
 bool conf_is_well_formed (const struct conf_line *line, char why[OPTION_ERROR]);
-/* Returns the value of LINE in the unit of the manual: "256G" for "256 GB",
- * "1000" for "1s".  PLAIN is memory for the result.
+/* Returns the value of LINE in canonical form: "256G" for "256 GB", "1000" for
+ * "1s".  PLAIN is memory for the result.
  */
 const char *conf_plain_value (const struct conf_line *line,
                               char plain[VALUES_TEXT]);

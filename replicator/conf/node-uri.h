@@ -7,9 +7,10 @@
 
 enum { NODE_URI_ERROR = 1024 };
 
-/* Returns VALUE as a URI: "HOST:PORT" becomes nbd://HOST:PORT.  libnbd can read
- * the keys of tls-psk-file= with any encoding of the file.  The caller frees
- * the result.  Returns NULL with a message in ERROR after an error.
+/* Returns VALUE as a URI: "HOST:PORT" becomes nbd://HOST:PORT.  If the file of
+ * tls-psk-file= needs conversion (textfile.h), the URI names a converted copy.
+ * The caller frees the result.  Returns NULL with a message in ERROR after an
+ * error.
  */
 char *node_uri (const char *value, char error[NODE_URI_ERROR]);
 

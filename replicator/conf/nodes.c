@@ -28,7 +28,8 @@ is_host (const char *text, const char *more)
   return true;
 }
 
-/* Does TEXT have only digits and dots?  Then it is an address and not a name.
+/* Does TEXT have a colon, or only digits and dots?  Then it is an address and
+ * not a name.
  */
 static bool
 has_numbers_only (const char *text)

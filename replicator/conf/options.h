@@ -20,7 +20,7 @@ enum {
   OPTIONS_HELP = 8192, /* size of the help for all options in a table */
 };
 
-/* What users write, and the type of the member in the struct. */
+/* The syntax of a value.  The comments give the type of the struct member. */
 enum option_type {
   TYPE_TEXT,    /* const char *, as for the next three */
   TYPE_PATH,    /* a path, which is made absolute */
@@ -75,12 +75,14 @@ bool option_parse (const struct conf_option *option, const char *value,
                    uint64_t *number, char why[OPTION_ERROR]);
 bool option_is_in_range (const struct conf_option *option, uint64_t number,
                          char why[OPTION_ERROR]);
-/* Returns the text as it is stored.  The caller frees it. */
+/* Returns VALUE with a relative path made absolute, or ":PORT" expanded.  The
+ * caller frees it.
+ */
 char *option_complete_text (const struct conf_option *option, const char *value,
                             char why[OPTION_ERROR]);
 
-/* Returns a valid value for a message.  If the option has words, this is the
- * one that VALUE is similar to.
+/* Returns a valid value for a message.  For TYPE_WORD, this is the choice that
+ * is most similar to VALUE.
  */
 const char *option_example (const struct conf_option *option,
                             const char *value);

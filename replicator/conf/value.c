@@ -57,7 +57,8 @@ option_example (const struct conf_option *option, const char *value)
 
 /* ---------------------------------------------------------------- numbers */
 
-/* Returns the index of VALUE in the words, or their number if it is not there.
+/* Returns the index of VALUE in option->words, or the number of words if VALUE
+ * is not among them.
  */
 static uint64_t
 parse_word (const struct conf_option *option, const char *value)

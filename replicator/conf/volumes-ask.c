@@ -29,16 +29,16 @@ struct query {
   const struct volume *volume;
   int me; /* number of the node that is this machine; -1: none */
   char *control;
-  int fd;     /* -1: nobody is being asked */
+  int fd;     /* -1: not connected */
   int failed; /* errno of the request; 0: no answer yet, or answered */
   char *text;
   size_t length;
   json_t *entry; /* the volume's object in the list; NULL: not yet */
 };
 
-/* -------------------------------------------------------------- telling */
+/* -------------------------------------------------------------- results */
 
-/* Can the node perhaps be asked a little later? */
+/* Has the request failed with a transient error? */
 static bool
 is_busy (const struct query *query)
 {

@@ -50,8 +50,8 @@ enum { VOLUMES_MS = 2000 }; /* time limit for the answers of all nodes */
 
 /* Returns a list with an object for each volume, as `duetctl list --json`
  * prints it.  Asks all nodes at the same time.  If a node does not answer in
- * time, its object says so.  Stops early when STOP is readable; -1: never.
- * Returns NULL if there is no memory.
+ * time, its object reports this as a problem.  Stops early when STOP is
+ * readable; -1: never.  Returns NULL if there is no memory.
  */
 json_t *volumes_json (const struct volumes *volumes, int stop);
 

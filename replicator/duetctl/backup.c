@@ -145,7 +145,7 @@ open_again (struct backup *backup)
 /* ---------------------------------------------------------------- state */
 
 /* Returns how much of this snapshot an earlier run has copied, or 0.  Ignores
- * the files of a release that could leave gaps.
+ * the state files of an older release, whose backups could have gaps.
  */
 static uint64_t
 read_state (const struct backup *backup)
@@ -359,7 +359,7 @@ copy_from (struct backup *backup, uint64_t from)
   return copy_all (backup);
 }
 
-/* -------------------------------------------------------------- the whole */
+/* ----------------------------------------------------------- entry points */
 
 /* Converts "id=" in a description to the label of a file. */
 static void

@@ -143,7 +143,7 @@ int wrong_usage (const struct duetctl_command *command);
  */
 int refuse_command (const char *typed, const char *next);
 
-/* ---------------------------------------------------------- what they run */
+/* ----------------------------------------------------------- the commands */
 
 int run_status (const struct command_line *line);
 int run_events (const struct command_line *line);

@@ -34,7 +34,7 @@ enum {
   CONNECT_MS = 10000, /* limit for two running nodes to connect */
 };
 
-/* ------------------------------------------------------------ what it needs */
+/* ------------------------------------------------------------------- checks */
 
 uint64_t
 creation_size (const struct creation *creation)
@@ -85,7 +85,7 @@ open_image (struct creation *creation)
   return false;
 }
 
-/* -------------------------------------------------------- without the other */
+/* --------------------------------------------------------- without the peer */
 /* Starts the node without a peer, so that it serves at once.  After that,
  * writes the configuration with both nodes.
  */
@@ -105,7 +105,7 @@ start_alone (struct creation *creation)
   return rewrite_conf (creation) ? start_units (name) : EXIT_REFUSED;
 }
 
-/* --------------------------------------------------------------- the other */
+/* ---------------------------------------------------------------- the peer */
 
 static const struct conf_node *
 peer_of (const struct creation *creation)
@@ -196,10 +196,10 @@ show_second_step (const struct creation *creation)
           creation->number, request->keep ? " --keep" : "");
 }
 
-/* -------------------------------------------------------------- a new one */
+/* ----------------------------------------------------------- a new volume */
 
-/* Writes all that is needed to repeat the command.  Call this before the first
- * change.
+/* Writes the record from which the command can be repeated (task.h).  Call this
+ * before the first change.
  */
 static bool
 write_task (const struct creation *creation)
@@ -274,7 +274,9 @@ make (struct creation *creation, bool *away)
     complain ("%s: interrupted; what was made of it is deleted.",
               request->name);
   run_release_signals ();
-  /* If the node ran, it could still connect to the other one. */
+  /* Stop the node first: it could still connect to its peer and get a volume
+   * id.
+   */
   stop_units (request->name);
   known = place_volume_id (NULL, creation->file, id);
   undo_creation (creation, request->keep);
@@ -313,7 +315,7 @@ create_from_scratch (struct creation *creation)
   return status;
 }
 
-/* ---------------------------------------------------- one that was begun */
+/* ------------------------------------------------ an interrupted command */
 
 /* Completes the command on the other node, after one of the nodes has lost its
  * power.
@@ -415,7 +417,7 @@ create_locked (struct creation *creation, const struct found *before)
   return status;
 }
 
-/* -------------------------------------------------------------- the whole */
+/* ----------------------------------------------------------- entry points */
 
 static int
 create (struct creation *creation)

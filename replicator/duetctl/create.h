@@ -25,7 +25,7 @@ struct creation {
   int me;
   long number;
   bool conf_written; /* this command has written the configuration */
-  bool wrapped; /* the data looks like a disk image, but is the disk itself */
+  bool wrapped;      /* the raw data looks like an image file or an archive */
   bool peer_is_away, peer_has_finished;
   bool alone; /* the configuration names only this node, for its first start */
 };
@@ -57,7 +57,7 @@ bool place_check_free (const struct creation *creation);
  */
 void place_clear_leftovers (const struct creation *creation);
 
-/* How a volume was used.  Later values are worth more. */
+/* How a volume was used.  The higher the value, the more a deletion loses. */
 enum place_use {
   PLACE_NEW,       /* no data was ever written */
   PLACE_CONNECTED, /* the nodes were connected, but no client has used it */
@@ -75,7 +75,7 @@ bool place_volume_id (const struct volume_conf *conf, const char *file,
 
 /* The volume of this name on this node. */
 struct found {
-  bool exists, begun; /* an interrupted command has created it */
+  bool exists, begun; /* "begun": an interrupted create has left a record */
   bool keep;          /* its data is older than the interrupted command */
   struct volume_conf *conf;
   enum place_use use;

@@ -150,7 +150,7 @@ is_meant (const struct volume_request *request, const struct volume_conf *conf,
     strstr (request->ids, id) != NULL;
 }
 
-/* Deletes the part of the second node, which the first node has requested. */
+/* Deletes the volume on the second node, at the request of the first one. */
 static int
 delete_second (const struct volume_request *request,
                const struct volume_conf *conf)

@@ -11,7 +11,7 @@
 #include "volumes.h"
 
 /* Start and stop the units of the volume on this node: the node, the proxy, and
- * the socket of the proxy.  The first function returns the exit status.
+ * the socket of the proxy.  start_units returns the exit status.
  */
 int start_units (const char *name);
 void stop_units (const char *name);
@@ -25,8 +25,8 @@ bool delete_data (const char *name, const char *file);
 bool delete_loses_nothing (const char *name, const struct volume_conf *conf,
                            const char *file);
 /* Deletes the units, the configuration and the record of the creation.  Also
- * deletes the data, if WITH_DATA is true or if the data has no value.  Returns
- * the exit status.
+ * deletes the data, if WITH_DATA is true or if delete_loses_nothing is true.
+ * Returns the exit status.
  */
 int delete_here (const char *name, const char *file, bool with_data);
 

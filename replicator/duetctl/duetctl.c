@@ -194,7 +194,7 @@ join_size (int *count, char **words)
   }
 }
 
-/* Is WORD a state or a size, if ARGUMENTS begin with one? */
+/* Do ARGUMENTS begin with STATE or SIZE, and is WORD a valid value for that? */
 static bool
 fits (const char *arguments, const char *word)
 {
@@ -205,9 +205,7 @@ fits (const char *arguments, const char *word)
      values_size (word, &bytes) == NULL);
 }
 
-/* Puts the arguments in order, for example those of "wait disk insync", which
- * can have only one meaning.
- */
+/* Swaps two arguments that are clearly reversed, as in "wait disk insync". */
 static void
 order_words (const char *arguments, int count, char **words)
 {

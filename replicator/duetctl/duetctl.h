@@ -84,7 +84,9 @@ const char *duration_text (uint64_t us, char buffer[SIZE_TEXT]);
 const char *clock_text (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Returns the day and the minute of a time in seconds since 1970. */
 const char *date_text (uint64_t seconds, char buffer[SIZE_TEXT]);
-/* With clients=one: who may write, since when, and who may not any more. */
+/* For clients=one: returns the host that may write, since when, and the host
+ * that is fenced.
+ */
 const char *holder_text (const json_t *holder, char buffer[HOLDER_TEXT]);
 
 /* Returns the control socket of VOLUME's node on this machine.  If VOLUME is

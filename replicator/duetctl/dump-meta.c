@@ -140,9 +140,7 @@ record_json (const struct gen_record *record)
     size_json (record->grow_to));
 }
 
-/* Returns the data by which a disk is recognized, and what cannot be read on
- * it.
- */
+/* Returns the fingerprint of the disk, and the number of unreadable bytes. */
 static json_t *
 disk_json (const uint8_t *slot)
 {

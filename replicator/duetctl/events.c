@@ -15,13 +15,13 @@
 
 enum { POLL_MS = 200, TIME_TEXT = 32 };
 
-/* The last event that was shown: the process of the node, and the number. */
+/* The last event that was shown: the node's boot id, and the event's number. */
 struct seen {
   char boot[32];
   uint64_t number;
 };
 
-/* Returns the local time, or the text itself if it is no time. */
+/* Returns the local time of EVENT, with milliseconds. */
 static const char *
 time_text (const json_t *event, char buffer[TIME_TEXT])
 {

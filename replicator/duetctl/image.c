@@ -249,7 +249,7 @@ ask_qemu (const char *from, const char *format, struct image *image)
   return valid;
 }
 
-/* ------------------------------------------------------------- the whole */
+/* ---------------------------------------------------------- entry points */
 
 bool
 image_open (const char *from, const char *format, struct image *image)

@@ -153,7 +153,7 @@ this_host (const char *name)
                     (json_int_t) (found.f_blocks * found.f_frsize));
 }
 
-/* Returns null if the host cannot be reached or has an older duetctl. */
+/* The sizes are null if the host cannot be reached or has an older duetctl. */
 static json_t *
 other_host (const char *peer_via, const struct conf_node *peer)
 {

@@ -15,7 +15,7 @@
 #include "exportname.h"
 
 enum {
-  ASKED = 1024 * 1024 * 1024, /* bytes for which one request asks */
+  ASKED = 1024 * 1024 * 1024, /* bytes per block status request */
   CONNECT_MS = 5000,
   /* Limit for a node that has just returned to delete old snapshots. */
   RETURN_MS = 5000,
@@ -58,7 +58,8 @@ connect_node (const char *uri)
   char error[NODE_URI_ERROR], *clean = node_uri (uri, error);
   struct nbd_handle *nbd = nbd_create ();
 
-  /* libnbd also reports what is wrong with a key file. */
+  /* If node_uri has failed, libnbd gets the original URI and reports the error.
+   */
   if (nbd != NULL &&
       (nbd_set_opt_mode (nbd, true) == -1 ||
        nbd_set_full_info (nbd, true) == -1 ||
@@ -179,7 +180,7 @@ is_planned (enum plan_kind kind, uint32_t flags)
 
   switch (kind) {
   case PLAN_DATA: return !zero;
-  /* A hole without zeros was not written since the older snapshot. */
+  /* HOLE without ZERO means: not written since the older snapshot. */
   case PLAN_CHANGED: return zero || flags == 0;
   case PLAN_FLAGGED: return flags == 1;
   }

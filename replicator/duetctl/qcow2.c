@@ -65,7 +65,7 @@ qcow2_stays_locked (const char *file)
   return locked;
 }
 
-/* ----------------------------------------------------------------- looking */
+/* ----------------------------------------------------------------- reading */
 
 /* Returns what qemu-img reports about FILE and its backing files, or NULL after
  * a message of qemu-img.
@@ -137,7 +137,7 @@ serve (const char *path, const char *context, const char *const *options)
   return nbd;
 }
 
-/* ---------------------------------------------------------------- making */
+/* --------------------------------------------------------------- writing */
 
 bool
 qcow2_create (const char *file, const char *base, uint64_t size)

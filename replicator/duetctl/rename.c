@@ -45,8 +45,8 @@ move (const char *folder, const char *end, const struct volume_request *request)
   return moved;
 }
 
-/* Renames the data, unless it is in another place because of pair.conf or an
- * editor.
+/* Renames the data and the proxy's files.  If the configuration has file= or
+ * meta=, the data keeps its path.
  */
 static bool
 move_data (const struct volume_request *request, const struct volume_conf *conf)
@@ -104,8 +104,9 @@ check_unused (const struct volume_request *request)
   return clients == 0;
 }
 
-/* Renames the volume on this node.  Returns EXIT_NO_VOLUME if it does not
- * exist. Perhaps it was renamed before this host lost its power.
+/* Renames the volume on this node.  Returns EXIT_NO_VOLUME if the old name does
+ * not exist.  If an interrupted command has renamed it already, starts the
+ * units of the new name.
  */
 static int
 rename_here (const struct volume_request *request)

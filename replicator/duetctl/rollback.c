@@ -207,7 +207,9 @@ send_rollback (const struct rollback *rollback, const char *name, uint64_t size,
                   status);
 }
 
-/* Until the rollback has ended, the volume must have room for both states. */
+/* Until the rollback has ended, the volume has the larger of its present size
+ * and the snapshot's size.
+ */
 static uint64_t
 larger_size (const struct rollback *rollback)
 {
@@ -216,7 +218,7 @@ larger_size (const struct rollback *rollback)
   return size > rollback->size ? size : rollback->size;
 }
 
-/* A client that stays connected needs the size that it knows. */
+/* The volume does not shrink while other clients are connected. */
 static uint64_t
 final_size (const struct rollback *rollback)
 {
@@ -224,7 +226,7 @@ final_size (const struct rollback *rollback)
                                : (uint64_t) nbd_get_size (rollback->from);
 }
 
-/* ------------------------------------------------------------ the safety */
+/* --------------------------------------------------- the safety snapshot */
 
 static bool
 make_safety (struct rollback *rollback, int *status)
@@ -264,7 +266,7 @@ find_safety (struct rollback *rollback, int *status)
   return answer != NULL;
 }
 
-/* Has no client written since that snapshot was created? */
+/* Checks that no client has written since the safety snapshot was created. */
 static bool
 check_unchanged (const struct rollback *rollback, int *status)
 {
@@ -279,7 +281,9 @@ check_unchanged (const struct rollback *rollback, int *status)
   return same;
 }
 
-/* From now on, the nodes serve no other client. */
+/* Creates or finds the safety snapshot, and begins the rollback.  From now on,
+ * the nodes serve no other client.
+ */
 static bool
 begin (struct rollback *rollback, int *status)
 {
@@ -358,8 +362,8 @@ clear_growth (struct rollback *rollback)
   return done;
 }
 
-/* Copies all that was written since the snapshot.  If this node does not know
- * that, copies the whole volume.
+/* Copies all that was written since the snapshot.  If this node has no list of
+ * the changes, compares the whole volume.
  */
 static bool
 put_back_all (struct rollback *rollback)

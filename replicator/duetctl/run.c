@@ -3,7 +3,7 @@
  * run.c: runs other programs, on this node and by ssh on the other one.
  *
  * No program continues after the end of duetctl.  Otherwise, a copy or an ssh
- * could disturb the command when the user repeats it.  Each program has a time
+ * could disturb the command when the user repeats it.  Each ssh has a time
  * limit, so that a host without power does not block this one.
  */
 #include <errno.h>
@@ -72,12 +72,12 @@ run_release_signals (void)
 
 struct program {
   const char *const *words;
-  int output; /* -1: ours */
+  int output; /* descriptor for standard output; -1: inherited */
   bool no_output, no_errors;
   uint64_t limit_ms; /* 0: no limit */
 };
 
-/* Called in the child process.  Becomes the program. */
+/* Runs in the child process: redirects its files and calls exec. */
 static void
 become (const struct program *program, pid_t parent)
 {
@@ -87,10 +87,10 @@ become (const struct program *program, pid_t parent)
   if (getppid () != parent)
     _exit (RUN_FAILED);
   if (program->limit_ms != 0) {
-    /* Without this, ssh would read the rest of a script that calls duetctl.  A
-     * process group can be ended together with all programs that it has
-     * started. But only one group can use a terminal, so this is impossible
-     * there.
+    /* In its own process group, the program can be killed together with its
+     * children.  At a terminal it stays in this group, because only the
+     * foreground group can ask for a password.  Standard input is /dev/null, or
+     * ssh would read the rest of a script that calls duetctl.
      */
     if (isatty (STDIN_FILENO) == 0)
       setpgid (0, 0);
@@ -224,8 +224,8 @@ enum {
 
 /* ---------------------------------------------------------------- command */
 
-/* Creates a command for the shell: PEER_VIA with its options, then the address
- * and WORDS.  Returns false after a message.
+/* Fills ALL with the arguments: PEER_VIA with its options, the address,
+ * "duetctl" and WORDS.  Returns false after a message.
  */
 static bool
 join_words (const char *peer_via, const struct conf_node *node,

@@ -26,9 +26,9 @@ struct command *new_command (const struct volume_conf *conf, const char *volume,
                              bool proxy);
 
 /* Checks the keys and certificates between clients and nodes.  Call this before
- * the command runs.  nbdkit does not accept key files with the line ends or
- * marks of other systems, so it gets a clean copy of such a file, beside the
- * control socket.
+ * the command runs.  nbdkit does not accept key files with DOS line ends or a
+ * byte order mark, so it gets a clean copy of such a file, beside the control
+ * socket.
  */
 void prepare_keys (struct command *command, const struct volume_conf *conf,
                    bool proxy);

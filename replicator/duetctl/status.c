@@ -87,8 +87,8 @@ show_space (FILE *out, const json_t *status)
              size_text (number (space, "free_bytes"), left));
 }
 
-/* Shows how much the outdated copy lacks.  Only the source of a resync knows
- * this.
+/* Shows how much the outdated copy has missed.  Only the source of a resync
+ * knows this.
  */
 static void
 show_dirty (FILE *out, const json_t *status)

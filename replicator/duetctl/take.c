@@ -45,7 +45,7 @@ ask_proxy (const char *volume, const char *export)
   return answer;
 }
 
-/* Returns the exit status.  HOLDER is who may write now. */
+/* Returns the exit status.  HOLDER gets the host that may write now. */
 static int
 claim (const char *volume, const char *export,
        struct export_description *holder)

@@ -37,9 +37,9 @@ bool task_has_port (unsigned port);
 bool task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind);
 
 /* Locks the volume, so that only one duetctl at a time works on it.  Waits for
- * the other one to end.  The limit is longer on the FIRST node, because the
- * second one waits for it.  Returns a file descriptor, which the caller closes,
- * or -1 after a message.
+ * the other one to end.  FIRST: the user has started the command on this node.
+ * Otherwise the time limit is short, because the first node waits for this one.
+ * Returns a file descriptor, which the caller closes, or -1 after a message.
  */
 int task_lock (const char *volume, bool first);
 

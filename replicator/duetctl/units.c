@@ -41,9 +41,9 @@ start_units (const char *name)
   return status;
 }
 
-/* Connects once through the proxy of this machine.  Each node then serves this
- * proxy if the other node has failed.  A proxy that was never served needs both
- * nodes (docs/architecture.md, "Who may serve").
+/* Connects once through the proxy of this machine.  The proxy then knows a
+ * generation, so either node serves it if the other one fails.  A proxy that
+ * was never served needs both nodes (docs/architecture.md, "Who may serve").
  */
 static void
 use_once (const char *name)

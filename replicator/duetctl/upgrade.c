@@ -76,7 +76,8 @@ wait_insync (const char *path)
   for (;;) {
     json_decref (status);
     status = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
-    /* A resync may take hours, so do not wait for its end. */
+    /* A resync may take hours, so the time limit does not apply while it runs.
+     */
     if ((status != NULL && status_is (status, "insync")) ||
         (clock_ms () > until_ms &&
          strcmp (text (status, "state"), "syncing") != 0))

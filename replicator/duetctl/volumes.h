@@ -28,7 +28,7 @@ struct volume_request {
   const char *from;     /* a disk image; NULL: none */
   const char *format;   /* format of the image; NULL: unknown */
   const char *peer_via; /* a program like ssh, or NULL */
-  long number;          /* number for the ports; -1: any that is free */
+  long number;     /* added to the ports of pair.conf; -1: any that is free */
   const char *ids; /* "ID,ID": delete the volume only if it has one of these */
   bool unused;     /* delete the volume only if it was never used */
   bool second;  /* this is the second node; the first one has called duetctl */

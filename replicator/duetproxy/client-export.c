@@ -4,7 +4,7 @@
  * volume or a snapshot, and about the list of exports.
  *
  * An option that needs this waits until nodes have answered.  The answer about
- * a snapshot is kept for the next option, because clients first select its
+ * a snapshot is cached for the next option, because clients first select its
  * metadata and then open it.
  */
 #include <errno.h>
@@ -76,8 +76,8 @@ on_info (struct proxy_wait *wait, int error)
     return;
   }
   describe (client, info, &client->export);
-  /* With durability=flush, a write with FUA would make all earlier writes
-   * durable, too.  So a flush follows the write instead.
+  /* With durability=flush, FUA must make all earlier writes durable, too.  So
+   * the proxy sends a flush after the write.
    */
   client->native_fua = (info->can & UPSTREAM_CAN_FUA) != 0 &&
     !info->description.cached;
@@ -100,7 +100,7 @@ drop_snapshot (struct client *client)
   free (asked);
 }
 
-/* Refuses an invalid NAME of LENGTH bytes. */
+/* Refuses a snapshot that is missing or whose NAME is invalid. */
 static void
 refuse (struct client_snapshot *asked, const char *name, size_t length)
 {
@@ -213,7 +213,7 @@ client_export (struct client *client, const struct nbd_message *option,
 }
 
 /* A snapshot that was missing may exist the next time, so the result is not
- * kept.
+ * cached.
  */
 void
 client_answered (struct client *client, const struct nbd_message *option)

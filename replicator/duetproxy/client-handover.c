@@ -2,7 +2,7 @@
 /*
  * client-handover.c: passes the clients to the next program during an upgrade
  * (upgrade.c): their sockets, the data that they have sent, and the answers
- * that they have not received.  They notice nothing.
+ * that they have not received.  The clients stay connected.
  */
 #include <fcntl.h>
 #include <stdlib.h>
@@ -51,8 +51,8 @@ clients_are_idle (const struct clients *clients)
   return true;
 }
 
-/* Saves requests without an answer as the client has sent them.  The next
- * program carries them out again, as after a lost session.
+/* Saves the in-flight requests as the client has sent them.  The next program
+ * carries them out again, as after a lost session.
  */
 static void
 save_flight (const struct client *client, struct handover *handover)
@@ -105,8 +105,7 @@ reads_snapshot (const struct client *client)
   return client->nbd.phase == NBD_SERVING && client_reads (client) != NULL;
 }
 
-/* Saves what the client has sent, from its first request without an answer on.
- */
+/* Saves the in-flight requests, and then the input that was not parsed yet. */
 static void
 save_input (const struct client *client, struct handover *handover)
 {
@@ -119,8 +118,8 @@ save_input (const struct client *client, struct handover *handover)
 }
 
 /* Saves a client.  A program of an older release ignores the data after the
- * list of clients, and would serve the volume instead of a snapshot.  So it is
- * told to end clients that read a snapshot.
+ * list of clients, and would serve the volume instead of a snapshot.  So the
+ * list marks readers of a snapshot as ending, and load_snapshots undoes that.
  */
 static void
 save_client (const struct client *client, struct handover *handover)
@@ -134,7 +133,9 @@ save_client (const struct client *client, struct handover *handover)
   handover_put (handover, client->nbd.no_zeroes);
   handover_put (handover, client->nbd.structured);
   handover_put (handover, client->nbd.extents);
-  /* Older releases know no devices, and read this number as yes or no. */
+  /* The upper bits identify a kernel device.  Older releases read the number as
+   * a boolean.
+   */
   handover_put (handover,
                 client->knows_export |
                   (uint64_t) program_id_device (client->user.id) << 1);
@@ -185,7 +186,7 @@ clients_save (struct clients *clients, struct handover *handover)
   return !handover->failed;
 }
 
-/* Returns data of the client from HANDOVER. */
+/* Appends saved input from HANDOVER to the client's intake. */
 static bool
 load_input (struct client *client, struct handover *handover)
 {
@@ -221,7 +222,7 @@ load_requests (struct client *client, struct handover *handover, bool ends)
 {
   if (!load_input (client, handover))
     return false;
-  /* Load the saved input before any client reads new data. */
+  /* Restart the in-flight requests, then load the unparsed input. */
   client_take_messages (client);
   if (!load_input (client, handover))
     return false;

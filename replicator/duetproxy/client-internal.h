@@ -30,7 +30,7 @@ struct task {
   size_t head_length;
   const uint8_t *body;
   size_t body_length;
-  TAILQ_ENTRY (task) flight; /* in the list of unanswered requests */
+  TAILQ_ENTRY (task) flight; /* in the list of in-flight requests */
   /* In the queue of answers, or in the list of free tasks. */
   STAILQ_ENTRY (task) next;
 };
@@ -57,13 +57,13 @@ struct client {
   struct nbd_server nbd;
   bool knows_export;
   struct nbd_export export;
-  /* The nodes support FUA, and an answer means that the write is durable. */
+  /* FUA is passed to the node.  Otherwise, a flush follows the write. */
   bool native_fua;
   struct proxy_wait wait;
   struct proxy_claim claim;
   size_t claim_bytes; /* size of the message with the command */
   struct proxy_user user;
-  bool closes; /* the client has said goodbye */
+  bool closes; /* the client has sent NBD_CMD_DISC */
   /* The snapshot that it has requested last, or that it reads. */
   struct client_snapshot *snapshot;
   struct intake intake;
@@ -72,7 +72,7 @@ struct client {
   uint64_t bytes; /* size of their data */
   struct flight flight;
   struct task_list answers;
-  size_t written; /* how much of the first one was sent */
+  size_t written; /* bytes of the first answer that were sent */
   TAILQ_ENTRY (client) all, busy;
 };
 
@@ -87,7 +87,7 @@ void client_watch (struct client *client, uint32_t events);
 void client_take_messages (struct client *client);
 /* Reads nothing more, and sends the last answers. */
 void client_end_reading (struct client *client);
-/* Ends a client that has disconnected. */
+/* Closes the socket.  The client is freed when its last request has ended. */
 void client_close (struct client *client);
 
 /* From client-claim.c: begins a command.  MESSAGE is at the beginning of the
@@ -96,27 +96,27 @@ void client_close (struct client *client);
 bool client_take_claim (struct client *client,
                         const struct nbd_message *message);
 
-/* From client-export.c.  Must this option wait for information from nodes?  It
- * is at the beginning of the intake.
+/* From client-export.c.  If OPTION needs information from the nodes, requests
+ * it and returns true: the option must wait.  OPTION is at the beginning of the
+ * intake.
  */
 bool client_await_export (struct client *client,
                           const struct nbd_message *option);
-/* The first function returns the information for the option.  The second one is
- * called when it was answered.
+/* client_export returns the export info for the answer to OPTION.  Call
+ * client_answered after the answer was created.
  */
 const struct nbd_export *client_export (struct client *client,
                                         const struct nbd_message *option,
                                         const struct nbd_list **snapshots);
 void client_answered (struct client *client, const struct nbd_message *option);
-/* Cancels what a client that has disconnected has waited for.  WAITS: it was
- * waiting for information.
+/* Cancels the queries of a disconnected client, and closes its snapshot.
+ * WAITS: the client was in the stage CLIENT_WAITS.
  */
 void client_leave (struct client *client, bool waits);
 /* Returns the snapshot that the client reads, or NULL for the volume. */
 struct proxy_snapshot *client_reads (const struct client *client);
-/* The first function saves which snapshot the client reads, for the next
- * program.  There, the second one continues with it; it returns false if there
- * is no memory.
+/* Save and restore, in a live upgrade, which snapshot the client reads.
+ * Restoring fails if there is no memory or the data is invalid.
  */
 void client_save_snapshot (const struct client *client,
                            struct handover *handover);

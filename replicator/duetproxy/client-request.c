@@ -172,8 +172,8 @@ on_done (struct proxy_request *request, int error)
     proxy_begin (task->client->clients->proxy, request);
     return;
   }
-  /* ENOTSUP is a normal answer to a request for fast zeros.  If the client has
-   * lost the volume, this was already logged.
+  /* ENOTSUP is a normal answer to a request for fast zeros.  If the client is
+   * fenced, this was already logged.
    */
   if (error != 0 && !request->fenced &&
       task->client->stage != CLIENT_DISCONNECTED &&

@@ -77,7 +77,7 @@ client_close (struct client *client)
     STAILQ_REMOVE_HEAD (&client->answers, next);
     task_free (task);
   }
-  /* Frees it, now or when the last task has ended. */
+  /* clients_flush frees the client when its last task has ended. */
   client_make_busy (client);
 }
 
@@ -185,8 +185,8 @@ write_answers (struct client *client)
 
 /* --------------------------------------------------------------- handshake */
 
-/* Reads the process id in the name of an export.  Only a client on this machine
- * may set it.
+/* Recognizes a device of duetctl attach by the process id in its export name.
+ * The id is accepted only from a client on this machine.
  */
 static void
 note_device (struct client *client, const struct nbd_query *query)
@@ -284,9 +284,7 @@ client_end_reading (struct client *client)
   client_make_busy (client);
 }
 
-/* Ends a client that has disconnected without a goodbye.  Its answers are
- * dropped.
- */
+/* Handles end of file without NBD_CMD_DISC: cancels the client's requests. */
 static void
 on_end (struct client *client)
 {
@@ -330,7 +328,7 @@ receive (struct client *client)
            (client->events & EPOLLIN) != 0 && client->stage == CLIENT_READS);
 }
 
-/* Begins TLS, because the client has requested it and has the answer. */
+/* Begins or continues the TLS handshake, after STARTTLS was acknowledged. */
 static void
 secure (struct client *client)
 {
@@ -384,7 +382,7 @@ on_ready (struct proxy_source *source, uint32_t events)
     client_close (client);
 }
 
-/* -------------------------------------------------------------- all of them */
+/* -------------------------------------------------------------- all clients */
 
 struct client *
 client_new (struct clients *clients, int fd)

@@ -4,8 +4,8 @@
  *
  * All functions are called in the proxy's loop (proxy.h).  A client cannot
  * disturb the others: if it breaks the protocol, its connection is closed.  If
- * it does not receive its answers, it gets no more.  The memory for each client
- * is limited.
+ * it does not read its answers, the proxy stops reading its requests.  The
+ * memory for each client is limited.
  */
 #ifndef DUET_CLIENT_H
 #define DUET_CLIENT_H
@@ -47,15 +47,15 @@ void clients_init (struct clients *clients, struct proxy *proxy,
 /* Adds a client that has connected.  FD now belongs to it. */
 void clients_add (struct clients *clients, int fd);
 
-/* Ends old connections that have not opened the volume, because there is no
- * room for more clients.
+/* Makes room at the connection limit: closes connections that have not asked
+ * for an export within 5 seconds.
  */
 void clients_end_silent (struct clients *clients);
 
 /* If the volume has grown, accepts requests for all of it.  Ends the
  * connections of clients that have asked for the size but not opened the
- * volume: so they can wait for this, and ask again.  Called at the end of each
- * round of the loop.
+ * volume.  This notifies them of the new size (kernel/attachment.c).  Called at
+ * the end of each round of the loop.
  */
 void clients_grow (struct clients *clients);
 
@@ -72,17 +72,16 @@ void clients_hang_up (struct clients *clients);
 
 /* Stops reading from all clients, or continues.  They only notice a delay. */
 void clients_pause (struct clients *clients, bool paused);
-/* Can the clients be passed to another program?  Not if one has TLS, because
- * its keys cannot be passed on.
+/* Can the clients be passed to another program?  Not if one has TLS, because a
+ * TLS session cannot be passed on.
  */
 bool clients_may_move (const struct clients *clients);
 /* Were all requests answered, and all answers sent? */
 bool clients_are_idle (const struct clients *clients);
 
-/* The first function saves all clients with their unanswered requests and
- * unsent answers, for the next program.  Call it after clients_pause.  The
- * second one restores them, in the loop.  Both return false if there is no
- * memory.
+/* clients_save saves all clients with their in-flight requests and unsent
+ * answers, for the next program.  Call it after clients_pause.  clients_load
+ * restores them, in the loop.  Both return false if there is no memory.
  */
 bool clients_save (struct clients *clients, struct handover *handover);
 bool clients_load (struct clients *clients, struct handover *handover);

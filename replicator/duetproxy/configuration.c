@@ -41,9 +41,7 @@ read_command (const char *path, char error[CONF_ERROR])
   end = strrchr (volume, '.');
   if (end != NULL)
     *end = '\0';
-  /* With LISTEN_FDS, nbdkit rejects the option -U, because the sockets are open
-   * already.
-   */
+  /* The sockets are open already.  LISTEN_FDS makes new_command omit -U. */
   setenv ("LISTEN_FDS", "0", 1);
   command = new_command (conf, volume, true);
   unsetenv ("LISTEN_FDS");
@@ -68,8 +66,8 @@ is_same (char *const *words, char *const *others)
   return *words == NULL && *others == NULL;
 }
 
-/* Checks whether the state file could be in the folder of the new command line.
- * Its lock does not matter, because the old program has it.
+/* Exits if the state= file in WORDS cannot be loaded.  A locked file is
+ * accepted, because the old program holds the lock.
  */
 static void
 check_state (char *const *words)
@@ -109,7 +107,7 @@ configuration_refresh (char **words)
     notice_error ("%s", error);
     if (checks)
       exit (EX_CONFIG);
-    return; /* it was right a moment ago */
+    return; /* keep the old arguments */
   }
   memcpy (fresh + options, command->words + 1,
           command->count * sizeof fresh[0]);

@@ -7,9 +7,9 @@
 #define DUET_CONFIGURATION_H
 
 /* Call this first in main.  If VOLUME.conf results in other arguments than
- * WORDS, the program starts again with these.  Only for the new program after a
- * reload, and for the --check that the old one runs before.  If the file is
- * wrong, --check ends with EX_CONFIG.
+ * WORDS, the program starts again with these.  This happens only in the new
+ * program after a reload, and in the --check that the old one runs before.  If
+ * the file is wrong, --check ends with EX_CONFIG.
  */
 void configuration_refresh (char **words);
 

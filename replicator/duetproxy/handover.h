@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * handover.h: what a proxy passes to the next program of its process (exec):
- * its sockets, what clients know about the volume, and their unanswered
- * requests.  A number has 8 bytes, in the order of this machine.  A newer
- * release can read what an older one has written.
+ * its sockets, what clients know about the volume, and their in-flight
+ * requests.  A number has 8 bytes, in host byte order.  A newer release can
+ * read what an older one has written.
  */
 #ifndef DUET_HANDOVER_H
 #define DUET_HANDOVER_H
@@ -13,8 +13,9 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* A file in memory, which survives exec, like each file descriptor that is
- * added until handover_undo.  Errors are returned at the end.
+/* A memfd that survives exec.  So does each descriptor given to
+ * handover_put_file.  An error sets "failed", which the caller checks at the
+ * end.
  */
 struct handover {
   FILE *file;
@@ -23,9 +24,9 @@ struct handover {
 
 /* Has the previous program left a handover that was not read yet? */
 bool handover_is_there (void);
-/* The first function begins a new file, the second one opens that of the
- * program before this one.  They return false if there is no memory, or no such
- * program.
+/* handover_new creates the file, and returns false if there is no memory.
+ * handover_inherit opens the predecessor's file, and returns false if there is
+ * none.
  */
 bool handover_new (struct handover *handover);
 bool handover_inherit (struct handover *handover);
@@ -40,7 +41,7 @@ bool handover_has_more (struct handover *handover);
 uint64_t handover_get (struct handover *handover);
 /* Reads LENGTH bytes.  After an error, they are zeros. */
 void handover_get_bytes (struct handover *handover, void *bytes, size_t length);
-/* -1 when it has failed. */
+/* Returns a descriptor that the predecessor has saved, or -1 after an error. */
 int handover_get_file (struct handover *handover);
 
 /* Saves TEXT for the next program.  Older releases ignore it.  Call this after
@@ -52,11 +53,11 @@ void handover_put_last (struct handover *handover, const char *text);
  */
 void handover_get_last (struct handover *handover, char *text, size_t size);
 
-/* Lets the next program find the data, which is complete.  Returns false after
- * an error.
+/* Flushes the file and puts its descriptor into the environment.  Call this
+ * before exec.  Returns false after an error.
  */
 bool handover_ready (struct handover *handover);
-/* Closes the file: there is no next program, or it has read all data. */
+/* Closes the file, after a failed upgrade or when all data was read. */
 void handover_end (struct handover *handover);
 
 #endif /* DUET_HANDOVER_H */

@@ -201,7 +201,7 @@ on_ready (struct proxy_source *source, uint32_t events)
   }
   if (errno != EMFILE && errno != ENFILE && errno != ENOBUFS && errno != ENOMEM)
     return;
-  /* The client stays in the queue, so the loop would wake up again and again.
+  /* The client stays in the backlog.  Pause accepting, or the loop would spin.
    */
   notice_error ("clients wait to be let in (%m): %llu file descriptors are all "
                 "that this process may have, and the last ones are not for "

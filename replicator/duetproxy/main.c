@@ -230,8 +230,6 @@ read_keys (void)
   return -1;
 }
 
-/* ------------------------------------------------------------------- start */
-
 static void
 on_round (void *opaque)
 {
@@ -247,7 +245,7 @@ on_round (void *opaque)
   }
 }
 
-/* Does all that can fail, while the parent process still waits and can report
+/* Does the steps that can fail before the fork, so that the user sees their
  * errors.
  */
 static int
@@ -287,7 +285,7 @@ get_ready (void)
   return -1;
 }
 
-/* Tells the parent process that the start has succeeded. */
+/* Becomes a daemon.  After a live upgrade, the process does not fork again. */
 static int
 go_into_background (void)
 {

@@ -11,8 +11,8 @@
  */
 int reload_proxy (const char *text);
 
-/* Reports the result to the command and to the log.  TROUBLE is NULL after
- * success.  Does nothing if there is no command, but only a signal.
+/* Reports the result to the waiting duetproxy --reload.  ERROR is NULL after
+ * success.  Does nothing if the reload was started by a plain signal.
  */
 void reload_report (const char *error);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * upgrade.c: the loop stops reading from the clients, and has some time to
- * answer their requests.  Meanwhile, the main thread sleeps.  When the rest is
- * saved in the handover, the main thread calls exec.  If that fails, the loop
- * continues.
+ * answer their requests.  Meanwhile, the main thread sleeps.  When the
+ * remaining requests are saved in the handover, the main thread calls exec.  If
+ * that fails, the loop continues.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -33,11 +33,11 @@ static struct listeners *listeners;
 static struct clients *clients;
 
 static struct {
-  /* File of this program, or of the one that has replaced it. */
+  /* Path of the binary.  A package upgrade may have replaced the file. */
   const char *program;
   char **words;         /* the arguments */
   int home;             /* the folder in which the program was started */
-  struct handover left; /* from the program before; later for the next one */
+  struct handover left; /* read at the start, written before exec */
   bool is_successor;
   bool wanted; /* only the loop uses it */
   uint64_t until_us;
@@ -48,7 +48,7 @@ static struct {
 static void refuse (const char *format, ...)
   __attribute__ ((format (printf, 1, 2)));
 
-/* Reports to the log and to the command that there is no upgrade. */
+/* Reports to the log and to the command why the upgrade was refused. */
 static void
 refuse (const char *format, ...)
 {
@@ -62,7 +62,8 @@ refuse (const char *format, ...)
   reload_report (text);
 }
 
-/* TURNS comes last. */
+/* Saves the state of the proxy.  The caller appends TURNS after all other data.
+ */
 static void
 save_state (struct handover *handover, char turns[TURNFILE_MAX])
 {
@@ -114,8 +115,9 @@ take_clients (struct proxy_task *task)
   handover_end (&upgrade.left);
 }
 
-/* When all requests are answered, or time is up, lets the main thread continue,
- * and waits in case that fails.
+/* When all requests are answered or the time is up, saves the state and wakes
+ * the main thread for exec.  The loop then blocks, and resumes only if the
+ * upgrade fails.
  */
 void
 upgrade_step (void)
@@ -216,8 +218,8 @@ run (char **words, char why[TEXT_MAX])
   return status;
 }
 
-/* Does the new program accept the arguments of this one, or those from
- * VOLUME.conf?  If not, WHY has the errors.
+/* Runs the new program with --check.  Returns false, with the errors in WHY, if
+ * it rejects the arguments or VOLUME.conf.
  */
 static bool
 check_new_program (char why[TEXT_MAX])

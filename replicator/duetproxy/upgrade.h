@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * upgrade.h: the proxy becomes the program that is now in its file, with the
- * same process id.  Its clients stay connected.  The arguments stay the same,
- * unless VOLUME.conf has changed (configuration.h).
+ * upgrade.h: live upgrade.  The proxy calls exec on the installed binary, so
+ * the process id stays the same.  Its clients stay connected.  The arguments
+ * stay the same, unless VOLUME.conf has changed (configuration.h).
  */
 #ifndef DUET_UPGRADE_H
 #define DUET_UPGRADE_H
@@ -14,12 +14,11 @@
 /* Remembers the arguments WORDS for the next program.  Call this first in main.
  */
 void upgrade_init (char **words);
-/* Returns what the program before this one has left, or NULL if there was none.
- */
+/* Returns the saved state of the predecessor, or NULL after a normal start. */
 struct handover *upgrade_inherited (void);
 
-/* Sets what will be passed to the next program.  Gives PROXY the state of the
- * program before this one.
+/* Registers the objects that a live upgrade saves.  Loads the state of the
+ * predecessor, if there is one, into PROXY.
  */
 void upgrade_ready (struct proxy *proxy, struct listeners *listeners,
                     struct clients *clients);
@@ -28,10 +27,10 @@ void upgrade_ready (struct proxy *proxy, struct listeners *listeners,
  */
 void upgrade_take_clients (void);
 
-/* Called at the start of each round of the loop. */
+/* Called in each round of the loop. */
 void upgrade_step (void);
-/* Does the upgrade, in the main thread.  Returns only if it fails, in the
- * folder in which the program was started.
+/* Does the upgrade, in the main thread.  Returns only if it fails.  The working
+ * directory is then the one in which the program was started.
  */
 void upgrade_run (void);
 

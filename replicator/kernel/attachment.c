@@ -53,9 +53,9 @@ attachment_name (const char *volume, char name[ATTACHMENT_NAME])
 
 /* --------------------------------------------------------------- the proxy */
 
-/* The kernel understands simple replies only.  The proxy has to know that this
- * is the same device as before, although it may be another process: with
- * clients=one a device that has lost the volume must not write to it any more.
+/* Connects to the proxy with simple replies, because the kernel supports no
+ * others.  The export name identifies the device, also after a restart of this
+ * process.  So with clients=one, a fenced device stays fenced.
  */
 static struct nbd_handle *
 try_proxy (const struct attachment *attachment,
@@ -91,7 +91,7 @@ reach_proxy (const struct attachment *attachment,
   return nbd;
 }
 
-/* The kernel counts in blocks. */
+/* Returns the size, rounded down to whole blocks as in the kernel. */
 static uint64_t
 size_of (struct nbd_handle *nbd)
 {
@@ -131,8 +131,8 @@ has_ended (int fd)
   return poll (&poll_fd, 1, 0) > 0;
 }
 
-/* The kernel has its own reference to the socket.  LINE, or -1, is ours, and
- * shows when the connection ends.
+/* Closes NBD, but keeps a duplicate of its socket in *CONNECTION to detect the
+ * end of the connection.  The kernel has its own reference to the socket.
  */
 static void
 keep_connection (int *connection, struct nbd_handle *nbd)
@@ -192,7 +192,7 @@ explain (const struct attachment *attachment, int status,
               attachment->index, strerror (status));
 }
 
-/* False after a message in ERROR. */
+/* Returns false with a message in ERROR if it fails. */
 static bool
 attach (struct attachment *attachment, const char *name, int *connection,
         char error[ATTACHMENT_ERROR])
@@ -210,8 +210,9 @@ attach (struct attachment *attachment, const char *name, int *connection,
   return true;
 }
 
-/* The connection was lost at LOST_MS; 0: perhaps, and before this process was
- * started.  False: the volume was detached meanwhile.
+/* Gives the device a new connection.  LOST_MS is when the old one was lost, or
+ * 0 if this process has just started and does not know.  Returns false if the
+ * volume was detached meanwhile.
  */
 static bool
 reconnect (struct attachment *attachment, const char *name, int *connection,
@@ -223,7 +224,7 @@ reconnect (struct attachment *attachment, const char *name, int *connection,
                                  nbd_aio_get_fd (nbd));
 
   keep_connection (connection, nbd);
-  /* Reports of what is repaired now. */
+  /* Discard the events about the old connection. */
   driver_read_link_dead (attachment->driver, (uint32_t) attachment->index);
   if (status != 0)
     return false;
@@ -233,9 +234,10 @@ reconnect (struct attachment *attachment, const char *name, int *connection,
   return true;
 }
 
-/* If the connection ends at this very moment, Linux 6.12 keeps this process
- * waiting, so that it cannot reconnect.  Requests fail then after RESIZE_S, or
- * the device would be blocked until the machine is restarted.
+/* Enlarges the device.  If the connection ends meanwhile, Linux 6.12 blocks
+ * this process until all requests have ended, so it cannot reconnect.  That
+ * deadlock would last until a reboot.  So during the resize, requests fail
+ * after RESIZE_S without a connection.
  */
 static void
 grow (const struct attachment *attachment, const char *name,
@@ -256,7 +258,7 @@ grow (const struct attachment *attachment, const char *name,
             (unsigned long long) size_bytes, strerror (status));
 }
 
-/* --------------------------------------------------------------------- all */
+/* --------------------------------------------------------------- main loop */
 
 static void
 refuse_swap (const struct attachment *attachment, int swaps)
@@ -267,7 +269,7 @@ refuse_swap (const struct attachment *attachment, int swaps)
             "machine would hang when its memory is full");
 }
 
-/* Until the device has lost its connection, or the watch has ended. */
+/* Waits until the device has lost its connection, or the watch has ended. */
 static void
 wait_for_change (const struct attachment *attachment, int *connection,
                  struct nbd_handle *watch)

@@ -22,8 +22,8 @@ struct attachment {
   struct driver *driver;
 };
 
-/* Returns the name of the device of VOLUME: its backend for the driver
- * (driver.h), and its link in /dev.
+/* Returns the name of the device of VOLUME: its backend identifier (driver.h),
+ * which is also its symlink in /dev.
  */
 void attachment_name (const char *volume, char name[ATTACHMENT_NAME]);
 
@@ -31,8 +31,8 @@ void attachment_name (const char *volume, char name[ATTACHMENT_NAME]);
  * connected until a user detaches it.  Reports on standard output.  Returns
  * false with a message in ERROR if the volume is not attached.
  *
- * The process must not use the device: a request that waits for a new
- * connection can only end by this function.
+ * The process must not use the device: it would deadlock, because requests wait
+ * until this function reconnects.
  */
 bool attachment_keep (struct attachment *attachment,
                       char error[ATTACHMENT_ERROR]);

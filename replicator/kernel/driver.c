@@ -226,7 +226,7 @@ driver_read_link_dead (struct driver *driver, uint32_t index)
   do
     status = nl_recvmsgs_default (driver->events);
   while (status == 0);
-  /* After another error, reports may be lost.  So the result is true. */
+  /* Any error except "no more data" means that events may have been lost. */
   return report.found || status != -NLE_AGAIN;
 }
 

@@ -2,8 +2,8 @@
 /*
  * driver.h: commands to the kernel's NBD driver, by generic netlink.
  *
- * The driver stores a text for each device, its backend.  It refuses a command
- * for a device that has another backend.
+ * The driver stores a string for each device, the backend identifier.  It
+ * refuses a command for a device that has another backend.
  */
 #ifndef DUET_KERNEL_DRIVER_H
 #define DUET_KERNEL_DRIVER_H
@@ -58,7 +58,9 @@ int driver_disconnect (struct driver *driver, uint32_t index);
  * connection, or -1 if the driver does not report this.
  */
 int driver_events (const struct driver *driver);
-/* Has the driver reported this device since the last call? */
+/* Reads all pending events.  Returns true if one reports a dead connection of
+ * this device, or if events may have been lost.
+ */
 bool driver_read_link_dead (struct driver *driver, uint32_t index);
 
 #endif /* DUET_KERNEL_DRIVER_H */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * swap.c: keeps swap space away from devices that have a proxy.
+ * swap.c: prevents swapping to an attached volume.
  */
 #include "swap.h"
 
@@ -19,7 +19,8 @@ swap_open (void)
   return open ("/proc/swaps", O_RDONLY | O_CLOEXEC);
 }
 
-/* By a child of a child, so that nobody has to wait until it is done. */
+/* swapoff can take long.  After a double fork, no process has to wait for it.
+ */
 static void
 end_swap (const char *path)
 {
@@ -34,7 +35,7 @@ end_swap (const char *path)
     waitpid (child, NULL, 0);
 }
 
-/* LINE begins with the path of a device. */
+/* Does LINE of /proc/swaps name nbdINDEX or a partition of it?  Sets PATH. */
 static bool
 is_on (const char *line, int index, char path[PATH])
 {

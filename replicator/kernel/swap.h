@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * swap.h: keeps swap space away from devices that have a proxy.
+ * swap.h: prevents swapping to an attached volume.
  *
  * To free memory, the kernel would write to the device.  The proxy and its
  * connections to the nodes need memory for that, and the kernel has no reserve
@@ -11,12 +11,12 @@
 
 #include <stdbool.h>
 
-/* A file for which poll reports POLLPRI when swap space comes or goes; -1: the
- * kernel has none.
+/* Opens /proc/swaps, for which poll reports POLLPRI after swapon and swapoff.
+ * Returns -1 if the kernel does not support swap.
  */
 int swap_open (void);
-/* Is there swap space on nbdINDEX, or on a partition of it?  If so, have the
- * kernel stop using it, without waiting for that.
+/* If nbdINDEX or one of its partitions is used for swap, starts swapoff in the
+ * background and returns true.
  */
 bool swap_refuse (int swaps, int index);
 

@@ -94,7 +94,7 @@ start_next (struct dial *dial, uint64_t now_ms)
 }
 
 /* Returns the socket to the caller.  Closes the others; they are tried again if
- * this connection is of no use.
+ * the caller rejects this connection.
  */
 static int
 give (struct dial *dial, struct dial_try *given)
@@ -186,7 +186,7 @@ dial_has_more (const struct dial *dial)
   return count_of (dial, TRY_WAITING) > 0;
 }
 
-/* How much is known about an address.  If it refuses, the host is running. */
+/* How far an attempt got.  A refusal proves that the host is running. */
 enum { RANK_SILENT, RANK_ERROR, RANK_REFUSED, RANK_CONNECTED };
 
 static int

@@ -38,15 +38,18 @@ struct dial {
 void dial_begin (struct dial *dial, const struct lookup_address *addresses,
                  size_t count, uint64_t until_ms);
 
-/* Continues.  Call this when a socket is ready, and from time to time.  Returns
- * a connected, non-blocking socket, which belongs to the caller.  Returns -1
- * with EINPROGRESS if there is none yet, or with another errno if no address or
- * no time is left.  If the connection is of no use, call dial_refused, and then
- * this function for the next address.
+/* Advances the connection attempts.  Call this when a socket is ready, and from
+ * time to time.  Returns a connected, non-blocking socket, which belongs to the
+ * caller.  Returns -1 with EINPROGRESS if there is none yet, or with another
+ * errno if no address or no time is left.  If the caller rejects the
+ * connection, it calls dial_refused, and then this function for the next
+ * address.
  */
 int dial_turn (struct dial *dial);
 
-/* Records that the last connection was of no use.  WHY is static text. */
+/* Records that the caller has rejected the last connection.  WHY is static
+ * text.
+ */
 void dial_refused (struct dial *dial, const char *why);
 
 /* Sets the sockets to wait for. */

@@ -49,7 +49,7 @@ keepalive_client (int fd)
   int on = 0;
   socklen_t length = sizeof on;
 
-  /* Set the times only once, because each change starts them again. */
+  /* Set the times only once, because each change restarts the timer. */
   if (getsockopt (fd, SOL_SOCKET, SO_KEEPALIVE, &on, &length) == 0 && on == 0)
     keepalive_start (fd, CLIENT_IDLE_S, CLIENT_INTERVAL_S, CLIENT_PROBES);
   keepalive_end_dead (fd, CLIENT_LIMIT_MS);

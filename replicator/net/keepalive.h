@@ -13,17 +13,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Lets the kernel test the connection after IDLE_S seconds without a packet,
- * and then every INTERVAL_S seconds.  The kernel ends the connection after
- * PROBES tests without an answer.
+/* Enables TCP keepalive: a probe after IDLE_S seconds without a packet, and
+ * then one every INTERVAL_S seconds.  The kernel ends the connection after
+ * PROBES failures.
  */
 void keepalive_start (int fd, int idle_s, int interval_s, int probes);
 
 /* Shuts down the connection if data is in flight and the other machine has
- * acknowledged nothing for LIMIT_MS.  In this state, the kernel does not test
- * the connection.  A machine whose program is slow or stopped still
+ * acknowledged nothing for LIMIT_MS.  In this state, the kernel sends no
+ * keepalive probes.  A machine whose program is slow or stopped still
  * acknowledges, so its connection stays.  TCP_USER_TIMEOUT would end that one,
- * too.  True: it was shut down.
+ * too.  Returns true if the connection was shut down.
  */
 bool keepalive_end_dead (int fd, uint64_t limit_ms);
 

@@ -35,8 +35,9 @@ void lookup_free (struct lookup *lookup);
 /* Looks up the name now, and waits for the result. */
 void lookup_wait (struct lookup *lookup);
 
-/* Reads the result of the last request.  Begins a new one if it was some time
- * ago.  Never blocks.  Call this only after fork, because it starts a thread.
+/* Reads the result of the last request.  Begins a new one at most every 2
+ * seconds.  Never blocks.  Call this only after fork, because it starts a
+ * thread.
  */
 void lookup_refresh (struct lookup *lookup);
 

@@ -18,7 +18,7 @@
  * Receiving: one recv takes up to RECEIVED_MAX bytes.  GnuTLS copies and
  * decrypts them, and the data is copied to the caller's buffer.
  *
- * As without TLS, an attacker in the network can end a connection.  So the end
+ * Even with TLS, an attacker in the network can end a connection.  So the end
  * of a connection never means that data is complete.
  */
 #include <assert.h>
@@ -57,7 +57,7 @@ struct tls {
   /* Not decrypted yet; only the receiving thread uses it. */
   struct span received;
   const char *over; /* why the connection has ended; receiving thread */
-  int over_errno;   /* errno that fits "over" */
+  int over_errno;   /* errno to return with "over" */
 };
 
 /* ------------------------------------------------- called by GnuTLS */
@@ -192,7 +192,7 @@ tls_end (struct channel *channel)
 {
   struct tls *tls = channel->tls;
 
-  /* After a part of a record, nothing else can be sent. */
+  /* Send close_notify, unless a record is only partly sent. */
   if (tls->is_agreed && tls->over == NULL && !tls_has_unsent (tls) &&
       gnutls_bye (tls->session, GNUTLS_SHUT_WR) == 0)
     tls_send (channel, NULL, 0);

@@ -25,7 +25,7 @@ enum {
 struct pool {
   struct chunk *spare;
   unsigned count;
-  bool freed;      /* chunks of other sizes were freed since pool_trim */
+  bool freed;      /* chunks were freed since pool_trim */
   bool needs_trim; /* malloc may still have the memory of freed chunks */
 };
 
@@ -71,8 +71,8 @@ intake_count (const struct intake *intake)
   return intake->end - intake->begin;
 }
 
-/* Makes room for a message of NEED bytes, which begins with the data that is
- * here, and for at least one more byte.  Returns -1 if there is no memory.
+/* Makes room for a message of NEED bytes, which begins with the buffered data,
+ * and for at least one more byte.  Returns -1 if there is no memory.
  */
 int intake_room (struct intake *intake, size_t need);
 
@@ -85,7 +85,7 @@ intake_left (const struct intake *intake)
 }
 
 void intake_end (struct intake *intake);
-/* Gives the memory to other connections, if no data is here. */
+/* Returns the chunk to the pool, if it has no data and no other reference. */
 void intake_trim (struct intake *intake);
 
 #endif /* DUET_BUFFER_H */

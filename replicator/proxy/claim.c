@@ -11,7 +11,6 @@
 
 enum { CLAIM_MS = 15000 }; /* a node may need this time to find its peer */
 
-/* Cancels a command that is not finished. */
 void
 proxy_leave_claim (struct proxy *proxy)
 {

@@ -21,7 +21,7 @@
 
 enum {
   VECTORS = 128,
-  /* Limit for data in a reply that was not requested by a read. */
+  /* Limit for the payload of a reply, other than read data and extents. */
   CONTROL_MAX = 64 << 10,
   LARGE = 64 << 10, /* larger requests count as large */
   INDEX_MASK = (1 << PROXY_COOKIE_BITS) - 1,
@@ -454,7 +454,7 @@ conn_send (struct conn *conn, struct sending *sending, uint64_t cookie)
   sending->got = 0;
   sending->chunk = NULL;
   sending->data = NULL;
-  /* The lost node may have reported some extents. */
+  /* Drop the extents of a partial reply from a lost session. */
   if (call->kind == UPSTREAM_EXTENTS)
     call->extents->count = 0;
   conn->proxy->sendings[cookie & INDEX_MASK] = sending;
@@ -481,7 +481,7 @@ void
 conn_flush (struct conn *conn)
 {
   conn->is_writing = false;
-  /* While the socket is full, trying would be useless. */
+  /* If the socket is full, EPOLLOUT resumes the sending. */
   if (conn->channel.fd != -1 && (conn->events & EPOLLOUT) == 0)
     write_requests (conn);
 }

@@ -13,7 +13,7 @@ struct http;
 struct proxy;
 
 /* Creates the server of PROXY at ADDRESS (HOST:PORT).  Start and free it as
- * http.h says, and stop it before the proxy.  EXPOSE: other machines may
+ * admin/http.h says, and stop it before the proxy.  EXPOSE: other machines may
  * connect.  Returns NULL with a message in ERROR if it fails.
  */
 struct http *proxy_http_new (struct proxy *proxy, const char *address,

@@ -76,8 +76,8 @@ proxy_check_session (struct proxy *proxy)
   proxy_begin (proxy, &proxy->check);
 }
 
-/* Does the node know that the proxy has a client?  A new client waits for this,
- * but only for a moment.
+/* Delays a new client until the node no longer counts the proxy as idle, but at
+ * most for PROXY_CHECK_MS.  Returns true when the wait is over.
  */
 static bool
 await_client_report (const struct proxy *proxy, struct proxy_wait *wait,
@@ -90,7 +90,8 @@ await_client_report (const struct proxy *proxy, struct proxy_wait *wait,
 
 /* Tests whether the session still works, before a client learns the size.  A
  * node whose volume has grown ends its sessions, and an idle proxy has not
- * noticed that.  The wait is short, because all nodes may be down.
+ * noticed that.  The wait is short, because all nodes may be down.  Returns
+ * true when the wait is over.
  */
 static bool
 await_session_check (struct proxy *proxy, struct proxy_wait *wait,
@@ -115,10 +116,10 @@ is_resized (const struct proxy *proxy)
     proxy->session.info.size_bytes != proxy->info.size_bytes;
 }
 
-/* Sends a request if an idle proxy has a session in a new generation, so that
- * the answer is saved.  Otherwise the proxy would show an older generation
- * later, and could be served by a node that lacks writes of another client.
- * The same if the volume has another size, because clients wait for it.
+/* Sends a request if the session has a new generation or size, because the
+ * proxy adopts both only after an answer.  Otherwise an idle proxy would name
+ * an older generation later, and a node that has missed another client's writes
+ * could serve it.  Clients may also be waiting for the new size.
  */
 static void
 note_change (struct proxy *proxy)

@@ -45,13 +45,13 @@ enum {
   PROXY_THREADS = 2, /* in addition to one thread for each node */
   PROXY_LOG_LINES = 64,
   PROXY_LOG_MAX = 1024,
-  PROXY_PROBE_S = 1, /* time between tests of an idle connection */
-  /* Tests without an answer until the connection counts as dead. */
+  PROXY_PROBE_S = 1, /* interval of TCP keepalive probes */
+  /* A connection is dead after this many keepalive probes have failed. */
   PROXY_PROBES = 9,
-  /* A connection without packets for so many time limits counts as dead. */
+  /* A connection is dead if TCP gets no ACK for this multiple of timeout=. */
   PROXY_PATH_LIMITS = 3,
   PROXY_RETRY_MS = 1000, /* pause after a failed attempt */
-  /* A new client may wait for so long until the size is known. */
+  /* Longest time that each check in info.c delays a new client. */
   PROXY_CHECK_MS = 500,
   PROXY_RESEND_MAX = 32, /* unflushed writes that are sent again at a time */
   PROXY_SNAPSHOT_MAX = 1024, /* requests to snapshots at a time */
@@ -75,10 +75,10 @@ struct conn {
   struct tls_context *keys; /* for the channel; NULL: without TLS */
   uint64_t session;
   struct sending_list sendings; /* requests in flight */
-  uint32_t load;                /* their number */
+  uint32_t load;                /* length of "sendings" */
   uint64_t bytes;               /* data of the requests in flight */
   uint64_t used_ms;             /* when the last request was sent */
-  uint64_t large_ms;            /* when the last large one was sent; 0: never */
+  uint64_t large_ms; /* when the last large request was sent; 0: never */
   /* Gets no more requests, and is closed after the last answer. */
   bool retiring;
   bool is_dead;              /* the node's machine does not answer */
@@ -97,7 +97,7 @@ STAILQ_HEAD (conn_list, conn);
 struct session {
   uint64_t number;
   uint32_t node;
-  struct export_ask ask; /* what its connections show to the node */
+  struct export_ask ask; /* sent as export name by each connection */
   uint64_t version;      /* version of "ask", see turns.h */
   struct export_info info;
 };
@@ -116,18 +116,18 @@ struct node {
   uint32_t index;      /* does not change */
   const char *uri;     /* does not change */
   struct uri parts;    /* parsed "uri"; does not change */
-  /* Only the node's thread uses it, and the next field. */
+  /* Only the node's thread uses "resolver" and "addresses". */
   struct resolver *resolver;
   struct resolver_result addresses;
   int cancel; /* eventfd: wakes up the thread, and cancels what it does */
   bool has_task;
   struct node_task task;
   bool joins; /* open more connections of the live session */
-  /* The node is of an older release, which refuses turns; only its thread uses
-   * this.
+  /* The node runs an older release, which refuses export names with a turn.
+   * Only the node's thread uses this field and the next one.
    */
   bool is_old;
-  bool knows_idle; /* the same: a proxy may say that it is idle */
+  bool knows_idle; /* the node accepts the idle flag in export names */
   /* The last message, so that it is not logged twice. */
   char logged[UPSTREAM_MESSAGE_MAX];
 };
@@ -157,8 +157,8 @@ struct proxy {
 
   /* Only the loop uses the following fields. */
   int epoll, kick, timer;
-  struct proxy_source timer_source; /* called when the timer expires, at */
-  uint64_t timer_ms;                /* this time; UINT64_MAX: never */
+  struct proxy_source timer_source;
+  uint64_t timer_ms; /* when the timer expires; UINT64_MAX: never */
   /* Newest first; used without the mutex. */
   _Atomic (struct proxy_task *) tasks;
   void (*on_round) (void *opaque);
@@ -181,9 +181,9 @@ struct proxy {
   struct session session;
   struct conn *conns[PROXY_CONNECTIONS_MAX];
   uint32_t conn_count;
-  uint32_t conn_max;      /* limit for its connections */
+  uint32_t conn_max;      /* limit for conn_count */
   bool joining;           /* more connections are being opened */
-  uint32_t join_max;      /* how many there should be then */
+  uint32_t join_max;      /* conn_count if all of them succeed */
   uint32_t join_failures; /* failed attempts to open more, in a row */
   uint64_t join_ms;       /* start of this attempt or of the next */
   /* Connections with data to be sent in this round. */
@@ -199,20 +199,21 @@ struct proxy {
   struct conn *accepted_conn;
 
   bool info_known;
-  /* What clients were told; later, only the size changes. */
+  /* The export info advertised to clients.  Later, only the size changes. */
   struct export_info info;
-  /* The generation is saved, or need not be saved, see info.c. */
+  /* The request "first" was answered, or is not needed.  See info.c. */
   bool has_answer;
-  struct proxy_request first; /* a request that gets the first answer */
-  uint64_t first_ms;          /* time of this request */
+  /* A flush that makes the proxy save a generation. */
+  struct proxy_request first;
+  uint64_t first_ms; /* earliest time to retry "first" */
   struct wait_list waits;
   /* A request that tests whether the session still works. */
   struct proxy_request check;
   uint64_t checks_wanted, checks_begun, checks_done;
   char check_byte;
 
-  int state_error;         /* why the file could not be written; 0: it was */
-  struct proxystate state; /* the rest is in "memory" and "turns" */
+  int state_error;         /* errno of the last write of the state file, or 0 */
+  struct proxystate state; /* its generation is outdated: use "memory" */
   struct memory memory;
   uint64_t next_session; /* see proxystate_session_after */
   /* Held while the file is written; taken before the other locks. */
@@ -223,12 +224,11 @@ struct proxy {
   struct turns turns;
   struct proxy_holder holder; /* as far as known */
   bool fences;      /* programs were fenced, so their requests must end */
-  uint32_t users;   /* connections of clients that know the volume */
-  uint64_t idle_ms; /* since when there are none */
-  uint64_t
-    advertised_bytes; /* the largest size that a connected client was told */
-  bool renaming;      /* the session was left to be opened under another name */
-  uint64_t renewed_ms;       /* when it was left for a new session, or 0 */
+  uint32_t users;   /* client connections that have asked for the volume */
+  uint64_t idle_ms; /* when "users" became 0 */
+  uint64_t advertised_bytes; /* largest size sent to a connected client */
+  bool renaming; /* the session is being replaced to change its idle flag */
+  uint64_t renewed_ms; /* when users.c began to replace the session, or 0 */
   struct proxy_claim *claim; /* the command in progress, or NULL */
 
   bool stopping;
@@ -236,24 +236,25 @@ struct proxy {
   bool by_flush; /* the node of the live session has durability=flush */
   struct resend resend[PROXY_RESEND_MAX];
   uint32_t resends_inflight; /* writes that are being sent again */
-  uint64_t resends_total;    /* number since the start */
-  /* Time of the last progress; UINT64_MAX: none are being sent. */
+  uint64_t resends_total;    /* makes their cookies unique */
+  /* When a write was last resent or answered; UINT64_MAX: none is in flight. */
   uint64_t resend_ms;
   int flush_error; /* error for the client's next flush */
   struct proxy_request unflushed_flush;
-  /* Time of the next flush by the proxy, unless there is no room. */
+  /* Time of the proxy's next flush.  It comes earlier if the ring is half full.
+   */
   uint64_t next_flush_ms;
-  uint64_t retry_flush_ms; /* time of the next attempt */
+  uint64_t retry_flush_ms; /* earliest retry after a failed flush */
 
   bool problem_logged; /* a problem was logged since the last session began */
-  struct log_line log[PROXY_LOG_LINES]; /* lines that the clerk will write */
+  struct log_line log[PROXY_LOG_LINES]; /* queue for the writer thread */
   uint32_t log_first, log_count;
 
   /* For status.c. */
   uint64_t sessions, replays;
   /* Time of the last answer, or of the last moment without requests. */
   uint64_t quiet_us;
-  uint64_t longest_pause_us; /* longest time between a request and an answer */
+  uint64_t longest_pause_us; /* longest stall while requests were waiting */
   struct proxy_stats {       /* not under the mutex */
     struct latency latency;
     _Atomic uint64_t bytes, errors;
@@ -263,7 +264,7 @@ struct proxy {
   /* Searches in progress; the loop waits for them at its end. */
   uint32_t searches;
   uint64_t snapshot_sent;  /* requests to snapshots since the start */
-  bool snapshots_may_send; /* a reader of a snapshot waits for a free place */
+  bool snapshots_may_send; /* a waiting snapshot request may be ready */
 
   struct node nodes[ROUTE_NODES_MAX];
   pthread_t threads[PROXY_THREADS + ROUTE_NODES_MAX];
@@ -275,8 +276,8 @@ struct proxy {
 void proxy_lock (struct proxy *proxy);
 void proxy_unlock (struct proxy *proxy);
 
-/* Writes a line to the log.  The clerk does this later.  A node that is lost or
- * returns is a notice, not an error.
+/* Queues a line, which the writer thread logs later.  The loss or return of a
+ * node is a notice, not an error.
  */
 void proxy_log_locked (struct proxy *proxy, enum proxy_level level,
                        const char *format, ...)
@@ -293,11 +294,13 @@ uint64_t proxy_take_session (struct proxy *proxy);
 void proxy_event_locked (struct proxy *proxy, enum route_event_type type,
                          uint64_t attempt);
 
-/* Its files.  0, or -1 with errno set. */
+/* Creates the epoll, eventfd and timer descriptors.  Returns 0, or -1 with
+ * errno.
+ */
 int loop_init (struct proxy *proxy);
 
-/* Has the live session not answered yet?  Then the next session would show
- * another generation.
+/* Is the live session in a generation that has not answered this proxy yet?
+ * The proxy remembers a generation only after its first answer.
  */
 bool proxy_is_fresh (const struct proxy *proxy);
 
@@ -310,8 +313,8 @@ void *loop_main (void *argument);
 /* Makes SESSION the live one, with its first connection. */
 void session_adopt_locked (struct proxy *proxy, const struct session *session,
                            struct conn *conn);
-/* Adds a connection to the live session.  Closes it if its session is another
- * one.
+/* Adds a connection to the live session.  Closes CONN if it belongs to another
+ * session.
  */
 void session_add_conn_locked (struct proxy *proxy, struct conn *conn);
 
@@ -320,7 +323,7 @@ void session_add_conn_locked (struct proxy *proxy, struct conn *conn);
  */
 void session_joined_locked (struct proxy *proxy, const char *why);
 
-/* Returns how many connections the session lacks although clients need them. */
+/* Returns how many connections are needed but could not be opened. */
 uint32_t session_missing_locked (const struct proxy *proxy);
 
 /* Leaves the live session.  Requests that it has not answered will be sent
@@ -351,8 +354,8 @@ struct conn *conn_new (struct proxy *proxy, struct opening *opening,
 /* Begins to wait for data on the connection.  Returns 0, or -1 with errno. */
 int conn_watch (struct conn *conn);
 
-/* Sends SENDING->call at the end of the round.  INDEX is that in
- * proxy->sendings.  COOKIE is unique and has INDEX in its low bits.
+/* Sends SENDING->call at the end of the round.  COOKIE is unique.  Its low bits
+ * are a free index of proxy->sendings.
  */
 void conn_send (struct conn *conn, struct sending *sending, uint64_t cookie);
 void conn_flush (struct conn *conn);
@@ -372,8 +375,9 @@ request_of (struct sending *sending)
 
 /* Sends all requests that may be sent. */
 void requests_send (struct proxy *proxy);
-/* Ends requests whose session is lost, whose program was fenced, or whose time
- * is over, or all when the proxy ends.
+/* requests_lost queues the requests of a lost session again.  The others fail
+ * requests: those of fenced programs, those that were dropped or have reached
+ * give-up=, and all at shutdown.
  */
 void requests_lost (struct proxy *proxy);
 void requests_fence (struct proxy *proxy);
@@ -406,18 +410,14 @@ void unflushed_end (struct proxy *proxy);
  * for it, if this is needed.  Returns false if there is no room yet.
  */
 bool unflushed_enter (struct proxy *proxy, struct proxy_request *request);
-/* Frees the copy of a request that has ended, unless it is needed. */
+/* Frees the copy of a request that has ended, unless the ring has taken it. */
 void unflushed_discard (struct proxy *proxy, struct proxy_request *request);
 
-/* The first function is called when a part of a request is sent, the second one
- * when it was answered without an error.
- */
+/* Call these when a part of a request is sent, and when it has succeeded. */
 void unflushed_sending (struct proxy *proxy, struct proxy_request *request);
 void unflushed_answer (struct proxy *proxy, struct proxy_request *request);
 
-/* The first function is called when a session becomes the live one, the second
- * one when it is left.
- */
+/* Call these when a session becomes the live one, and when it is abandoned. */
 void unflushed_adopted_locked (struct proxy *proxy);
 void unflushed_abandoned_locked (struct proxy *proxy);
 
@@ -433,7 +433,9 @@ void unflushed_forget (struct proxy *proxy);
 bool user_enter (struct proxy *proxy, struct proxy_user *user);
 /* May the request be sent to the live session? */
 bool user_may_send (const struct proxy *proxy, const struct proxy_user *user);
-/* Records that the request is sent. */
+/* Records that USER has written or read data.  From now on, its program is
+ * fenced if the turn ends.
+ */
 void user_begins (struct proxy_user *user);
 
 /* Records that SESSION has become the live one. */
@@ -444,13 +446,14 @@ void users_refused_locked (struct proxy *proxy, const struct session *session,
 /* Records that the live session has carried out a write. */
 void users_wrote (struct proxy *proxy);
 
-/* Leaves a session that shows outdated values.  Ends requests that must fail.
+/* Replaces the session if the turn, claim or idle flag of its handshake is
+ * outdated.  Fails the requests of fenced programs.
  */
 void users_step (struct proxy *proxy);
 
-/* Were there no clients for a moment? */
+/* Has the proxy had no client for at least a second? */
 bool users_are_none (const struct proxy *proxy);
-/* Are there clients, although the node believes that there are none? */
+/* Does the proxy have clients, although the node still counts it as idle? */
 bool users_are_unreported (const struct proxy *proxy);
 
 /* --------------------------------------------------------- claim.c */
@@ -462,11 +465,9 @@ void claim_step (struct proxy *proxy);
 
 /* Begins a request to a snapshot. */
 void snapshot_begin (struct proxy *proxy, struct proxy_request *request);
-/* Closes the connection of a client that reads a snapshot. */
+/* Closes the connection to the snapshot's node, and begins a new search. */
 void snapshot_lost (struct proxy_snapshot *snapshot, const char *why);
-/* The first function is called regularly, the second one when there is a free
- * place, the third one when the proxy ends.
- */
+/* The loop calls these at each tick, in each round, and at shutdown. */
 void snapshots_tick (struct proxy *proxy);
 void snapshots_send (struct proxy *proxy);
 void snapshots_end (struct proxy *proxy);

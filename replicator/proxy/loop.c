@@ -2,8 +2,8 @@
 /*
  * loop.c: the thread that serves all clients and nodes.
  *
- * In each round, the thread takes everything that has arrived, and then sends
- * everything that this allows, with one call for each connection.  The thread
+ * In each round, the thread processes all input, and then sends the resulting
+ * requests and answers, with one system call for each connection.  The thread
  * also has the clock and the timers of the route.  It never waits for a node, a
  * file, or a lock that is held during such a wait, so that nothing delays a
  * failover.
@@ -149,9 +149,7 @@ proxy_post (struct proxy *proxy, struct proxy_task *task)
   do
     task->next = before;
   while (!atomic_compare_exchange_weak (&proxy->tasks, &before, task));
-  /* Adds TASK to the list.  Only the first one in the list has to wake the
-   * loop.
-   */
+  /* If the list was not empty, the loop has been woken already. */
   if (before == NULL)
     proxy_kick (proxy->kick);
 }
@@ -210,16 +208,17 @@ end_round (struct proxy *proxy)
       proxy->on_round (proxy->round_opaque);
     flush_all (proxy);
   } while (proxy->may_send && proxy->waiting > 0 && proxy->live);
-  /* Now no event of this round can refer to them. */
+  /* Free closed connections only now: events of this round may point to them.
+   */
   while ((conn = STAILQ_FIRST (&proxy->closed)) != NULL) {
     STAILQ_REMOVE_HEAD (&proxy->closed, closed);
     conn_free (conn);
   }
 }
 
-/* Sets the timer for the next event of the route, but only if it must be
- * earlier than now set.  A time limit for epoll_wait would be slower, because
- * the kernel would set it for each request.
+/* Sets the timer for the next event of the route, unless it expires earlier
+ * anyway.  A time limit for epoll_wait would be slower, because the kernel
+ * would set it for each request.
  */
 static void
 set_timer (struct proxy *proxy)

@@ -70,9 +70,9 @@ missing_capability (uint32_t missing)
   return "nothing";
 }
 
-/* Returns the size that the volume needs at least.  A volume of duet can get
- * smaller by a rollback.  Then only clients that are connected need the size
- * that they were told.
+/* Returns the smallest size that the proxy accepts from a node.  A rollback can
+ * shrink a duet volume.  That is acceptable unless a connected client knows the
+ * larger size.
  */
 static uint64_t
 needed_bytes (const struct proxy *proxy, const struct export_info *info)
@@ -82,8 +82,8 @@ needed_bytes (const struct proxy *proxy, const struct export_info *info)
   return proxy->users > 0 ? proxy->advertised_bytes : 0;
 }
 
-/* Does the node have the size and features that clients were told?  Otherwise
- * MESSAGE says what differs.
+/* Does the node have the size and features that were advertised to clients?
+ * Otherwise MESSAGE says what differs.
  */
 static bool
 fits_locked (const struct proxy *proxy, const struct export_info *info,
@@ -163,11 +163,12 @@ name_session (struct node *node, const struct node_task *task,
   return ask.session != 0;
 }
 
-/* -------------------------------------------------------------- joining */
+/* ----------------------------------------------------- more connections */
 
-/* Logs that a session begins, if the user should know.  If the peer of a node
- * returns, the node creates a new generation and continues to serve.  A node
- * that was restarted does not know the session.
+/* Compares the description NOW from a new connection with that of the session.
+ * If the node was restarted, the session is lost.  If only the generation is
+ * newer, for example because the node's peer has returned, the session
+ * continues in that generation.
  */
 static void
 compare_locked (struct proxy *proxy, const struct session *session,
@@ -347,7 +348,7 @@ report_refusal (struct node *node, const struct node_task *task,
     return;
   node->is_old = !is.has_turn;
   node->knows_idle = is.knows_idle;
-  /* This node is of an older release and has not understood the name. */
+  /* The node runs an older release, which cannot parse a name with a turn. */
   if (session->ask.has_turn && !is.has_turn)
     return;
   proxy_lock (proxy);
@@ -392,8 +393,8 @@ offer_session (struct node *node, const struct node_task *task,
   return adopted;
 }
 
-/* Was SESSION opened as for an older release, although the node was upgraded
- * since?
+/* Did SESSION omit the turn for an older release, although the node supports
+ * turns by now?
  */
 static bool
 is_upgraded (const struct session *session)

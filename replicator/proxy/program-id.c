@@ -61,7 +61,7 @@ program_id_of_socket (int fd)
   return program_id_of_process (peer.pid);
 }
 
-/* No process has such an id. */
+/* This bit distinguishes a device from a process: no pid is that large. */
 static const uint64_t device = UINT64_C (1) << 32;
 
 struct program_id

@@ -25,8 +25,8 @@ struct program_id program_id_of_device (uint32_t pid);
 /* Returns the process that has attached the device, or 0. */
 uint32_t program_id_device (struct program_id id);
 
-/* Is the process still running?  A device counts as running until the next
- * boot.
+/* Is the process still running?  A device counts as running until the machine
+ * reboots.
  */
 bool program_id_is_alive (struct program_id id);
 

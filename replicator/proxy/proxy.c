@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * proxy.c: starts and stops the proxy.  Its clerk is the thread that writes the
- * state file and the log, so that the loop does not wait for a disk.
+ * proxy.c: starts and stops the proxy.  The writer thread writes the state file
+ * and the log, so that the loop does not wait for a disk.
  */
 #include <errno.h>
 #include <limits.h>
@@ -233,7 +233,9 @@ writer_main (void *argument)
 
 /* ------------------------------------------------------------- life cycle */
 
-/* Prepares the files that the proxy needs.  Returns 0, or -1 with errno. */
+/* Creates the descriptors of the loop and of the nodes' threads.  Returns 0, or
+ * -1 with errno.
+ */
 static int
 init_files (struct proxy *proxy)
 {
@@ -267,9 +269,9 @@ is_transient (int error)
   return error == ENOSPC || error == EDQUOT || error == EROFS || error == EIO;
 }
 
-/* Reserves session numbers, so that an error of the folder appears at the
- * start.  But if the proxy has used the volume before, clients wait for it:
- * then it starts in spite of a temporary error, and reports it.
+/* Reserves session numbers, so that an unwritable state file is noticed at the
+ * start.  If the file existed, clients may be waiting for this proxy.  Then the
+ * proxy starts in spite of a transient error, and reports the error.
  */
 static bool
 reserve_first (struct proxy *proxy, bool has_saved_state)
@@ -327,7 +329,7 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
 _Static_assert((int) PROXY_NODES_MAX == (int) ROUTE_NODES_MAX,
                "route.c has a place for each node");
 
-/* Sets the name of this machine, which the nodes show. */
+/* Sets the name of this machine, which the nodes report as the holder. */
 static void
 init_host (struct proxy *proxy)
 {
@@ -405,7 +407,8 @@ proxy_load_state (struct proxy *proxy, const struct proxy_saved *saved)
     turnfile_parse (saved->turns, strlen (saved->turns), saved->client,
                     &proxy->turns);
   }
-  /* Continues the session numbers, because it is the same proxy and not a copy.
+  /* Keep the predecessor's start time in the session numbers.  Otherwise the
+   * nodes would take this proxy for a clone.
    */
   proxy->next_session = proxystate_session_after (proxy->next_session,
                                                   (uint32_t) saved->session);
@@ -454,7 +457,7 @@ proxy_start (struct proxy *proxy)
   for (i = 0; i < proxy->config.nodes && result == 0; i++)
     result = start_thread (proxy, "proxy-node", node_main, &proxy->nodes[i]);
   if (result == 0)
-    result = start_thread (proxy, "proxy-clerk", writer_main, proxy);
+    result = start_thread (proxy, "proxy-writer", writer_main, proxy);
   if (result == 0)
     result = start_thread (proxy, "proxy-loop", loop_main, proxy);
   if (result == 0)

@@ -5,7 +5,7 @@
  * One thread, the loop, processes all requests: it sends them to a node,
  * receives the answers and passes them on.  Work that may block has other
  * threads: one for each node opens sessions, one writes files.  The live
- * session is the one that requests are sent to.  If it is lost, its unanswered
+ * session is the one that requests are sent to.  If it is lost, its in-flight
  * requests are sent again in the next one.
  *
  * One mutex protects everything.  The loop releases it only while it waits.  So
@@ -36,7 +36,7 @@ enum {
 
 struct proxy;
 
-/* What a proxy passes to its successor in the same process. */
+/* The state that a proxy passes to the new program in a live upgrade. */
 struct proxy_saved {
   uint64_t client, session, volume;
   char turns[TURNFILE_MAX]; /* "": not known */
@@ -52,8 +52,8 @@ struct proxy *proxy_new (const struct proxy_config *config, char *error,
                          size_t error_size);
 void proxy_free (struct proxy *proxy);
 
-/* Writes the state file.  Returns false if another process could not use it
- * now.
+/* Writes the state file, if there is one, to test before a live upgrade that
+ * the new program can use it.  Returns false after an error.
  */
 bool proxy_write_state_file (struct proxy *proxy);
 /* Continues with the state of the predecessor.  Call this before proxy_start.
@@ -85,9 +85,9 @@ struct proxy_source {
   void (*ready) (struct proxy_source *source, uint32_t events);
 };
 
-/* Calls SOURCE->ready when one of EVENTS (EPOLL*) happens to FD.  Can be called
- * again to change EVENTS.  In the loop, or before proxy_start.  Returns 0, or
- * -1 with errno.
+/* Calls SOURCE->ready when one of EVENTS (EPOLL*) happens to FD.  BEFORE: FD is
+ * watched already, and only EVENTS changes.  In the loop, or before
+ * proxy_start.  Returns 0, or -1 with errno.
  */
 int proxy_watch (struct proxy *proxy, int fd, uint32_t events,
                  struct proxy_source *source, bool before);
@@ -108,7 +108,7 @@ struct pool *proxy_pool (struct proxy *proxy);
  * In the loop.
  */
 uint64_t proxy_size_bytes (const struct proxy *proxy);
-/* Sends a request to the node.  Without requests, the proxy does not notice
+/* Sends a one-byte read to the node.  An idle proxy would otherwise not notice
  * that the volume has grown.  In the loop.
  */
 void proxy_check_session (struct proxy *proxy);
@@ -156,16 +156,16 @@ struct proxy_user {
   struct program_id id;
   /* Used by the proxy; NULL: there was no request yet. */
   struct program *program;
-  bool counted; /* it knows the volume */
+  bool counted; /* proxy_count_user was called */
 };
 
-/* Counts the connection as a client.  As long as there is one, the nodes know
- * that the proxy has clients.  In the loop.
+/* Counts the connection as a client.  A proxy without clients reports to the
+ * node that it is idle.  In the loop.
  */
 void proxy_count_user (struct proxy *proxy, struct proxy_user *user);
 
 /* Removes a connection that has ended and has no request in progress.  CLOSED:
- * the client has said goodbye.  In the loop.
+ * the client has sent NBD_CMD_DISC.  In the loop.
  */
 void proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed);
 
@@ -200,7 +200,7 @@ enum request_stage {
  */
 struct proxy_request {
   struct upstream_call call;
-  bool own; /* it is the proxy's own: not counted, and sent before others */
+  bool own; /* internal request: not in the statistics, and queued first */
   /* The client's connection; NULL: the proxy's own request. */
   struct proxy_user *user;
   struct proxy_snapshot *snapshot; /* the snapshot to read; NULL: the volume */
@@ -222,7 +222,7 @@ struct proxy_request {
   uint32_t length_done;
   struct sending sending;
   uint64_t began_us, end_ms;
-  /* This must be in the state file before the answer is passed on. */
+  /* This change (memory.h) must be durable before the answer is passed on. */
   uint64_t noted;
   int error;
   bool again;   /* it was sent before */
@@ -233,13 +233,13 @@ struct proxy_request {
   struct unflushed_data *copy;
   /* The writes that a flush makes durable, see unflushed_newest. */
   uint64_t flush_mark;
-  uint64_t boot;    /* the process that has answered the first part */
+  uint64_t boot;    /* boot id of the node that answered the first part */
   bool may_enter;   /* a copy exists, or is not needed */
   bool begun;       /* a part was sent */
   bool last;        /* the part in flight is the last one */
-  bool torn;        /* different processes have answered its parts */
+  bool torn;        /* nodes with different boot ids have answered its parts */
   bool has_no_copy; /* answered, but not durable and without a copy */
-  bool closing;     /* replaced by a flush, because there is no copy */
+  bool closing;     /* a final flush is being sent, because there is no copy */
 };
 
 /* Begins a request.  Until it has ended, the buffers of CALL belong to the
@@ -247,8 +247,8 @@ struct proxy_request {
  */
 void proxy_begin (struct proxy *proxy, struct proxy_request *request);
 
-/* Ends the request soon if it is not in flight, otherwise with its answer,
- * because its client has disconnected.  In the loop.
+/* Cancels the request of a client that has disconnected.  A request in flight
+ * ends with its answer, any other one at the next tick.  In the loop.
  */
 void proxy_drop (struct proxy_request *request);
 
@@ -293,8 +293,8 @@ struct proxy_snapshot {
   char why[PROXY_WHY_MAX]; /* with ENOENT: the reason of each node */
   struct nbd_list *list;   /* if the name is "": the exports of all nodes */
 
-  /* The fields above are valid.  True at first if another process has opened
-   * the snapshot and set them.
+  /* The fields above are valid.  After a live upgrade, the caller restores them
+   * and sets this flag.
    */
   bool known;
 
@@ -303,7 +303,7 @@ struct proxy_snapshot {
   TAILQ_ENTRY (proxy_snapshot) next;
   struct search *search; /* in progress; NULL: none */
   uint64_t search_ms;    /* time of the next search */
-  uint64_t end_ms;       /* when the search ends without a result */
+  uint64_t end_ms;       /* deadline for finding the snapshot */
   uint32_t node;         /* index of the node that has, or had, the snapshot */
   struct conn *conn;     /* NULL: not connected */
   TAILQ_HEAD (, proxy_request) requests;

@@ -87,8 +87,8 @@ take_lock (const char *path)
   fd = open (name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd == -1 && errno == EROFS) {
     /* On a read-only file system, only a read lock is possible.  It excludes
-     * processes with the write lock, and flock excludes all others that come
-     * here.
+     * processes with the write lock, and flock excludes other proxies with a
+     * read lock.
      */
     lock.l_type = F_RDLCK;
     fd = open (name, O_RDONLY | O_CLOEXEC);

@@ -2,9 +2,9 @@
 /*
  * proxystate.h: what the proxy remembers after a restart (state=FILE).
  *
- * The proxy shows the generation that has answered last, so this must never be
- * an older one.  The file is replaced as a whole, and is durable when
- * proxystate_save returns.
+ * The file has the generation that answered last.  With an older one, the proxy
+ * could select an outdated copy.  The file is replaced as a whole, and is
+ * durable when proxystate_save returns.
  */
 #ifndef DUET_PROXYSTATE_H
 #define DUET_PROXYSTATE_H

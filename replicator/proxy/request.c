@@ -9,8 +9,8 @@
  *                       '--'------' session lost, or next part
  *
  * A read or write that is too long for the node is sent in parts.  It locks its
- * range until all are answered.  After a failover, only the unanswered part is
- * sent again.
+ * range until all are answered.  After a failover, only the part that was in
+ * flight is sent again.
  */
 #include <assert.h>
 #include <errno.h>
@@ -52,7 +52,7 @@ count (struct proxy *proxy, const struct proxy_request *request, int error)
     atomic_fetch_add_explicit (&stats->bytes, request->call.length,
                                memory_order_relaxed);
   }
-  else if (error != ESHUTDOWN) /* no client has waited for the answer */
+  else if (error != ESHUTDOWN) /* ESHUTDOWN: it was cancelled */
     atomic_fetch_add_explicit (&stats->errors, 1, memory_order_relaxed);
 }
 
@@ -238,8 +238,8 @@ requests_send (struct proxy *proxy)
 
 /* ---------------------------------------------------------------- answers */
 
-/* Tells new clients that the size of the volume has changed.  Not before the
- * session has answered: until then, a session at the other node may replace it.
+/* Adopts the size of the session for new clients.  This waits for the session's
+ * first answer, because until then a session at the other node may replace it.
  */
 static void
 note_size (struct proxy *proxy)
@@ -269,9 +269,10 @@ request_note_generation (struct proxy *proxy)
                    info->description.volume);
 }
 
-/* A program that has read data could use outdated data later.  The first
- * sector does not count: QEMU reads it when it opens a disk, also while a
- * machine waits for its migration.
+/* Has the program received data?  Then it must be fenced when another host
+ * writes, because its cache may be outdated.  The first sector does not count:
+ * QEMU reads it when it opens a disk, also while a machine waits for its
+ * migration.
  */
 static bool
 has_read_data (const struct proxy_request *request)
@@ -291,7 +292,7 @@ on_answer (struct sending *sending, int error)
 
   assert (request->stage == REQUEST_SENT);
   if (!inflight_answered (proxy->table, sending->cookie, &slot))
-    abort (); /* its connection would have been closed */
+    abort (); /* answers of lost sessions cannot arrive */
   assert (slot == request->slot);
   request->again = false;
   proxy->may_send = true; /* the connection has room again */
@@ -401,7 +402,7 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
     TAILQ_INSERT_TAIL (&proxy->entering, request, queue);
 }
 
-/* ------------------------------------------------------- all that happens */
+/* ------------------------------------------------ events for all requests */
 
 void
 proxy_drop (struct proxy_request *request)
@@ -409,7 +410,8 @@ proxy_drop (struct proxy_request *request)
   request->dropped = true;
 }
 
-/* Calls LOOK for each request that is not finished.  LOOK may end it. */
+/* Calls CALL for each request that is not finished.  CALL may end the request.
+ */
 static void
 for_all (struct proxy *proxy, void (*call) (struct proxy_request *request))
 {

@@ -22,7 +22,7 @@ enum {
   NONE = TARGETS_MAX,
 };
 
-/* The addresses, in the order of the connections. */
+/* One connection for each address of each node. */
 struct targets {
   struct search *search;
   uint64_t until_ms;
@@ -145,8 +145,9 @@ advance (struct targets *targets, uint32_t i)
   return opening->stage < UPSTREAM_READY;
 }
 
-/* Gives the other nodes a moment after one has answered.  A node would report
- * an error if the connection ended during the handshake.
+/* After one node has answered, waits at most MOMENT_MS for the others.  The
+ * wait is not skipped, because a node would log an error if the connection
+ * ended during the handshake.
  */
 static void
 limit_wait (struct targets *targets)

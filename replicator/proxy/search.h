@@ -3,7 +3,7 @@
  * search.h: asks all nodes at the same time for a snapshot, which only some of
  * them may have, or for the list of snapshots.  Each search has its own thread,
  * because name servers and nodes may be slow.  The thread reads only constant
- * fields, and reports with a task of the loop.
+ * fields, and passes its result to the loop with proxy_post.
  */
 #ifndef DUET_SEARCH_H
 #define DUET_SEARCH_H

@@ -11,7 +11,7 @@
 #include "internal.h"
 
 enum {
-  /* By default, nbdkit has so many threads for a connection. */
+  /* Requests in flight per connection: nbdkit's default number of threads. */
   SESSION_PACK = 16,
   SESSION_PACK_BYTES = 512 << 10,
   SESSION_PACK_MIN = 4, /* requests at a time, even if they are large */
@@ -44,7 +44,7 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
 {
   assert (!proxy->live);
   proxy->live = true;
-  /* One that is opened anew is the same to whoever counts them. */
+  /* A planned replacement at the same node does not count as a reconnect. */
   proxy->sessions += proxy->renewed_ms == 0 ||
     session->node != proxy->session.node;
   proxy->renewed_ms = 0;
@@ -152,12 +152,12 @@ open_more (struct proxy *proxy, uint32_t count, uint64_t now_ms)
   node_join_locked (&proxy->nodes[proxy->session.node]);
 }
 
-/* Selects the connection for the next request.  Requests that are sent together
- * need less than half of the node's processor time.  So the first connection
- * gets as many as the node processes at a time, and then the next one.  But a
- * node that processes only one request of a connection at a time gets one on
- * each.  A node has threads for each connection, so there are no more
- * connections than needed.
+/* Selects the connection for the next request.  Requests that are batched on
+ * one connection need less than half of the node's processor time.  So the
+ * first connection gets as many as the node processes at a time, and then the
+ * next one.  But a node that processes only one request of a connection at a
+ * time gets one on each.  A node has threads for each connection, so there are
+ * no more connections than needed.
  */
 struct conn *
 session_pick_conn (struct proxy *proxy)
@@ -180,8 +180,7 @@ session_pick_conn (struct proxy *proxy)
   }
   if (best != NULL)
     open_more (proxy, proxy->conn_max, now_ms);
-  /* More connections will be ready soon, and here the request would be the last
-   * in a queue.
+  /* If more connections will be ready soon, wait instead of using a full one.
    */
   return is_awaited (proxy, now_ms) ? NULL : best;
 }
@@ -205,8 +204,9 @@ remove_conn (struct proxy *proxy, uint32_t i)
 
 /* Closes connections that are not needed.  A node has threads for each, and
  * they keep memory for their largest request until the connection ends.  This
- * can be hundreds of MiB after a large copy.  So a connection without large
- * requests for a while is closed, too; the last one only when there is another.
+ * can be hundreds of MiB after a large copy.  So a connection is also closed
+ * LARGE_IDLE_MS after its last large request.  If it is the only one, a
+ * replacement is opened first.
  */
 static void
 retire_conns (struct proxy *proxy)
@@ -238,17 +238,18 @@ session_tick (struct proxy *proxy)
   uint64_t limit_ms = PROXY_PATH_LIMITS * proxy->config.timeout_ms +
     PROXY_PROBE_S * 1000;
 
-  /* Without requests, a connection is given up after two probes: nothing has to
-   * be sent again, and the other node may be waiting for this proxy to serve.
+  /* An idle connection counts as dead after only two keepalive probes.  Giving
+   * it up is cheap, and the other node may need this proxy's session in order
+   * to take over.
    */
   for (uint32_t i = 0; i < proxy->conn_count; i++)
     proxy->conns[i]->is_dead |= keepalive_end_dead (
       proxy->conns[i]->channel.fd,
       proxy->conns[i]->load > 0 ? limit_ms : PROXY_PROBE_S * 1000);
-  /* Connections that are being opened are counted later. */
+  /* While connections are being opened, conn_count must not decrease. */
   if (proxy->live && !proxy->joining)
     retire_conns (proxy);
-  /* Requests have perhaps waited long enough for more connections. */
+  /* Retry the waiting requests, because JOIN_WAIT_MS may have passed. */
   if (proxy->joining)
     proxy->may_send = true;
 }

@@ -31,8 +31,8 @@ smallfile_read (const char *path, char *text, size_t size)
   return length;
 }
 
-/* Makes the names durable.  If this fails, the file that is now PATH.new may
- * still be PATH on disk, and must not be overwritten.
+/* If the sync fails, the file that is now PATH.new may still be PATH on disk.
+ * It must not be overwritten, so it is unlinked.
  */
 int
 smallfile_sync_folder (const char *path)
@@ -82,7 +82,7 @@ exchange (const char *name, const char *path, const char *text, size_t length)
   if (rename (name, path) == -1)
     return -1;
   if (first && write_synced (name, text, length) == -1)
-    unlink (name); /* perhaps there is room for one file */
+    unlink (name); /* the spare file is optional */
   return 0;
 }
 

@@ -19,9 +19,9 @@ ssize_t smallfile_read (const char *path, char *text, size_t size);
  */
 int smallfile_replace (const char *path, const char *text, size_t length);
 
-/* Completes a change during which an earlier process may have been killed.
- * Call this before the first smallfile_replace, if PATH exists.  Returns 0, or
- * -1 with errno.
+/* Syncs the folder of PATH, because an earlier process may have been killed
+ * before its rename was durable.  Call this before the first smallfile_replace,
+ * if PATH exists.  Returns 0, or -1 with errno.
  */
 int smallfile_sync_folder (const char *path);
 

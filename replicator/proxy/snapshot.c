@@ -68,8 +68,8 @@ end_requests (struct proxy_snapshot *snapshot, int error, bool only_dropped)
   }
 }
 
-/* Reports that no node has the snapshot.  But one that cannot be reached now
- * may have it, so a client that already reads it waits.
+/* Reports that no node has the snapshot.  If a node is unreachable, it may
+ * still have the snapshot: then a client that is already reading waits.
  */
 static void
 on_missing (struct proxy_snapshot *snapshot, const struct search *search)
@@ -182,8 +182,8 @@ snapshots_send (struct proxy *proxy)
 void
 snapshot_begin (struct proxy *proxy, struct proxy_request *request)
 {
-  /* The limit for clients is not higher than that of the node, so one request
-   * is enough.
+  /* Reads of a snapshot are not split: the limit that is advertised to clients
+   * does not exceed the node's.
    */
   if (request->call.length > request->snapshot->info.payload_max_bytes &&
       request->call.kind == UPSTREAM_PREAD) {
@@ -196,7 +196,7 @@ snapshot_begin (struct proxy *proxy, struct proxy_request *request)
   proxy->snapshots_may_send = true;
 }
 
-/* --------------------------------------------------------------- the rest */
+/* ------------------------------------------------------------- life cycle */
 
 static void
 disconnect (struct proxy_snapshot *snapshot)

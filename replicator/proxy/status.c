@@ -46,7 +46,7 @@ proxy_status (struct proxy *proxy, struct proxy_status *status)
             sizeof status->nodes[i].problem);
   }
   status->state_error = proxy->state_error;
-  /* A session that is opened anew takes a moment. */
+  /* During a planned replacement, the session counts as live for timeout=. */
   status->live = proxy->live ||
     (proxy->renewed_ms != 0 &&
      clock_ms () < proxy->renewed_ms + proxy->config.timeout_ms);

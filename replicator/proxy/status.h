@@ -29,7 +29,7 @@ struct proxy_status {
   uint64_t size_bytes;      /* size of the volume; 0: unknown */
   uint64_t turn; /* turn of the programs that use the volume here; 0: none */
   struct proxy_holder holder;
-  /* Processes that have lost the volume; 0: connected over TCP. */
+  /* Process ids of the fenced programs; 0: connected over TCP. */
   uint64_t fenced[TURNS_PROGRAMS];
   uint32_t fenced_count;
   uint64_t reconnects, replays;

@@ -177,8 +177,8 @@ load_server_keys (struct tls_context *context, const char *psk, char *error,
 
 /* -------------------------------------------------------------- life cycle */
 
-/* Loads all files.  Returns 0, or -1 with a message in ERROR.  The message is
- * empty if there is no memory.
+/* Loads all files.  Returns 0, or -1 with a message in ERROR.  If there is no
+ * memory, ERROR is not changed.
  */
 static int
 load (struct tls_context *context, const struct tls_files *files,

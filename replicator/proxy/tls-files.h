@@ -12,7 +12,7 @@
 struct tls_context;
 
 struct tls_files {
-  const char *psk; /* a file with lines NAME:KEY; or */
+  const char *psk; /* a file with lines NAME:KEY; NULL: use certificates */
   /* A folder with ca-cert.pem, server-cert.pem, ... */
   const char *certificates;
   bool verify_peer; /* for a server: clients need a certificate, too */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * turnfile.h: the file with the programs that use a proxy, for volumes with
- * clients=one (turns.h).  It is next to the file of state=, whose format older
- * releases must be able to read.
+ * clients=one (turns.h).  It is separate from the file of state=, because older
+ * releases must still be able to read that file.
  */
 #ifndef DUET_TURNFILE_H
 #define DUET_TURNFILE_H

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * unflushed.c: copies of unflushed writes, for nodes with
- * durability=flush. If a session begins at another process, they are sent
+ * unflushed.c: copies of unflushed writes, for nodes with durability=flush.  If
+ * a session begins at another node, or at one that was restarted, they are sent
  * again.  unflushed.h has the rules.
  *
- * A copy is made before the write is sent.  It is added to the table at the
- * same moment as the write counts as answered, so the next session finds it. If
+ * A copy is made before the write is sent.  It is added to the ring at the same
+ * moment as the write counts as answered, so the next session finds it.  If
  * there is no copy, because the write is too long or there is no memory, the
  * same process must carry out a flush before the client gets its answer.
  *
@@ -57,7 +57,7 @@ cost (const struct unflushed_data *data)
     (data->call.kind == UPSTREAM_PWRITE ? data->call.length : 0);
 }
 
-/* Removes a write that was flushed, so that there is room again. */
+/* Frees the writes up to NUMBER, which a flush has made durable. */
 static void
 drop (struct proxy *proxy, uint64_t number)
 {
@@ -71,7 +71,8 @@ void
 unflushed_forget (struct proxy *proxy)
 {
   unflushed_lost (proxy->unflushed);
-  /* All writes that had to be sent again. */
+  /* The ring drops only answered writes, so mark each one as sent and answered.
+   */
   unflushed_session (proxy->unflushed, 0);
   while (unflushed_count (proxy->unflushed) > 0) {
     uint64_t number;
@@ -135,7 +136,6 @@ unflushed_enter (struct proxy *proxy, struct proxy_request *request)
   return request->may_enter;
 }
 
-/* Frees the copy, because the request has ended without a valid answer. */
 void
 unflushed_discard (struct proxy *proxy, struct proxy_request *request)
 {

@@ -25,7 +25,7 @@ enum {
 
 /* ---------------------------------------------------------------- failures */
 
-/* Ends the opening with a message.  Only the first one counts. */
+/* Ends the opening with a message.  An earlier message is not overwritten. */
 __attribute__ ((format (printf, 2, 3))) static void
 fail (struct opening *opening, const char *format, ...)
 {
@@ -73,8 +73,8 @@ refuse (struct opening *opening)
 
 /* ------------------------------------------------------------------- steps */
 
-/* Sends data.  The socket of a new connection always has room for it.  If the
- * connection has ended, the data that was received may explain that.
+/* Sends data.  The socket of a new connection always has room for it.  If
+ * sending fails, one receive gets the reason, for example a TLS alert.
  */
 static void
 send_bytes (struct opening *opening, const uint8_t *bytes, size_t length)
@@ -178,8 +178,8 @@ parse (struct opening *opening)
     opening->count -= size;
     memmove (opening->bytes, opening->bytes + size, opening->count);
   }
-  /* The node must not send anything before TLS has begun.  An attacker could
-   * have added it.
+  /* Extra bytes after the answer are a protocol error.  After STARTTLS, an
+   * attacker could have injected them.
    */
   return progress == NBD_HANDSHAKE_DONE && opening->count > 0
     ? NBD_HANDSHAKE_BROKEN

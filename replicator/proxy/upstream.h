@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * upstream.h: opens an NBD connection to a node.  When it is ready, conn.c uses
- * it.  Also has the parts of a request.
+ * it.  This file also declares the parameters of a request.
  *
  * Several connections can be opened at the same time with poll, and each can be
  * cancelled at any time.
@@ -64,10 +64,10 @@ struct opening {
   enum upstream_stage stage;
   const struct uri *uri;
   struct dial dial;
-  struct channel channel; /* it belongs to the opening, with its keys, until */
-  struct tls_context *keys; /* conn.c takes both */
+  struct channel channel;   /* owned by the opening until conn_new */
+  struct tls_context *keys; /* the same */
   struct nbd_handshake handshake;
-  uint32_t received_bytes; /* in all */
+  uint32_t received_bytes; /* total since the connection was opened */
   size_t count;            /* bytes that were not parsed yet */
   uint8_t bytes[NBD_HANDSHAKE_ANSWER_MAX];
   /* Why it was refused or is unreachable. */
@@ -81,10 +81,10 @@ void upstream_start (struct opening *opening, const struct uri *uri,
                      const struct resolver_result *addresses,
                      uint64_t until_ms);
 
-/* Opens the export NAME.  Only in the stage GREETED. */
+/* Opens the export NAME.  Only in the stage NEGOTIATING. */
 void upstream_go (struct opening *opening, const char *name);
 
-/* Asks for the list of exports.  Only in the stage GREETED.  In the stage
+/* Asks for the list of exports.  Only in the stage NEGOTIATING.  In the stage
  * READY, LIST has them, and the connection cannot be used any more.
  */
 void upstream_list (struct opening *opening, struct nbd_list *list);
@@ -97,9 +97,8 @@ bool upstream_wait (struct opening *openings, size_t count, int cancel_fd,
                     uint64_t until_ms);
 
 /* Asks the node for its description on the same connection, after it has
- * refused the export because it does not exist (stage REFUSED).  Returns false
- * if there is no answer until UNTIL_MS, if CANCEL_FD is readable, or if it is
- * not a duet node.
+ * refused the export with NBD_REP_ERR_UNKNOWN.  Returns false if there is no
+ * answer until UNTIL_MS, if CANCEL_FD is readable, or if it is not a duet node.
  */
 bool upstream_describe (struct opening *opening, int cancel_fd,
                         uint64_t until_ms,
@@ -110,8 +109,8 @@ bool upstream_describe (struct opening *opening, int cancel_fd,
  */
 bool upstream_info (const struct opening *opening, struct export_info *info);
 
-/* Does the same for a snapshot.  Its description is that of the handshake.
- * Returns false if it is another export.
+/* Like upstream_info, for a snapshot.  The description stays in
+ * opening->handshake.  Returns false if the export is not a snapshot.
  */
 bool upstream_snapshot_info (const struct opening *opening,
                              struct export_info *info);
@@ -153,8 +152,8 @@ struct upstream_call {
   };
 };
 
-/* Adds an extent, unless the list is long enough.  Returns -1 if there is no
- * memory.
+/* Adds an extent.  If the list has reached its limit, ignores the extent.
+ * Returns -1 if there is no memory.
  */
 int upstream_add_extent (struct upstream_extents *extents, uint32_t length,
                          uint32_t type);

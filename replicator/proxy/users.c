@@ -3,7 +3,7 @@
  * users.c: which programs may use the volume, if the nodes have
  * clients=one.  turns.h has the rules.
  *
- * Sometimes the proxy must show other values to the nodes: when a program
+ * The turn and the claim are part of the handshake.  They change when a program
  * connects and no other one is attached, when a node refuses the turn, and
  * after a command.  Then a new session is opened.
  */
@@ -14,7 +14,7 @@
 #include "program-id.h"
 #include "internal.h"
 
-enum { IDLE_MS = 1000 }; /* after so long without a client, the nodes know */
+enum { IDLE_MS = 1000 }; /* time without a client until the proxy is idle */
 
 static void
 save_if_due (struct proxy *proxy)
@@ -108,18 +108,16 @@ users_wrote (struct proxy *proxy)
 
 /* ------------------------------------------------------------------ idle */
 
-/* A client that connects again soon does not count as gone.  Otherwise, each
- * new client would cost a session.
- */
+/* The delay avoids a new session for each short-lived client. */
 bool
 users_are_none (const struct proxy *proxy)
 {
   return proxy->users == 0 && proxy->now_us / 1000 >= proxy->idle_ms + IDLE_MS;
 }
 
-/* Does the live session show the node something wrong about clients?  If it has
- * not answered yet, it is not left for this reason, because the next one would
- * create a generation.
+/* Is the idle flag in the handshake of the live session outdated?  The result
+ * is false until the session has answered, because a replacement at that time
+ * would create another generation.
  */
 static bool
 is_idle_flag_stale (const struct proxy *proxy)

@@ -76,8 +76,8 @@ unit_at (const uint8_t *bytes, enum encoding encoding)
                               : (uint32_t) (bytes[0] << 8 | bytes[1]);
 }
 
-/* Converts UTF-16.  TO must have room for three bytes for each two.  Returns
- * false if the text ends within a letter.
+/* Converts UTF-16. file->text must have room for three bytes for each two.
+ * Returns false if the text ends within a character.
  */
 static bool
 from_utf16 (const uint8_t *bytes, size_t size, enum encoding encoding,
@@ -212,7 +212,7 @@ textfile_read (const char *path, struct textfile *file)
   return wrong;
 }
 
-/* Returns the number of bytes of the UTF-8 letter at TEXT, or 0 if it is
+/* Returns the number of bytes of the UTF-8 character at TEXT, or 0 if it is
  * invalid.
  */
 static size_t

@@ -3,7 +3,7 @@
  * textfile.h: reads small files that people write: configuration, keys,
  * passwords.  Editors save text in different encodings, with different line
  * ends, and some with a byte order mark.  The result is always UTF-8 without a
- * mark.  Its lines end with '\n' and have no blanks at the end.
+ * byte order mark.  Its lines end with '\n' and have no blanks at the end.
  */
 #ifndef DUET_TEXTFILE_H
 #define DUET_TEXTFILE_H
@@ -36,8 +36,8 @@ const char *textfile_read (const char *path, struct textfile *file);
 
 bool textfile_is_utf8 (const char *text);
 
-/* Makes a text that somebody else has written safe for a message.  Replaces
- * invalid UTF-8, and control characters other than '\n' and '\t', by "?".
+/* Makes untrusted text safe for a message.  Replaces invalid UTF-8, and control
+ * characters other than '\n' and '\t', by "?".
  */
 void textfile_make_printable (char *text);
 

@@ -100,7 +100,7 @@ values_size (const char *text, uint64_t *bytes)
 
   if (unit == NULL)
     return "not a size, write one as 256G";
-  /* Nbdkit also accepts "s" for sectors. */
+  /* As in nbdkit, "s" means sectors. */
   if (is_unit (unit, "s") && number.part == 0)
     return __builtin_mul_overflow (number.whole, SECTOR, bytes) ? "too large"
                                                                 : NULL;

@@ -32,7 +32,7 @@ struct slot {
   uint64_t offset;
   uint64_t length;
   enum inflight_kind kind;
-  uint64_t tag; /* of the last time that it was sent */
+  uint64_t tag; /* changes each time the request is sent */
   uint64_t sent_ms;
 };
 
@@ -183,7 +183,7 @@ inflight_end (struct inflight *table, uint32_t slot)
   assert (old->state != FREE);
   set_state (table, slot, FREE);
   ranges_leave (table->ranges, slot);
-  /* inflight_may_send checks which requests hold their range now. */
+  /* Drain the list of granted locks: inflight_may_send uses ranges_held. */
   while (ranges_next (table->ranges, &ready))
     ;
   if (old->before != NONE)
@@ -237,7 +237,7 @@ inflight_check (const struct inflight *table)
     assert (table->slots[a].state != FREE);
     if (table->slots[a].state == NEW)
       continue;
-    /* The rule: no older request that conflicts is unanswered. */
+    /* Invariant: no older request in the table conflicts with this one. */
     assert (ranges_held (table->ranges, a));
     for (b = table->oldest; b != a; b = table->slots[b].after)
       assert (!is_conflict (&table->slots[a], &table->slots[b]));

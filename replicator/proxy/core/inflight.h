@@ -3,11 +3,10 @@
  * inflight.h: the requests in flight.
  *
  * The table has each request from its arrival until its answer was passed on,
- * perhaps over several sessions.  It decides which requests may be sent.  A
- * request that overlaps an unanswered write waits, and so does a write that
- * overlaps any unanswered request.  Otherwise, a write that is sent again could
- * replace a newer one.  After a session was lost, requests that were sent
- * before come first.
+ * perhaps over several sessions.  It decides which requests may be sent.  If
+ * two requests overlap and one is a write, the newer one waits until the older
+ * one has ended.  Otherwise, a write that is sent again could replace a newer
+ * one.  After a session was lost, requests that were sent before come first.
  *
  * Each time a request is sent, it gets a new tag.  So an answer from an earlier
  * session is recognized.
@@ -41,8 +40,9 @@ void inflight_free (struct inflight *table);
 bool inflight_begin (struct inflight *table, enum inflight_kind kind,
                      uint64_t offset, uint64_t length, uint32_t *slot);
 
-/* May the request be sent now?  It is not in flight, holds its range, and is
- * sent again or no other one has to be.
+/* May the request be sent now?  A request of a lost session may always be sent
+ * again.  Any other one needs its range lock, and waits until all requests of
+ * the lost session were sent again.
  */
 bool inflight_may_send (const struct inflight *table, uint32_t slot);
 
@@ -57,8 +57,7 @@ uint64_t inflight_sent (struct inflight *table, uint32_t slot, uint64_t now_ms);
  */
 bool inflight_answered (struct inflight *table, uint64_t tag, uint32_t *slot);
 
-/* Records that the session is lost.  Its unanswered requests must be sent
- * again.
+/* Records that the session is lost.  Its in-flight requests must be sent again.
  */
 void inflight_lost (struct inflight *table);
 

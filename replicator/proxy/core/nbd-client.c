@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd-client.c: NBD of a client, after the handshake.
+ * nbd-client.c: the client side of NBD's transmission phase.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd-client.h: NBD of a client, after the handshake: creates requests and
- * parses replies.  Makes no system call.
+ * nbd-client.h: the client side of NBD's transmission phase: creates requests
+ * and parses replies.  Makes no system call.
  */
 #ifndef DUET_NBD_CLIENT_H
 #define DUET_NBD_CLIENT_H
@@ -27,7 +27,7 @@ void nbd_client_disconnect (uint8_t *at);
 struct nbd_reply {
   uint64_t cookie;
   size_t header; /* bytes of the header */
-  /* Bytes of the payload; 0 for a simple reply, which does not contain this. */
+  /* Bytes of the payload; 0 for a simple reply, which has no length field. */
   uint32_t length;
   uint32_t error; /* errno of a simple reply */
   uint16_t type;  /* NBD_REPLY_TYPE_* of a structured reply */

@@ -47,7 +47,7 @@ enum nbd_handshake_progress {
   NBD_HANDSHAKE_NEXT,    /* parse the next answer */
   NBD_HANDSHAKE_DONE,    /* the option is acknowledged */
   NBD_HANDSHAKE_REFUSED, /* the option is refused */
-  NBD_HANDSHAKE_OLD,     /* the server knows no options */
+  NBD_HANDSHAKE_OLD,     /* the server is not fixed newstyle */
   NBD_HANDSHAKE_BROKEN,  /* this is not NBD, or it exceeds a limit */
 };
 
@@ -57,9 +57,9 @@ enum nbd_handshake_progress {
 enum nbd_handshake_progress nbd_handshake_greeting (const uint8_t *bytes,
                                                     size_t count);
 
-/* These write data for the server to AT, which has room for
- * NBD_HANDSHAKE_SENT_MAX, and return its length: the client's flags, which come
- * first; an OPTION without data; all that opens the export NAME.
+/* These write a message to AT, which has room for NBD_HANDSHAKE_SENT_MAX, and
+ * return its length.  The client's flags must be sent first.  OPTION has no
+ * data.  nbd_handshake_go writes all three options that open the export NAME.
  */
 size_t nbd_handshake_flags (uint8_t *at);
 size_t nbd_handshake_option (struct nbd_handshake *handshake, uint32_t option,

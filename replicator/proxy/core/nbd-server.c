@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd-server.c: NBD of a server.  Each export name but those of snapshots means
- * the volume.
+ * nbd-server.c: the server side of NBD.  Each export name but those of
+ * snapshots means the volume.
  *
  * If the client has requested structured replies, they are used only for reads
  * and extents.  All other answers are simple replies, which are always allowed.
@@ -177,8 +177,8 @@ nbd_server_needs_export (const struct nbd_server *server,
 }
 
 /* Returns the transmission flags of EXPORT.  Without structured replies, there
- * is no DF flag for reads.  The protocol allows the flag for fast zeros only
- * together with the one for zeros.
+ * is no DF flag for reads.  The protocol allows SEND_FAST_ZERO only together
+ * with SEND_WRITE_ZEROES.
  */
 static uint16_t
 export_flags (const struct nbd_server *server, const struct nbd_export *export)

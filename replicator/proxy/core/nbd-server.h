@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd-server.h: NBD of a server: parses the messages of a client, answers its
- * options and returns its requests.
+ * nbd-server.h: the server side of NBD: parses the messages of a client,
+ * answers its options and returns its requests.
  *
  *   NBD_CLIENT_FLAGS --flags--> NBD_OPTIONS --GO, EXPORT_NAME--> NBD_SERVING
  *
@@ -22,8 +22,8 @@
 enum {
   NBD_OPTION_MAX = 16384,     /* longest data of an option */
   NBD_PAYLOAD_MAX = 64 << 20, /* longest write or read */
-  /* Longest answer to an option.  That is a list, which needs twice the memory
-   * of struct nbd_list.
+  /* Longest answer to an option.  The answer to NBD_OPT_LIST can be twice as
+   * large as struct nbd_list, because each export gets a reply header.
    */
   NBD_ANSWER_MAX = 512 + NBD_NAME_MAX + 2 * NBD_LIST_MAX,
   NBD_EXTENTS_CONTEXT = 1, /* this server's number for base:allocation */
@@ -83,7 +83,7 @@ void nbd_server_greeting (uint8_t *at);
 bool nbd_server_needs_export (const struct nbd_server *server,
                               const struct nbd_message *message);
 /* Returns the name of the snapshot that the option requests, and its *LENGTH.
- * Returns NULL if it requests the volume, as with any other name.
+ * Returns NULL for all other names, which mean the volume.
  */
 const uint8_t *nbd_server_snapshot (const struct nbd_message *message,
                                     const uint8_t *bytes, size_t *length);
@@ -124,8 +124,9 @@ bool nbd_server_opens (const struct nbd_server *server,
 bool nbd_server_informs (const struct nbd_server *server,
                          const struct nbd_message *message,
                          const uint8_t *bytes, const char *name);
-/* Writes an answer with TEXT, instead of nbd_server_answer.  ANSWER has room
- * for NBD_ANSWER_MAX.  Returns the length.
+/* Answers NBD_OPT_INFO with an empty export whose description is TEXT.  Call
+ * this instead of nbd_server_answer.  ANSWER has room for NBD_ANSWER_MAX.
+ * Returns the length.
  */
 size_t nbd_server_inform (const char *text, uint8_t *answer);
 
@@ -136,9 +137,9 @@ int nbd_server_check (const struct nbd_server *server,
                       const struct nbd_message *message,
                       const struct nbd_export *export);
 
-/* Writes the header of an answer, which has room for NBD_HEAD_MAX, and returns
- * its length.  After it, send the data of a read, or COUNT extents in the
- * format of the protocol.  If ERROR is not 0, nothing follows.
+/* Writes the header of an answer to HEAD, which has room for NBD_HEAD_MAX, and
+ * returns its length.  After it, send the data of a read, or the block status
+ * descriptors, whose number is EXTENTS.  If ERROR is not 0, nothing follows.
  */
 enum { NBD_HEAD_MAX = 32, NBD_EXTENT_BYTES = 8 };
 

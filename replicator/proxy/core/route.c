@@ -8,9 +8,9 @@
  * time limit.
  *
  * A node that refuses is asked again in the next round.  If another node could
- * not be reached, the proxy says so.  Only the proxy knows that it cannot reach
- * the primary, and a backup with a working link takes over only for this
- * reason.
+ * not be reached, the proxy reports this in the handshake.  Only the proxy
+ * knows that it cannot reach the primary, and a backup with a working link
+ * takes over only for this reason.
  */
 #include <assert.h>
 #include <string.h>
@@ -19,8 +19,8 @@
 
 /* -------------------------------------------------------------- helpers */
 
-/* Returns a random number (xorshift64*).  It lets several proxies connect at
- * different times.
+/* Returns a random number (xorshift64*).  The jitter keeps proxies from
+ * reconnecting all at once.
  */
 static uint64_t
 next_random (struct route *route)
@@ -90,8 +90,9 @@ another_was (const struct route *route, uint32_t node, enum route_result result)
   return false;
 }
 
-/* Should the node that serves be tested, whether it can be reached?  The result
- * is shown to the nodes that refuse.  With only one node, it is for the log.
+/* Is it time to ping the node of the live session?  If the ping fails, the
+ * proxy reports this to the nodes that have refused.  With only one node, the
+ * result is only logged.
  */
 static bool
 is_ping_due (const struct route *route, uint64_t now_ms, uint64_t sent_ms)
@@ -111,7 +112,7 @@ is_stalled (const struct route *route, uint64_t now_ms, uint64_t sent_ms)
     now_ms - sent_ms >= stall_ms (route);
 }
 
-/* Forgets what was learned before, for a new start. */
+/* Resets the results of all nodes and the pause between rounds. */
 static void
 forget (struct route *route, uint64_t now_ms)
 {
@@ -131,7 +132,7 @@ begin_round (struct route *route)
   route->round_count = 0;
   route->round_next = 0;
   /* While a session is live, its node is not asked for a new one.  It only gets
-   * a ping, whose result is shown to the others.
+   * a ping, whose result is reported to the others.
    */
   if (route->live)
     route->round[route->round_count++] = route->node;
@@ -246,8 +247,8 @@ on_event (struct route *route, const struct route_event *event,
   }
 }
 
-/* Forgets probes that were not needed, because the live session answers in time
- * again.
+/* Stops probing, because the live session answers in time.  If probes had
+ * begun, they count as a false alarm.
  */
 static void
 end_probing (struct route *route, uint64_t now_ms)

@@ -15,17 +15,19 @@
  *                                live, probing: rounds of OPEN over the
  *                                others; the session is not changed
  *
- * A probe does not end the live session until another node accepts.  So a slow
- * disk only causes some refused opens.  Probes begin after a quarter of the
- * time limit, because the backup may have lost the primary already and wait for
- * a proxy.  After each probe that was not needed, because the answer came, this
- * time doubles, up to the limit.  Before the limit, the serving node gets a
- * ping.  So at the limit, the proxy can tell the others if that node cannot be
- * reached.
+ * If an answer is late, the proxy probes: it tries to open a session at the
+ * other nodes.  The live session continues until one of them accepts.  So a
+ * slow disk only causes some refused opens.  Probes begin after a quarter of
+ * the time limit, because the backup may have lost the primary already and wait
+ * for a proxy.  If the late answer arrives after all, the probe was a false
+ * alarm, and this delay doubles, up to the limit.  Before the limit, the
+ * serving node gets a ping.  So at the limit, the proxy can tell the others if
+ * that node cannot be reached.
  *
- * A session without an answer so far is not probed, but left.  Otherwise it
- * could answer in a generation that the probe does not show, and the other node
- * could take over without this generation.
+ * If the first answer of a session is late, the proxy abandons the session
+ * before it asks another node.  Otherwise the session could still answer in a
+ * newer generation than the probe has named, and the other node could take over
+ * without this generation.
  *
  * Makes no system call.  Random numbers come from the seed.  The simulator runs
  * the same code.
@@ -46,14 +48,13 @@ enum {
   ROUTE_PROBE_PAUSE_MS = 100,
   /* Number of these probes; the later pauses get longer. */
   ROUTE_PROBES_QUICK = 16,
-  /* How often the time until a probe doubles, once for each that was not
-   * needed.
+  /* The delay before a probe doubles after a false alarm, at most this often.
    */
   ROUTE_PROBE_BACKOFF_MAX = 2,
-  /* After this time without an unnecessary probe, the doubling ends. */
+  /* After this time without a false alarm, the delay is reset. */
   ROUTE_BACKOFF_RESET_MS = 60000,
-  /* How often the time limit for a first answer doubles, once for each lost
-   * session.
+  /* The time limit for a first answer doubles each time it expires, at most
+   * this often.
    */
   ROUTE_ANSWER_BACKOFF_MAX = 6,
 };
@@ -94,7 +95,7 @@ enum route_ask { ROUTE_ASK_NONE, ROUTE_ASK_OPEN, ROUTE_ASK_PING };
 struct route_step {
   /* Leave the live session, and ignore all that still arrives from it. */
   bool abandon;
-  /* Use the session that was just accepted: send unanswered requests again,
+  /* Use the session that was just accepted: send the in-flight requests again,
    * then new ones.
    */
   bool adopt;
@@ -130,12 +131,11 @@ struct route {
   uint32_t failed_rounds;
   uint64_t round_at_ms; /* when the next round begins */
   enum route_result last[ROUTE_NODES_MAX];
-  bool fresh; /* as in the last event */
-  uint32_t
-    answer_backoff; /* sessions in a row that were lost without an answer */
-  uint32_t probe_backoff;  /* probes that were not needed */
-  uint64_t false_alarm_ms; /* time of the last unnecessary probe */
-  bool pinged;             /* a ping was sent since the answer is late, at: */
+  bool fresh;              /* as in the last event */
+  uint32_t answer_backoff; /* consecutive timeouts of a first answer */
+  uint32_t probe_backoff;  /* recent false alarms */
+  uint64_t false_alarm_ms; /* time of the last one */
+  bool pinged; /* a ping was sent for this late answer, at ping_ms */
   uint64_t ping_ms;
   uint64_t random;
 };

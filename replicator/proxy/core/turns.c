@@ -15,7 +15,7 @@ turns_init (struct turns *turns, bool has_file)
   turns->saved = has_file ? 0 : UINT64_MAX;
 }
 
-/* Are both the same program?  An unknown time counts as equal. */
+/* Are both the same program?  An unknown start time matches any other. */
 static bool
 is_same (struct program_id a, struct program_id b)
 {
@@ -24,7 +24,7 @@ is_same (struct program_id a, struct program_id b)
 }
 
 /* Returns the entry of the program, or a free one.  If all are used, returns
- * the entry for all others.
+ * the first entry, which is shared.
  */
 static struct program *
 find (struct turns *turns, struct program_id id)

@@ -37,7 +37,7 @@ struct program_id {
 struct program {
   struct program_id id;
   uint32_t connections;
-  uint32_t lost; /* connections that have ended without a goodbye */
+  uint32_t lost; /* connections that have ended without NBD_CMD_DISC */
   bool fenced;   /* its turn has ended, so its requests fail */
   bool began;    /* it has read data, or a write of it was sent to a node */
   /* A change with this number must be in the file before the first request of
@@ -47,16 +47,16 @@ struct program {
 };
 
 struct turns {
-  uint64_t turn; /* to show to the nodes; 0: request a new one */
-  /* Counts changes of what is shown.  A session with an older version must be
-   * replaced.
+  uint64_t turn; /* sent in the handshake; 0: request a new one */
+  /* Increases when the handshake must send another turn or claim.  A session
+   * with an older version must be replaced.
    */
   uint64_t version;
   enum export_claim claim;
   bool one;       /* the nodes have clients=one */
-  uint64_t given; /* this turn must be in the file before it is used */
-  uint64_t noted; /* counts the changes */
-  uint64_t saved; /* the newest change that is in the file */
+  uint64_t given; /* the change that must be durable before "turn" is used */
+  uint64_t noted; /* sequence number of the newest change */
+  uint64_t saved; /* sequence number of the newest durable change */
   /* Programs that are connected, or that may connect again.  The first entry is
    * for programs without a process id, and for all others if there are too
    * many.
@@ -80,7 +80,7 @@ program_is_known (const struct program *program)
 /* Registers a connection of the program ID at its first request. */
 struct program *turns_attach (struct turns *turns, struct program_id id);
 /* Records that a connection of the program has ended.  CLOSED: the program has
- * said goodbye.
+ * sent NBD_CMD_DISC.
  */
 void turns_detach (struct turns *turns, struct program *program, bool closed);
 /* Forgets programs that have no connection and do not run any more.  Call this
@@ -92,8 +92,8 @@ void turns_forget_ended (struct turns *turns,
 /* Returns a program that is connected and not fenced, or NULL. */
 const struct program *turns_user (const struct turns *turns);
 
-/* May a request of the program be sent to the live session, if that shows the
- * newest version?
+/* May a request of the program be sent?  The caller also checks that the live
+ * session has the newest version.
  */
 bool turns_may_send (const struct turns *turns, const struct program *program);
 
@@ -103,10 +103,10 @@ bool turns_may_send (const struct turns *turns, const struct program *program);
  */
 void turns_claim (struct turns *turns, enum export_claim claim);
 
-/* Sets what the next session shows, and returns its version. */
+/* Fills ASK for the handshake of the next session.  Returns turns->version. */
 uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
-/* Records that a session which shows VERSION has begun.  The node has given it
- * TURN; 0: the node has no turns.
+/* Records that a node has accepted a session with VERSION.  The node has given
+ * it TURN; 0: the node has no turns.
  */
 void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
 /* Records that a node has refused VERSION permanently.  Returns false if a
@@ -114,8 +114,8 @@ void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
  */
 bool turns_fenced (struct turns *turns, uint64_t version);
 
-/* The first function tells whether the file must be written.  Call the second
- * one when the file has the change NUMBER.
+/* If turns_is_due is true, write the file.  Call turns_saved when the change
+ * NUMBER is durable.
  */
 bool turns_is_due (const struct turns *turns);
 void turns_saved (struct turns *turns, uint64_t number);

@@ -9,9 +9,8 @@
  * add -> SAFE --a session at another process--> AGAIN --> SENT --> SAFE ^--
  * lost --'
  *
- * They are sent again in order.  A write that overlaps another one waits for
- * the answer to that one.  So the last write to each byte is the last one
- * again.
+ * Writes are sent again in order.  A write that overlaps another one waits for
+ * the answer to that one.  So each byte ends up with its newest data.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -281,7 +280,7 @@ unflushed_check (const struct unflushed *unflushed)
     if (entry->state != SENT)
       continue;
     assert (number >= unflushed->sent_first);
-    /* The rule: each older write that it overlaps was answered. */
+    /* Invariant: each older write that overlaps this one was answered. */
     for (other = unflushed->first; other < number; other++)
       assert (entry_of (unflushed, other)->state == SAFE ||
               !overlap (&entry_of (unflushed, other)->write, &entry->write));

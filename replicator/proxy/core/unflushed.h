@@ -3,9 +3,9 @@
  * unflushed.h: the unflushed writes.  With durability=flush, a node
  * acknowledges a write before it is durable.  The proxy has a copy of each
  * write until a flush is acknowledged.  Each node reports the boot id of its
- * process.  If a session begins at another process than the one before, the
- * proxy sends all copies again, in order and before any other request (as NFS
- * clients do when a server's write verifier has changed).
+ * process.  If a session begins at a node with another boot id, the proxy sends
+ * all copies again, in order and before any other request (as NFS clients do
+ * when a server's write verifier has changed).
  *
  * There is no copy of a write that has failed.  So an older write to the same
  * range can replace what the failed one has left there, until the range is
@@ -54,7 +54,8 @@ void unflushed_session (struct unflushed *unflushed, uint64_t boot);
  */
 void unflushed_lost (struct unflushed *unflushed);
 
-/* Is there no write to be sent again?  Only then, other requests may be sent.
+/* Does the node of this session have all unflushed writes?  Other requests must
+ * wait until it has.
  */
 bool unflushed_all_sent (const struct unflushed *unflushed);
 /* Returns the next write to send again, if all older writes that it overlaps
@@ -67,13 +68,13 @@ struct unflushed_write unflushed_write (const struct unflushed *unflushed,
 void unflushed_sent (struct unflushed *unflushed, uint64_t number);
 void unflushed_answered (struct unflushed *unflushed, uint64_t number);
 
-/* Returns the newest write that a flush makes durable, if it is sent now and
- * unflushed_all_sent is true; 0: none.
+/* Returns the number of the newest write; 0: none.  A flush that is sent now
+ * covers all writes up to this one.  unflushed_all_sent must be true.
  */
 uint64_t unflushed_newest (const struct unflushed *unflushed);
-/* Removes the oldest write if a flush has made it durable.  The flush was
- * answered in the session in which it was sent.  Call this until it returns
- * false.
+/* Removes the oldest write if a flush up to NUMBER covers it.  The flush must
+ * have been answered in the session in which it was sent.  Call this until it
+ * returns false.
  */
 bool unflushed_flushed (struct unflushed *unflushed, uint64_t number,
                         struct unflushed_write *write);
