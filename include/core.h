@@ -118,7 +118,7 @@ struct core_config {
   /* For tests: features of enum wire_ability that this node does not use, like
    * a node of an older release.
    */
-  uint64_t lacks;
+  uint64_t disabled;
   enum core_durability durability;
   enum core_clients clients;
   /* Only with DURABILITY_FLUSH, else 0.  The node flushes when so many bytes
@@ -251,7 +251,7 @@ enum core_event_type {
   EV_SNAPSHOTS,
   /* The peer may have missed a change of the snapshot seq.  version:
    * WIRE_SNAPSHOT_DELETE or WIRE_SNAPSHOT_RELEASE.  Ignored unless
-   * core_may_tell_missed.
+   * core_may_send_missed.
    */
   EV_SNAPSHOT_MISSED,
 };
@@ -318,8 +318,8 @@ struct core_open {
  * 0: unknown.
  */
 struct core_path {
-  uint64_t heard_ms; /* when the last bytes arrived */
-  uint64_t back_ms;  /* when the network worked again after an interruption */
+  uint64_t received_ms; /* when the last bytes arrived */
+  uint64_t back_ms; /* when the network worked again after an interruption */
   /* When the peer has last acknowledged data of a long queue. */
   uint64_t taken_ms;
 };
@@ -373,7 +373,7 @@ struct core_event {
     uint64_t length;
     bool punch; /* ZERO: the space may be freed */
   } request;
-  struct core_command wanted;
+  struct core_command command;
   const struct wire_frame *frame;
   const struct wire_hello *hello;
   const uint8_t *payload;
@@ -560,7 +560,7 @@ bool core_hash_wanted (const struct core *core, const struct wire_frame *frame);
 bool core_takes_data (const struct core *core);
 
 /* Would EV_SNAPSHOT_MISSED have an effect now? */
-bool core_may_tell_missed (const struct core *core);
+bool core_may_send_missed (const struct core *core);
 /* Returns the link on which the peer can be asked with READ_REQUEST for blocks
  * that this node cannot read, or 0.  The caller has a request or chunk that
  * locks the range.  The peer is a member, so it has all acknowledged writes,
@@ -611,7 +611,7 @@ struct core_view {
   enum core_state state;
   enum reason reason;
   enum reason link_reason; /* why the last link was lost; NONE: it was not */
-  bool settled;            /* the newest generation is durable */
+  bool gen_durable;        /* the newest generation is durable */
   bool diverged;           /* and the peer is connected */
   uint32_t fork; /* diverged: number of generations that only this node has */
   bool refused;  /* the last link was refused; "reason" says why */
@@ -629,7 +629,7 @@ struct core_view {
   /* Only for the target of a resync: bytes to receive in all, and still to
    * receive.  0: unknown.
    */
-  uint64_t lacked_bytes, lacks_bytes;
+  uint64_t missing_max_bytes, missing_bytes;
   uint64_t resync_done_bytes;
   uint64_t resync_total_bytes;
   uint64_t resync_started_ms;
@@ -642,7 +642,6 @@ struct core_view {
   struct core_resize resize;
   uint64_t growing_to; /* this copy is being enlarged to this size; 0: no */
   /* Only with ARBITER_ETCD: */
-  bool arbiter_known;     /* etcd has answered since the start */
   bool arbiter_reached;   /* the last request was answered */
   enum gen_kind attempt;  /* the generation that etcd was asked to create */
   uint64_t lease_left_ms; /* primary with a backup: remaining right to serve */

@@ -167,15 +167,20 @@ void engine_conn_describe (const struct engine_conn *conn, char *text);
  * 2 * dead_ms and a second.  Returns 0, or -1 with errno and a message in
  * ERROR.  While one command is in progress, others are refused.
  */
-int engine_admin (struct engine *engine, const struct core_command *wanted,
+int engine_admin (struct engine *engine, const struct core_command *command,
                   char *error, size_t error_size);
 
-/* Carries out a command for the snapshot NAME on both nodes: make, delete,
- * release, or begin a rollback to it ("": end the rollback).  With a rollback,
- * SIZE is the new size of the volume, or 0: no change.  Like engine_admin.
+struct engine_snapshot_request {
+  enum wire_snapshot op;
+  const char *name; /* ROLLBACK: "" ends the rollback */
+  uint64_t size;    /* ROLLBACK: new size of the volume; 0: no change */
+};
+
+/* Creates, deletes or releases a snapshot on both nodes, or begins or ends a
+ * rollback.  Waits and returns like engine_admin.
  */
-int engine_snapshot (struct engine *engine, enum wire_snapshot what,
-                     const char *name, uint64_t size, char *error,
+int engine_snapshot (struct engine *engine,
+                     const struct engine_snapshot_request *request, char *error,
                      size_t error_size);
 
 struct engine_snapshot {

@@ -92,10 +92,10 @@ enum {
   /* primary: its operator wants a switchover, so send a SWITCH_REQUEST */     \
   X (WIRE_SWITCH_OFFER, "switch-offer", false)                                 \
   /* primary: its operator wants the backup to resign */                       \
-  X (WIRE_YIELD, "yield", false)                                               \
+  X (WIRE_RESIGN, "yield", false)                                              \
   /* backup: it has resigned (recorded), so the primary may serve alone; */    \
   /* arg = 1: its operator has paused the link */                              \
-  X (WIRE_YIELDED, "yielded", false)                                           \
+  X (WIRE_RESIGNED, "yielded", false)                                          \
   /* durability=flush; target: all up to seq is written, but not durable */    \
   X (WIRE_RECEIVED, "received", false)                                         \
   /* source: make all data durable; arg counts from 1 on each link */          \

@@ -49,15 +49,18 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
 }
 
 int
-engine_snapshot (struct engine *engine, enum wire_snapshot what,
-                 const char *name, uint64_t size, char *reason,
+engine_snapshot (struct engine *engine,
+                 const struct engine_snapshot_request *request, char *reason,
                  size_t reason_size)
 {
-  const struct core_command wanted = {
-    .kind = ADMIN_SNAPSHOT, .snapshot = what, .id = strlen (name), .size = size
+  const struct core_command command = {
+    .kind = ADMIN_SNAPSHOT,
+    .snapshot = request->op,
+    .id = strlen (request->name),
+    .size = request->size,
   };
 
-  return engine_admin (engine, &wanted, reason, reason_size);
+  return engine_admin (engine, &command, reason, reason_size);
 }
 
 /* More ranges than go into one answer. */

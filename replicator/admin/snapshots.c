@@ -95,8 +95,12 @@ answer_snapshot (struct engine *engine, json_t *request)
   if (i == COUNT)
     return commands_refusal (
       "snapshot can create, delete and release, and begin a rollback");
-  if (engine_snapshot (engine, (enum wire_snapshot) i, name, (uint64_t) size,
-                       reason, sizeof reason) == -1)
+  const struct engine_snapshot_request snapshot = {
+    .op = (enum wire_snapshot) i,
+    .name = name,
+    .size = (uint64_t) size,
+  };
+  if (engine_snapshot (engine, &snapshot, reason, sizeof reason) == -1)
     return commands_refusal (reason);
   engine_status (engine, &status);
   return json_pack ("{s:s, s:I, s:I}", "name", name, "took_us",

@@ -123,7 +123,7 @@ start (struct etcd *etcd, struct endpoint *endpoint, const struct call *call)
   endpoint->size = endpoint->header_size = 0;
   endpoint->sent = false;
   endpoint->error[0] = '\0';
-  resolve_tell (&endpoint->resolve, endpoint->easy);
+  resolve_apply (&endpoint->resolve, endpoint->easy);
   if (curl_easy_setopt (endpoint->easy, CURLOPT_URL, url) != CURLE_OK ||
       curl_easy_setopt (endpoint->easy, CURLOPT_POSTFIELDSIZE,
                         (long) endpoint->body_left) != CURLE_OK ||
@@ -172,8 +172,8 @@ note_reason (struct etcd *etcd, const struct endpoint *endpoint,
  * valid answer.
  */
 static bool
-settle (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
-        struct call *call)
+finish_request (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
+                struct call *call)
 {
   char refusal[ETCD_REFUSAL_MAX];
   char text[ETCD_REFUSAL_MAX + 32];
@@ -187,7 +187,7 @@ settle (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
     call->sent |= endpoint->sent;
   }
   else if (status != HTTP_OK) {
-    etcd_hear_refusal (endpoint->answer, endpoint->size, refusal);
+    etcd_parse_refusal (endpoint->answer, endpoint->size, refusal);
     snprintf (text, sizeof text, "HTTP status %ld%s%s", status,
               refusal[0] != '\0' ? ": " : "", refusal);
     wrong = text;
@@ -196,7 +196,7 @@ settle (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
     call->sent |= !call->refused;
   }
   else {
-    wrong = call->hear (call, endpoint->answer, endpoint->size);
+    wrong = call->parse (call, endpoint->answer, endpoint->size);
     if (wrong == NULL)
       wrong = check_header (etcd, &call->header);
     call->sent |= wrong != NULL;
@@ -230,7 +230,7 @@ turn (struct etcd *etcd, struct call *call, unsigned *running, bool *failed)
       continue;
     curl_easy_getinfo (message->easy_handle, CURLINFO_PRIVATE,
                        (char **) &endpoint);
-    bool answered = settle (etcd, endpoint, result, call);
+    bool answered = finish_request (etcd, endpoint, result, call);
     end (etcd, endpoint);
     if (answered)
       return true;

@@ -34,7 +34,7 @@ struct call {
   char *body; /* etcd_ask frees it */
   const char *key;
   /* Parses an answer.  Returns NULL, or a message that says what is wrong. */
-  const char *(*hear) (struct call *call, const char *text, size_t size);
+  const char *(*parse) (struct call *call, const char *text, size_t size);
   struct etcd_header header;
   struct etcd_value *value;
   char *token;

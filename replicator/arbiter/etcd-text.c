@@ -184,8 +184,8 @@ load (const char *text, size_t size)
 }
 
 const char *
-etcd_hear_range (const char *text, size_t size, const char *key,
-                 struct etcd_header *header, struct etcd_value *value)
+etcd_parse_range (const char *text, size_t size, const char *key,
+                  struct etcd_header *header, struct etcd_value *value)
 {
   json_t *answer = load (text, size);
   const char *wrong = hear_header (answer, header);
@@ -217,9 +217,9 @@ hear_outcome (const json_t *answer, const char *key, bool *done,
 }
 
 const char *
-etcd_hear_swap (const char *text, size_t size, const char *key,
-                struct etcd_header *header, bool *done,
-                struct etcd_value *present)
+etcd_parse_swap (const char *text, size_t size, const char *key,
+                 struct etcd_header *header, bool *done,
+                 struct etcd_value *present)
 {
   json_t *answer = load (text, size);
   const char *wrong = hear_header (answer, header);
@@ -245,8 +245,8 @@ is_token (const char *text)
 }
 
 const char *
-etcd_hear_login (const char *text, size_t size, struct etcd_header *header,
-                 char token[ETCD_TOKEN_MAX])
+etcd_parse_login (const char *text, size_t size, struct etcd_header *header,
+                  char token[ETCD_TOKEN_MAX])
 {
   json_t *answer = load (text, size);
   const char *wrong = hear_header (answer, header);
@@ -261,8 +261,8 @@ etcd_hear_login (const char *text, size_t size, struct etcd_header *header,
 }
 
 void
-etcd_hear_refusal (const char *text, size_t size,
-                   char refusal[ETCD_REFUSAL_MAX])
+etcd_parse_refusal (const char *text, size_t size,
+                    char refusal[ETCD_REFUSAL_MAX])
 {
   json_t *answer = load (text, size);
   const char *said = json_string_value (json_object_get (answer, "error"));

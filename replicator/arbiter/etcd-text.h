@@ -48,18 +48,18 @@ char *etcd_say_login (const char *user, const char *password);
  * says what is wrong.  If a swap was refused, VALUE is what the key has.  If it
  * was carried out, the header has the new revision.
  */
-const char *etcd_hear_range (const char *text, size_t size, const char *key,
-                             struct etcd_header *header,
-                             struct etcd_value *value);
-const char *etcd_hear_swap (const char *text, size_t size, const char *key,
-                            struct etcd_header *header, bool *done,
-                            struct etcd_value *present);
-const char *etcd_hear_login (const char *text, size_t size,
-                             struct etcd_header *header,
-                             char token[ETCD_TOKEN_MAX]);
+const char *etcd_parse_range (const char *text, size_t size, const char *key,
+                              struct etcd_header *header,
+                              struct etcd_value *value);
+const char *etcd_parse_swap (const char *text, size_t size, const char *key,
+                             struct etcd_header *header, bool *done,
+                             struct etcd_value *present);
+const char *etcd_parse_login (const char *text, size_t size,
+                              struct etcd_header *header,
+                              char token[ETCD_TOKEN_MAX]);
 
 /* Returns the error in an answer, as text for a log.  It may be empty. */
-void etcd_hear_refusal (const char *text, size_t size,
-                        char refusal[ETCD_REFUSAL_MAX]);
+void etcd_parse_refusal (const char *text, size_t size,
+                         char refusal[ETCD_REFUSAL_MAX]);
 
 #endif /* DUET_ETCD_TEXT_H */

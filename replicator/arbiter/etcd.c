@@ -100,7 +100,7 @@ etcd_check_urls (const char *urls, char *error, size_t error_size)
 static const char *
 hear_login (struct call *call, const char *text, size_t size)
 {
-  return etcd_hear_login (text, size, &call->header, call->token);
+  return etcd_parse_login (text, size, &call->header, call->token);
 }
 
 static void
@@ -120,7 +120,7 @@ login (struct etcd *etcd)
   struct call call = {
     .path = "/v3/auth/authenticate",
     .body = etcd_say_login (etcd->user, etcd->password),
-    .hear = hear_login,
+    .parse = hear_login,
     .token = token,
   };
 
@@ -165,14 +165,14 @@ ask_as_user (struct etcd *etcd, struct call *call, const char *body)
 static const char *
 hear_range (struct call *call, const char *text, size_t size)
 {
-  return etcd_hear_range (text, size, call->key, &call->header, call->value);
+  return etcd_parse_range (text, size, call->key, &call->header, call->value);
 }
 
 static const char *
 hear_swap (struct call *call, const char *text, size_t size)
 {
-  return etcd_hear_swap (text, size, call->key, &call->header, &call->done,
-                         call->value);
+  return etcd_parse_swap (text, size, call->key, &call->header, &call->done,
+                          call->value);
 }
 
 static enum etcd_outcome
@@ -181,7 +181,7 @@ read_key (struct etcd *etcd, const char *key, struct etcd_value *value)
   struct call call = {
     .path = "/v3/kv/range",
     .key = key,
-    .hear = hear_range,
+    .parse = hear_range,
     .value = value,
   };
   char *body = etcd_say_range (key);
@@ -210,7 +210,7 @@ probe_writes (struct etcd *etcd, const char *key,
   struct call call = {
     .path = "/v3/kv/txn",
     .key = key,
-    .hear = hear_swap,
+    .parse = hear_swap,
     .value = &unused,
   };
   uint64_t now_ms = clock_ms ();
@@ -261,7 +261,7 @@ etcd_swap (struct etcd *etcd, const char *key, const struct etcd_value *wanted,
   struct call call = {
     .path = "/v3/kv/txn",
     .key = key,
-    .hear = hear_swap,
+    .parse = hear_swap,
     .value = present,
   };
   char *body;

@@ -40,7 +40,7 @@ resolve_close (struct resolve *resolve)
 }
 
 void
-resolve_tell (struct resolve *resolve, CURL *easy)
+resolve_apply (struct resolve *resolve, CURL *easy)
 {
   struct lookup_address addresses[LOOKUP_ADDRESSES];
   char line[LINE_MAX_BYTES], host[NI_MAXHOST];

@@ -26,6 +26,6 @@ void resolve_close (struct resolve *resolve);
 /* Gives EASY, which must be idle, the last addresses that were found.  If there
  * are none yet, libcurl looks up the name itself.
  */
-void resolve_tell (struct resolve *resolve, CURL *easy);
+void resolve_apply (struct resolve *resolve, CURL *easy);
 
 #endif /* DUET_RESOLVE_H */

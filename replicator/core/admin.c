@@ -56,7 +56,7 @@ switched (const struct core *core)
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->record.primary != 0 && core_is_primary (core) == core->admin.to_me &&
     core->peering.peer_joined && core->change.kind == GEN_NONE &&
-    core_settled (core) && core->peering.switching == SWITCH_NONE;
+    core_record_saved (core) && core->peering.switching == SWITCH_NONE;
 }
 
 /* Why the two linked copies are not in sync; NONE: they are, or the volume is
@@ -97,7 +97,7 @@ no_switch (const struct core *core)
   if (core->admin.asked && core->peering.switching == SWITCH_NONE &&
       core->admin.denied != REASON_NONE)
     return core->admin.denied;
-  if (core_is_primary (core) && !core->admin.wanted.end_plain &&
+  if (core_is_primary (core) && !core->admin.command.end_plain &&
       client_any_plain (core))
     return REASON_SWITCH_PLAIN_CLIENTS;
   return REASON_NONE;
@@ -108,7 +108,7 @@ no_switch (const struct core *core)
 bool
 admin_changes (const struct core *core)
 {
-  return core->change.kind != GEN_NONE || !core_settled (core) ||
+  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
     !core_synced (core) || !core->peering.peer_joined ||
     core->peering.switching != SWITCH_NONE;
 }
@@ -118,7 +118,7 @@ static enum reason
 not_yet (const struct core *core)
 {
   if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC)
-    return REASON_LINK_SETTLING;
+    return REASON_LINK_CHANGING;
   if (core->resync.phase != SYNC_OFF && core_is_primary (core))
     return REASON_RECONCILING;
   if (resize_runs (core))
@@ -132,7 +132,7 @@ static void
 ask_for_switch (struct core *core)
 {
   static const struct conn operator_conn;
-  uint64_t how = core->admin.wanted.end_plain ? WIRE_SWITCH_END_PLAIN : 0;
+  uint64_t how = core->admin.command.end_plain ? WIRE_SWITCH_END_PLAIN : 0;
 
   own (core)->asked = true;
   if (core->admin.to_me)
@@ -242,7 +242,7 @@ no_force (const struct core *core)
 static bool
 is_quiet (const struct core *core)
 {
-  return core->change.kind == GEN_NONE && core_settled (core) &&
+  return core->change.kind == GEN_NONE && core_record_saved (core) &&
     core_synced (core) && core_drained (core);
 }
 
@@ -252,7 +252,7 @@ may_force (const struct core *core)
 {
   if (core->phase == LINK_DECIDED)
     return core->peering.relation == REL_DIVERGED;
-  return core->phase == LINK_NONE && flush_hardened (core) &&
+  return core->phase == LINK_NONE && flush_is_synced (core) &&
     core->admin.attempt != 0 &&
     (core->reconnect.failed >= core->admin.attempt ||
      core->peer.refused != REASON_NONE);
@@ -278,7 +278,7 @@ advance_force (struct core *core)
     return;
   }
   if (core->admin.attempt == 0 && core->phase == LINK_NONE && is_quiet (core) &&
-      flush_hardened (core))
+      flush_is_synced (core))
     own (core)->attempt = reconnect_ask (core);
   if (is_quiet (core) && may_force (core)) {
     own (core)->asked = true;
@@ -286,7 +286,7 @@ advance_force (struct core *core)
     record_confirm (core);
   }
   else if (core->now_ms >= core->admin.deadline_ms)
-    answer (core, ETIMEDOUT, REASON_LINK_SETTLING);
+    answer (core, ETIMEDOUT, REASON_LINK_CHANGING);
 }
 
 /* ----------------------------------------------------------- discard */
@@ -328,7 +328,7 @@ advance_discard (struct core *core)
   }
   if (core->disk.failed)
     answer (core, EIO, REASON_STORE_FAILED);
-  else if (core_settled (core)) {
+  else if (core_record_saved (core)) {
     if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
       link_drop_now (core, REASON_DISCARDED);
     answer (core, 0, REASON_NONE);
@@ -340,14 +340,14 @@ advance_discard (struct core *core)
 bool
 admin_pauses (const struct core *core)
 {
-  return core->admin.busy && core->admin.wanted.kind == ADMIN_PAUSE;
+  return core->admin.busy && core->admin.command.kind == ADMIN_PAUSE;
 }
 
 /* A change of the primary, of the members or of the link is in progress. */
 static bool
 in_between (const struct core *core)
 {
-  return core->change.kind != GEN_NONE || !core_settled (core) ||
+  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
     etcd_undecided (core) || core->resync.phase == SYNC_JOIN ||
     core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
     core->peering.relation == REL_CREATE;
@@ -408,7 +408,7 @@ ask_to_resign (struct core *core)
   own (core)->asked = true;
   if (core_is_primary (core)) {
     core->this_link.resign_asked = true;
-    link_send (core, WIRE_YIELD);
+    link_send (core, WIRE_RESIGN);
   }
   else
     pause_resign (core);
@@ -423,9 +423,9 @@ admin_backup_resigned (struct core *core)
 
   if (!admin->busy || !admin->asked)
     return;
-  if (admin->wanted.kind == ADMIN_PAUSE)
+  if (admin->command.kind == ADMIN_PAUSE)
     pause_begin (core);
-  if (admin->wanted.kind == ADMIN_RESYNC) {
+  if (admin->command.kind == ADMIN_RESYNC) {
     marks_dirty_all (core->marks);
     admin->marked = true;
   }
@@ -436,19 +436,19 @@ static void
 advance_resigning (struct core *core, bool done)
 {
   bool apart = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
-  bool told = core->pause.here || core->admin.marked;
+  bool resigned = core->pause.here || core->admin.marked;
 
   if (done)
     answer (core, 0, REASON_NONE);
   else if (core->disk.failed)
     answer (core, EIO, REASON_STORE_FAILED);
-  else if (apart && !told)
+  else if (apart && !resigned)
     answer (core, EPERM, REASON_SWITCH_LINK_LOST);
   else if (core->now_ms >= core->admin.deadline_ms) {
     if (core->pause.here && admin_pauses (core))
       pause_end (core);
     answer (core, ETIMEDOUT,
-            told ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
+            resigned ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
   }
 }
 
@@ -469,7 +469,7 @@ advance_pause (struct core *core)
     answer (core, EPERM, why);
     return;
   }
-  why = REASON_LINK_SETTLING;
+  why = REASON_LINK_CHANGING;
   if (!in_between (core) && core->peering.relation == REL_SYNC)
     why = ask_to_resign (core);
   else if (!in_between (core) && pause_fits (core)) {
@@ -535,7 +535,7 @@ advance_resync (struct core *core)
     answer (core, EPERM, why);
     return;
   }
-  why = REASON_LINK_SETTLING;
+  why = REASON_LINK_CHANGING;
   if (!in_between (core) && core->peering.relation == REL_SYNC)
     why = ask_to_resign (core);
   else if (!in_between (core) && !record->both) {
@@ -556,10 +556,10 @@ advance_snapshot (struct core *core)
   struct admin *admin = own (core);
 
   if (!admin->asked) {
-    admin->asked = snapshot_begin (core, admin->wanted.snapshot,
-                                   admin->wanted.id, false);
-    if (admin->asked && admin->wanted.size != 0)
-      snapshot_set_size (core, admin->wanted.size);
+    admin->asked = snapshot_begin (core, admin->command.snapshot,
+                                   admin->command.id, false);
+    if (admin->asked && admin->command.size != 0)
+      snapshot_set_size (core, admin->command.size);
     if (admin->asked)
       snapshot_advance (core);
   }
@@ -588,9 +588,9 @@ on_admin (struct core *core, const struct core_event *event)
   *own (core) = (struct admin){
     .busy = true,
     .slot = event->slot,
-    .wanted = event->wanted,
-    .to_me = event->wanted.to == ADMIN_TO_ME ||
-      (event->wanted.to == ADMIN_TO_OTHER && !core_is_primary (core)),
+    .command = event->command,
+    .to_me = event->command.to == ADMIN_TO_ME ||
+      (event->command.to == ADMIN_TO_OTHER && !core_is_primary (core)),
     .deadline_ms = core->now_ms + 2 * core->config.dead_ms + CORE_RETRY_MS,
   };
 }
@@ -604,19 +604,19 @@ admin_advance (struct core *core)
     answer (core, ESHUTDOWN, REASON_STOPPING);
     return;
   }
-  switch (core->admin.wanted.kind) {
+  switch (core->admin.command.kind) {
   case ADMIN_SWITCH: advance_switch (core); break;
   case ADMIN_FORCE: advance_force (core); break;
   case ADMIN_DISCARD: advance_discard (core); break;
   case ADMIN_VERIFY:
-    answer_now (core, verify_begin (core, &core->admin.wanted));
+    answer_now (core, verify_begin (core, &core->admin.command));
     break;
   case ADMIN_VERIFY_STOP: answer_now (core, verify_stop (core)); break;
   case ADMIN_PAUSE: advance_pause (core); break;
   case ADMIN_RESUME: answer_now (core, resume (core)); break;
   case ADMIN_RESYNC: advance_resync (core); break;
   case ADMIN_RESIZE:
-    answer_now (core, resize_begin (core, &core->admin.wanted));
+    answer_now (core, resize_begin (core, &core->admin.command));
     break;
   case ADMIN_SNAPSHOT: advance_snapshot (core); break;
   case ADMIN_KINDS: break;

@@ -11,7 +11,7 @@
 struct admin {
   bool busy;
   uint32_t slot;
-  struct core_command wanted;
+  struct core_command command;
   bool to_me;         /* SWITCH: this node shall be primary */
   bool asked;         /* the peer was asked, or offered the role */
   enum reason denied; /* its answer, when it was no */

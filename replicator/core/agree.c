@@ -28,11 +28,11 @@
 static void
 send_adopt (struct core *core, enum gen_kind kind)
 {
-  holder_tell (core);
+  holder_replicate (core);
   link_fill_hello (core);
   link_send (core, WIRE_ADOPT)->frame.arg = kind;
   copy_adopt_sent (core);
-  peering_tell (core);
+  peering_await_adoption (core);
   heartbeat_await_answer (core);
 }
 
@@ -100,7 +100,7 @@ become_equal (struct core *core)
     marks_forget (core->marks);
     resync_end (core);
     if (core->record.primary != 0)
-      target_owes_marks (core);
+      target_defer_marks (core);
   }
 }
 
@@ -142,7 +142,7 @@ static void
 diverge (struct core *core)
 {
   peering_decided (core, REL_DIVERGED);
-  if (gen_gives_way (&core->record, &core->peer.hello.record)) {
+  if (gen_can_discard (&core->record, &core->peer.hello.record)) {
     record_outdate (core);
     client_end (core, true, ESHUTDOWN);
     link_drop_now (core, REASON_NEVER_ANSWERED);
@@ -178,19 +178,19 @@ link_decide (struct core *core)
     return;
   }
   link_enter (core, LINK_DECIDED);
-  peer_met (core);
+  peer_identified (core);
   alone_reset (core);
   heartbeat_progress (core);
   heartbeat_await_answer (core);
   if (verdict == GEN_SOURCE)
     record_reinstate (core);
-  if (pause_meet (core, verdict) || resize_meet (core, verdict)) {
+  if (pause_handshake (core, verdict) || resize_handshake (core, verdict)) {
     alone_part (core, verdict);
     return;
   }
-  copy_meet (core, verdict);
+  copy_handshake (core, verdict);
   if (verdict <= GEN_CREATE_PEER)
-    record_meet (core, verdict != GEN_TARGET);
+    record_set_peer (core, verdict != GEN_TARGET);
   switch (verdict) {
   case GEN_SYNC: become_equal (core); break;
   case GEN_ADOPT_MINE:
@@ -332,7 +332,7 @@ link_ask_switch (struct core *core, const struct conn *conn, uint64_t how)
 {
   if (core->peering.switching != SWITCH_NONE)
     return;
-  peering_switch (core, SWITCH_ASKED, core->now_ms + flush_patience_ms (core));
+  peering_switch (core, SWITCH_ASKED, core->now_ms + flush_timeout_ms (core));
   *(struct switchover *) &core->switchover = (struct switchover){
     .client = conn->open.proxied ? conn->open.client : 0,
     .session = conn->open.proxied ? conn->open.session : 0,
@@ -346,7 +346,7 @@ on_switch_request (struct core *core, uint64_t how)
 {
   bool mine = core_is_primary (core);
   bool fits = core->peering.relation == REL_SYNC &&
-    core->change.kind == GEN_NONE && core_settled (core) &&
+    core->change.kind == GEN_NONE && core_record_saved (core) &&
     !core->disk.failed && !core->stopping &&
     (mine || core->record.primary == 0);
 
@@ -368,7 +368,7 @@ on_switch_request (struct core *core, uint64_t how)
     return;
   }
   peering_switch (core, SWITCH_GRANTING,
-                  core->now_ms + flush_patience_ms (core));
+                  core->now_ms + flush_timeout_ms (core));
 }
 
 void
@@ -391,7 +391,7 @@ on_switch_grant (struct core *core, uint64_t counted)
     return;
   }
   change_agreed (core);
-  peering_tell (core);
+  peering_await_adoption (core);
   copy_grant_received (core, counted != 0);
   heartbeat_await_answer (core);
   peering_switch (core, SWITCH_NONE, 0);
@@ -417,7 +417,7 @@ on_switch_deny (struct core *core, uint64_t why)
  * serve or be promoted before a resync.
  */
 void
-on_unfit (struct core *core)
+on_peer_failed (struct core *core)
 {
   if (core->peering.relation == REL_SYNC) {
     alone_agreed (core);

@@ -16,7 +16,7 @@ struct this_link {
    * there, as the source says with the data; 0: it has not, as the first
    * release.
    */
-  uint64_t lacks_bytes, lacked_bytes;
+  uint64_t missing_bytes, missing_max_bytes;
   bool marks_sent; /* TARGET, and at a switch told again */
   bool marks_due;  /* SYNC, backup: when the store is synced */
 
@@ -36,7 +36,7 @@ struct this_link {
   bool snapshot_out; /* this node's store is at one, on the peer's word */
 
   /* rollback.c: what the peer has noted, if that was heard */
-  bool rollback_heard;
+  bool rollback_received;
   uint64_t rollback, limit;
 };
 
@@ -58,6 +58,6 @@ void on_adopted (struct core *core);
 void on_switch_request (struct core *core, uint64_t how);
 void on_switch_grant (struct core *core, uint64_t counted);
 void on_switch_deny (struct core *core, uint64_t why);
-void on_unfit (struct core *core);
+void on_peer_failed (struct core *core);
 
 #endif /* DUET_CORE_AGREE_H */

@@ -32,7 +32,7 @@ enum {
 static uint64_t
 late_ms (const struct core *core)
 {
-  return AHEAD_MS + 2 * core->heartbeat.way_ms;
+  return AHEAD_MS + 2 * core->heartbeat.base_rtt_ms;
 }
 
 /* Does the peer have no part in what clients are answered? */
@@ -109,7 +109,7 @@ ahead_mark (struct core *core, uint64_t offset, uint64_t length)
  * that, and what was equal is not then.
  */
 bool
-ahead_is_settled (const struct core *core, uint64_t offset)
+ahead_is_acked (const struct core *core, uint64_t offset)
 {
   uint32_t i;
 

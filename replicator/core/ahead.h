@@ -14,7 +14,7 @@ uint64_t ahead_queue_ms (const struct core *core);
 bool ahead_may (const struct core *core);
 bool ahead_runs (const struct core *core);
 void ahead_mark (struct core *core, uint64_t offset, uint64_t length);
-bool ahead_is_settled (const struct core *core, uint64_t offset);
+bool ahead_is_acked (const struct core *core, uint64_t offset);
 void ahead_clean (struct core *core, const struct sent *sent);
 
 #endif /* DUET_CORE_AHEAD_H */

@@ -64,7 +64,7 @@ alone_start (struct core *core)
 }
 
 bool
-alone_looks (const struct core *core)
+alone_searching (const struct core *core)
 {
   return core->alone.search_until_ms != 0;
 }
@@ -73,7 +73,7 @@ alone_looks (const struct core *core)
  * the key decides.
  */
 void
-alone_missed (struct core *core)
+alone_peer_absent (struct core *core)
 {
   if (!core_by_etcd (core))
     own (core)->search_until_ms = 0;
@@ -90,7 +90,7 @@ alone_advance (struct core *core)
 uint64_t
 alone_deadline (const struct core *core)
 {
-  return alone_looks (core) ? core->alone.search_until_ms : UINT64_MAX;
+  return alone_searching (core) ? core->alone.search_until_ms : UINT64_MAX;
 }
 
 /* ------------------------------------------ a member that loses its peer */
@@ -143,7 +143,8 @@ may_go_on (const struct core *core)
   return !core_by_etcd (core) && core->phase == LINK_NONE &&
     core_drained (core) && core->record.data == DATA_CURRENT &&
     core->record.both && !core->record.outdated && !core->disk.failed &&
-    !core->stopping && flush_hardened (core) && !core->record.possibly_outdated;
+    !core->stopping && flush_is_synced (core) &&
+    !core->record.possibly_outdated;
 }
 
 /* T1, or T2 if the peer was the primary. */

@@ -18,8 +18,8 @@ struct alone {
 };
 
 void alone_start (struct core *core);
-bool alone_looks (const struct core *core);
-void alone_missed (struct core *core);
+bool alone_searching (const struct core *core);
+void alone_peer_absent (struct core *core);
 void alone_advance (struct core *core);
 uint64_t alone_deadline (const struct core *core);
 void alone_agreed (struct core *core);

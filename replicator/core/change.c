@@ -70,7 +70,7 @@ change_finish (struct core *core)
 {
   enum gen_kind kind = core->change.kind;
 
-  if (kind == GEN_NONE || !core_settled (core) || !core_synced (core))
+  if (kind == GEN_NONE || !core_record_saved (core) || !core_synced (core))
     return false;
   own (core)->kind = GEN_NONE;
   if (kind == GEN_SOLO || kind == GEN_TAKEOVER || kind == GEN_FORCE)

@@ -25,7 +25,7 @@ chunk_begin (struct core *core, uint32_t slot, uint64_t number, bool verify)
     .number = number,
     .offset = offset,
     .length = left < MARKS_CHUNK ? left : MARKS_CHUNK,
-    .compare = verify || marks_chunk_coarse (core->marks, number),
+    .compare = verify || marks_chunk_to_compare (core->marks, number),
     .verify = verify,
   };
 }

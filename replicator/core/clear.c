@@ -30,30 +30,31 @@ clear_switched (struct core *core)
 {
   marks_forget (core->marks);
   if (!core->this_link.marks_sent)
-    own (core)->handed_ms = core->now_ms;
+    own (core)->demoted_ms = core->now_ms;
 }
 
 void
 clear_lost (struct core *core)
 {
-  own (core)->handed_ms = 0;
+  own (core)->demoted_ms = 0;
 }
 
 /* Regions that this node wrote as the primary, and the new one has not: no
  * clear of its will ever name those that only this node has.
  */
 static void
-clear_handed (struct core *core)
+clear_after_demotion (struct core *core)
 {
   struct clearing *clearing = own (core);
 
-  if (clearing->handed_ms == 0 || copy_counted_ms (core) < clearing->handed_ms)
+  if (clearing->demoted_ms == 0 ||
+      copy_counted_ms (core) < clearing->demoted_ms)
     return;
   while (!core_is_primary (core) &&
-         marks_clear_idle (core->marks, clearing->handed_ms, clearing->regions,
+         marks_clear_idle (core->marks, clearing->demoted_ms, clearing->regions,
                            WIRE_REGIONS_MAX) > 0)
     continue;
-  clearing->handed_ms = 0;
+  clearing->demoted_ms = 0;
 }
 
 void
@@ -67,7 +68,7 @@ clear_tick (struct core *core)
     return;
   own (core)->next_ms = core->now_ms + TICK_MS;
   copy_tick (core);
-  clear_handed (core);
+  clear_after_demotion (core);
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
       core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
       core->now_ms < CORE_REGION_IDLE_MS)

@@ -11,8 +11,8 @@
  * core->clearing.
  */
 struct clearing {
-  uint64_t next_ms;   /* when idle regions are looked for again */
-  uint64_t handed_ms; /* when the peer became primary, while regions that were
+  uint64_t next_ms;    /* when idle regions are looked for again */
+  uint64_t demoted_ms; /* when the peer became primary, while regions that were
                          written before are set; 0: none */
   uint64_t regions[WIRE_REGIONS_MAX]; /* the last ones, for WIRE_CLEAR */
 };

@@ -179,7 +179,7 @@ abort_request (struct core *core, uint32_t slot, int error)
  * write (a full disk may be full on both).
  */
 static bool
-hands_over (const struct core *core)
+fails_over (const struct core *core)
 {
   return core->record.both && core->phase == LINK_DECIDED &&
     core->peering.relation == REL_SYNC;
@@ -208,7 +208,7 @@ maybe_finish (struct core *core, uint32_t slot)
   /* Nobody waits for the answer of an aborted request.  But if the peer has a
    * write that has failed here, this copy counts as failed.
    */
-  if (r->error != 0 && !r->lost && hands_over (core) && !core->disk.failed &&
+  if (r->error != 0 && !r->lost && fails_over (core) && !core->disk.failed &&
       (is_write (r) || !r->aborted)) {
     core_fail (core, r->error, REASON_DATA_ERROR);
     return;
@@ -578,7 +578,7 @@ on_hangup (struct core *core, uint32_t slot)
   if (core->conns.list[slot].state == CONN_FREE)
     return;
   if (core->conns.list[slot].state == CONN_OPENING) {
-    open_refuse (core, slot, REASON_CLIENT_GONE);
+    open_refuse (core, slot, REASON_CLIENT_DISCONNECTED);
     return;
   }
   open_end (core, slot);
@@ -640,7 +640,7 @@ advance_requests (struct core *core)
          core_room (core)) {
     const struct request *r = &core->requests.list[slot];
 
-    if (is_write (r) && !holder_lets_write (core, open_conn (core, r->conn)))
+    if (is_write (r) && !holder_acquire (core, open_conn (core, r->conn)))
       break;
     start (core, slot);
   }

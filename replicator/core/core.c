@@ -67,7 +67,7 @@ core_new (const struct core_config *config, const struct gen_record *record,
     assert (config->flush_bytes > 0 && config->flush_ms > 0);
   core->config = *config;
   if (config->clients == CLIENTS_ANY)
-    core->config.lacks |= WIRE_CAN_HOLD;
+    core->config.disabled |= WIRE_CAN_HOLD;
   record_load (core, record);
   resize_publish (core);
   rollback_note (core, config->rollback, config->limit);
@@ -168,7 +168,7 @@ core_room (const struct core *core)
 }
 
 bool
-core_settled (const struct core *core)
+core_record_saved (const struct core *core)
 {
   return core->saving.durable >= core->saving.binding;
 }
@@ -190,7 +190,7 @@ core_drained (const struct core *core)
   if (core->snapshot.here_out)
     return false;
   if (core->requests.local > 0 || core->disk.map_writing ||
-      !core_settled (core) || core->change.kind != GEN_NONE ||
+      !core_record_saved (core) || core->change.kind != GEN_NONE ||
       etcd_undecided (core))
     return false;
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
@@ -205,12 +205,13 @@ core_may_serve (const struct core *core)
 {
   if (core->record.data != DATA_CURRENT || core->record.outdated ||
       core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
-      !core_settled (core) || !core_synced (core) || !core_is_primary (core))
+      !core_record_saved (core) || !core_synced (core) ||
+      !core_is_primary (core))
     return false;
   if (core->saving.durable < core->saving.serving)
     return false;
-  if (core->record.possibly_outdated || alone_looks (core) ||
-      etcd_outruns (core))
+  if (core->record.possibly_outdated || alone_searching (core) ||
+      etcd_is_ahead (core))
     return false;
   if (!lease_holds (core))
     return false;
@@ -220,9 +221,9 @@ core_may_serve (const struct core *core)
     return false;
   if (!core->record.both)
     return core->peering.relation != REL_TARGET;
-  if (link_can (core, WIRE_CAN_SNAPSHOT) && !rollback_is_told (core))
+  if (link_can (core, WIRE_CAN_SNAPSHOT) && !rollback_is_replicated (core))
     return false;
-  if (!holder_is_told (core))
+  if (!holder_is_replicated (core))
     return false;
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->resync.phase != SYNC_MARKS && core->peering.peer_joined &&
@@ -254,7 +255,7 @@ core_advance (struct core *core)
     disk_advance (core);
     admin_advance (core);
     pause_advance (core);
-    again |= core->change.kind != GEN_NONE && core_settled (core) &&
+    again |= core->change.kind != GEN_NONE && core_record_saved (core) &&
       core_synced (core);
     assert (++rounds < 8);
   } while (again);

@@ -162,7 +162,7 @@ busy_since (const struct core *core)
   earlier (&since_ms, core->snapshot.here_out, core->snapshot.here_ms);
   earlier (&since_ms,
            core->phase != LINK_NONE &&
-             core->target.named_seq > core->target.applied_seq,
+             core->target.issued_seq > core->target.applied_seq,
            core->target.since_ms);
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
     earlier (&since_ms, core->chunks[i].state == CHUNK_READING,
@@ -182,7 +182,7 @@ late_at (const struct core *core, uint64_t factor)
 
 /* Is there a backup that has all acknowledged writes? */
 static bool
-may_give_away (const struct core *core)
+may_fail_over (const struct core *core)
 {
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->record.both && core->record.data == DATA_CURRENT &&
@@ -196,7 +196,7 @@ disk_advance (struct core *core)
   if (core->requests.local > 0 && core->now_ms >= late_at (core, 1))
     client_find_oldest (core);
   own (core)->late = !core->disk.failed && core->now_ms >= late_at (core, 1);
-  if (core->disk.late && may_give_away (core) &&
+  if (core->disk.late && may_fail_over (core) &&
       core->now_ms >= late_at (core, CORE_STALL_FACTOR))
     core_fail (core, EIO, REASON_DISK_HANGS);
 }
@@ -215,12 +215,12 @@ disk_deadline (const struct core *core)
     return UINT64_MAX;
   if (!core->disk.late)
     return late_at (core, 1);
-  return may_give_away (core) ? late_at (core, CORE_STALL_FACTOR) : UINT64_MAX;
+  return may_fail_over (core) ? late_at (core, CORE_STALL_FACTOR) : UINT64_MAX;
 }
 
 /* ------------------------------------------------------ a disk that fails */
 
-/* The peer is told when the failure is durable here (disk_tell_peer), so that
+/* The peer is told when the failure is durable here (disk_notify_peer), so that
  * it may rely on it.
  */
 static void
@@ -266,9 +266,9 @@ core_fail (struct core *core, int error, enum reason reason)
 }
 
 void
-disk_tell_peer (struct core *core)
+disk_notify_peer (struct core *core)
 {
-  if (!core->this_link.notice_pending || !core_settled (core))
+  if (!core->this_link.notice_pending || !core_record_saved (core))
     return;
   core->this_link.notice_pending = false;
   link_send (core, (enum wire_type) core->this_link.notice_type)

@@ -34,7 +34,7 @@ void on_store_synced (struct core *core, const struct core_event *event);
 
 /* This copy serves nobody until it was resynced. */
 void core_fail (struct core *core, int error, enum reason reason);
-void disk_tell_peer (struct core *core);
+void disk_notify_peer (struct core *core);
 void disk_note_time (struct core *core, uint64_t now_ms);
 void disk_advance (struct core *core);
 uint64_t disk_late_ms (const struct core *core);

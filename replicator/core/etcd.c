@@ -113,7 +113,7 @@ etcd_forget_key (struct core *core)
 
 /* What the key holds, compared with this node's generation. */
 static enum key_state
-judge (const struct core *core, const struct arbiter_answer *answer)
+classify_key (const struct core *core, const struct arbiter_answer *answer)
 {
   const struct gen_record *record = &core->record;
   const struct arbiter_value *value = &answer->value;
@@ -127,7 +127,7 @@ judge (const struct core *core, const struct arbiter_answer *answer)
   if (gen_id_equal (value->gen, gen_current (record)))
     return KEY_MINE;
   if (gen_holds (record, value->gen))
-    return KEY_PAST;
+    return KEY_OLDER;
   child = gen_id_equal (value->parent, gen_current (record)) &&
     value->gen.epoch == gen_current (record).epoch + 1;
   if (child && value->maker == record->node && value->kind >= GEN_SOLO &&
@@ -193,7 +193,8 @@ static enum gen_kind
 wanted_generation (const struct core *core)
 {
   if (core->record.data != DATA_CURRENT || core->disk.failed ||
-      core->stopping || core->change.kind != GEN_NONE || !core_settled (core))
+      core->stopping || core->change.kind != GEN_NONE ||
+      !core_record_saved (core))
     return GEN_NONE;
   if (core->phase == LINK_NONE)
     return wanted_alone (core);
@@ -263,11 +264,11 @@ ask_attempt (struct core *core)
 {
   struct etcd *etcd = own (core);
   const struct gen_record *record = &core->record;
-  bool takes_back = record->data != DATA_CURRENT;
+  bool cancels = record->data != DATA_CURRENT;
 
   if (etcd->out || core->now_ms < etcd->next_ms)
     return;
-  if (takes_back)
+  if (cancels)
     etcd->value = present_value (record);
   else if (core->saving.durable < etcd->version)
     return;
@@ -275,7 +276,7 @@ ask_attempt (struct core *core)
     etcd->value = value_of (record, &record->attempt, gen_current (record),
                             record->node,
                             gen_keeps_both (record->attempt.kind));
-  ask (core, ACT_KEY_CAS, takes_back ? SWAP_BACK : SWAP_ATTEMPT)
+  ask (core, ACT_KEY_CAS, cancels ? SWAP_CANCEL : SWAP_ATTEMPT)
     ->seq = record->attempt_revision;
 }
 
@@ -299,7 +300,7 @@ on_attempt_answer (struct core *core, const struct arbiter_answer *answer)
 
   switch (answer->result) {
   case ARBITER_DONE:
-    if (core->etcd.swap == SWAP_BACK)
+    if (core->etcd.swap == SWAP_CANCEL)
       attempt_void (core);
     else
       attempt_done (core);
@@ -358,7 +359,7 @@ on_read (struct core *core, const struct arbiter_answer *answer)
 
   if (wanted == GEN_NONE || wanted != etcd->wanted)
     return;
-  etcd->judged = true;
+  etcd->queried = true;
   if (answer->result != ARBITER_DONE) {
     if (core->peering.switch_granted)
       link_drop_now (core, REASON_ETCD_SWITCH_UNREACHED);
@@ -370,7 +371,7 @@ on_read (struct core *core, const struct arbiter_answer *answer)
     return;
   }
   etcd->allowed = etcd->key == KEY_MINE ||
-    (agreed (core) && (etcd->key == KEY_ABSENT || etcd->key == KEY_PAST));
+    (agreed (core) && (etcd->key == KEY_ABSENT || etcd->key == KEY_OLDER));
   if (!etcd->allowed)
     refuse_wanted (core);
 }
@@ -380,28 +381,27 @@ on_arbiter (struct core *core, const struct core_event *event)
 {
   const struct arbiter_answer *answer = event->arbiter;
   struct etcd *etcd = own (core);
-  bool told = answer->result == ARBITER_DONE ||
+  bool answered = answer->result == ARBITER_DONE ||
     answer->result == ARBITER_CONFLICT;
 
   if (!etcd->out || event->version != etcd->ticket)
     return;
   etcd->out = false;
-  etcd->reached = told;
-  if (told) {
-    etcd->known = true;
+  etcd->reached = answered;
+  if (answered) {
     etcd->wait_ms = 0;
     etcd->next_ms = core->now_ms;
     etcd->revision = answer->revision;
     etcd->key = etcd->swap != SWAP_NONE && answer->result == ARBITER_DONE
       ? KEY_MINE
-      : judge (core, answer);
-    if (etcd_outruns (core))
+      : classify_key (core, answer);
+    if (etcd_is_ahead (core))
       client_end (core, true, ESHUTDOWN);
   }
   else
     ask_later (core);
-  etcd->probe_ms = told ? core->now_ms + CORE_PROBE_MS : etcd->next_ms;
-  if (etcd->swap == SWAP_ATTEMPT || etcd->swap == SWAP_BACK)
+  etcd->probe_ms = answered ? core->now_ms + CORE_PROBE_MS : etcd->next_ms;
+  if (etcd->swap == SWAP_ATTEMPT || etcd->swap == SWAP_CANCEL)
     on_attempt_answer (core, answer);
   else if (etcd->swap == SWAP_NONE) {
     etcd->read_done = etcd->ticket;
@@ -421,11 +421,11 @@ publishes (const struct core *core)
 
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->peering.peer_joined && core->change.kind == GEN_NONE &&
-    core_settled (core) && core->peering.switching == SWITCH_NONE &&
+    core_record_saved (core) && core->peering.switching == SWITCH_NONE &&
     !core->peering.switch_granted &&
     (record->primary == 0 ? record->node < record->peer
                           : core_is_primary (core)) &&
-    (core->etcd.key == KEY_ABSENT || core->etcd.key == KEY_PAST);
+    (core->etcd.key == KEY_ABSENT || core->etcd.key == KEY_OLDER);
 }
 
 static void
@@ -458,7 +458,7 @@ etcd_lets_switch (const struct core *core)
     return true;
   return core->etcd.reached &&
     (core->etcd.key == KEY_MINE || core->etcd.key == KEY_ABSENT ||
-     core->etcd.key == KEY_PAST);
+     core->etcd.key == KEY_OLDER);
 }
 
 /* Before this node goes on alone, it tries once more to reach its peer.  If
@@ -514,7 +514,7 @@ etcd_advance (struct core *core)
   wanted = wanted_generation (core);
   if (wanted != etcd->wanted) {
     etcd->wanted = wanted;
-    etcd->allowed = etcd->judged = false;
+    etcd->allowed = etcd->queried = false;
     if (etcd->reached)
       etcd->next_ms = core->now_ms;
     if (wanted != GEN_NONE)
@@ -564,17 +564,17 @@ etcd_deadline (const struct core *core)
  * better connect to the other node.
  */
 bool
-etcd_bars (const struct core *core)
+etcd_refuses (const struct core *core)
 {
   const struct etcd *etcd = &core->etcd;
 
   if (core->config.takeover == TAKEOVER_MANUAL && !core_is_primary (core) &&
       !core->alone.consent)
     return true;
-  if (!etcd->judged || etcd_undecided (core))
+  if (!etcd->queried || etcd_undecided (core))
     return false;
   return !etcd->reached || key_is_later (core) || etcd->key == KEY_ABSENT ||
-    etcd->key == KEY_PAST || etcd->key == KEY_FOREIGN;
+    etcd->key == KEY_OLDER || etcd->key == KEY_FOREIGN;
 }
 
 /* Is this node the one that the key knows? */
@@ -589,7 +589,7 @@ etcd_confirms (const struct core *core)
  * node was restored to an earlier moment.
  */
 bool
-etcd_outruns (const struct core *core)
+etcd_is_ahead (const struct core *core)
 {
   return core_by_etcd (core) && !core->record.both && !etcd_undecided (core) &&
     key_is_later (core);
@@ -625,7 +625,7 @@ etcd_reason (const struct core *core)
       (core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_SOURCE))
     return pair_reason (core);
-  if (etcd_outruns (core))
+  if (etcd_is_ahead (core))
     return etcd->key == KEY_OWN_CHILD ? REASON_ETCD_FORGOT
                                       : REASON_ETCD_PEER_AHEAD;
   if (!core->record.both)
@@ -634,13 +634,13 @@ etcd_reason (const struct core *core)
     return REASON_ETCD_ATTEMPT;
   if (core->phase != LINK_NONE)
     return REASON_NONE;
-  if (etcd->judged && !etcd->reached)
+  if (etcd->queried && !etcd->reached)
     return REASON_ETCD_ALONE_UNREACHED;
-  switch (etcd->judged ? etcd->key : KEY_UNREAD) {
+  switch (etcd->queried ? etcd->key : KEY_UNREAD) {
   case KEY_AHEAD: return REASON_ETCD_PEER_AHEAD;
   case KEY_OWN_CHILD: return REASON_ETCD_FORGOT;
   case KEY_ABSENT:
-  case KEY_PAST: return REASON_ETCD_UNKNOWN_GENERATION;
+  case KEY_OLDER: return REASON_ETCD_UNKNOWN_GENERATION;
   case KEY_FOREIGN: return REASON_ETCD_FOREIGN_KEY;
   default: break;
   }

@@ -81,7 +81,7 @@ flush_link_lost (struct core *core)
  * that the peer's outdated copy still has.
  */
 bool
-flush_hardened (const struct core *core)
+flush_is_synced (const struct core *core)
 {
   return !core_by_flush (core) || (!core->flush.soft && core_synced (core));
 }
@@ -184,7 +184,7 @@ flush_clear_before (const struct core *core, uint64_t idle_before_ms)
 
 /* How long a change of roles may take, because both nodes flush before. */
 uint64_t
-flush_patience_ms (const struct core *core)
+flush_timeout_ms (const struct core *core)
 {
   return core->config.dead_ms *
     (core_by_flush (core) ? (uint64_t) CORE_STALL_FACTOR : 1);
@@ -291,7 +291,7 @@ advance_backup (struct core *core)
 
   if (core->phase != LINK_DECIDED || core->disk.failed ||
       f->target_version != 0 || f->begun == f->wanted ||
-      core->target.applied_seq < f->wanted_seq || !core_settled (core))
+      core->target.applied_seq < f->wanted_seq || !core_record_saved (core))
     return;
   f->begun = f->wanted;
   f->target_version = ++f->version;

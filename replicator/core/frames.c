@@ -36,11 +36,11 @@ bool
 core_gathers (const struct core *core, uint32_t queued)
 {
   enum { PART = 4 };
-  uint32_t unanswered = core->unacked.count - core->unacked.seen;
+  uint32_t in_flight = core->unacked.count - core->unacked.seen;
 
   return core_by_flush (core) && core->peering.relation == REL_SYNC &&
-    core->resync.phase == SYNC_OFF && unanswered > queued &&
-    unanswered - queued >= PART * queued;
+    core->resync.phase == SYNC_OFF && in_flight > queued &&
+    in_flight - queued >= PART * queued;
 }
 
 uint64_t

@@ -174,7 +174,8 @@ decide_both_blank (const struct gen_record *me, const struct gen_record *peer)
  * first generation never served, so BLANK cannot have left it behind.
  */
 static bool
-newborn (const struct gen_record *record, const struct gen_record *blank)
+is_just_created (const struct gen_record *record,
+                 const struct gen_record *blank)
 {
   if (record->history_count != 1)
     return false;
@@ -198,7 +199,7 @@ decide_one_blank (bool mine, const struct gen_record *holder,
     return GEN_REFUSE_DATA;
   if (holder->data != DATA_CURRENT)
     return GEN_REFUSE_STALE;
-  if (newborn (holder, blank))
+  if (is_just_created (holder, blank))
     return mine ? GEN_CREATE_MINE : GEN_CREATE_PEER;
   if (holder->both)
     return GEN_REFUSE_BLANK;
@@ -317,7 +318,7 @@ is_spare (const struct gen_record *me, uint32_t mine,
 
 /* Of two spare copies the one with the lower node id stays. */
 bool
-gen_gives_way (const struct gen_record *me, const struct gen_record *peer)
+gen_can_discard (const struct gen_record *me, const struct gen_record *peer)
 {
   uint32_t mine = gen_fork (me, peer), theirs = gen_fork (peer, me);
 

@@ -212,7 +212,8 @@ uint32_t gen_fork (const struct gen_record *me, const struct gen_record *peer);
 /* Two copies have diverged (GEN_DIVERGED).  Has this node answered no client
  * since, so that ME can be given up for PEER?  Never true for both nodes.
  */
-bool gen_gives_way (const struct gen_record *me, const struct gen_record *peer);
+bool gen_can_discard (const struct gen_record *me,
+                      const struct gen_record *peer);
 
 /* The table of docs/architecture.md, "Generations".  Symmetric: what it
  * says of (A, B) is the mirror of what it says of (B, A).  Two copies of one

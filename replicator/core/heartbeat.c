@@ -60,11 +60,11 @@ heartbeat_note_path (struct core *core, const struct core_path *path)
 {
   struct heartbeat *heartbeat = own (core);
 
-  assert (path->heard_ms <= core->now_ms && path->taken_ms <= core->now_ms &&
+  assert (path->received_ms <= core->now_ms && path->taken_ms <= core->now_ms &&
           path->back_ms <= core->now_ms);
   if (core->phase != LINK_DECIDED)
     return;
-  heartbeat->received_ms = latest (heartbeat->received_ms, path->heard_ms);
+  heartbeat->received_ms = latest (heartbeat->received_ms, path->received_ms);
   heartbeat->progress_ms = latest (heartbeat->progress_ms, path->taken_ms);
   if (path->back_ms < core_later (heartbeat->received_ms, core->config.dead_ms))
     heartbeat->back_ms = latest (heartbeat->back_ms, path->back_ms);
@@ -94,12 +94,12 @@ on_ping (struct core *core, uint64_t token)
  * slowly.
  */
 static void
-note_way (struct heartbeat *heartbeat, uint64_t took_ms)
+note_base_rtt (struct heartbeat *heartbeat, uint64_t took_ms)
 {
-  if (heartbeat->way_ms == 0 || took_ms < heartbeat->way_ms)
-    heartbeat->way_ms = took_ms;
+  if (heartbeat->base_rtt_ms == 0 || took_ms < heartbeat->base_rtt_ms)
+    heartbeat->base_rtt_ms = took_ms;
   else
-    heartbeat->way_ms += (took_ms - heartbeat->way_ms) / 8;
+    heartbeat->base_rtt_ms += (took_ms - heartbeat->base_rtt_ms) / 8;
 }
 
 void
@@ -113,7 +113,7 @@ on_pong (struct core *core, uint64_t token)
   }
   if (token == heartbeat->ping_token && heartbeat->ping_ms != 0) {
     heartbeat->rtt_ms = core->now_ms - heartbeat->ping_ms;
-    note_way (heartbeat, heartbeat->rtt_ms);
+    note_base_rtt (heartbeat, heartbeat->rtt_ms);
   }
   if (token > heartbeat->pong_token)
     heartbeat->pong_token = token;
@@ -156,7 +156,7 @@ heartbeat_misses_answer (const struct core *core)
 static uint64_t
 silent_at (const struct core *core)
 {
-  if (core->target.named_seq > core->target.applied_seq ||
+  if (core->target.issued_seq > core->target.applied_seq ||
       core->this_link.snapshot_out)
     return UINT64_MAX;
   return core_later (

@@ -12,7 +12,7 @@ struct heartbeat {
   uint64_t progress_ms; /* last acknowledgement, or first frame without one */
   bool late;            /* and that was longer than dead_ms ago */
   uint64_t answer_ms;   /* what the peer has to answer is due then */
-  uint64_t way_ms;      /* round trip without the queue, about */
+  uint64_t base_rtt_ms; /* round trip without the queue, about */
   uint64_t back_ms;     /* the way to the peer works again since then */
   /* The newest ping that was sent, and the newest that was answered. */
   uint64_t ping_token, pong_token;

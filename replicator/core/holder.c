@@ -128,14 +128,14 @@ send (struct core *core, uint64_t number)
 {
   struct core_action *action = link_send (core, WIRE_HOLDER_FRAME);
 
-  own (core)->told = core->record.holder;
+  own (core)->reported = core->record.holder;
   action->frame.payload_length = WIRE_HOLDER;
   action->frame.arg = number;
 }
 
 /* A peer that is to become a member is told before. */
 void
-holder_tell (struct core *core)
+holder_replicate (struct core *core)
 {
   struct holder *holder = own (core);
 
@@ -157,21 +157,21 @@ is_newer (const struct gen_holder *a, const struct gen_holder *b)
 const struct gen_holder *
 core_holder (const struct core *core)
 {
-  return &core->holder.told;
+  return &core->holder.reported;
 }
 
 /* The backup knows a newer holder, or the target newer turns, because it has
  * served alone: no turn may be given twice.
  */
 static void
-on_correction (struct core *core, const struct gen_holder *told)
+on_correction (struct core *core, const struct gen_holder *reported)
 {
   struct gen_holder next = core->record.holder;
 
-  if (core->peering.relation == REL_SYNC && is_newer (told, &next))
-    change (core, told, true);
-  else if (told->turns > next.turns) {
-    next.turns = told->turns;
+  if (core->peering.relation == REL_SYNC && is_newer (reported, &next))
+    change (core, reported, true);
+  else if (reported->turns > next.turns) {
+    next.turns = reported->turns;
     change (core, &next, false);
   }
 }
@@ -211,7 +211,7 @@ on_holder (struct core *core, const struct core_event *event)
       change (core, &next, true);
     record_hold_pending (core, false);
   }
-  own (core)->owes = true;
+  own (core)->reply_due = true;
   own (core)->answer = event->frame->arg;
 }
 
@@ -233,7 +233,7 @@ holder_link_lost (struct core *core)
   struct holder *holder = own (core);
 
   holder->sent = holder->known = 0;
-  holder->owes = holder->corrects = false;
+  holder->reply_due = holder->corrects = false;
 }
 
 /* Do requests wait for the word of the peer, which is a member? */
@@ -253,7 +253,7 @@ is_known (const struct core *core, uint64_t number)
 }
 
 bool
-holder_is_told (const struct core *core)
+holder_is_replicated (const struct core *core)
 {
   return is_known (core, core->holder.binding);
 }
@@ -263,7 +263,7 @@ holder_advance (struct core *core)
 {
   struct gen_holder next = core->record.holder;
 
-  holder_tell (core);
+  holder_replicate (core);
   /* All clients are served, and nobody records which. */
   if ((core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET) &&
@@ -272,11 +272,11 @@ holder_advance (struct core *core)
     memset (next.host, 0, sizeof next.host);
     change (core, &next, false);
   }
-  if (!core->holder.owes || core->saving.durable < core->holder.version)
+  if (!core->holder.reply_due || core->saving.durable < core->holder.version)
     return;
   if (core->holder.corrects)
     send (core, 0);
-  own (core)->owes = own (core)->corrects = false;
+  own (core)->reply_due = own (core)->corrects = false;
   link_send (core, WIRE_HELD)->frame.arg = core->holder.answer;
 }
 
@@ -315,7 +315,7 @@ shown (const struct core *core, const struct core_open *open)
 
 /* Why this client is refused permanently; NONE: it is not. */
 enum reason
-holder_bars (const struct core *core, const struct core_open *open)
+holder_refusal (const struct core *core, const struct core_open *open)
 {
   const struct gen_holder *holder = &core->record.holder;
   uint64_t turn = shown (core, open);
@@ -346,11 +346,11 @@ holder_may_choose (const struct core *core, const struct core_open *open)
 }
 
 static void
-place (struct core *core, struct conn *conn)
+assign_turn (struct core *core, struct conn *conn)
 {
   struct gen_holder next = core->record.holder;
 
-  conn->placed = true;
+  conn->has_turn = true;
   conn->turn = shown (core, &conn->open);
   /* Who takes the volume is newer than all that are attached already. */
   if (conn->turn != 0 && !conn->open.take)
@@ -377,7 +377,7 @@ holds (const struct gen_holder *holder, const struct conn *conn)
 
 /* May CONN write now?  If not, it is on its way to become the holder. */
 bool
-holder_lets_write (struct core *core, struct conn *conn)
+holder_acquire (struct core *core, struct conn *conn)
 {
   const struct gen_holder *now = &core->record.holder;
   struct gen_holder next = *now;
@@ -385,8 +385,8 @@ holder_lets_write (struct core *core, struct conn *conn)
 
   if (!holder_counts (core) || conn->open.rollback != 0)
     return true;
-  if (!conn->placed)
-    place (core, conn);
+  if (!conn->has_turn)
+    assign_turn (core, conn);
   if (holds (now, conn))
     return true;
   next.turn = conn->turn;
@@ -424,21 +424,21 @@ holder_admit (struct core *core, struct conn *conn)
   if (!holder_counts (core))
     return REASON_NONE;
   /* Somebody else became the holder before it was accepted. */
-  if (conn->placed && fences (&core->record.holder, &conn->open, conn->turn))
-    conn->placed = false;
+  if (conn->has_turn && fences (&core->record.holder, &conn->open, conn->turn))
+    conn->has_turn = false;
   /* The peer may have given newer turns. */
-  if (!conn->placed && decides (core) && link_can (core, WIRE_CAN_HOLD) &&
+  if (!conn->has_turn && decides (core) && link_can (core, WIRE_CAN_HOLD) &&
       core->holder.known == 0)
     return REASON_HOLDER_SAVING;
-  if (!conn->placed)
-    place (core, conn);
+  if (!conn->has_turn)
+    assign_turn (core, conn);
   if (conn->open.take &&
-      (!core_may_serve (core) || !holder_lets_write (core, conn)))
+      (!core_may_serve (core) || !holder_acquire (core, conn)))
     return REASON_HOLDER_SAVING;
   if (conn->open.release)
     release (core, conn);
   return core->saving.durable >= core->holder.version &&
-      holder_is_told (core) && is_known (core, conn->known)
+      holder_is_replicated (core) && is_known (core, conn->known)
     ? REASON_NONE
     : REASON_HOLDER_SAVING;
 }
@@ -453,6 +453,6 @@ holder_check (const struct core *core)
   if (!holder_counts (core))
     return;
   for (i = 0; i < CORE_CONNS_MAX; i++)
-    if (core->conns.list[i].state == CONN_OPEN && core->conns.list[i].placed)
+    if (core->conns.list[i].state == CONN_OPEN && core->conns.list[i].has_turn)
       assert (!holder_replaces (&core->record.holder, &core->conns.list[i]));
 }

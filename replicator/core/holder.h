@@ -19,26 +19,27 @@ struct holder {
   /* On this link, as primary or source: */
   uint64_t sent, known; /* told to the peer, and durable there */
   /* As backup or target: */
-  bool owes;              /* the peer waits for the word that it is durable */
-  uint64_t answer;        /* with this number */
-  bool corrects;          /* the holder that the peer has told is older */
-  struct gen_holder told; /* the one in the frame */
+  bool reply_due;  /* the peer waits for the word that it is durable */
+  uint64_t answer; /* with this number */
+  bool corrects;   /* the holder that the peer has told is older */
+  struct gen_holder reported; /* the one in the frame */
 };
 
 void holder_start (struct core *core);
 void holder_link_lost (struct core *core);
-void holder_tell (struct core *core);
+void holder_replicate (struct core *core);
 void holder_advance (struct core *core);
 void on_holder (struct core *core, const struct core_event *event);
 void on_held (struct core *core, uint64_t number);
 
 bool holder_counts (const struct core *core);
 bool holder_awaits (const struct core *core);
-bool holder_is_told (const struct core *core);
-enum reason holder_bars (const struct core *core, const struct core_open *open);
+bool holder_is_replicated (const struct core *core);
+enum reason holder_refusal (const struct core *core,
+                            const struct core_open *open);
 bool holder_may_choose (const struct core *core, const struct core_open *open);
 enum reason holder_admit (struct core *core, struct conn *conn);
-bool holder_lets_write (struct core *core, struct conn *conn);
+bool holder_acquire (struct core *core, struct conn *conn);
 bool holder_replaces (const struct gen_holder *next, const struct conn *conn);
 void holder_check (const struct core *core);
 

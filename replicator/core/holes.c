@@ -55,7 +55,7 @@ holes_reset (struct core *core)
 }
 
 static void
-look (struct core *core, uint32_t page)
+find_holes (struct core *core, uint32_t page)
 {
   struct core_action *action = core_emit (core, ACT_HOLES);
 
@@ -72,7 +72,7 @@ holes_advance (struct core *core)
   if (holes->phase != HOLES_NEXT || core->resync.phase != SYNC_COPY)
     return;
   while (holes->page < marks_pages (core->marks) &&
-         !marks_page_coarse (core->marks, holes->page))
+         !marks_page_to_compare (core->marks, holes->page))
     holes->page++;
   if (holes->page == marks_pages (core->marks)) {
     holes->phase = HOLES_OFF;
@@ -81,7 +81,7 @@ holes_advance (struct core *core)
   }
   holes->phase = HOLES_HERE;
   holes->since_ms = core->now_ms;
-  look (core, holes->page);
+  find_holes (core, holes->page);
 }
 
 /* The peer asks for PAGE. */
@@ -99,7 +99,7 @@ on_holes_request (struct core *core, const struct wire_frame *frame)
   }
   own (core)->asked = true;
   own (core)->page = (uint32_t) frame->offset;
-  look (core, core->holes.page);
+  find_holes (core, core->holes.page);
 }
 
 /* The engine knows which regions are holes here. */

@@ -129,7 +129,7 @@ core_later (uint64_t a, uint64_t b)
 uint64_t core_random (struct core *core);
 struct core_action *core_emit (struct core *core, enum core_action_type type);
 bool core_room (const struct core *core);
-bool core_settled (const struct core *core);
+bool core_record_saved (const struct core *core);
 bool core_may_serve (const struct core *core);
 bool core_is_primary (const struct core *core);
 bool core_drained (const struct core *core);

@@ -113,13 +113,13 @@ check_link (const struct core *core)
     assert (core->requests.local == 0);
   assert (core->stream.acked_seq <= core->stream.tx_seq);
   assert (core->target.reply_seq <= core->target.applied_seq);
-  assert (core->target.hard_seq <= core->target.applied_seq);
-  assert (core->target.ack_seq <= core->target.hard_seq);
+  assert (core->target.durable_seq <= core->target.applied_seq);
+  assert (core->target.ack_seq <= core->target.durable_seq);
   assert (core->unacked.seen <= core->unacked.count);
   assert (core->flush.done <= core->flush.asked);
   assert (core->flush.safe <= core->flush.wrote);
-  assert (core->target.applied_seq <= core->target.named_seq);
-  assert (core->target.named_seq <= core->target.rx_seq);
+  assert (core->target.applied_seq <= core->target.issued_seq);
+  assert (core->target.issued_seq <= core->target.rx_seq);
   if (core->peering.relation == REL_SYNC ||
       core->peering.relation == REL_TARGET)
     assert (core->record.data != DATA_BLANK ||
@@ -151,7 +151,7 @@ check_generation (const struct core *core)
     assert (record->data == DATA_CURRENT);
     assert (!record->outdated);
     assert (core_is_primary (core));
-    assert (core_settled (core) && core_synced (core));
+    assert (core_record_saved (core) && core_synced (core));
     assert (!record->both || core->peering.relation == REL_SYNC);
     assert (!record->both || !record->possibly_outdated);
     assert (lease_holds (core));

@@ -170,8 +170,8 @@ on_connect_failed (struct core *core, const struct core_event *event)
   if (event->replaced)
     copy_replaced (core);
   if (event->absent)
-    alone_missed (core);
-  pause_heard (core, false);
+    alone_peer_absent (core);
+  pause_set_peer (core, false);
   reconnect_later (core);
 }
 
@@ -182,7 +182,7 @@ on_link_up (struct core *core, const struct core_event *event)
   *(uint32_t *) &core->link = event->link; /* constant for the others only */
   link_enter (core, LINK_DRAINING);
   reconnect_succeeded (core);
-  peer_comes (core);
+  peer_connected (core);
   alone_link_up (core);
   heartbeat_start (core);
   lease_reset (core);
@@ -219,9 +219,9 @@ on_bye (struct core *core, uint64_t why)
            !core_is_primary (core) && core->record.data == DATA_CURRENT &&
            core->change.kind == GEN_NONE) {
     reason = REASON_RESTORED_HERE;
-    copy_step_back (core);
+    copy_demote (core);
   }
-  pause_heard (core, why == WIRE_BYE_PAUSE);
+  pause_set_peer (core, why == WIRE_BYE_PAUSE);
   lease_resigned (core);
   link_drop_now (core, reason);
 }
@@ -243,7 +243,7 @@ on_blocks_wanted (struct core *core, const struct wire_frame *frame)
     return;
   }
   if (!content)
-    target_lacks (core, frame->seq);
+    target_set_missing (core, frame->seq);
   core_emit (core, ACT_HASH)->frame = *frame;
 }
 
@@ -261,7 +261,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_ZERO: on_data (core, frame); break;
   case WIRE_ACK: on_ack (core, frame->seq); break;
   case WIRE_NACK:
-  case WIRE_HANDOVER: on_unfit (core); break;
+  case WIRE_HANDOVER: on_peer_failed (core); break;
   case WIRE_PONG: on_pong (core, frame->arg); break;
   case WIRE_MARKS: on_marks (core, frame, event->payload); break;
   case WIRE_HASH_REPLY: on_hash_reply (core, frame); break;
@@ -272,8 +272,8 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_SWITCH_GRANT: on_switch_grant (core, frame->arg); break;
   case WIRE_SWITCH_DENY: on_switch_deny (core, frame->arg); break;
   case WIRE_SWITCH_OFFER: on_switch_offer (core, frame->arg); break;
-  case WIRE_YIELD: on_yield (core); break;
-  case WIRE_YIELDED: on_yielded (core, frame->arg); break;
+  case WIRE_RESIGN: on_resign (core); break;
+  case WIRE_RESIGNED: on_resigned (core, frame->arg); break;
   case WIRE_PING: on_ping (core, frame->arg); break;
   case WIRE_RECEIVED: on_received (core, frame->seq); break;
   case WIRE_FLUSH: on_flush (core, frame->arg); break;
@@ -339,7 +339,7 @@ link_advance (struct core *core)
     link_enter (core, LINK_HELLO);
 
     struct core_action *hello = link_send (core, WIRE_HELLO_FRAME);
-    hello->frame.arg = WIRE_ABILITIES & ~core->config.lacks;
+    hello->frame.arg = WIRE_ABILITIES & ~core->config.disabled;
     hello->frame.offset = core->config.version;
     hello->frame.seq = core->record.idle;
   }
@@ -353,7 +353,7 @@ link_advance (struct core *core)
     etcd_switch_granted (core);
     link_send (core, WIRE_SWITCH_GRANT)->frame.arg = copy_granted (core);
   }
-  disk_tell_peer (core);
+  disk_notify_peer (core);
   reconnect_advance (core);
   alone_go_on (core);
   heartbeat_advance (core);

@@ -20,11 +20,11 @@ struct marks {
   uint64_t regions;
   uint32_t pages;
 
-  uint64_t *block_map;    /* one word per chunk */
-  uint64_t *coarse_map;   /* one bit per chunk */
-  uint64_t *marked_map;   /* one bit per chunk */
-  uint64_t coarse_chunks; /* set in coarse_map */
-  uint64_t dirty_blocks;  /* set in block_map, coarse chunks apart */
+  uint64_t *block_map;     /* one word per chunk */
+  uint64_t *compare_map;   /* one bit per chunk */
+  uint64_t *marked_map;    /* one bit per chunk */
+  uint64_t compare_chunks; /* set in compare_map */
+  uint64_t dirty_blocks;   /* set in block_map, coarse chunks apart */
 
   uint8_t *map;
   uint8_t *durable;

@@ -51,14 +51,14 @@ marks_new (uint64_t size, uint32_t region_size)
 
   words = divide_up (marks->chunks, WORD);
   marks->block_map = calloc (marks->chunks, sizeof *marks->block_map);
-  marks->coarse_map = calloc (words, sizeof *marks->coarse_map);
+  marks->compare_map = calloc (words, sizeof *marks->compare_map);
   marks->marked_map = calloc (words, sizeof *marks->marked_map);
   marks->map = calloc (pages, MARKS_PAGE_BYTES);
   marks->durable = calloc (pages, MARKS_PAGE_BYTES);
   marks->taken = calloc (pages, MARKS_PAGE_BYTES);
   marks->users = calloc (marks->regions, sizeof *marks->users);
   marks->last_use_ms = calloc (marks->regions, sizeof *marks->last_use_ms);
-  if (marks->block_map == NULL || marks->coarse_map == NULL ||
+  if (marks->block_map == NULL || marks->compare_map == NULL ||
       marks->marked_map == NULL || marks->map == NULL ||
       marks->durable == NULL || marks->taken == NULL || marks->users == NULL ||
       marks->last_use_ms == NULL) {
@@ -74,7 +74,7 @@ marks_free (struct marks *marks)
   if (marks == NULL)
     return;
   free (marks->block_map);
-  free (marks->coarse_map);
+  free (marks->compare_map);
   free (marks->marked_map);
   free (marks->map);
   free (marks->durable);
@@ -198,25 +198,25 @@ count_bits (uint64_t word)
 
 /* The only place where the marks of a chunk change. */
 static void
-put_chunk (struct marks *marks, uint64_t chunk, uint64_t blocks, bool coarse)
+put_chunk (struct marks *marks, uint64_t chunk, uint64_t blocks, bool compare)
 {
   uint64_t old_blocks = marks->block_map[chunk];
-  bool old_coarse = get_bit (marks->coarse_map, chunk);
-  bool marked = coarse || blocks != 0;
+  bool old_compare = get_bit (marks->compare_map, chunk);
+  bool marked = compare || blocks != 0;
 
-  if (old_coarse)
-    marks->coarse_chunks--;
+  if (old_compare)
+    marks->compare_chunks--;
   else
     marks->dirty_blocks -= count_bits (old_blocks);
-  if (coarse)
-    marks->coarse_chunks++;
+  if (compare)
+    marks->compare_chunks++;
   else
     marks->dirty_blocks += count_bits (blocks);
 
   if (blocks != old_blocks)
     marks->block_map[chunk] = blocks;
-  if (coarse != old_coarse)
-    put_bit (marks->coarse_map, chunk, coarse);
+  if (compare != old_compare)
+    put_bit (marks->compare_map, chunk, compare);
   if (marked != get_bit (marks->marked_map, chunk))
     put_bit (marks->marked_map, chunk, marked);
 }
@@ -247,13 +247,13 @@ marks_region_marked (const struct marks *marks, uint64_t region)
 }
 
 static void
-make_coarse (struct marks *marks, uint64_t region)
+mark_for_compare (struct marks *marks, uint64_t region)
 {
   struct span chunks = region_chunks (marks, region);
   uint64_t i;
 
   for (i = chunks.first; i < chunks.end; ++i)
-    if (!get_bit (marks->coarse_map, i))
+    if (!get_bit (marks->compare_map, i))
       put_chunk (marks, i, marks->block_map[i], true);
 }
 
@@ -264,7 +264,7 @@ marks_suspect (struct marks *marks)
 
   for (region = 0; region < marks->regions; ++region)
     if (get_region (marks->map, region))
-      make_coarse (marks, region);
+      mark_for_compare (marks, region);
 }
 
 void
@@ -279,19 +279,19 @@ marks_dirty (struct marks *marks, uint64_t offset, uint64_t length)
     old = marks->block_map[i];
     new = old | chunk_bits (i, blocks);
     if (new != old)
-      put_chunk (marks, i, new, get_bit (marks->coarse_map, i));
+      put_chunk (marks, i, new, get_bit (marks->compare_map, i));
   }
 }
 
 void
-marks_doubt (struct marks *marks, uint64_t offset, uint64_t length)
+marks_suspect_range (struct marks *marks, uint64_t offset, uint64_t length)
 {
   struct span chunks = marks_touched (marks, offset, length, MARKS_CHUNK);
   uint64_t i;
 
   marks_set_regions (marks, offset, length);
   for (i = chunks.first; i < chunks.end; ++i)
-    if (!get_bit (marks->coarse_map, i) &&
+    if (!get_bit (marks->compare_map, i) &&
         marks->block_map[i] != whole_chunk (marks, i))
       put_chunk (marks, i, marks->block_map[i], true);
 }
@@ -301,7 +301,7 @@ marks_clean (struct marks *marks, uint64_t offset, uint64_t length)
 {
   struct span blocks, chunks;
   uint64_t i, bits;
-  bool coarse;
+  bool compare;
 
   assert (offset <= marks->size);
   assert (length <= marks->size - offset);
@@ -316,16 +316,16 @@ marks_clean (struct marks *marks, uint64_t offset, uint64_t length)
   chunks.end = divide_up (blocks.end, CHUNK_BLOCKS);
   while ((i = find_marked (marks, chunks)) < chunks.end) {
     bits = chunk_bits (i, blocks);
-    coarse = get_bit (marks->coarse_map, i);
+    compare = get_bit (marks->compare_map, i);
     if (bits == whole_chunk (marks, i))
-      coarse = false;
-    put_chunk (marks, i, marks->block_map[i] & ~bits, coarse);
+      compare = false;
+    put_chunk (marks, i, marks->block_map[i] & ~bits, compare);
     chunks.first = i + 1;
   }
 }
 
 static void
-set_page (struct marks *marks, uint32_t page, const uint8_t *bits, bool coarse)
+set_page (struct marks *marks, uint32_t page, const uint8_t *bits, bool compare)
 {
   uint64_t first = (uint64_t) page * PAGE_REGIONS, i;
 
@@ -334,8 +334,8 @@ set_page (struct marks *marks, uint32_t page, const uint8_t *bits, bool coarse)
     if (!get_region (bits, i))
       continue;
     marks_set_region (marks, first + i);
-    if (coarse)
-      make_coarse (marks, first + i);
+    if (compare)
+      mark_for_compare (marks, first + i);
   }
 }
 
@@ -364,7 +364,7 @@ page_regions (const struct marks *marks, uint32_t page)
 }
 
 bool
-marks_page_coarse (const struct marks *marks, uint32_t page)
+marks_page_to_compare (const struct marks *marks, uint32_t page)
 {
   struct span regions = page_regions (marks, page);
   struct span chunks = { region_chunks (marks, regions.first).first,
@@ -372,7 +372,7 @@ marks_page_coarse (const struct marks *marks, uint32_t page)
   uint64_t i;
 
   while ((i = find_marked (marks, chunks)) < chunks.end) {
-    if (get_bit (marks->coarse_map, i))
+    if (get_bit (marks->compare_map, i))
       return true;
     chunks.first = i + 1;
   }
@@ -394,7 +394,7 @@ marks_holes (struct marks *marks, uint32_t page, const uint8_t *own,
       marks->users[region] == 0 && marks->last_use_ms[region] < since_ms;
     chunks = region_chunks (marks, region);
     while ((i = find_marked (marks, chunks)) < chunks.end) {
-      if (get_bit (marks->coarse_map, i))
+      if (get_bit (marks->compare_map, i))
         put_chunk (marks, i, equal ? 0 : whole_chunk (marks, i), false);
       chunks.first = i + 1;
     }
@@ -408,7 +408,7 @@ marks_dirty_all (struct marks *marks)
 
   for (i = 0; i < marks->regions; ++i) {
     marks_set_region (marks, i);
-    make_coarse (marks, i);
+    mark_for_compare (marks, i);
   }
 }
 
@@ -434,7 +434,7 @@ marks_grow (struct marks *marks, struct marks *room)
   /* Only where there are marks, so that the rest costs no memory still. */
   while ((chunks.first = find_marked (marks, chunks)) < chunks.end) {
     put_chunk (room, chunks.first, marks->block_map[chunks.first],
-               get_bit (marks->coarse_map, chunks.first));
+               get_bit (marks->compare_map, chunks.first));
     chunks.first++;
   }
   marks_grow_regions (marks, room);
@@ -451,7 +451,7 @@ marks_overlap (const struct marks *marks, uint64_t offset, uint64_t length)
   uint64_t i;
 
   while ((i = find_marked (marks, chunks)) < chunks.end) {
-    if (get_bit (marks->coarse_map, i))
+    if (get_bit (marks->compare_map, i))
       return true;
     if (marks->block_map[i] & chunk_bits (i, blocks))
       return true;
@@ -465,7 +465,7 @@ marks_next_chunk (const struct marks *marks, uint64_t chunk, uint64_t *found)
 {
   uint64_t i;
 
-  if (marks->coarse_chunks == 0 && marks->dirty_blocks == 0)
+  if (marks->compare_chunks == 0 && marks->dirty_blocks == 0)
     return false;
   if (chunk >= marks->chunks)
     chunk = 0;
@@ -485,10 +485,10 @@ marks_chunk_blocks (const struct marks *marks, uint64_t chunk)
 }
 
 bool
-marks_chunk_coarse (const struct marks *marks, uint64_t chunk)
+marks_chunk_to_compare (const struct marks *marks, uint64_t chunk)
 {
   assert (chunk < marks->chunks);
-  return get_bit (marks->coarse_map, chunk);
+  return get_bit (marks->compare_map, chunk);
 }
 
 void
@@ -504,7 +504,7 @@ marks_chunk_compared (struct marks *marks, uint64_t chunk, uint64_t blocks)
 uint64_t
 marks_dirty_bytes (const struct marks *marks)
 {
-  uint64_t bytes = marks->coarse_chunks * MARKS_CHUNK +
+  uint64_t bytes = marks->compare_chunks * MARKS_CHUNK +
     marks->dirty_blocks * MARKS_BLOCK;
 
   return bytes < marks->size ? bytes : marks->size;
@@ -515,27 +515,27 @@ marks_dirty_bytes (const struct marks *marks)
 static void
 check_chunks (const struct marks *marks)
 {
-  uint64_t coarse_chunks = 0, dirty_blocks = 0, words, i;
-  bool coarse, marked;
+  uint64_t compare_chunks = 0, dirty_blocks = 0, words, i;
+  bool compare, marked;
 
   for (i = 0; i < marks->chunks; ++i) {
-    coarse = get_bit (marks->coarse_map, i);
-    marked = coarse || marks->block_map[i] != 0;
+    compare = get_bit (marks->compare_map, i);
+    marked = compare || marks->block_map[i] != 0;
     assert (get_bit (marks->marked_map, i) == marked);
     assert ((marks->block_map[i] & ~whole_chunk (marks, i)) == 0);
-    if (coarse)
-      coarse_chunks++;
+    if (compare)
+      compare_chunks++;
     else
       dirty_blocks += count_bits (marks->block_map[i]);
     if (marked)
       assert (get_region (marks->map, i / (marks->region_size / MARKS_CHUNK)));
   }
-  assert (coarse_chunks == marks->coarse_chunks);
+  assert (compare_chunks == marks->compare_chunks);
   assert (dirty_blocks == marks->dirty_blocks);
 
   words = divide_up (marks->chunks, WORD);
   for (; i < words * WORD; ++i) {
-    assert (!get_bit (marks->coarse_map, i));
+    assert (!get_bit (marks->compare_map, i));
     assert (!get_bit (marks->marked_map, i));
   }
 }

@@ -125,7 +125,8 @@ void marks_dirty (struct marks *marks, uint64_t offset, uint64_t length);
 /* The peer may lack something of the range: its chunks become coarse, but for
  * those of which all blocks are marked.
  */
-void marks_doubt (struct marks *marks, uint64_t offset, uint64_t length);
+void marks_suspect_range (struct marks *marks, uint64_t offset,
+                          uint64_t length);
 
 /* Blocks that lie wholly in the range are durable on the peer now.  The
  * volume's last block counts as whole when the range reaches the end.
@@ -142,7 +143,7 @@ void marks_merge_page (struct marks *marks, uint32_t page, const uint8_t *bits);
 void marks_join_page (struct marks *marks, uint32_t page, const uint8_t *bits);
 
 /* Does a region of PAGE hold a coarse mark? */
-bool marks_page_coarse (const struct marks *marks, uint32_t page);
+bool marks_page_to_compare (const struct marks *marks, uint32_t page);
 
 /* Which regions of PAGE are holes here (OWN) and at the peer.  Where both are,
  * and nobody has written since SINCE_MS, nothing differs; where only the
@@ -169,7 +170,7 @@ bool marks_overlap (const struct marks *marks, uint64_t offset,
 bool marks_next_chunk (const struct marks *marks, uint64_t chunk,
                        uint64_t *found);
 uint64_t marks_chunk_blocks (const struct marks *marks, uint64_t chunk);
-bool marks_chunk_coarse (const struct marks *marks, uint64_t chunk);
+bool marks_chunk_to_compare (const struct marks *marks, uint64_t chunk);
 
 /* A coarse chunk was compared: exactly BLOCKS of it differ. */
 void marks_chunk_compared (struct marks *marks, uint64_t chunk,

@@ -336,7 +336,7 @@ is_name (const char name[META_DISK_NAME])
 
 /* Is what an intact slot says of the disk in range? */
 static bool
-disk_suits (const uint8_t *slot, uint64_t size)
+disk_is_valid (const uint8_t *slot, uint64_t size)
 {
   struct meta_disk disk;
   size_t used;
@@ -397,7 +397,7 @@ decode_holder (const uint8_t *slot, struct gen_record *record)
 
 /* Is what an intact slot says of unreadable ranges in range? */
 static bool
-unreadable_suits (const uint8_t *slot, uint64_t size)
+unreadable_is_valid (const uint8_t *slot, uint64_t size)
 {
   uint32_t count = get_u32 (slot + SLOT_UNREADABLE);
   uint64_t end = 0;
@@ -466,7 +466,7 @@ decode_growth (const uint8_t *slot, struct gen_record *record)
  * holds all that its generation acknowledged has at least that one.
  */
 static bool
-history_suits (uint32_t data, uint32_t count)
+history_is_valid (uint32_t data, uint32_t count)
 {
   return (data != DATA_BLANK || count == 0) &&
     (data != DATA_CURRENT || count > 0);
@@ -520,12 +520,12 @@ meta_decode (const uint8_t slot[META_SLOT], struct gen_record *record,
       number > INT64_MAX || found.node == 0 || found.size == 0 ||
       found.size > INT64_MAX || !meta_is_region_size (found.region_size) ||
       found.data >= DATA_STATE_COUNT ||
-      !history_suits (found.data, get_u32 (slot + SLOT_COUNT)) ||
+      !history_is_valid (found.data, get_u32 (slot + SLOT_COUNT)) ||
       (flags & ~(uint32_t) FLAG_ALL) != 0 || !decode_history (slot, &found) ||
       !decode_idle (slot, &found) || !decode_attempt (slot, &found) ||
-      !decode_growth (slot, &found) || !disk_suits (slot, found.size) ||
+      !decode_growth (slot, &found) || !disk_is_valid (slot, found.size) ||
       !decode_compared (slot, &found) || !decode_holder (slot, &found) ||
-      !unreadable_suits (slot, found.size))
+      !unreadable_is_valid (slot, found.size))
     return META_BAD_VALUE;
 
   *record = found;
@@ -553,7 +553,7 @@ meta_put_disk (uint8_t slot[META_SLOT], const struct meta_disk *disk)
     put_u64 (at + 8, disk->samples[i].hash);
   }
   put_u32 (slot + SLOT_CRC, wire_crc32c (slot, SLOT_CRC));
-  assert (disk_suits (slot, get_u64 (slot + SLOT_SIZE)));
+  assert (disk_is_valid (slot, get_u64 (slot + SLOT_SIZE)));
 }
 
 void
@@ -592,7 +592,7 @@ meta_put_unreadable (uint8_t slot[META_SLOT],
     put_u64 (at + 8, range->length | (range->invalid ? RANGE_INVALID : 0));
   }
   put_u32 (slot + SLOT_CRC, wire_crc32c (slot, SLOT_CRC));
-  assert (unreadable_suits (slot, get_u64 (slot + SLOT_SIZE)));
+  assert (unreadable_is_valid (slot, get_u64 (slot + SLOT_SIZE)));
 }
 
 void
@@ -615,7 +615,7 @@ meta_get_unreadable (const uint8_t slot[META_SLOT],
 
 /* Did a slot with this result pass its check and yet make no sense? */
 static bool
-is_strange (enum meta_reason reason)
+is_unsupported (enum meta_reason reason)
 {
   return reason == META_BAD_VERSION || reason == META_BAD_VALUE;
 }
@@ -637,7 +637,7 @@ meta_newest (const uint8_t slots[META_SLOTS * META_SLOT],
   *record = records[*slot];
   *sequence = sequences[*slot];
 
-  if (reasons[*slot] == META_OK && !is_strange (reasons[!*slot]))
+  if (reasons[*slot] == META_OK && !is_unsupported (reasons[!*slot]))
     return META_OK;
   return reasons[0] > reasons[1] ? reasons[0] : reasons[1];
 }

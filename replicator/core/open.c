@@ -97,8 +97,8 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
 
   if (!alone_with_link) {
     if (core->phase != LINK_NONE || !core_drained (core))
-      return ANSWER (OPEN_WAIT, REASON_LINK_SETTLING);
-    if (!flush_hardened (core))
+      return ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
+    if (!flush_is_synced (core))
       return ANSWER (OPEN_WAIT, REASON_OPEN_FLUSHING);
     if (conn->attempt == 0)
       conn->attempt = reconnect_ask (core);
@@ -141,8 +141,8 @@ open_solo (struct core *core, struct conn *conn)
   struct gen_id shown = conn->open.shown;
   bool memory = conn->open.fence || (conn->open.proxied && shown.epoch != 0);
 
-  if (alone_looks (core))
-    return ANSWER (OPEN_WAIT, REASON_ALONE_LOOKS);
+  if (alone_searching (core))
+    return ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
   if (!memory && !core->record.answered &&
       core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
@@ -212,11 +212,11 @@ open_unlinked (struct core *core, struct conn *conn)
   struct open_answer answer;
 
   if (core->phase != LINK_NONE && core->phase != LINK_DECIDED)
-    return ANSWER (OPEN_WAIT, REASON_LINK_SETTLING);
+    return ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
   if (core->phase == LINK_DECIDED)
     return core->peering.relation == REL_DIVERGED
       ? ANSWER (OPEN_NO, REASON_DIVERGED)
-      : ANSWER (OPEN_WAIT, REASON_LINK_SETTLING);
+      : ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
   if (core->record.possibly_outdated)
     return ANSWER (OPEN_NO, core_why_incomplete (core));
   if (!memory && !any)
@@ -257,7 +257,7 @@ open_by_key (struct core *core, struct conn *conn)
     return ANSWER (OPEN_YES, REASON_NONE);
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
     return open_not_now (core);
-  if (core->record.both && core->phase == LINK_NONE && etcd_bars (core))
+  if (core->record.both && core->phase == LINK_NONE && etcd_refuses (core))
     return ANSWER (OPEN_NO, reason);
   return ANSWER (OPEN_WAIT, reason != REASON_NONE ? reason : REASON_ETCD_WAITS);
 }
@@ -289,7 +289,7 @@ open_try (struct core *core, struct conn *conn)
       : ANSWER (OPEN_NO, REASON_DISCARDED);
   if (core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
       core->phase == LINK_DROPPING || core->change.kind != GEN_NONE ||
-      !core_settled (core) || !core_synced (core))
+      !core_record_saved (core) || !core_synced (core))
     return ANSWER (OPEN_WAIT, REASON_OPEN_CHANGE);
   if (open->proxied && older_session_runs (core, open))
     return ANSWER (OPEN_WAIT, REASON_OPEN_OLD_SESSION);
@@ -298,8 +298,8 @@ open_try (struct core *core, struct conn *conn)
                                     : ANSWER (OPEN_WAIT, REASON_CREATING);
   if (may_be_stale (core, open))
     return ANSWER (OPEN_NO, REASON_CLIENT_KNOWS_BETTER);
-  if (holder_bars (core, open) != REASON_NONE)
-    return ANSWER (OPEN_NO, holder_bars (core, open));
+  if (holder_refusal (core, open) != REASON_NONE)
+    return ANSWER (OPEN_NO, holder_refusal (core, open));
   if (core_by_etcd (core))
     return open_by_key (core, conn);
   if (!core->record.both)
@@ -315,7 +315,7 @@ open_try (struct core *core, struct conn *conn)
 static struct open_answer
 open_unless_rollback (struct core *core, struct conn *conn)
 {
-  enum reason reason = rollback_bars (core, &conn->open);
+  enum reason reason = rollback_refusal (core, &conn->open);
   struct open_answer answer = { OPEN_YES, REASON_NONE };
 
   if (reason == REASON_NONE || !core_may_serve (core))
@@ -393,8 +393,8 @@ on_open (struct core *core, const struct core_event *event)
   *conn = (struct conn){
     .state = CONN_OPENING,
     .open = event->open,
-    .deadline_ms = (alone_looks (core) ? core->alone.search_until_ms
-                                       : core->now_ms) +
+    .deadline_ms = (alone_searching (core) ? core->alone.search_until_ms
+                                           : core->now_ms) +
       core->config.dead_ms + 1000,
   };
   own (core)->used++;

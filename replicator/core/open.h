@@ -20,7 +20,7 @@ struct conn {
   uint64_t newest;      /* session that made this one too old, 0: none */
   bool asked_switch;
   /* holder.c, with clients=one: */
-  bool placed;    /* it has a turn */
+  bool has_turn;  /* it has a turn */
   uint64_t turn;  /* this one */
   uint64_t known; /* number of the holder that must be known before; 0: none */
 };

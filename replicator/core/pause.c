@@ -46,7 +46,7 @@ pause_resign (struct core *core)
 }
 
 void
-on_yield (struct core *core)
+on_resign (struct core *core)
 {
   if (core->peering.relation != REL_SYNC || core_is_primary (core) ||
       core->record.primary == 0) {
@@ -61,7 +61,7 @@ may_resign (const struct core *core)
 {
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     !core_is_primary (core) && core->record.primary != 0 &&
-    core->change.kind == GEN_NONE && core_settled (core) &&
+    core->change.kind == GEN_NONE && core_record_saved (core) &&
     core->peering.switching == SWITCH_NONE && !core->disk.failed &&
     !core->stopping;
 }
@@ -73,26 +73,26 @@ pause_advance (struct core *core)
     record_outdate (core);
     core->this_link.resigning = RESIGN_SAVING;
   }
-  if (core->this_link.resigning == RESIGN_SAVING && core_settled (core) &&
+  if (core->this_link.resigning == RESIGN_SAVING && core_record_saved (core) &&
       !core->disk.failed) {
     core->this_link.resigning = RESIGN_REPORTED;
     if (admin_pauses (core) && core->admin.asked)
       pause_begin (core);
-    link_send (core, WIRE_YIELDED)->frame.arg = core->pause.here;
+    link_send (core, WIRE_RESIGNED)->frame.arg = core->pause.here;
     heartbeat_await_answer (core);
   }
 }
 
 /* No client can select the backup any more, so this node goes on alone. */
 void
-on_yielded (struct core *core, uint64_t paused)
+on_resigned (struct core *core, uint64_t paused)
 {
   if (core->peering.relation != REL_SYNC || !core_is_primary (core)) {
     link_error (core, REASON_BAD_RESIGNATION);
     return;
   }
   alone_agreed (core);
-  pause_heard (core, paused != 0);
+  pause_set_peer (core, paused != 0);
   lease_resigned (core);
   link_drop_now (core, REASON_PEER_RESIGNED);
   admin_backup_resigned (core);
@@ -124,7 +124,7 @@ pause_end (struct core *core)
 
 /* THERE: the administrator of the peer has paused the link. */
 void
-pause_heard (struct core *core, bool there)
+pause_set_peer (struct core *core, bool there)
 {
   own (core)->there = there;
 }
@@ -142,12 +142,12 @@ is_out (const struct gen_record *record)
  * without a copy that is newer.
  */
 bool
-pause_meet (struct core *core, enum gen_verdict verdict)
+pause_handshake (struct core *core, enum gen_verdict verdict)
 {
   const struct gen_record *peer = &core->peer.hello.record;
   bool there = (core->peer.hello.features & WIRE_PAUSED) != 0;
 
-  pause_heard (core, there);
+  pause_set_peer (core, there);
   if (verdict >= GEN_REFUSE_VOLUME || (!core->pause.here && !there))
     return false;
   if (verdict == GEN_SOURCE && core->record.both && is_out (peer))

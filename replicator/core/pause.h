@@ -21,15 +21,15 @@ struct pause {
   bool there; /* as far as known */
 };
 
-void on_yield (struct core *core);
-void on_yielded (struct core *core, uint64_t paused);
+void on_resign (struct core *core);
+void on_resigned (struct core *core, uint64_t paused);
 void pause_resign (struct core *core);
 void pause_advance (struct core *core);
 bool pause_fits (const struct core *core);
 void pause_begin (struct core *core);
 void pause_end (struct core *core);
-void pause_heard (struct core *core, bool there);
-bool pause_meet (struct core *core, enum gen_verdict verdict);
+void pause_set_peer (struct core *core, bool there);
+bool pause_handshake (struct core *core, enum gen_verdict verdict);
 enum reason pause_reason (const struct core *core);
 
 #endif /* DUET_CORE_PAUSE_H */

@@ -39,9 +39,9 @@
 #include "link.h"
 
 enum {
-  RECENT = 65536,            /* frames that are remembered */
-  RECENT_HURRY = RECENT / 4, /* frames after which a count is due at once */
-  LEAP_MAX = 16,
+  RECENT = 65536,             /* frames that are remembered */
+  RECENT_URGENT = RECENT / 4, /* frames after which a count is due at once */
+  JUMP_MAX = 16,
 };
 
 struct recent {
@@ -60,7 +60,7 @@ own (struct core *core)
 bool
 copy_init (struct core *core)
 {
-  if (core->config.lacks & WIRE_CAN_COUNT)
+  if (core->config.disabled & WIRE_CAN_COUNT)
     return true;
   own (core)->recent = calloc (RECENT, sizeof *core->copy.recent);
   return core->copy.recent != NULL;
@@ -107,8 +107,8 @@ copy_begin (struct core *core)
   if (core->this_link.counting || !link_can (core, WIRE_CAN_COUNT))
     return;
   core->this_link.counting = true;
-  if (copy->count.own < META_UNKNOWN - LEAP_MAX)
-    copy->count.own += (uint32_t) (core->config.boot % LEAP_MAX);
+  if (copy->count.own < META_UNKNOWN - JUMP_MAX)
+    copy->count.own += (uint32_t) (core->config.boot % JUMP_MAX);
   count_up (core);
 }
 
@@ -120,7 +120,7 @@ copy_wrote (struct core *core)
   if (copy->wrote_ms == 0)
     copy->wrote_ms = core->now_ms;
   if (core->this_link.counting && copy->durable == copy->count.own &&
-      core->target.applied_seq - copy->counted_seq >= RECENT_HURRY)
+      core->target.applied_seq - copy->counted_seq >= RECENT_URGENT)
     count_up (core);
 }
 
@@ -313,14 +313,14 @@ again (struct core *core, const struct recent *recent)
   if (recent->length < MARKS_CHUNK / 8)
     marks_dirty (core->marks, recent->offset, recent->length);
   else
-    marks_doubt (core->marks, recent->offset, recent->length);
+    marks_suspect_range (core->marks, recent->offset, recent->length);
 }
 
 /* The handshake has ended with VERDICT.  Determines which part of the peer's
  * copy has to be compared.
  */
 void
-copy_meet (struct core *core, enum gen_verdict verdict)
+copy_handshake (struct core *core, enum gen_verdict verdict)
 {
   struct copy *copy = own (core);
   bool source = verdict == GEN_SOURCE || verdict == GEN_ADOPT_MINE ||
@@ -395,7 +395,7 @@ copy_is_behind (struct core *core)
 }
 
 void
-copy_step_back (struct core *core)
+copy_demote (struct core *core)
 {
   client_end (core, true, ESHUTDOWN);
   marks_dirty_all (core->marks);
@@ -437,7 +437,7 @@ copy_replaced (struct core *core)
  * If both are older, the backup counts as outdated.
  */
 bool
-copy_settle (struct core *core)
+copy_marks_received (struct core *core)
 {
   struct copy *copy = own (core);
   bool behind = core->this_link.behind,
@@ -450,7 +450,7 @@ copy_settle (struct core *core)
     return false;
   }
   if (core->peering.relation == REL_SYNC && behind) {
-    copy_step_back (core);
+    copy_demote (core);
     link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
     return false;
   }

@@ -50,14 +50,14 @@ void on_count (struct core *core, const struct wire_frame *frame);
 void copy_acked (struct core *core, uint64_t seq, uint64_t offset,
                  uint64_t length);
 uint64_t copy_counted_ms (const struct core *core);
-void copy_meet (struct core *core, enum gen_verdict verdict);
+void copy_handshake (struct core *core, enum gen_verdict verdict);
 void copy_compare (struct core *core, const struct wire_frame *frame);
 void copy_is_behind (struct core *core);
-void copy_step_back (struct core *core);
+void copy_demote (struct core *core);
 void copy_joined (struct core *core);
 void copy_write_failed (struct core *core);
 void copy_replaced (struct core *core);
-bool copy_settle (struct core *core);
+bool copy_marks_received (struct core *core);
 void copy_adopt_sent (struct core *core);
 void copy_adopted (struct core *core);
 

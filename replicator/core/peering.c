@@ -33,7 +33,7 @@ peer_of (struct core *core)
 
 /* A link is up: who is at its other end is not known yet. */
 void
-peer_comes (struct core *core)
+peer_connected (struct core *core)
 {
   peer_of (core)->met = false;
   peer_of (core)->refused = REASON_NONE;
@@ -41,7 +41,7 @@ peer_comes (struct core *core)
 
 /* Each of the two nodes knows what the other one has. */
 void
-peer_met (struct core *core)
+peer_identified (struct core *core)
 {
   struct peer *peer = peer_of (core);
 
@@ -85,7 +85,7 @@ peering_hello (struct core *core, const struct wire_hello *hello,
 {
   assert (!core->peering.hello_got);
   own (core)->hello_got = true;
-  own (core)->able = frame->arg & ~core->config.lacks;
+  own (core)->able = frame->arg & ~core->config.disabled;
   own (core)->version = frame->offset;
   peer_of (core)->hello = *hello;
   peer_of (core)->hello.record.idle = (uint32_t) frame->seq;
@@ -102,7 +102,7 @@ peering_decided (struct core *core, enum relation relation)
 
 /* The peer gets a generation that it has to adopt. */
 void
-peering_tell (struct core *core)
+peering_await_adoption (struct core *core)
 {
   own (core)->peer_joined = false;
 }

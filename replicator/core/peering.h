@@ -53,8 +53,8 @@ struct peer {
   bool replaced; /* it was linked to another node in this one's place */
 };
 
-void peer_comes (struct core *core);
-void peer_met (struct core *core);
+void peer_connected (struct core *core);
+void peer_identified (struct core *core);
 void peer_refused (struct core *core, enum reason reason);
 void peer_failed (struct core *core);
 void peer_replaced (struct core *core);
@@ -63,7 +63,7 @@ void peer_grown (struct core *core, uint64_t size);
 void peering_hello (struct core *core, const struct wire_hello *hello,
                     const struct wire_frame *frame);
 void peering_decided (struct core *core, enum relation relation);
-void peering_tell (struct core *core);
+void peering_await_adoption (struct core *core);
 void peering_joined (struct core *core);
 void peering_switch (struct core *core, enum switch_phase next,
                      uint64_t deadline_ms);

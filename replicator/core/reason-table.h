@@ -121,7 +121,7 @@ ADVICE (ALONE_HAD_PEER,
         "peer=none is set, but this volume had a second copy, which may be "
         "newer",
         "connect the client through its proxy, or run duetctl promote --force")
-REASON (ALONE_LOOKS,
+REASON (ALONE_SEARCHING,
         "this node looks for its peer, which may have a newer copy, before it "
         "serves alone")
 ADVICE (BLANK, "this node is new, and needs its peer to create the volume",
@@ -247,7 +247,7 @@ REASON (GREETING_CLONE,
         "it has the id of this node's peer, which is linked: was the peer's "
         "machine cloned, or its metadata copied? Stop the clone, and delete "
         "its metadata (.duet) and data")
-REASON (GREETING_STRANGER,
+REASON (GREETING_OTHER_NODE,
         "it is another node than the one this node is linked to")
 REASON (NAME_LEADS_OUT,
         "the name leads out of this machine now, and the link has no TLS")
@@ -440,14 +440,14 @@ ADVICE (HOLDER_CHOOSES,
         "repair the network; if the other host is off, run duetctl take VOLUME "
         "--fence on this one")
 REASON (HOLDER_SAVING, "the holder of the volume is being recorded")
-REASON (CLIENT_GONE, "the client has disconnected")
+REASON (CLIENT_DISCONNECTED, "the client has disconnected")
 REASON (OPEN_CHANGE, "a change is in progress")
 REASON (OPEN_SWITCH, "a change of primary is in progress")
 REASON (OPEN_GENERATION, "a new generation is being made")
 REASON (OPEN_OLD_SESSION, "an older session's requests are ending")
 REASON (OPEN_ASKING_PEER, "asking the peer")
 REASON (OPEN_ASKING_SWITCH, "asking the peer for the primary role")
-REASON (LINK_SETTLING, "the link is being set up or closed")
+REASON (LINK_CHANGING, "the link is being set up or closed")
 REASON (OPEN_PRIMARY_STARTS, "the primary is starting to serve")
 REASON (OPEN_CONNECTING, "trying to reach the peer")
 REASON (OPEN_FLUSHING, "unflushed writes are being made durable")
@@ -624,7 +624,7 @@ ADVICE (CLIENTS_NO_FILES,
         "clients are turned away, because the connected ones use nearly all "
         "file descriptors of this process",
         "disconnect some, or raise its limit (systemd: LimitNOFILE=)")
-ADVICE (CLIENTS_NO_PLACES,
+ADVICE (CLIENTS_AT_LIMIT,
         "clients are turned away, because the connection limit is nearly "
         "reached and the last connections are reserved for proxies",
         "disconnect some")

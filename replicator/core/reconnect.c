@@ -20,11 +20,12 @@ static uint64_t
 shortest_ms (const struct core *core)
 {
   enum { ROUND_TRIPS = 4 };
-  uint64_t way_ms = ROUND_TRIPS * core->heartbeat.way_ms;
+  uint64_t base_rtt_ms = ROUND_TRIPS * core->heartbeat.base_rtt_ms;
 
-  if (way_ms <= CORE_ATTEMPT_MS)
+  if (base_rtt_ms <= CORE_ATTEMPT_MS)
     return CORE_ATTEMPT_MS;
-  return way_ms < core->config.dead_ms ? way_ms : core->config.dead_ms;
+  return base_rtt_ms < core->config.dead_ms ? base_rtt_ms
+                                            : core->config.dead_ms;
 }
 
 static void

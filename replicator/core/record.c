@@ -175,7 +175,7 @@ record_overwrite (struct core *core)
  * of this copy stays.
  */
 static void
-take_back (struct core *core)
+revert_generation (struct core *core)
 {
   struct gen_record *record = writable (&core->record), now = *record;
 
@@ -195,7 +195,7 @@ record_fail (struct core *core)
 {
   struct gen_record *record = writable (&core->record);
 
-  take_back (core);
+  revert_generation (core);
   if (record->data != DATA_CURRENT && record->data != DATA_SYNCING)
     return;
   record->data = DATA_FAILED;
@@ -206,7 +206,7 @@ record_fail (struct core *core)
 
 /* No client was answered in the new generation yet, nor in the newest ones
  * before it.  This is recorded, so that this copy can give way to the peer's
- * (gen_gives_way).  It is not recorded if a client waits, because its first
+ * (gen_can_discard).  It is not recorded if a client waits, because its first
  * answer would need another write of the superblock.  For the same reason, it
  * is not recorded for a generation that was created for a client with a proxy:
  * its sessions show whether it has left (is_void in generation.c).
@@ -374,7 +374,7 @@ record_hold_pending (struct core *core, bool pending)
 }
 
 /* A client is about to be answered.  From now on, this copy must not give way
- * to another one (gen_gives_way).  The client waits until that is durable.
+ * to another one (gen_can_discard).  The client waits until that is durable.
  */
 void
 record_serve (struct core *core)
@@ -400,7 +400,7 @@ record_answer (struct core *core)
  * misses.
  */
 void
-record_meet (struct core *core, bool is_newest)
+record_set_peer (struct core *core, bool is_newest)
 {
   struct gen_record *record = writable (&core->record);
   uint64_t peer = core->peer.hello.record.node;

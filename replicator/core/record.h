@@ -47,7 +47,7 @@ void record_hold (struct core *core, const struct gen_holder *holder,
 void record_hold_pending (struct core *core, bool pending);
 void record_serve (struct core *core);
 void record_answer (struct core *core);
-void record_meet (struct core *core, bool is_newest);
+void record_set_peer (struct core *core, bool is_newest);
 
 /* What else is kept. */
 void record_flushed (struct core *core);

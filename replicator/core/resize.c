@@ -26,7 +26,7 @@
  * is lost, the backup continues: a larger copy does no harm.
  *
  * If two copies of a volume differ in size when they meet, they drop the link,
- * and the smaller one grows first (resize_meet).  So two members always have
+ * and the smaller one grows first.  So two members always have
  * the same size, and no write is acknowledged behind the end of a member's
  * copy.  A solo node may acknowledge such a write, because then the other copy
  * is outdated by its generation.
@@ -151,7 +151,7 @@ link_stays (const struct core *core)
 }
 
 static void
-tell_peer (struct core *core, enum wire_resized result, uint64_t bytes)
+send_to_peer (struct core *core, enum wire_resized result, uint64_t bytes)
 {
   struct core_action *action = link_send (core, WIRE_RESIZED);
 
@@ -241,7 +241,7 @@ raise_limit (struct core *core)
 
 /* Returns NONE if the growth has begun.  It continues by itself. */
 enum reason
-resize_begin (struct core *core, const struct core_command *wanted)
+resize_begin (struct core *core, const struct core_command *command)
 {
   enum reason why;
 
@@ -249,11 +249,11 @@ resize_begin (struct core *core, const struct core_command *wanted)
     return REASON_RESIZE_RUNS;
   if (core->disk.failed || core->record.data == DATA_FAILED)
     return REASON_STORE_FAILED;
-  if (wanted->size == core_size (core))
+  if (command->size == core_size (core))
     return REASON_RESIZE_SAME;
-  if (wanted->size < core_size (core))
+  if (command->size < core_size (core))
     return REASON_RESIZE_SMALLER;
-  if (wanted->size > INT64_MAX)
+  if (command->size > INT64_MAX)
     return REASON_RESIZE_TOO_LARGE;
   why = rollback_reason (core);
   if (why == REASON_NONE)
@@ -266,11 +266,11 @@ resize_begin (struct core *core, const struct core_command *wanted)
     .active = true,
     .started_ms = core->now_ms,
     .from_bytes = core_size (core),
-    .to_bytes = wanted->size,
+    .to_bytes = command->size,
   };
   own (core)->raised = false;
-  if (wanted->size > core->size)
-    begin (core, GROW_BY_OPERATOR, wanted->size);
+  if (command->size > core->size)
+    begin (core, GROW_BY_OPERATOR, command->size);
   else if (!snapshot_runs (core))
     raise_limit (core);
   return REASON_NONE;
@@ -348,7 +348,7 @@ may_go_on (const struct core *core, enum gen_verdict verdict)
  * continues.  Returns true if the link was dropped for that.
  */
 bool
-resize_meet (struct core *core, enum gen_verdict verdict)
+resize_handshake (struct core *core, enum gen_verdict verdict)
 {
   struct grow *grow = own (core);
   uint64_t peer_size = core->peer.hello.record.size;
@@ -362,7 +362,7 @@ resize_meet (struct core *core, enum gen_verdict verdict)
     return false;
   grow->met = peer_size;
   if (smaller && core->now_ms >= grow->retry_ms)
-    begin (core, GROW_TO_MEET, peer_size);
+    begin (core, GROW_TO_MATCH, peer_size);
   if (again) {
     reconnect_refused (core, !may_go_on (core, verdict));
     peer_refused (core,
@@ -396,7 +396,7 @@ resize_link_lost (struct core *core)
     return;
   end_view (core, REASON_RESIZE_LINK_LOST);
   if (grow->phase == GROW_MAKING)
-    grow->cause = GROW_FOR_NOTHING;
+    grow->cause = GROW_ABORTED;
   else
     undo (core);
 }
@@ -410,8 +410,8 @@ grow_failed (struct core *core, int error, uint64_t bytes)
   enum wire_resized result = result_of (error, bytes);
 
   if (grow->cause == GROW_BY_PEER && link_stays (core) && !core->disk.failed)
-    tell_peer (core, result, bytes);
-  if (grow->cause == GROW_TO_MEET) {
+    send_to_peer (core, result, bytes);
+  if (grow->cause == GROW_TO_MATCH) {
     grow->failed = why_not (result, true);
     grow->retry_ms = core->now_ms + RETRY_MS;
     if (core->phase == LINK_NONE)
@@ -439,7 +439,7 @@ on_grown (struct core *core, const struct core_event *event)
   grow->room = event->room;
   if (event->error != 0)
     grow_failed (core, event->error, event->bytes);
-  else if (grow->cause == GROW_FOR_NOTHING || core->disk.failed) {
+  else if (grow->cause == GROW_ABORTED || core->disk.failed) {
     end_view (core, REASON_STORE_FAILED);
     undo (core);
   }
@@ -460,8 +460,8 @@ finish (struct core *core)
   grow->failed = REASON_NONE;
   grow->retry_ms = 0;
   if ((grow->cause == GROW_BY_PEER || asked_here (core)) && link_stays (core))
-    tell_peer (core, WIRE_RESIZED_DONE, core->size);
-  if (grow->cause == GROW_TO_MEET && core->phase == LINK_NONE) {
+    send_to_peer (core, WIRE_RESIZED_DONE, core->size);
+  if (grow->cause == GROW_TO_MATCH && core->phase == LINK_NONE) {
     peer_refused (core, REASON_NONE);
     reconnect_now (core);
   }

@@ -22,8 +22,8 @@ enum grow_phase {
 enum grow_cause {
   GROW_BY_OPERATOR, /* of this node, the primary */
   GROW_BY_PEER,     /* the primary's word */
-  GROW_TO_MEET,     /* the peer's copy is larger */
-  GROW_FOR_NOTHING, /* the operator's, given up */
+  GROW_TO_MATCH,    /* the peer's copy is larger */
+  GROW_ABORTED,     /* the operator's, given up */
 };
 
 struct grow {
@@ -45,10 +45,11 @@ struct grow {
 
 void resize_publish (struct core *core);
 bool resize_runs (const struct core *core);
-enum reason resize_begin (struct core *core, const struct core_command *wanted);
+enum reason resize_begin (struct core *core,
+                          const struct core_command *command);
 void on_resize (struct core *core, uint64_t to);
 void on_resized (struct core *core, uint64_t result, uint64_t bytes);
-bool resize_meet (struct core *core, enum gen_verdict verdict);
+bool resize_handshake (struct core *core, enum gen_verdict verdict);
 bool resize_is_long (const struct core *core);
 void resize_link_lost (struct core *core);
 void on_grown (struct core *core, const struct core_event *event);

@@ -48,7 +48,7 @@ rollback_reason (const struct core *core)
 
 /* Why this client is not. */
 enum reason
-rollback_bars (const struct core *core, const struct core_open *open)
+rollback_refusal (const struct core *core, const struct core_open *open)
 {
   if (open->rollback == core->rollback)
     return REASON_NONE;
@@ -59,14 +59,14 @@ rollback_bars (const struct core *core, const struct core_open *open)
 void
 on_peers_rollback (struct core *core, uint64_t id, uint64_t limit)
 {
-  core->this_link.rollback_heard = true;
+  core->this_link.rollback_received = true;
   core->this_link.rollback = id;
   core->this_link.limit = limit;
 }
 
 /* Whatever came of it at the peer: it is not told again and again. */
 void
-rollback_told (struct core *core)
+rollback_sent (struct core *core)
 {
   core->this_link.rollback = core->rollback;
   core->this_link.limit = core->limit;
@@ -81,12 +81,12 @@ is_same_there (const struct core *core)
 
 /* Does the peer know?  One of an older release never does. */
 bool
-rollback_is_told (const struct core *core)
+rollback_is_replicated (const struct core *core)
 {
   if (core->rollback == 0 && !link_can (core, WIRE_CAN_SNAPSHOT))
     return true; /* it shows clients the whole copy, which does no harm */
   return (core->rollback == 0 && core->limit == 0) ||
-    (core->this_link.rollback_heard && is_same_there (core));
+    (core->this_link.rollback_received && is_same_there (core));
 }
 
 /* What this node has noted is right: nobody else may serve. */
@@ -109,7 +109,7 @@ rollback_advance (struct core *core)
 
   if (core->phase == LINK_DECIDED && rollback_decides (core) &&
       (relation == REL_SYNC || relation == REL_SOURCE) &&
-      link_can (core, WIRE_CAN_SNAPSHOT) && core->this_link.rollback_heard &&
+      link_can (core, WIRE_CAN_SNAPSHOT) && core->this_link.rollback_received &&
       !is_same_there (core) && !snapshot_runs (core))
     snapshot_begin (core, WIRE_SNAPSHOT_ROLLBACK, core->rollback, false);
 }

@@ -231,7 +231,7 @@ not_yet (const struct core *core)
 /* -------------------------------------------------------------- running */
 
 static void
-tell_peer (struct core *core, enum wire_snapshot op)
+send_to_peer (struct core *core, enum wire_snapshot op)
 {
   struct snapshot *snapshot = own (core);
   struct core_action *action = link_send (core, WIRE_SNAPSHOT);
@@ -287,7 +287,7 @@ run (struct core *core)
   snapshot->here = snapshot->there = WIRE_SNAPSHOT_OK;
   snapshot->alone = !wants_peer (core);
   if (!snapshot->alone)
-    tell_peer (core, snapshot->op);
+    send_to_peer (core, snapshot->op);
   snapshot->here_due = peer_is_first (snapshot);
   /* The peer may wait for clients that are about to leave the snapshot. */
   if (snapshot->here_due)
@@ -305,7 +305,7 @@ repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
   snapshot_begin (core, op, id, false);
   snapshot->phase = SNAPSHOT_RUNNING;
   snapshot->deadline_ms = core->now_ms + core->config.dead_ms;
-  tell_peer (core, op);
+  send_to_peer (core, op);
 }
 
 /* The peer has answered, or is gone. */
@@ -350,7 +350,7 @@ finish_running (struct core *core)
   struct snapshot *snapshot = own (core);
 
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK)
-    rollback_told (core);
+    rollback_sent (core);
   if (snapshot->op != WIRE_SNAPSHOT_MAKE) {
     finish_delete (core);
     return;
@@ -386,7 +386,7 @@ advance_waiting (struct core *core)
     snapshot->phase = SNAPSHOT_ASKED;
     /* The primary waits, and creates the snapshot, before it answers. */
     snapshot->deadline_ms += core->config.dead_ms + CORE_RETRY_MS / 4;
-    tell_peer (core, WIRE_SNAPSHOT_ASK);
+    send_to_peer (core, WIRE_SNAPSHOT_ASK);
     return;
   }
   why = not_yet (core);
@@ -521,7 +521,7 @@ snapshot_link_lost (struct core *core)
 
 /* Send the list of this node's snapshots to the peer. */
 static void
-tell_list (struct core *core)
+send_list (struct core *core)
 {
   struct core_action *action;
 
@@ -551,7 +551,7 @@ snapshot_advance (struct core *core)
 {
   struct snapshot *snapshot = own (core);
 
-  tell_list (core);
+  send_list (core);
   if (snapshot->phase == SNAPSHOT_WAITING)
     advance_waiting (core);
   if (snapshot->phase == SNAPSHOT_HOLDING)
@@ -583,7 +583,7 @@ snapshot_deadline (const struct core *core)
  * all that was done to its snapshots.
  */
 bool
-core_may_tell_missed (const struct core *core)
+core_may_send_missed (const struct core *core)
 {
   return core->phase == LINK_DECIDED &&
     (core->peering.relation == REL_SYNC ||
@@ -596,7 +596,7 @@ core_may_tell_missed (const struct core *core)
 void
 on_snapshot_missed (struct core *core, const struct core_event *event)
 {
-  if (core_may_tell_missed (core))
+  if (core_may_send_missed (core))
     repeat_at_peer (core, (enum wire_snapshot) event->version, event->seq);
 }
 

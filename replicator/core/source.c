@@ -116,7 +116,7 @@ on_marks (struct core *core, const struct wire_frame *frame,
   else
     marks_merge_page (core->marks, page, payload);
   resync_page (core);
-  if (page + 1 < pages || !copy_settle (core))
+  if (page + 1 < pages || !copy_marks_received (core))
     return;
   resync_copy (core);
   holes_start (core);
@@ -477,12 +477,12 @@ pump_chunks (struct core *core)
          core->requests.lists[R_RECONCILE].head == NO_SLOT) ||
         !core_room (core) || !next_chunk (core, &number))
       return;
-    if (marks_chunk_coarse (core->marks, number) &&
-        !ahead_is_settled (core, number * MARKS_CHUNK)) {
+    if (marks_chunk_to_compare (core->marks, number) &&
+        !ahead_is_acked (core, number * MARKS_CHUNK)) {
       resync_seek (core, number); /* an ack comes */
       return;
     }
-    if (marks_chunk_coarse (core->marks, number))
+    if (marks_chunk_to_compare (core->marks, number))
       hashing++;
     else if (moving < most)
       moving++;
@@ -501,7 +501,7 @@ sync_advance (struct core *core)
 
   if (core->phase != LINK_DECIDED || core->resync.phase == SYNC_OFF ||
       core->resync.phase == SYNC_MARKS || core->resync.phase == SYNC_JOIN ||
-      core->change.kind != GEN_NONE || !core_settled (core) ||
+      core->change.kind != GEN_NONE || !core_record_saved (core) ||
       !core_synced (core) || core->disk.failed)
     return;
   /* A member takes data from the primary of its own generation only; and
@@ -524,7 +524,7 @@ sync_advance (struct core *core)
       resync_end (core);
       return;
     }
-    if (!rollback_is_told (core))
+    if (!rollback_is_replicated (core))
       return;
     resync_drain (core);
   }

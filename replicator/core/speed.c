@@ -95,7 +95,8 @@ speed_sent (struct core *core, uint64_t bytes)
 void
 speed_chunk_equal (struct core *core)
 {
-  throttle_moved (&own (core)->throttle, core->now_ms, core->heartbeat.way_ms);
+  throttle_moved (&own (core)->throttle, core->now_ms,
+                  core->heartbeat.base_rtt_ms);
 }
 
 void

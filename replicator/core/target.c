@@ -30,8 +30,8 @@ target_link_up (struct core *core)
 {
   struct target *target = own (core);
 
-  target->rx_seq = target->named_seq = target->applied_seq = 0;
-  target->reply_seq = target->hard_seq = target->ack_seq = 0;
+  target->rx_seq = target->issued_seq = target->applied_seq = 0;
+  target->reply_seq = target->durable_seq = target->ack_seq = 0;
 }
 
 /* Frames of this generation are accepted from now on. */
@@ -54,15 +54,15 @@ accepts_data (const struct core *core)
 
 /* The source has reported how much this copy misses. */
 void
-target_lacks (struct core *core, uint64_t bytes)
+target_set_missing (struct core *core, uint64_t bytes)
 {
   struct this_link *link = &core->this_link;
 
   if (core->peering.relation != REL_TARGET || bytes == 0)
     return;
-  link->lacks_bytes = bytes;
-  if (link->lacked_bytes < bytes)
-    link->lacked_bytes = bytes;
+  link->missing_bytes = bytes;
+  if (link->missing_max_bytes < bytes)
+    link->missing_max_bytes = bytes;
 }
 
 void
@@ -74,7 +74,7 @@ target_send_marks (struct core *core)
 
 /* The marks are sent when the store is synced. */
 void
-target_owes_marks (struct core *core)
+target_defer_marks (struct core *core)
 {
   core->this_link.marks_due = true;
 }
@@ -106,7 +106,7 @@ on_data (struct core *core, const struct wire_frame *frame)
   }
   target->rx_seq = frame->seq;
   if ((frame->flags & WIRE_RESYNC) != 0)
-    target_lacks (core, frame->arg);
+    target_set_missing (core, frame->arg);
   marks_used (core->marks, frame->offset, frame->length, core->now_ms);
   at = (uint32_t) (frame->seq % CORE_SENT_MAX);
   target->frames[at].offset = frame->offset;
@@ -126,12 +126,12 @@ on_applied (struct core *core, const struct core_event *event)
   }
   if (event->link != core->link || core->phase != LINK_DECIDED)
     return;
-  assert (event->seq <= target->named_seq);
+  assert (event->seq <= target->issued_seq);
   copy_wrote (core);
   while (event->seq > target->applied_seq) {
     target->applied_seq++;
     if (target->frames[target->applied_seq % CORE_SENT_MAX].durable)
-      target->hard_seq = target->applied_seq;
+      target->durable_seq = target->applied_seq;
     target->since_ms = core->now_ms;
   }
 }
@@ -149,7 +149,8 @@ advance_target_state (struct core *core)
       return;
     record_overwrite (core);
   }
-  if (!core->this_link.marks_sent && core_settled (core) && core_synced (core))
+  if (!core->this_link.marks_sent && core_record_saved (core) &&
+      core_synced (core))
     target_send_marks (core);
 }
 
@@ -159,11 +160,11 @@ reply (struct core *core)
 {
   struct target *target = own (core);
 
-  if (!core_settled (core))
+  if (!core_record_saved (core))
     return;
-  if (target->hard_seq > target->ack_seq) {
-    target->ack_seq = target->hard_seq;
-    link_send (core, WIRE_ACK)->frame.seq = target->hard_seq;
+  if (target->durable_seq > target->ack_seq) {
+    target->ack_seq = target->durable_seq;
+    link_send (core, WIRE_ACK)->frame.seq = target->durable_seq;
     if (target->reply_seq < target->ack_seq)
       target->reply_seq = target->ack_seq;
   }
@@ -180,16 +181,16 @@ apply_frames (struct core *core)
   struct target *target = own (core);
   struct core_action *action;
 
-  while (target->named_seq < target->rx_seq && core_room (core)) {
-    uint32_t at = (uint32_t) ((target->named_seq + 1) % CORE_SENT_MAX);
+  while (target->issued_seq < target->rx_seq && core_room (core)) {
+    uint32_t at = (uint32_t) ((target->issued_seq + 1) % CORE_SENT_MAX);
 
     if (!marks_set_regions (core->marks, target->frames[at].offset,
                             target->frames[at].length))
       break;
-    if (target->named_seq == target->applied_seq)
+    if (target->issued_seq == target->applied_seq)
       target->since_ms = core->now_ms;
     action = core_emit (core, ACT_APPLY);
-    action->seq = ++target->named_seq;
+    action->seq = ++target->issued_seq;
     action->durable = target->frames[at].durable;
   }
 }

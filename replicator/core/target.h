@@ -9,12 +9,13 @@
 
 /* Data frames from the peer, by their number on this link. */
 struct target {
-  struct gen_id gen;  /* of the source */
-  uint64_t rx_seq;    /* newest that was accepted */
-  uint64_t named_seq; /* newest that was named by ACT_APPLY */
-  uint64_t since_ms;  /* for so long the oldest of these is being applied */
+  struct gen_id gen;   /* of the source */
+  uint64_t rx_seq;     /* newest that was accepted */
+  uint64_t issued_seq; /* newest that was named by ACT_APPLY */
+  uint64_t since_ms;   /* for so long the oldest of these is being applied */
   uint64_t applied_seq, reply_seq;
-  uint64_t hard_seq, ack_seq; /* durability=flush: durable, and acknowledged */
+  uint64_t durable_seq,
+    ack_seq; /* durability=flush: durable, and acknowledged */
   struct {
     uint64_t offset, length;
     bool durable; /* it shall be */
@@ -23,9 +24,9 @@ struct target {
 
 void target_link_up (struct core *core);
 void target_follow (struct core *core, struct gen_id gen);
-void target_lacks (struct core *core, uint64_t bytes);
+void target_set_missing (struct core *core, uint64_t bytes);
 void target_send_marks (struct core *core);
-void target_owes_marks (struct core *core);
+void target_defer_marks (struct core *core);
 void target_ended (struct core *core);
 void on_data (struct core *core, const struct wire_frame *frame);
 void on_applied (struct core *core, const struct core_event *event);

@@ -90,17 +90,18 @@ is_slow (struct throttle *throttle, uint64_t now_ms, uint64_t took_us)
 }
 
 static uint32_t
-least_window (uint64_t way_ms)
+least_window (uint64_t base_rtt_ms)
 {
-  uint64_t least = THROTTLE_LEAST + way_ms / THROTTLE_WAY_MS;
+  uint64_t least = THROTTLE_LEAST + base_rtt_ms / THROTTLE_WAY_MS;
 
   return least < PACE_MAX ? (uint32_t) least : PACE_MAX;
 }
 
 void
-throttle_moved (struct throttle *throttle, uint64_t now_ms, uint64_t way_ms)
+throttle_moved (struct throttle *throttle, uint64_t now_ms,
+                uint64_t base_rtt_ms)
 {
-  uint32_t took_us, least = least_window (way_ms);
+  uint32_t took_us, least = least_window (base_rtt_ms);
 
   if (throttle->window < least)
     throttle->window = least;

@@ -75,7 +75,7 @@ void throttle_wrote (struct throttle *throttle, uint64_t now_ms,
 
 /* A chunk is done with; the round trip to the peer takes WAY_MS. */
 void throttle_moved (struct throttle *throttle, uint64_t now_ms,
-                     uint64_t way_ms);
+                     uint64_t base_rtt_ms);
 
 /* Chunks that may be on their way; 0: none is to begin before held_ms. */
 uint32_t throttle_window (const struct throttle *throttle, uint64_t now_ms);

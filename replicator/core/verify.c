@@ -65,7 +65,7 @@ end (struct core *core, enum reason why)
 
 /* NONE: begun. */
 enum reason
-verify_begin (struct core *core, const struct core_command *wanted)
+verify_begin (struct core *core, const struct core_command *command)
 {
   if (core->verify.view.active)
     return REASON_VERIFY_RUNS;
@@ -77,10 +77,10 @@ verify_begin (struct core *core, const struct core_command *wanted)
     return REASON_VERIFY_GROWING;
   *own (core) = (struct verify){
     .view = { .active = true,
-              .repair = wanted->repair,
+              .repair = command->repair,
               .started_ms = core->now_ms },
     .slot = NO_SLOT,
-    .rate = wanted->rate,
+    .rate = command->rate,
   };
   return REASON_NONE;
 }

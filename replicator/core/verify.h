@@ -17,7 +17,8 @@ struct verify {
   uint64_t wait_ms; /* no chunk before */
 };
 
-enum reason verify_begin (struct core *core, const struct core_command *wanted);
+enum reason verify_begin (struct core *core,
+                          const struct core_command *command);
 enum reason verify_stop (struct core *core);
 bool verify_runs (const struct core *core);
 void verify_advance (struct core *core);

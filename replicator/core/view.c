@@ -34,7 +34,7 @@ core_state_name (enum core_state state)
 static enum reason
 solo_reason (const struct core *core)
 {
-  if (core->change.kind != GEN_NONE || !core_settled (core))
+  if (core->change.kind != GEN_NONE || !core_record_saved (core))
     return REASON_GENERATION_SAVING;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE)
     return REASON_SOLO_RESYNC;
@@ -115,7 +115,7 @@ is_diverged (const struct core *core)
 {
   return core->phase == LINK_DECIDED &&
     core->peering.relation == REL_DIVERGED &&
-    !gen_gives_way (&core->peer.hello.record, &core->record);
+    !gen_can_discard (&core->peer.hello.record, &core->record);
 }
 
 static enum reason
@@ -166,8 +166,8 @@ plain_state_of (const struct core *core, enum reason *reason)
     return STATE_SYNCING;
   }
   if (core->record.data == DATA_CURRENT && !core->record.both &&
-      (alone_looks (core) || etcd_outruns (core))) {
-    *reason = REASON_ALONE_LOOKS;
+      (alone_searching (core) || etcd_is_ahead (core))) {
+    *reason = REASON_ALONE_SEARCHING;
     return STATE_WAITING;
   }
   if (core->record.data == DATA_CURRENT && !core->record.both) {
@@ -247,15 +247,15 @@ core_view (const struct core *core, struct core_view *view)
     .link_reason = core->peer.lost,
     .paused = core->pause.here,
     .peer_paused = core->pause.there,
-    .settled = core->change.kind == GEN_NONE && core_settled (core),
+    .gen_durable = core->change.kind == GEN_NONE && core_record_saved (core),
     .resyncing = core->phase == LINK_DECIDED && core->resync.phase != SYNC_OFF,
     .peer_state = peer_state_of (core),
     .peer_serving = peer_serves (core),
     .peer_version = core->phase == LINK_DECIDED ? core->peering.version : 0,
     .record = core->record,
     .dirty_bytes = marks_dirty_bytes (core->marks),
-    .lacked_bytes = core->this_link.lacked_bytes,
-    .lacks_bytes = core->this_link.lacks_bytes,
+    .missing_max_bytes = core->this_link.missing_max_bytes,
+    .missing_bytes = core->this_link.missing_bytes,
     .resync_done_bytes = core->resync.done_bytes,
     .resync_total_bytes = core->resync.total_bytes,
     .resync_started_ms = core->resync.started_ms,
@@ -265,7 +265,6 @@ core_view (const struct core *core, struct core_view *view)
     .queue_ms = ahead_queue_ms (core),
     .verify = core->verify.view,
     .resize = core->grow.view,
-    .arbiter_known = core->etcd.known,
     .arbiter_reached = core->etcd.reached,
     .attempt = (enum gen_kind) core->record.attempt.kind,
     .lease_left_ms = lease_left_ms (core),
@@ -311,7 +310,7 @@ view_advance (struct core *core)
   now.linked = core->phase == LINK_DECIDED;
   now.resyncing = now.linked && core->resync.phase != SYNC_OFF;
   now.size = core_size (core);
-  if (core->change.kind == GEN_NONE && core_settled (core)) {
+  if (core->change.kind == GEN_NONE && core_record_saved (core)) {
     now.gen = gen_current (&core->record);
     now.holder = core->holder.binding;
   }

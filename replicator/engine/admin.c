@@ -9,26 +9,26 @@
 #include "internal.h"
 
 int
-engine_admin (struct engine *engine, const struct core_command *wanted,
+engine_admin (struct engine *engine, const struct core_command *command,
               char *error, size_t error_size)
 {
-  struct core_event event = { .type = EV_ADMIN, .wanted = *wanted };
+  struct core_event event = { .type = EV_ADMIN, .command = *command };
   int failed = EBUSY;
 
   snprintf (error, error_size, "%s", reason_text (REASON_ADMIN_BUSY));
   pthread_mutex_lock (&engine->lock);
-  if (!engine->wanted.busy) {
-    engine->wanted.busy = true;
-    engine->wanted.done = false;
+  if (!engine->command.busy) {
+    engine->command.busy = true;
+    engine->command.done = false;
     engine_step_locked (engine, &event);
     engine_unlock_and_send (engine);
     pthread_mutex_lock (&engine->lock);
-    while (!engine->wanted.done)
-      pthread_cond_wait (&engine->wanted.wake, &engine->lock);
-    engine->wanted.busy = false;
-    failed = engine->wanted.error;
+    while (!engine->command.done)
+      pthread_cond_wait (&engine->command.wake, &engine->lock);
+    engine->command.busy = false;
+    failed = engine->command.error;
     if (failed != 0)
-      snprintf (error, error_size, "%s", reason_text (engine->wanted.reason));
+      snprintf (error, error_size, "%s", reason_text (engine->command.reason));
   }
   engine_unlock_and_send (engine);
   errno = failed;

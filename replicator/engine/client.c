@@ -14,7 +14,7 @@
 #include "clock.h"
 
 static bool
-client_gone (struct engine *engine)
+client_disconnected (struct engine *engine)
 {
   return engine->config.gone != NULL && engine->config.gone ();
 }
@@ -36,7 +36,7 @@ wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
     until.tv_nsec %= 1000000000;
     if (sem_clockwait (wake, CLOCK_MONOTONIC, &until) == 0)
       return true;
-    if (errno == ETIMEDOUT && client_gone (engine)) {
+    if (errno == ETIMEDOUT && client_disconnected (engine)) {
       engine_step (engine, &hangup);
       return false;
     }
@@ -50,17 +50,17 @@ wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
  * first.
  */
 static uint32_t
-take_conn_locked (struct engine *engine, bool stranger)
+take_conn_locked (struct engine *engine, bool plain)
 {
   enum { FOR_PROXIES = CORE_CONNS_MAX / 8 };
 
-  if (stranger && engine->config.at_client_limit != NULL &&
+  if (plain && engine->config.at_client_limit != NULL &&
       engine->config.at_client_limit ()) {
     engine_turned_away (engine);
     return NO_SLOT;
   }
-  if (engine->free_conn_count <= (stranger ? FOR_PROXIES : 0)) {
-    atomic_store (&engine->no_place_ms, engine_now_ms ());
+  if (engine->free_conn_count <= (plain ? FOR_PROXIES : 0)) {
+    atomic_store (&engine->conn_limit_ms, engine_now_ms ());
     return NO_SLOT;
   }
   return engine->free_conns[--engine->free_conn_count];
@@ -70,18 +70,18 @@ take_conn_locked (struct engine *engine, bool stranger)
  * ask for it.
  */
 static _Thread_local struct {
-  struct engine_told told;
+  struct engine_open_result result;
   char text[ENGINE_REASON]; /* a reason that is no constant */
 } refused;
 
 void
 engine_note_refusal (const char *reason)
 {
-  refused.told = (struct engine_told){ .why = NULL };
+  refused.result = (struct engine_open_result){ .why = NULL };
   if (reason == NULL)
     return;
   snprintf (refused.text, sizeof refused.text, "%s", reason);
-  refused.told.why = refused.text;
+  refused.result.why = refused.text;
 }
 
 static struct engine_conn *
@@ -90,7 +90,7 @@ refuse (struct engine *engine, int error, const char *reason, char *message,
 {
   char text[EXPORTNAME_DESCRIPTION_MAX];
 
-  refused.told.why = reason;
+  refused.result.why = reason;
   engine_describe (engine, text);
   snprintf (message, message_size, "this node does not serve: %s (%s)", reason,
             text);
@@ -101,13 +101,13 @@ refuse (struct engine *engine, int error, const char *reason, char *message,
 void
 engine_describe_list (struct engine *engine, char *text)
 {
-  engine_describe_to (engine, &refused.told, text);
+  engine_describe_to (engine, &refused.result, text);
 }
 
 void
 engine_turned_away (struct engine *engine)
 {
-  atomic_store (&engine->no_file_ms, engine_now_ms ());
+  atomic_store (&engine->fd_limit_ms, engine_now_ms ());
 }
 
 static int
@@ -173,7 +173,7 @@ engine_open (struct engine *engine, const char *name, char *error,
     pthread_mutex_lock (&engine->lock);
   }
   why = conn->error;
-  refused.told = (struct engine_told){
+  refused.result = (struct engine_open_result){
     .newest = conn->newest, .fenced = conn->reason == REASON_FENCED
   };
   engine_refusal_locked (engine, conn->reason, refused.text);
@@ -330,9 +330,10 @@ receive_ack_locked (struct engine *engine, const struct engine_request *request,
     return false;
   engine_unlock_and_send (engine);
   bool received = link_receive_acks (engine->link, is_done, &wait);
-  bool gone = received && !is_done (&wait) && client_gone (engine);
+  bool disconnected = received && !is_done (&wait) &&
+    client_disconnected (engine);
   pthread_mutex_lock (&engine->lock);
-  if (gone)
+  if (disconnected)
     engine_step_locked (engine, &hangup);
   return received;
 }
@@ -598,8 +599,9 @@ engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
   uint64_t began_us = clock_us ();
 
   if (conn->snapshot != 0)
-    return snapshots_extents (store_snapshots (conn->engine->store),
-                              conn->snapshot, offset, length, extent, opaque);
+    return snapshots_extents (
+      store_snapshots (conn->engine->store), conn->snapshot,
+      (struct snapshot_range){ offset, length }, extent, opaque);
   int r = ask_served (conn);
 
   if (r == 0)

@@ -128,7 +128,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_cond_init (&engine->slot_free, NULL);
   pthread_cond_init (&engine->applied, NULL);
   pthread_mutex_init (&engine->repair.one, NULL);
-  pthread_cond_init (&engine->wanted.wake, NULL);
+  pthread_cond_init (&engine->command.wake, NULL);
   if (getrandom (&engine->random, sizeof engine->random, 0) !=
       (ssize_t) sizeof engine->random)
     engine->random = engine_now_ms ();
@@ -149,7 +149,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
 
 /* A kernel can use only whole blocks. */
 static void
-say_unseen (struct engine *engine)
+log_partial_block (struct engine *engine)
 {
   unsigned sector = engine->size % 512, block = engine->size % 4096;
 
@@ -193,7 +193,7 @@ engine_start (struct engine *engine, char *error, size_t error_size)
     engine_log (engine,
                 "%s is in memory, and lost when this machine is restarted",
                 store_in_memory (engine->store));
-  say_unseen (engine);
+  log_partial_block (engine);
   pthread_mutex_lock (&engine->lock);
   engine_started_locked (engine);
   engine_step_locked (engine, &start);
@@ -281,7 +281,7 @@ engine_free (struct engine *engine)
     sem_destroy (&engine->conns[i].wake);
   pthread_cond_destroy (&engine->applied);
   pthread_mutex_destroy (&engine->repair.one);
-  pthread_cond_destroy (&engine->wanted.wake);
+  pthread_cond_destroy (&engine->command.wake);
   pthread_cond_destroy (&engine->slot_free);
   pthread_cond_destroy (&engine->timer_wake);
   pthread_mutex_destroy (&engine->lock);

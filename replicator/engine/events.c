@@ -61,13 +61,13 @@ engine_started_locked (struct engine *engine)
 
   core_view (engine->core, &events->shown);
   events->gen = gen_current (&events->shown.record);
-  events->news = core_changes (engine->core);
+  events->changes = core_changes (engine->core);
   snprintf (add_locked (engine, EVENT_START)->text, ENGINE_REASON,
             "the node has started");
 }
 
 static void
-tell_link_locked (struct engine *engine, const struct core_view *view)
+report_link_locked (struct engine *engine, const struct core_view *view)
 {
   struct engine_event *event = add_locked (engine, EVENT_LINK);
 
@@ -80,7 +80,7 @@ tell_link_locked (struct engine *engine, const struct core_view *view)
 }
 
 static void
-tell_resync_locked (struct engine *engine, const struct core_view *view)
+report_resync_locked (struct engine *engine, const struct core_view *view)
 {
   struct engine_event *event = add_locked (engine, EVENT_RESYNC);
   char size[VALUES_TEXT];
@@ -95,7 +95,8 @@ tell_resync_locked (struct engine *engine, const struct core_view *view)
 }
 
 static void
-tell_generation_locked (struct engine *engine, const struct gen_record *record)
+report_generation_locked (struct engine *engine,
+                          const struct gen_record *record)
 {
   struct engine_event *event = add_locked (engine, EVENT_GENERATION);
 
@@ -107,7 +108,7 @@ tell_generation_locked (struct engine *engine, const struct gen_record *record)
 }
 
 static void
-tell_size_locked (struct engine *engine, uint64_t before, uint64_t size)
+report_size_locked (struct engine *engine, uint64_t before, uint64_t size)
 {
   struct engine_event *event = add_locked (engine, EVENT_SIZE);
   char from[VALUES_TEXT], to[VALUES_TEXT];
@@ -118,46 +119,46 @@ tell_size_locked (struct engine *engine, uint64_t before, uint64_t size)
 }
 
 static void
-tell_holder_locked (struct engine *engine, const struct gen_holder *holder)
+report_holder_locked (struct engine *engine, const struct gen_holder *holder)
 {
   struct engine_event *event = add_locked (engine, EVENT_HOLDER);
 
-  engine_holder_news (holder, event->text);
+  engine_holder_message (holder, event->text);
   engine_log (engine, "%s", event->text);
 }
 
 void
-engine_news_locked (struct engine *engine)
+engine_report_changes_locked (struct engine *engine)
 {
   struct engine_events *events = &engine->events;
   struct core_view before = events->shown, view;
   struct gen_id gen = events->gen;
   char reason[ENGINE_REASON];
 
-  if (core_changes (engine->core) == events->news)
+  if (core_changes (engine->core) == events->changes)
     return;
-  events->news = core_changes (engine->core);
+  events->changes = core_changes (engine->core);
   core_view (engine->core, &view);
   events->shown = view;
-  if (view.settled)
+  if (view.gen_durable)
     events->gen = gen_current (&view.record);
   /* A connection is not a success yet: each handshake may fail. */
   if (view.linked && !before.linked)
     engine->refused[0] = '\0';
   if (view.linked != before.linked)
-    tell_link_locked (engine, &view);
+    report_link_locked (engine, &view);
   if (!gen_id_equal (gen, events->gen))
-    tell_generation_locked (engine, &view.record);
+    report_generation_locked (engine, &view.record);
   if (view.record.size != before.record.size)
-    tell_size_locked (engine, before.record.size, view.record.size);
+    report_size_locked (engine, before.record.size, view.record.size);
   if (engine_holder_changed (&before.record.holder, &view.record.holder))
-    tell_holder_locked (engine, &view.record.holder);
+    report_holder_locked (engine, &view.record.holder);
   if (view.state != before.state || view.reason != before.reason) {
     engine_reason_locked (engine, &view, reason);
     memcpy (add_locked (engine, EVENT_STATE)->text, reason, sizeof reason);
   }
   if (view.resyncing != before.resyncing)
-    tell_resync_locked (engine, &view);
+    report_resync_locked (engine, &view);
 }
 
 uint64_t

@@ -80,7 +80,7 @@ engine_holder_changed (const struct gen_holder *before,
 
 /* One sentence for the log and the events. */
 void
-engine_holder_news (const struct gen_holder *now, char text[ENGINE_REASON])
+engine_holder_message (const struct gen_holder *now, char text[ENGINE_REASON])
 {
   if (now->host[0] == '\0')
     snprintf (text, ENGINE_REASON, "no client holds the volume any more");

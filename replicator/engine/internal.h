@@ -60,7 +60,7 @@ enum {
   ENGINE_REFUSED = 320,  /* an address and why */
   ENGINE_SLOW_MS = 500,  /* that writes wait for the peer is worth a word */
   ENGINE_FAILURES = 8,   /* in a row make a line in the log: 1 to 2 s */
-  ENGINE_SAID = 8,       /* lines remembered */
+  ENGINE_LOGGED = 8,     /* lines remembered */
   ENGINE_HASHES = 64,    /* blocks in a chunk */
   ENGINE_WAIT_MS = 500,  /* between looks at stopping () */
   ENGINE_LONE_US = 4000, /* between acks of one who asks again and again */
@@ -168,7 +168,7 @@ struct engine_snapshot_list {
  */
 struct engine_missed {
   uint64_t id;
-  uint64_t told_ms; /* when the peer was told last; 0: never */
+  uint64_t sent_ms; /* when the peer was told last; 0: never */
 };
 
 struct engine_snapshots {
@@ -223,8 +223,8 @@ struct engine_command {
 
 /* The last events, number N at N - 1 modulo their count. */
 struct engine_events {
-  uint64_t count; /* since the start */
-  uint64_t news;  /* of the core, when they were looked at */
+  uint64_t count;   /* since the start */
+  uint64_t changes; /* of the core, when they were looked at */
   struct core_view shown;
   struct gen_id gen; /* durable */
   struct engine_event list[ENGINE_EVENTS];
@@ -259,7 +259,7 @@ struct engine {
   uint32_t free_requests[CORE_REQUESTS_MAX], free_request_count;
   uint32_t free_conns[CORE_CONNS_MAX], free_conn_count;
   /* When a client last found no place, and no file descriptor; 0: none. */
-  _Atomic uint64_t no_place_ms, no_file_ms;
+  _Atomic uint64_t conn_limit_ms, fd_limit_ms;
   struct engine_conn conns[CORE_CONNS_MAX];
   struct engine_request requests[CORE_REQUESTS_MAX];
   struct engine_chunk chunks[CORE_CHUNKS_MAX];
@@ -271,16 +271,16 @@ struct engine {
   uint64_t apply_seq;
   bool apply_sync; /* that frame shall be durable */
   struct engine_syncing syncing;
-  bool looking;             /* run_look is queued or runs */
+  bool polling;             /* run_poll is queued or runs */
   bool changed;             /* store_changed_why, and the copies have not been
                                in sync since */
   struct store_space space; /* when it last looked */
   /* Lines logged since the pair was last at one, so that what a refused
    * peer causes at each of its attempts is said once.
    */
-  char said[ENGINE_SAID][ENGINE_LINE];
-  uint32_t said_count;
-  enum core_state said_state;
+  char logged[ENGINE_LOGGED][ENGINE_LINE];
+  uint32_t logged_count;
+  enum core_state logged_state;
   /* Why the last attempt to reach the peer came to nothing. */
   char refused[ENGINE_REFUSED];
   uint32_t failures;   /* for that same reason, one after the other */
@@ -290,7 +290,7 @@ struct engine {
   char arbiter_refusal[ETCD_REASON_MAX]; /* "": etcd accepts writes */
   bool keys_ended;                       /* etcd is asked nothing any more */
   struct engine_samples samples;
-  struct engine_command wanted;
+  struct engine_command command;
   struct engine_events events;
   struct engine_snapshots snapshots;
   struct engine_repair repair;
@@ -352,7 +352,7 @@ void *engine_timer (void *engine);
 void engine_store_locked (struct engine *engine,
                           const struct core_action *action);
 /* Now and then: is the store whole, and how much room has it?  LOCK is held. */
-void engine_look_at_store_locked (struct engine *engine);
+void engine_poll_store_locked (struct engine *engine);
 
 /* log.c */
 void engine_log (struct engine *engine, const char *format, ...)
@@ -377,20 +377,20 @@ void engine_reason_locked (const struct engine *engine,
                            const struct core_view *view,
                            char text[ENGINE_REASON]);
 /* What one client is told besides (exportname.h). */
-struct engine_told {
+struct engine_open_result {
   const char *why; /* it was refused; NULL: it was not */
   uint64_t newest;
   uint64_t turn;
   bool fenced;
 };
-void engine_describe_to (struct engine *engine, const struct engine_told *told,
-                         char *text);
+void engine_describe_to (struct engine *engine,
+                         const struct engine_open_result *result, char *text);
 /* Now and then, so that the speed of a resync is known; LOCK is held. */
 void engine_sample_locked (struct engine *engine, uint64_t now_ms);
 
 /* events.c: both with LOCK held; the second after each step. */
 void engine_started_locked (struct engine *engine);
-void engine_news_locked (struct engine *engine);
+void engine_report_changes_locked (struct engine *engine);
 
 /* holder.c */
 enum { ENGINE_HOLDER = 80 }; /* longest text about a holder */
@@ -401,8 +401,8 @@ void engine_refusal_locked (const struct engine *engine, enum reason reason,
                             char text[ENGINE_REASON]);
 bool engine_holder_changed (const struct gen_holder *before,
                             const struct gen_holder *now);
-void engine_holder_news (const struct gen_holder *now,
-                         char text[ENGINE_REASON]);
+void engine_holder_message (const struct gen_holder *now,
+                            char text[ENGINE_REASON]);
 
 /* etcd-key.c */
 /* Carry out ACT_KEY_READ or ACT_KEY_CAS, in a thread that may wait; LOCK
@@ -434,11 +434,11 @@ void engine_note_label_locked (struct engine *engine,
                                const struct snapshot_label *label);
 /* Must WHAT, enum wire_snapshot, be done in its place among the peer's frames?
  */
-bool engine_snapshot_has_place (uint64_t what);
+bool engine_snapshot_is_ordered (uint64_t what);
 /* Has the list of this node's snapshots changed?  TELL: the peer may be told
  * what it has missed.
  */
-void engine_look_at_snapshots (struct engine *engine, bool tell);
+void engine_poll_snapshots (struct engine *engine, bool send);
 /* Carry out an ACT_SNAPSHOT, or have it done; LOCK is held. */
 void engine_snapshot_locked (struct engine *engine,
                              const struct core_action *action);
@@ -451,9 +451,9 @@ size_t engine_snapshot_payload (const struct engine *engine,
 void engine_fill_snapshot_locked (const struct engine *engine,
                                   const struct core_action *action,
                                   uint8_t *payload);
-void engine_hear_snapshots_locked (struct engine *engine,
-                                   const struct wire_frame *frame,
-                                   const uint8_t *payload);
+void engine_receive_snapshots_locked (struct engine *engine,
+                                      const struct wire_frame *frame,
+                                      const uint8_t *payload);
 
 /* client.c */
 /* Why the last open in this thread was refused, for its connection if that asks
@@ -492,7 +492,7 @@ bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
 
 /* snapshot-missed.c */
 /* Forget what the peer has carried out, and TELL it the next of the rest. */
-void engine_tell_missed (struct engine *engine, bool tell);
+void engine_send_missed (struct engine *engine, bool send);
 /* The store remembers these; LOCK is held. */
 void engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
                                 uint32_t count);

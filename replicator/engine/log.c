@@ -39,10 +39,11 @@ engine_log_once_locked (struct engine *engine, const char *format, ...)
   va_start (args, format);
   vsnprintf (line, sizeof line, format, args);
   va_end (args);
-  for (i = 0; i < engine->said_count && i < ENGINE_SAID; i++)
-    if (strcmp (engine->said[i], line) == 0)
+  for (i = 0; i < engine->logged_count && i < ENGINE_LOGGED; i++)
+    if (strcmp (engine->logged[i], line) == 0)
       return;
-  memcpy (engine->said[engine->said_count++ % ENGINE_SAID], line, sizeof line);
+  memcpy (engine->logged[engine->logged_count++ % ENGINE_LOGGED], line,
+          sizeof line);
   engine_log (engine, "%s", line);
 }
 
@@ -61,9 +62,9 @@ engine_log_state_locked (struct engine *engine)
               (unsigned long long) view.disk_late_ms / 1000,
               (unsigned long long) view.disk_late_ms / 100 % 10);
   gen = gen_current (&view.record);
-  if (view.linked || view.state != engine->said_state)
-    engine->said_count = 0;
-  engine->said_state = view.state;
+  if (view.linked || view.state != engine->logged_state)
+    engine->logged_count = 0;
+  engine->logged_state = view.state;
   engine_log_once_locked (
     engine, "%s: %s%s (generation %llu.%016llx)", core_state_name (view.state),
     reason, late, (unsigned long long) gen.epoch, (unsigned long long) gen.id);

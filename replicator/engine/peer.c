@@ -267,7 +267,7 @@ note_frame_locked (struct engine *engine, const struct wire_frame *frame,
   if (frame->type == WIRE_HASH_REPLY && core_hash_wanted (engine->core, frame))
     memcpy (engine->chunks[frame->arg].hashes, payload, frame->payload_length);
   if (frame->type == WIRE_SNAPSHOT || frame->type == WIRE_SNAPSHOTS)
-    engine_hear_snapshots_locked (engine, frame, payload);
+    engine_receive_snapshots_locked (engine, frame, payload);
   if (frame->type == WIRE_READ_REPLY)
     engine_note_answer_locked (engine, frame, payload);
   if (frame->type == WIRE_PONG)

@@ -73,13 +73,13 @@ name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,
  * is asked, no client can open it here.
  */
 static int
-end_snapshot (struct engine *engine, const struct core_command *wanted,
+end_snapshot (struct engine *engine, const struct core_command *command,
               char *error, size_t error_size)
 {
   struct snapshots *snapshots = store_snapshots (engine->store);
 
-  if (snapshots_close_one (snapshots, wanted->id,
-                           wanted->snapshot == WIRE_SNAPSHOT_DELETE
+  if (snapshots_close_one (snapshots, command->id,
+                           command->snapshot == WIRE_SNAPSHOT_DELETE
                              ? SNAPSHOT_DELETED
                              : SNAPSHOT_RELEASED) == -1 &&
       errno != ENOENT) {
@@ -90,33 +90,35 @@ end_snapshot (struct engine *engine, const struct core_command *wanted,
     snprintf (error, error_size, "%s", reason_text (reason));
     return -1;
   }
-  int r = engine_admin (engine, wanted, error, error_size), saved = errno;
+  int r = engine_admin (engine, command, error, error_size), saved = errno;
 
-  snapshots_reopen_one (snapshots, wanted->id);
+  snapshots_reopen_one (snapshots, command->id);
   errno = saved;
   return r;
 }
 
 int
-engine_snapshot (struct engine *engine, enum wire_snapshot what,
-                 const char *name, uint64_t size, char *error,
+engine_snapshot (struct engine *engine,
+                 const struct engine_snapshot_request *request, char *error,
                  size_t error_size)
 {
+  enum wire_snapshot what = request->op;
+  const char *name = request->name;
   bool end = what == WIRE_SNAPSHOT_ROLLBACK && name[0] == '\0';
-  struct core_command wanted = {
+  struct core_command command = {
     .kind = ADMIN_SNAPSHOT,
     .snapshot = what,
     .id = end ? 0 : name_to_id (engine, what, name, error, error_size),
-    .size = size,
+    .size = request->size,
   };
 
-  if (wanted.id == 0 && !end) {
+  if (command.id == 0 && !end) {
     errno = EINVAL;
     return -1;
   }
   return what == WIRE_SNAPSHOT_DELETE || what == WIRE_SNAPSHOT_RELEASE
-    ? end_snapshot (engine, &wanted, error, error_size)
-    : engine_admin (engine, &wanted, error, error_size);
+    ? end_snapshot (engine, &command, error, error_size)
+    : engine_admin (engine, &command, error, error_size);
 }
 
 static int
@@ -179,6 +181,8 @@ engine_changes (struct engine *engine, struct engine_interval *interval,
                                   sizeof error) == -1))
     return -1;
   interval->size = new.size;
-  return snapshots_changes (store_snapshots (engine->store), old.label.id,
-                            new.label.id, offset, changed, opaque);
+  return snapshots_changes (
+    store_snapshots (engine->store),
+    (struct snapshot_interval){ old.label.id, new.label.id }, offset, changed,
+    opaque);
 }

@@ -46,15 +46,15 @@ offer_locked (struct engine *engine, uint32_t i, enum wire_snapshot what)
                               .version = what };
   uint64_t now_ms = clock_ms ();
 
-  if ((missed->told_ms != 0 && now_ms - missed->told_ms < AGAIN_MS) ||
-      !core_may_tell_missed (engine->core))
+  if ((missed->sent_ms != 0 && now_ms - missed->sent_ms < AGAIN_MS) ||
+      !core_may_send_missed (engine->core))
     return;
-  missed->told_ms = now_ms;
+  missed->sent_ms = now_ms;
   engine_step_locked (engine, &event);
 }
 
 void
-engine_tell_missed (struct engine *engine, bool tell)
+engine_send_missed (struct engine *engine, bool send)
 {
   struct engine_snapshots *all = &engine->snapshots;
   uint64_t done[SNAPSHOTS_MISSED];
@@ -66,12 +66,12 @@ engine_tell_missed (struct engine *engine, bool tell)
    * that were deleted here.
    */
   bool given_up = core_record (engine->core)->outdated;
-  bool known = all->there_known && core_may_tell_missed (engine->core);
+  bool known = all->there_known && core_may_send_missed (engine->core);
 
   for (uint32_t i = 0; i < all->missed_count; i++)
     if (given_up || (known && !is_due_locked (all, all->missed[i].id, &what)))
       done[count++] = all->missed[i].id;
-    else if (known && tell)
+    else if (known && send)
       offer_locked (engine, i, what);
   engine_unlock_and_send (engine);
   if (count == 0)

@@ -83,8 +83,9 @@ when (const struct snapshot_label *label, char *text, size_t size)
 }
 
 static void
-tell_both (const struct snapshot_label *here,
-           const struct snapshot_label *there, char *error, size_t error_size)
+describe_duplicates (const struct snapshot_label *here,
+                     const struct snapshot_label *there, char *error,
+                     size_t error_size)
 {
   enum { WHEN = 32 };
   char here_when[WHEN], there_when[WHEN];
@@ -109,7 +110,7 @@ engine_find_snapshot_locked (const struct engine *engine, const char *name,
     engine, &engine->snapshots.there, 0, name);
 
   if (here != NULL && there != NULL && here->id != there->id) {
-    tell_both (here, there, error, error_size);
+    describe_duplicates (here, there, error, error_size);
     errno = ENOTUNIQ;
     return NULL;
   }

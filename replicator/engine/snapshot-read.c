@@ -31,8 +31,9 @@ open_since (struct engine *engine, const char *old, uint64_t id, char *error,
   struct snapshot_info info;
 
   if (engine_find_snapshot_here (engine, old, &info, error, error_size) == 0 &&
-      snapshots_changes (snapshots, info.label.id, id, INT64_MAX, ignore,
-                         NULL) == 0)
+      snapshots_changes (snapshots,
+                         (struct snapshot_interval){ info.label.id, id },
+                         INT64_MAX, ignore, NULL) == 0)
     return info.label.id;
   if (errno == ENOTUNIQ) {
     engine_note_refusal (error);
@@ -137,8 +138,8 @@ engine_conn_describe (const struct engine_conn *conn, char *text)
   int length;
 
   if (conn->snapshot == 0) {
-    engine_describe_to (conn->engine,
-                        &(struct engine_told){ .turn = conn->turn }, text);
+    engine_describe_to (
+      conn->engine, &(struct engine_open_result){ .turn = conn->turn }, text);
     return;
   }
   length = describe_label (&conn->label, text);
@@ -203,10 +204,11 @@ engine_changed_extents (struct engine_conn *conn, uint64_t length,
 {
   struct snapshots *snapshots = store_snapshots (conn->engine->store);
   struct changed_ranges ranges = { .first = offset, .end = offset + length };
+  struct snapshot_interval interval = { conn->since, conn->snapshot };
   struct extent_report report = { .calls = calls };
 
-  if (snapshots_changes (snapshots, conn->since, conn->snapshot, offset,
-                         gather_range, &ranges) == -1 &&
+  if (snapshots_changes (snapshots, interval, offset, gather_range, &ranges) ==
+        -1 &&
       !ranges.stopped)
     return -1;
   for (uint32_t i = 0; i < ranges.count; i++) {
@@ -216,8 +218,8 @@ engine_changed_extents (struct engine_conn *conn, uint64_t length,
         calls->unchanged (calls->opaque, offset, range->offset - offset) == -1)
       return -1;
     offset = range->offset + range->length;
-    if (snapshots_extents (snapshots, conn->snapshot, range->offset,
-                           range->length, report_extent, &report) == -1)
+    if (snapshots_extents (snapshots, conn->snapshot, *range, report_extent,
+                           &report) == -1)
       return -1;
     /* Extents must follow each other without a gap.  If only a part of the
      * range was reported, the client asks again for the rest.

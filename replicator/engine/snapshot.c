@@ -86,16 +86,16 @@ engine_fill_snapshot_locked (const struct engine *engine,
 }
 
 static void
-run_tell_missed (void *engine, void *job)
+run_send_missed (void *engine, void *job)
 {
   (void) job;
-  engine_tell_missed (engine, true);
+  engine_send_missed (engine, true);
 }
 
 void
-engine_hear_snapshots_locked (struct engine *engine,
-                              const struct wire_frame *frame,
-                              const uint8_t *payload)
+engine_receive_snapshots_locked (struct engine *engine,
+                                 const struct wire_frame *frame,
+                                 const uint8_t *payload)
 {
   struct engine_snapshot_list *there = &engine->snapshots.there;
   struct snapshot_info info;
@@ -105,7 +105,7 @@ engine_hear_snapshots_locked (struct engine *engine,
       engine_note_label_locked (engine, &info.label);
     return;
   }
-  jobs_add (engine->jobs, run_tell_missed, job_new (0));
+  jobs_add (engine->jobs, run_send_missed, job_new (0));
   engine->snapshots.there_known = true;
   there->count = 0;
   for (uint32_t i = 0; i < frame->payload_length / WIRE_SNAPSHOT_LABEL; i++)
@@ -156,7 +156,7 @@ read_list (const struct engine *engine, struct engine_snapshot_list *list)
  * the change to the core.
  */
 void
-engine_look_at_snapshots (struct engine *engine, bool tell)
+engine_poll_snapshots (struct engine *engine, bool send)
 {
   struct core_event changed = { .type = EV_SNAPSHOTS };
   struct engine_snapshot_list *now = calloc (1, sizeof *now);
@@ -191,7 +191,7 @@ engine_look_at_snapshots (struct engine *engine, bool tell)
     engine_step_locked (engine, &changed);
   }
   engine_unlock_and_send (engine);
-  engine_tell_missed (engine, tell);
+  engine_send_missed (engine, send);
   free (now);
 }
 
@@ -305,7 +305,7 @@ engine_run_snapshot (struct engine *engine, const struct core_action *action)
                   fileio_error (done.error, engine->config.file));
   }
   /* The peer gets the list before the answer. */
-  engine_look_at_snapshots (engine, false);
+  engine_poll_snapshots (engine, false);
   engine_step (engine, &done);
   tidy_soon (engine);
 }
@@ -317,7 +317,7 @@ run_action (void *engine, void *action)
 }
 
 bool
-engine_snapshot_has_place (uint64_t what)
+engine_snapshot_is_ordered (uint64_t what)
 {
   return what == WIRE_SNAPSHOT_MAKE || what == WIRE_SNAPSHOT_ROLLBACK;
 }

@@ -215,11 +215,11 @@ fill_resize (struct engine_status *status)
 }
 
 static bool
-was_lately (uint64_t ms)
+was_recent (uint64_t ms)
 {
-  enum { LATELY_MS = 60000 };
+  enum { RECENT_MS = 60000 };
 
-  return ms != 0 && engine_now_ms () < ms + LATELY_MS;
+  return ms != 0 && engine_now_ms () < ms + RECENT_MS;
 }
 
 /* While there is a link, the reason does not mention refused connections. */
@@ -228,7 +228,7 @@ warn_of_refused_locked (const struct engine *engine,
                         struct engine_status *status)
 {
   if (status->view.linked && engine->refused[0] != '\0' &&
-      was_lately (engine->refused_ms))
+      was_recent (engine->refused_ms))
     snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
               engine->refused);
 }
@@ -252,10 +252,10 @@ warn (struct engine_status *status, enum reason reason)
 static void
 warn_of_clients (const struct engine *engine, struct engine_status *status)
 {
-  if (was_lately (atomic_load (&engine->no_file_ms)))
+  if (was_recent (atomic_load (&engine->fd_limit_ms)))
     warn (status, REASON_CLIENTS_NO_FILES);
-  if (was_lately (atomic_load (&engine->no_place_ms)))
-    warn (status, REASON_CLIENTS_NO_PLACES);
+  if (was_recent (atomic_load (&engine->conn_limit_ms)))
+    warn (status, REASON_CLIENTS_AT_LIMIT);
 }
 
 /* Names the first range; the status has all. */
@@ -377,18 +377,19 @@ engine_histograms (struct engine *engine, struct engine_histograms *histograms)
 void
 engine_describe (struct engine *engine, char *text)
 {
-  engine_describe_to (engine, &(struct engine_told){ .why = NULL }, text);
+  engine_describe_to (engine, &(struct engine_open_result){ .why = NULL },
+                      text);
 }
 
 void
-engine_describe_to (struct engine *engine, const struct engine_told *told,
-                    char *text)
+engine_describe_to (struct engine *engine,
+                    const struct engine_open_result *result, char *text)
 {
   struct export_description description = { .size_bytes = engine->size,
-                                            .newest = told->newest,
+                                            .newest = result->newest,
                                             .has_turn = true,
-                                            .turn = told->turn,
-                                            .fenced = told->fenced };
+                                            .turn = result->turn,
+                                            .fenced = result->fenced };
   struct core_view view;
   const char *address = "";
 
@@ -416,6 +417,6 @@ engine_describe_to (struct engine *engine, const struct engine_told *told,
   snprintf (description.holder, sizeof description.holder, "%s",
             view.record.holder.host);
   snprintf (description.why, sizeof description.why, "%s",
-            told->why != NULL ? told->why : "");
+            result->why != NULL ? result->why : "");
   exportname_describe (&description, text);
 }

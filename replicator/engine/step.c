@@ -119,10 +119,10 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
     engine_log_state_locked (engine);
     break;
   case ACT_ADMIN_DONE:
-    engine->wanted.done = true;
-    engine->wanted.error = action->error;
-    engine->wanted.reason = action->reason;
-    pthread_cond_signal (&engine->wanted.wake);
+    engine->command.done = true;
+    engine->command.error = action->error;
+    engine->command.reason = action->reason;
+    pthread_cond_signal (&engine->command.wake);
     break;
   case ACT_KEY_READ:
   case ACT_KEY_CAS: engine_ask_arbiter_locked (engine, action); break;
@@ -149,7 +149,7 @@ is_for_receiver (const struct core_action *action)
 {
   return action->type == ACT_HASH ||
     (action->type == ACT_SNAPSHOT && action->slot == SNAPSHOT_FOR_PEER &&
-     engine_snapshot_has_place (action->version));
+     engine_snapshot_is_ordered (action->version));
 }
 
 bool
@@ -163,7 +163,7 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
   do {
     event->now_ms = engine_now_ms ();
     if (event->now_ms >= atomic_load (&engine->deadline_ms))
-      link_look (engine->link, event->now_ms, &event->path);
+      link_poll_path (engine->link, event->now_ms, &event->path);
     event->wall_s = (uint64_t) time (NULL);
     event->random = engine_random_locked (engine);
     actions = core_step (engine->core, event);
@@ -175,7 +175,7 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
       }
       else
         carry_out_locked (engine, &actions->list[i]);
-    engine_news_locked (engine);
+    engine_report_changes_locked (engine);
     *event = (struct core_event){ .type = EV_TICK };
   } while (actions->more);
 #ifdef DUET_CHECK
@@ -248,9 +248,9 @@ monotonic_after (uint64_t ms)
 void *
 engine_timer (void *opaque)
 {
-  enum { LONGEST_MS = 1000, LOOK_MS = 1000 };
+  enum { LONGEST_MS = 1000, POLL_MS = 1000 };
   struct engine *engine = opaque;
-  uint64_t look_ms = 0, missed = 0;
+  uint64_t poll_ms = 0, missed = 0;
 
   pthread_mutex_lock (&engine->lock);
   while (engine->running) {
@@ -266,9 +266,9 @@ engine_timer (void *opaque)
                   "the clock was set forward, as after a pause of this "
                   "machine: its right to serve is asked for anew");
     }
-    if (look_ms <= now) {
-      engine_look_at_store_locked (engine);
-      look_ms = now + LOOK_MS;
+    if (poll_ms <= now) {
+      engine_poll_store_locked (engine);
+      poll_ms = now + POLL_MS;
     }
     if (deadline <= now) {
       engine->timer_target = 0;

@@ -178,7 +178,7 @@ in_sync_locked (const struct engine *engine)
 }
 
 static void
-run_look (void *opaque, void *job)
+run_poll (void *opaque, void *job)
 {
   struct engine *engine = opaque;
   struct core_event event = { .type = EV_STORE_SHORT };
@@ -186,11 +186,11 @@ run_look (void *opaque, void *job)
   struct store_space space = store_space (engine->store);
 
   (void) job;
-  store_look (engine->store, engine_now_ms ());
+  store_poll (engine->store, engine_now_ms ());
   store_save_unreadable (engine->store);
-  engine_look_at_snapshots (engine, true);
+  engine_poll_snapshots (engine, true);
   pthread_mutex_lock (&engine->lock);
-  engine->looking = false;
+  engine->polling = false;
   engine->space = space;
   engine->changed = engine->changed && !in_sync_locked (engine);
   if (!whole)
@@ -199,10 +199,10 @@ run_look (void *opaque, void *job)
 }
 
 void
-engine_look_at_store_locked (struct engine *engine)
+engine_poll_store_locked (struct engine *engine)
 {
-  if (engine->looking)
+  if (engine->polling)
     return;
-  engine->looking = true;
-  jobs_add (engine->jobs, run_look, job_new (0));
+  engine->polling = true;
+  jobs_add (engine->jobs, run_poll, job_new (0));
 }

@@ -495,7 +495,7 @@ why_refused (struct connector *connector, const struct wire_greeting *greeting)
   /* A third node with a wrong configuration must not replace the peer. */
   if (greeting->node != connector->last.node &&
       connector->callbacks.connected (connector->opaque))
-    return reason_text (REASON_GREETING_STRANGER);
+    return reason_text (REASON_GREETING_OTHER_NODE);
   if (is_clone (connector, greeting))
     return reason_text (REASON_GREETING_CLONE);
   return NULL;

@@ -399,12 +399,12 @@ add_back_ms (const struct link *link, uint64_t now_ms, struct core_path *path)
 }
 
 void
-link_look (struct link *link, uint64_t now_ms, struct core_path *path)
+link_poll_path (struct link *link, uint64_t now_ms, struct core_path *path)
 {
   *path = (struct core_path){ 0 };
   pthread_mutex_lock (&link->mutex);
   if (link->id != 0) {
-    path_look (&link->path, link->present.fd, sender_is_full (link->sender),
+    path_poll (&link->path, link->present.fd, sender_is_full (link->sender),
                now_ms);
     if (path_is_silent (&link->path, now_ms))
       connector_probe (link->connector, link->probe_ms);

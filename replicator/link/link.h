@@ -147,7 +147,8 @@ void link_resume_receiver (struct link *link);
 /* Fills PATH with what TCP knows about the connection at NOW_MS, or with zeros
  * if there is none.
  */
-void link_look (struct link *link, uint64_t now_ms, struct core_path *path);
+void link_poll_path (struct link *link, uint64_t now_ms,
+                     struct core_path *path);
 
 /* Bytes and frames, counted before encryption, and system calls. */
 struct link_counts {

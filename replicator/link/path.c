@@ -29,7 +29,7 @@ path_open (struct path *path, int fd)
 }
 
 void
-path_look (struct path *path, int fd, bool queued, uint64_t now_ms)
+path_poll (struct path *path, int fd, bool queued, uint64_t now_ms)
 {
   struct tcp_info info;
   socklen_t length = sizeof info;
@@ -40,7 +40,7 @@ path_look (struct path *path, int fd, bool queued, uint64_t now_ms)
       now_ms < info.tcpi_last_data_recv || now_ms < info.tcpi_last_ack_recv)
     return;
   acked_ms = now_ms - info.tcpi_last_ack_recv;
-  path->times.heard_ms = now_ms - info.tcpi_last_data_recv;
+  path->times.received_ms = now_ms - info.tcpi_last_data_recv;
   if (path->broken && info.tcpi_retransmits == 0)
     path->times.back_ms = acked_ms;
   path->broken = info.tcpi_retransmits > 0 ||
@@ -56,7 +56,7 @@ path_look (struct path *path, int fd, bool queued, uint64_t now_ms)
 bool
 path_is_silent (const struct path *path, uint64_t now_ms)
 {
-  return path->broken && now_ms - path->times.heard_ms >= SILENT_MS;
+  return path->broken && now_ms - path->times.received_ms >= SILENT_MS;
 }
 
 bool

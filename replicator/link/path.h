@@ -12,7 +12,7 @@
 #include "core.h"
 
 struct path {
-  /* How much of this node's data was acknowledged at the last path_look. */
+  /* How much of this node's data was acknowledged at the last path_poll. */
   uint64_t acked_bytes;
   bool broken; /* at the last call, TCP was repeating lost packets */
   struct core_path times;
@@ -26,7 +26,7 @@ void path_open (struct path *path, int fd);
 /* Updates "times".  NOW_MS is the present time of the clock that they use.
  * QUEUED is true if the socket was full.
  */
-void path_look (struct path *path, int fd, bool queued, uint64_t now_ms);
+void path_poll (struct path *path, int fd, bool queued, uint64_t now_ms);
 
 /* Did nothing arrive lately, and was nothing acknowledged that TCP has
  * repeated?

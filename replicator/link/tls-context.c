@@ -68,6 +68,12 @@ struct text {
   size_t length;
 };
 
+/* A file that an option names. */
+struct option_file {
+  const char *option, *path;
+  bool secret; /* other users must not have access to it */
+};
+
 /* ------------------------------------------------------------ parameters */
 
 bool
@@ -127,10 +133,10 @@ clean_text (struct text *text, size_t length)
  * not be able to read it.
  */
 static int
-read_text (const char *which, const char *path, bool secret, struct text *text,
-           char *error, size_t error_size)
+read_text (const struct option_file *file, struct text *text, char *error,
+           size_t error_size)
 {
-  int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  int fd = open (file->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   const char *wrong = NULL;
   struct stat st;
 
@@ -138,7 +144,7 @@ read_text (const char *which, const char *path, bool secret, struct text *text,
     wrong = strerrordesc_np (errno);
   else if (!S_ISREG (st.st_mode))
     wrong = "it is not a file";
-  else if (secret && (st.st_mode & S_IRWXO) != 0)
+  else if (file->secret && (st.st_mode & S_IRWXO) != 0)
     wrong = "everybody may read or write it, which a key must not allow: "
             "chmod o= it";
   else if (st.st_size > FILE_MAX)
@@ -153,7 +159,7 @@ read_text (const char *which, const char *path, bool secret, struct text *text,
     close (fd);
   if (wrong == NULL)
     return 0;
-  snprintf (error, error_size, "%s=%s: %s", which, path, wrong);
+  snprintf (error, error_size, "%s=%s: %s", file->option, file->path, wrong);
   return -1;
 }
 
@@ -263,10 +269,11 @@ static int
 load_psk (struct link_context *context, const struct tls_config *config,
           struct text *text, char *error, size_t error_size)
 {
+  const struct option_file file = { "tls-psk", config->psk, .secret = true };
   gnutls_datum_t key;
   int r;
 
-  if (read_text ("tls-psk", config->psk, true, text, error, error_size) == -1 ||
+  if (read_text (&file, text, error, error_size) == -1 ||
       parse_keys (context, config->psk, text->bytes, error, error_size) == -1)
     return -1;
   key = (gnutls_datum_t){ context->keys[0].bytes, context->keys[0].length };
@@ -291,10 +298,11 @@ static int
 load_trust (struct link_context *context, const struct tls_config *config,
             struct text *text, char *error, size_t error_size)
 {
+  const struct option_file file = { "tls-ca", config->ca, .secret = false };
   gnutls_datum_t datum;
   int count;
 
-  if (read_text ("tls-ca", config->ca, false, text, error, error_size) == -1)
+  if (read_text (&file, text, error, error_size) == -1)
     return -1;
   datum = (gnutls_datum_t){ (unsigned char *) text->bytes,
                             (unsigned) text->length };
@@ -310,14 +318,18 @@ load_trust (struct link_context *context, const struct tls_config *config,
 
 static int
 load_own (struct link_context *context, const struct tls_config *config,
-          struct text *text, struct text *key, char *error, size_t error_size)
+          struct text texts[2], char *error, size_t error_size)
 {
+  const struct option_file files[] = {
+    { "tls-cert", config->cert, .secret = false },
+    { "tls-key", config->key, .secret = true },
+  };
+  struct text *text = &texts[0], *key = &texts[1];
   gnutls_datum_t cert_datum, key_datum;
   int r;
 
-  if (read_text ("tls-cert", config->cert, false, text, error, error_size) ==
-        -1 ||
-      read_text ("tls-key", config->key, true, key, error, error_size) == -1)
+  if (read_text (&files[0], text, error, error_size) == -1 ||
+      read_text (&files[1], key, error, error_size) == -1)
     return -1;
   cert_datum = (gnutls_datum_t){ (unsigned char *) text->bytes,
                                  (unsigned) text->length };
@@ -337,9 +349,8 @@ load_own (struct link_context *context, const struct tls_config *config,
 }
 
 static int
-load_x509 (struct link_context *context, const struct tls_config *config,
-           const char *peer, struct text texts[2], char *error,
-           size_t error_size)
+set_peer_name (struct link_context *context, const struct tls_config *config,
+               const char *peer, char *error, size_t error_size)
 {
   if (config->name != NULL && strlen (config->name) > ADDRESS_HOST_MAX) {
     snprintf (error, error_size, "tls-name=%s: it is too long", config->name);
@@ -352,6 +363,13 @@ load_x509 (struct link_context *context, const struct tls_config *config,
   snprintf (context->wrong_name, sizeof context->wrong_name,
             "its certificate is not for %s (%s)", context->name,
             config->name != NULL ? "tls-name=" : "the host of peer=");
+  return 0;
+}
+
+static int
+load_x509 (struct link_context *context, const struct tls_config *config,
+           struct text texts[2], char *error, size_t error_size)
+{
   if (gnutls_certificate_allocate_credentials (&context->tls.certificate) !=
       0) {
     context->tls.certificate = NULL;
@@ -360,7 +378,7 @@ load_x509 (struct link_context *context, const struct tls_config *config,
   }
   if (load_trust (context, config, &texts[0], error, error_size) == -1)
     return -1;
-  return load_own (context, config, &texts[0], &texts[1], error, error_size);
+  return load_own (context, config, texts, error, error_size);
 }
 
 /* ---------------------------------------------------------------- reasons */
@@ -474,8 +492,8 @@ tls_context_new (const struct tls_config *config, const char *peer, char *error,
   }
   if (config->psk != NULL)
     r = load_psk (context, config, texts, error, error_size);
-  else
-    r = load_x509 (context, config, peer, texts, error, error_size);
+  else if (set_peer_name (context, config, peer, error, error_size) == 0)
+    r = load_x509 (context, config, texts, error, error_size);
 
 out:
   if (texts != NULL)

@@ -39,6 +39,7 @@
 #include "fingerprint-file.h"
 #include "metafile.h"
 #include "signatures.h"
+#include "store-internal.h"
 
 enum {
   SYNC_MS = 1000,    /* a write waits for a sync at most once in this time */
@@ -74,7 +75,7 @@ struct outside {
   uint64_t synced_ms;
   bool searching; /* an observed block was written since the last search */
 
-  uint64_t search_ms; /* only outside_look uses it */
+  uint64_t search_ms; /* only outside_poll uses it */
 };
 
 /* ------------------------------------------------------------ what there is */
@@ -188,11 +189,11 @@ is_from_before (const struct fingerprint *left, const struct file_times *found)
 }
 
 enum outside_verdict
-outside_check (int fd, bool is_device, uint64_t size,
-               const struct metafile *meta, char *text, size_t text_size)
+outside_check (const struct store *store, uint64_t size, char *text,
+               size_t text_size)
 {
-  const struct fingerprint *left = metafile_fingerprint (meta);
-  struct file_times found = times_of (fd);
+  const struct fingerprint *left = metafile_fingerprint (store->meta);
+  struct file_times found = times_of (store->fd);
   uint32_t changed = 0, first = 0;
   uint8_t boot[16];
 
@@ -201,7 +202,7 @@ outside_check (int fd, bool is_device, uint64_t size,
     return OUTSIDE_UNCHANGED;
   for (uint32_t i = left->count; i-- > 0;)
     if (left->blocks[i].offset + SIGNATURE_BLOCK <= size &&
-        !fits (&left->blocks[i], hash_at (fd, left->blocks[i].offset))) {
+        !fits (&left->blocks[i], hash_at (store->fd, left->blocks[i].offset))) {
       changed++;
       first = i;
     }
@@ -214,10 +215,11 @@ outside_check (int fd, bool is_device, uint64_t size,
               changed, left->count, left->blocks[first].offset);
     if (left->stopped || memcmp (boot, left->boot, sizeof boot) == 0)
       return OUTSIDE_CHANGED;
-    return !is_device && is_from_before (left, &found) ? OUTSIDE_UNCHANGED
-                                                       : OUTSIDE_POSSIBLE;
+    return !store->is_device && is_from_before (left, &found)
+      ? OUTSIDE_UNCHANGED
+      : OUTSIDE_POSSIBLE;
   }
-  if (is_device || !left->stopped || same_change (&left->file, &found))
+  if (store->is_device || !left->stopped || same_change (&left->file, &found))
     return OUTSIDE_UNCHANGED;
   snprintf (text, text_size,
             "the file was written, or replaced by a copy, after the node had "
@@ -432,8 +434,8 @@ expect (struct signature_block *block, uint64_t hash)
 }
 
 bool
-outside_writes (struct outside *outside, const uint8_t *buffer, uint64_t offset,
-                uint64_t length)
+outside_before_write (struct outside *outside, const uint8_t *buffer,
+                      uint64_t offset, uint64_t length)
 {
   const struct blocks *blocks = outside->blocks;
   uint32_t i = first_behind (blocks, offset);
@@ -463,7 +465,7 @@ outside_writes (struct outside *outside, const uint8_t *buffer, uint64_t offset,
 }
 
 void
-outside_wrote (struct outside *outside)
+outside_after_write (struct outside *outside)
 {
   pthread_mutex_unlock (&outside->lock);
 }
@@ -489,7 +491,7 @@ forget_older (struct outside *outside, struct commit *commit)
 }
 
 void
-outside_look (struct outside *outside, struct commit *commit, uint64_t size,
+outside_poll (struct outside *outside, struct commit *commit, uint64_t size,
               uint64_t now_ms)
 {
   bool unsynced;

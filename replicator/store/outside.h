@@ -13,6 +13,7 @@
 struct commit;
 struct metafile;
 struct outside;
+struct store;
 
 enum outside_verdict {
   OUTSIDE_UNCHANGED, /* or there is no fingerprint to compare with */
@@ -23,9 +24,8 @@ enum outside_verdict {
 /* Compares the data of SIZE bytes that FD is open on with the fingerprint in
  * the metadata.  TEXT explains a difference.
  */
-enum outside_verdict outside_check (int fd, bool is_device, uint64_t size,
-                                    const struct metafile *meta, char *text,
-                                    size_t text_size);
+enum outside_verdict outside_check (const struct store *store, uint64_t size,
+                                    char *text, size_t text_size);
 
 /* Is FD the file that the last run has used, and not a copy of it? */
 bool outside_is_same_file (int fd, const struct metafile *meta);
@@ -47,16 +47,16 @@ void outside_stop (struct outside *outside, uint64_t size);
 void outside_free (struct outside *outside);
 
 /* Prepares a write of BUFFER (NULL: zeros).  If it returns true, call
- * outside_wrote after the write.  Any thread may call it.
+ * outside_after_write after the write.  Any thread may call it.
  */
-bool outside_writes (struct outside *outside, const uint8_t *buffer,
-                     uint64_t offset, uint64_t length);
-void outside_wrote (struct outside *outside);
+bool outside_before_write (struct outside *outside, const uint8_t *buffer,
+                           uint64_t offset, uint64_t length);
+void outside_after_write (struct outside *outside);
 
 /* Updates the fingerprint.  One thread calls this about every second.  COMMIT
  * syncs the data.
  */
-void outside_look (struct outside *outside, struct commit *commit,
+void outside_poll (struct outside *outside, struct commit *commit,
                    uint64_t size, uint64_t now_ms);
 
 #endif /* DUET_OUTSIDE_H */

@@ -14,7 +14,7 @@
  * are ignored.  So one rule is enough: when a bit is cleared on disk, the
  * superblock has no sample from before it was set.  recognise_pages ensures
  * this, and may have to write a superblock while clients wait.  This is rare,
- * because store_look removes such samples earlier: it runs each second, and a
+ * because store_poll removes such samples earlier: it runs each second, and a
  * bit stays set for longer.
  */
 #include "recognise.h"
@@ -234,9 +234,10 @@ put_bits (struct store *store, uint64_t begin, uint64_t length,
   uint8_t *map = store->map + begin;
 
   for (uint64_t i = 0; i < length; i++)
-    for (unsigned gone = map[i] & (uint8_t) ~bits[i]; gone != 0;
-         gone &= gone - 1)
-      note_cleared (store, (begin + i) * 8 + (unsigned) __builtin_ctz (gone));
+    for (unsigned cleared = map[i] & (uint8_t) ~bits[i]; cleared != 0;
+         cleared &= cleared - 1)
+      note_cleared (store,
+                    (begin + i) * 8 + (unsigned) __builtin_ctz (cleared));
   memcpy (map, bits, length);
 }
 
@@ -369,7 +370,7 @@ make_room (struct recognition *known)
  * lock is held.
  */
 static bool
-has_sample (struct recognition *known, uint64_t offset, uint64_t clear)
+refresh_sample (struct recognition *known, uint64_t offset, uint64_t clear)
 {
   for (uint32_t i = 0; i < known->disk.sample_count; i++)
     if (known->disk.samples[i].offset == offset) {
@@ -397,7 +398,7 @@ sample_recent (struct store *store)
     if (clear == 0 || offset + META_SAMPLE_BYTES > size ||
         is_marked (store, offset))
       continue;
-    if (!has_sample (known, offset, clear)) {
+    if (!refresh_sample (known, offset, clear)) {
       pthread_mutex_unlock (&known->lock);
       try_block (store, offset, &is_zero);
       pthread_mutex_lock (&known->lock);
@@ -464,7 +465,7 @@ search (struct store *store)
 }
 
 void
-store_look (struct store *store, uint64_t now_ms)
+store_poll (struct store *store, uint64_t now_ms)
 {
   struct recognition *known = &store->known;
   const bool is_current = metafile_is_current (store->meta);
@@ -485,7 +486,7 @@ store_look (struct store *store, uint64_t now_ms)
     known->search_ms = now_ms + SEARCH_MS;
     search (store);
   }
-  outside_look (store->outside, store->commit, store->size, now_ms);
+  outside_poll (store->outside, store->commit, store->size, now_ms);
   pthread_mutex_lock (&known->lock);
   if (known->unsaved)
     /* An error is saved with the metadata, and the next save returns it. */

@@ -124,7 +124,6 @@ copy_batch_locked (struct snapshots *snapshots, uint64_t *pieces)
   struct snapshot *snapshot = snapshots->all[newest];
   bool content = snapshot_content_wanted (snapshots, newest);
   struct live live = { .snapshots = snapshots };
-  bool store_failed = false;
   struct copy_waiter *served;
   uint32_t count = gather (snapshots, snapshot->file,
                            content ? CONTENT_PIECES : SNAPSHOT_FILE_PIECES,
@@ -133,8 +132,7 @@ copy_batch_locked (struct snapshots *snapshots, uint64_t *pieces)
   pthread_mutex_unlock (&snapshots->copy_lock);
   if (count > 0 && snapshot->state != SNAPSHOT_LOST &&
       snapshot_file_add (snapshot->file, pieces, count,
-                         content ? read_live : NULL, &live,
-                         &store_failed) == -1)
+                         content ? read_live : NULL, &live) == -1)
     snapshots_lose (snapshots, errno);
   pthread_mutex_lock (&snapshots->copy_lock);
   while (served != NULL) {

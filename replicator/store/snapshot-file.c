@@ -317,15 +317,13 @@ add_zeros (const struct snapshot_file *file, uint64_t offset, uint64_t length)
 
 static int
 add_content (struct snapshot_file *file, struct record *record,
-             snapshot_source *source, void *opaque, bool *source_failed)
+             snapshot_source *source, void *opaque)
 {
   uint64_t offset = record->piece * SNAPSHOT_PIECE;
   uint64_t length = piece_bytes (file, record->piece);
 
-  if (source (opaque, offset, length, file->content) == -1) {
-    *source_failed = true;
+  if (source (opaque, offset, length, file->content) == -1)
     return -1;
-  }
   if (is_zeros (file->content, length)) {
     record->kind = KIND_ZEROS;
     return add_zeros (file, offset, length);
@@ -338,15 +336,13 @@ add_content (struct snapshot_file *file, struct record *record,
 
 int
 snapshot_file_add (struct snapshot_file *file, const uint64_t *pieces,
-                   uint32_t count, snapshot_source *source, void *opaque,
-                   bool *source_failed)
+                   uint32_t count, snapshot_source *source, void *opaque)
 {
   uint64_t first = snapshot_file_count (file);
   uint32_t i;
 
   assert (count > 0 && count <= SNAPSHOT_FILE_PIECES);
   assert (first + count <= file->pieces);
-  *source_failed = false;
   if (file->error == 0 && !get_buffers (file))
     file->error = ENOMEM;
   if (file->error != 0) {
@@ -361,8 +357,7 @@ snapshot_file_add (struct snapshot_file *file, const uint64_t *pieces,
       .kind = KIND_NOTHING,
     };
 
-    if (source != NULL &&
-        add_content (file, &record, source, opaque, source_failed) == -1)
+    if (source != NULL && add_content (file, &record, source, opaque) == -1)
       break;
     encode (file, &record, file->journal + (size_t) i * RECORD);
   }

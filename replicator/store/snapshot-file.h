@@ -46,8 +46,7 @@ bool snapshot_file_has (const struct snapshot_file *file, uint64_t piece);
  * *SOURCE_FAILED is true if SOURCE returned the error.
  */
 int snapshot_file_add (struct snapshot_file *file, const uint64_t *pieces,
-                       uint32_t count, snapshot_source *source, void *opaque,
-                       bool *source_failed);
+                       uint32_t count, snapshot_source *source, void *opaque);
 
 /* Reads a range of the volume.  All its pieces are in the file. */
 int snapshot_file_read (struct snapshot_file *file, void *buffer,

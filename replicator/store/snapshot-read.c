@@ -192,13 +192,13 @@ run_extents (struct snapshots *snapshots, uint32_t i, uint64_t offset,
 }
 
 int
-snapshots_extents (struct snapshots *snapshots, uint64_t id, uint64_t offset,
-                   uint64_t length,
+snapshots_extents (struct snapshots *snapshots, uint64_t id,
+                   struct snapshot_range range,
                    int (*extent) (void *opaque, uint64_t offset,
                                   uint64_t length, bool hole),
                    void *opaque)
 {
-  uint64_t end = offset + length;
+  uint64_t offset = range.offset, end = range.offset + range.length;
   struct extents extents;
 
   pthread_rwlock_rdlock (&snapshots->list);
@@ -229,11 +229,14 @@ snapshot_is_changed (const struct snapshots *snapshots, uint32_t from,
   return false;
 }
 
+struct change_callback {
+  int (*changed) (void *opaque, uint64_t offset, uint64_t length);
+  void *opaque;
+};
+
 static int
-tell_changes (const struct snapshots *snapshots, uint32_t from, uint32_t to,
-              uint64_t first,
-              int (*changed) (void *opaque, uint64_t offset, uint64_t length),
-              void *opaque)
+report_changes (const struct snapshots *snapshots, uint32_t from, uint32_t to,
+                uint64_t first, struct change_callback callback)
 {
   uint64_t old_size = snapshots->all[from]->size;
   uint64_t size = to < snapshots->count ? snapshots->all[to]->size
@@ -252,31 +255,37 @@ tell_changes (const struct snapshots *snapshots, uint32_t from, uint32_t to,
       continue;
     uint64_t offset = begin * SNAPSHOT_PIECE, end = piece * SNAPSHOT_PIECE;
 
-    if (changed (opaque, offset, (end < size ? end : size) - offset) == -1)
+    if (callback.changed (callback.opaque, offset,
+                          (end < size ? end : size) - offset) == -1)
       return -1;
   }
   return 0;
 }
 
 int
-snapshots_changes (
-  struct snapshots *snapshots, uint64_t from, uint64_t to, uint64_t offset,
-  int (*changed) (void *opaque, uint64_t offset, uint64_t length), void *opaque)
+snapshots_changes (struct snapshots *snapshots,
+                   struct snapshot_interval interval, uint64_t offset,
+                   int (*changed) (void *opaque, uint64_t offset,
+                                   uint64_t length),
+                   void *opaque)
 {
   int r = -1;
 
   pthread_rwlock_rdlock (&snapshots->list);
-  uint32_t first = snapshot_number (snapshots, from);
-  uint32_t last = to == 0 ? snapshots->count : snapshot_number (snapshots, to);
+  uint32_t first = snapshot_number (snapshots, interval.from);
+  uint32_t last = interval.to == 0 ? snapshots->count
+                                   : snapshot_number (snapshots, interval.to);
 
-  if (first == snapshots->count || (to != 0 && last == snapshots->count))
+  if (first == snapshots->count ||
+      (interval.to != 0 && last == snapshots->count))
     errno = ENOENT;
   else if (last < first)
     errno = EINVAL;
   else if (snapshots->all[first]->state == SNAPSHOT_LOST)
     errno = EIO;
   else
-    r = tell_changes (snapshots, first, last, offset, changed, opaque);
+    r = report_changes (snapshots, first, last, offset,
+                        (struct change_callback){ changed, opaque });
   if (r == 0 && snapshots->all[first]->state == SNAPSHOT_LOST) {
     errno = EIO;
     r = -1;

@@ -53,7 +53,6 @@ merge (struct snapshots *snapshots, uint32_t i, bool *failed)
   struct snapshot_file *to = snapshots->all[i - 1]->file;
   uint64_t pieces[PIECES], piece;
   uint32_t count = 0;
-  bool source_failed;
 
   for (piece = 0; piece < snapshot_file_pieces (to) && count < PIECES; piece++)
     if (snapshot_file_has (from, piece) && !snapshot_file_has (to, piece))
@@ -63,7 +62,7 @@ merge (struct snapshots *snapshots, uint32_t i, bool *failed)
   *failed = snapshot_file_add (
               to, pieces, count,
               snapshot_content_wanted (snapshots, i - 1) ? read_file : NULL,
-              from, &source_failed) == -1;
+              from) == -1;
   return !*failed;
 }
 

@@ -46,6 +46,15 @@ enum snapshot_state {
   SNAPSHOT_DELETED,  /* not listed; older snapshots need its content */
 };
 
+struct snapshot_range {
+  uint64_t offset, length;
+};
+
+/* The time between two snapshots. */
+struct snapshot_interval {
+  uint64_t from, to; /* ids; to = 0: until now */
+};
+
 struct snapshot_info {
   struct snapshot_label label;
   enum snapshot_state state;
@@ -141,7 +150,7 @@ int snapshots_read (struct snapshots *snapshots, uint64_t id, void *buffer,
  * Continue where the last one ends.
  */
 int snapshots_extents (struct snapshots *snapshots, uint64_t id,
-                       uint64_t offset, uint64_t length,
+                       struct snapshot_range range,
                        int (*extent) (void *opaque, uint64_t offset,
                                       uint64_t length, bool hole),
                        void *opaque);
@@ -152,15 +161,12 @@ int snapshots_extents (struct snapshots *snapshots, uint64_t id,
  * volume.  ENOENT: one of the snapshots does not exist.  EINVAL: TO is older
  * than FROM.  EIO: the changes are not known any more.
  */
-int snapshots_changes (struct snapshots *snapshots, uint64_t from, uint64_t to,
-                       uint64_t offset,
+int snapshots_changes (struct snapshots *snapshots,
+                       struct snapshot_interval interval, uint64_t offset,
                        int (*changed) (void *opaque, uint64_t offset,
                                        uint64_t length),
                        void *opaque);
 
-struct snapshot_range {
-  uint64_t offset, length;
-};
 /* Copies old content before the store writes to these ranges.  Returns -1 if
  * the store itself has failed; then nothing may be written.
  */

@@ -54,7 +54,7 @@ struct recognition {
    */
   uint64_t reading, found, found_hash;
 
-  /* Only store_look uses the following fields. */
+  /* Only store_poll uses the following fields. */
   uint64_t search_ms, recent_ms; /* when to search again */
 };
 

@@ -306,8 +306,7 @@ check_recognised (struct store *store, const struct store_config *config,
   if (found >= RECOGNISED_OTHER && !config->moved)
     return refuse_data (store, found, text, message);
   if (record->data != DATA_BLANK)
-    outside = outside_check (store->fd, store->is_device, record->size,
-                             store->meta, why, sizeof why);
+    outside = outside_check (store, record->size, why, sizeof why);
   if (outside != OUTSIDE_UNCHANGED || found == RECOGNISED_EDITED)
     snprintf (store->changed_why, sizeof store->changed_why,
               "another program %s %s while this node was stopped (%s)",

@@ -231,10 +231,10 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   if (outside_begin (store->outside) == -1)
     return -1;
   recognise_wrote (store, offset, length);
-  followed = outside_writes (store->outside, buffer, offset, length);
+  followed = outside_before_write (store->outside, buffer, offset, length);
   r = write_pieces (store, buffer, offset, length);
   if (followed)
-    outside_wrote (store->outside);
+    outside_after_write (store->outside);
   return r;
 }
 
@@ -475,12 +475,12 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
       store_keep_old (store, offset, length) == -1)
     return -1;
   recognise_wrote (store, offset, length);
-  followed = outside_writes (store->outside, NULL, offset, length);
+  followed = outside_before_write (store->outside, NULL, offset, length);
   r = zero (store, offset, length, punch, fast);
   if (r == -1 && make_room (store))
     r = zero (store, offset, length, punch, fast);
   if (followed)
-    outside_wrote (store->outside);
+    outside_after_write (store->outside);
   return r == 0 ? unreadable_was_written (store, offset, length) : -1;
 }
 

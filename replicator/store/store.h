@@ -196,7 +196,7 @@ void store_stop_growing (struct store *store);
 /* Takes samples by which the data can be recognized, see recognise.c.  One
  * thread calls this about every second.
  */
-void store_look (struct store *store, uint64_t now_ms);
+void store_poll (struct store *store, uint64_t now_ms);
 
 /* Makes everything durable that was written before the call.  Concurrent
  * callers share an fdatasync.  A caller that comes during an fdatasync waits

@@ -412,10 +412,11 @@ on_admin_item (struct fuzz_input *input)
   unsigned wanted = (unsigned) fuzz_take (input, 1);
   struct core_event event = { .type = EV_ADMIN, .slot = world.wanted_slot++ };
 
-  event.wanted.kind = (enum core_admin) (wanted % ADMIN_KINDS);
-  event.wanted.to = wanted / 3 % 3;
-  event.wanted.end_plain = event.wanted.repair = wanted >= 128;
-  event.wanted.size = core_size (world.core) + (wanted & 64) * MARKS_CHUNK / 16;
+  event.command.kind = (enum core_admin) (wanted % ADMIN_KINDS);
+  event.command.to = wanted / 3 % 3;
+  event.command.end_plain = event.command.repair = wanted >= 128;
+  event.command.size = core_size (world.core) +
+    (wanted & 64) * MARKS_CHUNK / 16;
   world.commands++;
   world_step (&world, event);
 }

@@ -59,8 +59,8 @@ struct world {
   uint32_t conn_requests[WORLD_CONNS];
 
   /* This link, as the peer sees it. */
-  uint64_t in_seq, named_seq; /* data frames to the core */
-  uint64_t out_seq;           /* data frames from the core */
+  uint64_t in_seq, issued_seq; /* data frames to the core */
+  uint64_t out_seq;            /* data frames from the core */
   uint64_t ping;
   uint32_t commands, wanted_slot; /* unanswered; the next one */
   uint64_t marks_in;              /* pages sent to the core */
@@ -164,10 +164,10 @@ world_apply (struct world *world, const struct core_action *action)
   uint64_t at = action->seq % WORLD_FRAMES;
 
   assert (world->up && action->link == world->link);
-  assert (action->seq == world->named_seq + 1);
+  assert (action->seq == world->issued_seq + 1);
   assert (action->seq <= world->in_seq);
   assert (world->in[at].offset + world->in[at].length <= world->size);
-  world->named_seq = action->seq;
+  world->issued_seq = action->seq;
 }
 
 static inline void
@@ -402,7 +402,7 @@ world_connect (struct world *world)
   world->up = true;
   world->ended = world->dropped = world->dialing = false;
   world->link++;
-  world->in_seq = world->named_seq = world->out_seq = 0;
+  world->in_seq = world->issued_seq = world->out_seq = 0;
   world->ping = world->marks_in = 0;
   world->hash_request = (struct wire_frame){ 0 };
   world_step (world,

@@ -50,20 +50,20 @@ try_answer (uint8_t which, const char *bytes, size_t size)
 
   switch (which) {
   case 'r':
-    if (etcd_hear_range (bytes, size, KEY, &header, &value) == NULL)
+    if (etcd_parse_range (bytes, size, KEY, &header, &value) == NULL)
       try_value (&value);
     break;
   case 's':
-    if (etcd_hear_swap (bytes, size, KEY, &header, &done, &value) == NULL &&
+    if (etcd_parse_swap (bytes, size, KEY, &header, &done, &value) == NULL &&
         !done)
       try_value (&value);
     break;
   case 'l':
-    if (etcd_hear_login (bytes, size, &header, token) == NULL)
+    if (etcd_parse_login (bytes, size, &header, token) == NULL)
       assert (token[0] != '\0' && strpbrk (token, "\r\n ") == NULL);
     break;
   case 'e':
-    etcd_hear_refusal (bytes, size, refusal);
+    etcd_parse_refusal (bytes, size, refusal);
     assert (strlen (refusal) < ETCD_REFUSAL_MAX);
     break;
   default: try_bytes (bytes, size);

@@ -214,7 +214,7 @@ core_place_init (void)
 {
   const struct core_config config = { .beat_ms = 1,
                                       .dead_ms = 2,
-                                      .lacks = UINT64_MAX };
+                                      .disabled = UINT64_MAX };
 
   if (part_count > 0)
     return;

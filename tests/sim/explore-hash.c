@@ -209,7 +209,7 @@ plain_link (struct core *c)
 
   if (!linked (c)) {
     c->stream.tx_seq = c->stream.acked_seq = 0;
-    c->target.rx_seq = c->target.named_seq = c->target.applied_seq =
+    c->target.rx_seq = c->target.issued_seq = c->target.applied_seq =
       c->target.reply_seq = 0;
     c->peer.met = c->phase == LINK_DROPPING && c->peer.met;
   }
@@ -235,7 +235,7 @@ plain_link (struct core *c)
   c->alone.search_until_ms = c->alone.search_until_ms != 0;
   c->heartbeat.answer_ms = c->heartbeat.received_ms = c->heartbeat.sent_ms = 0;
   c->heartbeat.ping_ms = c->heartbeat.rtt_ms = c->heartbeat.progress_ms = 0;
-  c->heartbeat.way_ms = c->heartbeat.back_ms = 0;
+  c->heartbeat.base_rtt_ms = c->heartbeat.back_ms = 0;
   c->disk.map_ms = c->disk.sync_ms = c->target.since_ms = c->requests
                                                             .local_ms = 0;
   c->peer.refused = c->peer.lost = REASON_NONE;
@@ -257,8 +257,8 @@ plain_modes (struct core *c)
   memset (c->lease.pinged_ms, 0, sizeof c->lease.pinged_ms);
   c->lease.closing = c->lease.peer_resigned = false;
   memset (&c->flush, 0, sizeof c->flush);
-  c->target.hard_seq = c->target
-                         .ack_seq = 0; /* the same as applied_seq, reply_seq */
+  c->target.durable_seq = c->target.ack_seq =
+    0; /* the same as applied_seq, reply_seq */
   memset (&c->reported, 0, sizeof c->reported);
 }
 
@@ -276,7 +276,7 @@ plain_sync (struct core *c)
   c->clearing.next_ms = 0;
   c->record.compared.whole_s = 0;
   c->record.compared.found_s = 0;
-  c->this_link.lacks_bytes = c->this_link.lacked_bytes = 0;
+  c->this_link.missing_bytes = c->this_link.missing_max_bytes = 0;
 }
 
 static void
@@ -375,7 +375,7 @@ plain_requests (struct core *c, unsigned node)
   }
   c->unacked.frames[i] = none;
   for (i = 0; i < 24; i++) {
-    seq = c->target.named_seq + 1 + i;
+    seq = c->target.issued_seq + 1 + i;
     if (linked (c) && seq <= c->target.rx_seq)
       c->target.frames[i] = c->target.frames[seq];
     else
@@ -395,7 +395,7 @@ plain_requests (struct core *c, unsigned node)
                                                    : 0;
   c->stream.acked_seq = 0;
   c->target.rx_seq -= applied;
-  c->target.named_seq -= applied;
+  c->target.issued_seq -= applied;
   c->target.applied_seq -= applied;
   c->target.reply_seq -= applied;
 }

@@ -485,7 +485,7 @@ start (unsigned node)
     .beat_ms = DEAD_MS / 2,
     .dead_ms = DEAD_MS,
     .takeover = TAKEOVER_PROXY,
-    .lacks = UINT64_MAX, /* time does not pass there */
+    .disabled = UINT64_MAX, /* time does not pass there */
     .boot = ++world.random,
   };
   struct core_event event = { .type = EV_START };

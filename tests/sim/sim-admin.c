@@ -49,7 +49,7 @@ hear (struct sim *sim, const struct sim_event *event)
   struct node *node = &sim->nodes[event->node];
   struct sim_event late = node_event (node, overdue);
   struct core_event wanted = { .type = EV_ADMIN,
-                               .wanted = node->wanted,
+                               .command = node->wanted,
                                .slot = node->wanted_number };
   uint64_t limit_ms = 2 * sim->dead_ms + CORE_RETRY_MS;
 

@@ -99,7 +99,7 @@ node_step (struct sim *sim, struct node *node, struct core_event *event)
   event->now_ms = node_clock_ms (sim, node);
   event->random = sim_random (sim);
   if (link_moves (sim, node, true))
-    event->path.heard_ms = event->now_ms;
+    event->path.received_ms = event->now_ms;
   if (link_moves (sim, node, false))
     event->path.taken_ms = event->now_ms;
   sim_mix (sim, event->now_ms * 64 + event->type * 2 + (uint64_t) node->index);
@@ -516,14 +516,14 @@ node_start (struct sim *sim, struct node *node)
     .flush_ms = sim->flush.ms,
     .rollback = node->disk.rollback,
     .limit = node->disk.limit,
-    .lacks = node->unable,
+    .disabled = node->unable,
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
   };
   struct gen_record record;
 
   /* Else every run would have other frames than without snapshots. */
   if (!sim->snapshots || (sim->options.seed % 64 == 2 && node->index == 1))
-    config.lacks |= WIRE_CAN_SNAPSHOT;
+    config.disabled |= WIRE_CAN_SNAPSHOT;
   assert (!node->alive);
   sim_trace (sim, "%c: starts", 'A' + node->index);
   config.boot = sim_random (sim);

@@ -114,7 +114,7 @@ static const enum core_action_type moments[] = {
 static const enum wire_type turns[] = {
   WIRE_HELLO_FRAME,    WIRE_MARKS,        WIRE_ADOPT,      WIRE_ADOPTED,
   WIRE_SWITCH_REQUEST, WIRE_SWITCH_GRANT, WIRE_HASH_REPLY, WIRE_HANDOVER,
-  WIRE_NACK,           WIRE_YIELD,        WIRE_YIELDED,    WIRE_RESIZE,
+  WIRE_NACK,           WIRE_RESIGN,       WIRE_RESIGNED,   WIRE_RESIZE,
   WIRE_RESIZED,
 };
 

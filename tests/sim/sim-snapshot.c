@@ -204,7 +204,7 @@ offer_missed (struct sim *sim, const struct sim_event *event)
     struct node *node = &sim->nodes[n];
     const struct cut *cut = missed_by_peer (sim, n);
 
-    if (cut == NULL || !node->alive || !core_may_tell_missed (node->core))
+    if (cut == NULL || !node->alive || !core_may_send_missed (node->core))
       continue;
     missed.seq = cut->id;
     node_step (sim, node, &missed);

@@ -26,7 +26,7 @@ START_TEST (bytes_are_a_sign_of_life)
   join_up ();
   look (DEAD - 1, (struct core_path){ 0 });
   ck_assert (linked ());
-  look (1, (struct core_path){ .heard_ms = w.now - 10 });
+  look (1, (struct core_path){ .received_ms = w.now - 10 });
   ck_assert (linked ());
   look (DEAD - 12, (struct core_path){ 0 });
   ck_assert (linked ());

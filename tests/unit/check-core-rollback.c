@@ -37,9 +37,9 @@ ask_for_rollback (void)
 {
   forget_actions ();
   step ((struct core_event){ .type = EV_ADMIN,
-                             .wanted = { .kind = ADMIN_SNAPSHOT,
-                                         .snapshot = WIRE_SNAPSHOT_ROLLBACK,
-                                         .id = SNAPSHOT } });
+                             .command = { .kind = ADMIN_SNAPSHOT,
+                                          .snapshot = WIRE_SNAPSHOT_ROLLBACK,
+                                          .id = SNAPSHOT } });
 }
 
 START_TEST (both_nodes_note_it)
@@ -63,9 +63,9 @@ end_rollback (uint64_t size)
 {
   forget_actions ();
   step ((struct core_event){ .type = EV_ADMIN,
-                             .wanted = { .kind = ADMIN_SNAPSHOT,
-                                         .snapshot = WIRE_SNAPSHOT_ROLLBACK,
-                                         .size = size } });
+                             .command = { .kind = ADMIN_SNAPSHOT,
+                                          .snapshot = WIRE_SNAPSHOT_ROLLBACK,
+                                          .size = size } });
 }
 
 /* This node's store has noted LIMIT. */
@@ -95,8 +95,8 @@ START_TEST (the_volume_has_the_size_of_the_snapshot)
 
   /* A resize only has to raise that. */
   forget_actions ();
-  step ((struct core_event){ .type = EV_ADMIN,
-                             .wanted = { .kind = ADMIN_RESIZE, .size = all } });
+  step ((struct core_event){
+    .type = EV_ADMIN, .command = { .kind = ADMIN_RESIZE, .size = all } });
   ck_assert_int_eq (w.error, 0);
   ck_assert (sent (WIRE_SNAPSHOT));
   ck_assert (!sent (WIRE_RESIZE));

@@ -16,10 +16,10 @@ static struct throttle throttle;
 static uint64_t now_ms;
 
 struct machine {
-  uint32_t calm_us;  /* a client's write */
-  uint32_t chunk_us; /* longer for each chunk that is on its way */
-  uint32_t chunk_ms; /* that one takes */
-  uint32_t way_ms;   /* of that, the round trip */
+  uint32_t calm_us;     /* a client's write */
+  uint32_t chunk_us;    /* longer for each chunk that is on its way */
+  uint32_t chunk_ms;    /* that one takes */
+  uint32_t base_rtt_ms; /* of that, the round trip */
 };
 
 static void
@@ -52,7 +52,7 @@ resync (const struct machine *machine, uint64_t ms, uint32_t every_ms)
       if (ends[i] > 0 && --ends[i] == 0) {
         moving--;
         chunks++;
-        throttle_moved (&throttle, now_ms, machine->way_ms);
+        throttle_moved (&throttle, now_ms, machine->base_rtt_ms);
       }
     for (i = 0; i < PACE_MAX; i++)
       if (ends[i] == 0 && moving < throttle_window (&throttle, now_ms)) {

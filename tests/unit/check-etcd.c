@@ -404,7 +404,7 @@ START_TEST (nobody_promotes_by_force)
       join_up ();
     forget_actions ();
     step ((struct core_event){ .type = EV_ADMIN,
-                               .wanted = { .kind = kinds[i % 2] } });
+                               .command = { .kind = kinds[i % 2] } });
     ck_assert (w.told);
     ck_assert_int_eq (w.error, EPERM);
     ck_assert_uint_eq (kind (), GEN_JOIN);

@@ -393,26 +393,26 @@ START_TEST (an_idle_copy_gives_way)
   advance (&a, GEN_SOLO, 0, 0);
   advance (&b, GEN_TAKEOVER, CLIENT, 3);
   ck_assert_int_eq (decide (&a, &b), GEN_DIVERGED);
-  ck_assert (!gen_gives_way (&a, &b));
-  ck_assert (!gen_gives_way (&b, &a));
+  ck_assert (!gen_can_discard (&a, &b));
+  ck_assert (!gen_can_discard (&b, &a));
   a.idle = 1;
-  ck_assert (gen_gives_way (&a, &b));
-  ck_assert (!gen_gives_way (&b, &a));
+  ck_assert (gen_can_discard (&a, &b));
+  ck_assert (!gen_can_discard (&b, &a));
 
   /* Each of its generations must be idle. */
   advance (&a, GEN_JOIN, 0, 0);
   ck_assert_uint_eq (a.idle, 0);
   a.idle = 1;
-  ck_assert (!gen_gives_way (&a, &b));
+  ck_assert (!gen_can_discard (&a, &b));
   a.idle = 2;
-  ck_assert (gen_gives_way (&a, &b));
+  ck_assert (gen_can_discard (&a, &b));
 
   /* Not for a failed copy, nor for one that may lack what was answered. */
   b.data = DATA_FAILED;
-  ck_assert (!gen_gives_way (&a, &b));
+  ck_assert (!gen_can_discard (&a, &b));
   b.data = DATA_CURRENT;
   advance (&b, GEN_FORCE, 0, 0);
-  ck_assert (!gen_gives_way (&a, &b));
+  ck_assert (!gen_can_discard (&a, &b));
   gen_adopt (&a, &b);
   ck_assert_uint_eq (a.idle, 0);
 }
@@ -452,16 +452,16 @@ START_TEST (one_of_two_idle_copies_stays)
   advance (&a, GEN_SOLO, 0, 0);
   advance (&b, GEN_SOLO, 0, 0);
   a.idle = b.idle = 1;
-  ck_assert (!gen_gives_way (&a, &b));
-  ck_assert (gen_gives_way (&b, &a));
+  ck_assert (!gen_can_discard (&a, &b));
+  ck_assert (gen_can_discard (&b, &a));
   a.data = DATA_FAILED;
-  ck_assert (gen_gives_way (&a, &b));
-  ck_assert (!gen_gives_way (&b, &a));
+  ck_assert (gen_can_discard (&a, &b));
+  ck_assert (!gen_can_discard (&b, &a));
   a.data = DATA_CURRENT;
   advance (&a, GEN_FORCE, 0, 0);
   a.idle = 2;
-  ck_assert (gen_gives_way (&a, &b));
-  ck_assert (!gen_gives_way (&b, &a));
+  ck_assert (gen_can_discard (&a, &b));
+  ck_assert (!gen_can_discard (&b, &a));
 }
 END_TEST
 
@@ -475,14 +475,14 @@ START_TEST (idle_strangers_stay)
   b.history[0].gen.id++;
   b.history[1].gen.id++;
   ck_assert_int_eq (decide (&a, &b), GEN_DIVERGED);
-  ck_assert (!gen_gives_way (&a, &b));
-  ck_assert (!gen_gives_way (&b, &a));
+  ck_assert (!gen_can_discard (&a, &b));
+  ck_assert (!gen_can_discard (&b, &a));
   b = a;
   b.node = NODE_B;
   b.history[0] = a.history[1];
   b.history[1] = a.history[0];
-  ck_assert (!gen_gives_way (&a, &b));
-  ck_assert (!gen_gives_way (&b, &a));
+  ck_assert (!gen_can_discard (&a, &b));
+  ck_assert (!gen_can_discard (&b, &a));
 }
 END_TEST
 

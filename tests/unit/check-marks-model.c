@@ -30,7 +30,7 @@ get_bit (const uint8_t *map, uint64_t i)
 struct model {
   uint64_t size, region_size, blocks, chunks, regions;
   bool block[MAX_BLOCKS];
-  bool coarse[MAX_CHUNKS];
+  bool compare[MAX_CHUNKS];
   bool set[MAX_CHUNKS];             /* by region */
   unsigned users[MAX_CHUNKS];       /* by region */
   uint64_t last_use_ms[MAX_CHUNKS]; /* by region */
@@ -58,7 +58,7 @@ model_marked (const struct model *model, uint64_t offset, uint64_t length)
 
   for (i = 0; i < model->blocks; ++i)
     if (touches (offset, length, i, MARKS_BLOCK) &&
-        (model->block[i] || model->coarse[i / 64]))
+        (model->block[i] || model->compare[i / 64]))
       return true;
   return false;
 }
@@ -105,7 +105,7 @@ model_clean (struct model *model, uint64_t offset, uint64_t length)
       model->block[i] = false;
   for (i = 0; i < model->chunks; ++i)
     if (model_within (model, offset, length, i, MARKS_CHUNK))
-      model->coarse[i] = false;
+      model->compare[i] = false;
 }
 
 static uint64_t
@@ -114,9 +114,9 @@ model_dirty_bytes (const struct model *model)
   uint64_t i, bytes = 0;
 
   for (i = 0; i < model->chunks; ++i)
-    bytes += model->coarse[i] ? MARKS_CHUNK : 0;
+    bytes += model->compare[i] ? MARKS_CHUNK : 0;
   for (i = 0; i < model->blocks; ++i)
-    bytes += model->block[i] && !model->coarse[i / 64] ? MARKS_BLOCK : 0;
+    bytes += model->block[i] && !model->compare[i / 64] ? MARKS_BLOCK : 0;
   return bytes < model->size ? bytes : model->size;
 }
 
@@ -146,7 +146,7 @@ compare (const struct model *model, struct marks *marks)
       model->block[i] == (marks_chunk_blocks (marks, i / 64) >> (i % 64) & 1);
   ck_assert_msg (same, "blocks");
   for (i = 0; i < model->chunks; ++i)
-    same = same && model->coarse[i] == marks_chunk_coarse (marks, i);
+    same = same && model->compare[i] == marks_chunk_to_compare (marks, i);
   ck_assert_msg (same, "chunks");
   for (i = 0; i < model->regions; ++i)
     same = same && model->set[i] == get_bit (map, i);
@@ -276,14 +276,14 @@ step_disk (struct model *model, struct marks *marks)
 }
 
 static void
-make_coarse (struct model *model, uint64_t region)
+mark_for_compare (struct model *model, uint64_t region)
 {
   uint64_t i;
 
   model->set[region] = true;
   for (i = 0; i < model->chunks; ++i)
     if (i * MARKS_CHUNK / model->region_size == region)
-      model->coarse[i] = true;
+      model->compare[i] = true;
 }
 
 static void
@@ -299,17 +299,17 @@ step_bulk (struct model *model, struct marks *marks)
     marks_merge_page (marks, 0, bits);
     for (i = 0; i < model->regions; ++i)
       if (get_bit (bits, i))
-        make_coarse (model, i);
+        mark_for_compare (model, i);
     break;
   case 1:
     marks_dirty_all (marks);
     for (i = 0; i < model->regions; ++i)
-      make_coarse (model, i);
+      mark_for_compare (model, i);
     break;
   case 2:
     marks_forget (marks);
     memset (model->block, 0, sizeof model->block);
-    memset (model->coarse, 0, sizeof model->coarse);
+    memset (model->compare, 0, sizeof model->compare);
     break;
   }
 }
@@ -326,7 +326,7 @@ step_restart (struct model *model, struct marks **marks)
   model->copied = false;
   model->uses = 0;
   memset (model->block, 0, sizeof model->block);
-  memset (model->coarse, 0, sizeof model->coarse);
+  memset (model->compare, 0, sizeof model->compare);
   memset (model->set, 0, sizeof model->set);
   memset (model->users, 0, sizeof model->users);
   memset (model->last_use_ms, 0, sizeof model->last_use_ms);
@@ -337,7 +337,7 @@ step_restart (struct model *model, struct marks **marks)
   for (i = 0; i < model->regions; ++i)
     if (model->disk[i]) {
       map[i / 8] |= (uint8_t) (1 << (i % 8));
-      make_coarse (model, i);
+      mark_for_compare (model, i);
     }
   marks_loaded (*marks);
   ck_assert (!marks_pages_wanted (*marks));
@@ -378,7 +378,7 @@ step_look (const struct model *model, const struct marks *marks)
     ck_assert (!model_marked (model, i * MARKS_CHUNK, 1) &&
                marks_chunk_blocks (marks, i) == 0);
   ck_assert (marks_chunk_blocks (marks, found) != 0 ||
-             marks_chunk_coarse (marks, found));
+             marks_chunk_to_compare (marks, found));
 }
 
 static void
@@ -388,7 +388,7 @@ step_compared (struct model *model, struct marks *marks)
 
   blocks = below (4) ? below (1 << 20) & below (1 << 20) : 0;
   marks_chunk_compared (marks, chunk, blocks);
-  model->coarse[chunk] = false;
+  model->compare[chunk] = false;
   for (i = 0; i < 64 && chunk * 64 + i < model->blocks; ++i) {
     model->block[chunk * 64 + i] = blocks >> i & 1;
     if (blocks >> i & 1)

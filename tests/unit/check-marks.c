@@ -243,7 +243,7 @@ START_TEST (loaded_map_is_durable_and_coarse)
   marks_check (marks);
   ck_assert (marks_next_chunk (marks, 0, &chunk));
   ck_assert_uint_eq (chunk, 16);
-  ck_assert (marks_chunk_coarse (marks, chunk));
+  ck_assert (marks_chunk_to_compare (marks, chunk));
   ck_assert_uint_eq (marks_dirty_bytes (marks), MIB);
   ck_assert (marks_overlap (marks, 4 * MIB, 1));
   ck_assert (!marks_overlap (marks, 5 * MIB, 1));
@@ -351,10 +351,10 @@ START_TEST (last_block_in_part)
   marks_dirty_all (marks);
   ck_assert_uint_eq (marks_dirty_bytes (marks), size);
   marks_clean (marks, MARKS_CHUNK, 4999);
-  ck_assert (marks_chunk_coarse (marks, 1));
+  ck_assert (marks_chunk_to_compare (marks, 1));
   marks_clean (marks, MARKS_CHUNK, 5000);
-  ck_assert (!marks_chunk_coarse (marks, 1));
-  ck_assert (marks_chunk_coarse (marks, 0));
+  ck_assert (!marks_chunk_to_compare (marks, 1));
+  ck_assert (marks_chunk_to_compare (marks, 0));
 
   /* Blocks past the end are never marked. */
   marks_chunk_compared (marks, 1, UINT64_MAX);
@@ -377,10 +377,10 @@ START_TEST (coarse_until_compared)
   ck_assert_uint_eq (marks_dirty_bytes (marks), MIB);
   marks_clean (marks, MIB, 128 * KIB);
   marks_clean (marks, MIB + 128 * KIB, 128 * KIB);
-  ck_assert (marks_chunk_coarse (marks, 4)); /* nobody saw it whole */
+  ck_assert (marks_chunk_to_compare (marks, 4)); /* nobody saw it whole */
   ck_assert_uint_eq (marks_chunk_blocks (marks, 4), 0);
   marks_chunk_compared (marks, 4, 0x8001);
-  ck_assert (!marks_chunk_coarse (marks, 4));
+  ck_assert (!marks_chunk_to_compare (marks, 4));
   ck_assert_uint_eq (marks_dirty_bytes (marks), 3 * MARKS_CHUNK + 8192);
   marks_chunk_compared (marks, 5, 0);
   ck_assert (marks_next_chunk (marks, 5, &chunk));
@@ -400,12 +400,12 @@ START_TEST (doubt_does_not_matter_where_all_is_marked)
 
   marks_dirty (marks, 0, MARKS_CHUNK);
   marks_dirty (marks, MARKS_CHUNK, MARKS_CHUNK - MARKS_BLOCK);
-  marks_doubt (marks, 0, 3 * MARKS_CHUNK);
-  ck_assert (!marks_chunk_coarse (marks, 0));
+  marks_suspect_range (marks, 0, 3 * MARKS_CHUNK);
+  ck_assert (!marks_chunk_to_compare (marks, 0));
   ck_assert_uint_eq (marks_chunk_blocks (marks, 0), UINT64_MAX);
-  ck_assert (marks_chunk_coarse (marks, 1));
-  ck_assert (marks_chunk_coarse (marks, 2));
-  ck_assert (!marks_chunk_coarse (marks, 3));
+  ck_assert (marks_chunk_to_compare (marks, 1));
+  ck_assert (marks_chunk_to_compare (marks, 2));
+  ck_assert (!marks_chunk_to_compare (marks, 3));
   marks_check (marks);
   marks_free (marks);
 }

@@ -175,7 +175,7 @@ START_TEST (own_writes_after_a_crash_are_no_change)
         if (i % 7 == 0)
           store_zero (store, PARTITION + 512, 66000, i % 2 == 0, false);
         if (i % 50 == 0)
-          store_look (store, i);
+          store_poll (store, i);
       }
     }
     ck_assert_int_gt (child, 0);
@@ -225,7 +225,7 @@ START_TEST (the_same_change_is_noticed_again)
     if (child == 0) {
       noticed ("has changed", true);
       fill (PARTITION, 5000, 1);
-      store_look (store, 20000);
+      store_poll (store, 20000);
       store_save_pages (store, 0, 1, none, counts);
       kill (getpid (), SIGKILL);
     }
@@ -336,9 +336,9 @@ START_TEST (partitions_made_meanwhile_are_followed)
 
   make_volume ();
   ck_assert_int_eq (store_write (store, entry, 446 + 16, sizeof entry), 0);
-  store_look (store, 20000);
+  store_poll (store, 20000);
   fill (128 * MIB, 5000, 3);
-  store_look (store, 40000);
+  store_poll (store, 40000);
   stop ();
   unchanged ();
   stop ();

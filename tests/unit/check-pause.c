@@ -13,7 +13,7 @@ wanted (enum core_admin admin_kind)
 {
   forget_actions ();
   step (
-    (struct core_event){ .type = EV_ADMIN, .wanted = { .kind = admin_kind } });
+    (struct core_event){ .type = EV_ADMIN, .command = { .kind = admin_kind } });
 }
 
 /* One that etcd is asked for first, whether it would let it come true. */
@@ -23,8 +23,8 @@ wanted_asked (enum core_admin admin_kind)
   struct arbiter_value value = present ();
 
   wanted (admin_kind);
-  ck_assert (!sent (WIRE_YIELD));
-  ck_assert (!sent (WIRE_YIELDED));
+  ck_assert (!sent (WIRE_RESIGN));
+  ck_assert (!sent (WIRE_RESIGNED));
   pass (BEAT + 1);
   ck_assert (w.read);
   answer (ARBITER_DONE, 30, &value);
@@ -36,13 +36,13 @@ START_TEST (its_word_is_durable_before_it_is_given)
 {
   pair (PEER);
   w.hold_disk = true;
-  frame (WIRE_YIELD, 0);
-  ck_assert (!sent (WIRE_YIELDED));
+  frame (WIRE_RESIGN, 0);
+  ck_assert (!sent (WIRE_RESIGNED));
   ck_assert (w.record.outdated);
   w.hold_disk = false;
   forget_actions ();
   step ((struct core_event){ .type = EV_SB_DURABLE, .version = w.held });
-  ck_assert (sent (WIRE_YIELDED));
+  ck_assert (sent (WIRE_RESIGNED));
   ck_assert (!view ().paused);
   ck_assert_uint_eq (reason (), REASON_RESIGNING);
   end ();
@@ -53,7 +53,7 @@ START_TEST (its_own_operator_pauses)
 {
   pair (PEER);
   wanted_asked (ADMIN_PAUSE);
-  ck_assert (sent (WIRE_YIELDED));
+  ck_assert (sent (WIRE_RESIGNED));
   ck_assert (!w.told);
   link_down (true);
   ck_assert (w.told);
@@ -83,8 +83,8 @@ START_TEST (it_takes_over_if_the_key_lets_it)
 
   pair (PEER);
   frame (WIRE_PING, 77);
-  frame (WIRE_YIELD, 0);
-  ck_assert (sent (WIRE_YIELDED));
+  frame (WIRE_RESIGN, 0);
+  ck_assert (sent (WIRE_RESIGNED));
   link_down (true);
   pass (GRACE - 1);
   ck_assert_uint_eq (core_record (w.core)->attempt.kind, GEN_NONE);
@@ -107,8 +107,8 @@ END_TEST
 START_TEST (who_takes_over_too_long_is_left)
 {
   pair (PEER);
-  frame (WIRE_YIELD, 0);
-  ck_assert (sent (WIRE_YIELDED));
+  frame (WIRE_RESIGN, 0);
+  ck_assert (sent (WIRE_RESIGNED));
   for (int i = 0; i < 20 && !w.bye; i++) {
     frame (WIRE_PING, 77);
     pass (DEAD / 10);
@@ -137,8 +137,8 @@ START_TEST (primary_goes_on_alone_by_its_word)
 {
   pair (ME);
   wanted_asked (ADMIN_PAUSE);
-  ck_assert (sent (WIRE_YIELD));
-  frame (WIRE_YIELDED, 0);
+  ck_assert (sent (WIRE_RESIGN));
+  frame (WIRE_RESIGNED, 0);
   ck_assert (!w.told);
   go_on_alone ();
   ck_assert (!w.told);
@@ -158,7 +158,7 @@ END_TEST
 START_TEST (primary_hears_of_a_pause)
 {
   pair (ME);
-  frame (WIRE_YIELDED, 1);
+  frame (WIRE_RESIGNED, 1);
   go_on_alone ();
   answer (ARBITER_DONE, 31, NULL);
   ck_assert (view ().peer_paused);
@@ -180,7 +180,7 @@ START_TEST (paused_nodes_meet_and_part)
   hello = peer_hello ();
   hello.record.outdated = true;
   wanted_asked (ADMIN_PAUSE);
-  frame (WIRE_YIELDED, 0);
+  frame (WIRE_RESIGNED, 0);
   go_on_alone ();
   answer (ARBITER_DONE, 31, NULL);
   link_up ();
@@ -207,7 +207,7 @@ START_TEST (pause_is_taken_back_without_etcd)
 {
   pair (ME);
   wanted_asked (ADMIN_PAUSE);
-  frame (WIRE_YIELDED, 0);
+  frame (WIRE_RESIGNED, 0);
   ck_assert (w.read);
   answer (ARBITER_UNREACHABLE, 0, NULL);
   ck_assert (view ().paused);
@@ -226,9 +226,9 @@ START_TEST (full_resync_marks_all)
 
   pair (ME);
   wanted_asked (ADMIN_RESYNC);
-  ck_assert (sent (WIRE_YIELD));
+  ck_assert (sent (WIRE_RESIGN));
   ck_assert_uint_eq (view ().dirty_bytes, 0);
-  frame (WIRE_YIELDED, 0);
+  frame (WIRE_RESIGNED, 0);
   go_on_alone ();
   ck_assert (!w.told);
   answer (ARBITER_DONE, 31, NULL);
@@ -270,7 +270,7 @@ START_TEST (etcd_is_asked_first)
     answer (ARBITER_DONE, 40, &value);
   ck_assert (w.told);
   ck_assert_int_eq (w.error, EPERM);
-  ck_assert (!sent (WIRE_YIELD));
+  ck_assert (!sent (WIRE_RESIGN));
   end ();
 }
 END_TEST

@@ -32,7 +32,7 @@ make_volume (void)
   record.history_count = 1;
   record.history[0].gen.epoch = 1;
   ck_assert_int_eq (store_save_record (store, &record), 0);
-  store_look (store, 1);
+  store_poll (store, 1);
 }
 
 static void
@@ -96,10 +96,10 @@ START_TEST (own_writes_are_no_change)
     if (round % 3 == 0)
       opens ();
     if (round % 2 == 0)
-      store_look (store, now_ms += 70000);
+      store_poll (store, now_ms += 70000);
     mark_none ();
     if (round % 5 < 3)
-      store_look (store, now_ms += 70000);
+      store_poll (store, now_ms += 70000);
     opens ();
   }
 }
@@ -127,13 +127,13 @@ START_TEST (restored_data_is_noticed)
     mark (region, region);
     fill (region * (uint64_t) REGION + i * 100001, 1000, (uint8_t) (i + 1));
     ck_assert_int_eq (store_sync (store), 0);
-    store_look (store, now_ms += 1000);
+    store_poll (store, now_ms += 1000);
   }
   mark_none ();
-  store_look (store, now_ms += 10000);
+  store_poll (store, now_ms += 10000);
   if (hot > 0)
     mark (0, hot - 1);
-  store_look (store, now_ms += 10000);
+  store_poll (store, now_ms += 10000);
   opens (); /* as it is, all is well */
   ck_assert_str_eq (store_changed_why (store), "");
   end ();
@@ -165,9 +165,9 @@ START_TEST (another_file_is_refused)
   mark (3, 3);
   fill (3 * REGION, 1000, 9);
   ck_assert_int_eq (store_sync (store), 0);
-  store_look (store, now_ms += 1000);
+  store_poll (store, now_ms += 1000);
   mark_none ();
-  store_look (store, now_ms += 10000);
+  store_poll (store, now_ms += 10000);
   end ();
   unlink (file);
   write_file (file, 0, kept, SIZE);

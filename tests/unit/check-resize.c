@@ -15,7 +15,7 @@ wanted (uint64_t size)
 {
   forget_actions ();
   step ((struct core_event){
-    .type = EV_ADMIN, .wanted = { .kind = ADMIN_RESIZE, .size = size } });
+    .type = EV_ADMIN, .command = { .kind = ADMIN_RESIZE, .size = size } });
   ck_assert (w.told);
 }
 
@@ -212,7 +212,7 @@ START_TEST (no_role_moves_meanwhile)
   ck_assert (sent (WIRE_SWITCH_DENY));
   forget_actions ();
   step ((struct core_event){ .type = EV_ADMIN,
-                             .wanted = { .kind = ADMIN_VERIFY } });
+                             .command = { .kind = ADMIN_VERIFY } });
   ck_assert_int_eq (w.error, EPERM);
   end ();
 }
@@ -316,7 +316,7 @@ START_TEST (no_grant_before_the_primary_has_grown)
     ck_assert (view ().linked);
   }
   step ((struct core_event){ .type = EV_ADMIN,
-                             .wanted = { .kind = ADMIN_SWITCH } });
+                             .command = { .kind = ADMIN_SWITCH } });
   ck_assert (sent (WIRE_SWITCH_REQUEST));
   frame (WIRE_SWITCH_GRANT, 0);
   ck_assert (view ().linked == (_i == 1));

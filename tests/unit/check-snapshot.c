@@ -183,9 +183,11 @@ START_TEST (extents_are_those_of_then)
   ck_assert_int_eq (store_zero (store, PIECE, PIECE, true, false), 0);
   fill (20 * PIECE, PIECE, 1);
   while (sums[2] < SIZE)
-    ck_assert_int_eq (snapshots_extents (all_snapshots (), 1, sums[2],
-                                         SIZE - sums[2], count_data, sums),
-                      0);
+    ck_assert_int_eq (
+      snapshots_extents (all_snapshots (), 1,
+                         (struct snapshot_range){ sums[2], SIZE - sums[2] },
+                         count_data, sums),
+      0);
   ck_assert_uint_eq (sums[0], 3 * PIECE);
   ck_assert_uint_eq (sums[1], SIZE - 3 * PIECE);
 }
@@ -232,9 +234,10 @@ compare (uint64_t id)
     if (to <= MODELS && !models[to].there)
       continue;
     memset (changed, 0, sizeof changed);
-    ck_assert_int_eq (snapshots_changes (all_snapshots (), id,
-                                         to <= MODELS ? to : 0, 0, note_change,
-                                         changed),
+    ck_assert_int_eq (snapshots_changes (
+                        all_snapshots (),
+                        (struct snapshot_interval){ id, to <= MODELS ? to : 0 },
+                        0, note_change, changed),
                       0);
     ck_assert_mem_eq (changed, touched[id][to % (MODELS + 1)], PIECES);
   }

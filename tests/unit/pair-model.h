@@ -386,7 +386,7 @@ step (uint32_t number, struct core_event *event)
 
   event->now_ms = 1 + world->now_us / 1000;
   event->random = splitmix_next (&world->random);
-  event->path.heard_ms = event->path.taken_ms = event->now_ms;
+  event->path.received_ms = event->path.taken_ms = event->now_ms;
   actions = core_step (node->core, event);
   for (i = 0; i < actions->count; i++)
     act (number, &actions->list[i]);
