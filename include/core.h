@@ -175,7 +175,9 @@ enum arbiter_result {
 struct arbiter_answer {
   enum arbiter_result result;
   uint64_t revision; /* mod revision of the key; 0: there is no key */
-  /* "value" is what the key has; if false, it has something else. */
+  /* True: "value" is the content of the key.  False: the content could not be
+   * parsed.
+   */
   bool understood;
   struct arbiter_value value;
 };
@@ -226,7 +228,7 @@ enum core_event_type {
   EV_HANGUP,
   EV_STOP,        /* the process stops: end all requests that wait */
   EV_STORE_SHORT, /* the data file is shorter than the volume */
-  EV_ADMIN, /* slot = caller, command: the administrator wants something */
+  EV_ADMIN,       /* slot = caller, command: a command of the administrator */
   /* link: this node is about to end it because of an error, an invalid frame or
    * another connection.  Not needed after ACT_DROP_LINK, or if the peer has
    * closed it.
@@ -245,8 +247,8 @@ enum core_event_type {
   EV_HOLES,
   /* slot, link, seq and error of ACT_SNAPSHOT.  The result is durable. */
   EV_SNAPSHOT,
-  /* The list of this node's snapshots has changed, or seq or bytes: see
-   * "rollback" and "limit" in struct core_config.
+  /* The list of this node's snapshots, the rollback (seq) or the size limit
+   * (bytes) has changed.  See "rollback" and "limit" in struct core_config.
    */
   EV_SNAPSHOTS,
   /* The peer may have missed a change of the snapshot seq.  version:
@@ -274,7 +276,7 @@ enum core_admin {
 
 struct core_command {
   enum core_admin kind;
-  /* SWITCH: who becomes primary? */
+  /* SWITCH: the node that becomes primary. */
   enum { ADMIN_TO_OTHER, ADMIN_TO_ME, ADMIN_TO_PEER } to;
   /* SWITCH: also if clients without a proxy lose their connection. */
   bool end_plain;
@@ -518,8 +520,8 @@ struct core;
 struct core *core_new (const struct core_config *config,
                        const struct gen_record *record, const uint8_t *map,
                        uint64_t map_bytes);
-/* Sets the counts that were saved with the region map.  Call this before the
- * first step.
+/* Sets the write counters that were saved with the region map.  Call this
+ * before the first step.
  */
 void core_load_count (struct core *core, struct meta_count count);
 void core_free (struct core *core);
@@ -542,7 +544,7 @@ const struct wire_hello *core_hello (const struct core *core);
 const uint8_t *core_map_page (const struct core *core, uint32_t page);
 /* Returns the holder for a HOLDER frame. */
 const struct gen_holder *core_holder (const struct core *core);
-/* The counts to save with page 0 of the region map. */
+/* Returns the write counters to save with page 0 of the region map. */
 struct meta_count core_count (const struct core *core);
 const uint64_t *core_clear (const struct core *core);
 const uint8_t *core_holes (const struct core *core);
@@ -564,7 +566,7 @@ bool core_may_send_missed (const struct core *core);
 /* Returns the link on which the peer can be asked with READ_REQUEST for blocks
  * that this node cannot read, or 0.  The caller has a request or chunk that
  * locks the range.  The peer is a member, so it has all acknowledged writes,
- * unless its machine was restored from a backup and lacks those of the last
+ * unless its machine was restored from a backup and has lost those of the last
  * second.
  */
 uint32_t core_repair_link (const struct core *core);
@@ -596,7 +598,7 @@ struct core_verify {
   } list[CORE_DIFFERENCES];
 };
 
-/* The enlargement in progress, or the last one that this node was asked for. */
+/* The resize in progress, or the last one that was requested on this node. */
 struct core_resize {
   bool active;
   enum reason ended;   /* why it has failed; NONE: it has not */
@@ -612,12 +614,12 @@ struct core_view {
   enum reason reason;
   enum reason link_reason; /* why the last link was lost; NONE: it was not */
   bool gen_durable;        /* the newest generation is durable */
-  bool diverged;           /* and the peer is connected */
+  bool diverged;           /* diverged from the connected peer */
   uint32_t fork; /* diverged: number of generations that only this node has */
   bool refused;  /* the last link was refused; "reason" says why */
   uint64_t peer_size_bytes;   /* refused: size of the peer's volume */
   bool paused;                /* this node's operator has paused the link */
-  bool peer_paused;           /* the peer's operator has, as far as known */
+  bool peer_paused;           /* the peer has paused it, as far as known */
   bool serving;               /* client requests are carried out */
   bool linked;                /* connected, and the handshake is finished */
   bool resyncing;             /* source of a resync or reconcile */
@@ -646,7 +648,7 @@ struct core_view {
   enum gen_kind attempt;  /* the generation that etcd was asked to create */
   uint64_t lease_left_ms; /* primary with a backup: remaining right to serve */
   uint64_t grace_left_ms; /* backup: the primary may serve for so long */
-  /* A disk operation takes too long, for so many ms already; 0: no. */
+  /* Age of a disk operation that exceeds dead_ms; 0: there is none. */
   uint64_t disk_late_ms;
   uint64_t unflushed_bytes; /* written since the last flush */
   /* A client was refused, because another one has the same identity. */
@@ -654,7 +656,7 @@ struct core_view {
   uint64_t held_ms;  /* how long writes have waited for the last snapshot */
   uint64_t rollback; /* see struct core_config */
   bool rolling_back; /* "reason" is the rollback */
-  bool exclusive;    /* clients=one, and the peer knows it */
+  bool exclusive;    /* clients=one, and the peer supports it */
 };
 void core_view (const struct core *core, struct core_view *view);
 

@@ -78,7 +78,7 @@ struct engine *engine_new (const struct engine_config *config, char *error,
 void engine_undo (struct engine *engine);
 /* Starts the threads.  Call this after the server has forked. */
 int engine_start (struct engine *engine, char *error, size_t error_size);
-/* Says goodbye to the peer and ends all requests.  From now on, requests and
+/* Sends BYE to the peer and ends all requests.  From now on, requests and
  * clients are refused.  Any thread may call this before engine_stop.
  */
 void engine_end_requests (struct engine *engine);
@@ -86,7 +86,8 @@ void engine_end_requests (struct engine *engine);
 void engine_stop (struct engine *engine);
 void engine_free (struct engine *engine);
 
-/* Returns the size of the volume for new clients, in bytes.  It never shrinks.
+/* Returns the size of the volume for new clients, in bytes.  It shrinks only at
+ * the end of a rollback.
  */
 uint64_t engine_size (const struct engine *engine);
 
@@ -207,7 +208,7 @@ int engine_changes (struct engine *engine, struct engine_interval *interval,
                                     uint64_t length),
                     void *opaque);
 
-/* ------------------------------------------------------------- figures */
+/* ----------------------------------------------------------- statistics */
 
 enum engine_kind {
   ENGINE_READ,
@@ -267,7 +268,7 @@ struct engine_status {
   uint64_t fdatasyncs;        /* number for the data file, since the start */
   uint64_t sync_callers;      /* callers that the fdatasyncs served */
   struct engine_figures sync; /* their duration; "count" is their number */
-  /* Callers of each fdatasync, instead of us. */
+  /* Callers per fdatasync.  The _us fields hold numbers of callers. */
   struct engine_figures sync_group;
   uint64_t rtt_us; /* of the last ping; 0: unknown */
   uint64_t events; /* number of the newest event */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * exportname.h: what a proxy and a node show each other over NBD.
+ * exportname.h: the information that a proxy and a node exchange over NBD.
  *
  * The proxy opens an export whose name contains its client id, its session
  * number and the newest generation that has served it.  The node answers with
@@ -30,9 +30,9 @@
  * With clients=one, a volume has one holder: of the clients that have written,
  * the one with the newest turn.  A turn is a period in which programs use a
  * proxy without a break; the nodes number the turns.  A proxy shows its turn,
- * or 0 for a new one, and the description has the turn that counts.  Nodes of
- * older releases refuse a name with turn=, and have none in their descriptions.
- * With clients=any, the turn is 0.
+ * or 0 for a new one, and the description has the turn that the node has
+ * assigned.  Nodes of older releases refuse a name with turn=, and have none in
+ * their descriptions.  With clients=any, the turn is 0.
  *
  * <client>, <id>, <node>, <volume> and <boot> have 16 hexadecimal digits in
  * lower case.  <session>, <turn>, <epoch> and <bytes> are decimal without
@@ -73,7 +73,7 @@ enum export_claim {
   EXPORT_CLAIM_RELEASE,
 };
 
-/* What a proxy shows when it connects. */
+/* The fields that a proxy sends in the export name. */
 struct export_ask {
   uint64_t client;  /* never 0 */
   uint64_t session; /* from 1 */
@@ -101,7 +101,7 @@ struct export_description {
   uint64_t size_bytes;
   char primary[EXPORTNAME_ADDRESS_MAX]; /* empty if it is unknown */
   bool cached;                          /* the node has durability=flush */
-  uint64_t boot; /* then: number of the node's process; otherwise 0 */
+  uint64_t boot; /* with "cached": id of the node's process; else 0 */
   /* The node processes several requests of a connection at a time.  Then few
    * connections are enough, and many small requests cost less.
    */
@@ -133,8 +133,8 @@ enum exportname_kind exportname_parse (const char *name,
  */
 void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 
-/* What duetctl asks a proxy for; the result is in the description: state=done,
- * or state=refused and why=.
+/* Export names by which duetctl sends a command to a proxy.  The result is in
+ * the description: state=done, or state=refused and why=.
  */
 #define EXPORTNAME_TAKE    "duet/take"
 #define EXPORTNAME_FENCE   "duet/fence"

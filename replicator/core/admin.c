@@ -5,8 +5,8 @@
  * has timed out.  Then it is answered once.  A refusal says why and what to do.
  *
  * Commands use the same transitions as clients and failures: a switchover is
- * the same T4, and a copy that was given up is a target because of its record.
- * So a node or a link may fail at any moment of a command.
+ * the same T4, and a copy that was discarded becomes a resync target because of
+ * its record.  So a node or a link may fail at any moment of a command.
  */
 #include <errno.h>
 
@@ -23,7 +23,6 @@
 #include "snapshot.h"
 #include "verify.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct admin *
 own (struct core *core)
 {
@@ -113,7 +112,7 @@ admin_changes (const struct core *core)
     core->peering.switching != SWITCH_NONE;
 }
 
-/* What on this node has to end first. */
+/* Why the command must wait; NONE: it can begin. */
 static enum reason
 not_yet (const struct core *core)
 {
@@ -238,7 +237,7 @@ no_force (const struct core *core)
   return REASON_NONE;
 }
 
-/* Nothing is in progress that decides who may serve. */
+/* Have all generation changes and operations on the files finished? */
 static bool
 is_quiet (const struct core *core)
 {
@@ -305,9 +304,9 @@ no_discard (const struct core *core)
   return REASON_NONE;
 }
 
-/* First the decision is durable.  Then the link is dropped, and the next
- * handshake makes this node the target.  Regions that either node has written
- * since they parted are compared.
+/* First the copy is durably marked as outdated.  Then the link is dropped, and
+ * the next handshake makes this node the target.  Regions that either node has
+ * written since they diverged are compared.
  */
 static void
 advance_discard (struct core *core)
@@ -513,8 +512,9 @@ no_resync (const struct core *core)
     : REASON_NONE;
 }
 
-/* The peer's whole copy counts as different.  That is durable, so it is still
- * known after a restart.  The peer is the target now, or when it returns.
+/* Marks all regions for comparison.  The region map is saved, so the command
+ * survives a restart.  The peer becomes the resync target now, or when it
+ * returns.
  */
 static void
 advance_resync (struct core *core)

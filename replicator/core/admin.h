@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * admin.h: what the administrator asks for.
+ * admin.h: commands of the administrator.
  */
 #ifndef DUET_CORE_ADMIN_H
 #define DUET_CORE_ADMIN_H
 
 #include "core.h"
 
-/* The administrator's command under way. */
+/* The command in progress. */
 struct admin {
   bool busy;
   uint32_t slot;
   struct core_command command;
-  bool to_me;         /* SWITCH: this node shall be primary */
-  bool asked;         /* the peer was asked, or offered the role */
-  enum reason denied; /* its answer, when it was no */
-  uint64_t attempt;   /* FORCE: to reach the peer, must fail; 0: none yet */
-  uint64_t read;      /* PAUSE, RESYNC: of etcd's key; 0: not asked for */
-  bool marked;        /* RESYNC: all of the peer's copy is marked */
+  bool to_me; /* SWITCH: this node is to become primary */
+  bool asked; /* the command has begun, here or by a request to the peer */
+  enum reason denied; /* why the peer has denied the switchover */
+  uint64_t attempt;   /* FORCE: connection attempt that must fail; 0: none */
+  uint64_t read;      /* PAUSE, RESYNC: etcd read to wait for; 0: none */
+  bool marked;        /* RESYNC: all regions are marked for comparison */
   uint64_t deadline_ms;
 };
 

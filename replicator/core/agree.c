@@ -62,7 +62,7 @@ link_create_alone (struct core *core)
 }
 
 /* target_advance continues: it records that this copy is being overwritten,
- * then it sends the marks.
+ * then it sends the region map.
  */
 static void
 become_target (struct core *core)
@@ -75,9 +75,9 @@ become_target (struct core *core)
    */
   if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
     marks_dirty_all (core->marks);
-  /* This copy is given up because it has answered no client.  It may have been
-   * in sync with a third node: regions were cleared then that differ from this
-   * peer's.
+  /* This copy is discarded because it has answered no client.  It may have been
+   * in sync with a third node.  Region bits were cleared then, although these
+   * regions differ from this peer's copy.
    */
   if (core->record.idle > 0 &&
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
@@ -106,8 +106,8 @@ become_equal (struct core *core)
 
 /* The peer has created a generation by a switchover that this node had granted,
  * but the link was lost before this node adopted it.  Both copies are still
- * members, and the peer sends the generation again.  This node's marks are
- * sent before it adopts.
+ * members, and the peer sends the generation again.  This node sends its region
+ * map before it adopts.
  */
 static void
 grant_again (struct core *core)
@@ -208,7 +208,7 @@ link_decide (struct core *core)
   case GEN_DIVERGED: diverge (core); break;
   default: refuse (core, verdict); break;
   }
-  /* The primary may serve as soon as this is answered. */
+  /* The primary's lease begins when this ping is answered. */
   if (core_by_etcd (core) && core->phase == LINK_DECIDED)
     heartbeat_ping (core);
 }

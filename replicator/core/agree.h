@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * agree.h: what the two nodes agree on by message.
+ * agree.h: handshake, adoption of generations, and switchover.
  */
 #ifndef DUET_CORE_AGREE_H
 #define DUET_CORE_AGREE_H
@@ -10,40 +10,42 @@
 
 struct conn;
 
-/* What single files note of this link, each its own: void when it is lost. */
+/* State that is reset when the link is lost.  Each group of fields belongs to
+ * the file that its comment names.
+ */
 struct this_link {
-  /* target.c.  What this copy lacks, now and at most since the link is
-   * there, as the source says with the data; 0: it has not, as the first
-   * release.
+  /* target.c: bytes that this copy still needs, and their maximum on this link.
+   * The source reports them with the data.  0: not reported, for example by the
+   * first release.
    */
   uint64_t missing_bytes, missing_max_bytes;
-  bool marks_sent; /* TARGET, and at a switch told again */
-  bool marks_due;  /* SYNC, backup: when the store is synced */
+  bool marks_sent; /* the region map was sent to the source */
+  bool marks_due;  /* backup: send the region map after the fdatasync */
 
-  /* disk.c: NACK or HANDOVER, when FAILED is durable */
+  /* disk.c: send NACK or HANDOVER when DATA_FAILED is durable. */
   bool notice_pending;
   uint8_t notice_type;
 
   enum resign_phase resigning; /* pause.c */
-  bool resign_asked;           /* admin.c: primary: the peer */
+  bool resign_asked;           /* admin.c: the backup was asked to resign */
 
   /* peer-copy.c */
-  bool counting;            /* both nodes count */
-  bool behind, peer_behind; /* whose copy is older than it was */
+  bool counting;            /* both nodes update their write counters */
+  bool behind, peer_behind; /* the copy was restored to an older state */
 
   /* snapshot.c */
   bool listed;       /* the peer knows this node's snapshots */
-  bool snapshot_out; /* this node's store is at one, on the peer's word */
+  bool snapshot_out; /* the store runs a snapshot command of the peer */
 
-  /* rollback.c: what the peer has noted, if that was heard */
+  /* rollback.c: the peer's rollback and size limit, once received. */
   bool rollback_received;
   uint64_t rollback, limit;
 };
 
 /* The last switchover that this node has requested. */
 struct switchover {
-  uint64_t client, session; /* for whom; 0: for nobody in particular */
-  uint64_t next_ms;         /* no client causes another one before */
+  uint64_t client, session; /* the session that caused it; 0: none */
+  uint64_t next_ms; /* earliest time for a client to cause the next one */
 };
 
 void link_decide (struct core *core);

@@ -8,13 +8,13 @@
  * moment, the peer may have newer writes, and nothing on this node shows that.
  * So the node serves only when
  *
- *   - it has met the peer, and the handshake decides;
+ *   - it has reached the peer, and the handshake decides;
  *   - or the peer's machine reports that no node listens there, or, with
  *     arbiter=etcd, the key has this node's generation;
  *   - or the peer has been silent for dead_ms.
  *
- * What a client shows is not enough: the client may not know that the peer has
- * joined since.
+ * The generation that a client reports is not enough: the client may not know
+ * that the peer has joined since.
  *
  * If the peer's copy is newer, this node does not serve, even if the peer
  * cannot resync it now.
@@ -37,7 +37,6 @@
 #include "internal.h"
 #include "lease.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct alone *
 own (struct core *core)
 {
@@ -54,7 +53,7 @@ is_alone (const struct core *core)
   return record->data == DATA_CURRENT && !record->both && !record->outdated;
 }
 
-/* Etcd may have to be asked twice. */
+/* The search time allows for two requests to etcd. */
 void
 alone_start (struct core *core)
 {
@@ -109,7 +108,7 @@ alone_reset (struct core *core)
   own (core)->consent = own (core)->for_plain = false;
 }
 
-/* What the peer has reported before is still true. */
+/* "consent" stays set, because the peer's report is still valid. */
 void
 alone_link_up (struct core *core)
 {
@@ -162,10 +161,11 @@ alone_go_on (struct core *core)
     change_begin (core, GEN_SOLO, 0, 0);
 }
 
-/* --------------------------------------------------------------- meetings */
+/* ------------------------------------------------------------ handshake */
 
-/* The nodes have met, and the link ends without a resync.  With arbiter=etcd,
- * the key has the newer generation.
+/* The handshake has finished, and the link ends without a resync.  If this solo
+ * copy is older than the peer's, it is marked as outdated.  With arbiter=etcd
+ * that is not needed, because the key has the newer generation.
  */
 void
 alone_part (struct core *core, enum gen_verdict verdict)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * alone.h: when a node may serve without its peer.  Everybody reads
- * core->alone.
+ * alone.h: when a node may serve without its peer.
  */
 #ifndef DUET_CORE_ALONE_H
 #define DUET_CORE_ALONE_H
@@ -9,12 +8,12 @@
 #include "core.h"
 
 struct alone {
-  uint64_t search_until_ms; /* for the peer, and does not serve; 0: it need
-                               not */
-  /* Two members, and the link was lost: this node may go on alone */
-  bool consent;     /* at once: the peer has reported that it cannot serve */
-  bool for_plain;   /* for clients without a proxy */
-  uint64_t attempt; /* then: to reach the peer, must fail */
+  /* Do not serve, but try to reach the peer until then; 0: no search. */
+  uint64_t search_until_ms;
+  /* Reasons for a member to go solo after the link was lost: */
+  bool consent;     /* the peer has reported that it cannot serve */
+  bool for_plain;   /* clients without a proxy are connected */
+  uint64_t attempt; /* for_plain: connection attempt that must fail first */
 };
 
 void alone_start (struct core *core);

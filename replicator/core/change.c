@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * change.c: a new generation, from its name in the record until it is durable.
- * Who may make one is decided elsewhere.  Only this file changes core->change.
+ * change.c: a new generation, from its entry in the record until it is durable.
+ * The callers decide whether a generation may be created.  Only this file
+ * changes core->change.
  */
 #include <errno.h>
 
@@ -9,7 +10,6 @@
 #include "client.h"
 #include "internal.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct change *
 own (struct core *core)
 {

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * change.h: the generation that is being made durable, if one is.  Everybody
- * reads it as core->change.
+ * change.h: the new generation that is being made durable.
  */
 #ifndef DUET_CHANGE_H
 #define DUET_CHANGE_H
@@ -11,24 +10,30 @@
 struct change {
   enum gen_kind kind; /* GEN_NONE: there is none */
   bool adopts;        /* made by the peer: answer ADOPTED */
-  uint32_t link;      /* on which it was agreed on */
-  bool proxied;       /* a proxied session was accepted in the present one */
+  uint32_t link;      /* the link on which both nodes agreed on it */
+  bool proxied; /* the present generation has accepted a proxy's session */
 };
 
-/* Make one: T1..T5.  It is in the record at once, and binding: nothing is
- * served, sent or answered until it is durable.
+/* Creates a generation (T1..T5) in the record.  Nothing is served, sent or
+ * answered until the generation is durable.
  */
 void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
                    uint64_t session);
-/* This node has made it, and it is in the record: what else follows. */
+/* Like change_begin, for a generation of this node that is in the record
+ * already.
+ */
 void change_enter (struct core *core, enum gen_kind kind);
-/* It is in the record, made by both nodes at once or by the peer. */
+/* Waits for the generation in the record to become durable.  ADOPTS: the peer
+ * has created it.
+ */
 void change_await (struct core *core, enum gen_kind kind, bool adopts);
-/* What is made next counts for the peer on this link only. */
+/* Ties the change to the present link.  The peer is notified only if this link
+ * still exists when the generation is durable.
+ */
 void change_agreed (struct core *core);
-/* The store has failed. */
+/* Aborts the change, because the store has failed. */
 void change_give_up (struct core *core);
-/* When it is durable.  True: something follows. */
+/* Completes the change if it is durable.  Returns true if it did. */
 bool change_finish (struct core *core);
 void change_proxied (struct core *core);
 

@@ -5,7 +5,6 @@
  */
 #include "internal.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct chunk *
 own (struct core *core, uint32_t slot)
 {
@@ -79,7 +78,7 @@ chunk_buffer_free (struct core *core, uint32_t slot)
   own (core, slot)->buffer_busy = false;
 }
 
-/* What is being read stays until the shell has done so. */
+/* A chunk that is being read keeps its slot until EV_CHUNK_DONE. */
 void
 chunk_lost (struct core *core, uint32_t slot)
 {

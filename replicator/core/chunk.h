@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * chunk.h: the chunks that a resync sends and a verify compares, and their
- * transitions.  Everybody reads them as core->chunks.
+ * transitions.
  */
 #ifndef DUET_CHUNK_H
 #define DUET_CHUNK_H
@@ -13,7 +13,7 @@
  *
  *   FREE -> [HASHING -> HASHED ->] LOCKING -> READING -> SENT -> FREE
  *
- * One of a verify holds its range while it is hashed:
+ * A chunk of a verify keeps its range locked while it is hashed:
  *
  *   FREE -> LOCKING -> HASHING -> READING -> FREE
  */
@@ -21,7 +21,7 @@ enum chunk_state {
   CHUNK_FREE,
   CHUNK_HASHING, /* the peer is asked for the hashes */
   CHUNK_HASHED,
-  CHUNK_LOCKING, /* waits for its range */
+  CHUNK_LOCKING, /* waits for its range lock */
   CHUNK_READING,
   CHUNK_SENT, /* waits for its acknowledgements */
 };
@@ -30,17 +30,17 @@ struct chunk {
   enum chunk_state state;
   bool compare;
   bool verify;
-  bool stale;       /* its link is gone: drop the result */
+  bool stale;       /* its link was lost: drop the result */
   bool buffer_busy; /* until EV_CHUNK_FREE */
-  uint64_t later;   /* blocks that were written since, marked and not sent */
+  uint64_t later;   /* blocks that clients wrote meanwhile: dirty, not sent */
   uint64_t number;
   uint64_t offset, length; /* bytes */
   uint32_t unacked;        /* frames */
-  uint64_t since_ms;       /* in this state; FREE: in the last one */
-  uint64_t ahead_bytes;    /* of clients, not acked when it was sent */
+  uint64_t since_ms;       /* when it entered its last state other than FREE */
+  uint64_t ahead_bytes;    /* clients' bytes in flight when it was sent */
 };
 
-/* A new one, still FREE. */
+/* Initializes a chunk.  Its state remains FREE. */
 void chunk_begin (struct core *core, uint32_t slot, uint64_t number,
                   bool verify);
 void chunk_enter (struct core *core, uint32_t slot, enum chunk_state next);
@@ -51,9 +51,11 @@ bool chunk_acked (struct core *core, uint32_t slot);
 void chunk_buffer_free (struct core *core, uint32_t slot);
 /* The link is lost. */
 void chunk_lost (struct core *core, uint32_t slot);
-/* A client's write to the range is marked and not sent. */
+/* Records a client's write that was marked dirty and not sent, in each chunk
+ * that it overlaps.
+ */
 void chunks_wrote (struct core *core, uint64_t offset, uint64_t length);
-/* The blocks of such writes.  They are dealt with now. */
+/* Returns the blocks that chunks_wrote has recorded, and clears them. */
 uint64_t chunk_take_later (struct core *core, uint32_t slot);
 
 #endif /* DUET_CHUNK_H */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * clear.c: clears the bits of regions that nobody has written for a while
+ * clear.c: clears the bits of regions that have not been written for a while
  * and that are durable on both members (I5).  The primary clears them first,
  * then tells the backup.  Only this file changes core->clearing.
  */
@@ -12,18 +12,17 @@
 
 enum { TICK_MS = 1000 };
 
-/* Constant for the others only, as the record (record.c). */
 static struct clearing *
 own (struct core *core)
 {
   return (struct clearing *) &core->clearing;
 }
 
-/* The peer's switch is durable here.  Before its grant this node had
- * drained: both copies are equal and durable, and the peer has served
- * nobody since.  So no mark of this node says anything.  If the link or a
- * node was lost in between, the peer has this node's marks instead, and
- * reconciles them.
+/* This node has durably adopted the peer's switchover.  It had finished all
+ * requests before it granted the switchover, and the peer has served no client
+ * since.  So both copies are equal and durable, and this node's dirty bits can
+ * be dropped.  If the link or a node was lost in between, the peer has received
+ * this node's region map, and reconciles those regions.
  */
 void
 clear_switched (struct core *core)
@@ -39,8 +38,9 @@ clear_lost (struct core *core)
   own (core)->demoted_ms = 0;
 }
 
-/* Regions that this node wrote as the primary, and the new one has not: no
- * clear of its will ever name those that only this node has.
+/* Clears the regions that were last written while this node was the primary.
+ * The new primary may not have these bits, so it would never send WIRE_CLEAR
+ * for them.
  */
 static void
 clear_after_demotion (struct core *core)

@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * clear.h: regions that nobody writes any more are cleared.
+ * clear.h: clears the region bits of idle regions.
  */
 #ifndef DUET_CORE_CLEAR_H
 #define DUET_CORE_CLEAR_H
 
 #include "core.h"
 
-/* The bits of regions that are cleared.  Everybody reads it as
- * core->clearing.
- */
 struct clearing {
-  uint64_t next_ms;    /* when idle regions are looked for again */
-  uint64_t demoted_ms; /* when the peer became primary, while regions that were
-                         written before are set; 0: none */
-  uint64_t regions[WIRE_REGIONS_MAX]; /* the last ones, for WIRE_CLEAR */
+  uint64_t next_ms; /* when idle regions are looked for again */
+  /* When this node became the backup, until its older region bits are cleared;
+   * else 0.
+   */
+  uint64_t demoted_ms;
+  uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
 };
 
 void clear_tick (struct core *core);

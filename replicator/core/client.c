@@ -20,7 +20,6 @@
 #include "snapshot.h"
 #include "source.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct requests *
 own (struct core *core)
 {
@@ -103,8 +102,8 @@ client_locked (struct core *core, uint32_t slot)
                                                                  : R_MARKING);
 }
 
-/* Give up the range of TAG (a request, or a chunk) if it has entered
- * one, and let in who waited for it.
+/* Releases the range lock of TAG (a request or a chunk), if it holds or waits
+ * for one.  Requests and chunks that get their lock continue.
  */
 void
 client_unlock (struct core *core, uint32_t tag)
@@ -155,9 +154,9 @@ finish (struct core *core, uint32_t slot, int error)
   release_range (core, slot);
 }
 
-/* End a request as soon as it is over on both sides: at the store here,
- * and by the peer's ack or the loss of the link.  Let into its range
- * earlier, a reader would see what a failover can take back (I3).
+/* Ends a request as soon as the local I/O has finished, and the peer has
+ * acknowledged it or the link is lost.  If the range were unlocked earlier, a
+ * reader could see data that a failover undoes (I3).
  */
 static void
 abort_request (struct core *core, uint32_t slot, int error)
@@ -174,9 +173,9 @@ abort_request (struct core *core, uint32_t slot, int error)
   finish (core, slot, error);
 }
 
-/* A local part failed while the peer is an equal member: this node hands
- * over rather than show the error, once the peer is known to have the
- * write (a full disk may be full on both).
+/* Does a local I/O error cause a failover instead of an error for the client?
+ * The caller first waits for the peer to acknowledge the write, because the
+ * peer's disk may be full too.
  */
 static bool
 fails_over (const struct core *core)
@@ -197,7 +196,8 @@ maybe_finish (struct core *core, uint32_t slot)
     return;
   }
   if (r->again && !r->aborted) {
-    /* The copies may have become different there since it began. */
+    /* The copies may differ in this range by now, so start from the beginning.
+     */
     r->again = false;
     release_range (core, slot);
     move_to (core, slot, R_HELD);
@@ -205,8 +205,8 @@ maybe_finish (struct core *core, uint32_t slot)
   }
   if (r->peer_needed || !(r->aborted || core_may_serve (core)))
     return;
-  /* Nobody waits for the answer of an aborted request.  But if the peer has a
-   * write that has failed here, this copy counts as failed.
+  /* No client waits for the answer of an aborted request.  But if the peer has
+   * a write that has failed here, this copy counts as failed.
    */
   if (r->error != 0 && !r->lost && fails_over (core) && !core->disk.failed &&
       (is_write (r) || !r->aborted)) {
@@ -233,7 +233,9 @@ start (struct core *core, uint32_t slot)
     client_locked (core, slot);
 }
 
-/* Send a write to the peer, or mark its blocks.  False: it has to wait. */
+/* Sends a write to the peer, or marks its blocks dirty.  Returns false if the
+ * write has to wait.
+ */
 static bool
 replicate (struct core *core, uint32_t slot)
 {
@@ -255,7 +257,7 @@ replicate (struct core *core, uint32_t slot)
   return true;
 }
 
-/* The part of this node's disk. */
+/* Starts the I/O on this node's disk. */
 static void
 start_local (struct core *core, uint32_t slot)
 {
@@ -274,7 +276,7 @@ start_local (struct core *core, uint32_t slot)
     (is_write (r) && !core_by_flush (core));
 }
 
-/* Carry out a READY request, if nothing is in its way. */
+/* Carries out a READY request, unless it has to wait. */
 static void
 carry_out (struct core *core, uint32_t slot)
 {
@@ -402,8 +404,8 @@ client_acked (struct core *core, uint32_t slot, uint64_t seq)
   maybe_finish (core, slot);
 }
 
-/* All that the peer had when flush NUMBER came to it is durable there.  One
- * that ends may end others: begin again.
+/* The peer has completed all flushes up to NUMBER.  Finishing a request can
+ * remove others from the list, so the loop restarts after each one.
  */
 void
 client_flushed (struct core *core, uint64_t number)
@@ -422,7 +424,7 @@ client_flushed (struct core *core, uint64_t number)
   }
 }
 
-/* ------------------------------------------------------ ends of service */
+/* --------------------------------------------------- ending connections */
 
 static bool
 conn_ends (const struct conn *conn, bool plain_too)
@@ -431,7 +433,9 @@ conn_ends (const struct conn *conn, bool plain_too)
     (conn->state == CONN_OPEN || conn->state == CONN_ENDED);
 }
 
-/* End all proxied connections, and PLAIN_TOO the others. */
+/* Ends the connections of proxies.  PLAIN_TOO: also those of clients without a
+ * proxy.
+ */
 void
 client_end (struct core *core, bool plain_too, int error)
 {
@@ -448,8 +452,8 @@ client_end (struct core *core, bool plain_too, int error)
       abort_request (core, i, error);
 }
 
-/* What stays in the core after the link was lost: all requests of a solo
- * node, the plain clients' of one of two members.
+/* Updates the requests that survive the loss of the link: all on a solo node,
+ * and those of clients without a proxy on one of two members.
  */
 void
 client_link_lost (struct core *core)
@@ -459,7 +463,7 @@ client_link_lost (struct core *core)
   for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++) {
     struct request *r = &own (core)->list[i];
 
-    r->flush = 0; /* a flush has a number on its link */
+    r->flush = 0; /* flush numbers are valid for one link */
     if (r->state != R_RUNNING || !r->peer_needed)
       continue;
     r->peer_needed = false;
@@ -471,8 +475,8 @@ client_link_lost (struct core *core)
   }
 }
 
-/* A solo generation is durable: what had waited for it is swept up by
- * client_advance, since the node serves again.
+/* A solo generation is durable.  The next client_advance finishes the requests
+ * that have waited for it.
  */
 void
 client_solo (struct core *core)
@@ -509,8 +513,8 @@ client_writes (const struct core *core)
   return slot != NO_SLOT;
 }
 
-/* A newer session of a client is here: what its older ones have queued
- * fails, what runs is waited for (older_session_runs).
+/* A client has opened a newer session.  Queued requests of its older sessions
+ * fail.  The new session waits for those that are running (older_session_runs).
  */
 void
 client_fence (struct core *core, const struct core_open *open)
@@ -538,8 +542,8 @@ client_fence (struct core *core, const struct core_open *open)
   }
 }
 
-/* NEXT is about to hold the volume: end the sessions that it replaces, and what
- * they have queued.  True when nothing of theirs runs any more.
+/* NEXT is about to become the holder.  Ends the sessions that it replaces, and
+ * aborts their requests.  Returns true when all these requests have ended.
  */
 bool
 client_replace (struct core *core, const struct gen_holder *next)
@@ -588,9 +592,7 @@ on_hangup (struct core *core, uint32_t slot)
       abort_request (core, i, ESHUTDOWN);
 }
 
-/* Requests that began earlier may have ended: look at those that are in
- * progress.
- */
+/* Recomputes local_ms, because the oldest local I/O may have finished. */
 void
 client_find_oldest (struct core *core)
 {
@@ -605,7 +607,7 @@ client_find_oldest (struct core *core)
       requests->local_ms = requests->list[slot].local_ms;
 }
 
-/* ------------------------------------------------------- what follows */
+/* ----------------------------------------------------- after each event */
 
 static void
 advance_marking (struct core *core)

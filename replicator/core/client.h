@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client.h: the life of a request.  Everybody reads core->requests.
+ * client.h: the states of a client's request.
  */
 #ifndef DUET_CORE_CLIENT_H
 #define DUET_CORE_CLIENT_H
@@ -8,14 +8,14 @@
 #include "core.h"
 
 /*
- * Life of a request.  It stands in exactly one place:
+ * A request is in the list of exactly one state:
  *
  *   HELD       waits until this node may serve
- *   LOCKING    waits for its range
+ *   LOCKING    waits for its range lock
  *   MARKING    holds its range; a region bit is not durable yet
  *   READY      holds its range; waits for room in the link's window, or
  *              for the node to serve again
- *   RUNNING    local part and peer's ack outstanding, or both there and
+ *   RUNNING    waits for the local I/O and the peer's ack; after that,
  *              the reply waits until the node may serve
  *   RECONCILE  touches a block that is not known to be equal on both
  *              copies: waits, without its range, then starts again
@@ -41,18 +41,18 @@ struct request {
   bool punch;
   bool local_out;   /* ACT_LOCAL not answered yet */
   bool peer_needed; /* reply waits for the peer's ack */
-  bool redo;        /* carried out once, link lost: again */
+  bool redo;        /* the link was lost: carry it out again */
   bool used;        /* marks_use without marks_unuse */
-  bool aborted;     /* ends with abort_error when local_out is over */
+  bool aborted;     /* ends with abort_error when its I/O has finished */
   int abort_error;
-  int error;         /* of the local part */
-  bool lost;         /* it is the same at the peer */
-  bool again;        /* a read that is to be begun anew */
-  uint64_t local_ms; /* when it began */
+  int error;         /* of the local I/O */
+  bool lost;         /* the peer cannot read the data either */
+  bool again;        /* a read that must be restarted */
+  uint64_t local_ms; /* when the local I/O began */
   uint32_t conn;
   uint64_t offset;
   uint64_t length;
-  uint64_t last_seq;   /* of its frames, when sent */
+  uint64_t last_seq;   /* of its last frame that was sent */
   uint64_t flush;      /* FLUSH: number that the peer must answer; 0: none */
   uint64_t mark;       /* FLUSH: bytes written when it began */
   uint32_t prev, next; /* in the list of its state */
@@ -66,9 +66,9 @@ struct requests {
   struct request list[CORE_REQUESTS_MAX];
   struct request_list lists[R_STATES];
   uint32_t used, writes;
-  uint32_t local;    /* of which the local part is in progress */
-  uint64_t local_ms; /* none of these began earlier */
-  bool were_served;  /* at the end of the last step */
+  uint32_t local;    /* requests whose local I/O is in progress */
+  uint64_t local_ms; /* lower bound for the start of those I/Os */
+  bool were_served;  /* core_may_serve at the end of the last step */
 };
 
 void client_init (struct core *core);

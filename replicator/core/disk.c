@@ -19,7 +19,6 @@
 #include "internal.h"
 #include "link.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct disk *
 own (struct core *core)
 {
@@ -103,7 +102,7 @@ disk_save (struct core *core)
 }
 
 /* If the superblock cannot be written, the failure cannot be recorded either:
- * the peer is told now, and the link ends.
+ * the peer is notified now, and the link ends.
  */
 void
 on_sb_durable (struct core *core, const struct core_event *event)
@@ -120,9 +119,9 @@ on_sb_durable (struct core *core, const struct core_event *event)
 
 /* ------------------------------------------------------ a disk that hangs */
 
-/* If the timer is late by a large part of dead_ms, this node was stopped, and
- * the disk is not to blame.  There is always a deadline in that time: of the
- * next heartbeat, or of an operation that is in progress.
+/* If the timer is late by a large part of dead_ms, this node was suspended, and
+ * that time does not count against the disk.  There is always a deadline in
+ * that time: of the next heartbeat, or of an operation that is in progress.
  */
 void
 disk_note_time (struct core *core, uint64_t now_ms)
@@ -144,7 +143,7 @@ earlier (uint64_t *since_ms, bool runs, uint64_t began_ms)
 }
 
 /* When the oldest operation that is in progress began; UINT64_MAX: there is
- * none.  If that is a request of a client, it may have begun later.
+ * none.  For clients' requests, this is a lower bound.
  */
 static uint64_t
 busy_since (const struct core *core)
@@ -167,7 +166,7 @@ busy_since (const struct core *core)
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
     earlier (&since_ms, core->chunks[i].state == CHUNK_READING,
              core->chunks[i].since_ms);
-  /* While this node was stopped, its disk could not answer. */
+  /* Time in which this node was suspended does not count. */
   return since_ms < core->disk.awake_ms ? core->disk.awake_ms : since_ms;
 }
 
@@ -201,7 +200,7 @@ disk_advance (struct core *core)
     core_fail (core, EIO, REASON_DISK_HANGS);
 }
 
-/* How long it has not answered, when that is too long; else 0. */
+/* Returns the age of the oldest operation if it exceeds dead_ms, else 0. */
 uint64_t
 disk_late_ms (const struct core *core)
 {
@@ -220,8 +219,8 @@ disk_deadline (const struct core *core)
 
 /* ------------------------------------------------------ a disk that fails */
 
-/* The peer is told when the failure is durable here (disk_notify_peer), so that
- * it may rely on it.
+/* The peer relies on the report of a failure.  So disk_notify_peer sends it
+ * only when the failure is durably recorded.
  */
 static void
 prepare_notice (struct core *core, enum reason reason)
@@ -251,7 +250,9 @@ core_fail (struct core *core, int error, enum reason reason)
   disk->reason = error == ENOSPC ? REASON_DATA_NO_SPACE
     : error == EDQUOT            ? REASON_DATA_NO_QUOTA
                                  : reason;
-  /* The peer must not take over from a copy that may lack a write. */
+  /* Do not grant a switchover: a grant means that both copies are equal, and
+   * this one may have missed a write.
+   */
   if (core->peering.switching == SWITCH_GRANTING)
     peering_switch (core, SWITCH_NONE, 0);
   record_fail (core);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * disk.h: this node's files: what is durable, and a disk that fails or
- * hangs.  Everybody reads core->disk.
+ * disk.h: durability of this node's files, and a disk that fails or hangs.
  */
 #ifndef DUET_CORE_DISK_H
 #define DUET_CORE_DISK_H
@@ -9,12 +8,14 @@
 #include "core.h"
 
 struct disk {
-  /* fdatasyncs of the data file: the newest, and the newest that has ended. */
+  /* Numbers of the last requested and the last completed fdatasync of the data
+   * file.
+   */
   uint64_t sync_version, sync_durable;
-  bool map_writing; /* pages of the region map */
+  bool map_writing; /* pages of the region map are being written */
   /* When the oldest operation of each kind that is in progress began. */
   uint64_t map_ms, sync_ms;
-  uint64_t awake_ms; /* the last time that this node had been stopped */
+  uint64_t awake_ms; /* when this process last resumed after a suspension */
   bool late;         /* an operation has taken longer than dead_ms */
   /* The store failed in this process. */
   bool failed;
@@ -22,9 +23,9 @@ struct disk {
   int error;
 };
 
-/* Have all that was written to the data file made durable. */
+/* Requests an fdatasync of the data file. */
 void core_want_sync (struct core *core);
-/* Is it? */
+/* Have all requested fdatasyncs completed? */
 bool core_synced (const struct core *core);
 void disk_save (struct core *core);
 void disk_save_map (struct core *core);
@@ -32,7 +33,8 @@ void on_sb_durable (struct core *core, const struct core_event *event);
 void on_map_durable (struct core *core, const struct core_event *event);
 void on_store_synced (struct core *core, const struct core_event *event);
 
-/* This copy serves nobody until it was resynced. */
+/* Marks this copy as failed.  It serves no client until it has been resynced.
+ */
 void core_fail (struct core *core, int error, enum reason reason);
 void disk_notify_peer (struct core *core);
 void disk_note_time (struct core *core, uint64_t now_ms);

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd.c: arbiter=etcd: creates generations by the volume's key, which
+ * etcd.c: arbiter=etcd: creates generations through the volume's key, which
  * holds the newest one.
  *
- * In each step, the node derives from its state which generation it wants.
- * Then
+ * In each step, the node derives from its state which generation it wants.  It
+ * creates that generation as follows:
  *
- *   wanted --the key was read, an attempt to reach the peer has failed-->
- *   attempt: its name is made durable --> requested, with this name and
- *   revision only, until the result is definite --> done: the record's new
- *   generation; or void: forgotten
+ *   1. It reads the key.  Unless the peer agrees, a connection attempt must
+ *      also fail.
+ *   2. It durably records an attempt: the new id, and the key's revision.
+ *   3. It repeats the same compare-and-swap until the result is definite.
+ *   4. The attempt becomes the new generation, or is dropped.
  *
- * From the moment at which an attempt has a name until its end, the node sends
- * no hello (core_drained) and makes no other generation.  Before that moment
- * nothing was requested, so the node can simply stop wanting it.
+ * From step 2 until the end, the node sends no hello (core_drained) and creates
+ * no other generation.  Before step 2, the key is unchanged, so the node can
+ * stop at any time.
  *
  * Only one request is in flight.  Answers to earlier ones are ignored (ticket).
  */
@@ -26,17 +27,16 @@
 #include "link.h"
 
 enum {
-  WAIT_MAX_MS = 1000, /* between questions that are not answered */
+  WAIT_MAX_MS = 1000, /* between retries */
 };
 
-/* Constant for the others only, as the record (record.c). */
 static struct etcd *
 own (struct core *core)
 {
   return (struct etcd *) &core->etcd;
 }
 
-/* An attempt of the process before may have reached etcd. */
+/* An attempt of the previous process may have reached etcd. */
 void
 etcd_init (struct core *core)
 {
@@ -209,7 +209,9 @@ etcd_undecided (const struct core *core)
   return core->record.attempt.kind != GEN_NONE;
 }
 
-/* Give the wanted generation a name.  etcd is asked when that is durable. */
+/* Records the id of the wanted generation.  The request to etcd is sent when
+ * the record is durable.
+ */
 static void
 begin_attempt (struct core *core, enum gen_kind kind)
 {
@@ -254,7 +256,7 @@ attempt_done (struct core *core)
     record_confirm (core);
 }
 
-/* Request the generation, always with the same name.  If this copy has failed
+/* Request the generation, always with the same id.  If this copy has failed
  * meanwhile, the new generation would keep the peer from serving.  Then the
  * node writes the present generation once more, so that the earlier request can
  * no longer succeed.
@@ -409,7 +411,7 @@ on_arbiter (struct core *core, const struct core_event *event)
   }
 }
 
-/* ------------------------------------------------------- what follows */
+/* ----------------------------------------------------- after each event */
 
 /* Both nodes are in the same generation, but the key is missing or old: one of
  * them writes it.  Nothing depends on the answer.
@@ -560,8 +562,8 @@ etcd_deadline (const struct core *core)
   return deadline_ms;
 }
 
-/* Can this node serve only after something else has changed?  Then a client had
- * better connect to the other node.
+/* Is this node unable to serve until etcd, the peer or the operator acts?  Then
+ * a client is refused at once, so that it tries the other node.
  */
 bool
 etcd_refuses (const struct core *core)
@@ -577,7 +579,7 @@ etcd_refuses (const struct core *core)
     etcd->key == KEY_OLDER || etcd->key == KEY_FOREIGN;
 }
 
-/* Is this node the one that the key knows? */
+/* Does the key hold this node's present generation? */
 bool
 etcd_confirms (const struct core *core)
 {
@@ -595,7 +597,7 @@ etcd_is_ahead (const struct core *core)
     key_is_later (core);
 }
 
-/* Both nodes are linked, and each knows what the other one has. */
+/* etcd_reason while the nodes are linked. */
 static enum reason
 pair_reason (const struct core *core)
 {
@@ -663,7 +665,9 @@ etcd_check (const struct core *core)
     assert (core->etcd.wanted != GEN_NONE);
   if (!etcd_undecided (core))
     return;
-  /* While an attempt has a name: no hello, and no other generation. */
+  /* While an attempt is recorded, no hello is sent and no other generation is
+   * created.
+   */
   assert (record->attempt.gen.epoch == gen_current (record).epoch + 1);
   assert (core->change.kind == GEN_NONE);
   assert (core->phase != LINK_HELLO);

@@ -1,51 +1,53 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd.h: arbiter=etcd: who may make a generation.
+ * etcd.h: arbiter=etcd: creates generations through the volume's key.
  */
 #ifndef DUET_CORE_ETCD_H
 #define DUET_CORE_ETCD_H
 
 #include "core.h"
 
-/* What the volume's key holds, as this node sees its own generation. */
+/* The generation in the volume's key, compared with this node's generation. */
 enum key_state {
   KEY_UNREAD,
   KEY_MINE,
   KEY_ABSENT,
-  KEY_OLDER,       /* one of my past generations: etcd was set back */
-  KEY_OWN_CHILD,   /* made by me, and I do not remember, as after a restore:
-                      a name is durable here before etcd hears of it */
-  KEY_PEER_SWITCH, /* a switch that I have granted, and was not told of */
-  KEY_AHEAD,       /* one that I do not know: the peer went on */
-  KEY_FOREIGN,     /* nothing of this volume */
+  KEY_OLDER, /* an earlier generation of this node: etcd was restored */
+  /* Created by this node, but unknown to it.  An attempt is durable here before
+   * it is sent, so this node was restored or cloned.
+   */
+  KEY_OWN_CHILD,
+  KEY_PEER_SWITCH, /* a switchover that was granted, but not adopted here */
+  KEY_AHEAD,       /* an unknown generation: the peer has continued */
+  KEY_FOREIGN,     /* not a valid value for this volume */
 };
 
-/* Which compare-and-swap is out. */
+/* The purpose of the compare-and-swap in flight. */
 enum etcd_swap {
-  SWAP_NONE, /* it is a read */
+  SWAP_NONE, /* the request is a read */
   SWAP_ATTEMPT,
-  SWAP_CANCEL,  /* what the key held before an attempt */
-  SWAP_PUBLISH, /* the present generation, for a key without it */
+  SWAP_CANCEL,  /* rewrites the old value, to cancel an attempt */
+  SWAP_PUBLISH, /* writes the present generation to a missing or old key */
 };
 
 struct etcd {
   uint64_t start_ms; /* when this node was started */
-  uint64_t ticket;   /* of the newest question */
-  bool out;          /* it has no answer yet */
+  uint64_t ticket;   /* number of the newest request */
+  bool out;          /* that request is in flight */
   enum etcd_swap swap;
   bool reached; /* etcd has answered the last request */
   uint64_t next_ms, wait_ms, probe_ms;
   uint64_t read_done; /* ticket of the newest read that ended */
   enum key_state key;
-  uint64_t revision;     /* by the newest answer */
-  struct gen_id granted; /* in which this process has granted a switch last */
+  uint64_t revision;     /* of the key, in the newest answer */
+  struct gen_id granted; /* generation of the last granted switchover */
   enum gen_kind wanted;
-  bool queried;     /* etcd was asked for its sake, and answered or not */
-  bool allowed;     /* the key lets it come true */
-  uint64_t attempt; /* to reach the peer, which must fail */
-  uint64_t version; /* of the superblock with the attempt's name */
-  bool sent;        /* perhaps etcd was asked for it */
-  bool agreed; /* the peer was there, or has reported that it cannot serve */
+  bool queried;     /* a read for "wanted" has succeeded or failed */
+  bool allowed;     /* the key permits "wanted" */
+  uint64_t attempt; /* connection attempt that must fail first */
+  uint64_t version; /* of the superblock that records the attempt */
+  bool sent;        /* the attempt may have reached etcd */
+  bool agreed;      /* the peer was linked, or reported that it cannot serve */
   struct arbiter_value value; /* scratch for ACT_KEY_CAS */
 };
 

@@ -2,9 +2,9 @@
 /*
  * exportname.c: format and parse export names and descriptions.
  *
- * Names come from the network before anything is known of the sender, so
- * the reader accepts exactly what the writer writes and nothing else: one
- * spelling for each value, no signs, no spaces, no overflow.
+ * Names come from the network before anything is known of the sender, so the
+ * parser accepts only what the formatter can produce: one spelling for each
+ * value, no signs, no spaces, no overflow.
  */
 #include <assert.h>
 #include <string.h>
@@ -178,7 +178,7 @@ exportname_describe (const struct export_description *description, char *text)
 
 /* ------------------------------------------------------------ reading */
 
-/* Each reader takes the text at *AT and moves *AT behind it. */
+/* Each get_ function parses the text at *AT and advances *AT. */
 
 static bool
 get_text (const char **at, const char *text)
@@ -284,7 +284,7 @@ get_host (const char **at, char host[EXPORTNAME_HOST_MAX])
   return true;
 }
 
-/* What follows ":turn=". */
+/* Parses the text after ":turn=". */
 static bool
 get_turn (const char **at, struct export_ask *ask)
 {
@@ -342,8 +342,8 @@ exportname_rollback (const char *name)
   return get_text (&name, EXPORTNAME_ROLLBACK) ? name : NULL;
 }
 
-/* The same for words that describe the holder.  Returns false, with *AT
- * unchanged, for other words.
+/* Parses a field that describes the holder.  For other fields, returns false
+ * and leaves *AT unchanged.
  */
 static bool
 get_holder (const char **at, struct export_description *description, bool *good)

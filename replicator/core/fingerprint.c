@@ -14,7 +14,7 @@
  *      72  u64  changed_s
  *      80  u32  born_ns
  *      84  u32  changed_ns
- *      88  u32  counted      the node's count in the region map (meta.c)
+ *      88  u32  counted      the node's write counter (meta.c)
  *      92  u32  0
  *      96  count blocks of 32 bytes: u64 offset, a multiple of 4096;
  *          3 u64 hashes (XXH3), newest first, 0: none

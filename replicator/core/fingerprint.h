@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fingerprint.h: what a node's data looked like when the node last wrote it,
- * by which the next start sees whether another program has changed it since.
- * Pure: bytes in, bytes out.
+ * fingerprint.h: hashes and file times of a node's data, as the node last wrote
+ * it.  At the next start, they show whether another program has changed the
+ * data.  These functions do no I/O.
  *
- * Two slots of the metadata file hold it, written in turn; the valid one with
- * the higher number is the newest.  Releases that do not know it leave it
- * alone, and their superblocks then show that it is out of date.
+ * The metadata file has two slots for the fingerprint, which are written in
+ * turn.  The valid slot with the higher number is the newest.  Older releases
+ * do not update the slots.  The sequence number of their superblocks then shows
+ * that the fingerprint is out of date.
  */
 #ifndef DUET_FINGERPRINT_H
 #define DUET_FINGERPRINT_H
@@ -23,10 +24,10 @@ enum {
   FINGERPRINT_HASHES = 3,
 };
 
-/* Of a regular file; zeros for a block device. */
+/* Identity and times of a regular file; zeros for a block device. */
 struct file_times {
   uint64_t inode;
-  uint64_t born_s, changed_s; /* birth; last change of the content */
+  uint64_t born_s, changed_s; /* btime and mtime */
   uint32_t born_ns, changed_ns;
 };
 
@@ -42,10 +43,10 @@ struct signature_block {
 struct fingerprint {
   uint64_t number;    /* one more at each write, from 1; 0: there is none */
   uint64_t sequence;  /* of the newest superblock at that moment */
-  uint32_t counted;   /* the node's count in the region map, likewise */
+  uint32_t counted;   /* the node's write counter at that moment */
   uint64_t written_s; /* since 1970 */
   uint8_t boot[16];   /* the kernel's boot id */
-  bool stopped;       /* the node has ended in order: FILE is valid */
+  bool stopped;       /* clean shutdown: "file" is valid */
   struct file_times file;
   uint32_t count;
   struct signature_block blocks[FINGERPRINT_BLOCKS];
@@ -53,7 +54,9 @@ struct fingerprint {
 
 void fingerprint_encode (const struct fingerprint *fingerprint,
                          uint8_t slot[FINGERPRINT_SLOT]);
-/* The newest of both slots; false: none is valid.  *SLOT holds it. */
+/* Decodes the newest valid slot, and sets *SLOT to its index.  Returns false if
+ * neither slot is valid.
+ */
 bool
 fingerprint_newest (const uint8_t slots[FINGERPRINT_SLOTS * FINGERPRINT_SLOT],
                     struct fingerprint *fingerprint, unsigned *slot);

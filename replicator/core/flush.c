@@ -21,7 +21,7 @@
  *   - a node that has lost its peer makes its store durable before T1 or T2.
  *     Otherwise it could lose writes that the peer's outdated copy still has;
  *   - a region bit is cleared only when both nodes have flushed after the last
- *     write there (I5).  So a region that a restarted node lacks is marked.
+ *     write there (I5).  So each lost write is in a region with a set bit.
  */
 
 #include "client.h"
@@ -30,7 +30,6 @@
 #include "internal.h"
 #include "link.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct flush *
 own (struct core *core)
 {
@@ -182,7 +181,9 @@ flush_clear_before (const struct core *core, uint64_t idle_before_ms)
   return f->whole_ms < idle_before_ms ? f->whole_ms : idle_before_ms;
 }
 
-/* How long a change of roles may take, because both nodes flush before. */
+/* Time limit for a switchover.  It is longer with durability=flush, because
+ * both nodes flush first.
+ */
 uint64_t
 flush_timeout_ms (const struct core *core)
 {
@@ -235,7 +236,7 @@ flush_holds_back (const struct core *core)
   return f->running && f->wrote - f->mark >= core->config.flush_bytes;
 }
 
-/* ----------------------------------------------------- the node's own */
+/* ----------------------------------------------------- background flush */
 
 static bool
 is_due (const struct core *core)
@@ -283,7 +284,9 @@ on_flush (struct core *core, uint64_t number)
   f->wanted_seq = core->target.rx_seq;
 }
 
-/* All that came before the newest flush is written: make it durable. */
+/* Starts the backup's flush when all frames before the newest WIRE_FLUSH are
+ * written.
+ */
 static void
 advance_backup (struct core *core)
 {
@@ -318,7 +321,7 @@ on_store_flushed (struct core *core, const struct core_event *event)
   }
 }
 
-/* --------------------------------------------------------- what follows */
+/* ----------------------------------------------------- after each event */
 
 void
 flush_advance (struct core *core)

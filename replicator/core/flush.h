@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * flush.h: durability=flush: what was answered and is not durable.
+ * flush.h: durability=flush: keeps track of unflushed writes.
  */
 #ifndef DUET_CORE_FLUSH_H
 #define DUET_CORE_FLUSH_H
@@ -9,28 +9,30 @@
 
 struct request;
 
-/* Bytes are counted since the start, when the write is answered. */
+/* Byte counts are totals since the start.  A write is counted when it is
+ * acknowledged.
+ */
 struct flush {
   /* As primary or alone. */
   uint64_t wrote;     /* bytes */
   uint64_t safe;      /* of these, durable on all members */
-  uint64_t oldest_ms; /* since then some may not be; 0: none */
-  uint64_t newest_ms; /* when the last was written */
-  bool running;       /* a flush of the node's own */
+  uint64_t oldest_ms; /* time of the oldest unflushed write; 0: none */
+  uint64_t newest_ms; /* time of the newest write */
+  bool running;       /* a background flush is in progress */
   bool local_done;
   bool mutual; /* the peer flushes, too */
   uint64_t mark, began_ms, number, local_version;
-  /* Of both members, since the link was decided: */
-  uint64_t asked, done; /* numbers of WIRE_FLUSH */
-  bool fresh;           /* data went out since the newest, or before it */
-  bool whole;           /* one has ended */
-  uint64_t whole_mark, whole_ms; /* when the newest of these began */
+  /* Flushes of both members, on this link: */
+  uint64_t asked, done;          /* numbers of WIRE_FLUSH */
+  bool fresh;                    /* the next flush needs a new WIRE_FLUSH */
+  bool whole;                    /* such a flush has completed */
+  uint64_t whole_mark, whole_ms; /* "wrote" and time at the last one's start */
   /* As backup. */
   uint64_t wanted, wanted_seq, begun;
   uint64_t target_version, target_ms; /* 0: none runs */
-  /* Either. */
+  /* In both roles. */
   uint64_t version; /* of the newest ACT_FLUSH_STORE */
-  bool soft;        /* the link was lost and the store not synced since */
+  bool soft;        /* an fdatasync is due, because the link was lost */
 };
 
 bool core_by_flush (const struct core *core);

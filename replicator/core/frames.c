@@ -15,9 +15,9 @@
 #include "link.h"
 #include "source.h"
 
-/* Room for one more write of a client of COST bytes?  Chunks have a place
- * of their own in the window of frames, or clients who fill it would keep
- * a resync from ending.
+/* Is there room in the send window for a client's write of COST bytes?  A part
+ * of the window is reserved for chunks.  Otherwise, clients could fill the
+ * window and starve a resync.
  */
 bool
 frames_room_for_write (const struct core *core, uint64_t cost)
@@ -29,8 +29,8 @@ frames_room_for_write (const struct core *core, uint64_t cost)
     (bytes == 0 || bytes + cost <= ahead_queue_max (core));
 }
 
-/* What is on its way and will be answered holds back a quarter as much: the
- * more is under way, the less it matters that one frame leaves at once.
+/* Frames may be batched while at least four times as many are in flight.  The
+ * more frames are in flight, the less the delay of a new one matters.
  */
 bool
 core_gathers (const struct core *core, uint32_t queued)
@@ -109,7 +109,9 @@ frames_send_request (struct core *core, uint32_t slot)
   return seq;
 }
 
-/* With the link: whether the peer has them is open. */
+/* The link was lost.  The peer may not have the unacknowledged frames, so their
+ * blocks become dirty.
+ */
 void
 frames_lost (struct core *core)
 {
@@ -125,7 +127,7 @@ frames_lost (struct core *core)
   unacked->bytes = unacked->chunk_bytes = 0;
 }
 
-/* The oldest frame sent is done with. */
+/* Removes the oldest frame from the ring. */
 static void
 pop_sent (struct core *core)
 {
@@ -139,8 +141,9 @@ pop_sent (struct core *core)
     core->unacked.seen--;
 }
 
-/* The peer has written all up to SEQ.  For a client's write that is enough,
- * since its region stays marked until a flush; a chunk waits for its ack.
+/* The peer has written all frames up to SEQ, but not flushed them.  That
+ * completes a client's write, because its region bit stays set until a flush.
+ * A chunk waits for WIRE_ACK.
  */
 void
 on_received (struct core *core, uint64_t seq)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * frames.h: data frames on their way to the other copy.
+ * frames.h: data frames in flight to the peer.
  */
 #ifndef DUET_CORE_FRAMES_H
 #define DUET_CORE_FRAMES_H
@@ -15,26 +15,28 @@ struct sent {
   uint64_t length;
   uint64_t cost;    /* payload bytes, for the window */
   uint32_t request; /* NO_SLOT: resync, or answered already */
-  uint32_t chunk;   /* NO_SLOT: a client's */
+  uint32_t chunk;   /* NO_SLOT: a client's write */
 };
 
-/* All of them, in a ring. */
+/* Ring buffer of the unacknowledged frames. */
 struct unacked {
   struct sent frames[CORE_SENT_MAX];
   uint32_t head, count;
-  uint32_t seen; /* of these, oldest first, the peer has received */
+  uint32_t seen; /* how many of the oldest are covered by WIRE_RECEIVED */
   uint64_t bytes;
-  uint64_t chunk_bytes; /* those of chunks */
+  uint64_t chunk_bytes; /* the part of "bytes" that belongs to chunks */
 };
 
 /* Numbers of the data frames that were sent on this link. */
 struct stream {
   uint64_t tx_seq, acked_seq;
-  uint64_t ahead_seq; /* the newest, when a write was marked instead of sent */
+  uint64_t ahead_seq; /* tx_seq when a write was last marked dirty, not sent */
 };
 
 bool frames_room_for_write (const struct core *core, uint64_t cost);
-/* Of the request, or with RESYNC of the chunk, in SLOT; its number. */
+/* Sends a frame of the request in SLOT, or with RESYNC of the chunk in SLOT.
+ * Returns its sequence number.
+ */
 uint64_t frames_send (struct core *core, const struct wire_frame *frame,
                       uint32_t slot, bool resync);
 /* Returns the number of the last frame. */

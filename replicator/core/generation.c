@@ -48,8 +48,8 @@ gen_current (const struct gen_record *record)
   return record->history[0].gen;
 }
 
-/* Where GEN stands in RECORD's history; history_count when it does not.
- * Epoch 0 names no generation and is never found.
+/* Returns the index of GEN in RECORD's history, or history_count.  Epoch 0
+ * names no generation and is never found.
  */
 static uint32_t
 find (const struct gen_record *record, struct gen_id gen)
@@ -170,8 +170,8 @@ decide_both_blank (const struct gen_record *me, const struct gen_record *peer)
   return mine ? GEN_CREATE_MINE : GEN_CREATE_PEER;
 }
 
-/* Is RECORD a volume whose creation with BLANK may be repeated?  Its
- * first generation never served, so BLANK cannot have left it behind.
+/* May the creation of RECORD's volume be repeated with BLANK?  Only if the
+ * first generation has never served, so that BLANK cannot have had newer data.
  */
 static bool
 is_just_created (const struct gen_record *record,
@@ -188,8 +188,8 @@ is_just_created (const struct gen_record *record,
   return record->peer == 0 || record->peer == blank->node;
 }
 
-/* One blank node: it takes the place of the other one's peer, whoever
- * that was, unless that lost peer might have taken over meanwhile.
+/* One node is blank.  It replaces the other node's previous peer, unless that
+ * peer may have taken over meanwhile.
  */
 static enum gen_verdict
 decide_one_blank (bool mine, const struct gen_record *holder,
@@ -219,12 +219,12 @@ gen_joined_since (const struct gen_record *record, struct gen_id gen)
   return false;
 }
 
-/* What the generations after the fork were made for. */
+/* The generations of one copy after a fork. */
 struct branch {
   const struct gen_record *record;
-  uint32_t count;  /* its newest ones */
-  bool quiet;      /* only joins and switchovers: no claim of its own */
-  uint64_t client; /* all were made for this client; 0: not so */
+  uint32_t count;  /* number of these generations */
+  bool quiet;      /* all are joins or switchovers */
+  uint64_t client; /* all were created for this client; else 0 */
 };
 
 /* The branch of RECORD's newest COUNT generations. */
@@ -254,8 +254,8 @@ describe (const struct gen_record *record, uint32_t count)
   return branch;
 }
 
-/* CLIENT's newest session in BRANCH; sessions are numbered per client,
- * those of others say nothing.
+/* Returns CLIENT's newest session in BRANCH.  Session numbers of different
+ * clients cannot be compared.
  */
 static uint64_t
 newest_session (const struct branch *branch, uint64_t client)
@@ -270,8 +270,9 @@ newest_session (const struct branch *branch, uint64_t client)
   return session;
 }
 
-/* Was all of BRANCH made for one client, which has left it unanswered for
- * OTHER?  Whoever else was served in OTHER does not matter then.
+/* Was all of BRANCH created for one client, which then moved to OTHER without
+ * having got an answer?  It does not matter which other clients OTHER has
+ * served.
  */
 static bool
 is_void (const struct branch *branch, const struct branch *other)
@@ -291,8 +292,8 @@ gen_fork (const struct gen_record *me, const struct gen_record *peer)
   return mine;
 }
 
-/* A copy that was promoted by force may lack what the other one has answered
- * before.
+/* A copy that was promoted by force may miss writes that the other copy had
+ * acknowledged.
  */
 static bool
 is_forced (const struct gen_record *record, uint32_t count)
@@ -305,8 +306,8 @@ is_forced (const struct gen_record *record, uint32_t count)
   return false;
 }
 
-/* Each copy lacks the newest generations of the other one: PEER lacks MINE of
- * them, ME lacks THEIRS.  Is nothing that was answered lost with ME?
+/* Can ME be discarded without losing an acknowledged write?  Since the fork, ME
+ * has MINE generations, and PEER has THEIRS.
  */
 static bool
 is_spare (const struct gen_record *me, uint32_t mine,
@@ -316,7 +317,7 @@ is_spare (const struct gen_record *me, uint32_t mine,
     !is_forced (peer, theirs);
 }
 
-/* Of two spare copies the one with the lower node id stays. */
+/* If either copy could be discarded, the one with the lower node id is kept. */
 bool
 gen_can_discard (const struct gen_record *me, const struct gen_record *peer)
 {
@@ -357,7 +358,7 @@ decide_fork (const struct gen_record *me, const struct gen_record *peer)
   return GEN_DIVERGED;
 }
 
-/* Is all that NEWER has over OLDER's generation switches? */
+/* Are all generations that NEWER has after OLDER's switchovers? */
 static bool
 only_switched (const struct gen_record *newer, const struct gen_record *older)
 {
@@ -369,7 +370,8 @@ only_switched (const struct gen_record *newer, const struct gen_record *older)
   return true;
 }
 
-/* Has no client been answered in the generations that NEWER has over OLDER? */
+/* Has no client been answered in the generations that NEWER has after OLDER's?
+ */
 static bool
 only_idle (const struct gen_record *newer, const struct gen_record *older)
 {
@@ -379,8 +381,8 @@ only_idle (const struct gen_record *newer, const struct gen_record *older)
     gen_knows (newer, gen_current (older));
 }
 
-/* Does OLDER's copy hold all that NEWER's does?  A switch serves nobody
- * before the other node has adopted it, so both are members still.
+/* Does OLDER's copy have all of NEWER's data?  After a switchover, no client is
+ * served until the other node has adopted it, so both are still members.
  */
 static bool
 not_adopted (const struct gen_record *newer, const struct gen_record *older)
@@ -390,10 +392,10 @@ not_adopted (const struct gen_record *newer, const struct gen_record *older)
     older->data == DATA_CURRENT;
 }
 
-/* NEWER descends from OLDER's generation.  Its copy is the one, unless all
- * that the older one misses are switches: then it is as good, and is told of
- * the switch once more.  If the newer one has failed, the older one takes its
- * place if it lacks nothing that was answered.
+/* NEWER descends from OLDER's generation, so NEWER is normally the source.  If
+ * OLDER has missed only switchovers, both copies are current, and the
+ * switchover is sent again.  If NEWER has failed, OLDER is the source, provided
+ * that it has all acknowledged writes.
  */
 static enum gen_verdict
 decide_line (bool mine, const struct gen_record *newer,
@@ -424,7 +426,7 @@ decide_members (const struct gen_record *me, const struct gen_record *peer)
   return flow (peer->possibly_outdated, peer->possibly_outdated ? me : peer);
 }
 
-/* Two copies of one volume, neither told to yield nor half overwritten. */
+/* Decides between two copies of one volume.  Neither is outdated or syncing. */
 static enum gen_verdict
 decide_history (const struct gen_record *me, const struct gen_record *peer)
 {
@@ -444,9 +446,8 @@ decide_history (const struct gen_record *me, const struct gen_record *peer)
   return decide_fork (me, peer);
 }
 
-/* Two nodes of a volume know each other.  One that came blank to take a
- * lost peer's place may be known to nobody yet, if HOLDER, which let it,
- * died before it had noted that.
+/* Does HOLDER accept OTHER as its peer?  If OTHER was blank and has replaced a
+ * lost peer, HOLDER may have crashed before it recorded the new node id.
  */
 static bool
 knows (const struct gen_record *holder, const struct gen_record *other)
@@ -492,9 +493,9 @@ is_older (const struct gen_record *other, const struct gen_record *resigned)
     !gen_knows (other, gen_current (resigned));
 }
 
-/* Copies of one volume may differ in size for a while, and an empty one that
- * is to take a lost peer's place may have the size that the volume had once:
- * the smaller one grows.  New volumes of two sizes are a mistake of somebody.
+/* Copies of one volume may differ in size for a while.  A blank replacement
+ * node may have an earlier size of the volume.  In both cases, the smaller copy
+ * grows.  Two blank nodes of different sizes are a configuration error.
  */
 static bool
 sizes_fit (const struct gen_record *me, const struct gen_record *peer)

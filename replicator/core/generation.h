@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * generation.h: generations, their history, and the tables that say who
- * is newer and who may serve.
+ * generation.h: generations, their history, and the rules that decide which
+ * copy is newer.
  *
  * A generation is a period in which the primary and the members do not
  * change.  It is named by (epoch, random id); two generations with the
@@ -18,56 +18,60 @@
 
 enum { GEN_HISTORY = 32 }; /* generations a node remembers */
 
-/* The last epoch that is believed of a peer.  With a generation each
- * microsecond a pair needs 146,000 years for it; whoever says more is no
- * peer, and could have this node count past the end.  A superblock may say
- * twice as much, because one goes on counting from what it believed.
+/* The highest epoch that is accepted from a peer, so that a bad value cannot
+ * make this node's epoch overflow.  At one generation per microsecond, a pair
+ * needs 146,000 years to reach it.  A superblock may have twice this value,
+ * because a node continues to count from the epoch that it has accepted.
  */
 #define GEN_EPOCH_MAX (UINT64_MAX / 4)
 
-/* Epoch 0 names no generation: a blank node, a client without memory. */
+/* Epoch 0 means no generation: a blank node, or a client that has no saved
+ * state.
+ */
 struct gen_id {
   uint64_t epoch;
   uint64_t id;
 };
 
-/* How a generation came to be (docs/architecture.md, "Generations"). */
+/* How a generation was created (docs/architecture.md, "Generations"). */
 #define GEN_KINDS(X)                                                    \
   X (GEN_NONE, "none")         /* no generation yet */                  \
-  X (GEN_CREATE, "create")     /* T0: two blank nodes met */            \
+  X (GEN_CREATE, "create")     /* T0: a new volume */                   \
   X (GEN_SOLO, "solo")         /* T1: the primary goes on alone */      \
   X (GEN_TAKEOVER, "takeover") /* T2: the backup takes over */          \
   X (GEN_JOIN, "join")         /* T3: resync done, two members again */ \
   X (GEN_SWITCH, "switch")     /* T4: planned change of primary */      \
-  X (GEN_FORCE, "force")       /* T5: the operator said so */
+  X (GEN_FORCE, "force")       /* T5: promote --force */
 #define GEN_ENUM(name, text) name,
 enum gen_kind { GEN_KINDS (GEN_ENUM) GEN_KIND_COUNT };
 
 /* One entry of the history. */
 struct generation {
   struct gen_id gen;
-  uint64_t client;  /* client it was made for; 0: nobody's request */
+  uint64_t client;  /* the client that caused it; 0: none */
   uint64_t session; /* that client's session; 0 with client 0 */
   uint32_t kind;    /* enum gen_kind */
-  uint32_t made_s;  /* when this node made it, since 1970, for people; 0:
-                       not known.  The peer is not told. */
+  /* When this node created it, since 1970; 0: unknown.  Only for display, and
+   * not sent to the peer.
+   */
+  uint32_t made_s;
 };
 
-/* What a node's copy is worth. */
-#define DATA_STATES(X)                                                    \
-  X (DATA_BLANK, "blank")     /* never part of a volume */                \
-  X (DATA_CURRENT, "current") /* holds all its generation acknowledged */ \
-  X (DATA_SYNCING, "syncing") /* being overwritten by the peer's copy */  \
+/* The state of a node's copy. */
+#define DATA_STATES(X)                                                   \
+  X (DATA_BLANK, "blank")     /* never part of a volume */               \
+  X (DATA_CURRENT, "current") /* has all writes of its generation */     \
+  X (DATA_SYNCING, "syncing") /* being overwritten by the peer's copy */ \
   X (DATA_FAILED, "failed")   /* its store failed: needs a resync */
 #define DATA_ENUM(name, text) name,
 enum data_state { DATA_STATES (DATA_ENUM) DATA_STATE_COUNT };
 
-/* What comparisons of both copies have found, and nothing has repaired since.
+/* Differences that duetctl verify has found and that are not repaired yet.
  * Times are in seconds since 1970.
  */
 struct gen_compared {
-  uint64_t whole_s; /* the end of the last that was whole; 0: none */
-  uint64_t found_s; /* when these were found */
+  uint64_t whole_s; /* end of the last complete comparison; 0: none */
+  uint64_t found_s; /* when the differences were found */
   uint64_t different_bytes, different_blocks;
 };
 
@@ -77,54 +81,60 @@ enum { GEN_HOST = 32 }; /* longest host name of a client, with its zero */
 struct gen_holder {
   uint64_t turns;        /* the newest turn that a client was given; 0: none */
   uint64_t turn;         /* older turns are refused */
-  uint64_t client;       /* id; 0: a client without a proxy, or nobody */
+  uint64_t client;       /* id; 0: a client without a proxy, or no holder */
   uint64_t since_s;      /* since 1970 */
-  char host[GEN_HOST];   /* zeros behind it; empty: nobody holds the volume */
-  char fenced[GEN_HOST]; /* who held it before, and was refused since */
+  char host[GEN_HOST];   /* padded with zeros; empty: no holder */
+  char fenced[GEN_HOST]; /* host of the previous holder, now refused */
 };
 
 /*
- * What a node knows of itself: kept in the superblock and told in the
- * hello.  history[0] is the present generation, older ones follow.  A
- * node records only generations that it is a member of, so "both" (the
- * peer is one too) says who the members are.
+ * The persistent state of a node.  It is stored in the superblock and sent in
+ * the hello, except for the fields marked "local".  history[0] is the present
+ * generation, and older ones follow.  A node records only generations that it
+ * is a member of, so "both" is enough to name the members.
  */
 struct gen_record {
-  uint64_t volume;        /* volume id, 0 while blank */
-  uint64_t node;          /* my node id, never 0 */
-  uint64_t peer;          /* the peer's node id, 0 while unknown */
-  uint64_t size;          /* volume size in bytes; never shrinks */
-  uint64_t grow_to;       /* bytes: a growth was begun, so the data file
-                             may be so long; 0: it was not.  Not told */
-  uint64_t made_size;     /* when this copy was made; 0: it has not grown
-                             since.  Not told */
-  uint32_t region_size;   /* bytes, a power of two, 256 KiB .. 1 GiB */
-  uint32_t data;          /* enum data_state */
-  uint64_t primary;       /* node id of the primary, 0: none yet */
-  bool both;              /* members are {me, peer}; else {me} */
-  bool answered;          /* this generation has answered a client */
-  bool outdated;          /* the peer's copy replaces this one */
-  bool has_data;          /* blank, but the data file is not empty */
-  bool cached;            /* durability=flush: what is answered may be in
-                             the page cache only.  Not told to the peer */
-  bool possibly_outdated; /* the peer's copy may hold more: restarted as one
-                             of two with cached.  Told, not kept */
-  uint32_t idle;          /* so many of the newest generations have answered
-                             no client, for certain.  It is 0, durably,
-                             before the first answer */
+  uint64_t volume; /* volume id, 0 while blank */
+  uint64_t node;   /* my node id, never 0 */
+  uint64_t peer;   /* the peer's node id, 0 while unknown */
+  uint64_t size;   /* volume size in bytes; never shrinks */
+  /* Local: target size of a resize in progress, which the data file may have
+   * already; 0: none.
+   */
+  uint64_t grow_to;
+  uint64_t made_size;   /* local: size before the first resize; 0: no resize */
+  uint32_t region_size; /* bytes, a power of two, 256 KiB .. 1 GiB */
+  uint32_t data;        /* enum data_state */
+  uint64_t primary;     /* node id of the primary, 0: none yet */
+  bool both;            /* members are {me, peer}; else {me} */
+  bool answered;        /* this generation has answered a client */
+  bool outdated;        /* the peer's copy replaces this one */
+  bool has_data;        /* blank, but the data file is not empty */
+  /* Local: acknowledged writes may be only in the page cache
+   * (durability=flush).
+   */
+  bool cached;
+  /* The peer's copy may have more writes, because this member was restarted
+   * with "cached".  Sent, but not stored.
+   */
+  bool possibly_outdated;
+  /* How many of the newest generations have certainly answered no client.  It
+   * is durably reset to 0 before the first answer.
+   */
+  uint32_t idle;
   uint32_t history_count; /* 0 while blank, at most GEN_HISTORY */
   struct generation history[GEN_HISTORY];
-  /* arbiter=etcd: a generation that etcd was perhaps asked for, and whose
-   * fate is not known; kind GEN_NONE: none.  Not told to the peer.
+  /* Local, arbiter=etcd: a generation that may have been requested from etcd,
+   * with an unknown result.  Kind GEN_NONE: none.
    */
   struct generation attempt;
-  uint64_t attempt_revision;    /* of the key from which it is made */
-  struct gen_compared compared; /* not told to the peer */
-  struct gen_holder holder;     /* told in a frame of its own */
+  uint64_t attempt_revision;    /* the key's revision that it expects */
+  struct gen_compared compared; /* local */
+  struct gen_holder holder;     /* sent in a HOLDER frame */
   bool holder_pending;          /* the peer may not know this holder yet */
 };
 
-/* What two nodes that met decide, from the point of view of "me". */
+/* The result of a handshake, from this node's point of view. */
 #define GEN_VERDICTS(X)                                              \
   X (GEN_SYNC, "same generation")                                    \
   X (GEN_ADOPT_MINE, "the peer has yet to adopt my switch")          \
@@ -151,7 +161,7 @@ const char *gen_kind_name (enum gen_kind kind);
 const char *gen_data_name (enum data_state state);
 const char *gen_verdict_text (enum gen_verdict verdict);
 
-/* Why ME does not link to PEER, when gen_decide has said GEN_REFUSE_*. */
+/* Why ME does not link to PEER, when gen_decide has returned GEN_REFUSE_*. */
 enum reason gen_refusal (enum gen_verdict verdict, const struct gen_record *me,
                          const struct gen_record *peer);
 
@@ -170,27 +180,31 @@ bool gen_knows (const struct gen_record *record, struct gen_id gen);
 /* Has the peer, whose copy was complete in GEN, become a member again since? */
 bool gen_joined_since (const struct gen_record *record, struct gen_id gen);
 
-/* Does RECORD's copy hold what was answered in GEN?  Of one older than all
- * of a full history: yes, known or not.  In the time of so many generations
- * both nodes have met (see gen_advance), and of what was answered before
- * nothing can have been left behind unless an operator wanted it.  So a
- * client that was idle for long is not taken for one that knows better.
+/* Does RECORD's copy have the writes that were acknowledged in GEN?
+ *
+ * If the history is full and GEN is older than all its entries, the answer is
+ * yes.  Within so many generations, the nodes have been in sync (see
+ * gen_advance), so earlier writes can be missing only by an operator's
+ * decision.  Without this rule, a client that was idle for long would be
+ * refused.
  */
 bool gen_holds (const struct gen_record *record, struct gen_id gen);
 
-/* Put a new generation (epoch + 1, RANDOM) in front of the history.
- * ANSWERED is reset.  Of a full history the oldest entry falls off.  It is
- * never the last that both nodes shared, by which the peer is known again:
- * a node alone makes one generation for a client, which gen_replace keeps
- * one, and one for everybody, and no more before the peer has joined.
+/* Adds a generation (epoch + 1, RANDOM) at the front of the history, and resets
+ * "answered".  If the history is full, the oldest entry is dropped.
+ *
+ * The handshake needs the last generation that both nodes shared, and that
+ * entry is never dropped.  Until the peer joins, a solo node adds only one
+ * generation for a single client (gen_replace reuses its entry), and one for
+ * all clients.
  */
 void gen_advance (struct gen_record *record, enum gen_kind kind,
                   uint64_t random, uint64_t client, uint64_t session);
 
-/* Put a newer session's generation in the place of the present one, of
- * which nobody outside this node can know: made for the same client, it
- * says all that the old one said, and a history is not filled with
- * generations that served nobody.
+/* Replaces the present generation by one for a newer session of the same
+ * client.  The present generation must be unknown outside this node.  So no
+ * information is lost, and the history does not fill up with generations that
+ * served no client.
  */
 void gen_replace (struct gen_record *record, uint64_t random, uint64_t session);
 
@@ -199,7 +213,7 @@ void gen_replace (struct gen_record *record, uint64_t random, uint64_t session);
  */
 void gen_adopt (struct gen_record *record, const struct gen_record *other);
 
-/* Of the kinds that one node makes: are both nodes members then? */
+/* Are both nodes members of a generation of this kind?  Not for GEN_CREATE. */
 static inline bool
 gen_keeps_both (uint32_t kind)
 {
@@ -210,16 +224,18 @@ gen_keeps_both (uint32_t kind)
 uint32_t gen_fork (const struct gen_record *me, const struct gen_record *peer);
 
 /* Two copies have diverged (GEN_DIVERGED).  Has this node answered no client
- * since, so that ME can be given up for PEER?  Never true for both nodes.
+ * since, so that ME can be discarded in favour of PEER?  Never true for both
+ * nodes.
  */
 bool gen_can_discard (const struct gen_record *me,
                       const struct gen_record *peer);
 
-/* The table of docs/architecture.md, "Generations".  Symmetric: what it
- * says of (A, B) is the mirror of what it says of (B, A).  Two copies of one
- * volume may differ in size, because a growth was interrupted, and an empty
- * one may be smaller: the verdict does not say so, and comes true when the
- * smaller one has grown.
+/* Implements the table in docs/architecture.md, "Generations".  The verdict for
+ * (A, B) mirrors the verdict for (B, A).
+ *
+ * Two copies may differ in size after an interrupted resize, and a blank copy
+ * may be smaller.  The verdict ignores that, and applies once the smaller copy
+ * has grown.
  */
 enum gen_verdict gen_decide (const struct gen_record *me,
                              const struct gen_record *peer);

@@ -6,7 +6,6 @@
  */
 #include "internal.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct heartbeat *
 own (struct core *core)
 {
@@ -90,8 +89,8 @@ on_ping (struct core *core, uint64_t token)
   link_send (core, WIRE_PONG)->frame.arg = token;
 }
 
-/* The shortest round trip counts.  If no later one is as short, the value grows
- * slowly.
+/* Tracks the minimum round trip time.  If later samples are longer, the value
+ * rises slowly.
  */
 static void
 note_base_rtt (struct heartbeat *heartbeat, uint64_t took_ms)
@@ -149,9 +148,9 @@ heartbeat_misses_answer (const struct core *core)
 }
 
 /* When the peer has been silent for too long.  While this node's disk is busy
- * with the peer's frames, the node receives nothing, so the peer cannot be
- * heard.  After an interruption that was shorter than dead_ms, the peer gets
- * dead_ms again, because TCP needs time to repeat what was lost.
+ * with the peer's frames, the node receives nothing, so the timeout is
+ * suspended.  After an interruption that was shorter than dead_ms, the peer
+ * gets dead_ms again, because TCP needs time to repeat what was lost.
  */
 static uint64_t
 silent_at (const struct core *core)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * heartbeat.h: signs of life of the peer.  Everybody reads core->heartbeat.
+ * heartbeat.h: detects a peer that is dead or too slow.
  */
 #ifndef DUET_HEARTBEAT_H
 #define DUET_HEARTBEAT_H
@@ -8,22 +8,22 @@
 #include "core.h"
 
 struct heartbeat {
-  uint64_t received_ms, sent_ms; /* the last frame */
-  uint64_t progress_ms; /* last acknowledgement, or first frame without one */
-  bool late;            /* and that was longer than dead_ms ago */
-  uint64_t answer_ms;   /* what the peer has to answer is due then */
-  uint64_t base_rtt_ms; /* round trip without the queue, about */
-  uint64_t back_ms;     /* the way to the peer works again since then */
+  uint64_t received_ms, sent_ms; /* times of the last frames */
+  uint64_t progress_ms;          /* when heartbeat_progress was last called */
+  bool late;                     /* no acknowledgement has come for dead_ms */
+  uint64_t answer_ms;            /* deadline for an answer of the peer */
+  uint64_t base_rtt_ms; /* estimated round trip time without queueing */
+  uint64_t back_ms;     /* when the network recovered from an interruption */
   /* The newest ping that was sent, and the newest that was answered. */
   uint64_t ping_token, pong_token;
-  uint64_t ping_ms, rtt_ms; /* when the newest was sent; how long one took */
+  uint64_t ping_ms, rtt_ms; /* time of the newest ping; last round trip */
 };
 
 void heartbeat_start (struct core *core);
 void heartbeat_sent (struct core *core);
 void heartbeat_received (struct core *core);
-/* The peer has acknowledged something, or begins to have something to
- * acknowledge.
+/* Restarts the timeout for acknowledgements.  Called when one arrives, and when
+ * a frame is sent while none is in flight.
  */
 void heartbeat_progress (struct core *core);
 /* The peer has to answer within dead_ms from now. */

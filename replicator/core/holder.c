@@ -3,10 +3,11 @@
  * holder.c: clients=one: a volume has one holder, the client that may
  * write.
  *
- * Each client that attaches gets a turn, a number above all earlier ones.
- * Whoever writes becomes the holder.  From then on, clients with older turns
- * are refused.  So a virtual machine that has moved to another host takes the
- * volume along, and the old host cannot write any more, whenever it wakes up.
+ * Each client that attaches gets a turn, a number above all earlier ones.  A
+ * client that writes becomes the holder.  From then on, clients with older
+ * turns are refused.  So a virtual machine that has moved to another host takes
+ * the volume along, and the old host cannot write any more, whenever it wakes
+ * up.
  *
  * The order at the first write of a new holder:
  *
@@ -15,24 +16,24 @@
  *   the write is carried out
  *
  * If the link is lost while one client replaces another, only the peer can take
- * over: it knows either holder, and this node cannot tell which.
+ * over: it has the old or the new holder, and this node cannot tell which.
  *
- * So whoever may serve knows the holder, as it knows each acknowledged write,
- * with any arbiter and after any failure.  A new turn is made durable in the
- * same way before its client is accepted.  Only that client waits for it.
+ * So each node that may serve knows the holder, as it knows each acknowledged
+ * write, with any arbiter and after any failure.  A new turn is made durable in
+ * the same way before its client is accepted.  Only that client waits for it.
  *
  * If a client leaves a node that serves alone for the other one, before it got
  * an answer, both nodes may give the same turn to different clients.  This does
  * no harm: the first of them to write becomes the holder, and the others with
- * the same turn are refused (fences).  When the nodes have met, both know all
- * turns.
+ * the same turn are refused (fences).  After the next handshake, both nodes
+ * know all turns.
  *
- * A client without a proxy, or with one of an older release, counts no turns.
- * It has the turn that was the newest when it connected, and is newer than the
+ * A client without a proxy, or with one of an older release, sends no turn.  It
+ * has the turn that was the newest when it connected, and is newer than the
  * client with that turn.
  *
- * If the peer does not know holders (WIRE_CAN_HOLD), there is none while both
- * nodes are members.
+ * If the peer does not support holders (WIRE_CAN_HOLD), there is none while
+ * both nodes are members.
  */
 #include <string.h>
 
@@ -42,7 +43,6 @@
 #include "internal.h"
 #include "link.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct holder *
 own (struct core *core)
 {
@@ -65,9 +65,10 @@ is_held (const struct gen_holder *holder)
 
 /* ------------------------------------------------------------ the record */
 
-/* BINDING: it is another holder, and requests wait until it is known.  If there
- * was none before, the new one may choose this node even if the peer does not
- * know it yet: nobody else has a right to choose the peer.
+/* BINDING: the holder itself changes, and requests wait until that is
+ * replicated.  If there was no holder before, the new one may select this node
+ * even if the peer does not know it yet, because no other client has the right
+ * to select the peer.
  */
 static void
 change (struct core *core, const struct gen_holder *next, bool binding)
@@ -87,8 +88,8 @@ change (struct core *core, const struct gen_holder *next, bool binding)
     holder->binding = holder->number;
 }
 
-/* With clients=any there is none, and a version that knows no holders can read
- * the superblock.
+/* With clients=any, the holder is removed, so that a release without holders
+ * can read the superblock.
  */
 void
 holder_start (struct core *core)
@@ -103,7 +104,7 @@ holder_start (struct core *core)
 
 /* ------------------------------------------------------------- the peer */
 
-/* Does this node know the holder for the peer, too? */
+/* Does this node determine the holder for both nodes? */
 static bool
 decides (const struct core *core)
 {
@@ -122,7 +123,7 @@ follows (const struct core *core)
       (!core_is_primary (core) || core->peering.switching == SWITCH_GRANTED)));
 }
 
-/* NUMBER: the peer is to answer with it; 0: it is not to answer. */
+/* The peer acknowledges with NUMBER.  0: no acknowledgement is expected. */
 static void
 send (struct core *core, uint64_t number)
 {
@@ -133,7 +134,7 @@ send (struct core *core, uint64_t number)
   action->frame.arg = number;
 }
 
-/* A peer that is to become a member is told before. */
+/* A resync target also gets the holder, before it becomes a member. */
 void
 holder_replicate (struct core *core)
 {
@@ -160,8 +161,8 @@ core_holder (const struct core *core)
   return &core->holder.reported;
 }
 
-/* The backup knows a newer holder, or the target newer turns, because it has
- * served alone: no turn may be given twice.
+/* The backup has a newer holder, or the resync target has assigned newer turns
+ * while it was solo.  Adopts them, because no turn may be assigned twice.
  */
 static void
 on_correction (struct core *core, const struct gen_holder *reported)
@@ -236,7 +237,7 @@ holder_link_lost (struct core *core)
   holder->reply_due = holder->corrects = false;
 }
 
-/* Do requests wait for the word of the peer, which is a member? */
+/* Do requests wait for the backup to acknowledge the holder? */
 bool
 holder_awaits (const struct core *core)
 {
@@ -244,7 +245,7 @@ holder_awaits (const struct core *core)
     core->holder.known < core->holder.binding;
 }
 
-/* Does the peer have change NUMBER, if it is a member that knows holders? */
+/* Does the peer have change NUMBER, if it is a member that supports holders? */
 static bool
 is_known (const struct core *core, uint64_t number)
 {
@@ -264,7 +265,9 @@ holder_advance (struct core *core)
   struct gen_holder next = core->record.holder;
 
   holder_replicate (core);
-  /* All clients are served, and nobody records which. */
+  /* The peer does not support holders, so all clients are served.  Remove the
+   * holder.
+   */
   if ((core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET) &&
       !link_can (core, WIRE_CAN_HOLD) && is_held (&next)) {
@@ -302,8 +305,8 @@ holder_replaces (const struct gen_holder *next, const struct conn *conn)
   return fences (next, &conn->open, conn->turn);
 }
 
-/* The turn that a client shows, if a node has given it to somebody.  One that
- * none has is of a copy that was given up: 0, as that of a new client.
+/* Returns the turn that the client has sent.  A turn above all assigned ones
+ * comes from a discarded copy.  Then the result is 0, as for a new client.
  */
 static uint64_t
 shown (const struct core *core, const struct core_open *open)
@@ -330,9 +333,10 @@ holder_refusal (const struct core *core, const struct core_open *open)
     : REASON_NONE;
 }
 
-/* May this client have a node go on without its peer?  Others may be in touch
- * with the other node, and so may the holder.  While the holder changes, the
- * nodes may know different ones: then only the backup can be chosen.
+/* May this client make the node go solo?  If there is a holder, only the holder
+ * may, because it could be connected to the other node.  While the holder
+ * changes, the nodes may have different holders.  Then only the backup can be
+ * selected.
  */
 bool
 holder_may_choose (const struct core *core, const struct core_open *open)
@@ -352,7 +356,9 @@ assign_turn (struct core *core, struct conn *conn)
 
   conn->has_turn = true;
   conn->turn = shown (core, &conn->open);
-  /* Who takes the volume is newer than all that are attached already. */
+  /* A client that takes the volume needs a turn above those of all attached
+   * clients.
+   */
   if (conn->turn != 0 && !conn->open.take)
     return;
   if (next.turns == 0)
@@ -375,7 +381,9 @@ holds (const struct gen_holder *holder, const struct conn *conn)
                              : conn->turn <= holder->turn);
 }
 
-/* May CONN write now?  If not, it is on its way to become the holder. */
+/* Returns true if CONN may write now.  Otherwise, begins or continues to make
+ * its client the holder.
+ */
 bool
 holder_acquire (struct core *core, struct conn *conn)
 {
@@ -391,7 +399,7 @@ holder_acquire (struct core *core, struct conn *conn)
     return true;
   next.turn = conn->turn;
   if (next.turns < next.turn)
-    next.turns = next.turn; /* the first one */
+    next.turns = next.turn; /* the volume's first turn */
   next.client = conn->open.client;
   memcpy (next.host, conn->open.host, sizeof next.host);
   if (!same) {
@@ -409,7 +417,9 @@ release (struct core *core, const struct conn *conn)
 {
   struct gen_holder next = core->record.holder;
 
-  /* Its programs have ended, so it may have a newer turn by now. */
+  /* The turn is not compared: the proxy's programs have ended, so it may have a
+   * newer turn by now.
+   */
   if (!is_held (&next) || conn->open.client != next.client)
     return;
   next.client = 0;
@@ -417,13 +427,15 @@ release (struct core *core, const struct conn *conn)
   change (core, &next, true);
 }
 
-/* What a client that may be served has to wait for; NONE: nothing. */
+/* Assigns a turn to an accepted client, and carries out "take" or "release".
+ * Returns why the client must wait, or NONE.
+ */
 enum reason
 holder_admit (struct core *core, struct conn *conn)
 {
   if (!holder_counts (core))
     return REASON_NONE;
-  /* Somebody else became the holder before it was accepted. */
+  /* Another client became the holder while this one was waiting. */
   if (conn->has_turn && fences (&core->record.holder, &conn->open, conn->turn))
     conn->has_turn = false;
   /* The peer may have given newer turns. */

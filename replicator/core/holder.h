@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * holder.h: clients=one: who may write.
+ * holder.h: clients=one: the client that may write.
  */
 #ifndef DUET_CORE_HOLDER_H
 #define DUET_CORE_HOLDER_H
@@ -9,20 +9,20 @@
 
 struct conn;
 
-/* How far the holder in the record is known.  Each change of it has a number,
- * from 1.  Everybody reads it as core->holder.
+/* Replication state of the holder in the record.  Changes of the holder are
+ * numbered from 1.
  */
 struct holder {
   uint64_t number;
-  uint64_t binding; /* the newest that requests must wait for */
-  uint64_t version; /* of the superblock that has it */
+  uint64_t binding; /* the newest change that requests must wait for */
+  uint64_t version; /* of the superblock with the newest change */
   /* On this link, as primary or source: */
-  uint64_t sent, known; /* told to the peer, and durable there */
+  uint64_t sent, known; /* newest change sent; newest durable on the peer */
   /* As backup or target: */
-  bool reply_due;  /* the peer waits for the word that it is durable */
-  uint64_t answer; /* with this number */
-  bool corrects;   /* the holder that the peer has told is older */
-  struct gen_holder reported; /* the one in the frame */
+  bool reply_due;  /* send WIRE_HELD when the holder is durable */
+  uint64_t answer; /* the number for WIRE_HELD */
+  bool corrects;   /* the peer has sent an older holder: send this one back */
+  struct gen_holder reported; /* payload of the HOLDER frame */
 };
 
 void holder_start (struct core *core);

@@ -19,9 +19,8 @@
 #include "internal.h"
 #include "link.h"
 
-enum { WORTH_BYTES = 4 * MARKS_CHUNK }; /* less is compared sooner */
+enum { WORTH_BYTES = 4 * MARKS_CHUNK }; /* for less, comparing is faster */
 
-/* Constant for the others only, as the record (record.c). */
 static struct holes *
 own (struct core *core)
 {
@@ -84,7 +83,7 @@ holes_advance (struct core *core)
   find_holes (core, holes->page);
 }
 
-/* The peer asks for PAGE. */
+/* The peer requests the holes of a map page. */
 void
 on_holes_request (struct core *core, const struct wire_frame *frame)
 {

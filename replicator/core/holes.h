@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * holes.h: where there is nothing to compare.
+ * holes.h: a resync skips regions that are holes on both nodes.
  */
 #ifndef DUET_CORE_HOLES_H
 #define DUET_CORE_HOLES_H
@@ -11,11 +11,11 @@
 struct holes {
   enum {
     HOLES_OFF,
-    HOLES_NEXT,  /* the next page is to be looked at */
-    HOLES_HERE,  /* this node is asked */
-    HOLES_THERE, /* the peer is */
+    HOLES_NEXT,  /* continue with the next map page */
+    HOLES_HERE,  /* waiting for EV_HOLES */
+    HOLES_THERE, /* waiting for the peer's WIRE_HOLES */
   } phase;
-  bool asked; /* by the peer, as its target */
+  bool asked; /* target: a request of the peer is in progress */
   uint32_t page;
   uint64_t ticket; /* of the newest ACT_HOLES */
   uint64_t since_ms;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * internal.h: the core's state as a whole, and what core.c does for the
- * files around it; theirs alone.
+ * internal.h: the state of the core, and the helpers in core.c.  Private to
+ * this folder.
  *
- * core-NAME.h has the part of the state that is core-NAME.c's, and what that
- * file does for others.  docs/architecture.md says what each is for.
+ * Each NAME.h declares the state that NAME.c owns, and the functions that other
+ * files may call.  docs/architecture.md lists the files.
  */
 #ifndef DUET_CORE_INTERNAL_H
 #define DUET_CORE_INTERNAL_H
@@ -46,14 +46,16 @@
 #include "resync.h"
 #include "speed.h"
 
-#define NO_SLOT UINT32_MAX /* of requests, chunks, connections: none */
+#define NO_SLOT UINT32_MAX /* no request, chunk or connection */
 
-/* What one file changes is constant for all others.  Tests change all. */
+/* An OWNED part is const.  Only its owner casts that away to change it.  Tests
+ * may define OWNED as empty.
+ */
 #ifndef OWNED
 #define OWNED const
 #endif
 
-/* Behind each OWNED part: the file that changes it. */
+/* The comment after each OWNED part names its owner. */
 struct core {
   struct core_config config;
   uint64_t now_ms;
@@ -67,7 +69,7 @@ struct core {
   OWNED struct change change;               /* change.c */
   OWNED struct disk disk;                   /* disk.c */
   OWNED struct copy copy;                   /* peer-copy.c */
-  OWNED uint64_t size; /* resize.c; of the volume, durable: what counts */
+  OWNED uint64_t size; /* resize.c; durable size of the copies */
   struct marks *marks;
 
   /* The peer, and whether this node may serve without it. */
@@ -108,10 +110,9 @@ struct core {
   OWNED struct admin admin;       /* admin.c */
   OWNED struct grow grow;         /* resize.c */
   OWNED struct snapshot snapshot; /* snapshot.c */
-  OWNED uint64_t rollback;        /* rollback.c; noted durably here: to this
-                              snapshot; 0: none */
-  OWNED uint64_t limit;       /* the same; size of the volume; 0: that of its
-                              copies */
+  /* rollback.c; snapshot id of the durably recorded rollback; 0: none. */
+  OWNED uint64_t rollback;
+  OWNED uint64_t limit; /* rollback.c; size of the volume; 0: same as "size" */
   OWNED struct verify verify; /* verify.c */
   OWNED struct holes holes;   /* holes.c */
 
@@ -119,7 +120,7 @@ struct core {
   struct core_actions out;
 };
 
-/* B after A, for times that may be UINT64_MAX: never. */
+/* Returns A + B, saturated at UINT64_MAX, which means never. */
 static inline uint64_t
 core_later (uint64_t a, uint64_t b)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * invariants.c: what the heads of core.c, link.h and client.h say, as
- * assertions.  For test builds: it looks at everything at each call, but for
- * the marks of large volumes.
+ * invariants.c: asserts the invariants that are described in core.c, link.h and
+ * client.h.  For test builds only: each call checks the whole state, except the
+ * bitmaps of large volumes.
  */
 #include "admin.h"
 #include "etcd.h"
@@ -13,7 +13,7 @@
 #include "resize.h"
 #include "snapshot.h"
 
-/* The marks of larger volumes take so long that heartbeats would be late. */
+/* Checking larger bitmaps would delay heartbeats. */
 enum { MARKS_CHECKED_MAX = 1024 }; /* regions: 4 GiB of 4 MiB each */
 
 static void
@@ -57,8 +57,8 @@ check_request (const struct core *core, uint32_t slot)
     assert (marks_durable (core->marks, r->offset, r->length));
   if (r->local_out || r->peer_needed)
     assert (r->state == R_RUNNING);
-  /* An earlier role can have left a request at this node's disk, but none that
-   * waits for the peer.
+  /* A request from an earlier role may still wait for the local disk, but not
+   * for the peer.
    */
   if (r->peer_needed)
     assert (core->phase == LINK_DECIDED && core_is_primary (core));

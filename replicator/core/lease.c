@@ -9,10 +9,10 @@
  * which it answered.  So the primary has stopped before the backup serves,
  * whatever happens to the frames in between (I2, I3).
  *
- * The backup need not wait if the primary has resigned: by a goodbye, a hello
- * on a new link, a granted switchover, or by closing the connection.  A node
- * resigns before it closes a link.  This assumes that only the nodes reset
- * their connection.
+ * The backup need not wait if the primary has resigned: by a BYE, a hello on a
+ * new link, a granted switchover, or by closing the connection.  A node resigns
+ * before it closes a link.  This assumes that only the nodes reset their
+ * connection.
  *
  * Time is CLOCK_BOOTTIME.  A virtual machine that was paused must have its
  * clock set forward when it continues.
@@ -20,7 +20,6 @@
 #include "internal.h"
 #include "lease.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct lease *
 own (struct core *core)
 {
@@ -80,7 +79,7 @@ on_link_closing (struct core *core, const struct core_event *event)
 
 /* ------------------------------------------------------ the backup's side */
 
-/* A ping is answered now: the peer may serve by it. */
+/* This node answers a ping, which extends the peer's lease. */
 void
 lease_grant (struct core *core)
 {
@@ -88,7 +87,7 @@ lease_grant (struct core *core)
   own (core)->peer_resigned = false;
 }
 
-/* The peer has given up its right to serve, whatever was granted. */
+/* The peer has given up its lease early. */
 void
 lease_resigned (struct core *core)
 {

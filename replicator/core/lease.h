@@ -8,12 +8,12 @@
 #include "core.h"
 
 struct lease {
-  uint64_t ends_ms;               /* this node's right as primary of two */
-  bool closing;                   /* this link grants nothing any more */
-  uint64_t first_ping;            /* of this link */
-  uint64_t pinged_ms[CORE_PINGS]; /* by token, when it was sent */
-  uint64_t granted_ms;            /* newest ping answered, or start */
-  bool peer_resigned;             /* since then: it has no right any more */
+  uint64_t ends_ms;    /* end of this primary's lease */
+  bool closing;        /* the link is closing: pongs extend no lease */
+  uint64_t first_ping; /* of this link */
+  uint64_t pinged_ms[CORE_PINGS]; /* send times, by token */
+  uint64_t granted_ms; /* when a ping was last answered, or the start */
+  bool peer_resigned;  /* the peer has given up its lease since then */
 };
 
 bool core_by_etcd (const struct core *core);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * link.c: the link to the peer: heartbeats, received frames, and the loss
- * of the link.  What the two nodes agree on is in agree.c.
+ * link.c: the link to the peer: its phases, received frames, and the loss of
+ * the link.  What the two nodes agree on is in agree.c.
  *
  * A node sends only what is durable on it.
  */
@@ -42,7 +42,7 @@ link_enter (struct core *core, enum link_phase next)
   };
 
   assert ((after[core->phase] & 1 << next) != 0);
-  *(enum link_phase *) &core->phase = next; /* constant for the others only */
+  *(enum link_phase *) &core->phase = next; /* see OWNED */
 }
 
 struct core_action *
@@ -73,7 +73,7 @@ link_fill_hello (struct core *core)
   };
 }
 
-/* ------------------------------------------------------------ the loss */
+/* ----------------------------------------------------- loss of the link */
 
 /* The link counts as lost.  Only operations on the data file that it caused
  * may still run, until EV_LINK_DOWN (I8).
@@ -179,7 +179,7 @@ void
 on_link_up (struct core *core, const struct core_event *event)
 {
   assert (core->phase == LINK_NONE);
-  *(uint32_t *) &core->link = event->link; /* constant for the others only */
+  *(uint32_t *) &core->link = event->link; /* see OWNED */
   link_enter (core, LINK_DRAINING);
   reconnect_succeeded (core);
   peer_connected (core);
@@ -292,7 +292,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_HELD: on_held (core, frame->arg); break;
   case WIRE_HASH_REQUEST:
   case WIRE_READ_REQUEST: on_blocks_wanted (core, frame); break;
-  case WIRE_READ_REPLY: break; /* for the thread that has asked */
+  case WIRE_READ_REPLY: break; /* handled by the engine */
   default: link_error (core, REASON_BAD_FRAME); break;
   }
 }

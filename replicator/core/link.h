@@ -11,7 +11,7 @@
  *
  * DRAINING, HELLO  no request starts, no generation changes (rule: from
  *                  hello to decision no T1/T2 and no write)
- * DECIDED          the relation says what the two nodes are to each other
+ * DECIDED          the handshake is finished; see enum relation
  * DROPPING         the link counts as lost, but its store operations may
  *                  still run: nothing new begins until EV_LINK_DOWN
  */

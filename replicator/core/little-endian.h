@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * little-endian.h: numbers as they are on the link and on the disk, at any
- * address.
+ * little-endian.h: unaligned access to numbers in the wire and disk formats.
  */
 #ifndef DUET_LITTLE_ENDIAN_H
 #define DUET_LITTLE_ENDIAN_H

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * marks-internal.h: what marks.c and marks-regions.c share, and nobody
- * else.
+ * marks-internal.h: private to marks.c and marks-regions.c.
  */
 #ifndef DUET_MARKS_INTERNAL_H
 #define DUET_MARKS_INTERNAL_H
@@ -15,8 +14,8 @@ enum {
 struct marks {
   uint64_t size;        /* bytes */
   uint32_t region_size; /* bytes */
-  uint64_t blocks;      /* how many in the volume, the last ones */
-  uint64_t chunks;      /* of each possibly in part */
+  uint64_t blocks;      /* size in blocks, rounded up */
+  uint64_t chunks;      /* size in chunks, rounded up */
   uint64_t regions;
   uint32_t pages;
 
@@ -24,21 +23,21 @@ struct marks {
   uint64_t *compare_map;   /* one bit per chunk */
   uint64_t *marked_map;    /* one bit per chunk */
   uint64_t compare_chunks; /* set in compare_map */
-  uint64_t dirty_blocks;   /* set in block_map, coarse chunks apart */
+  uint64_t dirty_blocks;   /* set in block_map, outside chunks to compare */
 
   uint8_t *map;
   uint8_t *durable;
   uint8_t *taken;
   uint64_t set_regions;    /* set in map */
   uint64_t urgent_regions; /* set in map, not durable, not taken */
-  bool wanted;             /* pages changed since the last take: */
+  bool wanted;             /* these pages must be saved: */
   uint32_t wanted_first;
   uint32_t wanted_last;
-  bool taking; /* pages under way: */
+  bool taking; /* these pages are being written: */
   uint32_t taken_first;
   uint32_t taken_last;
 
-  uint32_t *users;       /* per region: writes under way */
+  uint32_t *users;       /* per region: writes in flight */
   uint64_t *last_use_ms; /* per region */
   uint64_t cursor;       /* region where marks_clear_idle goes on */
 };
@@ -67,7 +66,7 @@ get_region (const uint8_t *map, uint64_t region)
 struct span marks_touched (const struct marks *marks, uint64_t offset,
                            uint64_t length, uint64_t unit);
 
-/* Does the region hold a coarse or block mark? */
+/* Does the region have a marked chunk? */
 bool marks_region_marked (const struct marks *marks, uint64_t region);
 
 /* ----------------------------------------------------- marks-regions.c */
@@ -75,7 +74,7 @@ bool marks_region_marked (const struct marks *marks, uint64_t region);
 /* Set a region's bit.  True when it is durable already. */
 bool marks_set_region (struct marks *marks, uint64_t region);
 
-/* The region map's part of marks_grow: all that is known goes to ROOM. */
+/* For marks_grow: copies the state of the region map to ROOM. */
 void marks_grow_regions (const struct marks *marks, struct marks *room);
 
 /* The region map's part of marks_check. */

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * marks-regions.c: the region map, which of its bits are durable, and
- * where writes are under way.
+ * marks-regions.c: the region map, which of its bits are durable, and where
+ * writes are in flight.
  *
  * There are three bitmaps of the same layout:
  *
  *   map       what is to be on disk;
  *   durable   set in map, and known to be on disk: a subset of map;
- *   taken     set in map ever since the pages under way were taken, so
- *             that they are in that write: durable when it is.
+ *   taken     set in map ever since the present write of pages began;
+ *             these bits become durable with that write.
  *
  * Clearing a bit takes it out of all three at once, whether the clear
  * has been written or not: a later set must be persisted again.
@@ -77,7 +77,7 @@ clear_region (struct marks *marks, uint64_t region)
   want_page (marks, (uint32_t) (region / PAGE_REGIONS));
 }
 
-/* No write under way there, and no mark. */
+/* Is the region free of writes in flight and of marked chunks? */
 static bool
 may_clear (const struct marks *marks, uint64_t region)
 {
@@ -219,7 +219,7 @@ marks_take_pages (struct marks *marks, uint32_t *first, uint32_t *last)
   end = ((uint64_t) marks->taken_last + 1) * MARKS_PAGE_BYTES;
   for (; i < end; ++i)
     marks->taken[i] = (uint8_t) (marks->map[i] & ~marks->durable[i]);
-  /* What is urgent is wanted, and all that was wanted is under way. */
+  /* All urgent bits are in the pages that are now being written. */
   marks->urgent_regions = 0;
   return true;
 }

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * marks.c: what the peer may lack: the block map, with a dirty bit for each
- * block, and the coarse map, with a bit for each chunk that must be compared.
- * The region map is in marks-regions.c.
+ * marks.c: the block map, with a dirty bit for each block, and the compare map,
+ * with a bit for each chunk that must be compared.  The region map is in
+ * marks-regions.c.
  *
  * The arrays depend on the size of the volume (8 MiB of block map for 256 GiB).
  * They come from calloc, so that unused parts take no memory.  Therefore never
  * write a value that is there already.
  *
- * One more bit per chunk ("marked": coarse, or a dirty block) makes searches
- * short.
+ * One more bit per chunk ("marked": a compare bit or a dirty bit) makes
+ * searches short.
  *
  * Invariant (marks_check): a marked chunk lies in a region whose bit is set
  * (I5).
@@ -431,7 +431,7 @@ marks_grow (struct marks *marks, struct marks *room)
 
   assert (room->size >= marks->size);
   assert (room->region_size == marks->region_size);
-  /* Only where there are marks, so that the rest costs no memory still. */
+  /* Copy only marked chunks, so that the rest still takes no memory. */
   while ((chunks.first = find_marked (marks, chunks)) < chunks.end) {
     put_chunk (room, chunks.first, marks->block_map[chunks.first],
                get_bit (marks->compare_map, chunks.first));

@@ -1,20 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * marks.h: which parts of the two copies may differ.
+ * marks.h: bitmaps of the parts in which the two copies may differ.
  *
- * Three layers over the same volume:
+ *   region map   One bit per region (4 MiB by default), on disk.  It is set
+ *                before the first write to the region.  So after a crash,
+ *                each difference is in a region with a set bit (I5).
+ *   compare map  One bit per chunk (256 KiB).  Unknown blocks of the chunk
+ *                may differ, so it must be compared by hash.
+ *   block map    One dirty bit per 4 KiB block, which must be sent to the
+ *                peer.  One 64-bit word covers one chunk.
  *
- *   region map   one bit per region (4 MiB by default), persistent; set
- *                before the first write into the region, so that after a
- *                crash every difference lies inside a set region (I5);
- *   coarse map   one bit per chunk (256 KiB): something in it may differ,
- *                which blocks is not known; to be compared by hash;
- *   block map    one bit per 4 KiB block: this block differs for certain
- *                or nearly so; one 64-bit word is one chunk.
- *
- * The block and coarse maps live in memory only.  No I/O: functions that
- * change the region map note the map pages to be persisted; the core
- * asks for them with marks_take_pages.
+ * A chunk is "marked" if it has a compare bit or a dirty bit.  These two maps
+ * are only in memory.  The functions do no I/O: they record which pages of the
+ * region map must be saved, and marks_take_pages returns those.
  */
 #ifndef DUET_MARKS_H
 #define DUET_MARKS_H
@@ -34,9 +32,9 @@ struct marks;
 struct marks *marks_new (uint64_t size, uint32_t region_size);
 void marks_free (struct marks *marks);
 
-/* The volume grows: MARKS becomes as large as ROOM, which is new, at least as
- * large, of the same region size, and gone afterwards.  What is added is
- * clear: the bytes there are zeros on both nodes.
+/* Enlarges MARKS to the size of ROOM, and frees ROOM.  ROOM must be unused, at
+ * least as large, and have the same region size.  The new bits are clear,
+ * because the new bytes are zeros on both nodes.
  */
 void marks_grow (struct marks *marks, struct marks *room);
 
@@ -53,27 +51,27 @@ uint64_t marks_regions (const struct marks *marks);
 uint64_t marks_chunks (const struct marks *marks);
 uint32_t marks_pages (const struct marks *marks);
 
-/* After a start: the map was filled by the caller; everything in a set
- * region becomes coarse, and the set bits count as durable.
+/* Call this after loading the region map.  Its bits count as durable, and all
+ * set regions are marked for comparison.
  */
 void marks_loaded (struct marks *marks);
 
-/* All that is known of the peer's copy is the region map (a takeover):
- * everything in a set region becomes coarse.
+/* Marks all set regions for comparison.  Used when the dirty blocks are
+ * unknown, for example after a takeover.
  */
 void marks_suspect (struct marks *marks);
 
 /* --- regions ---------------------------------------------------------- */
 
-/* A write to [offset, +length) begins / has ended everywhere.  Regions
- * with a write under way are never cleared.
+/* A write to the range begins, or has ended on both nodes.  A region with a
+ * write in flight is never cleared.
  */
 void marks_use (struct marks *marks, uint64_t offset, uint64_t length,
                 uint64_t now_ms);
 void marks_unuse (struct marks *marks, uint64_t offset, uint64_t length,
                   uint64_t now_ms);
 
-/* The peer writes there. */
+/* Records the time of a write that came from the peer. */
 void marks_used (struct marks *marks, uint64_t offset, uint64_t length,
                  uint64_t now_ms);
 
@@ -84,46 +82,48 @@ bool marks_set_regions (struct marks *marks, uint64_t offset, uint64_t length);
 bool marks_durable (const struct marks *marks, uint64_t offset,
                     uint64_t length);
 
-/* Clear up to COUNT regions that are set, idle since before IDLE_BEFORE_MS,
- * not in use, and hold no coarse or block mark.  Their numbers go to
- * REGIONS; returns how many.  Starts where the last call ended.
+/* Clear up to COUNT regions that are set, idle since before IDLE_BEFORE_MS, not
+ * in use, and have no marked chunk.  Their numbers go to REGIONS; returns how
+ * many.  Starts where the last call ended.
  */
 uint32_t marks_clear_idle (struct marks *marks, uint64_t idle_before_ms,
                            uint64_t *regions, uint32_t count);
 
-/* The primary says REGION is clean on both: clear its bit, whatever its
- * age, unless it is in use here or holds a coarse or block mark.
+/* The primary reports that REGION is equal on both nodes.  Clears its bit
+ * regardless of its age, unless the region is in use here or has a marked
+ * chunk.
  */
 void marks_clear_region (struct marks *marks, uint64_t region);
 
-/* Map pages changed since the last call: true with *FIRST and *LAST, all
- * of them and what lies between, and from then on counts them as under
- * way.  Call marks_pages_durable when that write is durable: bits that
- * were set at the time of the take, and all the time since, are durable
- * then.  One take at a time: false while one is under way.
+/* Begins a write of the region map.  Sets *FIRST and *LAST to a range that
+ * includes all changed pages.  Returns false if no page has changed, or if a
+ * write is in progress.
+ *
+ * Call marks_pages_durable when the write is durable.  Bits that have stayed
+ * set since marks_take_pages count as durable then.
  */
 bool marks_take_pages (struct marks *marks, uint32_t *first, uint32_t *last);
 void marks_pages_durable (struct marks *marks);
 bool marks_pages_taken (const struct marks *marks);
 bool marks_pages_wanted (const struct marks *marks);
 
-/* Write page 0 with the next take, though none of its bits changed. */
+/* Includes page 0 in the next write, even if its bits are unchanged. */
 void marks_want_first (struct marks *marks);
 
-/* Is a set bit neither durable nor under way?  A cleared bit makes its
- * page wanted too, but can wait.
+/* Is there a set bit that is neither durable nor being written?  A cleared bit
+ * must be saved too, but that can wait.
  */
 bool marks_pages_urgent (const struct marks *marks);
 
-/* --- what the peer lacks ---------------------------------------------- */
+/* ------------------------------------------ dirty bits and compare bits */
 
-/* Mark blocks touched by the range as lacking on the peer.  Their regions
- * are set too if they were not (I5: no mark outside a set region).
+/* Sets the dirty bits of all blocks that the range touches, and their region
+ * bits (I5).
  */
 void marks_dirty (struct marks *marks, uint64_t offset, uint64_t length);
 
-/* The peer may lack something of the range: its chunks become coarse, but for
- * those of which all blocks are marked.
+/* Marks the chunks of the range for comparison, except those whose blocks are
+ * all dirty.
  */
 void marks_suspect_range (struct marks *marks, uint64_t offset,
                           uint64_t length);
@@ -133,50 +133,51 @@ void marks_suspect_range (struct marks *marks, uint64_t offset,
  */
 void marks_clean (struct marks *marks, uint64_t offset, uint64_t length);
 
-/* Merge one page of the peer's region map: its set regions become set
- * and coarse here.
+/* Merges a page of the peer's region map.  Its regions are set here and marked
+ * for comparison.
  */
 void marks_merge_page (struct marks *marks, uint32_t page, const uint8_t *bits);
-/* The same when all that differs is marked already: its regions become set,
- * so that they are cleared on both in time.
+/* Like marks_merge_page, if all differences are marked already.  Only sets the
+ * region bits, so that they are later cleared on both nodes.
  */
 void marks_join_page (struct marks *marks, uint32_t page, const uint8_t *bits);
 
-/* Does a region of PAGE hold a coarse mark? */
+/* Must any chunk in the regions of PAGE be compared? */
 bool marks_page_to_compare (const struct marks *marks, uint32_t page);
 
-/* Which regions of PAGE are holes here (OWN) and at the peer.  Where both are,
- * and nobody has written since SINCE_MS, nothing differs; where only the
- * peer's is, all that is here does.
+/* OWN and PEER show which regions of PAGE are holes on each node.  Where the
+ * peer has a hole, no comparison is needed.  If this node has a hole too, and
+ * no write since SINCE_MS, the chunks to compare are equal.  Otherwise all
+ * their blocks become dirty.
  */
 void marks_holes (struct marks *marks, uint32_t page, const uint8_t *own,
                   const uint8_t *peer, uint64_t since_ms);
 
-/* Every region set and coarse: nothing is known of the peer's copy. */
+/* Sets all region bits, and marks the whole volume for comparison. */
 void marks_dirty_all (struct marks *marks);
 
-/* Forget block and coarse marks (a target at its join).  The region map
- * stays as it is.
- */
+/* Clears the block map and the compare map, but not the region map. */
 void marks_forget (struct marks *marks);
 
-/* Does any coarse or block mark touch the range? */
+/* Does the range touch a dirty block, or a chunk that must be compared? */
 bool marks_overlap (const struct marks *marks, uint64_t offset,
                     uint64_t length);
 
-/* The first marked chunk at or after CHUNK, wrapping round; true with
- * *FOUND.
+/* Sets *FOUND to the first marked chunk from CHUNK on, wrapping around.
+ * Returns false if there is none.
  */
 bool marks_next_chunk (const struct marks *marks, uint64_t chunk,
                        uint64_t *found);
 uint64_t marks_chunk_blocks (const struct marks *marks, uint64_t chunk);
 bool marks_chunk_to_compare (const struct marks *marks, uint64_t chunk);
 
-/* A coarse chunk was compared: exactly BLOCKS of it differ. */
+/* A chunk was compared: exactly BLOCKS of it differ. */
 void marks_chunk_compared (struct marks *marks, uint64_t chunk,
                            uint64_t blocks);
 
-/* Bytes under block marks plus whole coarse chunks: an upper bound. */
+/* Returns an upper bound for the bytes that differ: the dirty blocks plus the
+ * chunks to compare.
+ */
 uint64_t marks_dirty_bytes (const struct marks *marks);
 
 /* Invariants by brute force (test builds).  Aborts when broken. */

@@ -37,11 +37,11 @@ struct meta_unreadable {
   } ranges[META_UNREADABLE];
 };
 
-/* By what a node knows its data again, should file= lead elsewhere one day:
- * the disk's own name, and the hashes of blocks that were at rest.
+/* Identifies a node's data, in case file= later refers to another disk: the
+ * permanent name of the disk, and hashes of blocks that were not being written.
  */
 struct meta_disk {
-  char name[META_DISK_NAME]; /* "": none that stays */
+  char name[META_DISK_NAME]; /* "": the disk has no permanent name */
   uint32_t sample_count;
   struct {
     uint64_t offset, hash;
@@ -63,14 +63,16 @@ const char *meta_reason_text (enum meta_reason reason);
 /* A power of two, MARKS_CHUNK .. 1 GiB. */
 bool meta_is_region_size (uint32_t size);
 
-/* RECORD with SEQUENCE (counted up by one at each write) as a slot. */
+/* Encodes RECORD as a superblock slot.  SEQUENCE increases by one at each
+ * write.
+ */
 void meta_encode (const struct gen_record *record, uint64_t sequence,
                   uint8_t slot[META_SLOT]);
 enum meta_reason meta_decode (const uint8_t slot[META_SLOT],
                               struct gen_record *record, uint64_t *sequence);
 
-/* Into a slot that meta_encode has made, and out of one that meta_decode has
- * accepted.
+/* The put functions add to a slot from meta_encode.  The get functions read
+ * from a slot that meta_decode has accepted.
  */
 void meta_put_disk (uint8_t slot[META_SLOT], const struct meta_disk *disk);
 void meta_get_disk (const uint8_t slot[META_SLOT], struct meta_disk *disk);
@@ -79,12 +81,13 @@ void meta_put_unreadable (uint8_t slot[META_SLOT],
 void meta_get_unreadable (const uint8_t slot[META_SLOT],
                           struct meta_unreadable *unreadable);
 
-/* Read both slots, the newer valid one wins.  META_EMPTY only when both
- * are all zeros; when neither is valid, the reason of the worse one.  A
- * slot whose checksum is right and that still makes no sense (META_BAD_
- * VERSION, META_BAD_VALUE) was not torn by a crash: then that is the
- * result, whatever the other slot says.
- * *SLOT is the slot that holds the result: write the other one next.
+/* Decodes the newer valid slot, and sets *SLOT to its index.  Write the other
+ * slot next.
+ *
+ * If neither slot is valid, returns the worse error; META_EMPTY only if both
+ * are all zeros.  A slot with a correct checksum and META_BAD_VERSION or
+ * META_BAD_VALUE was not torn by a crash.  That error is returned even if the
+ * other slot is valid.
  */
 enum meta_reason meta_newest (const uint8_t slots[META_SLOTS * META_SLOT],
                               struct gen_record *record, uint64_t *sequence,
@@ -93,13 +96,13 @@ enum meta_reason meta_newest (const uint8_t slots[META_SLOTS * META_SLOT],
 /* One page of the region map: BITS is MARKS_PAGE_BYTES long. */
 void meta_encode_page (uint32_t page, const uint8_t *bits,
                        uint8_t out[META_PAGE]);
-/* A page that fails its check comes out as all ones and false; one that
- * was never written (all zeros) as all zeros and true.
+/* For a damaged page, sets all BITS and returns false.  For a page that was
+ * never written (all zeros), clears all BITS and returns true.
  */
 bool meta_decode_page (uint32_t page, const uint8_t in[META_PAGE],
                        uint8_t *bits);
 
-/* How far both nodes have come, as one of them remembers it (peer-copy.c). */
+/* The write counters of both nodes, as one node stores them (peer-copy.c). */
 struct meta_count {
   uint32_t own;  /* 0: never counted; META_UNKNOWN: the page was damaged */
   uint32_t peer; /* newest that is known of the peer's; 0: none */
@@ -107,9 +110,10 @@ struct meta_count {
 
 #define META_UNKNOWN UINT32_MAX
 
-/* Page 0 carries the count.  Encode: after meta_encode_page.  Decode: before
- * meta_decode_page, whose form PAGE has then; false: there is none in it, or
- * it is damaged, which meta_decode_page tells.
+/* Page 0 also holds the write counters.  Call meta_encode_count after
+ * meta_encode_page.  Call meta_decode_count before meta_decode_page: it
+ * converts PAGE to an ordinary map page.  It returns false if the page has no
+ * counters or is damaged; meta_decode_page detects the damage.
  */
 void meta_encode_count (struct meta_count count, uint8_t page[META_PAGE]);
 bool meta_decode_count (uint8_t page[META_PAGE], struct meta_count *count);

@@ -47,7 +47,6 @@
 #include "session.h"
 #include "view.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct conns *
 own (struct core *core)
 {
@@ -227,7 +226,9 @@ open_unlinked (struct core *core, struct conn *conn)
   if (!holder_may_choose (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   answer = open_by_new_generation (core, conn, true);
-  /* The operator has decided: that is as good as a client's answer. */
+  /* The operator has decided, so the generation counts as having answered a
+   * client.
+   */
   if (conn->open.fence && core->change.kind != GEN_NONE)
     record_confirm (core);
   return answer;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * open.h: connections of clients.  Everybody reads core->conns.
+ * open.h: connections of clients.
  */
 #ifndef DUET_CORE_OPEN_H
 #define DUET_CORE_OPEN_H
@@ -12,17 +12,17 @@ enum conn_state { CONN_FREE, CONN_OPENING, CONN_OPEN, CONN_ENDED };
 struct conn {
   enum conn_state state;
   struct core_open open;
-  uint32_t requests;    /* in the core */
-  uint64_t deadline_ms; /* OPENING: refuse then */
-  uint64_t attempt;     /* fresh attempt that must fail, 0: none */
-  uint64_t ping;        /* round trip that must succeed, 0: none */
-  uint64_t read;        /* of etcd's key that must succeed, 0: none */
-  uint64_t newest;      /* session that made this one too old, 0: none */
+  uint32_t requests;    /* number in progress */
+  uint64_t deadline_ms; /* OPENING: the client is refused at this time */
+  uint64_t attempt;     /* connection attempt that must fail; 0: none */
+  uint64_t ping;        /* ping that must be answered; 0: none */
+  uint64_t read;        /* etcd read that must succeed; 0: none */
+  uint64_t newest;      /* newer session that caused a refusal; 0: none */
   bool asked_switch;
   /* holder.c, with clients=one: */
-  bool has_turn;  /* it has a turn */
-  uint64_t turn;  /* this one */
-  uint64_t known; /* number of the holder that must be known before; 0: none */
+  bool has_turn;
+  uint64_t turn;
+  uint64_t known; /* holder change that must be replicated first; 0: none */
 };
 
 struct conns {
@@ -33,7 +33,7 @@ struct conns {
 void on_open (struct core *core, const struct core_event *event);
 void open_refuse (struct core *core, uint32_t slot, enum reason reason);
 void open_advance (struct core *core);
-/* For holder.c, which has fields of its own there. */
+/* Returns a writable connection, for the fields that holder.c owns. */
 struct conn *open_conn (struct core *core, uint32_t slot);
 void open_end (struct core *core, uint32_t slot);
 void on_close (struct core *core, uint32_t slot);

@@ -6,7 +6,7 @@
  * Before the link is dropped, the backup records durably that its copy is
  * outdated, and reports that.  Then no client can select the backup, and the
  * primary goes on alone (T1).  If the link was dropped first, clients could
- * select either node, and two clients both.
+ * select either node, and two clients could select different nodes.
  *
  *   backup:   wanted --nothing in progress--> saving --durable--> reported
  *   primary:  asked --> resigned: drops the link, goes on alone
@@ -16,8 +16,8 @@
  * outdated, before it went on alone.
  *
  * Paused nodes still exchange hellos, and then drop the link.  So each knows
- * which copy is newer.  A paused node is solo, or its copy is outdated: no
- * pause leaves a pair in which nobody may serve.
+ * which copy is newer.  A paused node is solo, or its copy is outdated: so one
+ * node of a paused pair may always serve.
  *
  * A pause is not stored.  A restarted node reconnects, which causes at worst an
  * early resync.
@@ -28,7 +28,6 @@
 #include "link.h"
 #include "pause.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct pause *
 own (struct core *core)
 {
@@ -100,7 +99,7 @@ on_resigned (struct core *core, uint64_t paused)
 
 /* ------------------------------------------------------------ paused links */
 
-/* May this node stay without its peer for any time? */
+/* May this node stay without its peer indefinitely? */
 bool
 pause_fits (const struct core *core)
 {
@@ -137,9 +136,9 @@ is_out (const struct gen_record *record)
     record->data == DATA_FAILED || record->possibly_outdated;
 }
 
-/* Each node knows what the other one has.  If either operator has paused the
- * link, it is dropped now: then true.  Paused or not, a node must not go on
- * without a copy that is newer.
+/* Called at the end of the handshake.  If either node has paused the link,
+ * drops the link and returns true.  Even during a pause, this node must not go
+ * solo if the peer's copy is newer.
  */
 bool
 pause_handshake (struct core *core, enum gen_verdict verdict)
@@ -157,7 +156,8 @@ pause_handshake (struct core *core, enum gen_verdict verdict)
   return true;
 }
 
-/* Why there is no link; NONE: for another reason. */
+/* Returns which node has paused the link, as a reason; NONE: it is not paused.
+ */
 enum reason
 pause_reason (const struct core *core)
 {

@@ -7,11 +7,11 @@
 
 #include "core.h"
 
-/* A backup gives up being chosen. */
+/* The steps in which a backup gives up its right to take over. */
 enum resign_phase {
   RESIGN_NONE,
-  RESIGN_WANTED,   /* as soon as nothing else is under way */
-  RESIGN_SAVING,   /* its word is being made durable */
+  RESIGN_WANTED,   /* waiting for other changes to finish */
+  RESIGN_SAVING,   /* the "outdated" flag is being made durable */
   RESIGN_REPORTED, /* the peer will drop the link */
 };
 

@@ -12,17 +12,17 @@
  * data is compared.  Two limits:
  *
  *   - Writes of a solo node are not counted.  Their regions stay marked until
- *     the nodes have met.
+ *     the nodes reconnect.
  *   - A restore to the last second before both nodes stopped is not detected.
  *
  * Clones of a node start with the same counter.  So each link begins with a
  * jump of the counter, which differs between processes.
  *
  * Comparison.  A node that was the source ever since both copies were equal has
- * marked each block that the peer lacks.  It need not compare other regions.
- * But the peer may have been restored to a moment after its last count.  So the
- * blocks that it has acknowledged since then are remembered here, and are sent
- * again.
+ * marked each block that the peer has missed.  It need not compare other
+ * regions.  But the peer may have been restored to a moment after it last
+ * increased its counter.  So the blocks that it has acknowledged since then are
+ * remembered here, and are sent again.
  *
  * If the peer refuses this node because a clone has taken its place, this copy
  * is possibly outdated from then on.
@@ -40,7 +40,7 @@
 
 enum {
   RECENT = 65536,             /* frames that are remembered */
-  RECENT_URGENT = RECENT / 4, /* frames after which a count is due at once */
+  RECENT_URGENT = RECENT / 4, /* frames that force a counter increase */
   JUMP_MAX = 16,
 };
 
@@ -50,7 +50,6 @@ struct recent {
   uint64_t ms;
 };
 
-/* Constant for the others only, as the record (record.c). */
 static struct copy *
 own (struct core *core)
 {
@@ -88,8 +87,8 @@ count_up (struct core *core)
 
   copy->count.own = copy->count.own >= META_UNKNOWN - 1 ? 1
                                                         : copy->count.own + 1;
-  /* If the last count is not durable yet, the oldest write that waits for it
-   * still counts.
+  /* If the previous counter is not durable yet, keep the time of its oldest
+   * write.
    */
   if (copy->counting_ms == 0)
     copy->counting_ms = copy->wrote_ms;
@@ -98,7 +97,9 @@ count_up (struct core *core)
   marks_want_first (core->marks);
 }
 
-/* Each node has compared the other one's counter.  From now on both count. */
+/* Both nodes have checked each other's counter.  From now on, they increase
+ * their counters.
+ */
 void
 copy_begin (struct core *core)
 {
@@ -217,9 +218,10 @@ forget_recent (struct copy *copy, uint64_t seq)
     copy->missed_ms = 0;
 }
 
-/* The peer counts when it has compared this node's count, which came with the
- * marks.  This node begins then.  If it counted before and the link was lost,
- * the next link would show a count that hides how old a restored copy is.
+/* The peer sends its first counter after it has checked this node's counter,
+ * which came with the region map.  Only then does this node increase its own.
+ * If it did so earlier and the link was lost, the higher counter could hide a
+ * restore in the next handshake.
  */
 void
 on_count (struct core *core, const struct wire_frame *frame)
@@ -284,7 +286,7 @@ copy_counted_ms (const struct core *core)
   return ms;
 }
 
-/* -------------------------------------------------------------- meeting */
+/* ------------------------------------------------------------ handshake */
 
 /* Is the peer's copy unchanged since the link was lost?  It may have got more
  * frames that this node has sent.
@@ -346,7 +348,7 @@ copy_handshake (struct core *core, enum gen_verdict verdict)
   /* A backup does not know which blocks the former primary has lost.  So the
    * marked regions are compared.  After a switchover that the peer did not
    * adopt, this node is the primary already, and its own marked regions count:
-   * a peer that was restored since has lost some of its marks, too.
+   * a peer that was restored since has lost some of its region bits, too.
    */
   if (!core_is_primary (core) ||
       (restarted && (!counted || copy->missed_seq != 0)))
@@ -357,10 +359,10 @@ copy_handshake (struct core *core, enum gen_verdict verdict)
   copy->boot = core->peer.hello.boot;
 }
 
-/* The first frame with the peer's marks has the peer's counter, and the newest
- * counter of this node that the peer knows.  A clone of this node may have
- * counted further.  With durability=flush, a peer is possibly outdated after
- * each power cut, and the marked regions are enough.
+/* The first frame of the peer's region map has the peer's counter, and the
+ * newest counter of this node that the peer knows.  A clone of this node may
+ * have counted further.  With durability=flush, a peer is possibly outdated
+ * after each power cut, and the marked regions are enough.
  */
 void
 copy_compare (struct core *core, const struct wire_frame *frame)
@@ -377,8 +379,9 @@ copy_compare (struct core *core, const struct wire_frame *frame)
   core->this_link.behind = copy->durable < known;
   if (core->this_link.peer_behind || core->this_link.behind)
     copy->known = false;
-  /* A member whose copy is too old has to learn that.  If the link is lost
-   * before, the next link has to show it again.
+  /* A restored member must learn that its copy is old.  Keep the higher
+   * counter, so that the next handshake detects the restore again if this link
+   * is lost.
    */
   if (core->peering.relation != REL_SYNC || !core->this_link.peer_behind)
     copy->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
@@ -403,7 +406,7 @@ copy_demote (struct core *core)
   copy_is_behind (core);
 }
 
-/* This copy is a member's again, by the peer's data. */
+/* This copy has become a member by adopting the peer's generation. */
 void
 copy_joined (struct core *core)
 {
@@ -432,9 +435,9 @@ copy_replaced (struct core *core)
   record_suspect (core);
 }
 
-/* All marks of the peer have arrived.  Returns false if one of two members has
- * an older copy than before: then the link ends, and the copy gets a resync.
- * If both are older, the backup counts as outdated.
+/* The peer's whole region map has arrived.  Returns false if one of two members
+ * has an older copy than before: then the link ends, and the copy gets a
+ * resync.  If both are older, the backup counts as outdated.
  */
 bool
 copy_marks_received (struct core *core)
@@ -468,8 +471,8 @@ copy_adopt_sent (struct core *core)
   own (core)->gen = gen_current (&core->record);
 }
 
-/* The peer is in this generation.  If no marks are exchanged, both copies were
- * equal.
+/* The peer is in this generation.  If no region map is exchanged, both copies
+ * were equal.
  */
 void
 copy_adopted (struct core *core)

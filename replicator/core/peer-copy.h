@@ -8,32 +8,34 @@
 #include "core.h"
 #include "meta.h"
 
-/* What this node knows of the peer's copy, and counts for it. */
+/* The write counters, and what this node knows of the peer's copy. */
 struct copy {
-  struct meta_count count; /* as they are to be on disk */
-  uint32_t taken;          /* own count in the pages under way, or last */
+  struct meta_count count; /* the values to save */
+  uint32_t taken;          /* own counter in the present or last map write */
   uint32_t durable;
-  uint64_t wrote_ms;    /* the oldest write that no count covers; 0: none */
-  uint64_t counting_ms; /* and of those that the present one covers, until
-                           it is durable */
-  uint64_t counted_seq; /* newest frame of the peer's that it covers */
+  uint64_t wrote_ms;    /* oldest write that no counter covers; 0: none */
+  uint64_t counting_ms; /* oldest write whose counter is not durable yet */
+  uint64_t counted_seq; /* newest received frame that the counter covers */
   enum {
     FORGETS_NOTHING,
-    FORGETS_PEER, /* the count of one that is gone */
-    FORGETS_NOW,  /* it is not in the page under way */
+    FORGETS_PEER, /* the counter of a replaced peer must be erased on disk */
+    FORGETS_NOW,  /* the map write in progress erases it */
   } forgets;
   /* As the source: */
-  bool known;            /* what the peer lacks is marked, or acknowledged since
-                          its last count */
-  uint64_t node, boot;   /* of the peer, when the nodes last met */
-  struct gen_id gen;     /* the newest that it may be in */
-  bool target;           /* it was being brought up to date */
-  struct recent *recent; /* what it has acknowledged since its last count */
+  bool known; /* each block that the peer may miss is marked or in "recent" */
+  uint64_t node, boot;   /* of the peer, at the last handshake */
+  struct gen_id gen;     /* the newest generation that the peer may be in */
+  bool target;           /* the peer was the target of a resync */
+  struct recent *recent; /* frames acked since the peer's last counter */
   uint32_t recent_head, recent_count;
-  bool behind;      /* this copy was older than the peer remembered */
-  bool peer_counts; /* since the nodes last met: until then the peer may be
-                       restored to a moment before */
-  /* What had no room there: newest, oldest. */
+  bool behind; /* this copy was older than the peer remembered */
+  /* The peer has sent a counter since the handshake.  Until then, a restore of
+   * the peer would not be detected.
+   */
+  bool peer_counts;
+  /* Frames that did not fit into "recent": the number of the newest, and the
+   * time of the oldest.
+   */
   uint64_t missed_seq, missed_ms;
 };
 

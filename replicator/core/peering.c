@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * peering.c: what is known of the peer, and what the two nodes have agreed on
- * since they met.  Everybody reads core->peer and core->peering, and only this
- * file changes them.
+ * on this link.  Only this file changes core->peer and core->peering.
  *
  *   none --the handshake--> create, source, target --joined--> sync
  *                       \-> sync, diverged
@@ -12,11 +11,10 @@
  *   none --> asked --granted, or denied--> none
  *   none --> granting --nothing runs--> granted --adopted--> none
  *
- * What was agreed on is void when the link is lost.
+ * core->peering is reset when the link is lost.
  */
 #include "internal.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct peering *
 own (struct core *core)
 {
@@ -31,7 +29,7 @@ peer_of (struct core *core)
 
 /* --------------------------------------------------------------- the peer */
 
-/* A link is up: who is at its other end is not known yet. */
+/* A link is up, but the handshake has not finished. */
 void
 peer_connected (struct core *core)
 {
@@ -39,7 +37,7 @@ peer_connected (struct core *core)
   peer_of (core)->refused = REASON_NONE;
 }
 
-/* Each of the two nodes knows what the other one has. */
+/* Both nodes have exchanged their hellos. */
 void
 peer_identified (struct core *core)
 {
@@ -50,7 +48,7 @@ peer_identified (struct core *core)
   peer->failed = peer->replaced = false;
 }
 
-/* Why there is no link with it; NONE: that reason is gone. */
+/* Records why the link was refused.  NONE clears the reason. */
 void
 peer_refused (struct core *core, enum reason reason)
 {
@@ -78,7 +76,7 @@ peer_grown (struct core *core, uint64_t size)
 
 /* --------------------------------------------------- what was agreed on */
 
-/* FRAME is the one that has brought HELLO. */
+/* FRAME is the header of HELLO. */
 void
 peering_hello (struct core *core, const struct wire_hello *hello,
                const struct wire_frame *frame)

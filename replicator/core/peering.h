@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * peering.h: what is known of the peer (core->peer), and what the two nodes
- * have agreed on since they met (core->peering), with the transitions of both.
+ * have agreed on on this link (core->peering), with the transitions of both.
  *
  * Relations while DECIDED:
  *
- *   CREATE    T0 under way
- *   SYNC      same generation, both members; record.primary says who
- *   SOURCE    the peer is stale and I bring it up to date
+ *   CREATE    the volume is being created (T0)
+ *   SYNC      same generation, both members; see record.primary
+ *   SOURCE    the peer is outdated, and this node resyncs it
  *   TARGET    the reverse
- *   DIVERGED  nothing flows
+ *   DIVERGED  split brain: no data is sent
  */
 #ifndef DUET_PEERING_H
 #define DUET_PEERING_H
@@ -27,15 +27,15 @@ enum relation {
 
 enum switch_phase {
   SWITCH_NONE,
-  SWITCH_ASKED,    /* I want to be primary, request sent */
-  SWITCH_GRANTING, /* the peer wants to: my requests drain */
-  SWITCH_GRANTED,  /* grant sent, its generation awaited */
+  SWITCH_ASKED,    /* this node has requested to become primary */
+  SWITCH_GRANTING, /* the peer has requested it: requests are draining */
+  SWITCH_GRANTED,  /* grant sent; waiting for the peer's generation */
 };
 
 struct peering {
   bool hello_got;
   uint64_t able;    /* enum wire_ability that both nodes have */
-  uint64_t version; /* of the peer's program; only told, never judged */
+  uint64_t version; /* of the peer's program; only for the status */
   enum relation relation;
   bool peer_joined; /* the peer has adopted the present generation */
   enum switch_phase switching;
@@ -45,12 +45,12 @@ struct peering {
 
 /* What is known of the peer, also while there is no link. */
 struct peer {
-  struct wire_hello hello; /* its last one */
-  bool met;                /* on this link, or the last one */
-  enum reason refused;     /* why the last link was refused */
-  enum reason lost;        /* why the last link was lost */
-  bool failed;             /* its store has, and it was not here since */
-  bool replaced; /* it was linked to another node in this one's place */
+  struct wire_hello hello; /* the last one received */
+  bool met;            /* the handshake finished on the present or last link */
+  enum reason refused; /* why the last link was refused */
+  enum reason lost;    /* why the last link was lost */
+  bool failed;         /* its store has failed; reset by the next handshake */
+  bool replaced;       /* it was linked to another node in this one's place */
 };
 
 void peer_connected (struct core *core);

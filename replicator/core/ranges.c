@@ -116,8 +116,8 @@ set_ready (struct ranges *ranges, uint32_t tag, bool ready)
     take_out (ranges, READY, tag);
 }
 
-/* May A and B not hold their ranges at the same time?  Written without
- * sums, so that a range may reach the end of the number line.
+/* Do the locks A and B exclude each other?  Avoids offset + length, which could
+ * overflow.
  */
 static bool
 conflict (const struct entry *a, const struct entry *b)
@@ -205,7 +205,7 @@ ranges_held (const struct ranges *ranges, uint32_t tag)
   return ranges->entries[tag].entered && ranges->entries[tag].blockers == 0;
 }
 
-/* Abort unless the entry's count and flags are what its elders imply. */
+/* Aborts unless the entry's count and flags match the older entries. */
 static void
 check_entry (const struct ranges *ranges, uint32_t tag)
 {

@@ -2,11 +2,11 @@
 /*
  * ranges.h: byte-range locks, shared for reads and exclusive for writes.
  *
- * Entries stand in order of arrival.  A new one that overlaps an older
- * one waits for it unless both are shared, whether the older one is held
- * or itself waiting, so nobody starves and overlapping writes take
- * effect in order of arrival.  Each entry counts the older entries in
- * its way; at zero it holds its range.
+ * Entries are kept in order of arrival.  A new one that overlaps an older one
+ * waits for it unless both are shared, whether the older one is held or itself
+ * waiting, so no entry starves and overlapping writes take effect in order of
+ * arrival.  Each entry counts the older entries that block it; at zero it holds
+ * its range.
  *
  * No I/O, no threads: the caller serialises.
  */
@@ -31,12 +31,14 @@ void ranges_free (struct ranges *ranges);
 bool ranges_enter (struct ranges *ranges, uint32_t tag, uint64_t offset,
                    uint64_t length, bool exclusive);
 
-/* Take TAG out, whether it holds or waits.  Then call ranges_next until
- * it returns false to learn who holds its range now.
+/* Removes TAG, whether it holds its range or waits.  Then call ranges_next
+ * until it returns false.
  */
 void ranges_leave (struct ranges *ranges, uint32_t tag);
 
-/* The next entry whose last obstacle has gone since; true with *TAG. */
+/* Sets *TAG to the next entry that has got its range by ranges_leave.  Returns
+ * false if there is none.
+ */
 bool ranges_next (struct ranges *ranges, uint32_t *tag);
 
 bool ranges_entered (const struct ranges *ranges, uint32_t tag);

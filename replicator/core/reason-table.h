@@ -3,8 +3,8 @@
  * reason-table.h: why a node is in its state, or refuses something: what has
  * happened and, for an ADVICE, what the user can do.  Users see both as one
  * sentence, "WHAT: DO".  docs/recovery.md explains each (test-recovery-words
- * compares them).  reasons.h and reasons.c include this, with a meaning of
- * their own for REASON.
+ * compares them).  reasons.h and reasons.c include this, each with its own
+ * definition of REASON.
  */
 
 /* --- Two copies written apart: diverged */

@@ -6,7 +6,6 @@
  */
 #include "internal.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct reconnect *
 own (struct core *core)
 {
@@ -72,7 +71,7 @@ reconnect_ask (struct core *core)
   return reconnect->wanted;
 }
 
-/* -------------------------------------------------------- how they end */
+/* -------------------------------------------------------------- results */
 
 void
 reconnect_succeeded (struct core *core)
@@ -80,7 +79,7 @@ reconnect_succeeded (struct core *core)
   own (core)->running = false;
 }
 
-/* The peer does not take part. */
+/* The attempt has ended without a handshake. */
 void
 reconnect_failed (struct core *core)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * reconnect.h: attempts to reach the peer.  Everybody reads core->reconnect.
+ * reconnect.h: attempts to connect to the peer.
  *
- * They are numbered.  A client, or the operator, that needs a fresh one asks
- * for its number, and waits until failed or held reaches that.
+ * Attempts are numbered.  If a client or a command needs a new attempt, it gets
+ * a number from reconnect_ask, and waits until "failed" or "held" reaches that
+ * number.
  */
 #ifndef DUET_RECONNECT_H
 #define DUET_RECONNECT_H
@@ -11,14 +12,16 @@
 #include "core.h"
 
 struct reconnect {
-  uint64_t number; /* of the newest that was begun */
+  uint64_t number; /* of the newest attempt */
   uint64_t wanted, failed;
-  uint64_t held;     /* the peer is there and its copy is newer, but there is no
-                        link: it must not be passed over */
-  bool running;      /* one is */
-  bool patient;      /* it may take longer than a fresh one */
-  uint64_t next_ms;  /* when the next one in the background begins */
-  uint64_t delay_ms; /* between the last two */
+  /* This attempt reached a peer with a newer copy, but no link resulted.  This
+   * node must not go solo.
+   */
+  uint64_t held;
+  bool running;      /* an attempt is in progress */
+  bool patient;      /* it has the longer timeout of a background attempt */
+  uint64_t next_ms;  /* start of the next background attempt */
+  uint64_t delay_ms; /* present backoff */
 };
 
 uint64_t reconnect_ask (struct core *core);

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * record.c: the persistent record.  Everybody reads core->record, and only this
- * file changes it.
+ * record.c: the persistent record.  Only this file changes core->record.
  *
  * Each function is one transition: it asserts what must hold before, changes
- * the fields that belong together, and has the superblock written.  This
- * copy's data changes so:
+ * the fields that belong together, and has the superblock written.  The states
+ * of this copy are:
  *
  *   blank ---create---> current ---fail---> failed
  *     |                  ^   |               |  ^
@@ -15,8 +14,8 @@
  *                         |                     |
  *                         +--------fail---------+
  *
- * A current copy serves nobody while it is outdated (the peer's copy replaces
- * it) or possibly outdated (the peer's copy may hold more).
+ * A current copy serves no client while it is outdated (the peer's copy
+ * replaces it) or possibly outdated (the peer's copy may hold more).
  */
 #include <string.h>
 
@@ -24,7 +23,7 @@
 #include "internal.h"
 #include "lease.h"
 
-/* A core is allocated, so that its record is constant for the others only. */
+/* The core is on the heap, so the owner may cast const away (see OWNED). */
 static struct gen_record *
 writable (const struct gen_record *record)
 {
@@ -102,7 +101,7 @@ record_start (struct core *core)
   }
 }
 
-/* ------------------------------------------------ what this copy is worth */
+/* ---------------------------------------------------- state of the copy */
 
 /* T0.  A node without a peer is the only member.  So is a node whose file has
  * data: the peer gets a resync.
@@ -146,7 +145,9 @@ record_reinstate (struct core *core)
   save (core, true);
 }
 
-/* The peer may go on with another node. */
+/* Marks this copy as possibly outdated, because the peer is linked to another
+ * node.
+ */
 void
 record_suspect (struct core *core)
 {
@@ -170,9 +171,9 @@ record_overwrite (struct core *core)
   save (core, true);
 }
 
-/* A generation in which this node has neither served nor sent anything must not
- * keep the peer from serving.  If etcd knows it, it counts as sent.  The size
- * of this copy stays.
+/* Reverts a new generation in which this node has neither served nor sent
+ * anything, so that it does not keep the peer from serving.  A generation in
+ * etcd counts as sent.  The size and the holder are kept.
  */
 static void
 revert_generation (struct core *core)
@@ -202,14 +203,15 @@ record_fail (struct core *core)
   save (core, true);
 }
 
-/* -------------------------------------------------------- its generations */
+/* ---------------------------------------------------------- generations */
 
 /* No client was answered in the new generation yet, nor in the newest ones
- * before it.  This is recorded, so that this copy can give way to the peer's
- * (gen_can_discard).  It is not recorded if a client waits, because its first
- * answer would need another write of the superblock.  For the same reason, it
- * is not recorded for a generation that was created for a client with a proxy:
- * its sessions show whether it has left (is_void in generation.c).
+ * before it.  This is recorded, so that this copy can be discarded in favour of
+ * the peer's (gen_can_discard).  It is not recorded if a client waits, because
+ * its first answer would need another write of the superblock.  For the same
+ * reason, it is not recorded for a generation that was created for a client
+ * with a proxy: its sessions show whether it has left (is_void in
+ * generation.c).
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -249,7 +251,7 @@ lead (struct core *core, enum gen_kind kind)
   save (core, true);
 }
 
-/* T1..T5, made for CLIENT's SESSION; 0: for nobody in particular. */
+/* Creates a generation (T1..T5) for CLIENT's SESSION; 0: for all clients. */
 void
 record_make (struct core *core, enum gen_kind kind, uint64_t client,
              uint64_t session)
@@ -310,7 +312,7 @@ record_adopt_switch (struct core *core, struct gen_id made)
   save (core, true);
 }
 
-/* Etcd will be asked for a generation, always with this name. */
+/* Records a generation to request from etcd.  Each retry uses the same id. */
 void
 record_attempt (struct core *core, enum gen_kind kind)
 {
@@ -326,7 +328,7 @@ record_attempt (struct core *core, enum gen_kind kind)
   save (core, false);
 }
 
-/* Etcd has accepted it. */
+/* Etcd has accepted the attempt. */
 void
 record_attempt_done (struct core *core)
 {
@@ -340,7 +342,7 @@ record_attempt_done (struct core *core)
   lead (core, (enum gen_kind) made.kind);
 }
 
-/* Etcd has not accepted it, and never will. */
+/* Etcd has not accepted the attempt, and never will. */
 void
 record_attempt_void (struct core *core)
 {
@@ -352,7 +354,7 @@ record_attempt_void (struct core *core)
   save (core, false);
 }
 
-/* ------------------------------------------- what others know of them */
+/* --------------------------------------------- holder, clients and peer */
 
 /* BINDING: no client is served before it is durable. */
 void
@@ -363,7 +365,7 @@ record_hold (struct core *core, const struct gen_holder *holder, bool binding)
   save (core, binding);
 }
 
-/* Does the peer, a member, perhaps not know the holder? */
+/* PENDING: the backup may not know the holder yet. */
 void
 record_hold_pending (struct core *core, bool pending)
 {
@@ -373,8 +375,9 @@ record_hold_pending (struct core *core, bool pending)
   save (core, false);
 }
 
-/* A client is about to be answered.  From now on, this copy must not give way
- * to another one (gen_can_discard).  The client waits until that is durable.
+/* A client is about to be answered.  From now on, this copy must not be
+ * discarded automatically (gen_can_discard).  The client waits until that is
+ * durable.
  */
 void
 record_serve (struct core *core)
@@ -396,8 +399,8 @@ record_answer (struct core *core)
   save (core, false);
 }
 
-/* This is the peer from now on.  IS_NEWEST: its copy has nothing that this one
- * misses.
+/* Records the peer's node id.  IS_NEWEST: this copy has all writes that the
+ * peer's copy has.
  */
 void
 record_set_peer (struct core *core, bool is_newest)
@@ -413,7 +416,7 @@ record_set_peer (struct core *core, bool is_newest)
   save (core, true);
 }
 
-/* -------------------------------------------------------- what else is kept */
+/* --------------------------------------------------------- other fields */
 
 /* The volume had durability=flush before.  Now everything is durable. */
 void

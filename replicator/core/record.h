@@ -2,28 +2,30 @@
 /*
  * record.h: the transitions of the persistent record (struct gen_record).
  *
- * Everybody reads it as core->record; a change of it is one of these, and has
- * the superblock written.
+ * Only these functions change core->record.  They also schedule the write of
+ * the superblock.
  */
 #ifndef DUET_RECORD_H
 #define DUET_RECORD_H
 
 #include "core.h"
 
-/* The record's way to the superblock.  Each change of it has a version. */
+/* Progress of saving the record in the superblock.  Each change of the record
+ * has a version.
+ */
 struct saving {
   uint64_t version;
-  uint64_t writing; /* this one, since began_ms; 0: none */
+  uint64_t writing; /* version being written since began_ms; 0: none */
   uint64_t began_ms;
   uint64_t durable;
-  uint64_t binding; /* durable must reach it to go on */
-  uint64_t serving; /* and this before a client is answered */
+  uint64_t binding; /* must be durable before the node continues */
+  uint64_t serving; /* must be durable before a client is answered */
 };
 
 void record_load (struct core *core, const struct gen_record *stored);
 void record_start (struct core *core);
 
-/* What this copy is worth. */
+/* The state of this copy. */
 void record_create (struct core *core);
 void record_outdate (struct core *core);
 void record_reinstate (struct core *core);
@@ -31,7 +33,7 @@ void record_suspect (struct core *core);
 void record_overwrite (struct core *core);
 void record_fail (struct core *core);
 
-/* Generations: of this node's making, and of the peer's. */
+/* Generations that this node or the peer has created. */
 void record_make (struct core *core, enum gen_kind kind, uint64_t client,
                   uint64_t session);
 void record_confirm (struct core *core);
@@ -41,7 +43,7 @@ void record_attempt (struct core *core, enum gen_kind kind);
 void record_attempt_done (struct core *core);
 void record_attempt_void (struct core *core);
 
-/* What clients and the peer know of the generation. */
+/* The holder, answers to clients, and the peer's identity. */
 void record_hold (struct core *core, const struct gen_holder *holder,
                   bool binding);
 void record_hold_pending (struct core *core, bool pending);
@@ -49,7 +51,7 @@ void record_serve (struct core *core);
 void record_answer (struct core *core);
 void record_set_peer (struct core *core, bool is_newest);
 
-/* What else is kept. */
+/* Other fields. */
 void record_flushed (struct core *core);
 void record_grow (struct core *core, uint64_t to);
 void record_grown (struct core *core, uint64_t size);

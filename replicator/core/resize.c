@@ -42,7 +42,7 @@
 #include "rollback.h"
 #include "snapshot.h"
 
-enum { RETRY_MS = 10000 }; /* between growths that fail, to meet a peer */
+enum { RETRY_MS = 10000 }; /* after a failed GROW_TO_MATCH */
 
 uint64_t
 core_size (const struct core *core)
@@ -51,20 +51,17 @@ core_size (const struct core *core)
                                                       : core->size;
 }
 
-/* Constant for the others only, as the record (record.c). */
 static struct grow *
 own (struct core *core)
 {
   return (struct grow *) &core->grow;
 }
 
-/* This size is durable here, and on every other copy that has to have what
- * clients write.
- */
+/* Makes the new size visible to clients.  It is durable on all members. */
 void
 resize_publish (struct core *core)
 {
-  *(uint64_t *) &core->size = core->record.size; /* see own () */
+  *(uint64_t *) &core->size = core->record.size; /* see OWNED */
 }
 
 /* Is this copy growing, or is a failed attempt being undone? */
@@ -276,7 +273,7 @@ resize_begin (struct core *core, const struct core_command *command)
   return REASON_NONE;
 }
 
-/* ------------------------------------------------------------- by message */
+/* --------------------------------------------------- frames of the peer */
 
 /* The files of the primary are ready, and it waits for this copy.  This copy
  * may still be undoing a failed attempt.
@@ -333,8 +330,8 @@ on_resized (struct core *core, uint64_t result, uint64_t bytes)
 
 /* -------------------------------------------------------- at a handshake */
 
-/* The two copies never get the same size.  May this node go on without the
- * peer?  Yes, if it has the newer copy or was the primary.
+/* The sizes still differ in a second handshake.  May this node go on without
+ * the peer?  Yes, if it has the newer copy or was the primary.
  */
 static bool
 may_go_on (const struct core *core, enum gen_verdict verdict)
@@ -499,7 +496,7 @@ resize_advance (struct core *core)
     raise_limit (core);
 }
 
-/* ------------------------------------------------------------- what holds */
+/* ----------------------------------------------------------- invariants */
 
 void
 resize_check (const struct core *core)

@@ -8,22 +8,21 @@
 #include "core.h"
 #include "marks.h"
 
-/* Where a growth is. */
 enum grow_phase {
   GROW_OFF,
-  GROW_NOTING,  /* that it was begun is being made durable */
-  GROW_MAKING,  /* ACT_GROW is out */
-  GROW_MADE,    /* for the operator: the peer is to be asked */
-  GROW_ASKED,   /* and was */
+  GROW_NOTING,  /* grow_to is being made durable */
+  GROW_MAKING,  /* ACT_GROW is in progress */
+  GROW_MADE,    /* primary: WIRE_RESIZE is to be sent */
+  GROW_ASKED,   /* primary: waiting for WIRE_RESIZED */
   GROW_SAVING,  /* the new size is being made durable */
-  GROW_UNDOING, /* ACT_GROW with the old size is out */
+  GROW_UNDOING, /* ACT_GROW with the old size is in progress */
 };
 
 enum grow_cause {
-  GROW_BY_OPERATOR, /* of this node, the primary */
-  GROW_BY_PEER,     /* the primary's word */
+  GROW_BY_OPERATOR, /* a command on this node, the primary */
+  GROW_BY_PEER,     /* a request of the primary */
   GROW_TO_MATCH,    /* the peer's copy is larger */
-  GROW_ABORTED,     /* the operator's, given up */
+  GROW_ABORTED,     /* a command that was aborted */
 };
 
 struct grow {
@@ -31,16 +30,16 @@ struct grow {
   enum grow_cause cause;
   uint64_t to;        /* bytes */
   uint64_t version;   /* of the superblock that is waited for */
-  uint64_t begun_ms;  /* ACT_GROW */
-  uint32_t link;      /* on which it began */
-  struct marks *room; /* for the new size, until it is the node's */
+  uint64_t begun_ms;  /* start of ACT_GROW */
+  uint32_t link;      /* the link on which the resize began */
+  struct marks *room; /* bitmaps for the new size, until marks_grow */
   struct core_resize view;
-  bool raised;     /* core->limit is to become VIEW's size, or has */
-  uint64_t wanted; /* by the primary, bytes; 0: nothing */
-  /* Copies that met and differ in size. */
-  uint64_t met;       /* the peer's, the last time; 0: equal */
-  uint64_t retry_ms;  /* no growth to meet it before */
-  enum reason failed; /* why the last one came to nothing */
+  bool raised;     /* the change of core->limit to the new size has begun */
+  uint64_t wanted; /* size that the primary has requested; 0: none */
+  /* If a handshake finds different sizes: */
+  uint64_t met;       /* the peer's size at the last handshake; 0: equal */
+  uint64_t retry_ms;  /* earliest time to try GROW_TO_MATCH again */
+  enum reason failed; /* why the last GROW_TO_MATCH failed */
 };
 
 void resize_publish (struct core *core);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync.c: how far the resync has come that this node is the source of.  Only
- * this file changes core->resync.  source.c has the rules.
+ * resync.c: the phase and progress of a resync, on its source.  Only this file
+ * changes core->resync.  source.c has the rules.
  *
  *   off --> marks --> copy --> drain --> join --> off
  *
@@ -9,7 +9,6 @@
  */
 #include "internal.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct resync *
 own (struct core *core)
 {

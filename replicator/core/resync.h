@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync.h: how far the resync has come that this node is the source of, and
- * its transitions.  Everybody reads it as core->resync.  A reconcile is a
- * resync whose target stays a member.
+ * resync.h: the phase and progress of a resync, on its source.  A reconcile is
+ * a resync whose target stays a member.
  */
 #ifndef DUET_RESYNC_H
 #define DUET_RESYNC_H
@@ -14,16 +13,18 @@ enum resync_phase {
   SYNC_MARKS, /* waiting for the peer's region map */
   SYNC_COPY,  /* sending marked chunks.  With REL_SOURCE, clients' writes are
                  answered without the peer */
-  SYNC_DRAIN, /* nothing is marked, writes wait for acks; when all sent before
-                 is acked: T3 */
-  SYNC_JOIN,  /* T3 being persisted */
+  /* Nothing is marked, and writes wait for the peer.  T3 follows when all
+   * earlier frames are acknowledged.
+   */
+  SYNC_DRAIN,
+  SYNC_JOIN, /* T3 being persisted */
 };
 
 struct resync {
   enum resync_phase phase;
   uint32_t marks_page; /* pages of the peer's region map received */
   uint64_t cursor;     /* the next chunk is searched from this number on */
-  uint64_t drain_seq;  /* DRAIN: of the last frame before it */
+  uint64_t drain_seq;  /* the last frame that was sent before DRAIN */
   uint64_t done_bytes, total_bytes, started_ms;
 };
 
@@ -33,7 +34,7 @@ void resync_begin (struct core *core);
 void resync_page (struct core *core);
 /* MARKS -> COPY. */
 void resync_copy (struct core *core);
-/* What is marked now is all that has to be sent. */
+/* Sets total_bytes to the amount that is marked now. */
 void resync_measure (struct core *core);
 void resync_seek (struct core *core, uint64_t chunk);
 void resync_sent (struct core *core, uint64_t bytes);
@@ -41,7 +42,7 @@ void resync_sent (struct core *core, uint64_t bytes);
 void resync_drain (struct core *core);
 /* DRAIN -> JOIN. */
 void resync_join (struct core *core);
-/* At any time: it is over, or its link is lost. */
+/* Any phase -> OFF: the resync has finished, or the link is lost. */
 void resync_end (struct core *core);
 
 #endif /* DUET_RESYNC_H */

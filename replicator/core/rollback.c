@@ -5,13 +5,13 @@
  *
  * That client or a node may fail in the middle.  So both nodes durably record
  * the snapshot before the first write and until after the last one
- * (WIRE_SNAPSHOT_ROLLBACK, an operation of snapshot.c).  Only another
- * rollback or a command of the operator ends this state.  The primary's record
- * is valid: a peer that was away is corrected before it becomes a member.
+ * (WIRE_SNAPSHOT_ROLLBACK, an operation of snapshot.c).  Only another rollback
+ * or a command of the operator ends this state.  The primary's record is
+ * authoritative: a peer that was away is corrected before it becomes a member.
  *
  * The end of a rollback also records the size that the volume had at the time
  * of the snapshot (core->limit).  The copies stay as large as they are, because
- * the nodes of a pair compare their sizes when they meet, and the smaller one
+ * the nodes of a pair compare their sizes in the handshake, and the smaller one
  * grows.
  */
 #include "agree.h"
@@ -23,7 +23,7 @@
 void
 rollback_note (struct core *core, uint64_t id, uint64_t limit)
 {
-  *(uint64_t *) &core->rollback = id; /* constant for the others only */
+  *(uint64_t *) &core->rollback = id; /* see OWNED */
   *(uint64_t *) &core->limit = limit;
 }
 
@@ -37,7 +37,7 @@ is_writing (const struct core *core)
   return false;
 }
 
-/* Why no client is served; NONE: they are. */
+/* Why ordinary clients are refused; NONE: there is no rollback. */
 enum reason
 rollback_reason (const struct core *core)
 {
@@ -46,7 +46,7 @@ rollback_reason (const struct core *core)
   return is_writing (core) ? REASON_ROLLBACK_RUNS : REASON_ROLLBACK_INTERRUPTED;
 }
 
-/* Why this client is not. */
+/* Why the rollback state excludes this client; NONE: it does not. */
 enum reason
 rollback_refusal (const struct core *core, const struct core_open *open)
 {
@@ -64,7 +64,9 @@ on_peers_rollback (struct core *core, uint64_t id, uint64_t limit)
   core->this_link.limit = limit;
 }
 
-/* Whatever came of it at the peer: it is not told again and again. */
+/* Assumes that the peer has this node's rollback state, even if it reported an
+ * error.  Otherwise the state would be sent endlessly.
+ */
 void
 rollback_sent (struct core *core)
 {
@@ -79,17 +81,21 @@ is_same_there (const struct core *core)
     core->this_link.limit == core->limit;
 }
 
-/* Does the peer know?  One of an older release never does. */
+/* Does the peer have this node's rollback state?  A peer of an older release
+ * cannot store it.
+ */
 bool
 rollback_is_replicated (const struct core *core)
 {
   if (core->rollback == 0 && !link_can (core, WIRE_CAN_SNAPSHOT))
-    return true; /* it shows clients the whole copy, which does no harm */
+    return true; /* it ignores the size limit, which does no harm */
   return (core->rollback == 0 && core->limit == 0) ||
     (core->this_link.rollback_received && is_same_there (core));
 }
 
-/* What this node has noted is right: nobody else may serve. */
+/* Is this node's rollback state authoritative, because only this node may
+ * serve?
+ */
 bool
 rollback_decides (const struct core *core)
 {
@@ -101,7 +107,7 @@ rollback_decides (const struct core *core)
     : core->peering.relation != REL_TARGET;
 }
 
-/* Tell the peer, also that it is over. */
+/* Sends the rollback state, including its end, if the peer's state differs. */
 void
 rollback_advance (struct core *core)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * rollback.h: a volume on its way back to a snapshot.
+ * rollback.h: the rollback of the volume to a snapshot.
  */
 #ifndef DUET_CORE_ROLLBACK_H
 #define DUET_CORE_ROLLBACK_H

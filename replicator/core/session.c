@@ -18,23 +18,23 @@
 #include "internal.h"
 #include "session.h"
 
-enum { CLONE_MS = 60000 }; /* a client that was away for less is there */
+/* A disconnected client counts as present this long. */
+enum { CLONE_MS = 60000 };
 
-/* Constant for the others only, as the record (record.c). */
 static struct sessions *
 own (struct core *core)
 {
   return (struct sessions *) &core->sessions;
 }
 
-/* When the proxy of SESSION was started; 0: it does not say. */
+/* When the proxy of SESSION was started; 0: unknown. */
 static uint32_t
 started_s (uint64_t session)
 {
   return session > UINT32_MAX ? (uint32_t) session : 0;
 }
 
-/* The entry of client ID, or the one that has to make room for it. */
+/* Returns the entry of client ID, or else the entry to evict for it. */
 static struct client *
 find (struct core *core, uint64_t id)
 {
@@ -53,7 +53,7 @@ find (struct core *core, uint64_t id)
   return oldest;
 }
 
-/* Is the client's served proxy there, or was it a moment ago? */
+/* Is the client's accepted proxy connected, or was it within CLONE_MS? */
 static bool
 is_there (const struct core *core, const struct client *client)
 {
@@ -67,9 +67,9 @@ is_there (const struct core *core, const struct client *client)
   return core->now_ms < client->used_ms + CLONE_MS;
 }
 
-/* The proxy that was replaced is back, with a number that it can only have
- * learned since.  So both are running, and the one that was started later is a
- * clone.
+/* The proxy that was replaced is back, with a session number that it can only
+ * have learned since.  So both are running, and the one that was started later
+ * is a clone.
  */
 static void
 note_clone (struct client *client, uint32_t started)
@@ -135,7 +135,7 @@ session_closed (struct core *core, const struct core_open *open)
     client->used_ms = core->now_ms;
 }
 
-/* Has a clone asked lately? */
+/* Was a clone refused within CLONE_MS? */
 bool
 session_is_cloned (const struct core *core)
 {

@@ -14,15 +14,15 @@ struct client {
   uint64_t id; /* 0: free */
   uint64_t session;
   uint64_t used_ms;
-  /* When each of its proxies was started, 0: none, or it does not say. */
-  uint32_t served;   /* the one whose session was accepted last */
-  uint32_t replaced; /* the one before that, if it has not come back */
-  uint32_t clone;    /* one with the same memory that is turned away */
+  /* Start times of this client's proxies; 0: none or unknown. */
+  uint32_t served;   /* the proxy whose session was accepted last */
+  uint32_t replaced; /* the previous proxy, unless it has come back */
+  uint32_t clone;    /* a refused proxy with the same state file */
 };
 
 struct sessions {
   struct client list[CORE_CLIENTS];
-  uint64_t clone_ms; /* when a clone asked last; 0: never */
+  uint64_t clone_ms; /* when a clone was last refused; 0: never */
 };
 
 enum reason session_note (struct core *core, const struct core_open *open,

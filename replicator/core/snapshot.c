@@ -4,9 +4,9 @@
  *
  * The primary starts no write until all running writes are over, so both copies
  * are equal.  Then its store creates the snapshot, and the backup is told to do
- * the same.  This message is sent in order with the data frames, so it arrives
- * at the same moment of the data.  Writes continue when this node's store has
- * the snapshot.  The command ends when both have it.
+ * the same.  This message is sent in order with the data frames, so both
+ * snapshots contain the same writes.  Writes continue when this node's store
+ * has the snapshot.  The command ends when both have it.
  *
  *   waiting   for a resize, a reconcile or a switchover to end
  *   holding   no write begins; running ones end
@@ -37,7 +37,6 @@
 #include "rollback.h"
 #include "snapshot.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct snapshot *
 own (struct core *core)
 {
@@ -148,7 +147,7 @@ finish (struct core *core, uint64_t result, enum reason why)
     answer_peer (core, snapshot->id, result);
 }
 
-/* ------------------------------------------------------------- may it be? */
+/* -------------------------------------------------------- preconditions */
 
 static bool
 is_linked (const struct core *core)
@@ -216,7 +215,7 @@ no_moment (const struct core *core)
   return role_changes (core);
 }
 
-/* What has to end first. */
+/* Why the command must wait; NONE: it can begin. */
 static enum reason
 not_yet (const struct core *core)
 {
@@ -308,7 +307,7 @@ repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
   send_to_peer (core, op);
 }
 
-/* The peer has answered, or is gone. */
+/* The peer has answered, or the link was lost. */
 static void
 follow_peer (struct core *core)
 {
@@ -423,7 +422,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
   struct core_action *action;
 
   if (core->this_link.snapshot_out) {
-    /* The primary waits no longer for the last one, which still runs here. */
+    /* The previous command has timed out on the peer, but still runs here. */
     answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
     return;
   }
@@ -579,8 +578,8 @@ snapshot_deadline (const struct core *core)
 
 /* ----------------------------------------------- what the peer has missed */
 
-/* This copy must be current.  Otherwise the operator may have given it up, with
- * all that was done to its snapshots.
+/* This copy must be current.  Otherwise the operator may have discarded it,
+ * including the changes to its snapshots.
  */
 bool
 core_may_send_missed (const struct core *core)
@@ -600,7 +599,7 @@ on_snapshot_missed (struct core *core, const struct core_event *event)
     repeat_at_peer (core, (enum wire_snapshot) event->version, event->seq);
 }
 
-/* ------------------------------------------------------------- what holds */
+/* ----------------------------------------------------------- invariants */
 
 void
 snapshot_check (const struct core *core)

@@ -7,7 +7,7 @@
 
 #include "core.h"
 
-/* Where a snapshot is. */
+/* The phases of a snapshot command; see snapshot.c. */
 enum snapshot_phase {
   SNAPSHOT_OFF,
   SNAPSHOT_WAITING,
@@ -21,17 +21,17 @@ struct snapshot {
   enum wire_snapshot op;
   uint64_t id;
   uint64_t limit; /* ROLLBACK: as core->limit */
-  bool for_peer;  /* whose operator has asked this node, the primary */
-  bool alone;     /* the peer has no part in it */
+  bool for_peer;  /* the backup has forwarded the command to this primary */
+  bool alone;     /* the peer is not involved */
   bool here_out, there_out;
   bool here_due; /* this node's store follows when the peer has done it */
-  uint32_t link; /* on which the peer was told, or has asked */
+  uint32_t link; /* the link on which it was sent or received */
   uint64_t here, there; /* enum wire_snapshot_result */
-  uint64_t undone;      /* why what was made is deleted; OK: it is not */
-  bool undone_here;     /* by this node's store */
+  uint64_t undone;      /* error that makes it delete the new snapshot, or OK */
+  bool undone_here;     /* that error came from this node's store */
   uint64_t deadline_ms, hold_ms, here_ms;
-  uint64_t held_ms; /* the last time that writes had to wait */
-  enum reason why;  /* it came to nothing; NONE: it came true */
+  uint64_t held_ms; /* how long writes waited for the last snapshot */
+  enum reason why;  /* why the command failed; NONE: it succeeded */
 };
 
 bool snapshot_runs (const struct core *core);

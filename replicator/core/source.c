@@ -42,7 +42,7 @@ sync_sends_writes (const struct core *core)
     (core->resync.phase != SYNC_OFF && core->resync.phase != SYNC_MARKS);
 }
 
-/* And do their replies wait for it? */
+/* Do replies to writes wait for the peer's acknowledgement? */
 bool
 sync_waits_for_peer (const struct core *core)
 {
@@ -50,7 +50,7 @@ sync_waits_for_peer (const struct core *core)
     core->resync.phase == SYNC_DRAIN || core->resync.phase == SYNC_JOIN;
 }
 
-/* -------------------------------------------------------- source: marks */
+/* --------------------------------------------------- source: region map */
 
 void
 sync_start (struct core *core)
@@ -60,7 +60,7 @@ sync_start (struct core *core)
   core_want_sync (core);
 }
 
-/* The link is gone: what was read or sent is void. */
+/* The link was lost: drops all chunks in progress. */
 void
 sync_reset (struct core *core)
 {
@@ -124,8 +124,8 @@ on_marks (struct core *core, const struct wire_frame *frame,
     verify_forget (core);
   if (core->peering.relation == REL_SOURCE && core->record.both &&
       !core_by_etcd (core)) {
-    /* The peer has noted durably that it is stale: it cannot be promoted,
-     * so this node may go on alone, by the peer's own word.
+    /* The peer has durably recorded that its copy is outdated.  It cannot be
+     * promoted, so this node may go solo.
      */
     change_begin (core,
                   core_by_flush (core) && !core_is_primary (core) ? GEN_TAKEOVER
@@ -159,7 +159,8 @@ any_chunk (const struct core *core)
   return false;
 }
 
-/* Are there chunks on their way that clients may feel? */
+/* Does a resync chunk use the disks or the link, so that it may delay clients?
+ */
 bool
 sync_moves_chunks (const struct core *core)
 {
@@ -227,7 +228,9 @@ read_chunk (struct core *core, uint32_t slot, uint64_t blocks)
   action->blocks = chunk->compare ? UINT64_MAX : blocks;
 }
 
-/* No write runs in the chunk, and none starts until it is queued. */
+/* The chunk has got its range lock.  No write runs there until its frames are
+ * queued.
+ */
 void
 sync_locked (struct core *core, uint32_t slot)
 {
@@ -245,7 +248,7 @@ sync_locked (struct core *core, uint32_t slot)
     return;
   }
   if (!chunk->compare)
-    chunk_take_later (core, slot); /* what was marked is read now */
+    chunk_take_later (core, slot); /* this read includes those blocks */
   read_chunk (core, slot, blocks);
 }
 
@@ -295,8 +298,8 @@ on_hash_reply (struct core *core, const struct wire_frame *frame)
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_HASHES);
 }
 
-/* Queue the blocks of a chunk that was read: runs of data, of zeros, or of what
- * no copy can give.
+/* Queue the blocks of a chunk that was read: runs of data, of zeros, or of
+ * blocks that no copy can read.
  */
 static void
 send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
@@ -389,7 +392,9 @@ on_chunk_done (struct core *core, const struct core_event *event)
     chunk_failed (core, error);
 }
 
-/* Chunks that are being compared, and those that the window is for. */
+/* Counts the chunks in the hash exchange, and those that count against the
+ * resync window.
+ */
 static void
 count_chunks (const struct core *core, uint32_t *hashing, uint32_t *moving)
 {
@@ -425,8 +430,8 @@ is_awaited (const struct core *core, const struct chunk *chunk)
 }
 
 /* The compared chunk that is sent next: one that a client waits for, else the
- * one that was compared first.  In the order of the slots, new chunks would
- * pass those in the last slots for as long as the resync runs.
+ * one that was compared first.  Selecting by slot number would starve the
+ * chunks in the last slots.
  */
 static uint32_t
 next_hashed (const struct core *core)
@@ -451,8 +456,9 @@ next_hashed (const struct core *core)
   return best;
 }
 
-/* Chunks that were compared go first; then new ones, of which those that
- * must be compared may wait for their hashes outside the window.
+/* Starts as many chunks as the window allows.  Chunks that have their hashes go
+ * first, then new ones.  A chunk that waits for hashes does not count against
+ * the window.
  */
 static void
 pump_chunks (struct core *core)
@@ -479,7 +485,7 @@ pump_chunks (struct core *core)
       return;
     if (marks_chunk_to_compare (core->marks, number) &&
         !ahead_is_acked (core, number * MARKS_CHUNK)) {
-      resync_seek (core, number); /* an ack comes */
+      resync_seek (core, number); /* retry after the next ack */
       return;
     }
     if (marks_chunk_to_compare (core->marks, number))
@@ -487,7 +493,7 @@ pump_chunks (struct core *core)
     else if (moving < most)
       moving++;
     else {
-      resync_seek (core, number); /* its turn comes */
+      resync_seek (core, number); /* retry when the window has room */
       return;
     }
     start_chunk (core, i, number);
@@ -504,8 +510,8 @@ sync_advance (struct core *core)
       core->change.kind != GEN_NONE || !core_record_saved (core) ||
       !core_synced (core) || core->disk.failed)
     return;
-  /* A member takes data from the primary of its own generation only; and
-   * one that is stale from a node that is alone.
+  /* A member accepts data only from the primary of its own generation.  An
+   * outdated node accepts data only from a solo node.
    */
   if ((core->peering.relation == REL_SYNC && !core->peering.peer_joined) ||
       (core->peering.relation == REL_SOURCE && core->record.both))
@@ -537,7 +543,7 @@ sync_advance (struct core *core)
   }
 }
 
-/* T3 is durable here: the peer is told by link_changed. */
+/* T3 is durable here.  link_changed sends it to the peer. */
 void
 sync_joined (struct core *core)
 {

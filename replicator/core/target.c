@@ -15,15 +15,13 @@
 #include "source.h"
 #include "target.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct target *
 own (struct core *core)
 {
   return (struct target *) &core->target;
 }
 
-/* A link begins.  Frames of the lost one may still be written: they count no
- * more.
+/* A new link begins.  Completions of frames of the previous link are ignored.
  */
 void
 target_link_up (struct core *core)
@@ -72,14 +70,16 @@ target_send_marks (struct core *core)
   sync_send_marks (core);
 }
 
-/* The marks are sent when the store is synced. */
+/* Sends the region map later, when the store is synced. */
 void
 target_defer_marks (struct core *core)
 {
   core->this_link.marks_due = true;
 }
 
-/* This node is a member again.  At the next switchover, no marks are due. */
+/* This node is a member again.  The region map that it has sent does not count
+ * for the next switchover.
+ */
 void
 target_ended (struct core *core)
 {
@@ -136,9 +136,9 @@ on_applied (struct core *core, const struct core_event *event)
   }
 }
 
-/* Record that this copy is being overwritten, then send the marks.  The source
- * relies on the hashes that it gets from then on.  So what an earlier process
- * left in the page cache must be durable before.
+/* Record that this copy is being overwritten, then send the region map.  The
+ * source relies on the hashes that it gets from then on.  So what an earlier
+ * process left in the page cache must be durable before.
  */
 static void
 advance_target_state (struct core *core)
@@ -154,7 +154,8 @@ advance_target_state (struct core *core)
     target_send_marks (core);
 }
 
-/* Tell the source how far its frames have come. */
+/* Reports to the source which frames are durable, and which are only written.
+ */
 static void
 reply (struct core *core)
 {

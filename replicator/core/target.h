@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * target.h: the node that receives data.  Everybody reads core->target.
+ * target.h: the node that receives data.
  */
 #ifndef DUET_CORE_TARGET_H
 #define DUET_CORE_TARGET_H
@@ -11,14 +11,14 @@
 struct target {
   struct gen_id gen;   /* of the source */
   uint64_t rx_seq;     /* newest that was accepted */
-  uint64_t issued_seq; /* newest that was named by ACT_APPLY */
-  uint64_t since_ms;   /* for so long the oldest of these is being applied */
+  uint64_t issued_seq; /* newest that was issued with ACT_APPLY */
+  uint64_t since_ms;   /* since when the oldest issued frame is in progress */
   uint64_t applied_seq, reply_seq;
   uint64_t durable_seq,
     ack_seq; /* durability=flush: durable, and acknowledged */
   struct {
     uint64_t offset, length;
-    bool durable; /* it shall be */
+    bool durable; /* the frame needs an fdatasync */
   } frames[CORE_SENT_MAX];
 };
 

@@ -19,7 +19,6 @@
 #include "source.h"
 #include "verify.h"
 
-/* Constant for the others only, as the record (record.c). */
 static struct verify *
 own (struct core *core)
 {
@@ -46,7 +45,9 @@ keep_result (struct core *core)
   record_compared (core, compared);
 }
 
-/* A resync compares and repairs the whole copy of the peer. */
+/* Forgets the differences, because a resync compares and repairs the peer's
+ * whole copy.
+ */
 void
 verify_forget (struct core *core)
 {
@@ -63,7 +64,7 @@ end (struct core *core, enum reason why)
   keep_result (core);
 }
 
-/* NONE: begun. */
+/* Returns why the comparison cannot begin, or NONE. */
 enum reason
 verify_begin (struct core *core, const struct core_command *command)
 {

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * verify.h: comparison of both copies, when asked for.
+ * verify.h: online comparison of both copies (duetctl verify).
  */
 #ifndef DUET_CORE_VERIFY_H
 #define DUET_CORE_VERIFY_H
 
 #include "core.h"
 
-/* The comparison under way, or the last one. */
+/* The comparison in progress, or the last one. */
 struct verify {
   struct core_verify view;
   bool stop;
-  uint32_t slot;    /* chunk under way, NO_SLOT: none */
+  uint32_t slot;    /* chunk in progress; NO_SLOT: none */
   uint64_t next;    /* number of the next chunk */
   uint64_t rate;    /* bytes per second */
-  uint64_t wait_ms; /* no chunk before */
+  uint64_t wait_ms; /* earliest start of the next chunk */
 };
 
 enum reason verify_begin (struct core *core,

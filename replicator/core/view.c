@@ -98,8 +98,8 @@ sync_state (const struct core *core, enum reason *reason)
   return STATE_BACKUP;
 }
 
-/* Does this diverged copy serve?  Whoever gives one of them up has to know that
- * the other one may be in use.
+/* Does this diverged copy serve?  The operator must know that before discarding
+ * either copy.
  */
 static bool
 diverged_serves (const struct gen_record *record)
@@ -107,8 +107,8 @@ diverged_serves (const struct gen_record *record)
   return !record->both && record->data == DATA_CURRENT;
 }
 
-/* Have both copies been written since they parted?  This is not reported if the
- * peer is about to give up its own (agree.c, diverge).
+/* Have both copies been written since the fork?  This is not reported if the
+ * peer is about to discard its copy (agree.c, diverge).
  */
 static bool
 is_diverged (const struct core *core)
@@ -198,7 +198,7 @@ core_state_of (const struct core *core, enum reason *reason)
   return state;
 }
 
-/* If something is late, that is the reason that users need. */
+/* A slow disk on either node overrides the usual reason. */
 static void
 late_reason (const struct core *core, enum core_state state,
              enum reason *reason)
@@ -296,7 +296,7 @@ core_view (const struct core *core, struct core_view *view)
 
 /* ------------------------------------------------------------- changes */
 
-/* The state of a node that is ending is not reported. */
+/* The state of a node that is shutting down is not reported. */
 void
 view_advance (struct core *core)
 {

@@ -14,8 +14,8 @@ struct reported {
   bool linked, resyncing;
   struct gen_id gen;
   uint64_t size;
-  uint64_t holder;  /* number of the newest */
-  uint64_t changes; /* of any of these, since the start */
+  uint64_t holder;  /* number of the newest holder change */
+  uint64_t changes; /* how often the fields above have changed */
 };
 
 enum core_state core_state_of (const struct core *core, enum reason *reason);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * zeros.h: is there anything but zeros?
+ * zeros.h: tests whether a buffer is all zeros.
  */
 #ifndef DUET_ZEROS_H
 #define DUET_ZEROS_H
