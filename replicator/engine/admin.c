@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * admin.c: the administrator's commands on their way into the core
- * and its answers on their way out.
+ * admin.c: passes a command of the administrator to the core, and waits for the
+ * result.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * chunk.c: chunks of a resync are read and compared: at the source with
- * the peer's hashes, which the target makes here.
+ * chunk.c: reads the chunks of a resync.  The target computes hashes of its
+ * blocks, and the source compares its own blocks with them.
  */
 #include <errno.h>
 #include <string.h>

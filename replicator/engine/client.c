@@ -19,9 +19,9 @@ client_disconnected (struct engine *engine)
   return engine->config.gone != NULL && engine->config.gone ();
 }
 
-/* Wait for WAKE on behalf of the connection SLOT; now and then look
- * whether its client has hung up or the server wants to end, neither of
- * which can go on while a request waits: then false.
+/* Waits for WAKE.  Periodically checks whether the client of connection SLOT
+ * has disconnected or the server is stopping, because a waiting request blocks
+ * both.  In that case, reports EV_HANGUP and returns false.
  */
 static bool
 wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
@@ -45,9 +45,9 @@ wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
 
 /* --------------------------------------------------------- connections */
 
-/* A place for a client, or NO_SLOT.  The last ones are for proxies: when the
- * other node dies its clients come here, and strangers may have been here
- * first.
+/* Allocates a connection slot, or returns NO_SLOT.  PLAIN: the client has no
+ * proxy.  The last slots are reserved for proxies, so that they can still fail
+ * over to a busy node.
  */
 static uint32_t
 take_conn_locked (struct engine *engine, bool plain)
@@ -66,12 +66,12 @@ take_conn_locked (struct engine *engine, bool plain)
   return engine->free_conns[--engine->free_conn_count];
 }
 
-/* What the last open in this thread was told: the connection's own, which may
- * ask for it.
+/* The result of the last open in this thread.  The same thread serves the
+ * client if it then lists the exports.
  */
 static _Thread_local struct {
   struct engine_open_result result;
-  char text[ENGINE_REASON]; /* a reason that is no constant */
+  char text[ENGINE_REASON]; /* buffer for result.why */
 } refused;
 
 void
@@ -206,7 +206,7 @@ engine_close (struct engine_conn *conn)
 
 /* ------------------------------------------------------------ requests */
 
-/* The local part, what ACT_LOCAL asks for, but for its durability. */
+/* Does the I/O of ACT_LOCAL, without the fdatasync. */
 static int
 access_store (struct engine *engine, const struct engine_request *request)
 {
@@ -228,8 +228,8 @@ access_store (struct engine *engine, const struct engine_request *request)
   }
 }
 
-/* access_store, and what can be done about blocks that cannot be read; DONE
- * gets the rest.
+/* Calls access_store.  After a medium error, tries to repair the blocks and
+ * retries.  Stores the result in DONE.
  */
 static void
 carry_out_locally (struct engine *engine, const struct engine_request *request,
@@ -378,7 +378,9 @@ wait_for_change_locked (struct engine *engine, struct engine_request *request,
     sleep_locked (engine, request, conn);
 }
 
-/* Until the core has answered; LOCK is held before and after. */
+/* Processes the request until the core completes it.  LOCK is held before and
+ * after.
+ */
 static void
 serve_locked (struct engine *engine, struct engine_request *request,
               uint32_t slot, uint32_t conn)
@@ -408,8 +410,7 @@ serve_locked (struct engine *engine, struct engine_request *request,
   }
 }
 
-/* The buffer is the client's again only when no frame refers to it.  LOCK
- * is not held.
+/* Waits until no queued frame refers to the client's buffer.  LOCK is not held.
  */
 static void
 wait_for_frames (struct engine *engine, struct engine_request *request,
@@ -463,8 +464,7 @@ carry_out (struct engine_conn *conn, struct core_event *event, void *buffer)
   return error == 0 ? 0 : -1;
 }
 
-/* Enter a request of KIND, which began at BEGAN_US and ended with R and
- * errno, into the figures.
+/* Adds a request to the statistics.  Returns its result R, and preserves errno.
  */
 static int
 count (struct engine *engine, enum engine_kind kind, uint64_t began_us,
@@ -481,15 +481,17 @@ count (struct engine *engine, enum engine_kind kind, uint64_t began_us,
   return r;
 }
 
-/* While the core lets reads go past it, one that finds its data in the page
- * cache takes no lock: if that time has not ended when it has read, and its
- * connection has not, then no write had begun by then and this node served.
- * Else the core is asked, and so it is about every read that has to wait
- * for the disk, since it must notice one that does not answer, and when it
- * is due to look at the clock: this process may have been stopped for long.
+/* The fast path: reads from the page cache without the core and without LOCK.
+ * As with a seqlock, the result is valid if free_reads is unchanged after the
+ * read, and the connection is still open.  Then no write had begun, and this
+ * node was serving.
  *
- * The number is looked at after the data: the kernel's copying ends with
- * an atomic operation on the page that orders both.
+ * A read that needs the disk goes through the core, which must notice a disk
+ * that hangs.  So does a read after the core's deadline, because this process
+ * may have been suspended for long.
+ *
+ * free_reads must be loaded after the data.  The kernel's copy ends with an
+ * atomic operation on the page, which ensures this order.
  */
 static bool
 read_freely (struct engine_conn *conn, void *buffer, uint64_t length,
@@ -568,9 +570,8 @@ engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
                 carry_out (conn, &event, NULL));
 }
 
-/* Extents and read-ahead are hints about the primary's own file: what a
- * read of nothing asks of the core is only whether this connection is
- * served at all.
+/* Checks that the connection is still served, with a read of length 0.  That is
+ * enough for extents and read-ahead, which are only hints about the local file.
  */
 static int
 ask_served (struct engine_conn *conn)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * engine.c: the shell around the core: what it is made of, how it starts and
- * ends.  It decides nothing.
+ * engine.c: creates, starts and stops the engine.  All decisions are made by
+ * the core.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -116,7 +116,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   engine->config = *config;
   if (config->core.arbiter == ARBITER_ETCD)
     engine_watch_pauses ();
-  /* The lock is held so briefly that a thread tries again before it sleeps. */
+  /* The lock is held only briefly, so a thread spins before it sleeps. */
   pthread_mutexattr_init (&lock_attr);
   pthread_mutexattr_settype (&lock_attr, PTHREAD_MUTEX_ADAPTIVE_NP);
   pthread_mutex_init (&engine->lock, &lock_attr);
@@ -147,7 +147,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   return engine;
 }
 
-/* A kernel can use only whole blocks. */
+/* Warns if the volume ends in a partial block, which a kernel cannot use. */
 static void
 log_partial_block (struct engine *engine)
 {

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd-key.c: the engine's way to the volume's key in etcd: what the
- * core asks is carried out by a thread of its own, one call at a time, and
- * never on the way of a client's request.
+ * etcd-key.c: carries out the core's requests to etcd.  A dedicated thread
+ * makes one call at a time, so that no client's thread blocks on etcd.
  */
 #include <stdio.h>
 
 #include "internal.h"
 
-/* A request to etcd, as the core wanted it at that moment. */
+/* A request to etcd, with a copy of the core's value. */
 struct key_job {
   struct core_action action;
   struct arbiter_value value; /* ACT_KEY_READ: only its volume */

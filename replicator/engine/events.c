@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * events.c: the last events of this process, for people who follow
- * them: a ring of fixed size, the oldest are forgotten.  Who asks says
- * what it has seen, so that nothing is kept for anybody.
+ * events.c: a ring buffer of the last events of this process.  A reader passes
+ * the number of the last event that it has seen, so the node keeps no state for
+ * readers.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -142,7 +142,9 @@ engine_report_changes_locked (struct engine *engine)
   events->shown = view;
   if (view.gen_durable)
     events->gen = gen_current (&view.record);
-  /* A connection is not a success yet: each handshake may fail. */
+  /* Clear the last failure only after a handshake, which can fail on a working
+   * connection.
+   */
   if (view.linked && !before.linked)
     engine->refused[0] = '\0';
   if (view.linked != before.linked)

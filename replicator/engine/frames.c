@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * frames.c: frames on their way to the peer get their payload: a
- * client's buffer, a chunk's, or a copy of what the core has now.
+ * frames.c: queues frames for the peer.  The payload is a client's buffer, a
+ * chunk's buffer, or a copy of data in the core.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -129,7 +129,7 @@ request_frame (struct engine *engine, const struct core_action *action)
   struct engine_request *request = &engine->requests[action->slot];
   struct out_frame *frame;
 
-  /* Only the first frame of a request can use the one in its slot. */
+  /* A request has one embedded frame.  Further frames are allocated. */
   if (atomic_load (&request->frames_out) == 0) {
     frame = &request->frame;
     *frame = (struct out_frame){

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * holder.c: clients=one: where a client is, and what people are told of
- * the client that holds the volume.
+ * holder.c: clients=one: determines a client's host name, and formats messages
+ * about the holder.
  */
 #include <stdio.h>
 #include <string.h>
@@ -13,8 +13,8 @@
 _Static_assert((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
                "a host name is as long everywhere");
 
-/* What the export name says of turns, or CLIENT, if it does not say where that
- * is: an address, or a program on this machine, with HERE.
+/* Copies the turn and the claim from ASK to OPEN, and sets the host.  If ASK
+ * has no host, uses this node's name for a local client (HERE), or else CLIENT.
  */
 void
 engine_read_turn (const struct engine *engine, const struct export_ask *ask,

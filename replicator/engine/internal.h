@@ -2,30 +2,33 @@
 /*
  * internal.h: the engine's state, shared by its files.
  *
- *   engine.c          how it starts and ends
- *   step.c     the step under the mutex, the actions, the timer
- *   store.c    what the core wants of the store
- *   client.c   clients' calls: one request is carried out by the
- *                     thread that brought it
- *   status.c   what the node says of itself
- *   admin.c    what the administrator asks for
- *   events.c   what has changed lately
- *   log.c      lines for the log
- *   snapshot.c snapshots, by name
- *   snapshot-read.c clients that read one
- *   etcd-key.c      the volume's key in etcd, for arbiter=etcd
- *   peer.c     what comes from the peer, by the link's receiver
- *   sync.c     and is made durable
- *   frames.c   what goes there
- *   chunk.c    chunks of a resync, read and compared
- *   repair.c   blocks that cannot be read come from the peer
- *   now.c             the core's time
- *   jobs.c            threads for what the step may not wait for
+ *   engine.c            start and stop
+ *   step.c              calls the core, dispatches its actions; the timer
+ *   store.c             actions on the store
+ *   client.c            clients' requests, each in its nbdkit thread
+ *   holder.c            clients=one: host names and messages
+ *   status.c            status, statistics and export description
+ *   admin.c             commands of the administrator
+ *   events.c            the list of recent events
+ *   log.c               the log
+ *   snapshot.c          snapshot actions, and the lists of both nodes
+ *   snapshot-command.c  commands for snapshots
+ *   snapshot-missed.c   deletions that the peer has missed
+ *   snapshot-names.c    finds a snapshot by name
+ *   snapshot-read.c     clients that read a snapshot
+ *   etcd-key.c          requests to etcd, for arbiter=etcd
+ *   peer.c              frames from the peer
+ *   sync.c              makes the peer's writes durable
+ *   frames.c            frames to the peer
+ *   chunk.c             reads and compares the chunks of a resync
+ *   repair.c            fetches unreadable blocks from the peer
+ *   now.c               the core's clock
+ *   jobs.c              threads for work that may block
  *
- * Locks: there is one, engine->lock.  It guards the core and every field
- * below that says so, and is never held across a system call that may
- * block.  The link's, the store's and the jobs' locks are inside them and
- * are taken after it, never around it.
+ * LOCK in comments means engine->lock.  It guards the core and each field below
+ * that is marked "lock".  It is never held across a system call that may block.
+ * The link, the store and the jobs have internal locks.  LOCK must not be taken
+ * while one of those is held.
  */
 #ifndef DUET_ENGINE_INTERNAL_H
 #define DUET_ENGINE_INTERNAL_H
@@ -43,35 +46,41 @@
 #include "store/snapshot.h"
 #include "store/store.h"
 
-/* Behind store_changed_why. */
+/* Appended to the text of store_changed_why. */
 #define ENGINE_CHANGED "all of it is to be compared with the peer's copy"
 
 enum {
   ENGINE_SYNC_FRAMES = 512, /* applied before one fdatasync */
   ENGINE_SYNC_BYTES = 8 * 1024 * 1024,
-  /* What is as long as this and shall be durable begins on its way to the
-   * disk when it is written, not when the fdatasync comes.  Shorter writes
-   * are better gathered.
+  /* If a write of at least this size must be durable, its writeback starts at
+   * once, before the fdatasync.  Smaller writes are better batched.
    */
   ENGINE_WRITEBACK_BYTES = 128 * 1024,
-  /* When so much is written and more is there, a job syncs. */
+  /* After so many bytes, if more frames are waiting, a job does the fdatasync
+   * while the receiver continues.
+   */
   ENGINE_BESIDE_BYTES = 128 * 1024,
-  ENGINE_LINE = 768,     /* longest line for the log */
-  ENGINE_REFUSED = 320,  /* an address and why */
-  ENGINE_SLOW_MS = 500,  /* that writes wait for the peer is worth a word */
-  ENGINE_FAILURES = 8,   /* in a row make a line in the log: 1 to 2 s */
-  ENGINE_LOGGED = 8,     /* lines remembered */
-  ENGINE_HASHES = 64,    /* blocks in a chunk */
-  ENGINE_WAIT_MS = 500,  /* between looks at stopping () */
-  ENGINE_LONE_US = 4000, /* between acks of one who asks again and again */
-  ENGINE_SAMPLES = 10,   /* of a resync's progress */
+  ENGINE_LINE = 768,    /* longest line for the log */
+  ENGINE_REFUSED = 320, /* longest message about a refused link */
+  ENGINE_SLOW_MS = 500, /* the status reports writes that wait this long */
+  /* Failed connection attempts in a row before they are logged: 1 to 2 s. */
+  ENGINE_FAILURES = 8,
+  ENGINE_LOGGED = 8,    /* log lines remembered to avoid repeats */
+  ENGINE_HASHES = 64,   /* blocks in a chunk */
+  ENGINE_WAIT_MS = 500, /* between checks for a disconnected client */
+  /* Longest gap between acks that counts as a steady load at queue depth 1. */
+  ENGINE_LONE_US = 4000,
+  ENGINE_SAMPLES = 10, /* of a resync's progress */
   ENGINE_SAMPLE_MS = 500,
-  ENGINE_RANGES = 512,             /* that were written, told at once */
+  ENGINE_RANGES = 512,             /* changed ranges in one reply */
   ENGINE_LABELS = 8,               /* of snapshots that are about to be made */
-  ENGINE_FRAMES_AWAITED = 1 << 16, /* in frames_out: its thread sleeps */
-  ENGINE_GATHERED_BYTES = 16 * 1024, /* frames that are longer leave at once */
-  ENGINE_UNREAD_MAX = 8192,          /* answers that the peer does not read; one
-                                that does never has a hundredth of them */
+  ENGINE_FRAMES_AWAITED = 1 << 16, /* flag in frames_out: the worker sleeps */
+  /* Longer frames are sent without batching. */
+  ENGINE_GATHERED_BYTES = 16 * 1024,
+  /* Limit for queued frames that the peer has not read.  A working peer stays
+   * below a hundredth of this.
+   */
+  ENGINE_UNREAD_MAX = 8192,
 };
 
 /* Frames of LINK up to SEQ that this node has written, and not yet reported as
@@ -97,36 +106,41 @@ struct engine_syncing {
  */
 struct engine_due {
   bool flush;
-  uint32_t gathered; /* frames that need no flush while core_gathers */
+  uint32_t gathered; /* frames that may wait while core_gathers is true */
   uint32_t woken[CORE_REQUESTS_MAX], woken_count; /* requests */
   uint32_t drop_link;                             /* 0: none */
 };
 
-/* A frame under way to the link, with what its end means. */
+/* A frame in the send queue, and the buffer to release when it has been sent.
+ */
 struct out_frame {
-  struct link_frame link; /* first */
+  struct link_frame link; /* must be the first field */
   struct engine *engine;
   uint32_t request; /* NO_SLOT: none */
   uint32_t chunk;
-  bool embedded; /* else malloc'd, payload behind */
-  bool counted;  /* in unread */
+  bool embedded; /* part of a request; else allocated with its payload */
+  bool counted;  /* included in engine->unread */
 };
 
-/* A request, and how its thread sleeps: under LOCK it sets asleep, and then
- * waits for WAKE.  Who has news for it clears asleep, and posts WAKE once
- * when LOCK is released.  At the end the same with FRAMES_AWAITED in
- * frames_out instead of asleep: who takes the last frame off posts.
+/* A client's request.
+ *
+ * To wait, its worker sets "asleep" under LOCK and then waits for "wake".  A
+ * thread that changes the request clears "asleep", and posts "wake" once after
+ * it has released LOCK.
+ *
+ * To wait for its frames, the worker sets ENGINE_FRAMES_AWAITED in frames_out
+ * instead.  The thread that releases the last frame posts "wake".
  */
 struct engine_request {
   sem_t wake;
-  struct commit_waiter synced; /* its write's, on its way to EV_LOCAL_DONE */
+  struct commit_waiter synced; /* waits for the fdatasync of a write */
   /* lock: */
   bool local_go, done, asleep;
-  bool local_sync; /* the local part ends with an fdatasync */
+  bool local_sync; /* the local I/O ends with an fdatasync */
   int error;
-  struct core_event event; /* as it began */
+  struct core_event event; /* the original EV_REQUEST */
   void *buffer;            /* data of a read or write */
-  uint64_t local_us;       /* when its local part began */
+  uint64_t local_us;       /* when its local I/O began */
   atomic_uint frames_out;  /* frames that refer to buffer */
   struct out_frame frame;
 };
@@ -141,17 +155,20 @@ struct engine_conn {
   enum reason reason;         /* lock */
   uint64_t newest;            /* lock */
   uint64_t turn;              /* lock */
-  char client[ENGINE_CLIENT]; /* lock; who it is, "": not known */
+  char client[ENGINE_CLIENT]; /* lock; name for the user, "": unknown */
   bool idle;                  /* lock; a proxy that has no client */
-  /* Of a snapshot; then it is not one of the engine's own. */
+  /* For a connection to a snapshot.  It is allocated separately, not in
+   * engine->conns.
+   */
   uint64_t snapshot; /* id, else 0 */
-  uint64_t since;    /* the one that it is compared with, or 0 */
+  uint64_t since;    /* id of the snapshot to compare with, or 0 */
   uint64_t size;
   struct snapshot_label label;
 };
 
-/* Frames of the peer that wait until snapshots have what they replace, and
- * those behind them; all together, so that they wait only once.
+/* Frames of the peer that wait until the old data is copied to the snapshots,
+ * and all frames after them.  They are collected, so that one copy operation
+ * serves them all.
  */
 struct held_frames {
   uint32_t count;
@@ -168,21 +185,21 @@ struct engine_snapshot_list {
  */
 struct engine_missed {
   uint64_t id;
-  uint64_t sent_ms; /* when the peer was told last; 0: never */
+  uint64_t sent_ms; /* when it was last sent to the peer; 0: never */
 };
 
 struct engine_snapshots {
   struct snapshot_label labels[ENGINE_LABELS];
   uint32_t labels_noted;
-  /* This node's, as the peer was told, and the peer's. */
+  /* The snapshots of this node, as sent to the peer, and those of the peer. */
   struct engine_snapshot_list here, there;
-  bool there_known; /* that list has come over the present link */
-  struct engine_missed missed[SNAPSHOTS_MISSED]; /* as the store has them */
+  bool there_known; /* "there" was received on the present link */
+  struct engine_missed missed[SNAPSHOTS_MISSED]; /* copy of the store's list */
   uint32_t missed_count;
-  uint64_t disk_bytes, free_bytes; /* taken by them, and left */
+  uint64_t disk_bytes, free_bytes; /* space used by snapshots; free space */
   bool nearly_full;
-  uint64_t rollback;  /* as the core knows it */
-  uint64_t limit;     /* the same */
+  uint64_t rollback;  /* as last reported to the core */
+  uint64_t limit;     /* as last reported to the core */
   atomic_bool ending; /* without LOCK */
 };
 
@@ -193,18 +210,18 @@ struct engine_chunk {
   atomic_uint frames_out;
 };
 
-/* A block that cannot be read here, asked of the peer. */
+/* The request to the peer for a block that this node cannot read. */
 struct engine_repair {
-  pthread_mutex_t one; /* of them at a time; taken before engine->lock */
+  pthread_mutex_t one; /* serializes repairs; taken before engine->lock */
   /* engine->lock: */
-  uint32_t link;   /* by which the peer was asked; 0: it was lost */
-  uint64_t number; /* of the question */
+  uint32_t link;   /* on which the request was sent; 0: it was lost */
+  uint64_t number; /* of the request */
   bool answered;
   uint32_t length; /* of the answer; 0: the peer cannot read it either */
   uint8_t content[STORE_BLOCK];
 };
 
-/* How far a resync had come, newest last; its speed is taken from them. */
+/* Samples of a resync's progress, newest last, to compute its speed. */
 struct engine_samples {
   uint64_t started_ms; /* which resync */
   uint32_t count;
@@ -215,18 +232,18 @@ struct engine_samples {
 
 /* The administrator's command that is being carried out. */
 struct engine_command {
-  pthread_cond_t wake; /* done */
+  pthread_cond_t wake; /* signals "done" */
   bool busy, done;
   int error;
   enum reason reason;
 };
 
-/* The last events, number N at N - 1 modulo their count. */
+/* A ring of the last events.  Event N is at index (N - 1) % ENGINE_EVENTS. */
 struct engine_events {
   uint64_t count;   /* since the start */
-  uint64_t changes; /* of the core, when they were looked at */
+  uint64_t changes; /* core_changes when "shown" was updated */
   struct core_view shown;
-  struct gen_id gen; /* durable */
+  struct gen_id gen; /* the newest durable generation */
   struct engine_event list[ENGINE_EVENTS];
 };
 
@@ -238,27 +255,28 @@ struct engine {
   struct jobs *jobs;          /* metadata, syncs */
   struct jobs *log_jobs;      /* the log, also when the disk hangs */
   struct jobs *chunk_jobs;    /* resync reads */
-  struct jobs *snapshot_jobs; /* space that is given back */
+  struct jobs *snapshot_jobs; /* frees the space of snapshots */
   struct arbiter *arbiter;    /* NULL: arbiter=client */
-  struct jobs *key_jobs;      /* calls to it, one thread */
+  struct jobs *key_jobs;      /* requests to etcd, one thread */
   _Atomic uint64_t size;      /* that clients get, written under LOCK */
 
   pthread_mutex_t lock;
   /* lock: */
   struct core *core;
-  /* The number of this time of free reads (core_reads_freely), or 0; written
-   * under LOCK, 0 before anything that the step leads to has begun.
+  /* Not 0 while reads may bypass the core (core_reads_freely).  Each such
+   * period has a new number.  Written under LOCK, and reset to 0 before any
+   * action of the step begins.
    */
   _Atomic uint64_t free_reads;
   uint64_t free_reads_count;
   _Atomic uint64_t deadline_ms; /* of the core, after its last step */
   bool stopping;
   pthread_cond_t timer_wake; /* CLOCK_MONOTONIC */
-  uint64_t timer_target;     /* ms, when the timer looks next */
+  uint64_t timer_target;     /* ms; when the timer wakes up next */
   pthread_cond_t slot_free;
   uint32_t free_requests[CORE_REQUESTS_MAX], free_request_count;
   uint32_t free_conns[CORE_CONNS_MAX], free_conn_count;
-  /* When a client last found no place, and no file descriptor; 0: none. */
+  /* When a client was last refused because of each limit; 0: never. */
   _Atomic uint64_t conn_limit_ms, fd_limit_ms;
   struct engine_conn conns[CORE_CONNS_MAX];
   struct engine_request requests[CORE_REQUESTS_MAX];
@@ -269,51 +287,53 @@ struct engine {
   uint32_t apply_link, dead_link;
   enum reason dead_reason; /* why dead_link was dropped */
   uint64_t apply_seq;
-  bool apply_sync; /* that frame shall be durable */
+  bool apply_sync; /* frame apply_seq needs an fdatasync */
   struct engine_syncing syncing;
-  bool polling;             /* run_poll is queued or runs */
-  bool changed;             /* store_changed_why, and the copies have not been
-                               in sync since */
-  struct store_space space; /* when it last looked */
-  /* Lines logged since the pair was last at one, so that what a refused
-   * peer causes at each of its attempts is said once.
+  bool polling; /* run_poll is queued or runs */
+  /* Another program has changed the data (store_changed_why), and the copies
+   * have not been in sync since.
+   */
+  bool changed;
+  struct store_space space; /* at the last poll */
+  /* Recent log lines.  They keep a refused peer from causing the same line at
+   * each attempt.  engine_log_state_locked resets them.
    */
   char logged[ENGINE_LOGGED][ENGINE_LINE];
   uint32_t logged_count;
   enum core_state logged_state;
-  /* Why the last attempt to reach the peer came to nothing. */
+  /* Why the last attempt to reach the peer failed. */
   char refused[ENGINE_REFUSED];
-  uint32_t failures;   /* for that same reason, one after the other */
-  uint64_t refused_ms; /* when; 0: never */
-  bool refused_again;  /* since the last attempt ended */
+  uint32_t failures;   /* consecutive failures with that reason */
+  uint64_t refused_ms; /* time of the last refusal; 0: never */
+  bool refused_again;  /* a refusal happened since the last failed attempt */
   char arbiter_reason[ETCD_REASON_MAX];  /* "": etcd answers */
   char arbiter_refusal[ETCD_REASON_MAX]; /* "": etcd accepts writes */
-  bool keys_ended;                       /* etcd is asked nothing any more */
+  bool keys_ended; /* shutdown: no more requests to etcd */
   struct engine_samples samples;
   struct engine_command command;
   struct engine_events events;
   struct engine_snapshots snapshots;
   struct engine_repair repair;
-  /* The newest ping, until its answer has come (else ping_us is 0), and
-   * how long the last answer took.
+  /* The newest ping, its send time (0 once it is answered), and the last round
+   * trip time.
    */
   uint64_t ping_token, ping_us, rtt_us;
   struct engine_due due;
 
   /* the link's frame callback only: */
-  uint64_t lone_ack_us; /* when an ack last came that woke the worker of the
-                           only request */
+  /* When an ack last woke the worker of the only request. */
+  uint64_t lone_ack_us;
   struct engine_batch batch;
   struct held_frames held;
   uint8_t *hash_buffer; /* MARKS_CHUNK bytes */
 
-  /* Control frames that are queued and not sent, but for the marks. */
+  /* Frames from engine_new_frame that are still queued, except WIRE_MARKS. */
   atomic_uint unread;
 
   pthread_t timer;
   bool running;
 
-  /* figures, atomics: */
+  /* statistics, atomic: */
   struct latency latency[ENGINE_KINDS], rtt;
   atomic_uint_fast64_t count[ENGINE_KINDS], bytes[ENGINE_KINDS],
     errors[ENGINE_KINDS];
@@ -323,8 +343,8 @@ struct engine {
 
 /* now.c */
 uint64_t engine_now_ms (void);
-/* From now on it counts what the machine missed while it was paused: so much
- * since the start.
+/* From now on, engine_now_ms includes the time in which the machine was paused.
+ * engine_missed_ms returns the total of that time.
  */
 void engine_watch_pauses (void);
 uint64_t engine_missed_ms (void);
@@ -339,30 +359,31 @@ bool engine_step_frame_locked (struct engine *engine, struct core_event *event,
                                struct core_action *own);
 /* Take the lock, step, release, send what was queued. */
 void engine_step (struct engine *engine, struct core_event *event);
-/* Release the lock, then send what steps under it have queued, and wake
- * whom they had news for.
+/* Releases LOCK, then sends the queued frames and wakes the workers whose
+ * requests have changed.
  */
 void engine_unlock_and_send (struct engine *engine);
 uint64_t engine_random_locked (struct engine *engine);
-/* The thread that steps when time has passed, until RUNNING is false. */
+/* The timer thread.  Calls the core at each deadline, until "running" is false.
+ */
 void *engine_timer (void *engine);
 
 /* store.c */
-/* Have what the core wants of the store done; LOCK is held. */
+/* Queues a job for an action on the store; LOCK is held. */
 void engine_store_locked (struct engine *engine,
                           const struct core_action *action);
-/* Now and then: is the store whole, and how much room has it?  LOCK is held. */
+/* Queues the periodic check of the store: file length, free space and
+ * snapshots.  LOCK is held.
+ */
 void engine_poll_store_locked (struct engine *engine);
 
 /* log.c */
 void engine_log (struct engine *engine, const char *format, ...)
   __attribute__ ((format (printf, 2, 3)));
-/* Unless the same was said since the link last did its work; LOCK is
- * held.
- */
+/* Logs a line, unless it is in engine->logged; LOCK is held. */
 void engine_log_once_locked (struct engine *engine, const char *format, ...)
   __attribute__ ((format (printf, 2, 3)));
-/* State and reason; LOCK is held. */
+/* Logs the state and its reason; LOCK is held. */
 void engine_log_state_locked (struct engine *engine);
 
 /* client.c */
@@ -370,22 +391,24 @@ void engine_log_state_locked (struct engine *engine);
 void engine_on_synced (void *engine, struct commit_waiter *list, int error);
 
 /* status.c */
-/* The reason that VIEW gives, with what the engine knows beyond it; LOCK
- * is held.
+/* Writes the reason of VIEW, with details that only the engine has; LOCK is
+ * held.
  */
 void engine_reason_locked (const struct engine *engine,
                            const struct core_view *view,
                            char text[ENGINE_REASON]);
-/* What one client is told besides (exportname.h). */
+/* The fields of the export description that depend on the client
+ * (exportname.h).
+ */
 struct engine_open_result {
-  const char *why; /* it was refused; NULL: it was not */
+  const char *why; /* why it was refused; NULL: it was accepted */
   uint64_t newest;
   uint64_t turn;
   bool fenced;
 };
 void engine_describe_to (struct engine *engine,
                          const struct engine_open_result *result, char *text);
-/* Now and then, so that the speed of a resync is known; LOCK is held. */
+/* Samples the progress of a resync.  The timer calls this; LOCK is held. */
 void engine_sample_locked (struct engine *engine, uint64_t now_ms);
 
 /* events.c: both with LOCK held; the second after each step. */
@@ -411,7 +434,7 @@ void engine_holder_message (const struct gen_holder *now,
 void engine_ask_arbiter_locked (struct engine *engine,
                                 const struct core_action *action);
 
-/* With the reason. */
+/* A format string: %s is etcd's reason. */
 #define ENGINE_READ_ONLY_ETCD                                            \
   "etcd refuses writes, so neither node could take over: see \"etcd is " \
   "the referee\" in docs/recovery.md (%s)"
@@ -424,28 +447,32 @@ void engine_ask_arbiter_locked (struct engine *engine,
   "given up for the volume; delete or release some, or make room"
 
 /* snapshot.c */
-/* Figures and warnings; LOCK is held. */
+/* Adds the snapshots' statistics and warnings to STATUS; LOCK is held. */
 void engine_snapshot_status_locked (const struct engine *engine,
                                     struct engine_status *status);
 void engine_start_snapshots (struct engine *engine);
-/* Of a snapshot that is about to be made: remembered until then.  LOCK is held.
+/* Remembers the label of a snapshot until the snapshot is created.  LOCK is
+ * held.
  */
 void engine_note_label_locked (struct engine *engine,
                                const struct snapshot_label *label);
-/* Must WHAT, enum wire_snapshot, be done in its place among the peer's frames?
+/* Must the operation WHAT (enum wire_snapshot) run in order with the peer's
+ * data frames?
  */
 bool engine_snapshot_is_ordered (uint64_t what);
-/* Has the list of this node's snapshots changed?  TELL: the peer may be told
- * what it has missed.
+/* Reports changes of this node's snapshots to the core.  SEND: also sends
+ * deletions and releases that the peer has missed.
  */
 void engine_poll_snapshots (struct engine *engine, bool send);
-/* Carry out an ACT_SNAPSHOT, or have it done; LOCK is held. */
+/* Queues a job for an ACT_SNAPSHOT; LOCK is held. */
 void engine_snapshot_locked (struct engine *engine,
                              const struct core_action *action);
-/* The same now, in this thread; LOCK is not held. */
+/* Carries out an ACT_SNAPSHOT in this thread; LOCK is not held. */
 void engine_run_snapshot (struct engine *engine,
                           const struct core_action *action);
-/* What the peer is told, in WIRE_SNAPSHOT and WIRE_SNAPSHOTS; LOCK is held. */
+/* Measure, encode and decode the payload of WIRE_SNAPSHOT and WIRE_SNAPSHOTS;
+ * LOCK is held.
+ */
 size_t engine_snapshot_payload (const struct engine *engine,
                                 const struct core_action *action);
 void engine_fill_snapshot_locked (const struct engine *engine,
@@ -456,8 +483,8 @@ void engine_receive_snapshots_locked (struct engine *engine,
                                       const uint8_t *payload);
 
 /* client.c */
-/* Why the last open in this thread was refused, for its connection if that asks
- * for the list of exports; NULL: no reason that a client must know.
+/* Records why the last open in this thread was refused.  The client gets REASON
+ * if it then lists the exports.  NULL: no reason is reported.
  */
 void engine_note_refusal (const char *reason);
 
@@ -468,32 +495,36 @@ struct engine_conn *engine_open_snapshot (struct engine *engine,
 void engine_close_snapshot (struct engine_conn *conn);
 
 /* snapshot-names.c */
-/* The snapshot that NAME, or an id in its place, means, on either node.  NULL
- * after a message, with errno: ENOENT: there is none; ENOTUNIQ: there are two.
- * LOCK is held.
+/* Finds a snapshot of either node by its name or id.  On failure, returns NULL
+ * with a message in ERROR, and errno ENOENT (there is none) or ENOTUNIQ (there
+ * are two).  LOCK is held.
  */
 const struct snapshot_label *
 engine_find_snapshot_locked (const struct engine *engine, const char *name,
                              char *error, size_t error_size);
-/* The same, if this node has it; 0, or -1 after a message. */
+/* Finds a snapshot of this node.  Returns 0, or -1 with a message in ERROR. */
 int engine_find_snapshot_here (struct engine *engine, const char *name,
                                struct snapshot_info *info, char *error,
                                size_t error_size);
-/* On either node; NULL: neither has it.  LOCK is held. */
+/* Finds a snapshot of either node, or returns NULL.  LOCK is held. */
 const struct snapshot_label *
 engine_snapshot_by_id_locked (const struct engine *engine, uint64_t id);
-/* The one that the export "rollback/NAME" is for; 0: there is none. */
+/* Returns the snapshot id for the export "rollback/NAME", or 0. */
 uint64_t engine_rollback_id_locked (const struct engine *engine,
                                     const char *name);
-/* Was it deleted here, and is not yet known to be deleted at the peer?  LOCK is
- * held.
+/* Was snapshot ID deleted here, and has the peer not confirmed that yet?  LOCK
+ * is held.
  */
 bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
 
 /* snapshot-missed.c */
-/* Forget what the peer has carried out, and TELL it the next of the rest. */
+/* Forgets the deletions and releases that the peer has carried out.  SEND:
+ * sends the next remaining one.
+ */
 void engine_send_missed (struct engine *engine, bool send);
-/* The store remembers these; LOCK is held. */
+/* Updates the engine's copy of the store's list of missed changes; LOCK is
+ * held.
+ */
 void engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
                                 uint32_t count);
 
@@ -511,7 +542,7 @@ void engine_sync_batch (struct engine *engine, const struct engine_batch *batch,
 /* Carry out ACT_SEND; LOCK is held. */
 void engine_queue_locked (struct engine *engine,
                           const struct core_action *action);
-/* With room for PAYLOAD bytes behind it. */
+/* Allocates a frame, followed by room for PAYLOAD bytes. */
 struct out_frame *engine_new_frame (struct engine *engine,
                                     const struct core_action *action,
                                     size_t payload);
@@ -520,41 +551,46 @@ struct out_frame *engine_new_frame (struct engine *engine,
 /* Carry out ACT_CHUNK. */
 void engine_read_chunk (struct engine *engine,
                         const struct core_action *action);
-/* The source asks for hashes of this node's blocks.  That of a block that
- * cannot be read is all zeros: it is equal to no other, so the source sends the
- * block.  Returns 0, or errno if the disk has failed.
+/* Answers a HASH_REQUEST.  An unreadable block gets a hash of all zeros, which
+ * never matches, so the source sends the block.  Returns 0, or errno if the
+ * disk has failed.
  */
 int engine_answer_hash (struct engine *engine, uint32_t link,
                         const struct wire_frame *request);
 
 /* repair.c */
 enum engine_repaired {
-  REPAIR_DONE,   /* all can be read */
-  REPAIR_ALONE,  /* some cannot, and there is no peer to ask */
-  REPAIR_LOST,   /* some cannot, at either node */
-  REPAIR_AGAIN,  /* the link was lost: try again when there is another */
+  REPAIR_DONE,   /* all blocks can be read */
+  REPAIR_ALONE,  /* some are unreadable, and no peer is in sync */
+  REPAIR_LOST,   /* some are unreadable on both nodes */
+  REPAIR_AGAIN,  /* the link was lost: restart the request */
   REPAIR_FAILED, /* the disk has failed */
 };
-/* Have the blocks of the range read from the peer where this node cannot, and
- * written here.  FOR_WRITE: only those that are about to be written in part.
- * The caller holds the range.
+/* Fetches the unreadable blocks of the range from the peer, and rewrites them.
+ * FOR_WRITE: only blocks that the write covers partially.  The caller holds the
+ * range lock.
  */
 enum engine_repaired engine_repair (struct engine *engine, uint64_t offset,
                                     uint64_t length, bool for_write);
-/* A backup is about to write a part of blocks that it cannot read: give up the
- * rest of them, which the primary has.  True: the write may be tried again.
+/* For a backup whose write covers unreadable blocks partially.  Marks those
+ * blocks as invalid; the primary still has their data.  Returns true if the
+ * write may be retried.
  */
 bool engine_free_edges (struct engine *engine, uint64_t offset,
                         uint64_t length);
-/* The primary asks for a block.  Returns 0, or errno if the disk has failed. */
+/* Answers a READ_REQUEST of the primary.  Returns 0, or errno if the disk has
+ * failed.
+ */
 int engine_answer_read (struct engine *engine, uint32_t link,
                         const struct wire_frame *request);
-/* Its answer has come, or none will; LOCK is held. */
+/* Wake the thread that waits for a READ_REPLY: the reply has arrived, or the
+ * link was lost.  LOCK is held.
+ */
 void engine_note_answer_locked (struct engine *engine,
                                 const struct wire_frame *frame,
                                 const uint8_t *payload);
 void engine_end_repair_locked (struct engine *engine);
-/* A line for the log, once. */
+/* Logs a message about a range, unless it was logged recently. */
 void engine_log_range (struct engine *engine, uint64_t offset, uint64_t length,
                        const char *what);
 

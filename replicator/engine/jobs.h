@@ -9,8 +9,8 @@
 
 struct jobs;
 
-/* THREADS threads are started by jobs_start; they work for OWNER.  NULL: no
- * memory.
+/* jobs_start starts the THREADS threads.  OWNER is passed to each job.  Returns
+ * NULL if there is no memory.
  */
 struct jobs *jobs_new (unsigned threads, void *owner);
 int jobs_start (struct jobs *jobs);
@@ -18,9 +18,9 @@ int jobs_start (struct jobs *jobs);
 void jobs_stop (struct jobs *jobs);
 void jobs_free (struct jobs *jobs);
 
-/* SIZE bytes, all zero, for what a job has to know.  Never NULL: what was
- * decided and cannot be carried out must not be lost, so better no process than
- * a wrong one.
+/* Allocates SIZE zeroed bytes for a job's arguments.  Aborts if there is no
+ * memory, because the node must not continue after dropping an action of the
+ * core.
  */
 void *job_new (size_t size);
 /* Have one of the threads call RUN (OWNER, JOB), with JOB from job_new, and

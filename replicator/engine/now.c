@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * now.c: the time that the core lives by.
+ * now.c: the core's clock.
  *
- * CLOCK_BOOTTIME goes on while a machine sleeps, but not while a virtual one
- * is paused by its host, and nobody can set it.  The wall clock is set right
- * after such a pause (by the guest agent or NTP).  So with arbiter=etcd, where
- * a right to serve ends with time, a jump of the wall clock forward counts as
- * time that has passed.  One that was set by hand does, too: that costs a lease
- * and a link, which are had anew.
+ * CLOCK_BOOTTIME continues while a machine is suspended, but not while the host
+ * pauses a virtual machine, and it cannot be set.  After such a pause, the
+ * guest agent or NTP corrects the wall clock.  With arbiter=etcd, a lease must
+ * expire during a pause.  So a forward jump of the wall clock counts as elapsed
+ * time.
+ *
+ * Setting the clock forward by hand has the same effect.  The node then loses
+ * its lease and its link, and gets both back.
  */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -15,11 +17,11 @@
 
 #include "internal.h"
 
-enum { JUMP_MS = 50 }; /* less is a clock that is being adjusted */
+enum { JUMP_MS = 50 }; /* smaller jumps are normal adjustments */
 
 static atomic_bool is_watching;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static int64_t ahead_ms;   /* the wall clock, of boot time; LOCK */
+static int64_t ahead_ms;   /* wall clock minus boot time; LOCK */
 static uint64_t missed_ms; /* LOCK */
 
 static int64_t

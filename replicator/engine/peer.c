@@ -63,7 +63,7 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
   core_view (engine->core, &view);
   if (engine->dead_link == link)
     why = reason_text (engine->dead_reason);
-  if (!view.refused) /* else the line with the state has said why */
+  if (!view.refused) /* a refusal was logged with the state */
     engine_log_once_locked (engine, "link to %s closed: %s",
                             engine->config.peer, why);
   engine_step_locked (engine, &event);
@@ -71,7 +71,7 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
   engine_unlock_and_send (engine);
 }
 
-/* A peer that ends or starts cannot be reached for a moment.  That is not
+/* A peer that stops or starts cannot be reached for a moment.  That is not
  * logged.  It is logged if the same failure repeats.
  */
 static void
@@ -165,8 +165,8 @@ write_frame (struct engine *engine, const struct wire_frame *frame,
     store_begin_writeback (engine->store, frame->offset, frame->length);
 }
 
-/* Keep FRAME if snapshots need the data that it replaces, or if it has to wait
- * for such a frame.  Returns whether it was kept.
+/* Holds FRAME back if snapshots need the data that it overwrites, or if an
+ * earlier frame is held.  Returns true if it did.
  */
 static bool
 hold (struct engine *engine, const struct wire_frame *frame,
@@ -191,7 +191,7 @@ hold (struct engine *engine, const struct wire_frame *frame,
   return true;
 }
 
-/* Write the frames that were kept, in order. */
+/* Writes the held frames, in order. */
 static void
 release_held (struct engine *engine)
 {
@@ -237,9 +237,9 @@ is_due (const struct engine_batch *batch, bool last)
      batch->bytes >= (batch->sync ? ENGINE_BESIDE_BYTES : ENGINE_SYNC_BYTES));
 }
 
-/* The ack was for the only request.  WOKEN: its worker slept.  If that
- * happens again and again, one client writes, waits and writes.  Returns
- * whether the worker may receive its next ack itself.
+/* Detects a client that writes steadily at queue depth 1.  WOKEN: this ack has
+ * woken the worker of the only request.  Returns true if the worker should
+ * receive its next ack itself.
  */
 static bool
 note_lone_ack (struct engine *engine, bool woken)
@@ -251,7 +251,7 @@ note_lone_ack (struct engine *engine, bool woken)
   return woken && since_us < ENGINE_LONE_US;
 }
 
-/* --------------------------------------------------- what a frame leads to */
+/* --------------------------------------------------- processing a frame */
 
 static bool
 is_data (const struct wire_frame *frame)
@@ -259,7 +259,7 @@ is_data (const struct wire_frame *frame)
   return frame->type == WIRE_WRITE || frame->type == WIRE_ZERO;
 }
 
-/* What the engine itself has to know of a frame. */
+/* Stores the parts of a frame that the engine needs itself. */
 static void
 note_frame_locked (struct engine *engine, const struct wire_frame *frame,
                    const uint8_t *payload)
@@ -274,7 +274,7 @@ note_frame_locked (struct engine *engine, const struct wire_frame *frame,
     measure_rtt_locked (engine, frame->arg);
 }
 
-/* An action that belongs between the peer's frames. */
+/* Carries out an action that must run in order with the peer's frames. */
 static void
 carry_out (struct engine *engine, const struct core_action *action)
 {

@@ -19,7 +19,7 @@ enum answer {
   ANSWER_CONTENT,
   ANSWER_NONE,    /* the peer cannot read it either */
   ANSWER_LOST,    /* the link was lost */
-  ANSWER_NO_PEER, /* there is none that can be asked */
+  ANSWER_NO_PEER, /* no peer is in sync and supports the request */
 };
 
 void
@@ -113,7 +113,7 @@ repair_block (struct engine *engine, uint64_t offset, uint32_t length,
   }
 }
 
-/* What was done to neighbouring blocks, for one line in the log. */
+/* Adjacent blocks with the same result, for one line in the log. */
 struct run {
   enum engine_repaired result;
   uint64_t offset, length;
@@ -172,7 +172,9 @@ engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
       one = repair_block (engine, at, (uint32_t) part, is_shared, for_write);
     }
     add_to_run (engine, &run, one, at, part);
-    /* The content of the lost block is written now. */
+    /* No copy has the block, but it is now marked invalid, so the write can
+     * proceed.
+     */
     if (for_write && one == REPAIR_LOST)
       one = REPAIR_DONE;
     if (one > result)

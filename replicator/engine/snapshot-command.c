@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-command.c: what the administrator asks about snapshots.
+ * snapshot-command.c: the administrator's commands for snapshots.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -11,8 +11,8 @@
 
 #include "internal.h"
 
-/* Create a label for NAME, and prepare its files.  Returns its id, or 0 after
- * a message.
+/* Create a label for NAME, and prepare its files.  Returns its id, or 0 with a
+ * message in ERROR.
  */
 static uint64_t
 new_snapshot (struct engine *engine, const char *name, char *error,
@@ -33,13 +33,15 @@ new_snapshot (struct engine *engine, const char *name, char *error,
   pthread_mutex_lock (&engine->lock);
   engine_note_label_locked (engine, &label);
   pthread_mutex_unlock (&engine->lock);
-  /* Writes continue meanwhile.  If this fails, the rest fails too. */
+  /* Writes continue meanwhile.  An error is ignored here, because
+   * snapshots_make repeats this step.
+   */
   snapshots_prepare (store_snapshots (engine->store), label.id);
   return label.id;
 }
 
 /* Returns the id of the snapshot, which is new for WIRE_SNAPSHOT_MAKE, or 0
- * after a message.
+ * with a message in ERROR.
  */
 static uint64_t
 name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,

@@ -5,8 +5,8 @@
  *
  * The store remembers them.  The peer's list shows which of them it has carried
  * out: those are forgotten, and the core is offered the others, one at a time.
- * Only a list of the present link counts, and not while a snapshot is under
- * way: the peer may have made it, and not said so yet.
+ * Only a list of the present link counts, and only while no snapshot command is
+ * in progress: the peer may have created a snapshot that it has not listed yet.
  */
 #include <string.h>
 
@@ -24,7 +24,9 @@ find (const struct engine_snapshot_list *list, uint64_t id)
   return NULL;
 }
 
-/* Does the peer still have to do something about snapshot ID?  Then WHAT. */
+/* Does the peer still have to delete or release snapshot ID?  Sets *WHAT to the
+ * operation.
+ */
 static bool
 is_due_locked (const struct engine_snapshots *all, uint64_t id,
                enum wire_snapshot *what)
@@ -62,8 +64,8 @@ engine_send_missed (struct engine *engine, bool send)
   enum wire_snapshot what;
 
   pthread_mutex_lock (&engine->lock);
-  /* This copy is given up for the peer's.  So the peer keeps the snapshots
-   * that were deleted here.
+  /* If this copy is outdated, the peer keeps the snapshots that were deleted
+   * here.
    */
   bool given_up = core_record (engine->core)->outdated;
   bool known = all->there_known && core_may_send_missed (engine->core);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-names.c: which snapshot a name means.
+ * snapshot-names.c: finds a snapshot by name.
  *
- * On one node a name is unique.  While the nodes are apart, each can make a
- * snapshot of the same name, and afterwards there are two: then the name is
- * refused, and each of them is chosen by its id.  A snapshot of the peer that
- * was deleted here does not count: the peer is about to delete it, too.
+ * On one node a name is unique.  While the nodes are disconnected, each can
+ * make a snapshot of the same name, and afterwards there are two: then the name
+ * is refused, and each of them is chosen by its id.  A snapshot of the peer
+ * that was deleted here does not count: the peer is about to delete it, too.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -22,7 +22,7 @@ engine_is_deleted_locked (const struct engine *engine, uint64_t id)
 
   for (uint32_t i = 0; i < all->missed_count; i++)
     if (all->missed[i].id == id) {
-      /* One that was released is still here. */
+      /* If the snapshot is still listed here, it was only released. */
       for (uint32_t j = 0; j < all->here.count; j++)
         if (all->here.list[j].label.id == id)
           return false;
@@ -31,7 +31,9 @@ engine_is_deleted_locked (const struct engine *engine, uint64_t id)
   return false;
 }
 
-/* The snapshot in LIST with this ID (0: none has) or NAME ("": none has). */
+/* Finds the snapshot in LIST that has ID or NAME.  Pass 0 or "" for the unused
+ * one.
+ */
 static const struct snapshot_label *
 find_in (const struct engine *engine, const struct engine_snapshot_list *list,
          uint64_t id, const char *name)
@@ -132,7 +134,8 @@ engine_rollback_id_locked (const struct engine *engine, const char *name)
     engine, engine->snapshots.rollback);
   char error[ENGINE_REASON];
 
-  /* While there are two of that name, only one can be meant. */
+  /* If two snapshots have this name, use the one of the rollback in progress.
+   */
   if (label == NULL || strcmp (label->name, name) != 0)
     label = engine_find_snapshot_locked (engine, name, error, sizeof error);
   return label != NULL ? label->id : 0;

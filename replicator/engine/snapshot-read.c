@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-read.c: clients that read a snapshot, or what was written
- * since an older one.  The core knows nothing of them.
+ * snapshot-read.c: clients that read a snapshot, or what was written since an
+ * older one.  These connections bypass the core.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -20,8 +20,8 @@ ignore (void *opaque, uint64_t offset, uint64_t length)
   return 0;
 }
 
-/* Returns the id of the snapshot OLD if it is known what was written between it
- * and ID; else 0, after a message.
+/* Returns the id of snapshot OLD, if the changes between OLD and snapshot ID
+ * are known.  Otherwise returns 0 with a message in ERROR.
  */
 static uint64_t
 open_since (struct engine *engine, const char *old, uint64_t id, char *error,
@@ -102,7 +102,7 @@ engine_conn_size (const struct engine_conn *conn)
   return conn->snapshot != 0 ? conn->size : engine_size (conn->engine);
 }
 
-/* Returns its length. */
+/* Returns the length of TEXT. */
 static int
 describe_label (const struct snapshot_label *label, char *text)
 {
@@ -161,7 +161,7 @@ struct changed_ranges {
   uint64_t first, end;
   uint32_t count;
   struct snapshot_range list[ENGINE_RANGES];
-  bool stopped; /* by us */
+  bool stopped; /* gather_range has ended the iteration; no error */
 };
 
 static int

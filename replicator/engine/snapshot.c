@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: snapshots: the core says when, the store makes them, and
- * here they have names.  What the peer has is known by its own word.
+ * snapshot.c: carries out the core's snapshot actions in the store, and keeps
+ * the names and the lists of both nodes.  The peer's list comes from its
+ * SNAPSHOTS frames.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -136,8 +137,8 @@ log_lost (struct engine *engine, const struct engine_snapshot_list *now)
                 fileio_error (newest->error, engine->config.file));
 }
 
-/* Read the list, without figures that change all the time.  Returns the bytes
- * that the snapshots take.
+/* Read the list, without the byte counts, which change all the time.  Returns
+ * the bytes that the snapshots take.
  */
 static uint64_t
 read_list (const struct engine *engine, struct engine_snapshot_list *list)

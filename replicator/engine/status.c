@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * status.c: what a node says of itself: its figures, its export
- * description, and the reason for its state, to which the engine adds what
- * the core cannot know or may not put into words.
+ * status.c: a node's statistics, its export description, and the reason for its
+ * state.  The engine adds details such as sizes and addresses to the core's
+ * reason.
  */
 #include <stdio.h>
 #include <string.h>
@@ -20,7 +20,7 @@ how_to_serve (const struct engine *engine, const struct core_view *view)
   const struct gen_record *record = &view->record;
   bool alone = view->state == STATE_CANDIDATE || view->state == STATE_WAITING;
 
-  /* With arbiter=etcd, the reason of the core says all. */
+  /* With arbiter=etcd, the core's reason is complete. */
   if (engine->arbiter != NULL)
     return "";
   if (!alone || view->linked || view->refused || view->peer_paused ||
@@ -181,7 +181,7 @@ fill_figures (struct engine *engine, struct engine_status *status)
   status->link_receives = counts.receives;
 }
 
-/* If the peer is away, this node is healthy, and the peer is not. */
+/* A solo node counts as healthy.  Only its absent peer does not. */
 static bool
 is_healthy (const struct core_view *view)
 {

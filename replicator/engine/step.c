@@ -22,8 +22,8 @@ drop_link_locked (struct engine *engine, const struct core_action *action)
   pthread_cond_broadcast (&engine->applied);
 }
 
-/* Its thread has news; if that is asleep, it is woken after the lock was
- * released, so that it does not wake up only to wait for the lock.
+/* Wakes the request's worker if it is asleep.  The wakeup happens after LOCK is
+ * released, so that the worker does not block on LOCK at once.
  */
 static void
 wake_request_locked (struct engine *engine, uint32_t slot)
@@ -36,9 +36,9 @@ wake_request_locked (struct engine *engine, uint32_t slot)
   engine->due.woken[engine->due.woken_count++] = slot;
 }
 
-/* How large is the volume for clients?  May reads go past the core, from
- * now on, and how long?  An exchange, because what comes after it may not
- * be seen before it.
+/* Publishes the values that threads read without LOCK: the size, the core's
+ * deadline, and whether reads may bypass the core.  The exchange is a full
+ * barrier, so that later writes cannot become visible before it.
  */
 static void
 publish_locked (struct engine *engine)
@@ -132,8 +132,8 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
 uint64_t
 engine_random_locked (struct engine *engine)
 {
-  /* Generation ids must differ between nodes and runs, not be secret:
-   * the kernel seeds, xorshift64* (Marsaglia; Vigna 2016) goes on.
+  /* Generation ids must differ between nodes and runs, but need not be secret.
+   * This is xorshift64* (Marsaglia; Vigna 2016), seeded by the kernel.
    */
   engine->random ^= engine->random >> 12;
   engine->random ^= engine->random << 25;
@@ -141,7 +141,7 @@ engine_random_locked (struct engine *engine)
   return engine->random * UINT64_C (0x2545f4914f6cdd1d);
 }
 
-/* Does ACTION belong between the peer's frames?  Then the thread that has
+/* Must ACTION run in order with the peer's frames?  Then the thread that has
  * received the frame carries it out.
  */
 static bool
@@ -215,7 +215,7 @@ engine_unlock_and_send (struct engine *engine)
     link_flush (engine->link);
   for (i = 0; i < woken_count; i++)
     sem_post (&engine->requests[woken[i]].wake);
-  /* A goodbye has to leave before the link is closed. */
+  /* A BYE frame must be sent before the link is closed. */
   if (drop != 0)
     link_drop (engine->link, drop);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * store.c: what the core wants of the store.  The disk may take its
- * time, or hang: threads of their own wait for it, and tell the core.
+ * store.c: carries out the core's actions on the store.  The disk may be slow
+ * or hang, so job threads do the I/O and report the results to the core.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -12,7 +12,7 @@
 
 struct store_job {
   struct core_action action;
-  struct gen_record record; /* as it was then */
+  struct gen_record record; /* copied when the job was queued */
 };
 
 struct map_job {
@@ -165,7 +165,7 @@ engine_store_locked (struct engine *engine, const struct core_action *action)
             job);
 }
 
-/* ------------------------------------------------------------ now and then */
+/* ------------------------------------------------------ periodic checks */
 
 static bool
 in_sync_locked (const struct engine *engine)

@@ -10,7 +10,7 @@
 #include "path.h"
 
 enum {
-  /* Unacknowledged: more than heartbeats and acknowledgements have. */
+  /* More unacknowledged bytes than heartbeats and acks alone can cause. */
   MUCH_BYTES = 32 * 1024,
   SILENT_MS = 250,
   FEW_BYTES = 1024, /* more than a greeting has, less than a hello */
@@ -22,8 +22,8 @@ path_open (struct path *path, int fd)
   int one = 1;
 
   *path = (struct path){ 0 };
-  /* If only few packets are in flight, as heartbeats are, TCP repeats them at
-   * regular intervals, which do not grow.
+  /* With few packets in flight, as with heartbeats, TCP retransmits without
+   * exponential backoff.
    */
   setsockopt (fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &one, sizeof one);
 }

@@ -14,12 +14,12 @@
 struct path {
   /* How much of this node's data was acknowledged at the last path_poll. */
   uint64_t acked_bytes;
-  bool broken; /* at the last call, TCP was repeating lost packets */
+  bool broken; /* at the last call, TCP was retransmitting */
   struct core_path times;
 };
 
-/* Prepares a new connection: TCP repeats lost packets often, so that it notices
- * soon when an outage is over.
+/* Prepares a new connection: TCP retransmits lost packets often, so that it
+ * notices soon when an outage is over.
  */
 void path_open (struct path *path, int fd);
 
@@ -28,8 +28,8 @@ void path_open (struct path *path, int fd);
  */
 void path_poll (struct path *path, int fd, bool queued, uint64_t now_ms);
 
-/* Did nothing arrive lately, and was nothing acknowledged that TCP has
- * repeated?
+/* Is TCP waiting for overdue acknowledgements, while no data has arrived
+ * recently?
  */
 bool path_is_silent (const struct path *path, uint64_t now_ms);
 

@@ -129,9 +129,6 @@ clean_text (struct text *text, size_t length)
   return wrong;
 }
 
-/* Reads the file PATH, the value of the option WHICH.  SECRET: other users must
- * not be able to read it.
- */
 static int
 read_text (const struct option_file *file, struct text *text, char *error,
            size_t error_size)

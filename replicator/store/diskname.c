@@ -20,8 +20,8 @@
 
 enum { TEXT = 4096, HASH_DIGITS = 17 };
 
-/* The best comes first.  A device of the device mapper has a name of its own,
- * and also that of the disk below.
+/* In order of preference.  A device-mapper device has its own name, and also
+ * that of the underlying disk.
  */
 static const struct {
   const char *kind, *attribute;
@@ -123,7 +123,7 @@ diskname_makes_zeros (int fd)
 
   if (fstat (fd, &st) == -1)
     return true;
-  /* A partition has this attribute only at its disk. */
+  /* For a partition, the attribute is in the parent disk's folder. */
   return (!read_attribute (st.st_rdev, "queue/write_zeroes_max_bytes", text) &&
           !read_attribute (st.st_rdev, "../queue/write_zeroes_max_bytes",
                            text)) ||

@@ -16,8 +16,8 @@
  */
 void diskname_read (int fd, char name[META_DISK_NAME]);
 
-/* Can the device that FD is open on write zeros without receiving them?  True
- * if this is unknown.
+/* Can the device that FD is open on zero a range by itself (WRITE ZEROES)?
+ * True if this is unknown.
  */
 bool diskname_makes_zeros (int fd);
 

@@ -10,8 +10,8 @@
  *
  * After a power failure, the newest hashes may be missing, because they are
  * made durable only once in a second.  So a difference may be harmless.  If the
- * time of the file shows that it was not written after the boot, nobody has
- * changed it.
+ * time of the file shows that it was not written after the boot, no other
+ * program has changed it.
  *
  * When a node is stopped normally, it also saves the times of the file, which
  * show each write.  Reading the file, chmod, and a copy with preserved times do
@@ -44,8 +44,8 @@
 enum {
   SYNC_MS = 1000,    /* a write waits for a sync at most once in this time */
   SEARCH_MS = 10000, /* how often to search for new partitions */
-  /* If only this node writes, the last write to a file is not more than this
-   * after the last fingerprint.
+  /* If only this node writes, the file's mtime is at most this much later than
+   * the last fingerprint.
    */
   LAG_S = 60,
 };
@@ -78,7 +78,7 @@ struct outside {
   uint64_t search_ms; /* only outside_poll uses it */
 };
 
-/* ------------------------------------------------------------ what there is */
+/* ----------------------------------------------------- hashes and times */
 
 static uint64_t
 hash_block (const uint8_t block[SIGNATURE_BLOCK])
@@ -117,8 +117,8 @@ times_of (int fd)
   return times;
 }
 
-/* Do both have the same time of change?  Some programs copy it without the
- * fraction of a second.
+/* Do both have the same mtime?  Some programs copy it without the fraction of a
+ * second.
  */
 static bool
 same_change (const struct file_times *left, const struct file_times *found)
@@ -287,8 +287,8 @@ choose_blocks (struct outside *outside, uint64_t size)
   return 0;
 }
 
-/* Reads the blocks whose hash is unknown.  Nobody writes an observed block now,
- * because the lock is held, except at the start.
+/* Reads the blocks whose hash is unknown.  No thread writes an observed block
+ * now, because the lock is held, except at the start.
  */
 static void
 read_unknown (struct outside *outside)
@@ -452,7 +452,7 @@ outside_before_write (struct outside *outside, const uint8_t *buffer,
       &outside->now.blocks[i],
       hash_after (outside, blocks->offsets[i], buffer, offset, length));
   outside->searching |= changed;
-  /* An error is saved with the metadata, and the next save returns it. */
+  /* The metafile remembers an error, and the next save returns it. */
   if (changed && put (outside) == 0) {
     now_ms = clock_ms ();
     outside->unsynced = now_ms - outside->synced_ms < SYNC_MS;

@@ -17,12 +17,12 @@ struct store;
 
 enum outside_verdict {
   OUTSIDE_UNCHANGED, /* or there is no fingerprint to compare with */
-  OUTSIDE_POSSIBLE,  /* perhaps */
+  OUTSIDE_POSSIBLE,  /* the data may have changed */
   OUTSIDE_CHANGED,   /* the superblocks of file systems differ */
 };
 
-/* Compares the data of SIZE bytes that FD is open on with the fingerprint in
- * the metadata.  TEXT explains a difference.
+/* Compares the store's data, which has SIZE bytes, with the fingerprint in the
+ * metadata.  TEXT explains a difference.
  */
 enum outside_verdict outside_check (const struct store *store, uint64_t size,
                                     char *text, size_t text_size);
@@ -35,9 +35,9 @@ bool outside_is_same_file (int fd, const struct metafile *meta);
  */
 struct outside *outside_start (int fd, bool is_device, uint64_t size,
                                struct metafile *meta);
-/* Begins to update the hashes of observed blocks.  From now on, the time of the
- * file does not count.  Call this before any write to the data or metadata.
- * Returns 0, or -1 with errno.  Any thread may call it, also several times.
+/* Begins to update the hashes of observed blocks.  From now on, the saved mtime
+ * is invalid.  Call this before any write to the data or metadata.  Returns 0,
+ * or -1 with errno.  Any thread may call it, also several times.
  */
 int outside_begin (struct outside *outside);
 /* Saves the state of the data, which has SIZE bytes and is durable, because the

@@ -10,7 +10,7 @@
 
 /* Returns the system's folder, for example /dev, in which PATH would be
  * created, or NULL if it is another folder.  PATH does not exist.  In such a
- * folder, it is a wrong name for a device.
+ * folder, PATH is probably a mistyped device name.
  */
 const char *place_of_system (const char *path);
 

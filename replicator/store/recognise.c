@@ -334,8 +334,9 @@ add_sample (struct recognition *known, uint64_t recent)
   known->unsaved = true;
 }
 
-/* Makes room for a sample of a recent write: removes the oldest one, or, as
- * long as there are few, one that is close to another.  The lock is held.
+/* Makes room for a sample of a recent write.  If there are STORE_RECENTS such
+ * samples, removes the oldest.  Otherwise, if the list is full, removes the
+ * ordinary sample that is closest to its neighbour.  The lock is held.
  */
 static void
 make_room (struct recognition *known)
@@ -366,8 +367,8 @@ make_room (struct recognition *known)
   drop_samples (known, forget);
 }
 
-/* Is there a sample at OFFSET?  If so, it belongs to CLEAR from now on.  The
- * lock is held.
+/* If there is a sample at OFFSET, gives it the sequence number CLEAR as a
+ * recent sample, and returns true.  The lock is held.
  */
 static bool
 refresh_sample (struct recognition *known, uint64_t offset, uint64_t clear)
@@ -439,8 +440,7 @@ sample_part (struct store *store, uint64_t begin, uint64_t end)
 }
 
 /* Takes a sample in each part of the volume that has none.  Only this thread
- * adds samples.  So without the lock, it may read samples that are removed at
- * the same time, but never misses one.
+ * adds samples, so no part gains one while the lock is released.
  */
 static void
 search (struct store *store)
@@ -489,7 +489,7 @@ store_poll (struct store *store, uint64_t now_ms)
   outside_poll (store->outside, store->commit, store->size, now_ms);
   pthread_mutex_lock (&known->lock);
   if (known->unsaved)
-    /* An error is saved with the metadata, and the next save returns it. */
+    /* The metafile remembers an error, and the next save returns it. */
     save (store);
   pthread_mutex_unlock (&known->lock);
 }

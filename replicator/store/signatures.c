@@ -16,8 +16,9 @@ struct area {
   uint64_t begin, end;
 };
 
-/* The most important places come first.  If there are too many, each disk and
- * partition first gets the first place, then the second one, and so on.
+/* Offsets of superblocks, the most important first.  The number of blocks is
+ * limited, so each offset is used for the disk and all partitions before the
+ * next one.
  */
 static const struct {
   uint64_t offset;

@@ -141,9 +141,7 @@ copy_batch_locked (struct snapshots *snapshots, uint64_t *pieces)
   }
 }
 
-/* Copies for COUNT threads, in the order of the list, and waits until all of
- * them are served.
- */
+/* Queues COUNT waiters, and returns when all their pieces are copied. */
 static void
 copy (struct snapshots *snapshots, struct copy_waiter *waiters, uint32_t count)
 {

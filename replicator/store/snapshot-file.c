@@ -67,7 +67,7 @@ struct snapshot_file {
   /* Only the thread that adds pieces uses the following fields. */
   uint32_t batch;
   int error;
-  uint8_t *journal; /* buffer for new records; NULL if not needed for long */
+  uint8_t *journal; /* buffer for new records; NULL after snapshot_file_rest */
   uint8_t *content; /* buffer for one piece */
 };
 

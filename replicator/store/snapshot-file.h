@@ -42,8 +42,7 @@ bool snapshot_file_has (const struct snapshot_file *file, uint64_t piece);
 
 /* Adds COUNT pieces that are not in the file, with their old content from
  * SOURCE.  SOURCE is NULL if only their numbers are needed.  They are durable
- * when this returns 0.  After an error, nothing can be added any more;
- * *SOURCE_FAILED is true if SOURCE returned the error.
+ * when this returns 0.  After an error, nothing can be added any more.
  */
 int snapshot_file_add (struct snapshot_file *file, const uint64_t *pieces,
                        uint32_t count, snapshot_source *source, void *opaque);
@@ -60,8 +59,8 @@ uint64_t snapshot_file_next_hole (const struct snapshot_file *file,
 
 /* Frees the space of all content. */
 void snapshot_file_drop_content (struct snapshot_file *file);
-/* Frees all space.  The file is not used any more.  DURABLE: also not after a
- * crash.
+/* Truncates the file, which is not used any more.  DURABLE: also syncs the
+ * truncation.
  */
 void snapshot_file_drop_all (struct snapshot_file *file, bool durable);
 

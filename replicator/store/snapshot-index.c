@@ -73,13 +73,13 @@ slot_sequence (uint8_t *slot)
     : 0;
 }
 
-/* Does NEXT fit behind the snapshots before it?  A list that this program has
- * written always does, and other functions rely on it.
+/* Is NEXT consistent with the snapshots before it?  A list that this program
+ * has written always is, and other functions rely on it.
  */
 static bool
 fits (const struct snapshots *snapshots, const struct snapshot *next)
 {
-  /* The volume never shrinks. */
+  /* The copies never shrink. */
   if (next->size > store_size (snapshots->store))
     return false;
   if (next->state != SNAPSHOT_DELETED &&

@@ -36,7 +36,7 @@ struct snapshot {
   struct snapshot_file *file; /* NULL: it was lost before it was opened */
   atomic_uint readers;
   bool emptied; /* its content was freed; under "command" */
-  /* Nobody may begin to read it, see snapshots_close_one; under "list". */
+  /* New readers are refused, see snapshots_close_one; under "list". */
   bool closed;
 };
 
@@ -75,7 +75,7 @@ struct snapshots {
   pthread_mutex_t index_lock;
   int index;                 /* -1: there is none yet */
   _Atomic uint64_t rollback; /* id of the snapshot; changed under "command" */
-  _Atomic uint64_t limit;    /* size of the volume, or 0; the same */
+  _Atomic uint64_t limit;    /* size of the volume, or 0; under "command" */
   uint64_t sequence;         /* number of the newest list on disk */
   struct snapshot_missed missed[SNAPSHOTS_MISSED];
   uint32_t missed_count;
@@ -117,7 +117,9 @@ int snapshot_save_missed (struct snapshots *snapshots,
                           const struct snapshot_label *label);
 
 /* From snapshot.c; the caller holds "list": */
-/* Must old content be copied, because snapshot number I can still be read? */
+/* Is the old content in snapshot number I needed, because that snapshot or an
+ * older one can still be read?
+ */
 bool snapshot_content_wanted (const struct snapshots *snapshots, uint32_t i);
 /* Marks all snapshots as lost, because old content cannot be copied any more.
  */

@@ -85,7 +85,9 @@ snapshots_let_go (struct snapshots *snapshots, uint64_t id)
   pthread_rwlock_unlock (&snapshots->list);
 }
 
-/* Reads from the volume, and then from its file what was written in between. */
+/* Reads from the volume.  Pieces that were overwritten meanwhile are read again
+ * from the snapshot files.
+ */
 static int
 read_live (struct snapshots *snapshots, uint32_t i, uint8_t *to,
            uint64_t length, uint64_t offset)

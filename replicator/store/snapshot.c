@@ -83,7 +83,9 @@ snapshots_lose (struct snapshots *snapshots, int error)
         snapshot_set_lost (snapshots->all[i], error);
     bool saved = snapshot_index_save_locked (snapshots) == 0;
 
-    /* If this fails, the empty file shows that the snapshot is lost. */
+    /* If the index was not saved, the empty files show that the snapshots are
+     * lost.
+     */
     for (i = 0; i < snapshots->count; i++)
       if (snapshots->all[i]->file != NULL)
         snapshot_file_drop_all (snapshots->all[i]->file, !saved);
@@ -491,7 +493,7 @@ snapshots_limit (const struct snapshots *snapshots)
   return snapshots->limit;
 }
 
-/* -------------------------------------------------------------- looking */
+/* -------------------------------------------------------------- listing */
 
 static void
 describe (const struct snapshots *snapshots, uint32_t i,

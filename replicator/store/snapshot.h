@@ -155,11 +155,11 @@ int snapshots_extents (struct snapshots *snapshots, uint64_t id,
                                       uint64_t length, bool hole),
                        void *opaque);
 
-/* Calls CHANGED for each range that was written between the snapshots FROM and
- * TO (0: until now).  Begins at OFFSET, in ascending order, and stops if
- * CHANGED returns -1.  The ranges are whole pieces, except at the end of the
- * volume.  ENOENT: one of the snapshots does not exist.  EINVAL: TO is older
- * than FROM.  EIO: the changes are not known any more.
+/* Calls CHANGED for each range that was written in INTERVAL.  Begins at OFFSET,
+ * in ascending order, and stops if CHANGED returns -1.  The ranges are whole
+ * pieces, except at the end of the volume.  ENOENT: one of the snapshots does
+ * not exist.  EINVAL: "to" is older than "from".  EIO: the changes are not
+ * known any more.
  */
 int snapshots_changes (struct snapshots *snapshots,
                        struct snapshot_interval interval, uint64_t offset,
@@ -173,8 +173,8 @@ int snapshots_changes (struct snapshots *snapshots,
 int snapshots_before_writes (struct snapshots *snapshots,
                              const struct snapshot_range *ranges,
                              uint32_t count);
-/* Deletes all snapshots, because the store's disk is full.  Returns false if
- * there are none.
+/* Marks all snapshots as lost and frees their space, because the store's disk
+ * is full.  Returns false if there are none.
  */
 bool snapshots_make_room (struct snapshots *snapshots);
 

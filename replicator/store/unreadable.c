@@ -158,7 +158,7 @@ store_save_unreadable (struct store *store)
 
   pthread_mutex_lock (&unreadable->lock);
   if (unreadable->unsaved)
-    /* An error is saved with the metadata, and the next save returns it. */
+    /* The metafile remembers an error, and the next save returns it. */
     save_locked (store);
   pthread_mutex_unlock (&unreadable->lock);
 }
@@ -343,8 +343,8 @@ store_rewrite (struct store *store, const void *content, uint64_t offset,
     : -1;
 }
 
-/* Does the range have data that a person may still want, although it is perhaps
- * old?  Then it stays in the file.
+/* Does the range have readable data that may help a manual recovery, even if it
+ * is old?  Then it is not overwritten.
  */
 static bool
 is_worth_keeping (struct store *store, uint64_t offset, uint64_t length)
