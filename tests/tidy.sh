@@ -140,14 +140,15 @@ mapfile -t new_scripts < <(printf '%s\n' "${new_files[@]}" | grep '\.sh$')
 mapfile -t new_python < <(printf '%s\n' "${new_files[@]}" | grep '\.py$')
 
 # cppcheck looks for no system header, and must know the loops of this one.  A
-# fuzzer includes http.c, which is exempt.
+# fuzzer includes http.c, which is exempt.  POSIX defines NULL as a pointer, so
+# it may end a list of arguments.
 queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
           grep -o '/[^ ]*/queue.h')
 [ ${#new_c[@]} -eq 0 ] || complain_lines < <(
   cppcheck --quiet --std=c11 --language=c --inline-suppr -j 2 \
     --enable=warning,performance,portability \
     --suppress=missingInclude --suppress=unmatchedSuppression \
-    --suppress='*:replicator/admin/http.c' \
+    --suppress='*:replicator/admin/http.c' --suppress=varFuncNullUB \
     --template='{file}:{line}: {message} ({id})' \
     --include="$queue" -D_GNU_SOURCE \
     -Iinclude -Ireplicator -Inbdkit-plugin -Itests "${new_c[@]}" 2>&1)

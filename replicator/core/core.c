@@ -257,7 +257,8 @@ core_advance (struct core *core)
     pause_advance (core);
     again |= core->change.kind != GEN_NONE && core_record_saved (core) &&
       core_synced (core);
-    assert (++rounds < 8);
+    rounds++;
+    assert (rounds < 8);
   } while (again);
   disk_save (core);
   view_advance (core);

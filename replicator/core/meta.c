@@ -292,7 +292,8 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
 
   struct gen_record check;
   uint64_t check_sequence;
-  assert (meta_decode (slot, &check, &check_sequence) == META_OK);
+  bool is_readable = meta_decode (slot, &check, &check_sequence) == META_OK;
+  assert (is_readable);
 }
 
 /* The history of an intact slot; false: a value out of range. */

@@ -102,6 +102,7 @@ job_new (size_t size)
 
   if (job == NULL)
     abort ();
+  /* cppcheck-suppress memleak ; the job is found again from its data */
   return job->data;
 }
 
