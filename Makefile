@@ -545,7 +545,7 @@ bench: deps-bench
 	@$(MAKE) --no-print-directory bench-built
 
 .PHONY: bench-built
-bench-built: all $(BENCHES)
+bench-built: all $(BENCHES) $(BUILD)/tests/preload-sync-delay.so
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' OUT='$(OUT)' \
 	  PARTS='$(PARTS)' bench/run.py
 
@@ -748,7 +748,8 @@ help:
 	@echo 'make bench          tables, plots and results.json in bench/out'
 	@echo '  BENCH=full        eighteen minutes; quick: two; smoke: seconds'
 	@echo '  DIR=build         folder of the data, on the disk that is meant'
-	@echo '  PARTS="jobs pauses figures growth counts proxies lines idle"'
+	@echo '  PARTS="jobs pauses figures growth counts proxies processor'
+	@echo '         lines idle snapshots"'
 	@echo '  OUT=bench/out'
 	@echo 'V=1                 show the commands'
 	@echo 'make stories-update rewrite the traces in tests/sim/stories'

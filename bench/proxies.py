@@ -10,7 +10,12 @@ Processor time is that of the process, user and system, for one request.
 import os
 import resource
 import shutil
+from collections.abc import Iterable
 from typing import Any
+
+# For each name, the URI and the processes that serve it.
+Contestants = dict[str, tuple[str, dict[str, int]]]
+Results = dict[str, dict[str, list[Any]]]
 
 KIB = 1024
 JOBS: dict[str, tuple[str, dict[str, Any]]] = {
@@ -68,37 +73,49 @@ def measure(bench: Any, pids: dict[str, int], uri: str,
     return result
 
 
-def run(bench: Any) -> dict[str, dict[str, list[Any]]]:
-    """{job: {contestant: [figures of each round]}}"""
-    tools = bench.tools
-    pair = tools.pair('proxies', bench.scale.area).start()
-    bench.fill(pair.uri('a'), bench.scale.area)
+def start_servers(bench: Any, tools: Any) -> Contestants:
+    """A pair with duetproxy, and nbdkit's file plugin."""
+    area = bench.scale.area
+    pair = tools.pair('proxies', area).start()
+    bench.fill(pair.uri('a'), area)
     nodes = {'primary': pair.nodes['a'].process.pid,
              'backup': pair.nodes['b'].process.pid}
-    uris = {'duet': pair.uri('a'), 'proxy': pair.start_proxy()}
-    pids = {'duet': nodes,
-            'proxy': {**nodes, 'proxy': tools.newest_pid()}}
-    uris['fua'] = tools.nbdkit_tcp(
-        'fua', '--filter=fua', 'file',
-        tools.new_file('single', bench.scale.area), 'fuamode=force')
-    pids['fua'] = {'primary': tools.newest_pid()}
-    uris['nbdplugin'] = tools.nbdkit_unix('nbdplugin', 'nbd',
-                                          'uri=' + pair.uri('a'))
-    pids['nbdplugin'] = {**nodes, 'proxy': tools.newest_pid()}
-    if shutil.which('haproxy'):
-        address = pair.uri('a').partition('://')[2]
-        uris['haproxy'] = tools.haproxy('haproxy', HAPROXY, address)
-        pids['haproxy'] = {**nodes, 'proxy': tools.newest_pid()}
-    results: dict[str, dict[str, list[Any]]] = {
-        job: {who: [] for who in LABELS if who in uris} for job in JOBS}
+    return {
+        'duet': (pair.uri('a'), nodes),
+        'proxy': (pair.start_proxy(), {**nodes, 'proxy': tools.newest_pid()}),
+        'fua': (tools.nbdkit_tcp('fua', '--filter=fua', 'file',
+                                 tools.new_file('single', area),
+                                 'fuamode=force'),
+                {'primary': tools.newest_pid()})}
+
+
+def in_turns(bench: Any, part: str, jobs: Iterable[str],
+             contestants: Contestants) -> Results:
+    names = [who for who in LABELS if who in contestants]
+    results: Results = {job: {who: [] for who in names} for job in jobs}
     for turn in range(bench.scale.rounds):
-        bench.say(f'proxies: round {turn + 1} of {bench.scale.rounds}')
-        for job, contestants in results.items():
-            names = list(contestants)
-            first = turn % len(names)
+        bench.say(f'{part}: round {turn + 1} of {bench.scale.rounds}')
+        first = turn % len(names)
+        for job, figures in results.items():
             for who in names[first:] + names[:first]:
-                contestants[who].append(measure(
-                    bench, pids[who], uris[who],
-                    dict(JOBS[job][1], seed=turn + 1)))
+                uri, pids = contestants[who]
+                figures[who].append(measure(
+                    bench, pids, uri, dict(JOBS[job][1], seed=turn + 1)))
+    return results
+
+
+def run(bench: Any) -> Results:
+    """{job: {contestant: [figures of each round]}}"""
+    tools = bench.tools
+    contestants = start_servers(bench, tools)
+    uri, nodes = contestants['duet']
+    contestants['nbdplugin'] = (
+        tools.nbdkit_unix('nbdplugin', 'nbd', 'uri=' + uri),
+        {**nodes, 'proxy': tools.newest_pid()})
+    if shutil.which('haproxy'):
+        contestants['haproxy'] = (
+            tools.haproxy('haproxy', HAPROXY, uri.partition('://')[2]),
+            {**nodes, 'proxy': tools.newest_pid()})
+    results = in_turns(bench, 'proxies', JOBS, contestants)
     bench.stop_all()
     return results

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """The goals: a row for each, with what was measured beside it."""
 
+from collections.abc import Iterator
+
 from measure import ratios, spread
 
 MIB = 1 << 20
@@ -161,6 +163,17 @@ def proxy_rows(results):
     yield from cpu_rows(results)
 
 
+def processor_rows(results: dict) -> Iterator[dict]:
+    for job, what, goal in (('write-32', '4K write, depth 32', 1.2),
+                            ('write-1', '4K write, depth 1', 1.5),
+                            ('seqwrite', '128K sequential write', 1.6)):
+        used = {who: [f['cpu_us']['primary'] for f in figures]
+                for who, figures in results['processor'][job].items()}
+        yield row(f'{what}, separate disks: processor time of the primary to '
+                  "nbdkit's file plugin", ratios(used['duet'], used['fua']),
+                  'x', '<=', goal)
+
+
 def line_rows(results):
     for name, figures in results['lines'].get('lines', {}).items():
         if name == 'no delay':  # growth_rows has that
@@ -227,7 +240,7 @@ def rows(results):
     for part, make in (('jobs', job_rows), ('growth', growth_rows),
                        ('pauses', pause_rows),
                        ('proxies', proxy_rows), ('lines', line_rows),
-                       ('idle', idle_rows),
+                       ('processor', processor_rows), ('idle', idle_rows),
                        ('snapshots', snapshot_rows)):
         if part in results:
             yield from make(results)

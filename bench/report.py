@@ -158,9 +158,9 @@ def counts_lines(results):
         for what, pair in r['costs'].items()])
 
 
-def proxies_lines(results):
+def proxies_lines(results, part='proxies', title='through proxies'):
     lines = []
-    for job, contestants in results['proxies'].items():
+    for job, contestants in results[part].items():
         rows = []
         for name, figures in contestants.items():
             used = {who: statistics.median(f['cpu_us'][who] for f in figures)
@@ -171,11 +171,15 @@ def proxies_lines(results):
                 f'{median(figures, "p99"):.0f}',
                 *(f'{used[who]:.0f}' if who in used else ''
                   for who in ('client', 'proxy', 'primary', 'backup'))))
-        lines += section(f'{proxies.JOBS[job][0]}, through proxies', [
+        lines += section(f'{proxies.JOBS[job][0]}, {title}', [
             'between client and primary', 'per second', 'p50, us', 'p99, us',
             'processor time, us: client', 'proxy', 'primary', 'backup'],
             rows)
     return lines
+
+
+def processor_lines(results: dict) -> list[str]:
+    return proxies_lines(results, 'processor', 'with separate disks')
 
 
 def lines_lines(results):
@@ -331,8 +335,8 @@ def draw_growth(out, results):
 
 LINES = {'jobs': jobs_lines, 'pauses': pauses_lines, 'figures': figures_lines,
          'growth': growth_lines, 'counts': counts_lines,
-         'proxies': proxies_lines, 'lines': lines_lines,
-         'idle': idle_lines, 'snapshots': snapshots_lines}
+         'proxies': proxies_lines, 'processor': processor_lines,
+         'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

@@ -5,7 +5,8 @@
 `make bench` calls it.  BENCH=full (eighteen minutes), quick (two) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
-PARTS="jobs pauses figures growth counts proxies lines idle snapshots" chooses.
+PARTS="jobs pauses figures growth counts proxies processor lines idle snapshots"
+chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -28,6 +29,7 @@ import idle
 import jobs
 import lines
 import pauses
+import processor
 import proxies
 import report
 import snapshots
@@ -75,7 +77,8 @@ SCALES = {
 }
 PARTS = {'jobs': jobs, 'pauses': pauses, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
-         'lines': lines, 'idle': idle, 'snapshots': snapshots}
+         'processor': processor, 'lines': lines, 'idle': idle,
+         'snapshots': snapshots}
 
 
 class Bench:

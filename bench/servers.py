@@ -116,6 +116,9 @@ class Tools:
         self.duet = os.path.join(build, 'nbdkit-duet-plugin.so')
         self.duetproxy_program = os.path.join(build, 'duetproxy')
 
+    def in_folder(self, folder: str) -> 'Tools':
+        return Tools(self.build, folder)
+
     def path(self, name):
         return os.path.join(self.folder, name)
 

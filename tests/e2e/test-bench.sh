@@ -29,6 +29,8 @@ wrong=$(jq -r '
     fdatasyncs: all (.counts[]; .costs.fdatasyncs[0] >= 0),
     reach: (.reach | length > 20),
     proxies: all (.proxies[][][]; sane and .cpu_us.primary >= 0),
+    processor: ([.processor[][][]] | length == 9 and
+      all (sane and .p50 > 80 and .cpu_us.primary >= 0)),
     lines: (.lines | .skipped or (.lines | length == 1 and
       all (.[]; .p99_ms > 0 and .round_trip_ms > 10 and .write_p50_ms > 10 and
         all (.bytes_per_second[][]; . > 0)))),
