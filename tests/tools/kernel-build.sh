@@ -37,7 +37,7 @@ kernel=linux-image-cloud-amd64
 packages='busybox-static nbd-client xfsprogs sqlite3 dmsetup fuse3 lz4 zstd
           drbd-utils nfs-kernel-server cryptsetup-bin'
 # From the packages, or from this machine.
-programs='nbd-client mkfs.xfs xfs_repair sqlite3 fusermount3
+programs='nbd-client mkfs.xfs xfs_repair xfs_growfs sqlite3 fusermount3
           mkfs.ext4 e2fsck resize2fs fio nbdfuse drbdmeta drbdsetup-84
           xfs_quota rpc.nfsd rpc.mountd exportfs mount.nfs4 integritysetup'
 modules='virtio_pci virtio_blk virtio_net virtio-rng nbd xfs loop fuse
