@@ -362,6 +362,18 @@ allocate_read_buffer (struct proxy *proxy, struct proxy_request *request)
   return true;
 }
 
+/* With durability=write, each answered write is durable, and the node would do
+ * nothing for a flush.  The durability is known only for a live session.
+ */
+static bool
+is_needless_flush (const struct proxy *proxy,
+                   const struct proxy_request *request)
+{
+  return request->call.kind == UPSTREAM_FLUSH && !request->own && proxy->live &&
+    (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 && !proxy->by_flush &&
+    unflushed_count (proxy->unflushed) == 0;
+}
+
 void
 proxy_begin (struct proxy *proxy, struct proxy_request *request)
 {
@@ -390,6 +402,10 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
   }
   if (proxy->stopping || !allocate_read_buffer (proxy, request)) {
     request->done (request, proxy->stopping ? ESHUTDOWN : ENOMEM);
+    return;
+  }
+  if (is_needless_flush (proxy, request)) {
+    end (request, 0);
     return;
   }
   if ((request->own || TAILQ_EMPTY (&proxy->entering)) &&
