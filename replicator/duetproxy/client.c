@@ -23,7 +23,6 @@ enum {
   /* Shorter answers are copied, so that their chunk can be freed. */
   SHARED_MAX = 32 << 10,
   SILENT_US = 5000000,
-  GROWTH_US = 2000000,
 };
 
 /* ----------------------------------------------------------------- common */
@@ -447,29 +446,12 @@ waits_for_growth (const struct client *client)
     client->stage == CLIENT_READS;
 }
 
-static void
-look_for_growth (struct clients *clients)
-{
-  uint64_t now_us = proxy_now_us (clients->proxy);
-  const struct client *client;
-
-  if (now_us < clients->ask_us)
-    return;
-  clients->ask_us = now_us + GROWTH_US;
-  TAILQ_FOREACH (client, &clients->all, all)
-    if (waits_for_growth (client)) {
-      proxy_check_session (clients->proxy);
-      return;
-    }
-}
-
 void
 clients_grow (struct clients *clients)
 {
   uint64_t size_bytes = proxy_size_bytes (clients->proxy);
   struct client *client;
 
-  look_for_growth (clients);
   if (size_bytes == clients->size_bytes)
     return;
   clients->size_bytes = size_bytes;

@@ -37,7 +37,6 @@ struct clients {
   uint32_t count;
   bool paused;           /* nothing is read from clients */
   uint64_t size_bytes;   /* size of the volume that all clients know */
-  uint64_t ask_us;       /* when clients_grow may ask for the size again */
   uint64_t keepalive_us; /* time of the next clients_end_dead */
 };
 

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * info.c: new clients wait until the size and features of the volume are
- * known.
+ * info.c: keeps the export info and the session up to date, by requests of the
+ * proxy itself.  New clients wait until the export info is known.
  */
 #include <errno.h>
 
 #include "internal.h"
+
+enum { HEARTBEAT_US = 400 * 1000 }; /* the next tick of the loop sends it */
 
 static bool
 is_duet (const struct proxy *proxy)
@@ -66,8 +68,9 @@ ask_first (struct proxy *proxy)
     proxy->has_answer = true;
 }
 
-void
-proxy_check_session (struct proxy *proxy)
+/* Reads one byte.  If the node has ended the session, a new one is opened. */
+static void
+check_session (struct proxy *proxy)
 {
   if (!proxy->has_answer || proxy->stopping ||
       proxy->check.stage != REQUEST_NEW)
@@ -105,7 +108,7 @@ await_session_check (struct proxy *proxy, struct proxy_wait *wait,
   }
   if (proxy->checks_done >= wait->check || now_ms >= wait->check_ms)
     return true;
-  proxy_check_session (proxy);
+  check_session (proxy);
   return false;
 }
 
@@ -125,7 +128,19 @@ static void
 note_change (struct proxy *proxy)
 {
   if (proxy_is_fresh (proxy) || is_resized (proxy))
-    proxy_check_session (proxy);
+    check_session (proxy);
+}
+
+/* A node can report the end of a session only as the answer to a request.  So
+ * without heartbeats, a primary that has lost its backup would stay a candidate
+ * while clients are idle, and a kernel device would not grow with its volume.
+ */
+static bool
+is_heartbeat_due (const struct proxy *proxy)
+{
+  return proxy->users > 0 && proxy->live && is_duet (proxy) &&
+    inflight_count (proxy->table) == 0 &&
+    proxy->now_us >= proxy->quiet_us + HEARTBEAT_US;
 }
 
 void
@@ -137,6 +152,8 @@ waits_step (struct proxy *proxy)
 
   ask_first (proxy);
   note_change (proxy);
+  if (is_heartbeat_due (proxy))
+    check_session (proxy);
   for (wait = TAILQ_FIRST (&proxy->waits); wait != NULL; wait = next) {
     next = TAILQ_NEXT (wait, next);
     if (proxy->stopping)

@@ -108,10 +108,6 @@ struct pool *proxy_pool (struct proxy *proxy);
  * In the loop.
  */
 uint64_t proxy_size_bytes (const struct proxy *proxy);
-/* Sends a one-byte read to the node.  An idle proxy would otherwise not notice
- * that the volume has grown.  In the loop.
- */
-void proxy_check_session (struct proxy *proxy);
 
 /* Runs a function in the loop.  Any thread may call this. */
 struct proxy_task {

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Ten volumes have clients that do nothing.  When a machine with a node of each
-# dies, the other nodes serve within a second, without any request.
+# dies, the other nodes serve within a second, without any request.  First the
+# backups die, then the primaries.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -17,8 +18,9 @@ start_one ()
     listen=127.0.0.1:"${link_port[$1]}" peer=127.0.0.1:"${link_port[$2]}"
 }
 
-# Kill the processes that are named, and print the milliseconds until each other
-# node serves; by one process, so that asking takes no time of its own.
+# time_failover SURVIVOR PID...: kills the processes, and prints the
+# milliseconds until each node of the machine SURVIVOR serves alone.  One process
+# asks all nodes, so that asking takes little time.
 time_failover ()
 {
   /usr/bin/python3 - "$@" << END
@@ -26,14 +28,15 @@ import json, os, signal, socket, sys, time
 
 def serves(n):
     with socket.socket(socket.AF_UNIX) as s:
-        s.connect(f'$dir/b{n}.ctl')
+        s.connect(f'$dir/{sys.argv[1]}{n}.ctl')
         s.sendall(b'{"command": "status"}\n')
         answer = s.makefile().readline()
-    return json.loads(answer)['serving']
+    status = json.loads(answer)
+    return status['serving'] and status['state'] == 'solo'
 
 waiting = set(range($volumes))
 took = {}
-for pid in sys.argv[1:]:
+for pid in sys.argv[2:]:
     os.kill(int(pid), signal.SIGKILL)
 killed = time.monotonic()
 while waiting and time.monotonic() < killed + 20:
@@ -85,19 +88,23 @@ for h in clients:
 clients=$!
 tracked+=("$clients")
 wait_for 30 "[ -e '$dir/connected' ]" || fail 'the clients are not served'
-wait_for 60 are_insync || fail 'the nodes are not in sync'
 
-victims=()
-for ((n = 0; n < volumes; n++)); do
-  victims+=("${pid[a$n]}")
+for machine in b a; do
+  survivor=$(peer_of $machine)
+  wait_for 60 are_insync || fail 'the nodes are not in sync'
+  victims=()
+  for ((n = 0; n < volumes; n++)); do
+    victims+=("${pid[$machine$n]}")
+  done
+  took=$(time_failover "$survivor" "${victims[@]}")
+  echo "without $machine, the volumes are served again after $took ms"
+  for ms in $took; do
+    [ "$ms" -le "$limit_ms" ] || fail "one took $ms ms"
+  done
+  for ((n = 0; n < volumes; n++)); do
+    wait_nbdkit "$machine$n" || true
+    start_one "$machine$n" "$survivor$n"
+  done
 done
-took=$(time_failover "${victims[@]}")
-echo "the volumes are served again after $took ms"
 touch "$dir/enough"
 wait "$clients"
-for ((n = 0; n < volumes; n++)); do
-  wait_nbdkit "a$n" || true
-done
-for ms in $took; do
-  [ "$ms" -le "$limit_ms" ] || fail "one took $ms ms"
-done
