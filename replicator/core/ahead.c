@@ -1,100 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * ahead.c: when clients' writes wait for the target of a resync.
- *
- * A primary that serves alone acknowledges a write when it is durable here.  If
- * it sent each write to the target at once, clients would still be limited by
- * the link, because its queue would fill up.  So in the first pass, while much
- * is left, and whenever the queue is long, a write only sets dirty bits.  Its
- * blocks are sent later, once, however often they were written.
+ * ahead.c: keeps the dirty bits correct while the source of a resync is ahead of
+ * its target: a client's write is deferred, and only sets dirty bits.  speed.c
+ * decides when.
  *
  * Frames that were sent before such a write are older than its dirty bits, so
  * their acknowledgement clears none of them.  For the same reason, a comparison
  * that began before the write says nothing about its blocks.
- *
- * Clients that write faster than the link would keep the resync from ending.
- * When the resync has sent 1.5 times the bytes that it began with, writes wait
- * for the queue, as they do when both nodes are in sync.  The queue is kept
- * short, because the target can join only when it is empty.
  */
 #include "ahead.h"
-#include "flush.h"
 #include "internal.h"
-#include "lease.h"
-#include "source.h"
-
-enum {
-  AHEAD_MS = 50, /* the queue's delay, besides the way's */
-  MUCH_PART = 8, /* much: more than that part of what the resync began with */
-};
-
-/* A longer queue is too long, for a target. */
-static uint64_t
-late_ms (const struct core *core)
-{
-  return AHEAD_MS + 2 * core->heartbeat.base_rtt_ms;
-}
-
-/* Does the peer have no part in what clients are answered? */
-static bool
-is_alone (const struct core *core)
-{
-  return core->peering.relation == REL_SOURCE &&
-    core->resync.phase == SYNC_COPY && !core->record.both &&
-    !core_by_flush (core);
-}
-
-/* How many bytes of clients may be on their way.  A lease ends unless pings,
- * which stand in the same queue, are answered in time: on a slow line it must
- * be short.
- */
-uint64_t
-ahead_queue_max (const struct core *core)
-{
-  enum { LEAST = 256 * 1024, PART = 4 };
-  uint64_t most_ms = UINT64_MAX, most;
-
-  if (core_by_etcd (core))
-    most_ms = core->config.lease_ms / PART;
-  if (is_alone (core) && late_ms (core) < most_ms)
-    most_ms = late_ms (core);
-  if (most_ms == UINT64_MAX || core->speed.flow_rate == 0)
-    return CORE_SENT_BYTES_MAX;
-  most = core->speed.flow_rate * most_ms;
-  if (most > CORE_SENT_BYTES_MAX)
-    return CORE_SENT_BYTES_MAX;
-  return most > LEAST ? most : LEAST;
-}
-
-uint64_t
-ahead_queue_ms (const struct core *core)
-{
-  return core->unacked.count > 0 && sync_waits_for_peer (core)
-    ? core->now_ms - core->unacked.frames[core->unacked.head].sent_ms
-    : 0;
-}
-
-/* Do clients go their own way, whatever is in the queue? */
-bool
-ahead_may (const struct core *core)
-{
-  return is_alone (core) &&
-    core->resync.done_bytes / 3 <= core->resync.total_bytes / 2;
-}
-
-/* Shall this write be marked instead of sent? */
-bool
-ahead_runs (const struct core *core)
-{
-  if (!ahead_may (core))
-    return false;
-  if (core->resync.done_bytes < core->resync.total_bytes &&
-      marks_dirty_bytes (core->marks) > core->resync.total_bytes / MUCH_PART)
-    return true;
-  return core->unacked.count > 0 &&
-    core->now_ms - core->unacked.frames[core->unacked.head].sent_ms >
-    late_ms (core);
-}
 
 void
 ahead_mark (struct core *core, uint64_t offset, uint64_t length)
@@ -104,9 +19,9 @@ ahead_mark (struct core *core, uint64_t offset, uint64_t length)
   chunks_wrote (core, offset, length);
 }
 
-/* May the chunk at OFFSET be compared?  Not while a frame is on its way there
- * that is older than what was marked: the target may hash before it writes
- * that, and what was equal is not then.
+/* May the chunk at OFFSET be compared?  Not while a frame for it is in flight
+ * that is older than a deferred write.  The target could hash the chunk first,
+ * and then overwrite an equal block with the old data.
  */
 bool
 ahead_is_acked (const struct core *core, uint64_t offset)
@@ -127,7 +42,7 @@ ahead_is_acked (const struct core *core, uint64_t offset)
   return true;
 }
 
-/* The target has what SENT says; clean what is no older here. */
+/* SENT is acknowledged.  Clears its dirty bits, except those of later writes. */
 void
 ahead_clean (struct core *core, const struct sent *sent)
 {

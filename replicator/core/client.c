@@ -245,7 +245,7 @@ replicate (struct core *core, uint32_t slot)
     return false;
   if (!sync_sends_writes (core))
     marks_dirty (core->marks, r->offset, r->length);
-  else if (ahead_runs (core))
+  else if (speed_defers_writes (core))
     ahead_mark (core, r->offset, r->length);
   else if (!frames_room_for_write (core, r->kind == REQ_WRITE ? r->length : 0))
     return false;

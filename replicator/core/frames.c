@@ -22,11 +22,14 @@
 bool
 frames_room_for_write (const struct core *core, uint64_t cost)
 {
-  enum { FRAMES_PER_STEP = 80, FOR_CHUNKS = PACE_MAX * CORE_CHUNK_FRAMES };
+  enum {
+    FRAMES_PER_STEP = 80,
+    FOR_CHUNKS = CORE_CHUNKS_MAX * CORE_CHUNK_FRAMES
+  };
   uint64_t bytes = core->unacked.bytes - core->unacked.chunk_bytes;
 
   return core->unacked.count + FRAMES_PER_STEP + FOR_CHUNKS <= CORE_SENT_MAX &&
-    (bytes == 0 || bytes + cost <= ahead_queue_max (core));
+    (bytes == 0 || bytes + cost <= speed_queue_max (core));
 }
 
 /* Frames may be batched while at least four times as many are in flight.  The
@@ -41,6 +44,15 @@ core_gathers (const struct core *core, uint32_t queued)
   return core_by_flush (core) && core->peering.relation == REL_SYNC &&
     core->resync.phase == SYNC_OFF && in_flight > queued &&
     in_flight - queued >= PART * queued;
+}
+
+/* Returns the age of the oldest frame in flight, or 0 if there is none. */
+uint64_t
+frames_oldest_ms (const struct core *core)
+{
+  return core->unacked.count > 0
+    ? core->now_ms - core->unacked.frames[core->unacked.head].sent_ms
+    : 0;
 }
 
 uint64_t

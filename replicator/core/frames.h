@@ -41,6 +41,7 @@ uint64_t frames_send (struct core *core, const struct wire_frame *frame,
                       uint32_t slot, bool resync);
 /* Returns the number of the last frame. */
 uint64_t frames_send_request (struct core *core, uint32_t slot);
+uint64_t frames_oldest_ms (const struct core *core);
 void frames_lost (struct core *core);
 void on_ack (struct core *core, uint64_t seq);
 void on_received (struct core *core, uint64_t seq);

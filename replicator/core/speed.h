@@ -1,49 +1,57 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * speed.h: how fast a resync goes, and its transitions.  Everybody reads it as
- * core->speed.
+ * speed.h: all limits for the speed of a resync.  speed.c explains them.
  */
-#ifndef DUET_SPEED_H
-#define DUET_SPEED_H
+#ifndef DUET_CORE_SPEED_H
+#define DUET_CORE_SPEED_H
 
-#include "pace.h"
-#include "throttle.h"
 #include "core.h"
+#include "speed-disk.h"
+#include "speed-link.h"
+
+struct chunk;
 
 struct speed {
-  struct pace pace;         /* while clients' writes wait for the peer */
-  struct throttle throttle; /* while they do not */
-  /* What the peer acknowledges without a pause. */
+  struct link_window link;
+  struct disk_window disk;
+  /* The throughput of the link is measured while its queue is not empty. */
   uint64_t flow_since_ms, flow_bytes;
-  uint64_t flow_rate; /* bytes per ms; 0: not known */
-  /* resync-rate= */
-  int64_t tokens; /* bytes; below 0: wait */
+  uint64_t flow_rate; /* bytes per ms; 0: unknown */
+  /* The token bucket of resync-rate=, in bytes. */
+  int64_t tokens;
   uint64_t refilled_ms;
 };
 
-/* Once, at the start of the node. */
+/* The node starts. */
 void speed_new (struct core *core);
 /* A resync begins. */
 void speed_begin (struct core *core);
 
-/* How many chunks may be on their way?  0: none is to begin now. */
+/* Returns how many chunks may be in flight, which can be 0. */
 uint32_t speed_window (const struct core *core);
+/* Should a client's write only set dirty bits, instead of being sent? */
+bool speed_defers_writes (const struct core *core);
+/* Returns how many bytes of clients' writes may be in flight on the link. */
+uint64_t speed_queue_max (const struct core *core);
 void speed_refill (struct core *core);
 /* Has the resync sent as much as resync-rate= allows? */
 bool speed_is_capped (const struct core *core);
 uint64_t speed_deadline (const struct core *core);
 
-/* Bytes of a chunk are sent. */
+/* BYTES of a chunk are sent. */
 void speed_sent (struct core *core, uint64_t bytes);
-/* The chunk is equal on both nodes, or its last acknowledgement is here. */
+/* A compared chunk is equal on both nodes. */
 void speed_chunk_equal (struct core *core);
+/* The last frame of CHUNK is acknowledged. */
 void speed_chunk_acked (struct core *core, const struct chunk *chunk);
-/* A client's write is sent; and it is durable here, which took so long. */
+/* A client's write is sent. */
 void speed_client_sent (struct core *core);
+/* A client's write has become durable on this node after TOOK_US. */
 void speed_client_wrote (struct core *core, uint64_t took_us);
 
-/* Something is sent, and nothing was on its way. */
+/* A frame is sent while no other frame is in flight. */
 void speed_flow_begin (struct core *core);
+/* A frame with BYTES of data is acknowledged. */
 void speed_flow_acked (struct core *core, uint64_t bytes);
 
-#endif /* DUET_SPEED_H */
+#endif /* DUET_CORE_SPEED_H */

@@ -6,7 +6,6 @@
  * Each step that changes what status, log or page show increases a counter.
  * Only then does the engine compare the whole status.
  */
-#include "ahead.h"
 #include "alone.h"
 #include "peer-copy.h"
 #include "disk.h"
@@ -18,6 +17,7 @@
 #include "resize.h"
 #include "rollback.h"
 #include "session.h"
+#include "source.h"
 #include "view.h"
 
 #define STATE_WORD(name, word) word,
@@ -262,7 +262,7 @@ core_view (const struct core *core, struct core_view *view)
     .requests = core->requests.used,
     .conns = core->conns.used,
     .rtt_ms = core->heartbeat.rtt_ms,
-    .queue_ms = ahead_queue_ms (core),
+    .queue_ms = sync_waits_for_peer (core) ? frames_oldest_ms (core) : 0,
     .verify = core->verify.view,
     .resize = core->grow.view,
     .arbiter_reached = core->etcd.reached,

@@ -37,7 +37,7 @@ setup (void)
   core->requests.lists[R_RECONCILE].head = NO_SLOT;
   core->config.resync_rate = 1024 * MARKS_CHUNK;
   core->now_ms = 100;
-  core->speed.pace.window = CHUNKS;
+  core->speed.link.chunks = CHUNKS;
   core->stream.tx_seq = SEQ;
   core->unacked.frames[0] = (struct sent){ .seq = SEQ,
                                            .offset = OURS * MARKS_CHUNK,

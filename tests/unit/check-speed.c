@@ -127,6 +127,15 @@ START_TEST (a_reconcile_lets_clients_pass)
 }
 END_TEST
 
+/* Fails if writes are not deferred. */
+START_TEST (clients_do_not_wait_for_a_slow_link)
+{
+  struct model_result result = run (&wan, 32, 1);
+
+  ck_assert_uint_le (result.resync.p99_us, 2 * wan.link_us);
+}
+END_TEST
+
 START_TEST (the_users_limit_is_kept)
 {
   struct model_pair pair = lan;
@@ -150,6 +159,7 @@ main (void)
   tcase_add_loop_test (tcase, a_resync_ends_beside_busy_clients, 0, ALL);
   tcase_add_loop_test (tcase, clients_wait_three_times_as_long_at_most, 0, ALL);
   tcase_add_loop_test (tcase, a_reconcile_lets_clients_pass, 1, 4);
+  tcase_add_test (tcase, clients_do_not_wait_for_a_slow_link);
   tcase_add_test (tcase, the_users_limit_is_kept);
   suite_add_tcase (suite, tcase);
 

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-speed-disk.c: how many chunks of a resync may be in flight
+ * beside clients that do not wait for them, on modelled machines: each chunk
+ * makes their writes longer, or does not.
+ */
+#include <check.h>
+#include <stdlib.h>
+
+#include "core/speed-disk.h"
+#include "check-suite.h"
+
+enum { START_MS = 1000 };
+
+static struct disk_window window;
+static uint64_t now_ms;
+
+struct machine {
+  uint32_t write_us;    /* a client's write */
+  uint32_t chunk_us;    /* longer for each chunk that is in flight */
+  uint32_t chunk_ms;    /* that one takes */
+  uint32_t base_rtt_ms; /* of that, the round trip */
+};
+
+static void
+set_up (void)
+{
+  now_ms = START_MS;
+  disk_window_new (&window, now_ms);
+}
+
+/* A client writes for so long, while nobody resyncs. */
+static void
+alone (const struct machine *machine, uint64_t ms)
+{
+  for (; ms > 0; ms--)
+    disk_window_wrote (&window, ++now_ms, machine->write_us, false);
+}
+
+/* A resync for so long, and a write every EVERY_MS (0: none); how many chunks
+ * there were.
+ */
+static uint64_t
+resync (const struct machine *machine, uint64_t ms, uint32_t every_ms)
+{
+  uint32_t ends[CORE_CHUNKS_MAX] = { 0 }, moving = 0, i;
+  uint64_t chunks = 0;
+
+  for (; ms > 0; ms--) {
+    now_ms++;
+    for (i = 0; i < CORE_CHUNKS_MAX; i++)
+      if (ends[i] > 0 && --ends[i] == 0) {
+        moving--;
+        chunks++;
+        disk_window_chunk_done (&window, now_ms, machine->base_rtt_ms);
+      }
+    for (i = 0; i < CORE_CHUNKS_MAX; i++)
+      if (ends[i] == 0 && moving < disk_window_chunks (&window, now_ms)) {
+        ends[i] = machine->chunk_ms;
+        moving++;
+      }
+    if (every_ms > 0 && ms % every_ms == 0)
+      disk_window_wrote (&window, now_ms,
+                         machine->write_us + moving * machine->chunk_us,
+                         moving > 0);
+  }
+  return chunks;
+}
+
+START_TEST (all_chunks_while_no_client_writes)
+{
+  const struct machine machine = { 200, 200, 1, 0 };
+
+  disk_window_start (&window);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  alone (&machine, 100);
+  ck_assert_uint_lt (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  now_ms += DISK_WINDOW_IDLE_MS;
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+}
+END_TEST
+
+/* Both copies are on one disk. */
+START_TEST (few_chunks_if_each_delays_clients)
+{
+  const struct machine shared = { 200, 300, 1, 0 }, wider = { 200, 70, 1, 0 };
+
+  alone (&shared, 100);
+  disk_window_start (&window);
+  resync (&shared, 500, 1);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+  resync (&wider, 500, 1);
+  ck_assert_uint_ge (disk_window_chunks (&window, now_ms), 3);
+  ck_assert_uint_le (disk_window_chunks (&window, now_ms), 6);
+}
+END_TEST
+
+/* A distant peer with a slow disk is no reason to send one at a time. */
+START_TEST (all_chunks_if_none_delays_clients)
+{
+  const struct machine distant = { 200, 0, 50, 0 };
+
+  alone (&distant, 100);
+  disk_window_start (&window);
+  resync (&distant, 500, 1);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+}
+END_TEST
+
+/* Chunks on a long link do not delay clients. */
+START_TEST (a_distance_does_not_make_it_slow)
+{
+  const struct machine near = { 200, 1000, 1, 0 };
+  const struct machine far = { 200, 1000, 41, 40 };
+  uint64_t chunks;
+
+  alone (&near, 100);
+  disk_window_start (&window);
+  chunks = resync (&near, 1000, 1);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+  ck_assert_uint_gt (resync (&far, 1000, 1), chunks / 10);
+}
+END_TEST
+
+/* The client begins to write during the resync. */
+START_TEST (the_baseline_is_measured_in_a_pause)
+{
+  const struct machine shared = { 200, 300, 1, 0 };
+
+  disk_window_start (&window);
+  resync (&shared, 500, 0);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  resync (&shared, 500, 1);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+}
+END_TEST
+
+/* Writes become slower because the client writes more. */
+START_TEST (the_baseline_follows_the_load)
+{
+  const struct machine light = { 200, 0, 5, 0 }, heavy = { 3000, 0, 5, 0 };
+
+  alone (&light, 100);
+  disk_window_start (&window);
+  resync (&heavy, 500, 1);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+  resync (&heavy, 3 * BASELINE_PERIOD_MS, 1);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+}
+END_TEST
+
+/* Also if the client writes too rarely for a median during a pause. */
+START_TEST (little_time_is_lost)
+{
+  const struct machine shared = { 200, 1000, 1, 0 };
+  const uint32_t every_ms[] = { 1, 10, 30, 90 };
+  enum { LONG_MS = 60000 };
+  uint32_t i;
+
+  for (i = 0; i < 4; i++) {
+    set_up ();
+    disk_window_start (&window);
+    ck_assert_uint_ge (resync (&shared, LONG_MS, every_ms[i]),
+                       2 * (LONG_MS - LONG_MS / 20));
+  }
+}
+END_TEST
+
+START_TEST (an_unknown_latency_is_ignored)
+{
+  disk_window_start (&window);
+  disk_window_wrote (&window, now_ms, 0, false);
+  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("speed-disk");
+  TCase *tcase = tcase_create ("speed-disk");
+
+  tcase_add_checked_fixture (tcase, set_up, NULL);
+  tcase_add_test (tcase, all_chunks_while_no_client_writes);
+  tcase_add_test (tcase, few_chunks_if_each_delays_clients);
+  tcase_add_test (tcase, all_chunks_if_none_delays_clients);
+  tcase_add_test (tcase, a_distance_does_not_make_it_slow);
+  tcase_add_test (tcase, the_baseline_is_measured_in_a_pause);
+  tcase_add_test (tcase, the_baseline_follows_the_load);
+  tcase_add_test (tcase, little_time_is_lost);
+  tcase_add_test (tcase, an_unknown_latency_is_ignored);
+  suite_add_tcase (suite, tcase);
+
+  return run_suite (suite);
+}
