@@ -290,8 +290,7 @@ take_request_locked (struct engine *engine)
 static void
 give_request_locked (struct engine *engine, uint32_t slot)
 {
-  if (engine->free_request_count == 0)
-    pthread_cond_signal (&engine->slot_free);
+  pthread_cond_signal (&engine->slot_free);
   engine->free_requests[engine->free_request_count++] = slot;
 }
 
