@@ -128,6 +128,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_cond_init (&engine->slot_free, NULL);
   pthread_cond_init (&engine->applied, NULL);
   pthread_mutex_init (&engine->repair.one, NULL);
+  pthread_mutex_init (&engine->snapshots.polling, NULL);
   pthread_cond_init (&engine->command.wake, NULL);
   if (getrandom (&engine->random, sizeof engine->random, 0) !=
       (ssize_t) sizeof engine->random)
@@ -280,6 +281,7 @@ engine_free (struct engine *engine)
   for (i = 0; i < CORE_CONNS_MAX; i++)
     sem_destroy (&engine->conns[i].wake);
   pthread_cond_destroy (&engine->applied);
+  pthread_mutex_destroy (&engine->snapshots.polling);
   pthread_mutex_destroy (&engine->repair.one);
   pthread_cond_destroy (&engine->command.wake);
   pthread_cond_destroy (&engine->slot_free);

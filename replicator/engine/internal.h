@@ -189,6 +189,10 @@ struct engine_missed {
 };
 
 struct engine_snapshots {
+  /* Held from reading the store until the core has the result, so that an older
+   * result cannot replace a newer one.  Taken before engine->lock.
+   */
+  pthread_mutex_t polling;
   struct snapshot_label labels[ENGINE_LABELS];
   uint32_t labels_noted;
   /* The snapshots of this node, as sent to the peer, and those of the peer. */

@@ -169,6 +169,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
 
   if (now == NULL)
     return;
+  pthread_mutex_lock (&engine->snapshots.polling);
   disk_bytes = read_list (engine, now);
   missed_count = snapshots_missed (store_snapshots (engine->store), missed);
   rollback = snapshots_rollback (store_snapshots (engine->store));
@@ -191,6 +192,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
     engine->snapshots.limit = changed.bytes = limit;
     engine_step_locked (engine, &changed);
   }
+  pthread_mutex_unlock (&engine->snapshots.polling);
   engine_unlock_and_send (engine);
   engine_send_missed (engine, send);
   free (now);
