@@ -113,7 +113,8 @@ report_size_locked (struct engine *engine, uint64_t before, uint64_t size)
   struct engine_event *event = add_locked (engine, EVENT_SIZE);
   char from[VALUES_TEXT], to[VALUES_TEXT];
 
-  snprintf (event->text, ENGINE_REASON, "the volume has grown from %s to %s",
+  snprintf (event->text, ENGINE_REASON, "the volume has %s from %s to %s",
+            size > before ? "grown" : "shrunk",
             values_people (before, true, from), values_people (size, true, to));
   engine_log (engine, "%s", event->text);
 }
