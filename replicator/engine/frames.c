@@ -161,7 +161,8 @@ engine_queue_locked (struct engine *engine, const struct core_action *action)
   if (data && (action->frame.flags & WIRE_RESYNC) == 0)
     frame = request_frame (engine, action);
   else {
-    frame = control_frame (engine, action);
+    frame = data ? engine_new_frame (engine, action, 0)
+                 : control_frame (engine, action);
     if (action->frame.type == WIRE_WRITE) {
       struct engine_chunk *chunk = &engine->chunks[action->slot];
 
