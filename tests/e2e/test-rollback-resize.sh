@@ -70,6 +70,9 @@ wait_insync
 has_size 16
 is_now "$dir/small.raw"
 
+grep -q 'has shrunk from 64 GiB to 16 MiB' "$dir"/[ab].log ||
+  fail 'no log reports the smaller size'
+
 # It grows again, within its copies, and there are zeros.
 wait_primary
 ctl "$first" resize 24M || fail "$(cat "$dir/says")"
