@@ -265,8 +265,10 @@ make (struct creation *creation, bool *away)
     status = create_on_both (creation);
     made_there = status == EXIT_OK || status == PEER_LOST;
     *away = status == PEER_LOST;
+    if (*away)
+      status = EXIT_OK;
   }
-  if ((status == EXIT_OK || *away) && !run_was_interrupted ())
+  if (status == EXIT_OK && !run_was_interrupted ())
     status = *away ? start_alone (creation) : start_units (request->name);
   if (status == EXIT_OK && !run_was_interrupted ())
     return status;

@@ -53,6 +53,16 @@ use again 'write -P 8 1M 1M'
 create short 16M
 delete short --data
 
+# If the image cannot be copied, no volume is created.
+home=$(root_of alpha)/root
+head -c 1M /dev/urandom > "$home/disk.raw"
+qemu-img convert -c -f raw -O qcow2 "$home/disk.raw" "$home/disk.qcow2"
+printf '#!/bin/sh\n[ "$1" != convert ] && exec /usr/bin/qemu-img "$@"\n' \
+  > "$home/qemu-img"
+chmod +x "$home/qemu-img"
+! on_machine alpha sh -c 'PATH=/root:$PATH duetctl create empty 16M \
+    --from=/root/disk.qcow2 --peer-via=ssh' || fail 'a failed import is ignored'
+
 on_machine alpha duetctl list | grep 'gone: not yet deleted on both' ||
   fail 'the list does not say what is left to do'
 
