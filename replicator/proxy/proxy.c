@@ -206,13 +206,17 @@ static void *
 writer_main (void *argument)
 {
   struct proxy *proxy = argument;
-  struct timespec until = { 0 };
+  uint64_t retry_ms = 0; /* after an error: time of the next attempt */
   bool ended = false, due;
 
   while (!ended) {
-    /* After an error, tries again after some time. */
-    if (until.tv_sec > 0)
+    if (retry_ms > 0) {
+      struct timespec until;
+
+      clock_gettime (CLOCK_MONOTONIC, &until);
+      until.tv_sec += PROXY_RETRY_MS / 1000;
       sem_clockwait (&proxy->writer_wake, CLOCK_MONOTONIC, &until);
+    }
     else
       sem_wait (&proxy->writer_wake);
     write_log (proxy);
@@ -221,11 +225,9 @@ writer_main (void *argument)
     due = proxy->config.state_path != NULL && !ended &&
       is_save_due_locked (proxy);
     proxy_unlock (proxy);
-    until.tv_sec = 0;
-    if (due && !save (proxy, false)) {
-      clock_gettime (CLOCK_MONOTONIC, &until);
-      until.tv_sec += PROXY_RETRY_MS / 1000;
-    }
+    /* Each log line wakes this thread, also the one about a failed save. */
+    if (clock_ms () >= retry_ms)
+      retry_ms = due && !save (proxy, false) ? clock_ms () + PROXY_RETRY_MS : 0;
   }
   write_log (proxy);
   return NULL;
