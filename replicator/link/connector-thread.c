@@ -242,8 +242,8 @@ open_listeners (struct connector *connector, const char *name, char *error,
   return 0;
 }
 
-/* Prepares the lookup of the peer's name.  Waits for the result only if
- * check_open needs it.  Otherwise the name is looked up while the node runs.
+/* Prepares the lookup of the peer's name.  Only an IP address is checked here.
+ * A name is resolved while the node runs, and may_dial checks its addresses.
  */
 static int
 find_peer (struct connector *connector, const char *name, char *error,
@@ -264,8 +264,6 @@ find_peer (struct connector *connector, const char *name, char *error,
     snprintf (error, error_size, "out of memory");
     return -1;
   }
-  if (connector->tls == NULL && !connector->insecure)
-    lookup_wait (connector->lookup);
   for (size_t i = lookup_addresses (connector->lookup, addresses); i > 0; i--)
     if (check_open (connector, (struct sockaddr *) &addresses[i - 1].sockaddr,
                     "peer", name, error, error_size) == -1)

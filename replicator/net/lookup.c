@@ -133,17 +133,6 @@ lookup_free (struct lookup *lookup)
   free (lookup);
 }
 
-void
-lookup_wait (struct lookup *lookup)
-{
-  struct addrinfo *found = NULL;
-
-  if (!lookup->fixed)
-    on_answer (lookup,
-               getaddrinfo (lookup->host, lookup->port, &lookup->hints, &found),
-               found);
-}
-
 static void
 fetch_answer (struct lookup *lookup)
 {

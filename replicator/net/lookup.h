@@ -32,9 +32,6 @@ struct lookup;
 struct lookup *lookup_new (const char *host, const char *port);
 void lookup_free (struct lookup *lookup);
 
-/* Looks up the name now, and waits for the result. */
-void lookup_wait (struct lookup *lookup);
-
 /* Reads the result of the last request.  Begins a new one at most every 2
  * seconds.  Never blocks.  Call this only after fork, because it starts a
  * thread.
