@@ -194,12 +194,12 @@ rename_volume (const struct volume_request *request)
     status = EXIT_REFUSED;
   else if (both && !request->second && request->peer_via != NULL)
     status = rename_on_peer (request, &conf->nodes[1 - me], &renamed_there);
-  if (status == EXIT_OK)
+  if (status == EXIT_OK) {
     lock = task_lock (request->name, !request->second);
-  if (lock != -1) {
-    status = rename_here (request);
-    close (lock);
+    status = lock != -1 ? rename_here (request) : EXIT_REFUSED;
   }
+  if (lock != -1)
+    close (lock);
   if (status == EXIT_NO_VOLUME && renamed_there)
     status = EXIT_OK;
   else if (status == EXIT_NO_VOLUME && !request->second && conf != NULL)

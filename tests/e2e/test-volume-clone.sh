@@ -49,6 +49,12 @@ no_trace_of vm4
 refused_at 7 'no such volume' alpha rename vm9 vm8 --peer-via=ssh
 refused_at 1 'there is a volume of this name' alpha rename vm2 vm1 \
   --peer-via=ssh
+# The volume cannot be locked.
+lock=$(root_of alpha)/run/duetctl-vm2.lock
+rm -f "$lock"
+mkdir "$lock"
+refused_at 1 'vm2.lock' alpha rename vm2 web
+rmdir "$lock"
 on_machine alpha bash -c 'sleep 100 |
   qemu-io -f raw "nbd+unix:///?socket=/run/duetproxy/vm2.sock"' \
   > "$dir/out" 2>&1 &
