@@ -18,7 +18,7 @@
 
 #define RUN_FOLDER "/run/duet"
 
-enum { NODES_MAX = 64 };
+enum { NODES_MAX = 64 /* running volumes that a message lists */ };
 
 struct node {
   char *volume, *socket;
@@ -240,7 +240,7 @@ report_volume_needed (const struct node *nodes, size_t count)
     fprintf (stderr, "Those that run here:");
     for (size_t i = 0; i < count; i++)
       fprintf (stderr, " %s", nodes[i].volume);
-    fprintf (stderr, "\n");
+    fprintf (stderr, "%s\n", count == NODES_MAX ? " ..." : "");
   }
   free (only);
 }
@@ -254,12 +254,11 @@ find_node (const char *volume, char name[CONF_VOLUME])
 
   if (!check_access ())
     return NULL;
-  count = add_all (nodes);
-  for (size_t i = 0; i < count; i++)
-    if (volume != NULL ? strcmp (nodes[i].volume, volume) == 0 : count == 1) {
-      found = strdup (nodes[i].socket);
-      snprintf (name, CONF_VOLUME, "%s", nodes[i].volume);
-    }
+  count = volume != NULL ? add_node (nodes, 0, volume) : add_all (nodes);
+  if (count == 1) {
+    found = strdup (nodes[0].socket);
+    snprintf (name, CONF_VOLUME, "%s", nodes[0].volume);
+  }
   if (found == NULL && volume != NULL)
     report_no_node (volume);
   else if (found == NULL)

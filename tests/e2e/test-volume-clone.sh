@@ -79,6 +79,12 @@ no_trace_of web
 run_at beta wait insync www --timeout=60
 use www 'read -P 3 1M 1M'
 
+# Each of many running volumes is found by its name.
+on_machine alpha bash -ec '
+  for name in many{1..70}; do ln -s www /run/duet/$name; done
+  for name in many{1..70}; do duetctl wait insync $name --timeout=60; done
+  rm /run/duet/many*' || fail 'a running volume is not found'
+
 # ----------------------------------------------------------- for programs
 
 on_machine alpha systemctl stop duet@vm3.service
