@@ -37,6 +37,7 @@ enum {
   SHOW_MS = 500,
   AGAIN_MS = 500,     /* pause between searches for a node with the snapshot */
   TIMEOUT_MS = 30000, /* time limit for such a search */
+  READ_TRIES = 3,     /* attempts to read one piece, for each node */
   LINE = 1024,
 };
 
@@ -47,6 +48,7 @@ struct backup {
   char identity[LINE];
   bool answered; /* a node has answered, with or without the snapshot */
   struct nbd_handle *source, *image;
+  unsigned node; /* index of the source in options->from */
   struct plan plan;
   uint64_t done; /* how many bytes of the plan were copied */
   uint64_t began_ms, shown_ms, copied;
@@ -92,17 +94,25 @@ open_at (struct backup *backup, const char *uri, bool only_backup)
   return backup->source != NULL;
 }
 
+/* Opens the snapshot at any node.  Begins with the node FIRST. */
+static bool
+open_from (struct backup *backup, unsigned first, bool only_backup)
+{
+  const struct backup_options *options = backup->options;
+
+  for (unsigned i = 0; i < options->from_count; i++) {
+    backup->node = (first + i) % options->from_count;
+    if (open_at (backup, options->from[backup->node], only_backup))
+      return true;
+  }
+  return false;
+}
+
 /* Opens the snapshot, if possible at the node that does not serve. */
 static bool
 open_source (struct backup *backup)
 {
-  const struct backup_options *options = backup->options;
-
-  for (unsigned any = 0; any < 2; any++)
-    for (unsigned i = 0; i < options->from_count; i++)
-      if (open_at (backup, options->from[i], any == 0))
-        return true;
-  return false;
+  return open_from (backup, 0, true) || open_from (backup, 0, false);
 }
 
 static void
@@ -124,7 +134,7 @@ complain_of_source (const struct backup *backup)
               options->name, options->since);
 }
 
-/* The connection was lost.  Opens the snapshot at the other node, or waits
+/* A read has failed.  Opens the snapshot at the other node, or waits
  * until the node is back.
  */
 static bool
@@ -134,7 +144,7 @@ open_again (struct backup *backup)
 
   nbd_close (backup->source);
   backup->source = NULL;
-  while (!open_source (backup)) {
+  while (!open_from (backup, backup->node + 1, false)) {
     if (clock_ms () - began_ms > TIMEOUT_MS)
       return false;
     sleep_ms (AGAIN_MS);
@@ -258,6 +268,7 @@ static bool
 copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
 {
   static uint8_t buffer[PIECE];
+  unsigned tries = READ_TRIES * backup->options->from_count;
 
   if (zero) {
     if (nbd_zero (backup->image, length, offset, 0) == 0)
@@ -267,6 +278,13 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
   }
   while (nbd_pread (backup->source, buffer, length, offset, 0) == -1) {
     complain ("%s", nbd_get_error ());
+    if (--tries == 0) {
+      complain ("no node can read the snapshot at offset %" PRIu64
+                ".  See the logs of the nodes.\n"
+                "When that is fixed, run the same command again to resume.",
+                offset);
+      return false;
+    }
     if (!open_again (backup)) {
       complain ("no node that has the snapshot can be reached.  Run the same "
                 "command again\nlater: it goes on from here.");
