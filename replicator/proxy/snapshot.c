@@ -224,6 +224,22 @@ snapshot_lost (struct proxy_snapshot *snapshot, const char *why)
     begin_search (snapshot);
 }
 
+/* Fails the requests that are older than give-up=.  The oldest one is first. */
+static void
+end_late_requests (struct proxy_snapshot *snapshot, uint64_t now_ms)
+{
+  struct proxy_request *request;
+
+  while ((request = TAILQ_FIRST (&snapshot->requests)) != NULL &&
+         now_ms >= request->end_ms) {
+    if (request->stage == REQUEST_SENT)
+      snapshot_lost (snapshot, "no answer for give-up= seconds");
+    TAILQ_REMOVE (&snapshot->requests, request, queue);
+    request->stage = REQUEST_NEW;
+    request->done (request, EIO);
+  }
+}
+
 static void
 tick (struct proxy_snapshot *snapshot, uint64_t now_ms)
 {
@@ -231,6 +247,7 @@ tick (struct proxy_snapshot *snapshot, uint64_t now_ms)
   bool is_needed = !snapshot->known || !TAILQ_EMPTY (&snapshot->requests);
 
   end_requests (snapshot, ESHUTDOWN, true);
+  end_late_requests (snapshot, now_ms);
   if (snapshot->conn != NULL)
     keepalive_end_dead (snapshot->conn->channel.fd,
                         PROXY_PATH_LIMITS * proxy->config.timeout_ms +

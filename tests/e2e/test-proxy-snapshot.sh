@@ -108,3 +108,19 @@ if [ "$SAN" != thread ]; then
   PROXY=plugin
   try_proxy
 fi
+
+# If no node answers, reads fail after give-up=.  The first read is in flight,
+# and the second one waits for a connection.
+PROXY=program
+start_proxy give-up=3
+nbdsh "$(snapshot_uri "$name")" "
+import signal
+for node in ${pid[a]}, ${pid[b]}:
+    os.kill(node, signal.SIGSTOP)
+for _ in range(2):
+    try:
+        h.pread(512, 0)
+        sys.exit('a stopped node has answered')
+    except nbd.Error as error:
+        assert error.errno == 'EIO', error" || fail 'give-up= is ignored'
+kill -CONT "${pid[a]}" "${pid[b]}"
