@@ -47,28 +47,59 @@ show_volume (const struct volume_request *request,
   free (control);
 }
 
-/* Deletes FILE, its metadata, and both files of the proxy. */
+/* Deletes the file whose path is START followed by END, unless it is a device.
+ * START may be NULL.  Returns false after a message.
+ */
+static bool
+delete_file (const char *start, const char *end)
+{
+  char *path;
+  bool deleted;
+
+  if (start == NULL || strncmp (start, "/dev/", 5) == 0)
+    return true;
+  if (asprintf (&path, "%s%s", start, end) == -1)
+    abort ();
+  deleted = unlink (path) == 0 || errno == ENOENT;
+  if (!deleted)
+    complain ("%s: %s", path, strerror (errno));
+  free (path);
+  return deleted;
+}
+
+static bool
+delete_proxy_state (const char *path)
+{
+  static const char *const ends[] = { "", ".new", ".turn", ".turn.new",
+                                      ".lock" };
+  bool deleted = true;
+
+  for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++)
+    deleted &= delete_file (path, ends[i]);
+  return deleted;
+}
+
 bool
 delete_data (const char *name, const char *file)
 {
-  char *paths[4] = { strdup (file) };
-  bool deleted = true;
+  bool deleted = delete_file (file, "");
+  char *state;
 
-  if (asprintf (&paths[1], "%s.duet", file) == -1)
-    paths[1] = NULL;
-  if (asprintf (&paths[2], "/var/lib/duetproxy/%s.state", name) == -1)
-    paths[2] = NULL;
-  if (asprintf (&paths[3], "/var/lib/duetproxy/%s.state.turn", name) == -1)
-    paths[3] = NULL;
-  for (int i = 0; i < 4; i++) {
-    if (paths[i] != NULL && strncmp (paths[i], "/dev/", 5) != 0 &&
-        unlink (paths[i]) == -1 && errno != ENOENT) {
-      complain ("%s: %s", paths[i], strerror (errno));
-      deleted = false;
-    }
-    free (paths[i]);
-  }
+  if (asprintf (&state, "/var/lib/duetproxy/%s.state", name) == -1)
+    abort ();
+  deleted &= delete_file (file, ".duet");
+  deleted &= delete_proxy_state (state);
+  free (state);
   return deleted;
+}
+
+/* Deletes the files that meta= and proxy-state= name. */
+static bool
+delete_configured (const struct volume_conf *conf)
+{
+  return conf == NULL ||
+    (delete_file (conf_value (conf, "meta"), "") &&
+     delete_proxy_state (conf_value (conf, "proxy-state")));
 }
 
 /* Deletes only files that a node has written.  The folder stays if it has other
@@ -119,7 +150,9 @@ delete_here (const char *name, const char *file, bool with_data)
   int status = EXIT_REFUSED;
 
   stop_units (name);
-  if (data && (!delete_data (name, file) || !delete_snapshots (snapshots)))
+  if (data &&
+      (!delete_data (name, file) || !delete_configured (conf) ||
+       !delete_snapshots (snapshots)))
     ;
   else if (path != NULL && unlink (path) == -1 && errno != ENOENT)
     complain ("%s: %s", path, strerror (errno));

@@ -45,22 +45,24 @@ move (const char *folder, const char *end, const struct volume_request *request)
   return moved;
 }
 
-/* Renames the data and the proxy's files.  If the configuration has file= or
- * meta=, the data keeps its path.
+/* Renames the files whose paths depend on the volume's name.  A path that is
+ * set by file=, meta= or proxy-state= stays.
  */
 static bool
 move_data (const struct volume_request *request, const struct volume_conf *conf)
 {
-  static const char *const ends[] = { ".img.duet", ".img.snapshots", ".img" };
-  bool moved = conf_find (conf, "file") != NULL ||
-    conf_find (conf, "meta") != NULL;
+  bool moved = true;
 
-  if (!moved)
-    moved = move (DATA_FOLDER, ends[0], request) &&
-      move (DATA_FOLDER, ends[1], request) &&
-      move (DATA_FOLDER, ends[2], request);
-  return moved && move ("/var/lib/duetproxy", ".state", request) &&
-    move ("/var/lib/duetproxy", ".state.turn", request);
+  if (conf_find (conf, "file") == NULL) {
+    if (conf_find (conf, "meta") == NULL)
+      moved = move (DATA_FOLDER, ".img.duet", request) &&
+        move (DATA_FOLDER, ".img.snapshots", request);
+    moved = moved && move (DATA_FOLDER, ".img", request);
+  }
+  if (moved && conf_find (conf, "proxy-state") == NULL)
+    moved = move ("/var/lib/duetproxy", ".state", request) &&
+      move ("/var/lib/duetproxy", ".state.turn", request);
+  return moved;
 }
 
 /* Returns the number of clients of the volume's proxy on this machine.  The

@@ -79,6 +79,20 @@ no_trace_of web
 run_at beta wait insync www --timeout=60
 use www 'read -P 3 1M 1M'
 
+# rename keeps the paths of meta= and proxy-state=.  delete removes the files.
+run_at alpha create own 16M --peer-via=ssh
+use own 'write -P 5 0 1M'
+meta=/var/lib/duet/own.img.duet
+state=/var/lib/duetproxy/own.state
+printf 'meta=%s\nproxy-state=%s\n' $meta $state \
+  >> "$(root_of alpha)/etc/duet/own.conf"
+run_at alpha rename own moved --peer-via=ssh
+on_machine alpha ls $meta $state /var/lib/duet/moved.img
+use moved 'read -P 5 0 1M'
+run_at alpha delete moved --data --yes --peer-via=ssh
+! on_machine alpha ls /var/lib/duet /var/lib/duetproxy | grep '^own\.' ||
+  fail 'files of the volume are left'
+
 # Each of many running volumes is found by its name.
 on_machine alpha bash -ec '
   for name in many{1..70}; do ln -s www /run/duet/$name; done
