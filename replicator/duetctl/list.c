@@ -86,7 +86,9 @@ show_volumes (json_t *list)
 static void
 add_hosts (json_t *list, const char *peer_via)
 {
-  json_t *hosts = hosts_json (peer_via), *volume;
+  /* pair.conf is optional. */
+  json_t *hosts = is_volume (PAIR_NAME) ? hosts_json (peer_via) : json_array ();
+  json_t *volume;
   size_t i;
 
   json_array_foreach (list, i, volume) {

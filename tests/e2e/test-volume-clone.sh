@@ -110,3 +110,8 @@ jq -e 'length == 3 and (map (select (.volume == "vm3"))[0] |
 run_at alpha list --hosts --json --peer-via=ssh
 [ "$(jq -r 'map (.host) | join (" ")' "$dir/says")" = 'alpha beta' ] ||
   fail "$(cat "$dir/says")"
+
+# The list of volumes does not need pair.conf.
+rm "$(root_of alpha)/etc/duet/pair.conf"
+on_machine alpha duetctl list --json > /dev/null 2> "$dir/says"
+[ ! -s "$dir/says" ] || fail "$(cat "$dir/says")"
