@@ -346,7 +346,7 @@ open_reader (const char *name)
     close_reader (reader);
   }
   else {
-    notice_error ("no snapshot has so long a name: %s", name);
+    notice_error ("the name is too long for a snapshot: %s", name);
     free (reader);
   }
   return NULL;

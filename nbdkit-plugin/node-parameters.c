@@ -99,7 +99,7 @@ check_etcd_options (const struct engine_config *config)
     return "takeover=any is for arbiter=client: with arbiter=etcd it is etcd "
            "that decides";
   if (config->core.durability == DURABILITY_FLUSH)
-    return "durability=flush does not go with arbiter=etcd: writes that are "
+    return "durability=flush cannot be used with arbiter=etcd: writes that are "
            "sent again after a crash could undo another client's write";
   if ((etcd->user == NULL) != (etcd->password_file == NULL))
     return "etcd-user= and etcd-password-file= need each other";

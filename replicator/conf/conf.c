@@ -55,13 +55,13 @@ cut_value (char **value)
     char *end = strchr (text + 1, text[0]);
 
     if (end == NULL)
-      return "a quote begins and does not end";
+      return "the closing quote is missing";
     *value = text + 1;
     *end = '\0';
     text = textfile_trim (end + 1);
-    return text[0] == '\0' || text[0] == '#' ? NULL
-                                             : "something stands behind the "
-                                               "quotes";
+    return text[0] == '\0' || text[0] == '#'
+      ? NULL
+      : "there is text after the closing quote";
   }
   for (char *at = text; *at != '\0'; at++)
     if (*at == '#' && (at == text || at[-1] == ' ' || at[-1] == '\t')) {
@@ -110,7 +110,8 @@ check_line (const struct volume_conf *conf, const struct conf_line *line,
 
   if (conf_is_well_formed (line, why)) {
     if (!textfile_is_utf8 (line->value))
-      strcpy (why, "it has letters that are not UTF-8: save the file as UTF-8");
+      strcpy (why,
+              "it has characters that are not UTF-8: save the file as UTF-8");
     else if (has_control (line->value))
       strcpy (why, "it has control characters");
     else
@@ -153,10 +154,10 @@ take_line (struct volume_conf *conf, char *text, unsigned number,
   repeats = line->option != NULL && line->option->type == TYPE_LIST;
   earlier = repeats ? NULL : conf_find (conf, text);
   if (earlier != NULL)
-    return refuse (error, conf, number,
-                   "%s=%.200s: line %u says %s=%.200s already: leave out one "
-                   "of them",
-                   text, value, earlier->line, text, earlier->value);
+    return refuse (
+      error, conf, number,
+      "%s=%.200s: line %u has %s=%.200s already: leave out one of them", text,
+      value, earlier->line, text, earlier->value);
   if (conf->count++ == CONF_LINES_MAX)
     return refuse (error, conf, number, "more than %d lines", CONF_LINES_MAX);
   return check_line (conf, line, error);
@@ -207,7 +208,8 @@ check_keys (const struct volume_conf *conf, char error[CONF_ERROR])
                    "%.60s=%.200s: there is no key "
                    "%.60s=%s%.60s%s",
                    line->key, line->value, line->key,
-                   similar ? ": do you mean " : "; duet-start(1) has all",
+                   similar ? ": do you mean "
+                           : "; duet-start(1) lists all keys",
                    similar ? meant : "", similar ? "=?" : "");
   }
   return 0;

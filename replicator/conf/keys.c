@@ -57,7 +57,7 @@ conf_is_well_formed (const struct conf_line *line, char why[OPTION_ERROR])
     return false;
   if (line->option->type != TYPE_PATH || is_whole_path (line->value))
     return true;
-  snprintf (why, OPTION_ERROR, "not a whole path, which begins with /");
+  snprintf (why, OPTION_ERROR, "not an absolute path, which begins with /");
   return false;
 }
 

@@ -118,18 +118,20 @@ conf_take_node (struct volume_conf *conf, unsigned which,
   else if (address[0] == '[' ||
            (strchr (address, ':') != NULL &&
             strchr (address, ':') == strrchr (address, ':')))
-    snprintf (wrong, CONF_ERROR / 2,
-              "node=%.60s %.200s: the port stands in link-port= and nbd-port=, "
-              "write the address alone",
-              name, address);
+    snprintf (
+      wrong, CONF_ERROR / 2,
+      "node=%.60s %.200s: the port belongs in link-port= and nbd-port=, write "
+      "the address alone",
+      name, address);
   else if (has_numbers_only (address) && !is_address (address))
     snprintf (wrong, CONF_ERROR / 2,
               "node=%.60s %.200s: there is no such address", name, address);
   else if (which > 0 && (both = shared (node, &conf->nodes[0])) != NULL)
-    snprintf (wrong, CONF_ERROR / 2,
-              "node=%.60s %.200s: line %u has a node of this %s already: each "
-              "of the two machines has its own",
-              name, address, conf->nodes[0].line, both);
+    snprintf (
+      wrong, CONF_ERROR / 2,
+      "node=%.60s %.200s: line %u has a node of this %s already: each of the "
+      "two machines needs its own",
+      name, address, conf->nodes[0].line, both);
   else
     return 0;
   return -1;

@@ -70,7 +70,7 @@ parse_authority (struct uri *uri, char *text)
     return "has a host name that is too long";
   if (uri->port[0] == '\0' || strlen (uri->port) > LOOKUP_PORT_MAX ||
       uri->port[strspn (uri->port, "0123456789")] != '\0')
-    return "has a port that is no number";
+    return "has a port that is not a number";
   return NULL;
 }
 
@@ -131,7 +131,8 @@ parse (struct uri *uri)
   query = cut (rest, "?");
   path = cut (rest, "/");
   if (path != NULL && path[0] != '\0')
-    return "must not name an export: the name tells the node who asks";
+    return "must not name an export: the proxy uses the export name to "
+           "identify itself";
   at = strrchr (rest, '@');
   if (at != NULL) {
     *at = '\0';

@@ -8,22 +8,21 @@
  */
 
 /* --- Two copies written apart: diverged */
-ADVICE (DIVERGED_SERVES_HERE,
-        "both copies were written apart from each other, and only this node "
-        "serves clients",
-        "discard one copy with duetctl discard on its node")
-ADVICE (DIVERGED_SERVES_NONE,
-        "both copies were written apart from each other, and neither node "
-        "serves clients",
-        "discard one copy with duetctl discard on its node")
+ADVICE (
+  DIVERGED_SERVES_HERE,
+  "both copies were written independently, and only this node serves clients",
+  "discard one copy with duetctl discard on its node")
+ADVICE (
+  DIVERGED_SERVES_NONE,
+  "both copies were written independently, and neither node serves clients",
+  "discard one copy with duetctl discard on its node")
 ADVICE (DIVERGED_SERVES_BOTH,
-        "both copies were written apart from each other, and both nodes serve "
-        "clients",
+        "both copies were written independently, and both nodes serve clients",
         "discard one copy with duetctl discard on its node")
-ADVICE (DIVERGED_SERVES_THERE,
-        "both copies were written apart from each other, and only the peer "
-        "serves clients",
-        "discard one copy with duetctl discard on its node")
+ADVICE (
+  DIVERGED_SERVES_THERE,
+  "both copies were written independently, and only the peer serves clients",
+  "discard one copy with duetctl discard on its node")
 REASON (DISCARDED_WAITS,
         "this copy was given up, and waits for a resync from the peer")
 ADVICE (DISCARDED_BOTH, "both copies were given up",
@@ -107,7 +106,7 @@ ADVICE (NO_WHOLE_SYNCING_BOTH, "neither copy is complete",
 
 /* --- A machine was restored, cloned or moved */
 ADVICE (CLIENT_CLONED,
-        "a client is turned away, because another one with the same memory is "
+        "a client is refused, because another one with the same proxy state is "
         "served",
         "if its machine was cloned, stop its proxy, delete the state= file, "
         "and start it again")
@@ -250,7 +249,7 @@ REASON (GREETING_CLONE,
 REASON (GREETING_OTHER_NODE,
         "it is another node than the one this node is linked to")
 REASON (NAME_LEADS_OUT,
-        "the name leads out of this machine now, and the link has no TLS")
+        "the name now resolves to another machine, and the link has no TLS")
 REASON (TLS_ONLY_THERE, "it uses TLS, and this node has no tls- parameters")
 REASON (TLS_ONLY_HERE, "it does not use TLS, and this node has tls- parameters")
 REASON (TLS_VERSION, "it does not use TLS 1.3")
@@ -357,9 +356,9 @@ REASON (BAD_HOLES_RANGE, "the peer sent an invalid request for holes")
 REASON (BAD_HOLES, "the peer sent holes that were not requested")
 REASON (BAD_HOLDER, "the peer sent an invalid holder of the volume")
 
-/* --- etcd is the referee */
+/* --- etcd is the arbiter */
 REASON (ETCD_SYNC_UNREACHED,
-        "in sync; etcd cannot be reached: neither node could go on alone")
+        "in sync; etcd cannot be reached: neither node could continue alone")
 REASON (ETCD_ALONE_UNREACHED,
         "neither the peer nor etcd can be reached, so this node does not serve")
 REASON (ETCD_LEASE_OVER,
@@ -373,7 +372,8 @@ REASON (ETCD_ATTEMPT,
         "etcd was asked for a new generation, and its answer is not known")
 REASON (ETCD_JOIN_UNREACHED,
         "etcd cannot be reached: the peer cannot become a member")
-ADVICE (ETCD_PEER_AHEAD, "etcd says that the peer went on without this copy",
+ADVICE (ETCD_PEER_AHEAD,
+        "etcd records that the peer continued without this copy",
         "start the peer")
 ADVICE (ETCD_FORGOT,
         "etcd holds a later generation of this node, which this node does not "
@@ -410,10 +410,10 @@ ADVICE (CLIENT_UNKNOWN_SOLO,
         "with takeover=any")
 REASON (MANUAL,
         "takeover=manual: to promote this backup, restart it with takeover=any")
-REASON (DIVERGED, "both copies were written apart from each other")
+REASON (DIVERGED, "both copies were written independently")
 REASON (INCOMPLETE, "this copy is not complete")
 ADVICE (PAUSED_PEER_NEWER,
-        "the peer is there and has the newer copy, but the link is paused",
+        "the peer is reachable and has the newer copy, but the link is paused",
         "run duetctl resume")
 REASON (BLANK_UNMET, "this node is new, and has not reached its peer yet")
 REASON (PEER_KEEPS_ROLE, "the peer did not give up the primary role")
@@ -423,13 +423,13 @@ REASON (STOPPING, "this node is being stopped")
 REASON (SESSION_REPLACED, "the client has opened a newer session")
 REASON (SESSION_OLD, "a newer session of this client exists")
 ADVICE (SESSION_CLONE,
-        "another proxy with the same memory is served, and was started before",
+        "another proxy with the same state is served, and was started before",
         "if this machine was cloned, stop this proxy, delete its state= file, "
         "and start it again")
 ADVICE (FENCED,
         "another client has written since this one was attached, and holds the "
         "volume now",
-        "stop the other one, and start this one anew")
+        "stop the other one, and restart this one")
 ADVICE (FENCED_OLD_PROXY,
         "another client holds the volume, and this client's duetproxy is of an "
         "older release",
@@ -510,14 +510,14 @@ REASON (PAUSE_FAILED,
         "this node's store has failed, so there is no link to pause")
 REASON (PAUSE_BLANK,
         "this node is blank, so there is no copy to keep unchanged")
-REASON (PAUSE_DIVERGED,
-        "both copies were written apart from each other, and no data flows "
-        "between them")
+REASON (
+  PAUSE_DIVERGED,
+  "both copies were written independently, and no data flows between them")
 REASON (PAUSE_NO_LINK,
         "the peer is not connected, and it is not decided which node "
         "continues alone")
 REASON (ETCD_NOT_ALONE,
-        "etcd does not let the primary go on alone now: see the status")
+        "etcd does not let the primary continue alone now: see the status")
 REASON (ETCD_ASKING, "etcd is being asked")
 REASON (RESIGN_TIMEOUT, "the peer did not resign as backup in time")
 ADVICE (ALONE_TIMEOUT, "this node could not continue alone in time",
@@ -589,14 +589,14 @@ ADVICE (RESIZE_RUNS, "the volume is being grown already", "see the status")
 ADVICE (VERIFY_GROWING, "the volume is being grown",
         "try again when that has finished")
 REASON (GROWING, "the volume is being grown")
-ADVICE (RESYNC_DIVERGED, "both copies were written apart from each other",
+ADVICE (RESYNC_DIVERGED, "both copies were written independently",
         "discard one copy with duetctl discard first")
 ADVICE (RESYNC_NO_PEER,
         "the peer is not connected, and it is not decided which node "
         "continues alone",
         "start the peer")
 ADVICE (FORCE_PAUSED,
-        "the peer is there and has the newer copy, but the link is paused",
+        "the peer is reachable and has the newer copy, but the link is paused",
         "run duetctl resume, or stop the peer first")
 REASON (VERIFY_LINK_LOST, "the link was lost")
 REASON (VERIFY_NOT_PRIMARY, "this node is no longer primary")
@@ -615,16 +615,17 @@ ADVICE (RESIZE_LINK_LOST, "the link was lost before the growth was complete",
         "when the nodes are in sync, see the size, and try again if it is the "
         "old one")
 
-/* --- Clients are turned away */
+/* --- Clients are refused */
 ADVICE (CLIENTS_NOT_ONE,
         "clients=one has no effect, because the peer has clients=any or is of "
         "an older release",
         "set clients=one there, too, or upgrade it")
 ADVICE (CLIENTS_NO_FILES,
-        "clients are turned away, because the connected ones use nearly all "
-        "file descriptors of this process",
+        "clients are refused, because the connected ones use nearly all file "
+        "descriptors of this process",
         "disconnect some, or raise its limit (systemd: LimitNOFILE=)")
-ADVICE (CLIENTS_AT_LIMIT,
-        "clients are turned away, because the connection limit is nearly "
-        "reached and the last connections are reserved for proxies",
-        "disconnect some")
+ADVICE (
+  CLIENTS_AT_LIMIT,
+  "clients are refused, because the connection limit is nearly reached and the "
+  "last connections are reserved for proxies",
+  "disconnect some")

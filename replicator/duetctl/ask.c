@@ -49,16 +49,16 @@ complain_file (const char *path)
 
   if (stat (path, &st) == -1 || S_ISSOCK (st.st_mode))
     return false;
-  complain ("%s: this is a %s, not a socket.\n"
-            "%s",
-            path,
-            S_ISDIR (st.st_mode)     ? "directory"
-              : S_ISBLK (st.st_mode) ? "block device"
-                                     : "file",
-            S_ISDIR (st.st_mode)
-              ? "Give the control socket in it."
-              : "The node that works on it was started with control=SOCKET: "
-                "give that.");
+  complain (
+    "%s: this is a %s, not a socket.\n"
+    "%s",
+    path,
+    S_ISDIR (st.st_mode)     ? "directory"
+      : S_ISBLK (st.st_mode) ? "block device"
+                             : "file",
+    S_ISDIR (st.st_mode)
+      ? "Give the control socket in it."
+      : "Use the socket that the node was started with: control=SOCKET.");
   return true;
 }
 
@@ -74,8 +74,8 @@ complain_connect (const char *path, int failed)
               path, path);
     break;
   case ECONNREFUSED:
-    complain ("%s: nobody listens there.\n"
-              "The node that made this socket has died: start it again.",
+    complain ("%s: no process listens on this socket.\n"
+              "The node that created it has died: start it again.",
               path);
     break;
   case EACCES:
@@ -85,8 +85,8 @@ complain_connect (const char *path, int failed)
               path);
     break;
   case EAGAIN:
-    complain ("%s: the node takes no more connections.\n"
-              "Is it stopped, or are others asking all the time?",
+    complain ("%s: the node accepts no more connections.\n"
+              "Is it stopped, or busy with other commands?",
               path);
     break;
   default: complain ("%s: %s", path, strerror (failed));
@@ -184,11 +184,11 @@ receive_line (int fd, char *buffer, size_t *length)
 static void
 complain_not_a_node (const char *path)
 {
-  complain ("%s: the answer makes no sense.\n"
-            "Is this the control socket of a duet node?  Clients' sockets and "
-            "other programs'\n"
-            "are none: it is what the node was given as control=.",
-            path);
+  complain (
+    "%s: the answer is invalid.\n"
+    "Is this the control socket of a duet node?  Use the path in the node's\n"
+    "control= parameter, not an NBD socket.",
+    path);
 }
 
 static void
@@ -280,7 +280,7 @@ report_primary (const char *path)
 
   if (json_is_false (json_object_get (status, "serving")) &&
       json_is_true (json_object_get (peer, "serving")))
-    complain ("the node that serves is %s, at %s: say it there.",
+    complain ("the node that serves is %s, at %s: run the command there.",
               node_name (status, text (peer, "node")), text (peer, "address"));
   json_decref (status);
 }

@@ -45,7 +45,8 @@ read_device (const char *text)
   if (sscanf (name, "nbd%5d%n", &index, &length) == 1 && index >= 0 &&
       name[length] == '\0')
     return index;
-  complain ("%s: this is no NBD device of the kernel, as /dev/nbd0.", text);
+  complain ("%s: this is not an NBD device of the kernel, such as /dev/nbd0.",
+            text);
   return DEVICE_NONE;
 }
 
@@ -163,7 +164,7 @@ await_device (const char *volume, const char *name)
 
   while ((index = device_find (DEVICES, name)) == DEVICE_NONE) {
     if (run_systemctl ("is-active", "--quiet", volume) != 0) {
-      complain ("%s is not attached: journalctl -u duet-attach@%s says why.",
+      complain ("%s is not attached: journalctl -u duet-attach@%s shows why.",
                 volume, volume);
       return DEVICE_NONE;
     }

@@ -121,17 +121,18 @@ complain_of_source (const struct backup *backup)
   const struct backup_options *options = backup->options;
 
   if (!backup->answered)
-    complain ("no node can be asked for the snapshot %s: %s", options->name,
-              connect_error ());
+    complain ("no node can be reached to read the snapshot %s: %s",
+              options->name, connect_error ());
   else if (options->since == NULL)
-    complain ("no node can read the snapshot %s: duetctl snapshot list says\n"
-              "whether it is there, or was released.",
+    complain ("no node can read the snapshot %s: duetctl snapshot list shows\n"
+              "whether it exists, or was released.",
               options->name);
   else
-    complain ("no node can read the snapshot %s and tell what was written "
-              "since\n%s: is either deleted, or lost?  See duetctl snapshot "
-              "list.\nWithout --since all of it is copied.",
-              options->name, options->since);
+    complain (
+      "no node can read the snapshot %s and tell what was written since\n"
+      "%s: is either deleted, or lost?  See duetctl snapshot list.\n"
+      "Without --since the whole volume is copied.",
+      options->name, options->since);
 }
 
 /* A read has failed.  Opens the snapshot at the other node, or waits
@@ -258,10 +259,9 @@ complain_of_image (const struct backup *backup)
 {
   int error = nbd_get_errno ();
 
-  complain (
-    "%s: %s\nWhen that is fixed, run the same command again: it goes on "
-    "from here.",
-    backup->part, error != 0 ? strerror (error) : nbd_get_error ());
+  complain ("%s: %s\n"
+            "When that is fixed, run the same command again to resume.",
+            backup->part, error != 0 ? strerror (error) : nbd_get_error ());
 }
 
 static bool
@@ -286,8 +286,10 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
       return false;
     }
     if (!open_again (backup)) {
-      complain ("no node that has the snapshot can be reached.  Run the same "
-                "command again\nlater: it goes on from here.");
+      complain (
+        "no node that has the snapshot can be reached.  Run the same command "
+        "again\n"
+        "later to resume.");
       return false;
     }
   }
@@ -350,7 +352,7 @@ copy_all (struct backup *backup)
         continue;
       noted = backup->done;
       if (!write_state (backup, extent.offset + length)) {
-        complain ("%s: cannot note how far it has come: %s", backup->state,
+        complain ("%s: cannot save the progress: %s", backup->state,
                   strerror (errno));
         return false;
       }
@@ -446,9 +448,10 @@ check_base (const struct backup *backup)
     break;
   case QCOW2_CHANGED:
     complain (
-      "%s was written to after it was finished, as by a virtual machine\n"
+      "%s was written to after it was finished, perhaps by a virtual machine\n"
       "or a mount: it does not hold the snapshot any more, and an increment "
-      "on top\nof it would be damaged.  Make a full backup, without --since.\n"
+      "on top\n"
+      "of it would be damaged.  Make a full backup, without --since.\n"
       "To use a backup, write to a file on top of it:\n"
       "qemu-img create -f qcow2 -F qcow2 -b BACKUP.qcow2 scratch.qcow2",
       which);
@@ -489,14 +492,15 @@ make_backup (struct backup *backup)
   int64_t size;
 
   if (access (options->file, F_OK) == 0) {
-    complain ("%s is there already: choose another name, or remove it.",
+    complain ("%s already exists: choose another name, or remove it.",
               options->file);
     return false;
   }
   if (qcow2_stays_locked (backup->part)) {
-    complain ("%s is in use: another duetctl backup is writing this file.  "
-              "Wait for its end.",
-              backup->part);
+    complain (
+      "%s is in use: another duetctl backup is writing this file.  Wait until "
+      "it has finished.",
+      backup->part);
     return false;
   }
   if (!check_snapshot (options))

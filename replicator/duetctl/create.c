@@ -54,9 +54,10 @@ check_request (const struct volume_request *request)
 
   if (!conf_is_volume (request->name) ||
       strcmp (request->name, PAIR_NAME) == 0) {
-    complain ("%s: a volume's name is letters, digits, _ . and -, and not "
-              "\"pair\".",
-              request->name);
+    complain (
+      "%s: a volume's name consists of letters, digits, _ . and -, and must "
+      "not be \"pair\".",
+      request->name);
     return false;
   }
   if (option_parse (size, request->size, &bytes, why))
@@ -147,7 +148,7 @@ create_on_peer (const struct creation *creation, bool attempt)
   snprintf (number, sizeof number, "--number=%ld", creation->number);
   status = peer_run (request->peer_via, peer, words);
   if (status != EXIT_OK && status != EXIT_TAKEN && status != PEER_LOST)
-    complain ("%s: not made on %s (%s %s).", request->name, peer->name,
+    complain ("%s: not created on %s (%s %s).", request->name, peer->name,
               request->peer_via, peer->address);
   return status;
 }
@@ -177,8 +178,8 @@ defer_peer (const struct creation *creation)
   const char *peer = peer_of (creation)->name;
 
   printf (
-    "%s: %s cannot be reached.  The volume can be used, with one copy, and "
-    "%s follows\n"
+    "%s: %s cannot be reached.  The volume can be used, with one copy, and %s "
+    "gets its copy\n"
     "when it is back.\n",
     creation->request->name, peer, peer);
   finish_later ();
@@ -190,7 +191,7 @@ show_second_step (const struct creation *creation)
 {
   const struct volume_request *request = creation->request;
 
-  printf ("%s: this node waits for %s.  Say there, as root:\n"
+  printf ("%s: this node waits for %s.  Run this there, as root:\n"
           "  duetctl create %s %s --second --number=%ld%s\n",
           request->name, peer_of (creation)->name, request->name, request->size,
           creation->number, request->keep ? " --keep" : "");
@@ -273,7 +274,7 @@ make (struct creation *creation, bool *away)
   if (status == EXIT_OK && !run_was_interrupted ())
     return status;
   if (run_was_interrupted ())
-    complain ("%s: interrupted; what was made of it is deleted.",
+    complain ("%s: interrupted; the incomplete volume is deleted.",
               request->name);
   run_release_signals ();
   /* Stop the node first: it could still connect to its peer and get a volume

@@ -165,14 +165,16 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
       json_is_string (json_object_get (task, "peer_via"))) {
     status = peer_is_away ? PEER_LOST : delete_on_peer (name, task);
     if (status == PEER_LOST) {
-      printf ("%s: %s cannot be reached, and deletes it when it is back.\n",
-              name, text (task, "peer"));
+      printf (
+        "%s: %s cannot be reached.  It deletes the volume when it is back.\n",
+        name, text (task, "peer"));
       finish_later ();
     }
     else if (status != EXIT_OK)
-      complain ("%s: not deleted on %s.  When that is solved, say the same "
-                "again.",
-                name, text (task, "peer"));
+      complain (
+        "%s: not deleted on %s.  When that is fixed, run the same command "
+        "again.",
+        name, text (task, "peer"));
   }
   if (status == EXIT_OK)
     task_end (name, TASK_DELETE);

@@ -35,12 +35,13 @@ show_volume (const struct volume_request *request,
   char size[SIZE_TEXT];
 
   if (status != NULL)
-    printf ("%s: %s, %s, %" PRIu64 " connections of clients\n", request->name,
+    printf ("%s: %s, %s, %" PRIu64 " client connections\n", request->name,
             size_text (number (status, "size_bytes"), size),
             text (status, "state"), client_connections (status));
   else
     printf ("%s: does not run here\n", request->name);
-  printf ("Its units and its configuration go%s; its data, %s, %s.\n",
+  printf ("Its systemd units and its configuration are removed%s.\n"
+          "Its data, %s, %s.\n",
           request->peer_via != NULL ? " on both nodes" : " on this node", file,
           request->data ? "is deleted" : "stays");
   json_decref (status);
@@ -229,7 +230,7 @@ delete_first (const struct volume_request *request,
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
   if (status == EXIT_OK && peer != NULL &&
       !json_is_string (json_object_get (task, "peer_via")))
-    printf ("Say the same on %s.\n", peer->name);
+    printf ("Run the same command on %s.\n", peer->name);
   json_decref (task);
   return status == PEER_LOST ? EXIT_OK : status;
 }

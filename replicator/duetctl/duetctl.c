@@ -37,7 +37,7 @@ read_times (struct command_line *line, const char *text)
   line->times = strtoul (text, &end, 10);
   if (text[0] == '\0' || (line->times > 0 && *end == '\0' && text[0] != '-'))
     return true;
-  complain ("--watch=%s: say how many times, as --watch=10, or just --watch.",
+  complain ("--watch=%s: give a count, such as --watch=10, or just --watch.",
             text);
   return false;
 }
@@ -47,7 +47,8 @@ read_rate (struct command_line *line, const char *text)
 {
   if (values_size (text, &line->rate) == NULL && line->rate > 0)
     return true;
-  complain ("--rate=%s: this is not a number of bytes, as 500K or 20M.", text);
+  complain ("--rate=%s: this is not a number of bytes, such as 500K or 20M.",
+            text);
   return false;
 }
 
@@ -122,7 +123,7 @@ check_options (const struct command_line *line)
   for (option = command_options; option->id != OPTION_NONE; option++)
     if (is_given (line, option->id) && !takes_option (command, option->name) &&
         (option->id != OPTION_SOCKET || command->scope == SCOPE_VOLUMES)) {
-      complain ("%s: --%s is not for this command.", command->name,
+      complain ("%s: --%s is not an option of this command.", command->name,
                 option->name);
       return false;
     }
@@ -266,9 +267,9 @@ read_arguments (struct command_line *line, int count, char **words)
     return refuse_command (typed, words[0]);
   }
   if (count > allowed)
-    complain ("\"%s\": one word too many.", words[allowed]);
+    complain ("\"%s\": too many arguments.", words[allowed]);
   else if (count < least)
-    complain ("%s: say which %s.", command->name, arguments);
+    complain ("%s: missing argument: %s.", command->name, arguments);
   else {
     order_words (arguments, count, words);
     for (int i = 0; i < count; i++)

@@ -45,9 +45,10 @@ open_file (const char *path)
     return -1;
   }
   if (!S_ISREG (st.st_mode)) {
-    complain ("%s: metadata is in a regular file, and this is none.\n"
-              "It is FILE.duet beside the data file, or what meta= says.",
-              path);
+    complain (
+      "%s: this is not a regular file, so it cannot be metadata.\n"
+      "Metadata is in FILE.duet beside the data file, or in the file of meta=.",
+      path);
     close (fd);
     return -1;
   }
@@ -345,13 +346,13 @@ show_record (const json_t *record)
     printf ("            has grown: it had %s at first\n",
             size_text (number (record, "made_bytes"), size));
   if (number (record, "growing_to_bytes") > 0)
-    printf ("            a growth to %s was begun and has not ended\n",
+    printf ("            a growth to %s is not complete\n",
             size_text (number (record, "growing_to_bytes"), size));
   printf ("node        %s\n", text (record, "node"));
   printf ("peer        %s\n", text (record, "peer"));
   printf ("data        %s: %s\n", text (record, "data"), data_meaning (record));
   if (json_is_true (json_object_get (record, "discard")))
-    printf ("            does not count: given up, or left behind\n");
+    printf ("            outdated: given up, or the peer continued alone\n");
   if (json_is_true (json_object_get (record, "has_data")))
     printf ("            the data file was not empty, so it is not "
             "overwritten\n");
@@ -366,7 +367,7 @@ show_record (const json_t *record)
   if (json_is_object (attempt)) {
     printf ("attempt     ");
     show_generation (attempt);
-    printf (", asked of etcd at revision %" PRIu64 ", not decided\n",
+    printf (", requested from etcd at revision %" PRIu64 ", not decided\n",
             number (attempt, "revision"));
   }
 }
@@ -419,7 +420,7 @@ show_disk (const json_t *disk)
   uint64_t samples = number (disk, "samples");
   bool has_name = json_is_string (json_object_get (disk, "name"));
 
-  printf ("disk        %s%sknown again by %" PRIu64 " blocks\n",
+  printf ("disk        %s%srecognised by %" PRIu64 " blocks\n",
           has_name ? text (disk, "name") : "", has_name ? "; " : "", samples);
   if (number (disk, "unreadable_bytes") > 0)
     printf ("            %" PRIu64 " bytes of the data cannot be read\n",
@@ -431,11 +432,12 @@ show_meta (const json_t *dump)
 {
   const json_t *record = json_object_get (dump, "record");
 
-  printf ("file        %s, %s\n", text (dump, "file"),
-          json_is_true (json_object_get (dump, "locked"))
-            ? "in use by a running node, which may change it at any moment: "
-              "better ask it for its status"
-            : "not in use");
+  printf (
+    "file        %s, %s\n", text (dump, "file"),
+    json_is_true (json_object_get (dump, "locked"))
+      ? "in use by a running node, which may change it at any moment: use "
+        "duetctl status instead"
+      : "not in use");
   show_slots (json_object_get (dump, "slots"));
   if (!json_is_object (record))
     return;
@@ -473,17 +475,17 @@ complain_unusable (const char *path, const char *reason)
 {
   if (strcmp (reason, meta_reason_text (META_EMPTY)) == 0)
     complain (
-      "%s: there is no superblock.  If this is the metadata file, it was "
-      "never finished, and a node that is started with it begins its creation "
+      "%s: there is no superblock.  If this is the metadata file, it was never "
+      "finished, and a node that is started with it begins its creation "
       "again.\n"
-      "If it is the data file, name the metadata instead: the file that "
-      "meta= says.",
+      "If it is the data file, name the metadata instead: the file that meta= "
+      "names.",
       path);
   else if (strcmp (reason, meta_reason_text (META_BAD_MAGIC)) == 0)
-    complain ("%s: %s.\n"
-              "Metadata is in FILE.duet beside the data file, or where meta= "
-              "says.",
-              path, reason);
+    complain (
+      "%s: %s.\n"
+      "Metadata is in FILE.duet beside the data file, or in the file of meta=.",
+      path, reason);
   else
     complain ("%s: %s.\n"
               "A node refuses to start with it.",

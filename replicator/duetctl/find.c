@@ -97,8 +97,8 @@ check_access (void)
     return true;
   complain (
     "%s: %s.\n"
-    "Say it as root, for example with sudo, or as a member of the group "
-    "duet.",
+    "Run the command as root, for example with sudo, or as a member of the "
+    "group duet.",
     path, strerror (errno));
   return false;
 }
@@ -169,10 +169,10 @@ report_no_volume (const char *word)
   char *meant = meant_volume (word);
 
   if (meant == NULL && is_node (word))
-    complain ("%s is a node, and what stands here is a volume's name.  duetctl "
-              "asks the\n"
-              "node of this machine; only switchover can name one: --to=%s",
-              word, word);
+    complain (
+      "%s is a node, but a volume's name is expected here.  duetctl uses the\n"
+      "node of this machine; only switchover can name a node: --to=%s",
+      word, word);
   else if (meant != NULL)
     complain ("%s: there is no such volume here; do you mean \"%s\"?", word,
               meant);
@@ -191,13 +191,15 @@ report_no_node (const char *volume)
   bool two = conf != NULL && conf->node_count == CONF_NODES;
 
   if (me != -1)
-    complain ("%s: no node of such a volume runs here: systemctl status "
-              "duet@%s says why.",
-              volume, volume);
+    complain (
+      "%s: the node of this volume is not running: systemctl status duet@%s "
+      "shows why.",
+      volume, volume);
   else if (conf != NULL)
-    complain ("%s: its nodes are %s%s%s, and this is %s: say it there.", volume,
-              conf->nodes[0].name, two ? " and " : "",
-              two ? conf->nodes[1].name : "", host);
+    complain (
+      "%s: its nodes are %s%s%s, and this is %s: run the command on a node.",
+      volume, conf->nodes[0].name, two ? " and " : "",
+      two ? conf->nodes[1].name : "", host);
   else if (path != NULL && access (path, F_OK) == 0)
     complain ("%s", error);
   else
@@ -230,14 +232,14 @@ report_volume_needed (const struct node *nodes, size_t count)
   if (only != NULL)
     report_no_node (only);
   else if (count == 0)
-    complain ("no node runs here.  duetctl list says what volumes there are, "
-              "and\n"
-              "duetctl create makes one.  A node that was started by hand is "
-              "named by its\n"
-              "control socket: -s SOCKET.");
+    complain (
+      "no node runs here.  duetctl list shows the volumes, and duetctl create\n"
+      "creates one.  If the node was started by hand, give its control "
+      "socket:\n"
+      "-s SOCKET.");
   else {
-    complain ("which node?  Say the name of its volume.");
-    fprintf (stderr, "Those that run here:");
+    complain ("several volumes run here: give the name of one.");
+    fprintf (stderr, "Running volumes:");
     for (size_t i = 0; i < count; i++)
       fprintf (stderr, " %s", nodes[i].volume);
     fprintf (stderr, "%s\n", count == NODES_MAX ? " ..." : "");

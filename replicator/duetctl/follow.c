@@ -123,12 +123,12 @@ follow_resync (const char *path)
       printf ("%s\n",
               is_in_sync (status)
                 ? "both copies are the same"
-                : "waits for the peer; duetctl status shows how it "
-                  "goes on");
+                : "waits for the peer; duetctl status shows the progress");
     }
     json_decref (status);
-    check_interrupt ("the nodes go on with it: duetctl status shows how far "
-                     "they are.");
+    check_interrupt (
+      "the nodes continue in the background: duetctl status shows the "
+      "progress.");
     if (!over)
       sleep_ms (FOLLOW_MS);
   }

@@ -132,16 +132,18 @@ check_raw_disk (const char *from, const char *path)
   struct stat stat;
 
   if (image_is_wrapped (path, what)) {
-    complain ("--from=%s is %s: unpack or convert it first.  If a disk really "
-              "looks like this, say --format=raw.",
-              from, what);
+    complain (
+      "--from=%s is %s: unpack or convert it first.  If a disk really looks "
+      "like this, use --format=raw.",
+      from, what);
     return false;
   }
   if (lstat (path, &stat) == 0 && S_ISREG (stat.st_mode) &&
       (stat.st_size == 0 || stat.st_size % SECTOR != 0)) {
-    complain ("--from=%s has %jd bytes, and a disk consists of sectors of %d: "
-              "was it copied as a whole?  If it is a disk, say --format=raw.",
-              from, (intmax_t) stat.st_size, SECTOR);
+    complain (
+      "--from=%s has %jd bytes, and a disk consists of sectors of %d: was it "
+      "copied completely?  If it is a disk, use --format=raw.",
+      from, (intmax_t) stat.st_size, SECTOR);
     return false;
   }
   return true;
@@ -160,18 +162,19 @@ check_found_format (const char *from, const struct image *image,
   if (strcmp (image->format, "raw") == 0)
     return check_raw_disk (from, image->path);
   if (needed != NULL) {
-    complain ("--from=%s needs another file, %s, which would be copied, too.  "
-              "An image from elsewhere\n"
-              "could so read any file of this machine.  If you trust it, say "
-              "--format=%s.",
-              from, needed, image->format);
+    complain (
+      "--from=%s needs another file, %s, which would be copied, too.  In this "
+      "way, an untrusted image\n"
+      "could read any file of this machine.  If you trust it, use --format=%s.",
+      from, needed, image->format);
     return false;
   }
   if (ends_with (image->path, ".raw") ||
       (lstat (image->path, &stat) == 0 && S_ISBLK (stat.st_mode))) {
-    complain ("--from=%s should be raw, and has the content of a %s image.  "
-              "Say which it is: --format=raw or --format=%s.",
-              from, image->format, image->format);
+    complain (
+      "--from=%s should be raw, and has the content of a %s image.  Give its "
+      "format: --format=raw or --format=%s.",
+      from, image->format, image->format);
     return false;
   }
   return true;
@@ -190,8 +193,7 @@ check_complete (const char *from, const struct image *image)
   if (status == 0 || status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
     return true;
   complain (
-    "--from=%s is damaged, or was not copied as a whole: qemu-img check "
-    "says more.",
+    "--from=%s is damaged, or was not copied completely: run qemu-img check.",
     from);
   return false;
 }
@@ -226,9 +228,10 @@ ask_qemu (const char *from, const char *format, struct image *image)
       is_fixed_vhd (image->path))
     valid = ask_qemu (from, "vpc", image);
   else if (found == NULL)
-    complain ("--from=%s: nothing was made, because qemu-img (of the package "
-              "qemu-utils) cannot read it.",
-              from);
+    complain (
+      "--from=%s: no volume was created, because qemu-img (of the package "
+      "qemu-utils) cannot read it.",
+      from);
   else {
     /* If the guest has encrypted its disk, copy the encrypted data. */
     if (format == NULL && strcmp (found, "luks") == 0)
@@ -238,8 +241,7 @@ ask_qemu (const char *from, const char *format, struct image *image)
       json_object_get (info, "virtual-size"));
     if (strcmp (image->format, "raw") != 0 &&
         json_is_true (json_object_get (info, "encrypted")))
-      complain ("--from=%s is encrypted: convert it to one that is not by "
-                "qemu-img.",
+      complain ("--from=%s is encrypted: decrypt it with qemu-img convert.",
                 from);
     else
       valid = (format != NULL || check_found_format (from, image, info)) &&

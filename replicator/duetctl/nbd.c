@@ -289,7 +289,7 @@ add_configured (struct backup_options *options, const char *volume)
                                          : NULL;
 
   if (conf == NULL)
-    complain ("%s", path != NULL ? error : "this is no name of a volume");
+    complain ("%s", path != NULL ? error : "this is not a valid volume name");
   else if (command->error != NULL)
     complain ("%s", command->error);
   else
@@ -320,8 +320,8 @@ add_asked (struct backup_options *options, const char *socket)
       add_node (options, json_string_value (uri));
     }
   if (answer != NULL && options->from_count == 0)
-    complain ("the node on %s does not say where it serves NBD: name it with\n"
-              "--from=URI, as --from=nbd://192.0.2.1.",
+    complain ("the node on %s does not report where it serves NBD: use\n"
+              "--from=URI, such as --from=nbd://192.0.2.1.",
               socket);
   json_decref (answer);
   return status;
@@ -356,10 +356,10 @@ find_nodes (struct backup_options *options, const char *socket,
     status = add_asked (options, socket);
   else
     complain (
-      "from where?  Name the volume, if its configuration is here,\n"
-      "or the control socket of a node with -s, or say with --from=URI\n"
-      "where a node serves NBD, as --from=nbd://192.0.2.1; give both\n"
-      "nodes, and the one that is not busy with clients is read.");
+      "the source is missing.  Name a volume that is configured here, or give\n"
+      "a control socket with -s, or the NBD server of a node with --from=URI,\n"
+      "such as --from=nbd://192.0.2.1.  If you give both nodes, the one that\n"
+      "does not serve clients is read.");
   return status != EXIT_OK || options->from_count > 0 ? status : EXIT_USAGE;
 }
 

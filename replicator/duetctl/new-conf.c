@@ -38,7 +38,7 @@ read_pair (void)
               "  node=alpha 192.0.2.1\n"
               "  node=beta 192.0.2.2\n"
               "  tls-psk=/etc/duet/pair.psk\n"
-              "and whatever else all of them are to have: duet-start(1).",
+              "and other settings that all volumes share: duet-start(1).",
               path, strerror (errno));
   else if (path != NULL) {
     pair = conf_read (path, error);
@@ -61,9 +61,10 @@ check_pair (const struct volume_conf *pair)
 
     if (line == NULL)
       continue;
-    complain ("%s:%u: %s= is for one volume, and this file is for all of the "
-              "pair: leave it out.",
-              pair->path, line->line, line->key);
+    complain (
+      "%s:%u: %s= is for one volume, and this file is for all volumes: remove "
+      "the line.",
+      pair->path, line->line, line->key);
     return false;
   }
   return true;

@@ -77,10 +77,11 @@ target_of (const struct command_line *line, int *status)
   else if (is_host (to, text (json_object_get (answer, "peer"), "name")))
     found = "peer";
   else
-    complain ("--to=%s: say --to=this, --to=peer, --to=other, or the name of a "
-              "node: %s or %s.",
-              to, text (answer, "node_name"),
-              text (json_object_get (answer, "peer"), "name"));
+    complain (
+      "--to=%s: use --to=this, --to=peer, --to=other, or the name of a node: "
+      "%s or %s.",
+      to, text (answer, "node_name"),
+      text (json_object_get (answer, "peer"), "name"));
   json_decref (answer);
   *status = EXIT_USAGE;
   return found;
@@ -149,10 +150,9 @@ int
 run_promote (const struct command_line *line)
 {
   if (!is_given (line, OPTION_FORCE)) {
-    complain (
-      "promote makes a node serve that cannot know whether its copy is the\n"
-      "newest.  Make sure that the peer does not serve, then say --force.\n"
-      "If both nodes are well, use duetctl switchover.");
+    complain ("promote makes a node serve although its copy may be outdated.\n"
+              "Make sure that the peer does not serve, then use --force.\n"
+              "If both nodes are healthy, use duetctl switchover.");
     return EXIT_USAGE;
   }
   return send_command (
@@ -164,15 +164,15 @@ show_loss (const json_t *status)
 {
   const json_t *diverged = json_object_get (status, "diverged");
   time_t since = (time_t) number (diverged, "since");
-  char size[SIZE_TEXT], when[SIZE_TEXT] = "a time that is not known";
+  char size[SIZE_TEXT], when[SIZE_TEXT] = "an unknown time";
   struct tm local;
 
   if (since != 0 && localtime_r (&since, &local) != NULL)
     strftime (when, sizeof when, "%Y-%m-%d %H:%M:%S", &local);
-  printf ("Both copies were written apart from each other.\n"
-          "This one, at node %s, was, since %s,\n"
+  printf ("Both copies were written independently.\n"
+          "This copy, at node %s, was changed since %s,\n"
           "in at most %" PRIu64 " blocks, %s.  These writes would be lost,\n"
-          "and the volume would be as the peer has it.\n",
+          "and the peer's copy would replace this one.\n",
           node_name (status, text (status, "node")), when,
           number (diverged, "dirty_blocks"),
           size_text (number (diverged, "dirty_bytes"), size));
@@ -199,7 +199,7 @@ run_discard (const struct command_line *line)
   if (answer == NULL)
     return status;
   if (!json_is_object (json_object_get (answer, "diverged"))) {
-    complain ("this node is %s, not diverged: there is nothing to give up.",
+    complain ("this node is %s, not diverged: there is nothing to discard.",
               text (answer, "state"));
     json_decref (answer);
     return EXIT_REFUSED;
@@ -207,7 +207,7 @@ run_discard (const struct command_line *line)
   if (!is_given (line, OPTION_JSON))
     show_loss (answer);
   json_decref (answer);
-  if (!is_given (line, OPTION_YES) && !confirm ("Give this copy up?")) {
+  if (!is_given (line, OPTION_YES) && !confirm ("Discard this copy?")) {
     complain ("nothing was changed.");
     return EXIT_REFUSED;
   }
@@ -234,7 +234,7 @@ show_resync_plan (const json_t *status)
 
   printf ("All of the peer's copy, at node %s,\n"
           "would be compared with this one, %s by hash, and what differs is\n"
-          "sent.  Until that is over the peer is no member: it cannot take\n"
+          "sent.  Until that ends, the peer is not in sync: it cannot take\n"
           "over, and this node serves alone.\n",
           node_name (status, text (peer, "node")),
           size_text (number (status, "size_bytes"), size));
@@ -247,8 +247,8 @@ run_resync (const struct command_line *line)
   json_t *answer;
 
   if (!is_given (line, OPTION_FULL)) {
-    complain ("known differences are sent without being asked for.\n"
-              "To compare all data and send what differs, say --full.");
+    complain ("known differences are sent automatically.\n"
+              "To compare all data and send what differs, use --full.");
     return EXIT_USAGE;
   }
   if (!is_given (line, OPTION_YES)) {
@@ -262,7 +262,7 @@ run_resync (const struct command_line *line)
     if (serves)
       show_resync_plan (answer);
     else
-      complain ("this node is %s, and not the one whose copy counts.",
+      complain ("this node is %s, and cannot be the source of a resync.",
                 text (answer, "state"));
     json_decref (answer);
     if (!serves)
@@ -320,7 +320,7 @@ report_unknown_state (const char *word)
               meant);
     return;
   }
-  complain ("wait %s: there is no such state.  These are:", word);
+  complain ("wait %s: there is no such state.  The states are:", word);
   for (size_t i = 0; i < COUNT; i++)
     fprintf (stderr, " %s", awaited_words[i]);
   fprintf (stderr, "\n");

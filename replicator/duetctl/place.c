@@ -68,10 +68,10 @@ place_check_free (const struct creation *creation)
     is_free = true;
   else
     complain (
-      "%s is there, from a volume that had this name on %s and was "
-      "deleted.\n"
-      "Say --keep to go on with that volume, on both nodes.  If its data "
-      "is not\nneeded, delete it, or move it away, on both nodes.",
+      "%s is there, from a volume that had this name on %s and was deleted.\n"
+      "Use --keep to continue with that volume, on both nodes.  If its data "
+      "is not\n"
+      "needed, delete it, or move it away, on both nodes.",
       creation->file, host);
   free (owner);
   free (meta);

@@ -36,8 +36,8 @@ move (const char *folder, const char *end, const struct volume_request *request)
       (access (to, F_OK) == -1 && rename (from, to) == 0 &&
        fileio_sync_folder (to) == 0);
     if (!moved)
-      complain ("%s cannot become %s: %s", from, to,
-                access (to, F_OK) == 0 ? "that is there already"
+      complain ("cannot rename %s to %s: %s", from, to,
+                access (to, F_OK) == 0 ? "the file already exists"
                                        : strerror (errno));
   }
   free (from);
@@ -100,9 +100,10 @@ check_unused (const struct volume_request *request)
   unsigned clients = clients_of_proxy (request->name);
 
   if (clients > 0)
-    complain ("%s is in use on this host, which would end the connections of "
-              "clients (%u): disconnect them first.",
-              request->name, clients);
+    complain (
+      "%s is in use on this host (client connections: %u): disconnect the "
+      "clients first.",
+      request->name, clients);
   return clients == 0;
 }
 
@@ -163,8 +164,8 @@ rename_on_peer (const struct volume_request *request,
     if (status == EXIT_NO_VOLUME)
       status = EXIT_OK;
     else if (status != EXIT_OK)
-      complain ("%s: not renamed on %s, and so not here.", request->name,
-                peer->name);
+      complain ("%s: not renamed on %s.  Nothing was changed on this node.",
+                request->name, peer->name);
   }
   return status;
 }
@@ -183,9 +184,10 @@ rename_volume (const struct volume_request *request)
 
   if (!conf_is_volume (request->new_name) ||
       strcmp (request->new_name, PAIR_NAME) == 0) {
-    complain ("%s: a volume's name is letters, digits, _ . and -, and not "
-              "\"pair\".",
-              request->new_name);
+    complain (
+      "%s: a volume's name consists of letters, digits, _ . and -, and must "
+      "not be \"pair\".",
+      request->new_name);
     status = EXIT_USAGE;
   }
   else if (conf == NULL) {
@@ -209,7 +211,7 @@ rename_volume (const struct volume_request *request)
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
     if (both && request->peer_via == NULL)
-      printf ("Say the same on %s.\n", conf->nodes[1 - me].name);
+      printf ("Run the same command on %s.\n", conf->nodes[1 - me].name);
   }
   conf_free (conf);
   free (path);

@@ -31,8 +31,8 @@ wait_for_end (const char *path, json_t **node, int *status)
   } while (json_is_true (json_object_get (resize, "active")));
   if (json_is_object (resize))
     return resize;
-  complain ("the node was started anew in the middle of it: the status shows "
-            "the size.");
+  complain (
+    "the node was restarted during the resize: duetctl status shows the size.");
   *status = EXIT_REFUSED;
   return NULL;
 }
@@ -60,7 +60,7 @@ run_resize (const struct command_line *line)
   int status;
 
   if (values_size (size, &bytes) != NULL || bytes == 0) {
-    complain ("resize %s: this is not a size, as 512G or 1T.", size);
+    complain ("resize %s: this is not a size, such as 512G or 1T.", size);
     return EXIT_USAGE;
   }
 
@@ -79,7 +79,7 @@ run_resize (const struct command_line *line)
   else if (resize != NULL && ended == NULL)
     show_what_follows (resize);
   if (ended != NULL) {
-    complain ("it came to nothing: %s.", ended);
+    complain ("the resize has failed: %s.", ended);
     status = EXIT_REFUSED;
   }
   json_decref (node);

@@ -72,7 +72,8 @@ open_export (const struct backup_options *options, const char *start,
     nbd_close (nbd);
   }
   complain ("no node serves \"%s\": %s", export,
-            another ? "there it is another snapshot" : connect_error ());
+            another ? "the node has another snapshot of that name"
+                    : connect_error ());
   free (export);
   return NULL;
 }
@@ -120,9 +121,10 @@ complain_of_clients (const json_t *names)
     abort ();
   list_names (out, names);
   fclose (out);
-  complain ("clients are connected%s%s.  Unmount the volume and disconnect "
-            "them,\nor say --force.",
-            list[0] != '\0' ? ": " : "", list);
+  complain (
+    "clients are connected%s%s.  Unmount the volume and disconnect them,\n"
+    "or use --force.",
+    list[0] != '\0' ? ": " : "", list);
   free (list);
 }
 
@@ -163,7 +165,7 @@ check_idle (struct rollback *rollback, int *status)
     json_object_get (json_object_get (answer, "snapshots"), "rollback"));
   *status = EXIT_REFUSED;
   if (!serving)
-    complain ("say it at the node that serves.  This one is %s: %s.",
+    complain ("run the command on the node that serves.  This one is %s: %s.",
               text (answer, "state"), text (answer, "reason"));
   else if (clients > 0 && !rollback->force)
     complain_of_clients (names != NULL ? names
@@ -277,7 +279,7 @@ check_unchanged (const struct rollback *rollback, int *status)
 
   json_decref (changes);
   if (changes != NULL && !same)
-    complain ("a client has written at this moment: disconnect it.");
+    complain ("a client has just written to the volume: disconnect it.");
   return same;
 }
 
@@ -405,8 +407,8 @@ roll_back (struct rollback *rollback, int *status)
   done = done && send_rollback (rollback, "", final_size (rollback), status);
   if (done)
     return true;
-  complain ("The volume is neither as it was nor as it shall be, and serves no "
-            "client\nuntil you say the same again%s%s.",
+  complain ("The rollback is incomplete.  Clients are refused\n"
+            "until you run the same command again%s%s.",
             rollback->safety[0] != '\0' ? ", or go back to " : "",
             rollback->safety);
   *status = EXIT_REFUSED;
@@ -438,7 +440,7 @@ run_rollback_stop (const struct command_line *line)
   int status;
 
   if (send_command (&rollback, "rollback", "", &status))
-    printf ("clients are served with what the volume holds now\n");
+    printf ("clients are served with the present content of the volume\n");
   return status;
 }
 

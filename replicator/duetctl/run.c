@@ -235,9 +235,10 @@ join_words (const char *peer_via, const struct conf_node *node,
 
   if (wordexp (peer_via, via, WRDE_NOCMD) != 0 || via->we_wordc == 0 ||
       via->we_wordc > WORDS_MAX / 2) {
-    complain ("--peer-via=%s: this is no command: say ssh, with its options: "
-              "--peer-via='ssh -i KEY'.",
-              peer_via);
+    complain (
+      "--peer-via=%s: this is not a command.  Give ssh with its options: "
+      "--peer-via='ssh -i KEY'.",
+      peer_via);
     return false;
   }
   for (size_t i = 0; i < via->we_wordc; i++)
@@ -335,8 +336,8 @@ peer_reach (const char *peer_via, const struct conf_node *node)
     complain ("%s: duetctl could not be run there by %s.", node->name,
               peer_via);
   else if (has_ssh (node->address))
-    complain ("%s runs, and %s %s does not let this machine in.", node->name,
-              peer_via, node->address);
+    complain ("%s is running, but %s %s refuses the login from this machine.",
+              node->name, peer_via, node->address);
   else
     return PEER_AWAY;
   return PEER_REFUSES;

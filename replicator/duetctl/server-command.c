@@ -111,8 +111,8 @@ add_node (struct command *command, const struct volume_conf *conf,
     bool two = conf->node_count == CONF_NODES;
 
     refuse (command,
-            "%s: this machine is %s, the nodes are %s%s%s: write the name "
-            "that hostname(1) says into node=",
+            "%s: this machine is %s, the nodes are %s%s%s: write the name that "
+            "hostname(1) prints into node=",
             conf->path, host, conf->nodes[0].name, two ? " and " : "",
             two ? conf->nodes[1].name : "");
     return;
@@ -292,11 +292,12 @@ clean_keys (struct command *command, const struct volume_conf *conf)
       *word = copy;
     }
     else {
-      refuse (command,
-              "%s:%u: nbd-tls-psk=%s: another system saved it, and %s cannot "
-              "be written (%s): save it with the line ends of Unix",
-              conf->path, line->line, line->value, copy + strlen (option),
-              strerror (errno));
+      refuse (
+        command,
+        "%s:%u: nbd-tls-psk=%s: the file is not in Unix text format, and %s "
+        "cannot be written (%s): save it with the line ends of Unix",
+        conf->path, line->line, line->value, copy + strlen (option),
+        strerror (errno));
       free (copy);
     }
   }

@@ -138,8 +138,8 @@ run_snapshot_change (const struct command_line *line)
   if (is_given (line, OPTION_JSON))
     show_json (answer);
   else if (strcmp (what, "create") == 0)
-    printf ("%s is made; it took %s, and writes waited %" PRIu64 " ms\n", name,
-            duration_text (number (answer, "took_us"), took),
+    printf ("%s was created; it took %s, and writes waited %" PRIu64 " ms\n",
+            name, duration_text (number (answer, "took_us"), took),
             number (answer, "held_ms"));
   else
     printf ("%s is %sd\n", name, what);
@@ -166,7 +166,7 @@ ask_changes (const char *path, const char *from, const char *to, int *status)
     }
     next = json_integer_value (json_object_get (answer, "next"));
     if (next != 0 && next <= after) {
-      complain ("the node's answer makes no sense.");
+      complain ("the node's answer is invalid.");
       json_decref (answer);
       json_decref (all);
       *status = EXIT_REFUSED;

@@ -68,7 +68,8 @@ start_main (int count, char **words)
   path = conf_path (volume);
   if (path == NULL) {
     snprintf (error, sizeof error,
-              "%.200s: a volume's name is letters, digits, _ . and -", volume);
+              "%.200s: a volume's name consists of letters, digits, _ . and -",
+              volume);
     return refuse_start (error);
   }
   conf = conf_read (path, error);
@@ -130,7 +131,9 @@ check_volume (const char *volume)
     printf ("node %s at %s%s\n", conf->nodes[i].name, conf->nodes[i].address,
             i == me ? ", this machine" : "");
   if (me == -1)
-    printf ("this machine, %s, is no node of it, but may be a client\n", host);
+    printf (
+      "this machine, %s, is not a node of the volume, but may be a client\n",
+      host);
   print_converted (stdout, "", conf, false);
   print_converted (stdout, "", conf, true);
   good = me == -1 || show_command (conf, volume, false);
@@ -154,8 +157,9 @@ run_check (const struct command_line *line)
     return check_volume (line->volume) ? EXIT_OK : EXIT_REFUSED;
   folder = opendir (path);
   if (folder == NULL) {
-    complain ("%s: %s\nA volume has a file there: duet-start(1).", path,
-              strerror (errno));
+    complain ("%s: %s\n"
+              "Each volume needs such a file: see duet-start(1).",
+              path, strerror (errno));
     return EXIT_REFUSED;
   }
   while (conf_next (folder, found)) {

@@ -69,7 +69,7 @@ show_compared (FILE *out, const json_t *status)
              size_text (number (compared, "different_bytes"), size),
              date_text (number (compared, "found"), date));
   else if (whole > 0)
-    fprintf (out, "%s, both copies were the same or made so\n",
+    fprintf (out, "%s, both copies were the same or were repaired\n",
              date_text (whole, date));
   else
     fprintf (out, "never by this node\n");
@@ -104,11 +104,11 @@ show_dirty (FILE *out, const json_t *status)
              "a whole\n");
   else if (stale_bytes > 0)
     fprintf (
-      out, "dirty       this copy lacks %s\n",
+      out, "dirty       this copy is behind by %s\n",
       size_text (stale_bytes - number (status, "filling_done_bytes"), buffer));
   else if (strcmp (text (status, "state"), "syncing") == 0 &&
            number (status, "dirty_bytes") == 0)
-    fprintf (out, "dirty       the peer knows how much this copy lacks\n");
+    fprintf (out, "dirty       the peer knows how far this copy is behind\n");
   else
     fprintf (out, "dirty       %s\n",
              size_text (number (status, "dirty_bytes"), buffer));
@@ -126,7 +126,7 @@ show_version (FILE *out, const json_t *status)
 
   fprintf (out, "version     %s", version);
   if (json_is_true (json_object_get (status, "replaced")))
-    fprintf (out, "; another one is installed: duetctl upgrade");
+    fprintf (out, "; another version is installed: duetctl upgrade");
   else if (json_is_true (json_object_get (peer, "connected")) &&
            strcmp (version, "-") != 0 &&
            (its == NULL || strcmp (version, its) != 0))

@@ -37,9 +37,10 @@ ask_proxy (const char *volume, const char *export)
       nbd_connect_unix (nbd, path) == -1 || nbd_opt_info (nbd) == -1)
     complain_of_nbd (volume);
   else if ((answer = nbd_get_export_description (nbd)) == NULL)
-    complain ("%s: the proxy of this host runs an older release.  Have it\n"
-              "replaced: systemctl reload duetproxy@%s",
-              volume, volume);
+    complain (
+      "%s: the proxy of this host runs an older release.  To upgrade it,\n"
+      "run: systemctl reload duetproxy@%s",
+      volume, volume);
   nbd_close (nbd);
   free (path);
   return answer;
@@ -80,7 +81,7 @@ run_take (const struct command_line *line)
                       &holder);
 
   if (status == EXIT_OK)
-    printf ("%s is for %s now.\n", volume, holder.holder);
+    printf ("%s is held by %s now.\n", volume, holder.holder);
   return status;
 }
 
@@ -95,7 +96,7 @@ run_release (const struct command_line *line)
   if (status == EXIT_OK && holder.holder[0] == '\0')
     printf ("%s is free.\n", volume);
   else if (status == EXIT_OK)
-    printf ("%s is not this host's: %s has used it since %s.\n", volume,
+    printf ("%s is not held by this host: %s has used it since %s.\n", volume,
             holder.holder, date_text (holder.since, since));
   return status;
 }

@@ -162,8 +162,8 @@ task_lock (const char *volume, bool first)
     sleep_ms (POLL_MS);
   if (locked == -1) {
     if (fd != -1 && errno == EWOULDBLOCK)
-      complain ("%s: another duetctl works on this volume and does not end: "
-                "fuser %s shows it.",
+      complain ("%s: another duetctl is still working on this volume: fuser %s "
+                "shows it.",
                 volume, path);
     else
       complain ("%s: %s", path, strerror (errno));

@@ -33,7 +33,7 @@ start_units (const char *name)
     if (run_program (words) == 0)
       status = EXIT_OK;
     else
-      complain ("%s: its units do not start: journalctl -u duet@%s says why.",
+      complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
                 name, name);
     free (socket);
   }
@@ -63,7 +63,7 @@ use_once (const char *name)
   if (nbd_aio_is_ready (nbd) > 0)
     nbd_shutdown (nbd, 0);
   else
-    complain ("%s: not used yet: journalctl -u duetproxy@%s says why.", path,
+    complain ("%s: not used yet: journalctl -u duetproxy@%s shows why.", path,
               name);
   nbd_close (nbd);
   free (path);

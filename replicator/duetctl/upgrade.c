@@ -114,10 +114,11 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
   if (node == NULL)
     return status;
   if (!always && !is_outdated (node))
-    printf ("%s: runs what is installed, %s\n", volume, text (node, "version"));
+    printf ("%s: runs the installed version, %s\n", volume,
+            text (node, "version"));
   else if (!status_is (node, "insync")) {
-    complain ("%s: left as it is, because the pair is not in sync: %s: %s.\n"
-              "When it is (duetctl wait insync), say this again.",
+    complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
+              "When it is (duetctl wait insync), run this command again.",
               volume, text (node, "state"), text (node, "reason"));
     status = EXIT_REFUSED;
   }
@@ -126,7 +127,7 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
     fflush (stdout);
     if (!restart_unit (volume)) {
       complain ("%s: systemctl restart duet@%s has failed; the peer serves.\n"
-                "journalctl -u duet@%s says why.",
+                "journalctl -u duet@%s shows why.",
                 volume, volume, volume);
       status = EXIT_REFUSED;
     }

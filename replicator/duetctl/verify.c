@@ -58,7 +58,7 @@ show_result (const json_t *verify)
               ? "ed and were sent again"
               : "; --repair sends them from the primary");
   if (ended != NULL) {
-    complain ("it has not come to its end: %s.", ended);
+    complain ("the comparison was not completed: %s.", ended);
     return EXIT_REFUSED;
   }
   return blocks == 0 ? EXIT_OK : EXIT_DIFFERENT;
@@ -96,8 +96,9 @@ run_verify (const struct command_line *line)
       json_is_object (json_object_get (answer, "resync"));
     if (!json)
       show_comparison (verify, active);
-    check_interrupt ("the nodes go on comparing: duetctl status shows what "
-                     "they find, duetctl verify --stop ends it.");
+    check_interrupt (
+      "the nodes continue to compare: duetctl status shows what they find, "
+      "duetctl verify --stop ends it.");
   }
 
   json_t *verify = json_object_get (answer, "verify");

@@ -123,7 +123,7 @@ on_snapshot (struct proxy_snapshot *snapshot, int error)
     refuse (asked, exportname_snapshot (snapshot->name),
             NBD_HANDSHAKE_NAME_MAX);
   else if (error != 0) {
-    notice_error ("no node can be asked for %s: %s", snapshot->name,
+    notice_error ("no node can be reached to read %s: %s", snapshot->name,
                   strerror (error));
     client_close (client);
     return;

@@ -48,8 +48,9 @@ listen_unix (struct listeners *listeners, const char *path)
   int fd, bound;
 
   if (strlen (path) >= sizeof address.sun_path) {
-    notice_error ("-U %s: longer than %zu bytes, which no socket's path may be",
-                  path, sizeof address.sun_path - 1);
+    notice_error (
+      "-U %s: longer than %zu bytes, the limit for the path of a socket", path,
+      sizeof address.sun_path - 1);
     return -1;
   }
   strcpy (address.sun_path, path);
@@ -203,11 +204,11 @@ on_ready (struct proxy_source *source, uint32_t events)
     return;
   /* The client stays in the backlog.  Pause accepting, or the loop would spin.
    */
-  notice_error ("clients wait to be let in (%m): %llu file descriptors are all "
-                "that this process may have, and the last ones are not for "
-                "clients; end some, or raise the limit (systemd: "
-                "LimitNOFILE=)",
-                (unsigned long long) process_descriptor_limit ());
+  notice_error (
+    "new clients must wait (%m): this process may have %llu file descriptors, "
+    "and the last ones are reserved; disconnect some clients, or raise the "
+    "limit (systemd: LimitNOFILE=)",
+    (unsigned long long) process_descriptor_limit ());
   clients_end_silent (all->clients);
   all->pausing = true;
   all->until_us = proxy_now_us (all->clients->proxy) + PAUSE_US;

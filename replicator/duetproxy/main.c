@@ -38,27 +38,24 @@ enum {
 };
 
 static const char usage[] =
-  "duetproxy [OPTION]... node=URI [node=URI]... [KEY=VALUE]...\n"
-  "\n"
-  "Serves a volume of two duet nodes over NBD, whichever is primary.\n"
-  "\n"
+  "duetproxy [OPTION]... node=URI [node=URI]... [KEY=VALUE]...\n\n"
+  "Serves a volume of two duet nodes over NBD, whichever is primary.\n\n"
   "  -U, --unix=PATH            listen at this unix socket\n"
   "  -p, --port=PORT            listen at this TCP port (default: 10809)\n"
   "  -i, --ipaddr=ADDRESS       at this address only (default: all)\n"
   "  -f, --foreground           do not go into the background\n"
   "  -P, --pidfile=FILE         write the process id there when ready\n"
-  "  -r, --readonly             let nobody write\n"
+  "  -r, --readonly             refuse writes\n"
   "      --tls=off|on|require     TLS for clients who ask for it, or for all\n"
   "      --tls-certificates=FOLDER, --tls-psk=FILE   its keys\n"
   "      --tls-verify-peer      clients need a certificate, too\n"
-  "      --exit-with-parent     end when the parent does\n"
-  "      --check                check the command line, and end\n"
-  "      --reload=PID           have that duetproxy read its configuration\n"
-  "                             and program anew, and end\n"
-  "  -v, --verbose              say more\n"
+  "      --exit-with-parent     exit when the parent does\n"
+  "      --check                check the command line, and exit\n"
+  "      --reload=PID           make that duetproxy reload its configuration\n"
+  "                             and program, and exit\n"
+  "  -v, --verbose              log more details\n"
   "  -V, --version\n"
-  "  -h, --help\n"
-  "\n";
+  "  -h, --help\n\n";
 
 static struct {
   const char *socket, *port, *address, *pid_file;
@@ -204,7 +201,7 @@ open_sockets (void)
   if (listeners.count > 0) {
     if (command.socket == NULL && command.port == NULL)
       return 0;
-    notice_error ("systemd has opened the socket: no -U or -p with that");
+    notice_error ("systemd has opened the socket: -U and -p cannot be used");
     return -1;
   }
   if (command.socket != NULL && listen_unix (&listeners, command.socket) == -1)

@@ -121,8 +121,7 @@ reload_proxy (const char *number)
   int listener;
 
   if (process == -1 || !is_duetproxy (pid)) {
-    notice_error ("--reload=%s: no process of duetproxy has this number",
-                  number);
+    notice_error ("--reload=%s: no duetproxy has this process id", number);
     return EXIT_FAILURE;
   }
   listener = socket (AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
@@ -135,9 +134,10 @@ reload_proxy (const char *number)
   else if (pidfd_send_signal (process, SIGUSR2, NULL, 0) == -1)
     notice_error ("--reload=%s: %m", number);
   else if (!await_report (listener, process, pid, text))
-    notice_error ("--reload=%s: it has not said within %d s what came of it: "
-                  "see its log",
-                  number, TIMEOUT_MS / 1000);
+    notice_error (
+      "--reload=%s: the proxy has not reported a result within %d s: see "
+      "its log",
+      number, TIMEOUT_MS / 1000);
   else if (text[0] != '\0')
     notice_error ("--reload=%s: %s", number, text);
   else

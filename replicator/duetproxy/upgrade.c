@@ -111,7 +111,7 @@ take_clients (struct proxy_task *task)
 {
   (void) task;
   if (!clients_load (clients, &upgrade.left))
-    notice_error ("some clients were lost on the way from the old program");
+    notice_error ("some clients were disconnected during the live upgrade");
   handover_end (&upgrade.left);
 }
 
@@ -136,9 +136,11 @@ upgrade_step (void)
   upgrade.wanted = false;
   upgrade.good = false;
   if (!clients_may_move (clients))
-    refuse ("a client uses TLS, and would be hung up: the old program goes on");
+    refuse (
+      "a client uses TLS, and would be disconnected: the old program keeps "
+      "running");
   else if (!flushed)
-    refuse ("no node flushes what was written: the old program goes on");
+    refuse ("no node flushes what was written: the old program keeps running");
   else if (handover_new (left)) {
     handover_put (left, HANDOVER_VERSION);
     listen_save (listeners, left);
@@ -148,8 +150,9 @@ upgrade_step (void)
     upgrade.good = upgrade.good && handover_ready (left);
   }
   if (clients_may_move (clients) && flushed && !upgrade.good)
-    refuse ("there is no memory to hand the clients over: the old program goes "
-            "on");
+    refuse (
+      "there is no memory to save the state of the clients: the old program "
+      "keeps running");
   sem_post (&upgrade.ready);
   while (sem_wait (&upgrade.failed) == -1)
     ;
@@ -250,18 +253,19 @@ upgrade_run (void)
   char why[TEXT_MAX];
 
   if (fchdir (upgrade.home) == -1 || !check_new_program (why))
-    refuse ("%s%s%s does not take this command line: the old program goes on",
-            why, why[0] != '\0' ? ": " : "", upgrade.program);
+    refuse (
+      "%s%s%s does not accept this command line: the old program keeps running",
+      why, why[0] != '\0' ? ": " : "", upgrade.program);
   else if (!proxy_write_state_file (proxy))
-    refuse ("another program could not read and write the file of state=: the "
-            "old one goes on");
+    refuse ("the new program could not read and write the state= file: the old "
+            "program keeps running");
   else {
     proxy_post (proxy, &task);
     while (sem_wait (&upgrade.ready) == -1)
       ;
     if (upgrade.good) {
       execv (upgrade.program, upgrade.words);
-      refuse ("%s: %s: the old program goes on", upgrade.program,
+      refuse ("%s: %s: the old program keeps running", upgrade.program,
               strerror (errno));
     }
     sem_post (&upgrade.failed);

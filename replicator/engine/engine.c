@@ -186,10 +186,12 @@ engine_start (struct engine *engine, char *error, size_t error_size)
     engine_log (engine, "%s: " ENGINE_CHANGED,
                 store_changed_why (engine->store));
   if (engine->config.size != 0 && engine->config.size < engine->size)
-    engine_log (engine,
-                "size=%" PRIu64 " is what the volume had once: it was grown, "
-                "and has %" PRIu64 " bytes now",
-                engine->config.size, (uint64_t) engine->size);
+    engine_log (
+      engine,
+      "size=%" PRIu64
+      " is an earlier size of the volume: it was grown, and has %" PRIu64
+      " bytes now",
+      engine->config.size, (uint64_t) engine->size);
   if (store_in_memory (engine->store) != NULL)
     engine_log (engine,
                 "%s is in memory, and lost when this machine is restarted",

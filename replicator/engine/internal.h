@@ -47,7 +47,7 @@
 #include "store/store.h"
 
 /* Appended to the text of store_changed_why. */
-#define ENGINE_CHANGED "all of it is to be compared with the peer's copy"
+#define ENGINE_CHANGED "all data will be compared with the peer's copy"
 
 enum {
   ENGINE_SYNC_FRAMES = 512, /* applied before one fdatasync */
@@ -439,16 +439,17 @@ void engine_ask_arbiter_locked (struct engine *engine,
                                 const struct core_action *action);
 
 /* A format string: %s is etcd's reason. */
-#define ENGINE_READ_ONLY_ETCD                                            \
-  "etcd refuses writes, so neither node could take over: see \"etcd is " \
-  "the referee\" in docs/recovery.md (%s)"
+#define ENGINE_READ_ONLY_ETCD                                                \
+  "etcd refuses writes, so neither node could take over: see \"etcd is the " \
+  "arbiter\" in docs/recovery.md (%s)"
 
-#define ENGINE_SNAPSHOTS_LOST                                              \
-  "snapshots of this node are lost, the volume is not concerned: duetctl " \
-  "snapshot list says which, and why; delete them, and make a new one"
-#define ENGINE_SNAPSHOTS_FULL                                               \
-  "the disk of this node's snapshots is nearly full: when it is, they are " \
-  "given up for the volume; delete or release some, or make room"
+#define ENGINE_SNAPSHOTS_LOST                                             \
+  "snapshots of this node are lost, the volume is not affected: duetctl " \
+  "snapshot list shows which, and why; delete them, and make a new one"
+#define ENGINE_SNAPSHOTS_FULL                                                \
+  "the disk of this node's snapshots is nearly full: when it is full, they " \
+  "are dropped to make room for the volume; delete or release some, or "     \
+  "make room"
 
 /* snapshot.c */
 /* Adds the snapshots' statistics and warnings to STATUS; LOCK is held. */

@@ -143,9 +143,10 @@ access_store (struct engine *engine, const struct wire_frame *frame,
   if ((frame->flags & WIRE_UNREADABLE) == 0)
     return store_zero (engine->store, frame->offset, frame->length,
                        (frame->flags & WIRE_PUNCH) != 0, false);
-  engine_log_range (engine, frame->offset, frame->length,
-                    "can be read from neither copy: reading them is an error "
-                    "until they are written anew");
+  engine_log_range (
+    engine, frame->offset, frame->length,
+    "can be read from neither copy: reading them is an error until they are "
+    "written again");
   return store_invalidate (engine->store, frame->offset, frame->length);
 }
 

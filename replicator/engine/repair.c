@@ -123,12 +123,15 @@ static void
 log_run (struct engine *engine, const struct run *run)
 {
   static const char *const words[] = {
-    [REPAIR_DONE] = "could not be read here: they were read from the peer's "
-                    "copy and written anew",
-    [REPAIR_ALONE] = "cannot be read here, and no other copy is in sync: "
-                     "reading them is an error until they are written anew",
-    [REPAIR_LOST] = "can be read from neither copy: reading them is an error "
-                    "until they are written anew",
+    [REPAIR_DONE] =
+      "could not be read here: they were read from the peer's copy and "
+      "written again",
+    [REPAIR_ALONE] =
+      "cannot be read here, and no other copy is in sync: reading them is an "
+      "error until they are written again",
+    [REPAIR_LOST] =
+      "can be read from neither copy: reading them is an error until they are "
+      "written again",
     [REPAIR_FAILED] = "cannot be read here, nor be repaired",
   };
 
@@ -205,9 +208,10 @@ engine_free_edges (struct engine *engine, uint64_t offset, uint64_t length)
       continue;
     if (store_invalidate (engine->store, at, part) == -1)
       return false;
-    engine_log_range (engine, at, part,
-                      "could not be read here, and a part of them was written: "
-                      "duetctl verify brings the rest from the peer");
+    engine_log_range (
+      engine, at, part,
+      "could not be read here, and a part of them was written: duetctl verify "
+      "copies the rest from the peer");
     any = true;
   }
   return any;

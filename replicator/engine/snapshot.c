@@ -130,11 +130,11 @@ log_lost (struct engine *engine, const struct engine_snapshot_list *now)
   for (i = 0; i < engine->snapshots.here.count; i++)
     lost_before += engine->snapshots.here.list[i].state == SNAPSHOT_LOST;
   if (newest != NULL && lost > lost_before)
-    engine_log (engine,
-                "the snapshot \"%s\" and all that are older are lost: %s; the "
-                "volume is not concerned",
-                newest->label.name,
-                fileio_error (newest->error, engine->config.file));
+    engine_log (
+      engine,
+      "the snapshot \"%s\" and all that are older are lost: %s; the volume is "
+      "not affected",
+      newest->label.name, fileio_error (newest->error, engine->config.file));
 }
 
 /* Read the list, without the byte counts, which change all the time.  Returns

@@ -269,8 +269,7 @@ warn_of_unreadable (struct engine_status *status)
     snprintf (
       status->warnings[status->warning_count++], ENGINE_REASON,
       "%s of this copy cannot be read, the first %llu bytes at %llu: duetctl "
-      "verify repairs what the other copy has; write the rest anew, from a "
-      "backup",
+      "verify repairs what the other copy has; restore the rest from a backup",
       values_people (unreadable->bytes, true, size),
       (unsigned long long) unreadable->list.ranges[0].length,
       (unsigned long long) unreadable->list.ranges[0].offset);
@@ -295,10 +294,11 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
   warn_of_clients (engine, status);
   warn_of_unreadable (status);
   if (path != NULL)
-    snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
-              "%s is in memory, and lost when this machine is restarted: let "
-              "file= and meta= lead to a disk",
-              path);
+    snprintf (
+      status->warnings[status->warning_count++], ENGINE_REASON,
+      "%s is in memory, and lost when this machine is restarted: put file= and "
+      "meta= on a disk",
+      path);
   if (status->view.cloned)
     warn (status, REASON_CLIENT_CLONED);
   if (engine->config.core.clients == CLIENTS_ONE && !status->view.exclusive)

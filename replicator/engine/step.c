@@ -262,9 +262,10 @@ engine_timer (void *opaque)
     engine_sample_locked (engine, now);
     if (missed != engine_missed_ms ()) {
       missed = engine_missed_ms ();
-      engine_log (engine,
-                  "the clock was set forward, as after a pause of this "
-                  "machine: its right to serve is asked for anew");
+      engine_log (
+        engine,
+        "the clock was set forward, as after a pause of this machine: this "
+        "node renews its lease");
     }
     if (poll_ms <= now) {
       engine_poll_store_locked (engine);

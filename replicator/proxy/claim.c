@@ -78,7 +78,7 @@ claim_step (struct proxy *proxy)
                        : "it has no holder: clients=one is not set for "
                          "it, or a node runs an older release");
   else if (proxy->stopping)
-    finish (proxy, "the proxy is ending");
+    finish (proxy, "the proxy is shutting down");
   else if (proxy->now_us / 1000 >= proxy->claim->end_ms) {
     explain (proxy, why, sizeof why);
     finish (proxy, why);

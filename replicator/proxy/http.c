@@ -25,8 +25,8 @@ put_session (struct metrics *m, const struct proxy_status *status)
   metrics_family (m, METRICS_INFO, "duetproxy_build_info",
                   "The version of duet.");
   metrics_number (m, 1, "version", duet_version, NULL);
-  metrics_gauge (m, "duetproxy_healthy",
-                 "1 when nothing must be done about it.", status->healthy);
+  metrics_gauge (m, "duetproxy_healthy", "1 if the proxy needs no attention.",
+                 status->healthy);
   metrics_family (m, METRICS_GAUGE, "duetproxy_node_current",
                   "1 for the node of the live session.");
   for (uint32_t i = 0; i < status->node_count; i++)
@@ -39,7 +39,8 @@ put_session (struct metrics *m, const struct proxy_status *status)
   metrics_gauge (m, "duetproxy_session_connections",
                  "NBD connections of the live session.", status->connections);
   metrics_gauge (m, "duetproxy_session_connections_missing",
-                 "Those that it needs and could not open.", status->missing);
+                 "Connections that the session needs and could not open.",
+                 status->missing);
   metrics_gauge (m, "duetproxy_generation_epoch",
                  "Epoch of the generation that answered last.",
                  status->generation.epoch);
@@ -58,16 +59,16 @@ put_requests (struct metrics *m, const struct proxy_status *status)
 {
   unsigned kind;
 
-  metrics_gauge (m, "duetproxy_requests_unanswered", "Requests of clients now.",
-                 status->inflight);
+  metrics_gauge (m, "duetproxy_requests_unanswered",
+                 "Client requests in progress.", status->inflight);
   metrics_family (m, METRICS_GAUGE, "duetproxy_pause_seconds",
                   "How long requests have been waiting without an answer.");
   metrics_seconds (m, status->pause_us, NULL);
   metrics_family (m, METRICS_GAUGE, "duetproxy_longest_pause_seconds",
-                  "The longest of those since the start.");
+                  "The longest wait since the start.");
   metrics_seconds (m, status->longest_pause_us, NULL);
   metrics_family (m, METRICS_HISTOGRAM, "duetproxy_request_duration_seconds",
-                  "From a client's request to its answer.");
+                  "Time from a client's request to its answer.");
   for (kind = 0; kind < UPSTREAM_KINDS; kind++)
     metrics_durations (m, &status->requests[kind].latency, "kind",
                        proxy_kind_name (kind), NULL);

@@ -180,7 +180,7 @@ compare_locked (struct proxy *proxy, const struct session *session,
     return;
   if (now->boot != session->info.description.boot)
     session_lost_locked (proxy, session->number, ROUTE_LOST_SHUTDOWN,
-                         "the node was started anew");
+                         "the node was restarted");
   else if (now->generation.epoch > known->epoch)
     *known = now->generation;
 }
@@ -316,10 +316,11 @@ format_refusal (char message[UPSTREAM_MESSAGE_MAX],
   const char *primary = is->primary[0] != '\0' ? is->primary : "-";
 
   if (volume != 0 && is->volume != 0 && is->volume != volume)
-    snprintf (message, UPSTREAM_MESSAGE_MAX,
-              "it has another volume than this proxy's memory is of: if the "
-              "volume was made anew, end this proxy and its client, delete the "
-              "state= file, and start them again");
+    snprintf (
+      message, UPSTREAM_MESSAGE_MAX,
+      "it has another volume than this proxy has used before: if the volume "
+      "was recreated, stop this proxy and its client, delete the state= file, "
+      "and start them again");
   else
     snprintf (message, UPSTREAM_MESSAGE_MAX,
               "does not serve%s%s (state=%s primary=%.100s)",

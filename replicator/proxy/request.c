@@ -248,12 +248,12 @@ note_size (struct proxy *proxy)
 
   if (bytes == proxy->info.size_bytes)
     return;
-  proxy_log_locked (proxy, PROXY_NOTICE,
-                    bytes > proxy->info.size_bytes
-                      ? "the volume has grown to %llu bytes: clients see it "
-                        "when they connect anew"
-                      : "the volume has %llu bytes, as before a resize",
-                    (unsigned long long) bytes);
+  proxy_log_locked (
+    proxy, PROXY_NOTICE,
+    bytes > proxy->info.size_bytes
+      ? "the volume has grown to %llu bytes: clients see it when they reconnect"
+      : "the volume has %llu bytes, as before a resize",
+    (unsigned long long) bytes);
   proxy->info.size_bytes = bytes;
 }
 

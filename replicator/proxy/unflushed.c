@@ -197,10 +197,10 @@ unflushed_adopted_locked (struct proxy *proxy)
     node->cached;
   unflushed_session (proxy->unflushed, proxy->by_flush ? node->boot : 0);
   if (!unflushed_all_sent (proxy->unflushed))
-    proxy_log_locked (proxy, PROXY_NOTICE,
-                      "%lu writes that were answered and not flushed are sent "
-                      "again",
-                      (unsigned long) unflushed_count (proxy->unflushed));
+    proxy_log_locked (
+      proxy, PROXY_NOTICE,
+      "%lu writes that were acknowledged and not flushed are sent again",
+      (unsigned long) unflushed_count (proxy->unflushed));
 }
 
 void
@@ -225,10 +225,10 @@ on_resent (struct sending *sending, int error)
   request_note_generation (proxy);
   if (error != 0 && proxy->flush_error == 0) {
     proxy->flush_error = error;
-    proxy_log_locked (proxy, PROXY_ERROR,
-                      "a write that had been answered cannot be repeated: "
-                      "%s; the next flush fails",
-                      strerror (error));
+    proxy_log_locked (
+      proxy, PROXY_ERROR,
+      "an acknowledged write cannot be repeated: %s; the next flush fails",
+      strerror (error));
   }
   resend->data = NULL;
   unflushed_answered (proxy->unflushed, resend->number);

@@ -49,8 +49,9 @@ fail_ended (struct opening *opening, const char *why)
    * if it is ending.
    */
   if (opening->stage == UPSTREAM_GREETING)
-    why = "it hangs up without a greeting: it is ending, or full of clients, "
-          "which its status and log then say";
+    why =
+      "it closes the connection before the handshake: it is shutting down, or "
+      "at its connection limit; see its status and log";
   fail (opening, "%s", why != NULL ? why : "it hung up");
 }
 
@@ -209,7 +210,7 @@ receive_step (struct opening *opening)
   case NBD_HANDSHAKE_PART:
   case NBD_HANDSHAKE_NEXT:
     if (opening->received_bytes > RECEIVED_MAX)
-      fail (opening, "its answers do not end");
+      fail (opening, "it sends too many replies in the handshake");
     break;
   case NBD_HANDSHAKE_DONE:
     if (opening->stage == UPSTREAM_GREETING)

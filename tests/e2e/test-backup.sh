@@ -64,7 +64,7 @@ qemu-img compare "$dir/again.qcow2" "$dir/day5.raw" > /dev/null ||
 
 # What does not fit is refused, and nothing is left.
 ! backup day5 "$dir/again.qcow2" || fail 'a file was overwritten'
-grep -q 'is there already' "$dir/says"
+grep -q 'already exists' "$dir/says"
 ! backup --since=day4 day5 "$dir/x.qcow2" || fail 'it has no base'
 grep -q 'has to be the backup of day4' "$dir/says"
 cp "$dir/chain/day0.qcow2" "$dir/day4.qcow2"

@@ -64,7 +64,7 @@ client 'assert h.pread (100, 3 * 4096 + 50) == data[3 * 4096 + 50:][:100]
 assert h.pread (20000, 9 * 4096 + 1) == data[9 * 4096 + 1:][:20000]
 assert h.pread (1 << 20, 1 << 20) == data[1 << 20:2 << 20]' ||
   fail 'the client has seen it'
-[ -z "$(left "$first")" ] || fail "not written anew: $(left "$first")"
+[ -z "$(left "$first")" ] || fail "not written again: $(left "$first")"
 grep -q '12288 bytes at 40960 could not be read here: they were read from' \
   "$dir/$first.log" || fail "$(cat "$dir/$first.log")"
 [ "$(node_status "$first" .unreadable.rewritten_blocks)" = 5 ] ||
@@ -114,7 +114,7 @@ start_fragile_node "$second"
 wait_insync
 for name in "$first" "$second"; do
   expect_ranges "$name" '[[1638400,8192],[6963200,4096]]'
-  grep -q ' 8192 bytes at 1638400 .* an error until they are written anew' \
+  grep -q ' 8192 bytes at 1638400 .* an error until they are written again' \
     "$dir/$name.log" || fail "$(cat "$dir/$name.log")"
   [ "$(node_status "$name" .healthy)" = false ] || fail "$name is healthy"
   ctl "$name" status

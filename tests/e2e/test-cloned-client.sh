@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Two proxies with the same memory, as when a client's machine was cloned: the
+# Two proxies with the same state, as when a client's machine was cloned: the
 # one that was there first goes on being served, the other one is turned away,
 # and both sides say why.  A client that was set back in time is served, and one
 # whose volume was made anew is told so.
@@ -25,7 +25,7 @@ tracked+=("$reader")
 
 # The first client never waits for long, once the two were told apart.
 wait_for 30 'nbdsh "$proxy_uri" "h.pwrite(b\"y\" * 512, 0)" &&
-  grep -q "another proxy with the same memory is served" "$dir/clone.log"'
+  grep -q "another proxy with the same state is served" "$dir/clone.log"'
 nbdsh "$proxy_uri" '
 end = time.monotonic() + 2
 while time.monotonic() < end:
@@ -33,9 +33,9 @@ while time.monotonic() < end:
   h.pwrite(b"z" * 512, 4096)
   assert time.monotonic() - t < 1
   time.sleep(.01)'
-grep -q 'another proxy with the same memory' "$dir/$first.log" ||
+grep -q 'another proxy with the same state' "$dir/$first.log" ||
   fail 'the node does not say it'
-node_status "$first" '.warnings[]' | grep -q 'memory' ||
+node_status "$first" '.warnings[]' | grep -q 'same proxy state' ||
   fail "status: $(node_status "$first" .warnings)"
 stop_nbdkit clone
 

@@ -76,7 +76,7 @@ refuse_image 'is a gzip archive: unpack' disk.raw.gz
 tar -cf disk.ova disk.raw
 refuse_image 'is a tar archive: unpack' disk.ova
 head -c 1000000 server-cloudimg-amd64.img > part.qcow2
-refuse_image 'not copied as a whole' part.qcow2
+refuse_image 'not copied completely' part.qcow2
 head -c 1000000 disk.raw > part.raw
 refuse_image 'sectors of 512' part.raw
 

@@ -17,7 +17,7 @@ wait_answered "$pause"
 mend
 for node in a b; do
   wait_state $node diverged
-  node_status $node .reason | grep -q 'written apart' ||
+  node_status $node .reason | grep -q 'written independently' ||
     fail "$(node_status $node .reason)"
 done
 stop_loads

@@ -19,7 +19,8 @@ wait_state b solo
 start_node a takeover=any
 wait_state a diverged
 wait_state b diverged
-node_status a .reason | grep -q 'written apart' || fail "$(node_status a)"
+node_status a .reason | grep -q 'written independently' ||
+  fail "$(node_status a)"
 
 nbdsh "$(node_uri b)" '
 assert h.pread(12288, 0) == bytes(4096) + b"b" * 8192

@@ -31,7 +31,7 @@ configure ()
     "control=$dir/$1.ctl" > "$dir/conf/$1.conf"
 }
 configure disk
-says 2 'no node of such a volume runs here: systemctl status duet@disk' status
+says 2 'this volume is not running: systemctl status duet@disk' status
 start_node a control="$dir/disk.ctl"
 wait_for 20 "[ -S '$dir/disk.ctl' ]"
 says 0 'state       waiting' status
@@ -43,12 +43,12 @@ grep 'the node has started' "$dir/out"
 configure data
 says 0 'data    -   ' status
 says 0 'does not run: systemctl status duet@data' list
-says 2 'data: no node of such a volume' status data
+says 2 'data: the node of this volume is not running' status data
 says 2 'do you mean "data"?' status Data
 says 2 'do you mean "disk"?' status "$dir/conf/disk.conf"
 says 2 'disk is a volume, and the command comes first: duetctl events disk' \
   disk events
-says 2 'beta is a node, and what stands here is a volume' switchover beta
+says 2 'beta is a node, but a volume' switchover beta
 says 2 "the name of a node: $(hostname) or " switchover --to=gamma disk
 says 1 'the peer is not connected' switchover --to="$(hostname).local" disk
 says 4 'gave up waiting for insync' wait disk insync --timeout=0
@@ -59,10 +59,10 @@ says 2 "far: its nodes are x and y, and this is $(hostname)" status far
 rm "$dir/conf/far.conf"
 says 1 'pair.conf: No such file' create vm1 10 GB
 says 2 'Usage: duetctl create' create vm1 10 G more
-says 2 'one word too many' -s "$dir/disk.ctl" status disk
+says 2 'too many arguments' -s "$dir/disk.ctl" status disk
 start_node b control="$dir/data.ctl"
 wait_for 20 "[ -S '$dir/data.ctl' ]"
-says 2 'Say the name of its volume' events --once
+says 2 'give the name of one' events --once
 says 0 'SERVED BY' status
 says 0 'state  ' status data
 # One that hangs is named, and the others are there.
@@ -89,6 +89,6 @@ fi
 says 3 'this is a file, not a socket' -s "$dir/a.img" status
 says 3 'this is a directory, not a socket' -s "$dir" status
 kill_node b
-says 3 'nobody listens there' -s "$dir/data.ctl" status
+says 3 'no process listens' -s "$dir/data.ctl" status
 start_nbdkit other -U "$dir/other.sock" null
-says 3 'the answer makes no sense' -s "$dir/other.sock" status
+says 3 'the answer is invalid' -s "$dir/other.sock" status

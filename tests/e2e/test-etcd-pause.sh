@@ -57,7 +57,7 @@ ctl "$second" pause || fail "$(cat "$dir/says")"
 wait_answered "$pause"
 kill_node "$first"
 ctl "$second" resume || fail "$(cat "$dir/says")"
-stays_out "$second" 'went on without this'
+stays_out "$second" 'continued without this'
 restart_node "$first"
 end_fault 'primary killed while paused'
 
@@ -81,7 +81,7 @@ kill_node "$other"
 for moment in both alone; do
   cp --sparse=always "$dir/$moment/"* "$dir"
   restart_node "$old"
-  stays_out "$old" 'etcd .* later generation|went on without this'
+  stays_out "$old" 'etcd .* later generation|continued without this'
   kill_node "$old"
 done
 restart_node "$old"
@@ -96,7 +96,7 @@ wait_for 20 '[ "$(node_status "$first" .arbiter.reached)" = false ]' ||
 for command in pause 'resync --full --yes'; do
   # shellcheck disable=SC2086  # words of their own
   ctl "$first" $command && fail "$command: $(cat "$dir/says")"
-  grep -q 'etcd does not let the primary go on alone' "$dir/says" ||
+  grep -q 'etcd does not let the primary continue alone' "$dir/says" ||
     fail "$command: $(cat "$dir/says")"
 done
 wait_answered "$pause"

@@ -90,7 +90,7 @@ for ((round = 1; round <= ${ROUNDS:-1}; round++)); do
   make_files
   signal_host "$hung" STOP
   duetctl_at "$other" take vm --fence || fail "$(cat "$dir/says")"
-  grep -qx "vm is for $other now." "$dir/says" || fail "$(cat "$dir/says")"
+  grep -qx "vm is held by $other now." "$dir/says" || fail "$(cat "$dir/says")"
   put_files "$other"
   signal_host "$hung" CONT
   wait_for 30 "tail -n 1 '$(root_of "$hung")/tmp/answers' | grep -qx 5" ||

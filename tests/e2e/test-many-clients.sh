@@ -59,7 +59,7 @@ crowd_proxy ()
 for i in range (30):
     hogs.append (socket.socket (socket.AF_UNIX))
     hogs[-1].connect (sys.argv[3])'
-  wait_for 20 'grep -q "clients wait.*LimitNOFILE" "$dir/proxy.log"'
+  wait_for 20 'grep -q "clients must wait.*LimitNOFILE" "$dir/proxy.log"'
 }
 
 warns () { node_status "$first" '.warnings[]' | grep -q "$1"; }
@@ -75,7 +75,7 @@ for hog in hogs:
     except ConnectionResetError:
         pass'
 wait_for 20 'grep -q "a client is refused.*LimitNOFILE" "$dir/$first.log"'
-warns 'clients are turned away.*LimitNOFILE' ||
+warns 'clients are refused.*LimitNOFILE' ||
   fail "no warning: $(node_status "$first" .warnings)"
 kill_node "$second"
 nbdsh "$proxy_uri" 'h.pwrite(b"y" * 512, 0)'

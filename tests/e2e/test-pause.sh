@@ -53,7 +53,7 @@ while not os.path.exists("'"$dir/enough"'"):
   # The backup is out, whoever asks.
   nbdsh "$(node_uri "$second")" 'pass' 2> "$dir/says" &&
     fail "$second serves"
-  ctl_refused 'the peer is there and has the newer copy' "$second" \
+  ctl_refused 'the peer is reachable and has the newer copy' "$second" \
     promote --force
   before=$(node_status "$first" .requests.write.count)
   wait_for 20 \

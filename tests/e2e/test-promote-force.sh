@@ -35,7 +35,7 @@ node_status "$second" .reason | grep -q 'duetctl promote --force' ||
 nbdsh "$(node_uri "$second")" 'pass' 2> /dev/null && fail 'it serves unasked'
 "$DUETCTL" -s "$dir/$second.ctl" promote 2> "$dir/says" &&
   fail 'it needs no --force'
-grep -q 'say --force' "$dir/says" || fail "$(cat "$dir/says")"
+grep -q 'use --force' "$dir/says" || fail "$(cat "$dir/says")"
 "$DUETCTL" -s "$dir/$second.ctl" promote --force > "$dir/says"
 grep -q 'this node is solo now' "$dir/says" || fail "$(cat "$dir/says")"
 nbdsh "$(node_uri "$second")" '

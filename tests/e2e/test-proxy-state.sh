@@ -87,7 +87,7 @@ wait_for 10 'has_connections 1 3' || fail 'it does not count what is missing'
 rm "$dir/b.full"
 wait_for 10 'read_several; has_connections 4 0' ||
   fail 'it does not ask again for what was missing'
-grep -q '1 of 4 connections.* without a greeting: .*full of clients' \
+grep -q '1 of 4 connections.* before the handshake: .*connection limit' \
   "$dir/proxy.log" || fail 'the log has no reason'
 wait_for 10 "[ \$(wc -l < '$dir/b.asked') -eq 4 ]"
 [ "$(sort -u "$dir/b.asked" | wc -l)" -eq 1 ] || fail 'different names'

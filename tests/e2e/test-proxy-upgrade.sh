@@ -48,7 +48,7 @@ wait_insync
 old=$(stat -Lc %i "/proc/${pid[proxy]}/exe")
 mv "$dir/memory" "$dir/elsewhere"
 kill -USR2 "${pid[proxy]}"
-wait_for 20 'grep -q "state=: the old one goes on" "$dir/proxy.log"'
+wait_for 20 'grep -q "state= file: the old program keeps" "$dir/proxy.log"'
 wait_written 100
 [ "$(http_status proxy healthz)" = 503 ] || fail "$(http_get proxy healthz)"
 mv "$dir/elsewhere" "$dir/memory"
@@ -58,12 +58,12 @@ printf '#!/bin/sh\nexit 1\n' > "$dir/new"
 chmod +x "$dir/new"
 mv "$dir/new" "$dir/duetproxy"
 kill -USR2 "${pid[proxy]}"
-wait_for 20 'grep -q "does not take this command line" "$dir/proxy.log"'
+wait_for 20 'grep -q "does not accept this command line" "$dir/proxy.log"'
 wait_written 100
 [ "$(stat -Lc %i "/proc/${pid[proxy]}/exe")" = "$old" ] || fail 'who is that?'
 stop_writer
 verify_both
-if grep 'another proxy with the same memory' "$dir"/*.log; then
+if grep 'another proxy with the same state' "$dir"/*.log; then
   fail 'the successor is taken for another proxy'
 fi
 stop_nbdkit proxy

@@ -10,7 +10,8 @@ import glob, os, re, sys
 
 LITERAL = r'"(?:[^"\\]|\\.)*"'
 COLUMN = r"%s(?:\s*%s)*" % (LITERAL, LITERAL)
-ENTRY = r"^(?:REASON|ADVICE) \((\w+),\s*(%s(?:,\s*%s)?)\)$" % (COLUMN, COLUMN)
+ENTRY = (r"^(?:REASON|ADVICE) \(\s*(\w+),\s*(%s(?:,\s*%s)?)\)$"
+         % (COLUMN, COLUMN))
 
 def content (column):
     parts = re.findall (LITERAL, column)

@@ -106,7 +106,7 @@ start_node a
 start_node b
 wait_insync
 have_size $((300 * mib))
-grep -q 'size=67108864 is what the volume had once: .*314572800' \
+grep -q 'size=67108864 is an earlier size of the volume: .*314572800' \
   "$dir/a.log" || fail 'no word of it'
 stop_node b
 (start_node b size=301M) 2> "$dir/says" && fail 'it started with size=301M'

@@ -59,7 +59,7 @@ for round in {1..9}; do
   kill_node "$victim"
   wait_for 30 "ctl $(peer_of "$victim") snapshot create alone$round" ||
     fail "$(cat "$dir/says")"
-  grep -q 'is made' "$dir/says"
+  grep -q 'was created' "$dir/says"
   start_node "$victim"
 done
 is_alive "$writer" || fail 'the client got an error'

@@ -64,18 +64,18 @@ static const struct {
   { "-s %s.not status --watch", 3, { "no such socket" } },
   { "status --json --socket=%s", 0, { "\"volume\": \"0000000000000abc\"" } },
   { "--help", 0, { "Usage:", "  status ", "  create ", "man duetctl" } },
-  { "help verify", 0, { "[VOLUME]", "both copies", "--stop ", "under way" } },
+  { "help verify", 0, { "[VOLUME]", "both copies", "--stop ", "running" } },
   { "create --help", 0, { "SIZE", "--from=IMAGE " } },
   { "--version", 0, { "duetctl " } },
   { "", 2, { "command is missing", "--help" } },
   { "status", 2, { "duetctl create", "-s SOCKET" } },
-  { "-s %s status --watch=often", 2, { "how many times" } },
+  { "-s %s status --watch=often", 2, { "give a count" } },
   { "-s %s stop", 2, { "systemctl stop duet@VOLUME" } },
   { "-s %s snapshot rm x", 2, { "mean \"snapshot delete\"" } },
   { "-s %s dance", 2, { "no such command" } },
   { "-s %s status more", 2, { "too many" } },
   { "-s %s --unknown status", 2, { "--help" } },
-  { "-s %s status --end-plain", 2, { "not for this command", "--help" } },
+  { "-s %s status --end-plain", 2, { "not an option of", "--help" } },
   { "-s %s switchover --to=nowhere", 2, { "--to=this", "name of a node" } },
   { "-s %s events --once",
     0,
@@ -88,28 +88,28 @@ static const struct {
   { "-s %s promote", 2, { "does not serve", "--force" } },
   { "-s %s discard", 1, { "is primary, not diverged" } },
   { "-s %s discard --yes", 1, { "is primary, not diverged" } },
-  { "-s %s resync", 2, { "without being asked", "say --full" } },
-  { "-s %s pause --full", 2, { "not for this command" } },
+  { "-s %s resync", 2, { "automatically", "use --full" } },
+  { "-s %s pause --full", 2, { "not an option of" } },
   { "-s %s verify --rate=fast", 2, { "not a number of bytes" } },
   { "-s %s verify --rate=5MM", 2, { "not a number of bytes" } },
-  { "-s %s verify --yes", 2, { "not for this command" } },
-  { "dump-meta", 2, { "say which FILE" } },
+  { "-s %s verify --yes", 2, { "not an option of" } },
+  { "dump-meta", 2, { "missing argument: FILE" } },
   { "dump-meta %s.not", 1, { "No such file" } },
   { "dump-meta %s", 1, { "No such device" } }, /* a socket */
   { "dump-meta /dev/zero", 1, { "a regular file" } },
-  { "dump-meta --rate=1 %s.not", 2, { "not for this command" } },
+  { "dump-meta --rate=1 %s.not", 2, { "not an option of" } },
   { "-s %s wait primary", 0, { "" } },
   { "-s %s wait primary --timeout 0.5", 0, { "" } },
   { "-s %s wait serving --timeout=0", 0, { "" } },
   { "-s %s wait insync --timeout=0", 4, { "gave up", "is primary: the peer" } },
   { "-s %s wait solo --timeout=0.3", 4, { "gave up waiting for solo" } },
   { "-s %s.not wait solo --timeout=0.3", 4, { "cannot be reached" } },
-  { "-s %s wait", 2, { "say which STATE", "--help" } },
+  { "-s %s wait", 2, { "missing argument: STATE", "--help" } },
   { "-s %s wait nowhere", 2, { "no such state", " insync serving\n" } },
   { "-s %s wait In-Sync", 2, { "do you mean \"insync\"" } },
   { "-s %s wait solo --timeout=soon", 2, { "not a number of seconds" } },
   { "-s %s wait solo --timeout=-1", 2, { "not a number of seconds" } },
-  { "-s %s wait solo --json", 2, { "not for this command" } },
+  { "-s %s wait solo --json", 2, { "not an option of" } },
   { "-s %s.not status", 3, { "no such socket", "running" } },
   { "-s %s status > /dev/full", 1, { "" } },
 };
@@ -328,8 +328,8 @@ static const struct {
   { "{\"error\": \"not now\"}\n", 1, "the node says: not now" },
   { "", 3, "hung up" },
   { "{\"state\": \"pri", 3, "hung up" },
-  { "HTTP/1.0 400 Bad Request\n", 3, "makes no sense" },
-  { "[]\n", 3, "makes no sense" },
+  { "HTTP/1.0 400 Bad Request\n", 3, "is invalid" },
+  { "[]\n", 3, "is invalid" },
   { "{}\n", 0, "state       -" },
 };
 
@@ -351,7 +351,7 @@ START_TEST (duetctl_takes_any_answer)
                  "no \"%s\" in:\n%s", answers[_i].output, output);
   /* Now that it is stale. */
   ck_assert_int_eq (run_duetctl (arguments, output), 3);
-  ck_assert_msg (strstr (output, "nobody listens") != NULL, "%s", output);
+  ck_assert_msg (strstr (output, "no process listens") != NULL, "%s", output);
   ck_assert_int_eq (unlink (path), 0);
 }
 END_TEST
@@ -417,7 +417,8 @@ static const struct {
       "volume      0000000000000abc, 400 GiB in regions of 4 MiB\n",
       "data        current: holds all",
       "members     0000000000001111 (this node), 0000000000002222\n",
-      "attempt     9.0000000000000099 (solo), asked of etcd at revision 42",
+      "attempt     9.0000000000000099 (solo), requested from etcd at "
+      "revision 42",
       "            7.0000000000000077 (solo), for client 00000000000000c1, "
       "session 3\n",
       "map         2 of 102400 regions set: at most 8 MiB may differ" } },
