@@ -133,8 +133,13 @@ if "$BUILD/duetproxy" -f -U "$dir/x.sock" "node=$(server_uri a)" \
   fail 'two with one state file'
 fi
 grep -q 'another proxy' "$dir/says" || fail "$(cat "$dir/says")"
-[ "$(grep -c 'cannot write /' "$dir/proxy.log")" -lt 200 ] ||
-  fail 'the proxy retries without a pause'
+# Measure the processor time of two seconds, in ticks of 10 ms.
+ticks () { awk '{ print $14 + $15 }' "/proc/${pid[proxy]}/stat"; }
+before=$(ticks)
+sleep 2
+used=$(($(ticks) - before))
+echo "$used ticks while the file cannot be written"
+[ "$used" -lt 15 ] || fail 'the proxy retries without a pause'
 mount -o remount,rw "$dir/small"
 wait "$client" || fail 'the client is not served'
 [ "$(http_get proxy status.json | jq -r '"\(.healthy) \(.state_problem)"')" \
