@@ -62,7 +62,7 @@ done
 
 # Disks, from either host.
 returns '["vm-100-disk-0"]' alpha alloc_image shop conf 100 raw undef 16384
-returns '["vm-100-disk-1"]' beta alloc_image shop conf 100 raw undef 16385
+returns '["vm-100-disk-1"]' beta alloc_image shop conf 100 raw undef 16384.5
 returns '["vm-9-state-Before_2"]' beta \
   alloc_image shop conf 9 raw vm-9-state-Before_2 4096
 refuses 'is not the name of a disk of guest 9' alpha \
@@ -72,7 +72,7 @@ refuses 'format raw' alpha alloc_image shop conf 9 qcow2 undef 4096
 does beta list_images shop conf 100
 [ "$(jq -r '.[0][] | [.volid, .vmid, .size] | @text' "$dir/returned")" = \
   '["shop:vm-100-disk-0","100",16777216]
-["shop:vm-100-disk-1","100",16781312]' ] || fail "$(cat "$dir/returned")"
+["shop:vm-100-disk-1","100",16777728]' ] || fail "$(cat "$dir/returned")"
 
 # The free space of the host that has less.
 does alpha status shop conf undef

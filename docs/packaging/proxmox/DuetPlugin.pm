@@ -13,6 +13,7 @@ use warnings;
 
 use IO::Socket::UNIX;
 use JSON;
+use POSIX qw(ceil);
 use PVE::Cluster;
 use PVE::INotify;
 use PVE::SSHInfo;
@@ -23,6 +24,8 @@ use base qw(PVE::Storage::Plugin);
 
 # Versions of the storage API that this plugin was written for.
 use constant { API_OLDEST => 10, API_NEWEST => 15 };
+
+use constant SECTOR => 512;
 
 # Seconds that a running machine waits for its proxy before it sees an error.
 use constant RECONNECT => 60;
@@ -178,7 +181,7 @@ sub qemu_blockdev_options {
     };
 }
 
-# The cluster's lock is held.  SIZE is in KiB.
+# The cluster's lock is held.  SIZE is in KiB, and can have a fraction.
 sub alloc_image {
     my ($class, $storeid, $scfg, $vmid, $format, $name, $size) = @_;
     die "duet volumes have the format raw, not '$format'\n"
@@ -187,9 +190,8 @@ sub alloc_image {
     die "'$name' is not the name of a disk of guest $vmid\n"
         if $name !~ /^vm-\Q$vmid\E-/;
     $name = $class->volume($name);
-    # QEMU reads and writes blocks of up to 4 KiB.
-    my $kib = 4 * int(($size + 3) / 4);
-    duetctl('create', $name, "${kib}K", peer_via());
+    # QEMU moves the disk of a running machine only to a volume of equal size.
+    duetctl('create', $name, SECTOR * ceil($size * 1024 / SECTOR), peer_via());
     return $name;
 }
 
@@ -605,7 +607,7 @@ sub volume_import {
     my ($size) =
         PVE::Storage::Plugin::read_common_header($handle) =~ /^(\d+)$/;
     $name = $class->alloc_image($storeid, $scfg, $vmid, 'raw', $name,
-        int(($size + 1023) / 1024));
+        $size / 1024);
     eval {
         my $uri = 'nbd+unix:///?socket=' . socket_of($name);
         run_command(
