@@ -97,21 +97,24 @@ does beta volume_snapshot_info conf shop vm-100-disk-0
   fail "$(cat "$dir/returned")"
 does beta volume_snapshot_delete conf shop vm-100-disk-0 Before_Update-2
 returns '[{}]' alpha volume_snapshot_info conf shop vm-100-disk-0
+refuses 'has no snapshot' alpha \
+  volume_rollback_is_possible conf shop vm-100-disk-0 Before_Update-2
 
-# A larger disk, which a rollback makes smaller again.
-does alpha volume_snapshot conf shop vm-100-disk-0 small
+# A larger disk, which a rollback makes smaller again.  The user's snapshot
+# stays, although duetctl gives similar names to its own snapshots.
+does alpha volume_snapshot conf shop vm-100-disk-0 before-rollback-1
 does beta volume_resize conf shop vm-100-disk-0 67108864 0
 use beta vm-100-disk-0 'write -P 4 0 1M'
 does beta deactivate_volume shop conf vm-100-disk-0
-does alpha volume_snapshot_rollback conf shop vm-100-disk-0 small
+does alpha volume_snapshot_rollback conf shop vm-100-disk-0 before-rollback-1
 use alpha vm-100-disk-0 'read -P 1 0 1M'
 does beta volume_size_info conf shop vm-100-disk-0 5
 [ "$(jq -c ".[0]" "$dir/returned")" = 16777216 ] ||
   fail "$(cat "$dir/returned")"
 does beta volume_snapshot_info conf shop vm-100-disk-0
-[ "$(jq -c '.[0] | keys' "$dir/returned")" = '["small"]' ] ||
+[ "$(jq -c '.[0] | keys' "$dir/returned")" = '["before-rollback-1"]' ] ||
   fail "$(cat "$dir/returned")"
-does beta volume_snapshot_delete conf shop vm-100-disk-0 small
+does beta volume_snapshot_delete conf shop vm-100-disk-0 before-rollback-1
 
 # A larger disk; and another name, as a template has.
 does beta volume_resize conf shop vm-100-disk-0 33554432 0
@@ -153,6 +156,11 @@ done
 # alpha, unless alpha's copy is outdated.
 returns '["vm-200-disk-0"]' beta alloc_image shop conf 200 raw undef 16384
 use beta vm-200-disk-0 'write -P 5 0 1M'
+for name in vm-200-disk-{1,2}; do
+  does beta alloc_image shop conf 200 raw "$name" 16384
+  does beta volume_snapshot conf shop "$name" empty
+  use beta "$name" 'write -P 5 0 1M'
+done
 pve=$(root_of alpha)/etc/pve
 cut_power beta
 wait_for 20 '[ "$(on_machine alpha duetctl status --json vm-200-disk-0 |
@@ -173,3 +181,8 @@ use alpha vm-200-disk-0 'write -P 6 0 1M'
 does alpha status shop conf undef
 grep -qx vm-200-disk-0 "$pve/duet-alone.alpha" ||
   fail 'beta could not know that its copy is outdated'
+
+# Proxmox VE does not activate a disk before a snapshot or a rollback.
+does alpha volume_snapshot conf shop vm-200-disk-1 alone
+does alpha volume_snapshot_rollback conf shop vm-200-disk-2 empty
+use alpha vm-200-disk-2 'read -P 0 0 1M'

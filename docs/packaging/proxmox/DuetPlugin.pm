@@ -479,6 +479,7 @@ sub reconnect_qemu {
 
 sub volume_snapshot {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
+    $class->activate_volume($storeid, $scfg, $volname);
     duetctl('snapshot', 'create', $snapshot, $class->volume($volname));
     return undef;
 }
@@ -502,19 +503,27 @@ sub volume_snapshot_info {
     };
 }
 
-sub volume_rollback_is_possible { return 1 }
+# Proxmox VE asks this for all disks, before it stops and locks the guest.
+sub volume_rollback_is_possible {
+    my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
+    my $snapshots = $class->volume_snapshot_info($scfg, $storeid, $volname);
+    die "$volname has no snapshot '$snapshot'.  Select another snapshot.\n"
+        if !$snapshots->{$snapshot};
+    return 1;
+}
 
 # duetctl first makes a snapshot, to undo the rollback.  Proxmox VE has no use
-# for it.
+# for this snapshot.  Its name has a dot, unlike the names that users give.
 sub volume_snapshot_rollback {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
+    $class->activate_volume($storeid, $scfg, $volname);
     $class->deactivate_volume($storeid, $scfg, $volname);
     make_primary($name);
     duetctl('snapshot', 'rollback', $snapshot, $name);
     for (@{ duetctl_json('snapshot', 'list', $name)->{snapshots} }) {
         duetctl('snapshot', 'delete', $_->{name}, $name)
-            if $_->{name} =~ /^before-rollback-/;
+            if $_->{name} =~ /^before-rollback-.*\./;
     }
     return undef;
 }
