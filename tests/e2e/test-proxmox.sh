@@ -134,17 +134,21 @@ does alpha list_images shop conf 102
 [ "$(jq -r '.[0][] | [.volid, .parent, .size] | @text' "$dir/returned")" = \
   "[\"shop:$clone\",\"base-100-disk-0\",67108864]" ] ||
   fail "$(cat "$dir/returned")"
+returns '[1]' beta volume_has_feature conf copy shop "$clone"
+returns '[0]' beta volume_has_feature conf copy shop "$clone" monday
 does beta free_image shop conf "$clone"
 
 # A stream to another storage, and back.
 does alpha volume_export conf shop output base-100-disk-0 raw+size
 mv "$dir/returned" "$(root_of beta)/root/stream"
-on_machine beta bash -c 'stand-in-proxmox volume_import conf shop input \
-  vm-101-disk-0 raw+size < stream' > "$dir/returned" 2> "$dir/says" ||
-  fail "$(cat "$dir/says")"
-[ "$(cat "$dir/returned")" = '["shop:vm-101-disk-0"]' ] ||
-  fail "$(cat "$dir/returned")"
-use alpha vm-101-disk-0 'read -P 1 0 1M'
+for name in vm-101-disk-0 base-103-disk-0; do
+  on_machine beta bash -c 'stand-in-proxmox volume_import conf shop input \
+    "$1" raw+size < stream' - "$name" > "$dir/returned" 2> "$dir/says" ||
+    fail "$(cat "$dir/says")"
+  [ "$(cat "$dir/returned")" = "[\"shop:$name\"]" ] ||
+    fail "$(cat "$dir/returned")"
+  use alpha "$name" 'read -P 1 0 1M'
+done
 
 # Nothing is left of what is deleted.
 for name in vm-100-disk-1 vm-9-state-Before_2 base-100-disk-0; do

@@ -10,6 +10,7 @@
 #
 # This file stands in for the parts of Proxmox VE that the plugin uses:
 #
+#   PVE::Storage           the version of the API, as in Proxmox VE 8.4
 #   PVE::Storage::Plugin   the base class of all plugins
 #   PVE::Tools             run_command, file_set_contents
 #   PVE::Cluster           the files below /etc/pve, which here are plain files:
@@ -26,6 +27,10 @@ BEGIN {
     $INC{"PVE/$_.pm"} = __FILE__
         for qw(Storage/Plugin Tools Cluster INotify SSHInfo);
 }
+
+package PVE::Storage;
+
+sub APIVER { return 11 }
 
 package PVE::Storage::Plugin;
 

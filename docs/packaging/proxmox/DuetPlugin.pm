@@ -23,7 +23,7 @@ use PVE::Tools qw(run_command);
 use base qw(PVE::Storage::Plugin);
 
 # Versions of the storage API that this plugin was written for.
-use constant { API_OLDEST => 10, API_NEWEST => 15 };
+use constant { API_OLDEST => 10, API_OF_9 => 12, API_NEWEST => 15 };
 
 use constant SECTOR => 512;
 
@@ -300,6 +300,8 @@ sub volume_has_feature {
     my $kind = $snapshot ? 'snap' : $is_base ? 'base' : 'current';
     my $formats = $options->{valid_target_formats};
     return 0 if $feature eq 'template' && $base;
+    # Proxmox VE 8 would look for the snapshot inside of the qcow2 image.
+    return 0 if $feature eq 'copy' && $base && $snapshot && api() < API_OF_9;
     return 0 if $feature eq 'clone' && $formats && !grep { /qcow2/ } @$formats;
     return $features->{$feature}->{$kind};
 }
@@ -608,9 +610,11 @@ sub volume_import {
     my ($class, $scfg, $storeid, $handle, $volname, $format, $snapshot, $base,
         $with, $allow_rename) = @_;
     check_stream($format, $base, $with);
-    my ($name, $vmid) = ($class->parse_volname($volname))[1, 2];
-    if (-S socket_of($name)) {
-        die "the volume $name exists\n" if !$allow_rename;
+    my ($name, $vmid, $is_base) = ($class->parse_volname($volname))[1, 2, 5];
+    # The disk of a template is first written like any other disk.
+    $name =~ s/^base-/vm-/;
+    if (grep { -S socket_of($_) } $name, $name =~ s/^vm-/base-/r) {
+        die "the volume $volname exists\n" if !$allow_rename;
         $name = undef;
     }
     my ($size) =
@@ -629,6 +633,7 @@ sub volume_import {
         warn $@ if $@;
         die $error;
     }
+    $name = $class->create_base($storeid, $scfg, $name) if $is_base;
     return "$storeid:$name";
 }
 
