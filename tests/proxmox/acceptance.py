@@ -94,8 +94,16 @@ def listed(at: host.Host, *arguments: Any) -> Dict[str, Json]:
     return {one["volid"]: one for one in found}
 
 
+def drive(at: host.Host, one: str, snapshot: Any = None) -> Json:
+    """The format of the volume above its path."""
+    return {"driver": call(at, "parse_volname", one)[6],
+            "file": call(at, "path", one, snapshot, scalar=True)}
+
+
 def blockdev(at: host.Host, one: str, snapshot: Any = None) -> Json:
     """The format of the volume above its connection."""
+    if not has_blockdev:
+        return drive(at, one, snapshot)
     options = {"snapshot-name": snapshot} if snapshot else {}
     found = call(at, "qemu_blockdev_options", one, "10.1+pve1", options)
     return {"driver": call(at, "parse_volname", one)[6], "file": found}
@@ -105,8 +113,10 @@ def io(at: host.Host, one: str, command: str, snapshot: Any = None,
        timeout: int = 60) -> None:
     """A command of qemu-io, with the volume opened as for a machine."""
     call(at, "activate_volumes", [one], snapshot)
-    image = "json:" + json.dumps(blockdev(at, one, snapshot))
-    output = at.run("qemu-io %s -c '%s' '%s'" % (
+    disk = blockdev(at, one, snapshot)
+    image = "'json:%s'" % json.dumps(disk) if has_blockdev \
+        else "-f {driver} {file}".format(**disk)
+    output = at.run("qemu-io %s -c '%s' %s" % (
         "-r" if snapshot else "", command, image), timeout=timeout).stdout
     assert "ailed" not in output and "rror" not in output, \
         "%s: %s" % (command, output)
@@ -255,13 +265,18 @@ def _() -> None:
     call(alpha, "volume_resize", one, 80 * MIB, 0)
     same(int(call(beta, "volume_size_info", one, 10)[0]), 80 * MIB)
     io(alpha, one, "write -P 3 70M 4M")
-    with VM(beta, 100, blockdev(beta, one)) as machine:
-        machine.io("read -P 2 1M 5M")
-        call(beta, "volume_resize", one, 96 * MIB, 1)
-        machine.ask("block_resize", **{"node-name": "top", "size": 96 * MIB})
-        same(machine.size(), 96 * MIB, "the machine's disk")
-        machine.io("write -P 4 80M 4M")
-        machine.io("read -P 3 70M 4M")
+    for disk, size, runs in (blockdev, 96 * MIB, True), \
+            (drive, 104 * MIB, True), (drive, 112 * MIB, False):
+        with VM(beta, 100, disk(beta, one)) as machine:
+            machine.ask("cont" if runs else "stop")
+            machine.io("write -P 4 8M 1M")
+            call(beta, "volume_resize", one, size, 1)
+            machine.ask("block_resize", size=size,
+                        **{"node-name": machine.node})
+            same(machine.size(), size, "the machine's disk")
+            same(machine.ask("query-status")["running"], runs, "running")
+            machine.io("write -P 4 %d 4M" % (size - 4 * MIB))
+            machine.io("read -P 3 70M 4M")
 
 
 @check("snapshots are created, listed, rolled back to, copied and deleted")
@@ -446,6 +461,9 @@ log = os.path.abspath(packages[0] + "/../proxmox.log")
 open(log, "w").close()
 alpha, beta = both = host.pair(source, PLUGIN, [packages[0] + "/duet-proxmox"]
                                + glob.glob(packages[0] + "/*.deb"), DISK_MIB)
+# Proxmox VE 8 opens all disks by their paths.
+has_blockdev = int(alpha.run(
+    "perl -MPVE::Storage -e 'print PVE::Storage::APIVER'").stdout) >= 12
 failed = 0
 for text, prepares, function in checks:
     if only and not prepares and only[0] not in text:

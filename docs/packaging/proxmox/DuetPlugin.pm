@@ -90,6 +90,17 @@ sub duetctl {
 
 sub duetctl_json { return decode_json(duetctl(@_, '--json')) }
 
+# False if the function CONDITION is still false after ten seconds.
+sub wait_until {
+    my ($condition) = @_;
+    my $end = time() + 10;
+    until ($condition->()) {
+        return 0 if time() > $end;
+        select(undef, undef, undef, 0.1);
+    }
+    return 1;
+}
+
 # This host, and the other one: { host, free_bytes, total_bytes }.
 sub hosts {
     my $hosts = duetctl_json('list', '--hosts');
@@ -409,10 +420,11 @@ sub volume_resize {
     my ($vmid, $base) = ($class->parse_volname($volname))[2, 3];
     my $name = $class->volume($volname);
     my $node = $running ? qemu_node($vmid, $name) : undef;
+    my $bytes = $base ? bytes_for_image($size) : $size;
     make_primary($name);
-    duetctl('resize', $base ? bytes_for_image($size) : $size, $name);
+    duetctl('resize', $bytes, $name);
     if ($running) {
-        reconnect_qemu($vmid, $name, $node);
+        enlarge_in_qemu($vmid, $name, $node, $bytes);
         return undef;
     }
     # Its next client must see the new size.
@@ -460,21 +472,38 @@ sub qemu_node {
         $_->{drv} eq 'nbd' && $_->{file} =~ /\Q${\ socket_of($name)}\E/
     } @$nodes;
     die "guest $vmid does not use the volume $name\n" if !$node;
-    # It was started without -blockdev, which alone can have reconnect-delay.
-    die "Shut guest $vmid down to resize $name: QEMU would not connect to the "
-        . "enlarged disk again, because this guest has a machine version below "
-        . "10.0.\n"
-        if $node->{'node-name'} =~ /^#/;
-    return $node->{'node-name'} =~ /^([\w.-]+)$/ ? $1 : die "no node name\n";
+    return $node->{'node-name'} =~ /^([#\w.-]+)$/ ? $1 : die "no node name\n";
 }
 
 # QEMU learns the size of a disk when it connects, which it does with the next
-# request.  Requests that are in flight wait.
+# request.  block_resize fails until QEMU has the new size.
 sub reconnect_qemu {
-    my ($vmid, $name, $node) = @_;
+    my ($vmid, $name, $node, $bytes) = @_;
     run_command(['systemctl', 'restart', "duetproxy\@$name.service"]);
-    qmp($vmid, 'human-monitor-command',
-        'command-line' => "qemu-io $node \"read 0 512\"");
+    wait_until(sub {
+        qmp($vmid, 'human-monitor-command',
+            'command-line' => "qemu-io $node \"read 0 512\"");
+        return eval {
+            qmp($vmid, 'block_resize', 'node-name' => $node,
+                size => int($bytes));
+        };
+    }) or die "$name was enlarged, but guest $vmid does not see the new size.  "
+        . "Shut the guest down, and start it again.  QEMU reports: $@";
+}
+
+# Proxmox VE 8 opens disks with -drive, and so does 9 for machine versions below
+# 10.0.  QEMU names such a node itself.  The node has no reconnect-delay, so the
+# guest must not send requests while the proxy restarts.
+sub enlarge_in_qemu {
+    my ($vmid, $name, $node, $bytes) = @_;
+    my $pause = $node =~ /^#/ && qmp($vmid, 'query-status')->{running};
+    eval {
+        qmp($vmid, 'stop') if $pause;
+        reconnect_qemu($vmid, $name, $node, $bytes);
+    };
+    my $error = $@;
+    qmp($vmid, 'cont') if $pause;
+    die $error if $error;
 }
 
 # ----------------------------------------------------------------- snapshots
@@ -655,13 +684,11 @@ sub map_volume {
 sub wait_for_device {
     my ($name, $size) = @_;
     my $bytes = 0;
-    for (1 .. 100) {
+    wait_until(sub {
         run_command(['blockdev', '--getsize64', "/dev/duet/$name"],
             outfunc => sub { $bytes = int($_[0]) });
-        return if $bytes >= $size;
-        select(undef, undef, undef, 0.1);
-    }
-    die "/dev/duet/$name has $bytes bytes, and the volume $size.\n";
+        return $bytes >= $size;
+    }) or die "/dev/duet/$name has $bytes bytes, and the volume $size.\n";
 }
 
 sub unmap_volume {
