@@ -345,6 +345,25 @@ def _() -> None:
     free(alpha, one)
 
 
+@check("a container's disk and snapshots stay mapped, as pct and vzdump do it")
+def _() -> None:
+    one = alloc(alpha, 64, vmid=101)
+    alpha.run("mkfs.ext4 -q " + call(alpha, "map_volume", one))
+    call(alpha, "volume_resize", one, 80 * MIB, 0)
+    size = alpha.run("blockdev --getsize64 " + call(alpha, "map_volume", one))
+    same(int(size.stdout), 80 * MIB, "the size of the device")
+    for snapshot in "cloned", "vzdump":
+        call(alpha, "volume_snapshot", one, snapshot)
+        device = call(alpha, "map_volume", one, snapshot)
+    alpha.run("mount -o ro,noload %s /mnt" % device)
+    call(alpha, "deactivate_volumes", [one])
+    call(beta, "volume_snapshot_delete", one, "cloned")
+    alpha.run("ls /mnt/lost+found && umount /mnt")
+    call(alpha, "volume_snapshot_delete", one, "vzdump")
+    same(alpha.run("ls /run/duet-files").stdout, "", "what is mapped")
+    free(alpha, one)
+
+
 @check("a machine migrates while it runs")
 def _() -> None:
     one = volume("disk-0")

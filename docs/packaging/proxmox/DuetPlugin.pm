@@ -13,7 +13,7 @@ use warnings;
 
 use IO::Socket::UNIX;
 use JSON;
-use POSIX qw(ceil);
+use POSIX qw(O_EXCL O_RDONLY ceil);
 use PVE::Cluster;
 use PVE::INotify;
 use PVE::SSHInfo;
@@ -399,7 +399,9 @@ sub deactivate_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
     $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
-    return 1 if defined($snapshot) || clients($name);
+    return 1 if defined($snapshot);
+    unmap_unused_snapshots($name);
+    return 1 if clients($name);
     eval { release($name) };
     warn $@ if $@;
     stop_unused_proxy($name);
@@ -421,6 +423,10 @@ sub volume_resize {
     my $name = $class->volume($volname);
     my $node = $running ? qemu_node($vmid, $name) : undef;
     my $bytes = $base ? bytes_for_image($size) : $size;
+    die "$name cannot grow while it is mounted, because the kernel has no "
+        . "module nbd.  Shut guest $vmid down.\n"
+        if is_mounted($name);
+    unmap_file($name);
     make_primary($name);
     duetctl('resize', $bytes, $name);
     if ($running) {
@@ -517,6 +523,8 @@ sub volume_snapshot {
 
 sub volume_snapshot_delete {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
+    # vzdump leaves the snapshot of a container mapped.
+    $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
     duetctl('snapshot', 'delete', $snapshot, $class->volume($volname));
     return undef;
 }
@@ -691,10 +699,19 @@ sub wait_for_device {
     }) or die "/dev/duet/$name has $bytes bytes, and the volume $size.\n";
 }
 
+# duetctl returns before the unit has ended and udev has removed the link.
+# Proxmox VE may map or unmap the volume again at once.
+sub detach {
+    my ($name) = @_;
+    duetctl('detach', $name);
+    run_command(['systemctl', 'stop', "duet-attach\@$name.service"]);
+    wait_until(sub { !-l "/dev/duet/$name" });
+}
+
 sub unmap_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
-    duetctl('detach', $name) if !defined($snapshot) && -e "/dev/duet/$name";
+    detach($name) if !defined($snapshot) && -e "/dev/duet/$name";
     unmap_file($name, $snapshot);
     return 1;
 }
@@ -705,6 +722,8 @@ sub folder_of {
     my ($name, $snapshot) = @_;
     return "/run/duet-files/$name" . (defined($snapshot) ? "\@$snapshot" : '');
 }
+
+sub unit_of { return 'duet-file-' . join(':', grep { defined } @_) }
 
 sub loop_of {
     my ($folder) = @_;
@@ -721,14 +740,19 @@ sub map_file {
     my @read_only = defined($snapshot) ? ('-r') : ();
     if (!-e "$folder/nbd") {
         run_command(['mkdir', '-p', $folder]);
-        # The service ends when the file is unmounted.
-        run_command(['systemd-run', '--quiet', '--collect', 'nbdfuse',
-                @read_only, "$folder/nbd", 'nbd+unix:///' . export_of($snapshot)
-                    . '?socket=' . socket_of($name)]);
-        for (1 .. 100) {
-            last if -e "$folder/nbd";
-            select(undef, undef, undef, 0.1);
-        }
+        # The unit mounts and unmounts the file, because vzdump and the hooks of
+        # containers have their own mount namespaces.
+        my $uri = 'nbd+unix:///' . export_of($snapshot) . '?socket='
+            . socket_of($name);
+        run_command([
+            'systemd-run', '--quiet', '--collect',
+            '--unit=' . unit_of($name, $snapshot),
+            "--property=After=duetproxy\@$name.service",
+            '--property=Before=pve-storage.target',
+            "--property=ExecStopPost=-/bin/umount --quiet --lazy $folder",
+            'nbdfuse', @read_only, "$folder/nbd", $uri,
+        ]);
+        wait_until(sub { -e "$folder/nbd" });
     }
     my $device = loop_of($folder);
     run_command(['losetup', '--find', '--show', @read_only, "$folder/nbd"],
@@ -737,13 +761,33 @@ sub map_file {
     return $device // die "$name: there is no free loop device\n";
 }
 
-sub unmap_file {
+# True if the loop device of this file is mounted, in any namespace.
+sub is_mounted {
     my $folder = folder_of(@_);
+    my $device = -e "$folder/nbd" && loop_of($folder) or return 0;
+    return !sysopen(my $handle, $device, O_RDONLY | O_EXCL);
+}
+
+sub unmap_file {
+    my @file = @_;
+    my $folder = folder_of(@file);
     return if !-e "$folder/nbd";
-    my $device = loop_of($folder);
-    run_command(['losetup', '--detach', $device]) if $device;
-    run_command(['umount', $folder]);
+    if (my $device = loop_of($folder)) {
+        run_command(['losetup', '--detach', $device]);
+        # The kernel detaches the device when its last user has closed it.
+        wait_until(sub { !loop_of($folder) })
+            or die "$file[0] is in use as $device.  Unmount this device.\n";
+    }
+    run_command(['systemctl', 'stop', unit_of(@file)]);
     rmdir($folder);
+}
+
+# After pct clone, a snapshot stays mapped.  The other host could not delete it.
+sub unmap_unused_snapshots {
+    my ($name) = @_;
+    for my $snapshot (map { /\@([\w-]+)$/ } glob(folder_of($name, '*'))) {
+        unmap_file($name, $snapshot) if !is_mounted($name, $snapshot);
+    }
 }
 
 1;
