@@ -162,6 +162,14 @@ def _() -> None:
 # ----------------------------------------------------------- the whole storage
 
 
+@check("guests start after their disks, and stop before them")
+def _() -> None:
+    for unit in "duet", "duetproxy", "duet-attach":
+        later = alpha.run("systemctl show -p Before %s@vm-100-disk-0" % unit)
+        for guests in "pve-guests.service", "pve-ha-lrm.service":
+            assert guests in later.stdout, "%s: %s" % (unit, later.stdout)
+
+
 @check("the storage is active, with the free space of the smaller host")
 def _() -> None:
     beta.run("fallocate -l 300M /var/lib/duet/other")
