@@ -139,9 +139,14 @@ def within(seconds: float, function: Callable[[], Any]) -> None:
 
 @check("duet-proxmox setup prepares both hosts, and can be repeated", True)
 def _() -> None:
-    for _ in range(2):
-        alpha.run("./duet-proxmox setup --storage=%s --yes" % STORE,
-                  timeout=400)
+    # A new host has no package lists, and no subscription.
+    with open(alpha.path("/usr/sbin/apt-get"), "w") as file:
+        file.write("""#!/bin/sh
+            [ "$1" != update ] || ln -sf /usr/bin/apt-get "$0"
+            exit 100""")
+        os.fchmod(file.fileno(), 0o755)
+    for command in "echo y | ./duet-proxmox", "./duet-proxmox --yes":
+        alpha.run("%s setup --storage=%s" % (command, STORE), timeout=400)
     for at in both:
         config = call(at, "config")["ids"][STORE]
         same(config["type"], "duet")
