@@ -125,7 +125,13 @@ sub remote_node_ip { return $address{ $_[0] } // die "no node $_[0]\n" }
 
 sub check_cfs_quorum { return 1 }
 
+# The state of the cluster is unknown until a program has read it.
+my $is_read;
+
+sub cfs_update { $is_read = 1 }
+
 sub get_members {
+    return undef if !$is_read;
     my %offline = map { $_ => 1 } lines('offline');
     return { map { $_ => { online => $offline{$_} ? 0 : 1 } } keys %address };
 }

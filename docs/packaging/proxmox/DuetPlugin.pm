@@ -332,7 +332,9 @@ sub take_over {
     my ($name, $vmid) = @_;
     my $status = duetctl_json('status', $name);
     my $host = (hosts())[1]->{host};
-    my $is_online = PVE::Cluster::get_members()->{$host}->{online};
+    # The hooks of containers have not read the state of the cluster.
+    PVE::Cluster::cfs_update(1);
+    my $is_online = (PVE::Cluster::get_members() // {})->{$host}->{online};
     # The node may notice a moment later than the cluster that the host is off.
     for (1 .. 50) {
         last if $is_online || !$status->{peer}->{connected};
