@@ -271,6 +271,23 @@ def _() -> None:
         rm /tmp/a /tmp/b""".format(path))
 
 
+def enlarge_in_machines(one: str, mib: int) -> None:
+    """Three times by 8 MiB.  A paused machine must stay paused."""
+    vmid = int(call(beta, "parse_volname", one)[2])
+    for disk, runs in (blockdev, True), (drive, True), (drive, False):
+        mib += 8
+        with VM(beta, vmid, disk(beta, one)) as machine:
+            machine.ask("cont" if runs else "stop")
+            machine.io("write -P 4 8M 1M")
+            call(beta, "volume_resize", one, mib * MIB, 1)
+            machine.ask("block_resize", size=mib * MIB,
+                        **{"node-name": machine.node})
+            same(machine.size(), mib * MIB, "the machine's disk")
+            same(machine.ask("query-status")["running"], runs, "running")
+            machine.io("write -P 4 %dM 4M" % (mib - 4))
+            machine.io("read -P 4 8M 1M")
+
+
 @check("a disk is enlarged, while the machine is off and while it runs")
 def _() -> None:
     one = volume("disk-0")
@@ -278,18 +295,8 @@ def _() -> None:
     call(alpha, "volume_resize", one, 80 * MIB, 0)
     same(int(call(beta, "volume_size_info", one, 10)[0]), 80 * MIB)
     io(alpha, one, "write -P 3 70M 4M")
-    for disk, size, runs in (blockdev, 96 * MIB, True), \
-            (drive, 104 * MIB, True), (drive, 112 * MIB, False):
-        with VM(beta, 100, disk(beta, one)) as machine:
-            machine.ask("cont" if runs else "stop")
-            machine.io("write -P 4 8M 1M")
-            call(beta, "volume_resize", one, size, 1)
-            machine.ask("block_resize", size=size,
-                        **{"node-name": machine.node})
-            same(machine.size(), size, "the machine's disk")
-            same(machine.ask("query-status")["running"], runs, "running")
-            machine.io("write -P 4 %d 4M" % (size - 4 * MIB))
-            machine.io("read -P 3 70M 4M")
+    enlarge_in_machines(one, 88)
+    io(beta, one, "read -P 3 70M 4M")
 
 
 @check("snapshots are created, listed, rolled back to, copied and deleted")
@@ -330,6 +337,7 @@ def _() -> None:
     call(beta, "volume_resize", clone, 32 * MIB, 0)
     io(beta, clone, "write -P 14 30M 1M")
     same(int(call(alpha, "volume_size_info", clone, 10)[0]), 32 * MIB)
+    enlarge_in_machines(clone, 32)
     refuses(alpha, "vdisk_free", base)
     free(beta, clone)
     free(alpha, base)

@@ -424,15 +424,14 @@ sub volume_resize {
     my ($vmid, $base) = ($class->parse_volname($volname))[2, 3];
     my $name = $class->volume($volname);
     my $node = $running ? qemu_node($vmid, $name) : undef;
-    my $bytes = $base ? bytes_for_image($size) : $size;
     die "$name cannot grow while it is mounted, because the kernel has no "
         . "module nbd.  Shut guest $vmid down.\n"
         if is_mounted($name);
     unmap_file($name);
     make_primary($name);
-    duetctl('resize', $bytes, $name);
+    duetctl('resize', $base ? bytes_for_image($size) : $size, $name);
     if ($running) {
-        enlarge_in_qemu($vmid, $name, $node, $bytes);
+        reconnect_qemu($vmid, $name, $node, $size);
         return undef;
     }
     # Its next client must see the new size.
@@ -484,30 +483,41 @@ sub qemu_node {
 }
 
 # QEMU learns the size of a disk when it connects, which it does with the next
-# request.  block_resize fails until QEMU has the new size.
-sub reconnect_qemu {
-    my ($vmid, $name, $node, $bytes) = @_;
-    run_command(['systemctl', 'restart', "duetproxy\@$name.service"]);
+# request.
+sub read_in_qemu {
+    my ($vmid, $node) = @_;
+    qmp($vmid, 'human-monitor-command',
+        'command-line' => "qemu-io $node \"read 0 512\"");
+}
+
+# Without reconnect-delay, requests fail until QEMU is connected again.  The
+# monitor does not report the result of a read, but that of block_resize.
+sub resize_drive {
+    my ($vmid, $name, $node, $size) = @_;
+    my ($drive) = grep {
+        index($_->{inserted}->{file} // '', socket_of($name)) >= 0
+    } @{ qmp($vmid, 'query-block') };
+    my %resize = (device => $drive->{device}, size => int($size));
+    wait_until(sub { read_in_qemu($vmid, $node); clients($name) });
     wait_until(sub {
-        qmp($vmid, 'human-monitor-command',
-            'command-line' => "qemu-io $node \"read 0 512\"");
-        return eval {
-            qmp($vmid, 'block_resize', 'node-name' => $node,
-                size => int($bytes));
-        };
-    }) or die "$name was enlarged, but guest $vmid does not see the new size.  "
-        . "Shut the guest down, and start it again.  QEMU reports: $@";
+        read_in_qemu($vmid, $node);
+        return eval { qmp($vmid, 'block_resize', %resize) };
+    }) or die $@, "Guest $vmid does not see the new size of $name.  Shut the "
+        . "guest down, and enlarge the disk once more.\n";
 }
 
 # Proxmox VE 8 opens disks with -drive, and so does 9 for machine versions below
 # 10.0.  QEMU names such a node itself.  The node has no reconnect-delay, so the
 # guest must not send requests while the proxy restarts.
-sub enlarge_in_qemu {
-    my ($vmid, $name, $node, $bytes) = @_;
-    my $pause = $node =~ /^#/ && qmp($vmid, 'query-status')->{running};
+sub reconnect_qemu {
+    my ($vmid, $name, $node, $size) = @_;
+    my $is_drive = $node =~ /^#/;
+    my $pause = $is_drive && qmp($vmid, 'query-status')->{running};
     eval {
         qmp($vmid, 'stop') if $pause;
-        reconnect_qemu($vmid, $name, $node, $bytes);
+        run_command(['systemctl', 'restart', "duetproxy\@$name.service"]);
+        read_in_qemu($vmid, $node);
+        resize_drive($vmid, $name, $node, $size) if $is_drive;
     };
     my $error = $@;
     qmp($vmid, 'cont') if $pause;
