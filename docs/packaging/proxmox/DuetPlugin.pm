@@ -571,7 +571,10 @@ sub volume_snapshot_rollback {
     $class->activate_volume($storeid, $scfg, $volname);
     $class->deactivate_volume($storeid, $scfg, $volname);
     make_primary($name);
-    duetctl('snapshot', 'rollback', $snapshot, $name);
+    # The proxy of a failed host counts as a client for about a minute.
+    my $is_alone = !duetctl_json('status', $name)->{peer}->{connected};
+    my @force = $is_alone && !clients($name) ? ('--force') : ();
+    duetctl('snapshot', 'rollback', $snapshot, $name, @force);
     for (@{ duetctl_json('snapshot', 'list', $name)->{snapshots} }) {
         duetctl('snapshot', 'delete', $_->{name}, $name)
             if $_->{name} =~ /^before-rollback-.*\./;
