@@ -219,6 +219,12 @@ no_moment (const struct core *core)
 static enum reason
 not_yet (const struct core *core)
 {
+  /* A command of the former primary is still being stored.  It would overwrite
+   * the record of this rollback.
+   */
+  if (core->snapshot.op == WIRE_SNAPSHOT_ROLLBACK &&
+      core->this_link.snapshot_out)
+    return REASON_CHANGE_RUNS;
   switch (core->snapshot.op) {
   case WIRE_SNAPSHOT_MAKE: return no_moment (core);
   /* A new primary would replace this record by its own. */

@@ -147,6 +147,23 @@ START_TEST (it_waits_while_the_role_moves)
 }
 END_TEST
 
+START_TEST (it_waits_for_an_earlier_command_of_the_peer)
+{
+  struct wire_frame in = { .type = WIRE_SNAPSHOT,
+                           .offset = WIRE_SNAPSHOT_ROLLBACK };
+
+  pair_with_snapshots ();
+  in.gen = gen_current (core_record (w.core));
+  step ((struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &in });
+  ask_for_rollback ();
+  ck_assert (!sent (WIRE_SNAPSHOT));
+  step ((struct core_event){
+    .type = EV_SNAPSHOT, .slot = SNAPSHOT_FOR_PEER, .link = w.link });
+  ck_assert (sent (WIRE_SNAPSHOT));
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -157,6 +174,7 @@ main (void)
   tcase_add_test (tests, it_waits_while_the_role_moves);
   tcase_add_test (tests, the_volume_has_the_size_of_the_snapshot);
   tcase_add_test (tests, a_peer_with_another_size_is_corrected);
+  tcase_add_test (tests, it_waits_for_an_earlier_command_of_the_peer);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }
