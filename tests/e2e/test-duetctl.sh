@@ -69,7 +69,9 @@ says 0 'state  ' status data
 kill_node b STOP
 says 0 'does not answer: systemctl status duet@data' list
 says 0 'disk    ' list
+wait_for 20 '[ "$("$DUETCTL" status disk --json | jq -r .state)" = candidate ]'
 kill_node b CONT
+"$DUETCTL" wait insync disk --timeout=20
 
 says 1 'no node is primary yet' resize 10 GiB disk
 # Who may not look into /etc/duet is told so, and not that nothing is there.
