@@ -466,7 +466,9 @@ MUTANTS ?=
 # Changed copies lie elsewhere and still include their neighbours.
 own_folders = $(addprefix -I,$(sort $(dir $(PURE))))
 mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
-  SOURCES='$(PURE)' LIBS='$(BUILD)/libduet-check.a $(LIBS_CORE)' \
+  STORY_OBJECTS='$(call checkobj,$(STORY_SRC) $(WORLD_SRC))' \
+  SOURCES='$(PURE)' \
+  LIBS='$(BUILD)/libduet-check.a $(LIBS_CORE) $(LIBS_CHECK)' \
   COMPILE='$(CC) $(CPPFLAGS_ALL) $(own_folders) -DDUET_CHECK=1 \
   $(CFLAGS_PC) $(CFLAGS_ALL)' \
   LINK='$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL)'
@@ -478,11 +480,11 @@ check-network: deps
 	@BUILD=$(BUILD) tests/e2e/network.sh
 
 .PHONY: sim-mutants
-sim-mutants: deps
+sim-mutants: deps-check
 	@$(MAKE) --no-print-directory sim-mutants-built
 
 .PHONY: sim-mutants-built
-sim-mutants-built: $(BUILD)/sim
+sim-mutants-built: $(BUILD)/sim $(STORY) $(UNIT)
 	@$(mutants_env) tests/sim/sim-mutants.sh $(MUTANTS)
 
 GCOV ?= $(if $(is_clang),llvm-cov gcov,gcov)

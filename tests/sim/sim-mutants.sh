@@ -12,6 +12,7 @@
 # The Makefile says with what to compile and link:
 #   COMPILE, LINK   commands, without files
 #   OBJECTS, LIBS   of the simulator
+#   STORY_OBJECTS   of the program that runs stories
 #   SOURCES         where a bug may be planted
 # BUILD and JOBS as for run.sh; SEEDS: for each mode that a mutant names,
 # unless its own line says more.
@@ -108,7 +109,13 @@ plant_all ()
 # The words of the compiler are of interest only when it fails.
 build ()
 {
-  local name=$1 file objects=()
+  local name=$1 file objects=() program test
+  test=$(field "$name" test)
+  case $test in
+    '') program=$OBJECTS ;;
+    check-*) program=$build/obj-check/tests/unit/$test.o ;;
+    *) program=$STORY_OBJECTS ;;
+  esac
   for file in $changed; do
     $COMPILE -w -c -o "${file%.c}.o" "$file" || return
     objects+=("${file%.c}.o")
@@ -116,7 +123,7 @@ build ()
   # The changed objects come first: their twins in the library are not
   # asked for any more.
   # shellcheck disable=SC2086  # lists, split on purpose
-  $LINK -o "$work/$name/sim" "${objects[@]}" $OBJECTS $LIBS
+  $LINK -o "$work/$name/sim" "${objects[@]}" $program $LIBS
 }
 
 # ------------------------------------------------------------------ catching
@@ -144,6 +151,24 @@ hunt ()
   echo "- $tried SURVIVED"
 }
 
+# Like hunt, for a mutant that names a test.
+run_test ()
+{
+  local name=$1 test original=$build/story story=()
+  test=$(field "$name" test)
+  case $test in
+    check-*) original=$build/tests/$test ;;
+    *) story=("tests/sim/stories/$test.txt") ;;
+  esac
+  if "$work/$name/sim" "${story[@]}" > "$work/$name/test.log" 2>&1; then
+    echo '- - SURVIVED'
+  elif "$original" "${story[@]}" > "$work/$name/plain.log" 2>&1; then
+    echo "test - $test"
+  else
+    echo "test - FAILS WITHOUT IT: $test"
+  fi
+}
+
 one ()
 {
   local name=$1
@@ -155,7 +180,11 @@ one ()
   elif ! build "$name" > "$work/$name/build.log" 2>&1; then
     echo "- - does not compile: $work/$name/build.log"
   else
-    hunt "$name"
+    if [ -n "$(field "$name" test)" ]; then
+      run_test "$name"
+    else
+      hunt "$name"
+    fi
     rm -f "$work/$name/sim"
   fi > "$work/$name/result"
 }

@@ -32,6 +32,7 @@ static struct {
   struct gen_record record; /* durable */
   uint64_t now;
   bool hold_disk; /* superblocks do not become durable */
+  bool hold_map;  /* the region map does not become durable */
   uint64_t held;  /* version of one that waits */
 
   /* the newest of each, since it was looked at */
@@ -143,7 +144,7 @@ step (struct core_event event)
     if (copy[i].type == ACT_SYNC_STORE)
       step ((struct core_event){ .type = EV_STORE_SYNCED,
                                  .version = copy[i].version });
-    else if (copy[i].type == ACT_PERSIST_MAP)
+    else if (copy[i].type == ACT_PERSIST_MAP && !w.hold_map)
       step ((struct core_event){ .type = EV_MAP_DURABLE });
     else if (copy[i].type == ACT_DROP_LINK)
       step ((struct core_event){ .type = EV_LINK_DOWN, .link = copy[i].link });
@@ -201,7 +202,7 @@ boot (const struct gen_record *record, enum core_takeover takeover)
   ck_assert_ptr_nonnull (w.core);
   w.record = *record;
   w.held = 0;
-  w.hold_disk = false;
+  w.hold_disk = w.hold_map = false;
   forget_actions ();
   step ((struct core_event){ .type = EV_START });
 }

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * check-core-compare.c: rare situations in which the copies must be compared.
+ * The simulator needs too many seeds to reach them.
+ */
+#include "check-etcd.h"
+#include "check-suite.h"
+
+/* The peer connects.  REGIONS is the first byte of its region map. */
+static void
+connect_peer (struct wire_hello hello, uint64_t can, uint8_t regions)
+{
+  uint8_t page[MARKS_PAGE_BYTES] = { regions };
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = can };
+  struct wire_frame marks = { .type = WIRE_MARKS,
+                              .arg = 1,
+                              .payload_length = MARKS_PAGE_BYTES };
+
+  link_up ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &marks, .payload = page });
+}
+
+/* A clone may have replaced the peer for a while, with a similar counter. */
+START_TEST (a_possibly_outdated_peer_is_compared_completely)
+{
+  struct wire_hello hello;
+
+  begin (ME);
+  hello = peer_hello ();
+  hello.record.possibly_outdated = _i == 1;
+  connect_peer (hello, WIRE_CAN_COUNT, 0);
+  ck_assert_uint_eq (view ().dirty_bytes, _i == 1 ? core_size (w.core) : 0);
+  end ();
+}
+END_TEST
+
+START_TEST (a_full_resync_is_confirmed_when_the_map_is_durable)
+{
+  primary_asks ();
+  answer (ARBITER_DONE, 31, NULL);
+  w.hold_map = true;
+  step ((struct core_event){ .type = EV_ADMIN, .command.kind = ADMIN_RESYNC });
+  step ((struct core_event){ .type = EV_TICK });
+  ck_assert (!w.told);
+  step ((struct core_event){ .type = EV_MAP_DURABLE });
+  ck_assert (w.told);
+  ck_assert_int_eq (w.error, 0);
+  end ();
+}
+END_TEST
+
+/* The link is lost while a read fetches a bad block from the peer.  If the peer
+ * returns with the region marked, the read waits for the reconcile.
+ */
+START_TEST (a_repeated_read_waits_for_the_reconcile)
+{
+  pair (ME);
+  frame (WIRE_PONG, w.ping);
+  step ((struct core_event){ .type = EV_OPEN });
+  step ((struct core_event){
+    .type = EV_REQUEST,
+    .request = { .kind = REQ_READ, .length = MARKS_BLOCK } });
+  ck_assert_uint_ne (w.local, 0);
+  link_down (false);
+  step (
+    (struct core_event){ .type = EV_LOCAL_DONE, .error = EIO, .again = true });
+  connect_peer (peer_hello (), 0, (uint8_t) _i);
+  frame (WIRE_PONG, w.ping);
+  ck_assert (serving ());
+  ck_assert_int_eq (w.local != 0, _i == 0);
+  end ();
+}
+END_TEST
+
+int
+main (void)
+{
+  Suite *suite = suite_create ("core-compare");
+  TCase *tests = tcase_create ("core-compare");
+
+  tcase_add_loop_test (tests, a_possibly_outdated_peer_is_compared_completely,
+                       0, 2);
+  tcase_add_test (tests, a_full_resync_is_confirmed_when_the_map_is_durable);
+  tcase_add_loop_test (tests, a_repeated_read_waits_for_the_reconcile, 0, 2);
+  suite_add_tcase (suite, tests);
+  return run_suite (suite);
+}
