@@ -362,7 +362,7 @@ disk_is_valid (const uint8_t *slot, uint64_t size)
     all_bytes (slot + used, SLOT_DISK_END - used, 0);
 }
 
-/* What comparisons have found, of an intact slot; false: out of range. */
+/* Reads the result of the last comparison.  Returns false if it is invalid. */
 static bool
 decode_compared (const uint8_t *slot, struct gen_record *record)
 {
@@ -383,7 +383,7 @@ decode_compared (const uint8_t *slot, struct gen_record *record)
     compared->different_bytes <= record->size;
 }
 
-/* Of an intact slot; false: a value out of range. */
+/* Reads the holder.  Returns false if a value is out of range. */
 static bool
 decode_holder (const uint8_t *slot, struct gen_record *record)
 {
@@ -437,7 +437,9 @@ decode_attempt (const uint8_t *slot, struct gen_record *record)
     record->attempt.gen.epoch == record->history[0].gen.epoch + 1;
 }
 
-/* Of an intact slot; false: a value out of range. */
+/* Reads how many generations have answered no client.  Returns false if the
+ * number is out of range.
+ */
 static bool
 decode_idle (const uint8_t *slot, struct gen_record *record)
 {

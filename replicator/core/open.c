@@ -430,7 +430,7 @@ open_conn (struct core *core, uint32_t slot)
   return &own (core)->list[slot];
 }
 
-/* Its requests get ESHUTDOWN from now on. */
+/* Ends a connection: its requests get ESHUTDOWN from now on. */
 void
 open_end (struct core *core, uint32_t slot)
 {

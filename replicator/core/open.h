@@ -19,7 +19,7 @@ struct conn {
   uint64_t read;        /* etcd read that must succeed; 0: none */
   uint64_t newest;      /* newer session that caused a refusal; 0: none */
   bool asked_switch;
-  /* holder.c, with clients=one: */
+  /* With clients=one, the client's turn (holder.c). */
   bool has_turn;
   uint64_t turn;
   uint64_t known; /* holder change that must be replicated first; 0: none */

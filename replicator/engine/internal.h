@@ -415,7 +415,7 @@ void engine_describe_to (struct engine *engine,
 /* Samples the progress of a resync.  The timer calls this; LOCK is held. */
 void engine_sample_locked (struct engine *engine, uint64_t now_ms);
 
-/* events.c: both with LOCK held; the second after each step. */
+/* events.c: records the node's start, and the status changes of each step. */
 void engine_started_locked (struct engine *engine);
 void engine_report_changes_locked (struct engine *engine);
 

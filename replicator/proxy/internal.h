@@ -195,7 +195,7 @@ struct proxy {
 
   /* The session that the route is about to accept. */
   const struct session *accepted;
-  /* Its connection; NULL after session_adopt_locked. */
+  /* The accepted session's connection; NULL after session_adopt_locked. */
   struct conn *accepted_conn;
 
   bool info_known;
