@@ -19,8 +19,8 @@ start_one ()
 }
 
 # time_failover SURVIVOR PID...: kills the processes, and prints the
-# milliseconds until each node of the machine SURVIVOR serves alone.  One process
-# asks all nodes, so that asking takes little time.
+# milliseconds until each node of the machine SURVIVOR serves alone.  One
+# process asks all nodes, so that asking takes little time.
 time_failover ()
 {
   /usr/bin/python3 - "$@" << END

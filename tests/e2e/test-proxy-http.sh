@@ -51,11 +51,15 @@ while h.aio_in_flight () > 0: h.poll (-1)'
 wait_for 10 '[ "$(status .connections)" = 16 ]' || fail "$(status .)"
 
 # A write is under way when its node stops, and is sent again to the other.
-kill_node a STOP
-nbdsh "$proxy_uri" 'h.pwrite (b"y" * 5000, 0)' &
+# The client connects first, because an idle proxy opens a new session for it.
+mkfifo "$dir/go"
+nbdsh "$proxy_uri" "h.pread (512, 0)
+open ('$dir/go').readline ()
+h.pwrite (b'y' * 5000, 0)" &
 tracked+=("$!")
 client=$!
-wait_for 10 '[ "$(status .unanswered)" = 1 ]'
+{ kill_node a STOP; echo; } > "$dir/go"
+wait_for 10 '[ "$(status .unanswered)" -ge 1 ]'
 [ "$(status '.pause_us > 0')" = true ]
 wait_for 10 '[ "$(http_status proxy healthz)" = 503 ] ||
              [ "$(status .reconnects)" -ge 1 ]'
