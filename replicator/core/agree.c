@@ -11,7 +11,7 @@
 #include "admin.h"
 #include "agree.h"
 #include "alone.h"
-#include "clear.h"
+#include "active-regions.h"
 #include "client.h"
 #include "peer-copy.h"
 #include "flush.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * ahead.c: keeps the dirty bits correct while the source of a resync is ahead of
- * its target: a client's write is deferred, and only sets dirty bits.  speed.c
- * decides when.
+ * ahead.c: keeps the dirty bits correct while the source of a resync is ahead
+ * of its target: a client's write is deferred, and only sets dirty bits.
+ * resync-speed.c decides when.
  *
  * Frames that were sent before such a write are older than its dirty bits, so
  * their acknowledgement clears none of them.  For the same reason, a comparison
@@ -42,7 +42,8 @@ ahead_is_acked (const struct core *core, uint64_t offset)
   return true;
 }
 
-/* SENT is acknowledged.  Clears its dirty bits, except those of later writes. */
+/* SENT is acknowledged.  Clears its dirty bits, except those of later writes.
+ */
 void
 ahead_clean (struct core *core, const struct sent *sent)
 {

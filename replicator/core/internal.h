@@ -16,7 +16,7 @@
 #include "admin.h"
 #include "agree.h"
 #include "alone.h"
-#include "clear.h"
+#include "active-regions.h"
 #include "client.h"
 #include "peer-copy.h"
 #include "disk.h"
@@ -43,8 +43,8 @@
 #include "ranges.h"
 #include "reconnect.h"
 #include "record.h"
-#include "resync.h"
-#include "speed.h"
+#include "resync-progress.h"
+#include "resync-speed.h"
 
 #define NO_SLOT UINT32_MAX /* no request, chunk or connection */
 
@@ -94,10 +94,10 @@ struct core {
   OWNED struct target target; /* target.c */
 
   /* Resync. */
-  OWNED struct resync resync;                 /* resync.c */
+  OWNED struct resync resync;                 /* resync-progress.c */
   OWNED struct chunk chunks[CORE_CHUNKS_MAX]; /* chunk.c */
-  OWNED struct speed speed;                   /* speed.c */
-  OWNED struct clearing clearing;             /* clear.c */
+  OWNED struct speed speed;                   /* resync-speed.c */
+  OWNED struct clearing clearing;             /* active-regions.c */
 
   /* Clients. */
   OWNED struct conns conns;       /* open.c */

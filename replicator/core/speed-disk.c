@@ -35,7 +35,8 @@ clients_write (const struct disk_window *window, uint64_t now_ms)
     now_ms - window->client_ms < DISK_WINDOW_IDLE_MS;
 }
 
-/* Returns the median and forgets the samples.  Returns 0 if there are too few. */
+/* Returns the median and forgets the samples.  Returns 0 if there are too few.
+ */
 static uint32_t
 take_median (struct disk_window_samples *samples)
 {

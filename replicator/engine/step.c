@@ -89,8 +89,8 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
   case ACT_OPEN_DONE: open_done_locked (engine, action); break;
   case ACT_CONN_ENDED:
     atomic_store (&engine->conns[action->slot].open, false);
-    /* The client's next request gets ESHUTDOWN; nbdkit lets a plugin hang up only
-     * from within a request.
+    /* The client's next request gets ESHUTDOWN; nbdkit lets a plugin hang up
+     * only from within a request.
      */
     break;
   case ACT_SEND: engine_queue_locked (engine, action); break;

@@ -104,7 +104,8 @@ START_TEST (busy_clients_leave_a_share)
 }
 END_TEST
 
-/* The disk takes 2 ms, and 1 ms for each chunk.  The window is small while a client writes, and has its full size afterwards.
+/* The disk takes 2 ms, and 1 ms for each chunk.  The window is small while a
+ * client writes, and has its full size afterwards.
  */
 START_TEST (writing_clients_wait_twice_as_long_at_most)
 {
@@ -126,7 +127,8 @@ START_TEST (writing_clients_wait_twice_as_long_at_most)
 }
 END_TEST
 
-/* The resync has at least a fifth of the queue.  If the queue is slow, the resync has at most half as much as the clients.
+/* The resync has at least a fifth of the queue.  If the queue is slow, the
+ * resync has at most half as much as the clients.
  */
 START_TEST (the_share_is_kept)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * speed.h: all limits for the speed of a resync.  speed.c explains them.
+ * resync-speed.h: all limits for the speed of a resync.  resync-speed.c
+ * explains them.
  */
 #ifndef DUET_CORE_SPEED_H
 #define DUET_CORE_SPEED_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * clear.h: clears the region bits of idle regions.
+ * active-regions.h: clears the region bits of idle regions.
  */
 #ifndef DUET_CORE_CLEAR_H
 #define DUET_CORE_CLEAR_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync.h: the phase and progress of a resync, on its source.  A reconcile is
- * a resync whose target stays a member.
+ * resync-progress.h: the phase and progress of a resync, on its source.  A
+ * reconcile is a resync whose target stays a member.
  */
 #ifndef DUET_RESYNC_H
 #define DUET_RESYNC_H

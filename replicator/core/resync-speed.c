@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * speed.c: decides how a resync and clients share the link and the disks.  Only
- * this file changes core->speed.
+ * resync-speed.c: decides how a resync and clients share the link and the
+ * disks.  Only this file changes core->speed.
  *
  * A source that serves alone acknowledges a write when it is durable here.  The
  * resync then has two stages:

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * clear.c: clears the bits of regions that have not been written for a while
- * and that are durable on both members (I5).  The primary clears them first,
- * then tells the backup.  Only this file changes core->clearing.
+ * active-regions.c: clears the bits of regions that have not been written for a
+ * while and that are durable on both members (I5).  The primary clears them
+ * first, then tells the backup.  Only this file changes core->clearing.
  */
-#include "clear.h"
+#include "active-regions.h"
 #include "peer-copy.h"
 #include "flush.h"
 #include "internal.h"
