@@ -146,7 +146,7 @@ enum wire_flag {
 
 /* arg of SWITCH_REQUEST and SWITCH_OFFER.  Unknown bits are ignored. */
 enum wire_switch {
-  /* Also if clients without a proxy lose their connection. */
+  /* Switch over even if this disconnects clients without a proxy. */
   WIRE_SWITCH_END_PLAIN = 1,
 };
 

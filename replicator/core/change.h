@@ -23,8 +23,8 @@ void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
  * already.
  */
 void change_enter (struct core *core, enum gen_kind kind);
-/* Waits for the generation in the record to become durable.  ADOPTS: the peer
- * has created it.
+/* Waits until the newest generation is durable.  ADOPTS: the peer has created
+ * this generation.
  */
 void change_await (struct core *core, enum gen_kind kind, bool adopts);
 /* Ties the change to the present link.  The peer is notified only if this link

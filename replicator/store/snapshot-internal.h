@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-internal.h: what the files of the snapshots share.
+ * snapshot-internal.h: declarations for these source files:
  *
  *   snapshot.c        the list: make, delete, find
  *   snapshot-open.c   read the snapshots at the start
@@ -8,7 +8,7 @@
  *   snapshot-index.c  the list on disk
  *   snapshot-missed.c changes that the peer may have missed
  *   snapshot-file.c   the file of a snapshot
- *   snapshot-limit.c  the size of a snapshot that is smaller than the copies
+ *   snapshot-limit.c  the volume's size after a rollback to a smaller snapshot
  *   snapshot-copy.c   copy old content before a write
  *   snapshot-read.c   read a snapshot, and what has changed since
  *

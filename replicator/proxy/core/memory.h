@@ -41,8 +41,8 @@ uint64_t memory_answered (struct memory *memory, struct gen_id generation,
                           uint64_t volume);
 bool memory_may_pass (const struct memory *memory, uint64_t number);
 
-/* If memory_is_due is true, write the file.  Call memory_saved when the change
- * NUMBER is durable.
+/* If memory_is_due is true, write the state file.  When the file is durable,
+ * call memory_saved with the value that "noted" had before.
  */
 bool memory_is_due (const struct memory *memory);
 void memory_saved (struct memory *memory, uint64_t number);
