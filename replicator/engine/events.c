@@ -128,16 +128,14 @@ report_holder_locked (struct engine *engine, const struct gen_holder *holder)
   engine_log (engine, "%s", event->text);
 }
 
-void
-engine_report_changes_locked (struct engine *engine)
+static void
+report_view_locked (struct engine *engine)
 {
   struct engine_events *events = &engine->events;
   struct core_view before = events->shown, view;
   struct gen_id gen = events->gen;
   char reason[ENGINE_REASON];
 
-  if (core_changes (engine->core) == events->changes)
-    return;
   events->changes = core_changes (engine->core);
   core_view (engine->core, &view);
   events->shown = view;
@@ -162,6 +160,14 @@ engine_report_changes_locked (struct engine *engine)
   }
   if (view.resyncing != before.resyncing)
     report_resync_locked (engine, &view);
+}
+
+void
+engine_report_changes_locked (struct engine *engine)
+{
+  /* This runs after every step of the core, and a view is large to copy. */
+  if (core_changes (engine->core) != engine->events.changes)
+    report_view_locked (engine);
 }
 
 uint64_t
