@@ -551,6 +551,11 @@ bench-built: all $(BENCHES) $(BUILD)/tests/preload-sync-delay.so
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' OUT='$(OUT)' \
 	  PARTS='$(PARTS)' bench/run.py
 
+.PHONY: bench-compare
+bench-compare: all $(BENCHES)
+	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' WITH='$(WITH)' \
+	  ROUNDS='$(ROUNDS)' bench/compare.py
+
 .PHONY: demo
 demo: deps
 	@$(MAKE) --no-print-directory demo-built
@@ -753,6 +758,8 @@ help:
 	@echo '  PARTS="jobs pauses figures growth counts proxies processor'
 	@echo '         lines idle snapshots"'
 	@echo '  OUT=bench/out'
+	@echo 'make bench-compare  throughput relative to another build'
+	@echo '  WITH=../old/build ROUNDS=20'
 	@echo 'V=1                 show the commands'
 	@echo 'make stories-update rewrite the traces in tests/sim/stories'
 	@echo 'make tidy           layout, linters, includes, what is pure'
