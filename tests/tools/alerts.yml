@@ -62,10 +62,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, volume: v}
             exp_annotations:
-              summary: 'nobody serves volume v'
+              summary: 'no node serves volume v'
               description: >-
-                Ask both nodes: duetctl status gives the reason, and what to
-                do.
+                Run duetctl status on both nodes for the reason and what to do.
       - eval_time: 4m
         alertname: DuetDown
         exp_alerts:
@@ -73,8 +72,8 @@ tests:
             exp_annotations:
               summary: 'b does not answer'
               description: >-
-                The process, its machine or the way to it is down. The other
-                node serves if clients still work; bring this one back.
+                The process, its machine or the network is down. Restore it, and
+                check with duetctl status that a node serves the volume.
       - eval_time: 5m
         alertname: DuetLinkDown
         exp_alerts:
@@ -97,9 +96,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: duet, instance: b}
             exp_annotations:
-              summary: 'b: the resync does not get on'
+              summary: 'b: the resync makes no progress'
               description: >-
-                Nothing was settled for ten minutes. Look at the peer's disk.
+                No data was resynced for ten minutes. Check the peer's disk.
 
   # What is told at once.
   - interval: 15s
@@ -113,10 +112,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: duet, instance: a}
             exp_annotations:
-              summary: 'a: the copies were written apart'
+              summary: 'a: the copies have diverged'
               description: >-
-                No data flows until somebody has chosen the copy to give up:
-                duetctl discard at its node shows first what would be lost.
+                Replication has stopped. Run duetctl discard on the node whose
+                copy you want to discard. The command first shows what would be
+                lost.
       - eval_time: 75s
         alertname: DuetFailed
         exp_alerts:
@@ -124,8 +124,8 @@ tests:
             exp_annotations:
               summary: 'b: its copy has failed'
               description: >-
-                Its disk gave an error, or a file is gone. Mend that and start
-                the node again: it is compared with its peer.
+                The disk returned an error, hangs or is full. Fix the cause that
+                duetctl status names, and restart the node to resync its copy.
       - eval_time: 75s
         alertname: DuetProxyWaits
         exp_alerts:
@@ -133,8 +133,8 @@ tests:
             exp_annotations:
               summary: 'p: clients wait'
               description: >-
-                Nobody was answered for 12s. The status of the proxy says what
-                each node gave as its reason.
+                No request was answered for 12s. The status of the proxy shows
+                why each node does not serve.
 
   # Counters, a slow disk, an end that comes and goes.
   - interval: 15s

@@ -12,8 +12,8 @@
 #       static_configs: [{targets: ['client:7181']}]
 #   rule_files: [duet.rules.yml]
 #
-# docs/metrics.md says what each metric is; docs/duetctl.pod what each state
-# is.  Critical is what clients feel, or what somebody must decide.
+# docs/metrics.md describes the metrics, and duetctl(1) the states.  An alert is
+# critical if clients are affected or an operator has to act.
 groups:
   - name: duet
     rules:
@@ -24,8 +24,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not answer'
           description: >-
-            The process, its machine or the way to it is down. The other
-            node serves if clients still work; bring this one back.
+            The process, its machine or the network is down. Restore it, and
+            check with duetctl status that a node serves the volume.
 
       - alert: DuetNobodyServes
         expr: >-
@@ -39,19 +39,19 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'nobody serves volume {{ $labels.volume }}'
+          summary: 'no node serves volume {{ $labels.volume }}'
           description: >-
-            Ask both nodes: duetctl status gives the reason, and what to do.
+            Run duetctl status on both nodes for the reason and what to do.
 
       - alert: DuetDiverged
         expr: >-
           duet_state{state="diverged"} == 1 or duet_diverged == 1
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }}: the copies were written apart'
+          summary: '{{ $labels.instance }}: the copies have diverged'
           description: >-
-            No data flows until somebody has chosen the copy to give up:
-            duetctl discard at its node shows first what would be lost.
+            Replication has stopped. Run duetctl discard on the node whose copy
+            you want to discard. The command first shows what would be lost.
 
       - alert: DuetFailed
         expr: duet_state{state="failed"} == 1
@@ -59,8 +59,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: its copy has failed'
           description: >-
-            Its disk gave an error, or a file is gone. Mend that and start
-            the node again: it is compared with its peer.
+            The disk returned an error, hangs or is full. Fix the cause that
+            duetctl status names, and restart the node to resync its copy.
 
       - alert: DuetDiskLate
         expr: duet_disk_late_seconds > 0
@@ -69,7 +69,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: its disk does not answer'
           description: >-
-            An operation has been out for {{ $value | humanizeDuration }}.
+            A disk operation has been pending for
+            {{ $value | humanizeDuration }}.
 
       - alert: DuetAlone
         expr: duet_members == 1 and on (job, instance) duet_serving == 1
@@ -78,8 +79,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} serves alone'
           description: >-
-            Its disk is the only one with all that was written. The peer is
-            away or is being brought up to date.
+            Only this node has all acknowledged writes. The peer is down or is
+            being resynced.
 
       - alert: DuetLinkDown
         expr: duet_link_up == 0
@@ -94,7 +95,7 @@ groups:
         expr: changes(duet_link_up[15m]) > 6
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }}: the link comes and goes'
+          summary: '{{ $labels.instance }}: the link is flapping'
           description: >-
             Look at the network between the nodes; dead= may be too short
             for it.
@@ -107,9 +108,9 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }}: the resync does not get on'
+          summary: '{{ $labels.instance }}: the resync makes no progress'
           description: >-
-            Nothing was settled for ten minutes. Look at the peer's disk.
+            No data was resynced for ten minutes. Check the peer's disk.
 
       - alert: DuetCopiesDiffer
         expr: duet_unrepaired_bytes > 0
@@ -117,7 +118,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: a comparison found differences'
           description: >-
-            {{ $value | humanize1024 }}B differ that should not: a disk or a
+            {{ $value | humanize1024 }}B differ between the copies: a disk or a
             program has changed a copy. See duetctl(1), verify.
 
       - alert: DuetSpaceLow
@@ -130,7 +131,8 @@ groups:
           summary: '{{ $labels.instance }}: space for the volume runs out'
           description: >-
             {{ $value | humanize1024 }}B are free in the file system of the data
-            file, and the volume may grow into more. Without space a copy fails.
+            file, which is less than the volume may need. Free some space, or
+            writes to this copy will fail.
 
       - alert: DuetSlowFdatasync
         expr: >-
@@ -150,8 +152,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has answered with errors'
           description: >-
-            A failover ends requests of proxies with an error that their
-            clients do not see; anything else is in the log of the node.
+            Errors during a failover are harmless, because proxies repeat these
+            requests. For other errors, read the log of the node.
 
       - alert: DuetArbiterAway
         expr: duet_arbiter_reached == 0
@@ -160,8 +162,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: etcd does not answer'
           description: >-
-            While both nodes are up that does no harm; a node that loses its
-            peer now serves nobody.
+            The volume works while both nodes are up, but stops if a node or the
+            link fails. Check etcd.
 
       - alert: DuetArbiterReadOnly
         expr: duet_arbiter_reached == 1 and duet_arbiter_writable == 0
@@ -170,8 +172,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: etcd refuses writes'
           description: >-
-            A node that loses its peer now serves nobody. Most often the space
-            quota of etcd is used up: the node's status has the reason.
+            The volume stops if a node or the link fails now. Most often the
+            space quota of etcd is used up: the node's status has the reason.
 
   - name: duetproxy
     rules:
@@ -181,8 +183,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: clients wait'
           description: >-
-            Nobody was answered for {{ $value | humanizeDuration }}. The
-            status of the proxy says what each node gave as its reason.
+            No request was answered for {{ $value | humanizeDuration }}. The
+            status of the proxy shows why each node does not serve.
 
       - alert: DuetProxyAlone
         expr: duetproxy_session_live == 0
@@ -191,7 +193,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: no node serves this proxy'
           description: >-
-            The status of the proxy says what each node gave as its reason.
+            The status of the proxy shows why each node does not serve.
 
       - alert: DuetProxyErrors
         expr: >-
@@ -201,13 +203,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}: clients got errors'
           description: >-
-            A node answered with an error, or a request was given up.
+            A node answered with an error, or a request reached the time limit
+            of give-up=.
 
       - alert: DuetProxyMoves
         expr: increase(duetproxy_reconnects_total[15m]) > 5
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} goes from node to node'
+          summary: '{{ $labels.instance }} reconnects often'
           description: >-
-            Each time its clients wait. Look at the network, and whether
-            timeout= is shorter than the disks need.
+            Clients wait at each reconnect. Check the network, and whether
+            timeout= is too short for the disks.

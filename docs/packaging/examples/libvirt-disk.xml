@@ -1,9 +1,9 @@
-<!-- A disk of a virtual machine on the proxy of the volume "disk".  The
-     machine sees nothing of nodes that die; reconnect lets it wait for a
-     proxy that is restarted (libvirt 9.0 drops the line, and the machine gets
-     an error then).  QEMU has to be let in to the socket, which is root's:
-     systemctl edit duetproxy@disk.socket, and there below [Socket]
-     SocketGroup=libvirt-qemu.  docs/libvirt.md has all of it. -->
+<!-- A guest's disk on the volume "disk".  The proxy hides node failures from
+     the guest.  With "reconnect", the guest also waits while the proxy
+     restarts; libvirt 9.0 ignores that element, so the guest gets I/O errors.
+     The socket belongs to root.  To give QEMU access, run "systemctl edit
+     duetproxy@disk.socket" and add SocketGroup=libvirt-qemu below [Socket].
+     See docs/libvirt.md. -->
 <disk type="network" device="disk">
   <driver name="qemu" type="raw" cache="none" discard="unmap"/>
   <source protocol="nbd">
