@@ -34,11 +34,12 @@ use constant RECONNECT => 60;
 # after the other.
 use constant LOCK => 60;
 
-# Which volumes a host serves alone: HOST is added.
-use constant ALONE => '/etc/pve/duet-alone.';
+# This prefix plus a host name is the file that lists the volumes which that
+# host serves alone.
+use constant SOLO_FILE => '/etc/pve/duet-alone.';
 
-# The snapshot of a template from which its linked clones read.  Snapshots that
-# users name have no dot.
+# The snapshot of a template from which its linked clones read.  The name cannot
+# collide with a user's snapshot, whose name never contains a dot.
 use constant BASE => 'template.base';
 
 # Guests migrate only between hosts that share the storage.
@@ -46,7 +47,8 @@ push @PVE::Storage::Plugin::SHARED_STORAGE, 'duet';
 
 # ------------------------------------------------------------- configuration
 
-# Proxmox VE complains about a plugin for another version than its own.
+# Returns the supported API version closest to that of the host, because Proxmox
+# VE warns about a plugin whose version differs from its own.
 sub api {
     my $version = PVE::Storage->can('APIVER');
     $version = $version ? $version->() : API_NEWEST;
@@ -72,7 +74,8 @@ sub options {
 
 # ------------------------------------------------------------------ duetctl
 
-# What it prints.  Its messages become the error, or warnings.
+# Runs duetctl and returns its standard output.  Dies with duetctl's messages if
+# it fails; otherwise passes them on as warnings.
 sub duetctl {
     my (@words) = @_;
     my ($output, $messages) = ('', '');
@@ -90,7 +93,7 @@ sub duetctl {
 
 sub duetctl_json { return decode_json(duetctl(@_, '--json')) }
 
-# False if the function CONDITION is still false after ten seconds.
+# Polls the function CONDITION.  Returns true if it holds within ten seconds.
 sub wait_until {
     my ($condition) = @_;
     my $end = time() + 10;
@@ -101,7 +104,7 @@ sub wait_until {
     return 1;
 }
 
-# This host, and the other one: { host, free_bytes, total_bytes }.
+# Returns { host, free_bytes, total_bytes } for this host and for the other one.
 sub hosts {
     my $hosts = duetctl_json('list', '--hosts');
     die "/etc/duet/pair.conf does not name two hosts: run duet-proxmox\n"
@@ -109,15 +112,15 @@ sub hosts {
     return @$hosts;
 }
 
-# A volume exists on both hosts: the program by which duetctl reaches the
-# other one.  Host keys are known by the names of the cluster's nodes.
+# Returns the --peer-via option with which duetctl reaches the other host.  The
+# cluster stores ssh host keys by node name, not by address.
 sub peer_via {
     my (undef, $peer) = hosts();
     my $name = $peer->{host};
     my $address = PVE::Cluster::remote_node_ip($name);
     my $options = PVE::SSHInfo::ssh_info_to_ssh_opts({ name => $name });
     return join(' ', '--peer-via=ssh', @$options, "-oHostName=$address",
-        # One connection for all that a command does there.
+        # All ssh calls of one duetctl command share a connection.
         '-oControlMaster=auto', '-oControlPath=/run/duet-ssh-%C',
         '-oControlPersist=5', '-oServerAliveInterval=3',
         '-oServerAliveCountMax=2');
@@ -148,15 +151,16 @@ sub parse_volname {
         $base ? 'qcow2' : 'raw');
 }
 
-# The name by which duet knows it.
+# Converts a volume name of Proxmox VE to duet's name of the volume.
 sub volume {
     my ($class, $volname) = @_;
     my ($name, $base) = ($class->parse_volname($volname))[1, 3];
     return $base ? "$name.$base" : $name;
 }
 
-# An image needs room for its tables, and more if it becomes fragmented.  Only
-# what is written uses space.
+# Convert between the virtual size of a qcow2 image and the size of the volume
+# that holds it.  The margin is for qcow2 tables and fragmentation, and uses no
+# space until it is written.
 sub bytes_for_image { return 2 * $_[0] + (64 << 20) }
 sub bytes_in_image { return ($_[0] - (64 << 20)) / 2 }
 
@@ -324,15 +328,15 @@ sub activate_storage {
     return 1;
 }
 
-# The other host has failed, or the hosts have lost contact.  This host may
-# serve the volume alone if the guest cannot run on the other one: the other one
-# has left the cluster, and the guest does not belong to it any more.  Only the
-# administrator, or the cluster after fencing, gives a guest to another host.
+# If the local node has lost its peer and does not serve, makes it serve alone,
+# or dies if that is unsafe.  It is safe if the other host has left the cluster
+# and no longer owns the guest.  Only the administrator, or the cluster after
+# fencing, moves a guest away from a failed host.
 sub take_over {
     my ($name, $vmid) = @_;
     my $status = duetctl_json('status', $name);
     my $host = (hosts())[1]->{host};
-    # The hooks of containers have not read the state of the cluster.
+    # If the caller is a container hook, the cluster state is not loaded yet.
     PVE::Cluster::cfs_update(1);
     my $is_online = (PVE::Cluster::get_members() // {})->{$host}->{online};
     # The node may notice a moment later than the cluster that the host is off.
@@ -357,7 +361,7 @@ sub take_over {
     die "$name: $host has served this volume alone before it failed, so that "
         . "the copy of this host is outdated.  Start $host.  If its data is "
         . "lost: duetctl promote $name --force\n"
-        if grep { $_ eq $name } alone($host);
+        if grep { $_ eq $name } solo_volumes($host);
     duetctl($status->{exclusive} ? ('take', $name, '--fence')
         : ('promote', $name, '--force'));
 }
@@ -372,8 +376,8 @@ sub activate_volume {
     return 1;
 }
 
-# Programs that are connected to the volume's proxy on this host.
-sub clients {
+# Returns the number of connections to the volume's proxy on this host.
+sub client_count {
     my ($name) = @_;
     open(my $sockets, '<', '/proc/net/unix') or die "/proc/net/unix: $!\n";
     my $connected = qr/ 03 +\d+ \Q${\ socket_of($name)}\E$/;
@@ -384,15 +388,16 @@ sub clients {
 sub stop_unused_proxy {
     my ($name) = @_;
     run_command(['systemctl', 'stop', '--quiet', "duetproxy\@$name.service"])
-        if !clients($name);
+        if !client_count($name);
 }
 
-# The other host can use the volume then, even if this one fails now.
+# Releases the volume if this host holds it (clients=one).  The other host can
+# then use the volume even if this host fails.
 sub release {
     my ($name) = @_;
     my $status = duetctl_json('status', $name);
     return if !$status->{exclusive} || !$status->{holder};
-    # The nodes keep the beginning of a long name.
+    # The nodes store only the first 31 characters of a host name.
     my $here = substr(PVE::INotify::nodename(), 0, 31);
     duetctl('release', $name) if $status->{holder}->{host} eq $here;
 }
@@ -403,16 +408,16 @@ sub deactivate_volume {
     $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
     return 1 if defined($snapshot);
     unmap_unused_snapshots($name);
-    return 1 if clients($name);
+    return 1 if client_count($name);
     eval { release($name) };
     warn $@ if $@;
     stop_unused_proxy($name);
     return 1;
 }
 
-# ---------------------------------------------------- what can be done to it
+# -------------------------------------------------------------------- resize
 
-# The primary node changes a volume: this host's, from now on.
+# Makes the local node primary, because resize and rollback run on the primary.
 sub make_primary {
     my ($name) = @_;
     duetctl('switchover', $name, '--to=this')
@@ -434,7 +439,7 @@ sub volume_resize {
         reconnect_qemu($vmid, $name, $node, $size);
         return undef;
     }
-    # Its next client must see the new size.
+    # Stop the proxy, so that the next client sees the new size.
     stop_unused_proxy($name);
     wait_for_device($name, $size) if -b "/dev/duet/$name";
     if ($base) {
@@ -446,7 +451,8 @@ sub volume_resize {
 
 # --------------------------------------------------------- a running machine
 
-# QEMU's monitor serves one client after the other.
+# Runs a QMP command and returns its result.  The connection is closed each
+# time, because QEMU's monitor serves only one client at a time.
 sub qmp {
     my ($vmid, $command, %arguments) = @_;
     my $path = "/var/run/qemu-server/$vmid.qmp";
@@ -471,7 +477,7 @@ sub qmp {
     return $answer->{return};
 }
 
-# The part of QEMU that is connected to the volume's proxy.
+# Returns the name of QEMU's block node that is connected to the volume's proxy.
 sub qemu_node {
     my ($vmid, $name) = @_;
     my $nodes = qmp($vmid, 'query-named-block-nodes', flat => JSON::true);
@@ -482,23 +488,23 @@ sub qemu_node {
     return $node->{'node-name'} =~ /^([#\w.-]+)$/ ? $1 : die "no node name\n";
 }
 
-# QEMU learns the size of a disk when it connects, which it does with the next
-# request.
+# Makes QEMU read a sector, so that it reconnects and learns the disk's size.
 sub read_in_qemu {
     my ($vmid, $node) = @_;
     qmp($vmid, 'human-monitor-command',
         'command-line' => "qemu-io $node \"read 0 512\"");
 }
 
-# Without reconnect-delay, requests fail until QEMU is connected again.  The
-# monitor does not report the result of a read, but that of block_resize.
+# Without reconnect-delay, requests fail until QEMU has reconnected.  The
+# monitor does not report whether a read failed, so retry until block_resize
+# succeeds.
 sub resize_drive {
     my ($vmid, $name, $node, $size) = @_;
     my ($drive) = grep {
         index($_->{inserted}->{file} // '', socket_of($name)) >= 0
     } @{ qmp($vmid, 'query-block') };
     my %resize = (device => $drive->{device}, size => int($size));
-    wait_until(sub { read_in_qemu($vmid, $node); clients($name) });
+    wait_until(sub { read_in_qemu($vmid, $node); client_count($name) });
     wait_until(sub {
         read_in_qemu($vmid, $node);
         return eval { qmp($vmid, 'block_resize', %resize) };
@@ -554,7 +560,7 @@ sub volume_snapshot_info {
     };
 }
 
-# Proxmox VE asks this for all disks, before it stops and locks the guest.
+# Proxmox VE calls this for all disks, before it stops and locks the guest.
 sub volume_rollback_is_possible {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $snapshots = $class->volume_snapshot_info($scfg, $storeid, $volname);
@@ -563,8 +569,9 @@ sub volume_rollback_is_possible {
     return 1;
 }
 
-# duetctl first makes a snapshot, to undo the rollback.  Proxmox VE has no use
-# for this snapshot.  Its name has a dot, unlike the names that users give.
+# duetctl first creates a snapshot with which the rollback can be undone.
+# Proxmox VE does not know that snapshot, so it is deleted afterwards.  The dot
+# in its name distinguishes it from snapshots of users.
 sub volume_snapshot_rollback {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
@@ -573,7 +580,7 @@ sub volume_snapshot_rollback {
     make_primary($name);
     # The proxy of a failed host counts as a client for about a minute.
     my $is_alone = !duetctl_json('status', $name)->{peer}->{connected};
-    my @force = $is_alone && !clients($name) ? ('--force') : ();
+    my @force = $is_alone && !client_count($name) ? ('--force') : ();
     duetctl('snapshot', 'rollback', $snapshot, $name, @force);
     for (@{ duetctl_json('snapshot', 'list', $name)->{snapshots} }) {
         duetctl('snapshot', 'delete', $_->{name}, $name)
@@ -589,21 +596,22 @@ sub volume_qemu_snapshot_method { return 'storage' }
 
 # -------------------------------------------------------------------- space
 
-# The volumes that HOST has served alone, and still did when it was last seen.
-sub alone {
+# Returns the volumes that HOST served alone at the time of its last report.
+sub solo_volumes {
     my ($host) = @_;
-    open(my $file, '<', ALONE . $host) or return;
+    open(my $file, '<', SOLO_FILE . $host) or return;
     return split(' ', join('', <$file>));
 }
 
-# If this host fails, the other one knows which of its own copies are outdated.
-sub report_alone {
+# Records in the cluster file system which volumes this host serves alone.  If
+# this host fails, the other host then knows which of its copies are outdated.
+sub report_solo_volumes {
     my ($host, $volumes) = @_;
     return if !PVE::Cluster::check_cfs_quorum(1);
     my $names = join("\n", sort map { $_->{volume} }
             grep { ($_->{state} // '') eq 'solo' } @$volumes);
-    return if $names eq join("\n", alone($host));
-    PVE::Tools::file_set_contents(ALONE . $host, "$names\n");
+    return if $names eq join("\n", solo_volumes($host));
+    PVE::Tools::file_set_contents(SOLO_FILE . $host, "$names\n");
 }
 
 # pvestatd calls this every ten seconds.  Each host tells the cluster how much
@@ -612,7 +620,7 @@ sub status {
     my ($class, $storeid, $scfg, $cache) = @_;
     my $volumes = duetctl_json('list');
     my ($here, $peer) = @$volumes ? @{ $volumes->[0]->{hosts} } : hosts();
-    eval { report_alone($here->{host}, $volumes) };
+    eval { report_solo_volumes($here->{host}, $volumes) };
     warn $@ if $@;
     my ($free, $total) = map { int($_) } @$here{qw(free_bytes total_bytes)};
     PVE::Cluster::broadcast_node_kv('duet-space', "$free $total");
@@ -650,7 +658,8 @@ sub volume_export {
     my $image_format = ($class->parse_volname($volname))[6];
     my $path = $class->path($scfg, $volname, $storeid, $snapshot);
     PVE::Storage::Plugin::write_common_header($handle, $size);
-    # nbdcopy would begin at the start of a file, and not behind the size.
+    # Pipe through cat: in a regular file, nbdcopy would start at offset 0 and
+    # overwrite the size header.
     run_command([
         ['nbdcopy', '--', '[', 'qemu-nbd', '-r', '-f', $image_format, $path,
             ']', '-'],
@@ -691,7 +700,7 @@ sub volume_import {
 
 # ------------------------------------------------------------- block devices
 
-# Containers and TPM states need one.
+# Returns a block device for the volume, which containers and TPM states need.
 sub map_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
@@ -731,8 +740,8 @@ sub unmap_volume {
     return 1;
 }
 
-# A snapshot, or any volume if the kernel has no module nbd, becomes a file, and
-# this file a loop device.
+# Snapshots are mapped with nbdfuse and a loop device, and so are volumes if the
+# kernel has no nbd module.  Returns the mount point for nbdfuse.
 sub folder_of {
     my ($name, $snapshot) = @_;
     return "/run/duet-files/$name" . (defined($snapshot) ? "\@$snapshot" : '');
@@ -776,7 +785,7 @@ sub map_file {
     return $device // die "$name: there is no free loop device\n";
 }
 
-# True if the loop device of this file is mounted, in any namespace.
+# True if the loop device of a volume or snapshot is mounted, in any namespace.
 sub is_mounted {
     my $folder = folder_of(@_);
     my $device = -e "$folder/nbd" && loop_of($folder) or return 0;
@@ -797,7 +806,8 @@ sub unmap_file {
     rmdir($folder);
 }
 
-# After pct clone, a snapshot stays mapped.  The other host could not delete it.
+# pct clone leaves its snapshot mapped, which would prevent the other host from
+# deleting the snapshot.
 sub unmap_unused_snapshots {
     my ($name) = @_;
     for my $snapshot (map { /\@([\w-]+)$/ } glob(folder_of($name, '*'))) {
