@@ -451,10 +451,34 @@ advance_resigning (struct core *core, bool done)
   }
 }
 
+/* The first steps of a pause and of a full resync.  Refuses the command if
+ * REFUSAL is not NONE.  Otherwise waits for changes in progress, and asks a
+ * backup that is in sync to resign.  NO_BACKUP is true if no node has to
+ * resign.  Returns true if the caller can drop the link now.
+ */
+static bool
+prepare_disconnect (struct core *core, enum reason refusal, bool no_backup)
+{
+  enum reason why = REASON_LINK_CHANGING;
+
+  if (refusal != REASON_NONE) {
+    answer (core, EPERM, refusal);
+    return false;
+  }
+  if (!in_between (core)) {
+    if (core->peering.relation == REL_SYNC)
+      why = ask_to_resign (core);
+    else if (no_backup)
+      return true;
+  }
+  if (why != REASON_NONE && core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, why);
+  return false;
+}
+
 static void
 advance_pause (struct core *core)
 {
-  enum reason why;
   bool apart = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
 
   if (core->admin.asked) {
@@ -463,22 +487,11 @@ advance_pause (struct core *core)
                          !in_between (core));
     return;
   }
-  why = no_pause (core);
-  if (why != REASON_NONE) {
-    answer (core, EPERM, why);
-    return;
-  }
-  why = REASON_LINK_CHANGING;
-  if (!in_between (core) && core->peering.relation == REL_SYNC)
-    why = ask_to_resign (core);
-  else if (!in_between (core) && pause_fits (core)) {
+  if (prepare_disconnect (core, no_pause (core), pause_fits (core))) {
     pause_begin (core);
     link_bye (core, WIRE_BYE_PAUSE, REASON_PAUSED_HERE);
     answer (core, 0, REASON_NONE);
-    return;
   }
-  if (why != REASON_NONE && core->now_ms >= core->admin.deadline_ms)
-    answer (core, ETIMEDOUT, why);
 }
 
 static enum reason
@@ -520,7 +533,6 @@ static void
 advance_resync (struct core *core)
 {
   const struct gen_record *record = &core->record;
-  enum reason why;
   bool alone = !record->both || core->peering.relation == REL_SYNC;
 
   if (core->admin.asked) {
@@ -530,22 +542,11 @@ advance_resync (struct core *core)
                          !core->disk.map_writing);
     return;
   }
-  why = no_resync (core);
-  if (why != REASON_NONE) {
-    answer (core, EPERM, why);
-    return;
-  }
-  why = REASON_LINK_CHANGING;
-  if (!in_between (core) && core->peering.relation == REL_SYNC)
-    why = ask_to_resign (core);
-  else if (!in_between (core) && !record->both) {
+  if (prepare_disconnect (core, no_resync (core), !record->both)) {
     own (core)->asked = own (core)->marked = true;
     link_drop_now (core, REASON_RESYNC_FULL);
     marks_dirty_all (core->marks);
-    return;
   }
-  if (why != REASON_NONE && core->now_ms >= core->admin.deadline_ms)
-    answer (core, ETIMEDOUT, why);
 }
 
 /* --------------------------------------------------------- snapshots */
