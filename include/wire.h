@@ -234,7 +234,7 @@ enum wire_feature {
  * both nodes have it.
  */
 enum wire_ability {
-  WIRE_CAN_COUNT = 1,    /* counts of map pages (core/peer-copy.c) */
+  WIRE_CAN_COUNT = 1,    /* counts of map pages (core/write-counter.c) */
   WIRE_CAN_SNAPSHOT = 2, /* snapshots (core/snapshot.c) */
   WIRE_CAN_HOLES = 32,   /* holes-request, holes */
   WIRE_CAN_READ = 64,    /* read-request, read-reply, WIRE_UNREADABLE */

@@ -122,7 +122,7 @@ done << 'EOF'
 gen_record replicator/core/record.c
 saving replicator/core/record.c
 link_phase replicator/core/link.c
-change replicator/core/change.c
+change replicator/core/generation-change.c
 peering replicator/core/peering.c
 reconnect replicator/core/reconnect.c
 EOF

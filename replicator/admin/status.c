@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "engine.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "status.h"
 #include "text/json-values.h"
 #include "version.h"

@@ -5,7 +5,7 @@
  * first, then tells the backup.  Only this file changes core->clearing.
  */
 #include "active-regions.h"
-#include "peer-copy.h"
+#include "write-counter.h"
 #include "flush.h"
 #include "internal.h"
 #include "link.h"

@@ -2,8 +2,8 @@
 /*
  * active-regions.h: clears the region bits of idle regions.
  */
-#ifndef DUET_CORE_CLEAR_H
-#define DUET_CORE_CLEAR_H
+#ifndef DUET_CORE_ACTIVE_REGIONS_H
+#define DUET_CORE_ACTIVE_REGIONS_H
 
 #include "core.h"
 
@@ -23,4 +23,4 @@ uint64_t clear_deadline (const struct core *core);
 void on_clear (struct core *core, const struct wire_frame *frame,
                const uint8_t *payload);
 
-#endif /* DUET_CORE_CLEAR_H */
+#endif /* DUET_CORE_ACTIVE_REGIONS_H */

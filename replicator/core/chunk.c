@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * chunk.c: the chunks that a resync sends and a verify compares.  Only this
- * file changes core->chunks.  source.c and verify.c have the rules.
+ * file changes core->chunks.  resync-source.c and verify.c have the rules.
  */
 #include "internal.h"
 

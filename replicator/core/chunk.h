@@ -3,8 +3,8 @@
  * chunk.h: the chunks that a resync sends and a verify compares, and their
  * transitions.
  */
-#ifndef DUET_CHUNK_H
-#define DUET_CHUNK_H
+#ifndef DUET_CORE_CHUNK_H
+#define DUET_CORE_CHUNK_H
 
 #include "core.h"
 
@@ -58,4 +58,4 @@ void chunks_wrote (struct core *core, uint64_t offset, uint64_t length);
 /* Returns the blocks that chunks_wrote has recorded, and clears them. */
 uint64_t chunk_take_later (struct core *core, uint32_t slot);
 
-#endif /* DUET_CHUNK_H */
+#endif /* DUET_CORE_CHUNK_H */

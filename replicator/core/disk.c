@@ -13,8 +13,8 @@
  */
 #include <errno.h>
 
-#include "client.h"
-#include "peer-copy.h"
+#include "client-requests.h"
+#include "write-counter.h"
 #include "disk.h"
 #include "internal.h"
 #include "link.h"

@@ -20,7 +20,7 @@
  */
 #include <errno.h>
 
-#include "client.h"
+#include "client-requests.h"
 #include "etcd.h"
 #include "internal.h"
 #include "lease.h"

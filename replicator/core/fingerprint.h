@@ -9,8 +9,8 @@
  * do not update the slots.  The sequence number of their superblocks then shows
  * that the fingerprint is out of date.
  */
-#ifndef DUET_FINGERPRINT_H
-#define DUET_FINGERPRINT_H
+#ifndef DUET_CORE_FINGERPRINT_H
+#define DUET_CORE_FINGERPRINT_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -61,4 +61,4 @@ bool
 fingerprint_newest (const uint8_t slots[FINGERPRINT_SLOTS * FINGERPRINT_SLOT],
                     struct fingerprint *fingerprint, unsigned *slot);
 
-#endif /* DUET_FINGERPRINT_H */
+#endif /* DUET_CORE_FINGERPRINT_H */

@@ -15,7 +15,7 @@
  *
  *   - a node that was one of two members and was restarted is possibly
  *     outdated.  If the peer stayed up, the peer is the source of a resync.
- *     Alone, the node makes no T1 or T2 (generation.c, open.c);
+ *     Alone, the node makes no T1 or T2 (generation.c, client-accept.c);
  *   - if both were restarted, neither copy is better, and they reconcile: all
  *     flushed writes are on both;
  *   - a node that has lost its peer makes its store durable before T1 or T2.
@@ -24,7 +24,7 @@
  *     write there (I5).  So each lost write is in a region with a set bit.
  */
 
-#include "client.h"
+#include "client-requests.h"
 #include "disk.h"
 #include "flush.h"
 #include "internal.h"

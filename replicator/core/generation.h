@@ -8,8 +8,8 @@
  * same epoch but different ids are children of one ancestor.  Everything
  * here is pure: values in, verdicts out.
  */
-#ifndef DUET_GENERATION_H
-#define DUET_GENERATION_H
+#ifndef DUET_CORE_GENERATION_H
+#define DUET_CORE_GENERATION_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -240,4 +240,4 @@ bool gen_can_discard (const struct gen_record *me,
 enum gen_verdict gen_decide (const struct gen_record *me,
                              const struct gen_record *peer);
 
-#endif /* DUET_GENERATION_H */
+#endif /* DUET_CORE_GENERATION_H */

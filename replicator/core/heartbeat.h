@@ -2,8 +2,8 @@
 /*
  * heartbeat.h: detects a peer that is dead or too slow.
  */
-#ifndef DUET_HEARTBEAT_H
-#define DUET_HEARTBEAT_H
+#ifndef DUET_CORE_HEARTBEAT_H
+#define DUET_CORE_HEARTBEAT_H
 
 #include "core.h"
 
@@ -38,4 +38,4 @@ void heartbeat_tick (struct core *core);
 void heartbeat_advance (struct core *core);
 uint64_t heartbeat_deadline (const struct core *core);
 
-#endif /* DUET_HEARTBEAT_H */
+#endif /* DUET_CORE_HEARTBEAT_H */

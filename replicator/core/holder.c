@@ -37,8 +37,8 @@
  */
 #include <string.h>
 
-#include "agree.h"
-#include "client.h"
+#include "handshake.h"
+#include "client-requests.h"
 #include "holder.h"
 #include "internal.h"
 #include "link.h"

@@ -11,36 +11,36 @@
 
 #include <assert.h>
 
-#include "change.h"
+#include "generation-change.h"
 #include "chunk.h"
 #include "admin.h"
-#include "agree.h"
-#include "alone.h"
+#include "handshake.h"
+#include "serve-alone.h"
 #include "active-regions.h"
-#include "client.h"
-#include "peer-copy.h"
+#include "client-requests.h"
+#include "write-counter.h"
 #include "disk.h"
 #include "etcd.h"
 #include "flush.h"
-#include "frames.h"
+#include "data-send.h"
 #include "holder.h"
-#include "holes.h"
+#include "resync-holes.h"
 #include "lease.h"
 #include "link.h"
-#include "open.h"
-#include "pause.h"
+#include "client-accept.h"
+#include "link-pause.h"
 #include "resize.h"
-#include "session.h"
+#include "client-sessions.h"
 #include "snapshot.h"
-#include "source.h"
-#include "target.h"
+#include "resync-source.h"
+#include "data-receive.h"
 #include "verify.h"
-#include "view.h"
+#include "status-view.h"
 #include "core.h"
 #include "heartbeat.h"
-#include "marks.h"
+#include "bitmaps.h"
 #include "peering.h"
-#include "ranges.h"
+#include "range-locks.h"
 #include "reconnect.h"
 #include "record.h"
 #include "resync-progress.h"
@@ -66,9 +66,9 @@ struct core {
   /* This copy. */
   OWNED struct gen_record record, previous; /* record.c */
   OWNED struct saving saving;               /* record.c */
-  OWNED struct change change;               /* change.c */
+  OWNED struct change change;               /* generation-change.c */
   OWNED struct disk disk;                   /* disk.c */
-  OWNED struct copy copy;                   /* peer-copy.c */
+  OWNED struct copy copy;                   /* write-counter.c */
   OWNED uint64_t size; /* resize.c; durable size of the copies */
   struct marks *marks;
 
@@ -79,9 +79,9 @@ struct core {
   OWNED struct reconnect reconnect;   /* reconnect.c */
   OWNED struct peer peer;             /* peering.c */
   OWNED struct peering peering;       /* peering.c */
-  OWNED struct switchover switchover; /* agree.c */
-  OWNED struct pause pause;           /* pause.c */
-  OWNED struct alone alone;           /* alone.c */
+  OWNED struct switchover switchover; /* handshake.c */
+  OWNED struct pause pause;           /* link-pause.c */
+  OWNED struct alone alone;           /* serve-alone.c */
   OWNED struct etcd etcd;             /* etcd.c */
   OWNED struct lease lease;           /* lease.c */
   OWNED struct holder holder;         /* holder.c */
@@ -91,7 +91,7 @@ struct core {
   /* Data frames. */
   struct stream stream;
   struct unacked unacked;
-  OWNED struct target target; /* target.c */
+  OWNED struct target target; /* data-receive.c */
 
   /* Resync. */
   OWNED struct resync resync;                 /* resync-progress.c */
@@ -100,9 +100,9 @@ struct core {
   OWNED struct clearing clearing;             /* active-regions.c */
 
   /* Clients. */
-  OWNED struct conns conns;       /* open.c */
-  OWNED struct sessions sessions; /* session.c */
-  OWNED struct requests requests; /* client.c */
+  OWNED struct conns conns;       /* client-accept.c */
+  OWNED struct sessions sessions; /* client-sessions.c */
+  OWNED struct requests requests; /* client-requests.c */
   OWNED struct flush flush;       /* flush.c */
   struct ranges *ranges;          /* tags: requests, then chunks */
 
@@ -114,9 +114,9 @@ struct core {
   OWNED uint64_t rollback;
   OWNED uint64_t limit; /* rollback.c; size of the volume; 0: same as "size" */
   OWNED struct verify verify; /* verify.c */
-  OWNED struct holes holes;   /* holes.c */
+  OWNED struct holes holes;   /* resync-holes.c */
 
-  OWNED struct reported reported; /* view.c */
+  OWNED struct reported reported; /* status-view.c */
   struct core_actions out;
 };
 

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * invariants.c: asserts the invariants that are described in core.c, link.h and
- * client.h.  For test builds only: each call checks the whole state, except the
- * bitmaps of large volumes.
+ * client-requests.h.  For test builds only: each call checks the whole state,
+ * except the bitmaps of large volumes.
  */
 #include "admin.h"
 #include "etcd.h"
 #include "holder.h"
 #include "internal.h"
 #include "lease.h"
-#include "pause.h"
+#include "link-pause.h"
 #include "resize.h"
 #include "snapshot.h"
 

@@ -1,32 +1,32 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * link.c: the link to the peer: its phases, received frames, and the loss of
- * the link.  What the two nodes agree on is in agree.c.
+ * the link.  What the two nodes agree on is in handshake.c.
  *
  * A node sends only what is durable on it.
  */
 #include <errno.h>
 
 #include "admin.h"
-#include "agree.h"
-#include "alone.h"
+#include "handshake.h"
+#include "serve-alone.h"
 #include "active-regions.h"
-#include "client.h"
-#include "peer-copy.h"
+#include "client-requests.h"
+#include "write-counter.h"
 #include "disk.h"
 #include "flush.h"
-#include "frames.h"
+#include "data-send.h"
 #include "holder.h"
-#include "holes.h"
+#include "resync-holes.h"
 #include "internal.h"
 #include "lease.h"
 #include "link.h"
-#include "pause.h"
+#include "link-pause.h"
 #include "resize.h"
 #include "rollback.h"
 #include "snapshot.h"
-#include "source.h"
-#include "target.h"
+#include "resync-source.h"
+#include "data-receive.h"
 #include "verify.h"
 
 /* Enter the next phase (link.h). */

@@ -2,8 +2,8 @@
 /*
  * little-endian.h: unaligned access to numbers in the wire and disk formats.
  */
-#ifndef DUET_LITTLE_ENDIAN_H
-#define DUET_LITTLE_ENDIAN_H
+#ifndef DUET_CORE_LITTLE_ENDIAN_H
+#define DUET_CORE_LITTLE_ENDIAN_H
 
 #include <stdint.h>
 
@@ -46,4 +46,4 @@ get_u64 (const uint8_t *at)
   return get_u32 (at) | (uint64_t) get_u32 (at + 4) << 32;
 }
 
-#endif /* DUET_LITTLE_ENDIAN_H */
+#endif /* DUET_CORE_LITTLE_ENDIAN_H */

@@ -4,14 +4,14 @@
  * pages of the region map.  Pure: bytes in, bytes out.  The layout is
  * described at the head of meta.c and in docs/disk-format.md.
  */
-#ifndef DUET_META_H
-#define DUET_META_H
+#ifndef DUET_CORE_META_H
+#define DUET_CORE_META_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "generation.h"
-#include "marks.h"
+#include "bitmaps.h"
 
 enum {
   META_SLOT = 4096, /* bytes of a superblock slot */
@@ -102,7 +102,8 @@ void meta_encode_page (uint32_t page, const uint8_t *bits,
 bool meta_decode_page (uint32_t page, const uint8_t in[META_PAGE],
                        uint8_t *bits);
 
-/* The write counters of both nodes, as one node stores them (peer-copy.c). */
+/* The write counters of both nodes, as one node stores them (write-counter.c).
+ */
 struct meta_count {
   uint32_t own;  /* 0: never counted; META_UNKNOWN: the page was damaged */
   uint32_t peer; /* newest that is known of the peer's; 0: none */
@@ -118,4 +119,4 @@ struct meta_count {
 void meta_encode_count (struct meta_count count, uint8_t page[META_PAGE]);
 bool meta_decode_count (uint8_t page[META_PAGE], struct meta_count *count);
 
-#endif /* DUET_META_H */
+#endif /* DUET_CORE_META_H */

@@ -11,8 +11,8 @@
  *   TARGET    the reverse
  *   DIVERGED  split brain: no data is sent
  */
-#ifndef DUET_PEERING_H
-#define DUET_PEERING_H
+#ifndef DUET_CORE_PEERING_H
+#define DUET_CORE_PEERING_H
 
 #include "core.h"
 
@@ -70,4 +70,4 @@ void peering_switch (struct core *core, enum switch_phase next,
 void peering_switch_granted (struct core *core, bool granted);
 void peering_lost (struct core *core, enum reason reason);
 
-#endif /* DUET_PEERING_H */
+#endif /* DUET_CORE_PEERING_H */

@@ -3,8 +3,8 @@
  * reasons.h: why a node is in its state, or refuses something.  The code
  * carries the identifier; reason-table.h has the sentence that users see.
  */
-#ifndef DUET_REASONS_H
-#define DUET_REASONS_H
+#ifndef DUET_CORE_REASONS_H
+#define DUET_CORE_REASONS_H
 
 #define REASON(name, what)       REASON_##name,
 #define ADVICE(name, what, todo) REASON (name, what)
@@ -19,4 +19,4 @@ enum reason {
 /* NULL for REASON_NONE. */
 const char *reason_text (enum reason reason);
 
-#endif /* DUET_REASONS_H */
+#endif /* DUET_CORE_REASONS_H */

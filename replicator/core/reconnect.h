@@ -6,8 +6,8 @@
  * a number from reconnect_ask, and waits until "failed" or "held" reaches that
  * number.
  */
-#ifndef DUET_RECONNECT_H
-#define DUET_RECONNECT_H
+#ifndef DUET_CORE_RECONNECT_H
+#define DUET_CORE_RECONNECT_H
 
 #include "core.h"
 
@@ -35,4 +35,4 @@ void reconnect_tick (struct core *core);
 void reconnect_advance (struct core *core);
 uint64_t reconnect_deadline (const struct core *core);
 
-#endif /* DUET_RECONNECT_H */
+#endif /* DUET_CORE_RECONNECT_H */

@@ -5,8 +5,8 @@
  * Only these functions change core->record.  They also schedule the write of
  * the superblock.
  */
-#ifndef DUET_RECORD_H
-#define DUET_RECORD_H
+#ifndef DUET_CORE_RECORD_H
+#define DUET_CORE_RECORD_H
 
 #include "core.h"
 
@@ -62,4 +62,4 @@ void record_write (struct core *core);
 void record_written (struct core *core, uint64_t version);
 void record_check (const struct gen_record *record);
 
-#endif /* DUET_RECORD_H */
+#endif /* DUET_CORE_RECORD_H */

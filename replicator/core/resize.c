@@ -34,10 +34,10 @@
 #include <errno.h>
 
 #include "admin.h"
-#include "client.h"
+#include "client-requests.h"
 #include "internal.h"
 #include "link.h"
-#include "pause.h"
+#include "link-pause.h"
 #include "resize.h"
 #include "rollback.h"
 #include "snapshot.h"

@@ -6,7 +6,7 @@
 #define DUET_CORE_RESIZE_H
 
 #include "core.h"
-#include "marks.h"
+#include "bitmaps.h"
 
 enum grow_phase {
   GROW_OFF,

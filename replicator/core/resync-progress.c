@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resync-progress.c: the phase and progress of a resync, on its source.  Only
- * this file changes core->resync.  source.c has the rules.
+ * this file changes core->resync.  resync-source.c has the rules.
  *
  *   off --> marks --> copy --> drain --> join --> off
  *

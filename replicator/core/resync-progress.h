@@ -3,8 +3,8 @@
  * resync-progress.h: the phase and progress of a resync, on its source.  A
  * reconcile is a resync whose target stays a member.
  */
-#ifndef DUET_RESYNC_H
-#define DUET_RESYNC_H
+#ifndef DUET_CORE_RESYNC_PROGRESS_H
+#define DUET_CORE_RESYNC_PROGRESS_H
 
 #include "core.h"
 
@@ -45,4 +45,4 @@ void resync_join (struct core *core);
 /* Any phase -> OFF: the resync has finished, or the link is lost. */
 void resync_end (struct core *core);
 
-#endif /* DUET_RESYNC_H */
+#endif /* DUET_CORE_RESYNC_PROGRESS_H */

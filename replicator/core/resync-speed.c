@@ -7,22 +7,22 @@
  * resync then has two stages:
  *
  *   1. Clients are independent of the link.  While much is left to send, or the
- *      queue is long, a write only sets dirty bits (ahead.c).  Its blocks are
+ *      queue is long, a write only sets dirty bits (resync-client-writes.c).  Its blocks are
  *      sent later, once, however often they were written.  The window, the
- *      number of chunks in flight, follows the clients' latency (speed-disk.h).
+ *      number of chunks in flight, follows the clients' latency (resync-window-disk.h).
  *   2. Clients that write faster than the link would keep the resync from
  *      ending.  So after 1.5 times the initial bytes, writes wait for room in
- *      the queue.  The window follows the delay of that queue (speed-link.h).
+ *      the queue.  The window follows the delay of that queue (resync-window-link.h).
  *
  * A reconcile, and a resync with durability=flush, have only stage 2.
  * resync-rate= limits both stages.  "Limits of a resync" in docs/performance.md
  * shows what happens without each of these rules.
  */
 #include "flush.h"
-#include "frames.h"
+#include "data-send.h"
 #include "internal.h"
 #include "lease.h"
-#include "source.h"
+#include "resync-source.h"
 
 enum {
   QUEUE_MS = 50,  /* a queue is long above this delay plus two round trips */

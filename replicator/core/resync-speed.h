@@ -3,12 +3,12 @@
  * resync-speed.h: all limits for the speed of a resync.  resync-speed.c
  * explains them.
  */
-#ifndef DUET_CORE_SPEED_H
-#define DUET_CORE_SPEED_H
+#ifndef DUET_CORE_RESYNC_SPEED_H
+#define DUET_CORE_RESYNC_SPEED_H
 
 #include "core.h"
-#include "speed-disk.h"
-#include "speed-link.h"
+#include "resync-window-disk.h"
+#include "resync-window-link.h"
 
 struct chunk;
 
@@ -55,4 +55,4 @@ void speed_flow_begin (struct core *core);
 /* A frame with BYTES of data is acknowledged. */
 void speed_flow_acked (struct core *core, uint64_t bytes);
 
-#endif /* DUET_CORE_SPEED_H */
+#endif /* DUET_CORE_RESYNC_SPEED_H */

@@ -14,7 +14,7 @@
  * the nodes of a pair compare their sizes in the handshake, and the smaller one
  * grows.
  */
-#include "agree.h"
+#include "handshake.h"
 #include "internal.h"
 #include "rollback.h"
 #include "snapshot.h"

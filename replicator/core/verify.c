@@ -16,7 +16,7 @@
 #include "internal.h"
 #include "link.h"
 #include "resize.h"
-#include "source.h"
+#include "resync-source.h"
 #include "verify.h"
 
 static struct verify *

@@ -27,7 +27,7 @@
 #include <isa-l/crc.h>
 
 #include "little-endian.h"
-#include "marks.h"
+#include "bitmaps.h"
 #include "wire.h"
 #include "zeros.h"
 

@@ -2,8 +2,8 @@
 /*
  * zeros.h: tests whether a buffer is all zeros.
  */
-#ifndef DUET_ZEROS_H
-#define DUET_ZEROS_H
+#ifndef DUET_CORE_ZEROS_H
+#define DUET_CORE_ZEROS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,4 +18,4 @@ is_zeros (const void *data, size_t length)
     (bytes[0] == 0 && memcmp (bytes, bytes + 1, length - 1) == 0);
 }
 
-#endif /* DUET_ZEROS_H */
+#endif /* DUET_CORE_ZEROS_H */

@@ -42,7 +42,7 @@
 #include "jobs.h"
 #include "latency.h"
 #include "link/link.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "store/snapshot.h"
 #include "store/store.h"
 

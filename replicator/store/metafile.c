@@ -31,7 +31,7 @@
 
 #include "fileio.h"
 #include "fingerprint-file.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "place.h"
 #include "core/zeros.h"
 

@@ -15,7 +15,7 @@
 #include "core-actions.h"
 #include "core.h"
 #include "fuzz.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "core/meta.h"
 
 enum {

@@ -225,7 +225,7 @@ core_place_init (void)
 }
 
 /* Leave no trace of what is over: a ring that is empty begins at 0, an
- * entry of ranges.c that is not entered is all zeros.
+ * entry of range-locks.c that is not entered is all zeros.
  */
 void
 core_place_tidy (unsigned node)

@@ -42,7 +42,7 @@
 #include <stdio.h>
 
 #include "core.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "proxy/core/memory.h"
 #include "proxy/core/route.h"
 #include "proxy/core/turns.h"

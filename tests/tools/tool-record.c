@@ -26,7 +26,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "core/meta.h"
 #include "wire.h"
 

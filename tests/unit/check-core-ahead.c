@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "check-suite.h"
-#include "core/ahead.h"
+#include "core/resync-client-writes.h"
 #define OWNED
 #include "core/internal.h"
 

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "core.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 
 enum {
   BEAT = 100,

@@ -9,7 +9,7 @@
 #include "check-store.h"
 #include "check-suite.h"
 #include "core/fingerprint.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "store/signatures.h"
 
 enum { SIZE = 160 * MIB, PARTITION = 64 * MIB };

@@ -8,7 +8,7 @@
 
 #include "check-store.h"
 #include "check-suite.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 
 enum { SIZE = 64 * MIB, REGION = 4 * MIB };
 

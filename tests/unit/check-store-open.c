@@ -9,7 +9,7 @@
 #include <sys/vfs.h>
 
 #include "check-store.h"
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "core/meta.h"
 #include "check-suite.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/marks.h"
+#include "core/bitmaps.h"
 #include "wire.h"
 #include "check-suite.h"
 

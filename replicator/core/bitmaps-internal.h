@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * bitmaps-internal.h: private to bitmaps.c and bitmaps-regions.c.
+ */
+#ifndef DUET_CORE_BITMAPS_INTERNAL_H
+#define DUET_CORE_BITMAPS_INTERNAL_H
+
+#include "bitmaps.h"
+
+enum {
+  PAGE_REGIONS = MARKS_PAGE_BYTES * 8,
+};
+
+struct marks {
+  uint64_t size;        /* bytes */
+  uint32_t region_size; /* bytes */
+  uint64_t blocks;      /* size in blocks, rounded up */
+  uint64_t chunks;      /* size in chunks, rounded up */
+  uint64_t regions;
+  uint32_t pages;
+
+  uint64_t *block_map;     /* one word per chunk */
+  uint64_t *compare_map;   /* one bit per chunk */
+  uint64_t *marked_map;    /* one bit per chunk */
+  uint64_t compare_chunks; /* set in compare_map */
+  uint64_t dirty_blocks;   /* set in block_map, outside chunks to compare */
+
+  uint8_t *map;
+  uint8_t *durable;
+  uint8_t *taken;
+  uint64_t set_regions;    /* set in map */
+  uint64_t urgent_regions; /* set in map, not durable, not taken */
+  bool wanted;             /* these pages must be saved: */
+  uint32_t wanted_first;
+  uint32_t wanted_last;
+  bool taking; /* these pages are being written: */
+  uint32_t taken_first;
+  uint32_t taken_last;
+
+  uint32_t *users;       /* per region: writes in flight */
+  uint64_t *last_use_ms; /* per region */
+  uint64_t cursor;       /* region where marks_clear_idle goes on */
+};
+
+/* A half-open range of blocks, chunks or regions. */
+struct span {
+  uint64_t first;
+  uint64_t end;
+};
+
+static inline uint64_t
+divide_up (uint64_t n, uint64_t unit)
+{
+  return n / unit + (n % unit != 0);
+}
+
+static inline bool
+get_region (const uint8_t *map, uint64_t region)
+{
+  return map[region / 8] >> (region % 8) & 1;
+}
+
+/* ------------------------------------------------------------- bitmaps.c */
+
+/* The units of UNIT bytes that the range touches. */
+struct span marks_touched (const struct marks *marks, uint64_t offset,
+                           uint64_t length, uint64_t unit);
+
+/* Does the region have a marked chunk? */
+bool marks_region_marked (const struct marks *marks, uint64_t region);
+
+/* ----------------------------------------------------- bitmaps-regions.c */
+
+/* Set a region's bit.  True when it is durable already. */
+bool marks_set_region (struct marks *marks, uint64_t region);
+
+/* For marks_grow: copies the state of the region map to ROOM. */
+void marks_grow_regions (const struct marks *marks, struct marks *room);
+
+/* The region map's part of marks_check. */
+void marks_check_regions (const struct marks *marks);
+
+#endif /* DUET_CORE_BITMAPS_INTERNAL_H */

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * client-requests.h: the states of a client's request.
+ */
+#ifndef DUET_CORE_CLIENT_REQUESTS_H
+#define DUET_CORE_CLIENT_REQUESTS_H
+
+#include "core.h"
+
+/*
+ * A request is in the list of exactly one state:
+ *
+ *   HELD       waits until this node may serve
+ *   LOCKING    waits for its range lock
+ *   MARKING    holds its range; a region bit is not durable yet
+ *   READY      holds its range; waits for room in the link's window, or
+ *              for the node to serve again
+ *   RUNNING    waits for the local I/O and the peer's ack; after that,
+ *              the reply waits until the node may serve
+ *   RECONCILE  touches a block that is not known to be equal on both
+ *              copies: waits, without its range, then starts again
+ *
+ *   HELD -> LOCKING -> [MARKING ->] READY -> RUNNING -> ACT_COMPLETE
+ *              ^                      | |^      |
+ *              +----- RECONCILE <-----+ |+------+ its link was lost: redo
+ */
+enum request_state {
+  R_FREE,
+  R_HELD,
+  R_LOCKING,
+  R_MARKING,
+  R_READY,
+  R_RUNNING,
+  R_RECONCILE,
+  R_STATES,
+};
+
+struct request {
+  enum request_state state;
+  enum core_request_kind kind;
+  bool punch;
+  bool local_out;   /* ACT_LOCAL not answered yet */
+  bool peer_needed; /* reply waits for the peer's ack */
+  bool redo;        /* the link was lost: carry it out again */
+  bool used;        /* marks_use without marks_unuse */
+  bool aborted;     /* ends with abort_error when its I/O has finished */
+  int abort_error;
+  int error;         /* of the local I/O */
+  bool lost;         /* the peer cannot read the data either */
+  bool again;        /* a read that must be restarted */
+  uint64_t local_ms; /* when the local I/O began */
+  uint32_t conn;
+  uint64_t offset;
+  uint64_t length;
+  uint64_t last_seq;   /* of its last frame that was sent */
+  uint64_t flush;      /* FLUSH: number that the peer must answer; 0: none */
+  uint64_t mark;       /* FLUSH: bytes written when it began */
+  uint32_t prev, next; /* in the list of its state */
+};
+
+struct request_list {
+  uint32_t head, tail;
+};
+
+struct requests {
+  struct request list[CORE_REQUESTS_MAX];
+  struct request_list lists[R_STATES];
+  uint32_t used, writes;
+  uint32_t local;    /* requests whose local I/O is in progress */
+  uint64_t local_ms; /* lower bound for the start of those I/Os */
+  bool were_served;  /* core_may_serve at the end of the last step */
+};
+
+void client_init (struct core *core);
+void client_fence (struct core *core, const struct core_open *open);
+bool client_replace (struct core *core, const struct gen_holder *next);
+void on_hangup (struct core *core, uint32_t slot);
+void on_request (struct core *core, const struct core_event *event);
+void on_local_done (struct core *core, const struct core_event *event);
+void client_advance (struct core *core);
+void client_end (struct core *core, bool plain_too, int error);
+void client_link_lost (struct core *core);
+void client_acked (struct core *core, uint32_t slot, uint64_t seq);
+void client_flushed (struct core *core, uint64_t number);
+void client_unlock (struct core *core, uint32_t tag);
+void client_solo (struct core *core);
+bool client_any_plain (const struct core *core);
+bool client_running (const struct core *core);
+void client_find_oldest (struct core *core);
+bool client_writes (const struct core *core);
+
+#endif /* DUET_CORE_CLIENT_REQUESTS_H */

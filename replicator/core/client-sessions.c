@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * client-sessions.c: the newest session of each client, so that older ones are
+ * refused, and clients that were cloned.
+ *
+ * A clone of a client's machine has the same state file, and so the same client
+ * id.  Without a rule, each of the two would end the other one's session again
+ * and again.  But the lower half of a session's number has the time at which
+ * the proxy was started:
+ *
+ *   - A proxy that was started later replaces the one before, which has
+ *     normally ended.
+ *   - If the earlier one comes back, both are running.  Then the earlier one is
+ *     served, and the later one is refused as long as the earlier one is there.
+ *
+ * Session numbers of old proxies have no time, and the rule does not apply.
+ */
+#include "internal.h"
+#include "client-sessions.h"
+
+/* A disconnected client counts as present this long. */
+enum { CLONE_MS = 60000 };
+
+static struct sessions *
+own (struct core *core)
+{
+  return (struct sessions *) &core->sessions;
+}
+
+/* When the proxy of SESSION was started; 0: unknown. */
+static uint32_t
+started_s (uint64_t session)
+{
+  return session > UINT32_MAX ? (uint32_t) session : 0;
+}
+
+/* Returns the entry of client ID, or else the entry to evict for it. */
+static struct client *
+find (struct core *core, uint64_t id)
+{
+  struct client *oldest = &own (core)->list[0];
+  uint32_t i;
+
+  for (i = 0; i < CORE_CLIENTS; i++) {
+    struct client *client = &own (core)->list[i];
+
+    if (client->id == id)
+      return client;
+    if (client->used_ms < oldest->used_ms || client->id == 0)
+      if (oldest->id != 0)
+        oldest = client;
+  }
+  return oldest;
+}
+
+/* Is the client's accepted proxy connected, or was it within CLONE_MS? */
+static bool
+is_there (const struct core *core, const struct client *client)
+{
+  uint32_t i;
+
+  for (i = 0; i < CORE_CONNS_MAX; i++)
+    if (core->conns.list[i].state == CONN_OPEN &&
+        core->conns.list[i].open.proxied &&
+        core->conns.list[i].open.client == client->id)
+      return true;
+  return core->now_ms < client->used_ms + CLONE_MS;
+}
+
+/* The proxy that was replaced is back, with a session number that it can only
+ * have learned since.  So both are running, and the one that was started later
+ * is a clone.
+ */
+static void
+note_clone (struct client *client, uint32_t started)
+{
+  client->clone = started > client->served ? started : client->served;
+  client->replaced = 0;
+}
+
+/* Remember the newest session of the client in OPEN.  Returns NONE, or why the
+ * client is refused.  Then *NEWEST is the number that its next session has to
+ * exceed, or 0.
+ */
+enum reason
+session_note (struct core *core, const struct core_open *open, uint64_t *newest)
+{
+  struct client *client = find (core, open->client);
+  uint32_t started = started_s (open->session);
+
+  *newest = 0;
+  if (client->id != open->client) {
+    *client = (struct client){ .id = open->client };
+    client->session = open->session;
+    client->used_ms = core->now_ms;
+    return REASON_NONE;
+  }
+  if (open->session < client->session) {
+    *newest = client->session;
+    return REASON_SESSION_OLD;
+  }
+  if (started != 0 && started == client->replaced)
+    note_clone (client, started);
+  if (started != 0 && started == client->clone && is_there (core, client)) {
+    own (core)->clone_ms = core->now_ms;
+    return REASON_SESSION_CLONE;
+  }
+  client->used_ms = core->now_ms;
+  client->session = open->session;
+  return REASON_NONE;
+}
+
+/* The client's session is accepted. */
+void
+session_served (struct core *core, const struct core_open *open)
+{
+  struct client *client = find (core, open->client);
+  uint32_t started = started_s (open->session);
+
+  if (client->id != open->client || started == client->served)
+    return;
+  client->replaced = started == client->clone ? 0 : client->served;
+  if (started == client->clone)
+    client->clone = 0;
+  client->served = started;
+}
+
+void
+session_closed (struct core *core, const struct core_open *open)
+{
+  struct client *client = find (core, open->client);
+
+  if (open->proxied && client->id == open->client &&
+      started_s (open->session) == client->served)
+    client->used_ms = core->now_ms;
+}
+
+/* Was a clone refused within CLONE_MS? */
+bool
+session_is_cloned (const struct core *core)
+{
+  return core->sessions.clone_ms != 0 &&
+    core->now_ms < core->sessions.clone_ms + CLONE_MS;
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * client-sessions.h: the newest session of each client.
+ */
+#ifndef DUET_CORE_CLIENT_SESSIONS_H
+#define DUET_CORE_CLIENT_SESSIONS_H
+
+#include "core.h"
+
+enum { CORE_CLIENTS = 256 };
+
+/* Newest session seen of each client, so that older ones are refused. */
+struct client {
+  uint64_t id; /* 0: free */
+  uint64_t session;
+  uint64_t used_ms;
+  /* Start times of this client's proxies; 0: none or unknown. */
+  uint32_t served;   /* the proxy whose session was accepted last */
+  uint32_t replaced; /* the previous proxy, unless it has come back */
+  uint32_t clone;    /* a refused proxy with the same state file */
+};
+
+struct sessions {
+  struct client list[CORE_CLIENTS];
+  uint64_t clone_ms; /* when a clone was last refused; 0: never */
+};
+
+enum reason session_note (struct core *core, const struct core_open *open,
+                          uint64_t *newest);
+void session_served (struct core *core, const struct core_open *open);
+void session_closed (struct core *core, const struct core_open *open);
+bool session_is_cloned (const struct core *core);
+
+#endif /* DUET_CORE_CLIENT_SESSIONS_H */

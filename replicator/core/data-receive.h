@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * data-receive.h: the node that receives data.
+ */
+#ifndef DUET_CORE_DATA_RECEIVE_H
+#define DUET_CORE_DATA_RECEIVE_H
+
+#include "core.h"
+
+/* Data frames from the peer, by their number on this link. */
+struct target {
+  struct gen_id gen;   /* of the source */
+  uint64_t rx_seq;     /* newest that was accepted */
+  uint64_t issued_seq; /* newest that was issued with ACT_APPLY */
+  uint64_t since_ms;   /* since when the oldest issued frame is in progress */
+  uint64_t applied_seq, reply_seq;
+  uint64_t durable_seq,
+    ack_seq; /* durability=flush: durable, and acknowledged */
+  struct {
+    uint64_t offset, length;
+    bool durable; /* the frame needs an fdatasync */
+  } frames[CORE_SENT_MAX];
+};
+
+void target_link_up (struct core *core);
+void target_follow (struct core *core, struct gen_id gen);
+void target_set_missing (struct core *core, uint64_t bytes);
+void target_send_marks (struct core *core);
+void target_defer_marks (struct core *core);
+void target_ended (struct core *core);
+void on_data (struct core *core, const struct wire_frame *frame);
+void on_applied (struct core *core, const struct core_event *event);
+void target_advance (struct core *core);
+
+#endif /* DUET_CORE_DATA_RECEIVE_H */

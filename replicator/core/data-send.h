@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * data-send.h: data frames in flight to the peer.
+ */
+#ifndef DUET_CORE_DATA_SEND_H
+#define DUET_CORE_DATA_SEND_H
+
+#include "core.h"
+
+/* A data frame sent and not acked. */
+struct sent {
+  uint64_t seq;
+  uint64_t sent_ms;
+  uint64_t offset;
+  uint64_t length;
+  uint64_t cost;    /* payload bytes, for the window */
+  uint32_t request; /* NO_SLOT: resync, or answered already */
+  uint32_t chunk;   /* NO_SLOT: a client's write */
+};
+
+/* Ring buffer of the unacknowledged frames. */
+struct unacked {
+  struct sent frames[CORE_SENT_MAX];
+  uint32_t head, count;
+  uint32_t seen; /* how many of the oldest are covered by WIRE_RECEIVED */
+  uint64_t bytes;
+  uint64_t chunk_bytes; /* the part of "bytes" that belongs to chunks */
+};
+
+/* Numbers of the data frames that were sent on this link. */
+struct stream {
+  uint64_t tx_seq, acked_seq;
+  uint64_t ahead_seq; /* tx_seq when a write was last marked dirty, not sent */
+};
+
+bool frames_room_for_write (const struct core *core, uint64_t cost);
+/* Sends a frame of the request in SLOT, or with RESYNC of the chunk in SLOT.
+ * Returns its sequence number.
+ */
+uint64_t frames_send (struct core *core, const struct wire_frame *frame,
+                      uint32_t slot, bool resync);
+/* Returns the number of the last frame. */
+uint64_t frames_send_request (struct core *core, uint32_t slot);
+uint64_t frames_oldest_ms (const struct core *core);
+void frames_lost (struct core *core);
+void on_ack (struct core *core, uint64_t seq);
+void on_received (struct core *core, uint64_t seq);
+
+#endif /* DUET_CORE_DATA_SEND_H */

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * generation-change.c: a new generation, from its entry in the record until it
+ * is durable.  The callers decide whether a generation may be created.  Only
+ * this file changes core->change.
+ */
+#include <errno.h>
+
+#include "handshake.h"
+#include "client-requests.h"
+#include "internal.h"
+
+static struct change *
+own (struct core *core)
+{
+  return (struct change *) &core->change;
+}
+
+void
+change_begin (struct core *core, enum gen_kind kind, uint64_t client,
+              uint64_t session)
+{
+  /* Clients without a proxy stay connected, so the generation is not made for
+   * one client only.
+   */
+  if (client_any_plain (core))
+    client = session = 0;
+  record_make (core, kind, client, session);
+  change_enter (core, kind);
+}
+
+void
+change_enter (struct core *core, enum gen_kind kind)
+{
+  if (kind == GEN_TAKEOVER || kind == GEN_FORCE)
+    marks_suspect (core->marks);
+  if (kind != GEN_JOIN) {
+    client_end (core, false, ESHUTDOWN);
+    own (core)->proxied = false;
+    core_want_sync (core);
+  }
+  alone_reset (core);
+  change_await (core, kind, false);
+}
+
+void
+change_await (struct core *core, enum gen_kind kind, bool adopts)
+{
+  assert (core->change.kind == GEN_NONE);
+  own (core)->kind = kind;
+  own (core)->adopts = adopts;
+  if (adopts)
+    own (core)->proxied = false;
+}
+
+void
+change_agreed (struct core *core)
+{
+  own (core)->link = core->link;
+}
+
+void
+change_give_up (struct core *core)
+{
+  own (core)->kind = GEN_NONE;
+}
+
+bool
+change_finish (struct core *core)
+{
+  enum gen_kind kind = core->change.kind;
+
+  if (kind == GEN_NONE || !core_record_saved (core) || !core_synced (core))
+    return false;
+  own (core)->kind = GEN_NONE;
+  if (kind == GEN_SOLO || kind == GEN_TAKEOVER || kind == GEN_FORCE)
+    client_solo (core);
+  link_changed (core, kind);
+  return true;
+}
+
+void
+change_proxied (struct core *core)
+{
+  own (core)->proxied = true;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * generation-change.h: the new generation that is being made durable.
+ */
+#ifndef DUET_CORE_GENERATION_CHANGE_H
+#define DUET_CORE_GENERATION_CHANGE_H
+
+#include "core.h"
+
+struct change {
+  enum gen_kind kind; /* GEN_NONE: there is none */
+  bool adopts;        /* made by the peer: answer ADOPTED */
+  uint32_t link;      /* the link on which both nodes agreed on it */
+  bool proxied; /* the present generation has accepted a proxy's session */
+};
+
+/* Creates a generation (T1..T5) in the record.  Nothing is served, sent or
+ * answered until the generation is durable.
+ */
+void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
+                   uint64_t session);
+/* Like change_begin, for a generation of this node that is in the record
+ * already.
+ */
+void change_enter (struct core *core, enum gen_kind kind);
+/* Waits until the newest generation is durable.  ADOPTS: the peer has created
+ * this generation.
+ */
+void change_await (struct core *core, enum gen_kind kind, bool adopts);
+/* Ties the change to the present link.  The peer is notified only if this link
+ * still exists when the generation is durable.
+ */
+void change_agreed (struct core *core);
+/* Aborts the change, because the store has failed. */
+void change_give_up (struct core *core);
+/* Completes the change if it is durable.  Returns true if it did. */
+bool change_finish (struct core *core);
+void change_proxied (struct core *core);
+
+#endif /* DUET_CORE_GENERATION_CHANGE_H */

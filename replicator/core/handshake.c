@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * handshake.c: what the two nodes agree on by messages: the decision of the
+ * handshake, new generations at the peer, switchover, and the report of a
+ * failed disk.
+ *
+ * A node sends only what is durable on it.
+ */
+#include <errno.h>
+
+#include "admin.h"
+#include "handshake.h"
+#include "serve-alone.h"
+#include "active-regions.h"
+#include "client-requests.h"
+#include "write-counter.h"
+#include "flush.h"
+#include "holder.h"
+#include "internal.h"
+#include "lease.h"
+#include "link.h"
+#include "link-pause.h"
+#include "resize.h"
+#include "snapshot.h"
+#include "resync-source.h"
+#include "data-receive.h"
+
+static void
+send_adopt (struct core *core, enum gen_kind kind)
+{
+  holder_replicate (core);
+  link_fill_hello (core);
+  link_send (core, WIRE_ADOPT)->frame.arg = kind;
+  copy_adopt_sent (core);
+  peering_await_adoption (core);
+  heartbeat_await_answer (core);
+}
+
+/* ------------------------------------------------------- the handshake */
+
+static void
+create_volume (struct core *core)
+{
+  if (core->record.data == DATA_BLANK) {
+    record_create (core);
+    if (!core->record.both)
+      marks_dirty_all (core->marks);
+  }
+  peering_decided (core, REL_CREATE);
+  change_await (core, GEN_CREATE, false);
+  change_agreed (core);
+}
+
+/* With peer=none, a new volume has one member.  A peer that is added later is
+ * blank.
+ */
+void
+link_create_alone (struct core *core)
+{
+  if (core->config.alone && core->record.data == DATA_BLANK)
+    record_create (core);
+}
+
+/* target_advance continues: it records that this copy is being overwritten,
+ * then it sends the region map.
+ */
+static void
+become_target (struct core *core)
+{
+  client_end (core, true, ESHUTDOWN);
+  peering_decided (core, REL_TARGET);
+  target_follow (core, gen_current (&core->peer.hello.record));
+  /* Nothing is known of a blank or failed copy.  This node's map records that,
+   * so that it is known after a crash of either node.
+   */
+  if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
+    marks_dirty_all (core->marks);
+  /* This copy is discarded because it has answered no client.  It may have been
+   * in sync with a third node.  Region bits were cleared then, although these
+   * regions differ from this peer's copy.
+   */
+  if (core->record.idle > 0 &&
+      !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
+    marks_dirty_all (core->marks);
+  marks_forget (core->marks);
+  /* Blocks that are equal are not sent, so they have to be durable here. */
+  if (core_by_flush (core))
+    core_want_sync (core);
+}
+
+static void
+become_equal (struct core *core)
+{
+  peering_joined (core);
+  target_follow (core, gen_current (&core->record));
+  if (core_is_primary (core))
+    sync_start (core);
+  else {
+    client_end (core, true, ESHUTDOWN);
+    marks_forget (core->marks);
+    resync_end (core);
+    if (core->record.primary != 0)
+      target_defer_marks (core);
+  }
+}
+
+/* The peer has created a generation by a switchover that this node had granted,
+ * but the link was lost before this node adopted it.  Both copies are still
+ * members, and the peer sends the generation again.  This node sends its region
+ * map before it adopts.
+ */
+static void
+grant_again (struct core *core)
+{
+  client_end (core, true, ESHUTDOWN);
+  peering_decided (core, REL_SYNC);
+  peering_switch (core, SWITCH_GRANTED, core->now_ms + core->config.dead_ms);
+  target_send_marks (core);
+}
+
+static void
+refuse (struct core *core, enum gen_verdict verdict)
+{
+  peer_refused (core,
+                gen_refusal (verdict, &core->record, &core->peer.hello.record));
+  /* A node of another volume or pair is not the peer, so the attempt to reach
+   * the peer has failed.  But a peer with a newer copy or other settings is
+   * there, and this node must not go on without it.
+   */
+  if (verdict != GEN_REFUSE_STALE && verdict != GEN_REFUSE_ARBITER &&
+      verdict != GEN_REFUSE_DURABILITY)
+    reconnect_refused (core, false);
+  alone_part (core, verdict);
+  link_bye (core, verdict, core->peer.refused);
+}
+
+/* Both copies have generations that the other one does not have.  If this node
+ * has answered no client in its own, nothing is lost with them: the node marks
+ * its copy as outdated, and the next handshake makes it the target.
+ */
+static void
+diverge (struct core *core)
+{
+  peering_decided (core, REL_DIVERGED);
+  if (gen_can_discard (&core->record, &core->peer.hello.record)) {
+    record_outdate (core);
+    client_end (core, true, ESHUTDOWN);
+    link_drop_now (core, REASON_NEVER_ANSWERED);
+  }
+  else if (core->record.both)
+    client_end (core, true, ESHUTDOWN);
+}
+
+static bool
+same_arbiter (const struct core *core)
+{
+  const struct wire_hello *peer = &core->peer.hello;
+
+  return ((peer->features & WIRE_ETCD) != 0) == core_by_etcd (core) &&
+    peer->lease_ms == core->config.lease_ms &&
+    peer->grace_ms == core->config.grace_ms;
+}
+
+void
+link_decide (struct core *core)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  enum gen_verdict verdict = gen_decide (&core->record, peer);
+
+  if (verdict < GEN_REFUSE_VOLUME && !same_arbiter (core))
+    verdict = GEN_REFUSE_ARBITER;
+  if (verdict < GEN_REFUSE_VOLUME &&
+      ((core->peer.hello.features & WIRE_CACHED) != 0) != core_by_flush (core))
+    verdict = GEN_REFUSE_DURABILITY;
+  /* A generation has the same members on both nodes. */
+  if (verdict == GEN_SYNC && !(core->record.both && peer->both)) {
+    link_error (core, REASON_BAD_GENERATION);
+    return;
+  }
+  link_enter (core, LINK_DECIDED);
+  peer_identified (core);
+  alone_reset (core);
+  heartbeat_progress (core);
+  heartbeat_await_answer (core);
+  if (verdict == GEN_SOURCE)
+    record_reinstate (core);
+  if (pause_handshake (core, verdict) || resize_handshake (core, verdict)) {
+    alone_part (core, verdict);
+    return;
+  }
+  copy_handshake (core, verdict);
+  if (verdict <= GEN_CREATE_PEER)
+    record_set_peer (core, verdict != GEN_TARGET);
+  switch (verdict) {
+  case GEN_SYNC: become_equal (core); break;
+  case GEN_ADOPT_MINE:
+    become_equal (core);
+    send_adopt (core, GEN_SWITCH);
+    break;
+  case GEN_ADOPT_PEER: grant_again (core); break;
+  case GEN_SOURCE:
+    peering_decided (core, REL_SOURCE);
+    sync_start (core);
+    break;
+  case GEN_TARGET: become_target (core); break;
+  case GEN_CREATE_MINE: create_volume (core); break;
+  case GEN_CREATE_PEER: peering_decided (core, REL_CREATE); break;
+  case GEN_DIVERGED: diverge (core); break;
+  default: refuse (core, verdict); break;
+  }
+  /* The primary's lease begins when this ping is answered. */
+  if (core_by_etcd (core) && core->phase == LINK_DECIDED)
+    heartbeat_ping (core);
+}
+
+/* Do both nodes support this? */
+bool
+link_can (const struct core *core, enum wire_ability ability)
+{
+  return (core->peering.able & (uint64_t) ability) != 0;
+}
+
+void
+on_hello (struct core *core, const struct wire_hello *hello,
+          const struct wire_frame *frame)
+{
+  if (core->peering.hello_got ||
+      (core->phase != LINK_DRAINING && core->phase != LINK_HELLO)) {
+    link_error (core, REASON_BAD_HELLO);
+    return;
+  }
+  peering_hello (core, hello, frame);
+  /* The peer's lease belonged to a link that the peer has lost. */
+  lease_resigned (core);
+}
+
+/* ---------------------------------------------- generations by message */
+
+static bool
+adopt_fits (const struct core *core, uint64_t kind)
+{
+  switch (kind) {
+  case GEN_CREATE:
+    return core->peering.relation == REL_CREATE &&
+      (core->record.data == DATA_BLANK ||
+       core->peer.hello.record.data == DATA_BLANK);
+  case GEN_JOIN:
+    return core->peering.relation == REL_TARGET &&
+      core->record.data == DATA_SYNCING;
+  case GEN_SWITCH:
+    return core->peering.relation == REL_SYNC &&
+      core->peering.switching == SWITCH_GRANTED;
+  default: return false;
+  }
+}
+
+void
+on_adopt (struct core *core, const struct core_event *event)
+{
+  uint64_t kind = event->frame->arg;
+
+  /* Adopting a generation would make a failed copy current.  The peer is about
+   * to learn of the failure.
+   */
+  if (core->disk.failed)
+    return;
+  if (core->phase != LINK_DECIDED || core->change.kind != GEN_NONE ||
+      !adopt_fits (core, kind) ||
+      event->hello->record.node != core->peer.hello.record.node ||
+      event->hello->record.history_count == 0 || !event->hello->record.both) {
+    link_error (core, REASON_BAD_GENERATION);
+    return;
+  }
+  record_adopt (core, &event->hello->record);
+  change_await (core, (enum gen_kind) kind, true);
+  change_agreed (core);
+  target_follow (core, gen_current (&core->record));
+}
+
+void
+on_adopted (struct core *core)
+{
+  if (core->phase != LINK_DECIDED || core->peering.peer_joined ||
+      !core->record.both ||
+      (core->peering.relation != REL_SYNC &&
+       core->peering.relation != REL_CREATE)) {
+    link_error (core, REASON_BAD_ADOPTION);
+    return;
+  }
+  peering_joined (core);
+  copy_adopted (core);
+}
+
+/* A generation has become durable here. */
+void
+link_changed (struct core *core, enum gen_kind kind)
+{
+  bool same_link = core->phase == LINK_DECIDED &&
+    core->change.link == core->link;
+
+  if (kind == GEN_SOLO || kind == GEN_TAKEOVER || kind == GEN_FORCE ||
+      !same_link)
+    return;
+  if (core->change.adopts) {
+    peering_joined (core);
+    peering_switch (core, SWITCH_NONE, 0);
+    if (kind == GEN_SWITCH)
+      clear_switched (core);
+    target_ended (core);
+    etcd_forget_key (core);
+    copy_joined (core);
+    link_send (core, WIRE_ADOPTED);
+    return;
+  }
+  if (kind == GEN_CREATE && !core->record.both) {
+    /* The next handshake shows the peer a volume with one member.  So the peer
+     * becomes the target of a resync.
+     */
+    link_drop_now (core, REASON_CREATED_FROM_DATA);
+    return;
+  }
+  if (kind == GEN_JOIN)
+    sync_joined (core);
+  peering_switch (core, SWITCH_NONE, 0);
+  send_adopt (core, kind);
+}
+
+/* --------------------------------------------------------- switchover */
+
+void
+link_ask_switch (struct core *core, const struct conn *conn, uint64_t how)
+{
+  if (core->peering.switching != SWITCH_NONE)
+    return;
+  peering_switch (core, SWITCH_ASKED, core->now_ms + flush_timeout_ms (core));
+  *(struct switchover *) &core->switchover = (struct switchover){
+    .client = conn->open.proxied ? conn->open.client : 0,
+    .session = conn->open.proxied ? conn->open.session : 0,
+    .next_ms = core->now_ms + CORE_RETRY_MS,
+  };
+  link_send (core, WIRE_SWITCH_REQUEST)->frame.arg = how;
+}
+
+void
+on_switch_request (struct core *core, uint64_t how)
+{
+  bool mine = core_is_primary (core);
+  bool fits = core->peering.relation == REL_SYNC &&
+    core->change.kind == GEN_NONE && core_record_saved (core) &&
+    !core->disk.failed && !core->stopping &&
+    (mine || core->record.primary == 0);
+
+  if (core->phase != LINK_DECIDED) {
+    link_error (core, REASON_BAD_SWITCH_REQUEST);
+    return;
+  }
+  /* If both nodes request to be the first primary, the lower id wins. */
+  if (fits && core->peering.switching == SWITCH_ASKED &&
+      core->record.node > core->peer.hello.record.node)
+    peering_switch (core, SWITCH_NONE, 0);
+  if (!fits || core->peering.switching != SWITCH_NONE ||
+      core->this_link.resign_asked || snapshot_runs (core) ||
+      (mine &&
+       (core->resync.phase != SYNC_OFF || !core->peering.peer_joined ||
+        resize_runs (core) ||
+        (client_any_plain (core) && !(how & WIRE_SWITCH_END_PLAIN))))) {
+    link_send (core, WIRE_SWITCH_DENY)->frame.arg = admin_why_denied (core);
+    return;
+  }
+  peering_switch (core, SWITCH_GRANTING,
+                  core->now_ms + flush_timeout_ms (core));
+}
+
+void
+on_switch_grant (struct core *core, uint64_t counted)
+{
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
+      core->peering.switching == SWITCH_GRANTING ||
+      core->peering.switching == SWITCH_GRANTED) {
+    link_error (core, REASON_BAD_GRANT);
+    return;
+  }
+  if (core->peering.switching == SWITCH_NONE || core->disk.failed ||
+      core->change.kind != GEN_NONE) {
+    link_drop_now (core, REASON_SWITCH_TOO_LATE);
+    return;
+  }
+  /* Clients would write behind the end of the peer's copy. */
+  if (core->peer.hello.record.size < core->size) {
+    link_drop_now (core, REASON_SMALLER_THERE);
+    return;
+  }
+  change_agreed (core);
+  peering_await_adoption (core);
+  copy_grant_received (core, counted != 0);
+  heartbeat_await_answer (core);
+  peering_switch (core, SWITCH_NONE, 0);
+  lease_resigned (core);
+  if (core_by_etcd (core)) {
+    peering_switch_granted (core, true);
+    return;
+  }
+  change_begin (core, GEN_SWITCH, core->switchover.client,
+                core->switchover.session);
+}
+
+void
+on_switch_deny (struct core *core, uint64_t why)
+{
+  admin_denied (core, why);
+  /* Otherwise, this node has withdrawn its request for the peer's. */
+  if (core->peering.switching == SWITCH_ASKED)
+    peering_switch (core, SWITCH_NONE, 0);
+}
+
+/* The peer's disk has failed, and that is durable there.  So the peer cannot
+ * serve or be promoted before a resync.
+ */
+void
+on_peer_failed (struct core *core)
+{
+  if (core->peering.relation == REL_SYNC) {
+    alone_agreed (core);
+    record_reinstate (core);
+  }
+  lease_resigned (core);
+  peer_failed (core);
+  link_drop_now (core, REASON_PEER_FAILED);
+}

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * link-pause.c: a link that the operator has paused.  Only this file changes
+ * core->pause.
+ *
+ * Before the link is dropped, the backup records durably that its copy is
+ * outdated, and reports that.  Then no client can select the backup, and the
+ * primary goes on alone (T1).  If the link was dropped first, clients could
+ * select either node, and two clients could select different nodes.
+ *
+ *   backup:   wanted --nothing in progress--> saving --durable--> reported
+ *   primary:  asked --> resigned: drops the link, goes on alone
+ *
+ * The copy stays complete up to that moment until a resync.  It becomes valid
+ * again by promote --force, or if the primary has failed, or is possibly
+ * outdated, before it went on alone.
+ *
+ * Paused nodes still exchange hellos, and then drop the link.  So each knows
+ * which copy is newer.  A paused node is solo, or its copy is outdated: so one
+ * node of a paused pair may always serve.
+ *
+ * A pause is not stored.  A restarted node reconnects, which causes at worst an
+ * early resync.
+ */
+#include "admin.h"
+#include "internal.h"
+#include "lease.h"
+#include "link.h"
+#include "link-pause.h"
+
+static struct pause *
+own (struct core *core)
+{
+  return (struct pause *) &core->pause;
+}
+
+/* --------------------------------------------------------------- resigning */
+
+/* The administrator of either node wants this backup to resign. */
+void
+pause_resign (struct core *core)
+{
+  if (core->this_link.resigning == RESIGN_NONE)
+    core->this_link.resigning = RESIGN_WANTED;
+}
+
+void
+on_resign (struct core *core)
+{
+  if (core->peering.relation != REL_SYNC || core_is_primary (core) ||
+      core->record.primary == 0) {
+    link_error (core, REASON_BAD_RESIGN_REQUEST);
+    return;
+  }
+  pause_resign (core);
+}
+
+static bool
+may_resign (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    !core_is_primary (core) && core->record.primary != 0 &&
+    core->change.kind == GEN_NONE && core_record_saved (core) &&
+    core->peering.switching == SWITCH_NONE && !core->disk.failed &&
+    !core->stopping;
+}
+
+void
+pause_advance (struct core *core)
+{
+  if (core->this_link.resigning == RESIGN_WANTED && may_resign (core)) {
+    record_outdate (core);
+    core->this_link.resigning = RESIGN_SAVING;
+  }
+  if (core->this_link.resigning == RESIGN_SAVING && core_record_saved (core) &&
+      !core->disk.failed) {
+    core->this_link.resigning = RESIGN_REPORTED;
+    if (admin_pauses (core) && core->admin.asked)
+      pause_begin (core);
+    link_send (core, WIRE_RESIGNED)->frame.arg = core->pause.here;
+    heartbeat_await_answer (core);
+  }
+}
+
+/* No client can select the backup any more, so this node goes on alone. */
+void
+on_resigned (struct core *core, uint64_t paused)
+{
+  if (core->peering.relation != REL_SYNC || !core_is_primary (core)) {
+    link_error (core, REASON_BAD_RESIGNATION);
+    return;
+  }
+  alone_agreed (core);
+  pause_set_peer (core, paused != 0);
+  lease_resigned (core);
+  link_drop_now (core, REASON_PEER_RESIGNED);
+  admin_backup_resigned (core);
+}
+
+/* ------------------------------------------------------------ paused links */
+
+/* May this node stay without its peer indefinitely? */
+bool
+pause_fits (const struct core *core)
+{
+  return !core->record.both || core->record.data != DATA_CURRENT ||
+    core->record.outdated;
+}
+
+/* The administrator of this node has paused the link. */
+void
+pause_begin (struct core *core)
+{
+  own (core)->here = true;
+}
+
+void
+pause_end (struct core *core)
+{
+  own (core)->here = false;
+  reconnect_in (core, 0);
+}
+
+/* THERE: the administrator of the peer has paused the link. */
+void
+pause_set_peer (struct core *core, bool there)
+{
+  own (core)->there = there;
+}
+
+/* Can no client select this node, even after a restart? */
+static bool
+is_out (const struct gen_record *record)
+{
+  return record->outdated || record->data == DATA_SYNCING ||
+    record->data == DATA_FAILED || record->possibly_outdated;
+}
+
+/* Called at the end of the handshake.  If either node has paused the link,
+ * drops the link and returns true.  Even during a pause, this node must not go
+ * solo if the peer's copy is newer.
+ */
+bool
+pause_handshake (struct core *core, enum gen_verdict verdict)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  bool there = (core->peer.hello.features & WIRE_PAUSED) != 0;
+
+  pause_set_peer (core, there);
+  if (verdict >= GEN_REFUSE_VOLUME || (!core->pause.here && !there))
+    return false;
+  if (verdict == GEN_SOURCE && core->record.both && is_out (peer))
+    alone_agreed (core);
+  reconnect_refused (core, verdict != GEN_SOURCE && verdict != GEN_DIVERGED);
+  link_drop_now (core, there ? REASON_PAUSED_THERE : REASON_PAUSED_HERE);
+  return true;
+}
+
+/* Returns which node has paused the link, as a reason; NONE: it is not paused.
+ */
+enum reason
+pause_reason (const struct core *core)
+{
+  if (core->phase == LINK_DECIDED)
+    return REASON_NONE;
+  if (core->pause.here)
+    return REASON_PAUSED_HERE;
+  return core->pause.there ? REASON_PAUSED_THERE : REASON_NONE;
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * link-pause.h: a link that the operator has paused.
+ */
+#ifndef DUET_CORE_LINK_PAUSE_H
+#define DUET_CORE_LINK_PAUSE_H
+
+#include "core.h"
+
+/* The steps in which a backup gives up its right to take over. */
+enum resign_phase {
+  RESIGN_NONE,
+  RESIGN_WANTED,   /* waiting for other changes to finish */
+  RESIGN_SAVING,   /* the "outdated" flag is being made durable */
+  RESIGN_REPORTED, /* the peer will drop the link */
+};
+
+/* Which operator has paused the link. */
+struct pause {
+  bool here;
+  bool there; /* as far as known */
+};
+
+void on_resign (struct core *core);
+void on_resigned (struct core *core, uint64_t paused);
+void pause_resign (struct core *core);
+void pause_advance (struct core *core);
+bool pause_fits (const struct core *core);
+void pause_begin (struct core *core);
+void pause_end (struct core *core);
+void pause_set_peer (struct core *core, bool there);
+bool pause_handshake (struct core *core, enum gen_verdict verdict);
+enum reason pause_reason (const struct core *core);
+
+#endif /* DUET_CORE_LINK_PAUSE_H */

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resync-holes.c: regions that are holes on both nodes are not compared.
+ *
+ * Before a long resync, the source asks for each page of the region map which
+ * regions are holes here and which are holes at the peer.  If both are, the
+ * copies are equal.  If only the peer's region is a hole, the data is sent
+ * without a comparison.
+ *
+ * Regions that a client writes meanwhile are left out.  This node is asked
+ * first.  So if a region became a hole by a trim, the peer had received that
+ * trim before it was asked, and all later changes of the peer's region come
+ * from here.
+ */
+#include <string.h>
+
+#include "handshake.h"
+#include "resync-holes.h"
+#include "internal.h"
+#include "link.h"
+
+enum { WORTH_BYTES = 4 * MARKS_CHUNK }; /* for less, comparing is faster */
+
+static struct holes *
+own (struct core *core)
+{
+  return (struct holes *) &core->holes;
+}
+
+void
+holes_start (struct core *core)
+{
+  struct holes *holes = own (core);
+
+  holes->phase = HOLES_OFF;
+  if (!link_can (core, WIRE_CAN_HOLES) ||
+      marks_dirty_bytes (core->marks) < WORTH_BYTES)
+    return;
+  holes->phase = HOLES_NEXT;
+  holes->page = 0;
+}
+
+bool
+holes_wanted (const struct core *core)
+{
+  return core->holes.phase != HOLES_OFF;
+}
+
+void
+holes_reset (struct core *core)
+{
+  own (core)->phase = HOLES_OFF;
+  own (core)->asked = false;
+}
+
+static void
+find_holes (struct core *core, uint32_t page)
+{
+  struct core_action *action = core_emit (core, ACT_HOLES);
+
+  action->first = page;
+  action->version = ++own (core)->ticket;
+}
+
+/* The source goes on to the next page with something to compare. */
+void
+holes_advance (struct core *core)
+{
+  struct holes *holes = own (core);
+
+  if (holes->phase != HOLES_NEXT || core->resync.phase != SYNC_COPY)
+    return;
+  while (holes->page < marks_pages (core->marks) &&
+         !marks_page_to_compare (core->marks, holes->page))
+    holes->page++;
+  if (holes->page == marks_pages (core->marks)) {
+    holes->phase = HOLES_OFF;
+    resync_measure (core);
+    return;
+  }
+  holes->phase = HOLES_HERE;
+  holes->since_ms = core->now_ms;
+  find_holes (core, holes->page);
+}
+
+/* The peer requests the holes of a map page. */
+void
+on_holes_request (struct core *core, const struct wire_frame *frame)
+{
+  if (core->peering.relation != REL_TARGET &&
+      (core->peering.relation != REL_SYNC || core_is_primary (core))) {
+    link_error (core, REASON_BAD_HOLES_REQUEST);
+    return;
+  }
+  if (frame->offset >= marks_pages (core->marks) || core->holes.asked) {
+    link_error (core, REASON_BAD_HOLES_RANGE);
+    return;
+  }
+  own (core)->asked = true;
+  own (core)->page = (uint32_t) frame->offset;
+  find_holes (core, core->holes.page);
+}
+
+/* The engine knows which regions are holes here. */
+void
+on_holes (struct core *core, const struct core_event *event)
+{
+  struct holes *holes = own (core);
+  struct core_action *action;
+
+  if (event->version != holes->ticket || core->phase != LINK_DECIDED)
+    return;
+  if (holes->asked) {
+    holes->asked = false;
+    memcpy (holes->bits, event->payload, sizeof holes->bits);
+    action = link_send (core, WIRE_HOLES);
+    action->frame.offset = holes->page;
+    action->frame.payload_length = MARKS_PAGE_BYTES;
+  }
+  else if (holes->phase == HOLES_HERE) {
+    memcpy (holes->bits, event->payload, sizeof holes->bits);
+    holes->phase = HOLES_THERE;
+    link_send (core, WIRE_HOLES_REQUEST)->frame.offset = holes->page;
+  }
+}
+
+void
+on_holes_reply (struct core *core, const struct wire_frame *frame,
+                const uint8_t *payload)
+{
+  struct holes *holes = own (core);
+
+  if (holes->phase != HOLES_THERE || frame->offset != holes->page) {
+    link_error (core, REASON_BAD_HOLES);
+    return;
+  }
+  marks_holes (core->marks, holes->page, holes->bits, payload, holes->since_ms);
+  holes->page++;
+  holes->phase = HOLES_NEXT;
+}
+
+const uint8_t *
+core_holes (const struct core *core)
+{
+  return core->holes.bits;
+}

@@ -1,0 +1,553 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resync-source.c: the source of a resync: receives the target's region map,
+ * then compares, reads and sends chunks.  A reconcile is a resync whose target
+ * stays a member.  The target's part is in data-receive.c.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "handshake.h"
+#include "resync-client-writes.h"
+#include "client-requests.h"
+#include "write-counter.h"
+#include "disk.h"
+#include "flush.h"
+#include "data-send.h"
+#include "resync-holes.h"
+#include "internal.h"
+#include "lease.h"
+#include "link.h"
+#include "rollback.h"
+#include "resync-source.h"
+#include "verify.h"
+
+bool
+sync_is_source (const struct core *core)
+{
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_SOURCE ||
+     (core->peering.relation == REL_SYNC && core_is_primary (core)));
+}
+
+/* ------------------------------------------------------------- writes */
+
+/* Do client writes go to the peer now? */
+bool
+sync_sends_writes (const struct core *core)
+{
+  if (!sync_is_source (core))
+    return false;
+  return core->peering.relation == REL_SYNC ||
+    (core->resync.phase != SYNC_OFF && core->resync.phase != SYNC_MARKS);
+}
+
+/* Do replies to writes wait for the peer's acknowledgement? */
+bool
+sync_waits_for_peer (const struct core *core)
+{
+  return core->peering.relation == REL_SYNC ||
+    core->resync.phase == SYNC_DRAIN || core->resync.phase == SYNC_JOIN;
+}
+
+/* --------------------------------------------------- source: region map */
+
+void
+sync_start (struct core *core)
+{
+  resync_begin (core);
+  speed_begin (core);
+  core_want_sync (core);
+}
+
+/* The link was lost: drops all chunks in progress. */
+void
+sync_reset (struct core *core)
+{
+  uint32_t i;
+
+  resync_end (core);
+  clear_lost (core);
+  holes_reset (core);
+  for (i = 0; i < CORE_CHUNKS_MAX; i++) {
+    const struct chunk *chunk = &core->chunks[i];
+
+    if (chunk->state != CHUNK_READING &&
+        (chunk->state == CHUNK_LOCKING || chunk->verify))
+      client_unlock (core, CORE_REQUESTS_MAX + i);
+    chunk_lost (core, i);
+  }
+}
+
+void
+sync_send_marks (struct core *core)
+{
+  uint32_t page, pages = marks_pages (core->marks);
+
+  for (page = 0; page < pages; page++) {
+    struct core_action *action = link_send (core, WIRE_MARKS);
+
+    action->frame.offset = page;
+    action->frame.arg = pages;
+    action->frame.payload_length = MARKS_PAGE_BYTES;
+    if (page == 0 && link_can (core, WIRE_CAN_COUNT)) {
+      action->frame.seq = core->copy.durable;
+      action->frame.length = core->copy.count.peer;
+    }
+  }
+}
+
+void
+on_marks (struct core *core, const struct wire_frame *frame,
+          const uint8_t *payload)
+{
+  uint32_t page = core->resync.marks_page, pages = marks_pages (core->marks);
+
+  if (!sync_is_source (core) || core->resync.phase != SYNC_MARKS ||
+      frame->offset != page || frame->arg != pages ||
+      frame->payload_length != MARKS_PAGE_BYTES) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_MARKS);
+    return;
+  }
+  if (page == 0)
+    copy_compare (core, frame);
+  if (core->copy.known)
+    marks_join_page (core->marks, page, payload);
+  else
+    marks_merge_page (core->marks, page, payload);
+  resync_page (core);
+  if (page + 1 < pages || !copy_marks_received (core))
+    return;
+  resync_copy (core);
+  holes_start (core);
+  if (core->resync.total_bytes >= core->record.size)
+    verify_forget (core);
+  if (core->peering.relation == REL_SOURCE && core->record.both &&
+      !core_by_etcd (core)) {
+    /* The peer has durably recorded that its copy is outdated.  It cannot be
+     * promoted, so this node may go solo.
+     */
+    change_begin (core,
+                  core_by_flush (core) && !core_is_primary (core) ? GEN_TAKEOVER
+                                                                  : GEN_SOLO,
+                  0, 0);
+    record_confirm (core);
+  }
+}
+
+/* ------------------------------------------------------- source: chunks */
+
+static bool
+chunk_busy (const struct core *core, uint64_t number)
+{
+  unsigned i;
+
+  for (i = 0; i < CORE_CHUNKS_MAX; i++)
+    if (core->chunks[i].state != CHUNK_FREE && core->chunks[i].number == number)
+      return true;
+  return false;
+}
+
+static bool
+any_chunk (const struct core *core)
+{
+  unsigned i;
+
+  for (i = 0; i < CORE_CHUNKS_MAX; i++)
+    if (core->chunks[i].state != CHUNK_FREE)
+      return true;
+  return false;
+}
+
+/* Does a resync chunk use the disks or the link, so that it may delay clients?
+ */
+bool
+sync_moves_chunks (const struct core *core)
+{
+  unsigned i;
+
+  for (i = 0; i < CORE_CHUNKS_MAX && core->resync.phase != SYNC_OFF; i++)
+    if (core->chunks[i].state != CHUNK_FREE &&
+        core->chunks[i].state != CHUNK_HASHED)
+      return true;
+  return false;
+}
+
+/* The next chunk to send: one that a client waits for, else the next
+ * after the cursor.
+ */
+static bool
+next_chunk (struct core *core, uint64_t *number)
+{
+  uint32_t slot = core->requests.lists[R_RECONCILE].head;
+  unsigned tries;
+
+  for (tries = 0; slot != NO_SLOT && tries < CORE_CHUNKS_MAX; tries++) {
+    const struct request *r = &core->requests.list[slot];
+    uint64_t end = (r->offset + r->length - 1) / MARKS_CHUNK;
+
+    if (marks_next_chunk (core->marks, r->offset / MARKS_CHUNK, number) &&
+        *number >= r->offset / MARKS_CHUNK && *number <= end &&
+        !chunk_busy (core, *number))
+      return true;
+    slot = r->next;
+  }
+  for (tries = 0; tries <= CORE_CHUNKS_MAX; tries++) {
+    if (!marks_next_chunk (core->marks, core->resync.cursor, number))
+      return false;
+    resync_seek (core,
+                 *number + 1 < marks_chunks (core->marks) ? *number + 1 : 0);
+    if (!chunk_busy (core, *number))
+      return true;
+  }
+  return false;
+}
+
+void
+sync_lock_chunk (struct core *core, uint32_t slot)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+
+  chunk_enter (core, slot, CHUNK_LOCKING);
+  if (ranges_enter (core->ranges, CORE_REQUESTS_MAX + slot, chunk->offset,
+                    chunk->length, false))
+    sync_locked (core, slot);
+}
+
+static void
+read_chunk (struct core *core, uint32_t slot, uint64_t blocks)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+  struct core_action *action = core_emit (core, ACT_CHUNK);
+
+  chunk_enter (core, slot, CHUNK_READING);
+  action->slot = slot;
+  action->offset = chunk->offset;
+  action->length = chunk->length;
+  action->compare = chunk->compare;
+  action->blocks = chunk->compare ? UINT64_MAX : blocks;
+}
+
+/* The chunk has got its range lock.  No write runs there until its frames are
+ * queued.
+ */
+void
+sync_locked (struct core *core, uint32_t slot)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+  uint64_t blocks = marks_chunk_blocks (core->marks, chunk->number);
+
+  assert (chunk->state == CHUNK_LOCKING);
+  if (chunk->verify) {
+    verify_locked (core, slot);
+    return;
+  }
+  if (blocks == 0 && !chunk->compare) {
+    chunk_enter (core, slot, CHUNK_FREE);
+    client_unlock (core, CORE_REQUESTS_MAX + slot);
+    return;
+  }
+  if (!chunk->compare)
+    chunk_take_later (core, slot); /* this read includes those blocks */
+  read_chunk (core, slot, blocks);
+}
+
+static void
+start_chunk (struct core *core, uint32_t slot, uint64_t number)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+  struct core_action *action;
+
+  chunk_begin (core, slot, number, false);
+  if (!chunk->compare) {
+    sync_lock_chunk (core, slot);
+    return;
+  }
+  chunk_enter (core, slot, CHUNK_HASHING);
+  action = link_send (core, WIRE_HASH_REQUEST);
+  action->frame.offset = chunk->offset;
+  action->frame.length = (uint32_t) chunk->length;
+  action->frame.arg = slot;
+  action->frame.seq = marks_dirty_bytes (core->marks);
+}
+
+bool
+core_hash_wanted (const struct core *core, const struct wire_frame *frame)
+{
+  const struct chunk *chunk;
+  uint64_t blocks;
+
+  if (core->phase != LINK_DECIDED || frame->arg >= CORE_CHUNKS_MAX)
+    return false;
+  chunk = &core->chunks[frame->arg];
+  blocks = (chunk->length + MARKS_BLOCK - 1) / MARKS_BLOCK;
+  return chunk->state == CHUNK_HASHING && chunk->offset == frame->offset &&
+    frame->payload_length == blocks * WIRE_HASH;
+}
+
+void
+on_hash_reply (struct core *core, const struct wire_frame *frame)
+{
+  bool wanted = core_hash_wanted (core, frame);
+
+  if (wanted && core->chunks[frame->arg].verify)
+    read_chunk (core, (uint32_t) frame->arg, UINT64_MAX);
+  else if (wanted)
+    chunk_enter (core, (uint32_t) frame->arg, CHUNK_HASHED);
+  else
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_HASHES);
+}
+
+/* Queue the blocks of a chunk that was read: runs of data, of zeros, or of
+ * blocks that no copy can read.
+ */
+static void
+send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
+            uint64_t unreadable)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+  unsigned first = 0, last;
+
+  while (first < 64) {
+    uint64_t bit = UINT64_C (1) << first;
+    bool lost = (unreadable & bit) != 0, zero = lost || (zeros & bit) != 0;
+    struct wire_frame frame = { .type = zero ? WIRE_ZERO : WIRE_WRITE };
+    uint64_t end;
+
+    if ((blocks & bit) == 0) {
+      first++;
+      continue;
+    }
+    for (last = first + 1; last < 64; last++) {
+      bit = UINT64_C (1) << last;
+      if ((blocks & bit) == 0 || ((unreadable & bit) != 0) != lost ||
+          (!lost && ((zeros & bit) != 0) != zero))
+        break;
+    }
+    end = last * (uint64_t) MARKS_BLOCK;
+    if (end > chunk->length)
+      end = chunk->length;
+    frame.offset = chunk->offset + first * (uint64_t) MARKS_BLOCK;
+    frame.length = (uint32_t) (end - first * (uint64_t) MARKS_BLOCK);
+    frame.flags = WIRE_RESYNC |
+      (lost     ? WIRE_UNREADABLE
+         : zero ? WIRE_PUNCH
+                : 0);
+    frames_send (core, &frame, slot, true);
+    chunk_frame (core, slot, !zero);
+    resync_sent (core, frame.length);
+    speed_sent (core, frame.length);
+    first = last;
+  }
+  chunk_enter (core, slot, chunk->unacked > 0 ? CHUNK_SENT : CHUNK_FREE);
+  if (chunk->state == CHUNK_FREE)
+    speed_chunk_equal (core);
+}
+
+/* A chunk could not be read.  If the peer has the same content, it goes on as
+ * the primary; if this is the only whole copy, the resync begins again.
+ */
+static void
+chunk_failed (struct core *core, int error)
+{
+  if (core->peering.relation == REL_SYNC)
+    core_fail (core, error, REASON_DATA_ERROR);
+  else
+    link_drop_now (core,
+                   link_can (core, WIRE_CAN_READ)
+                     ? REASON_RESYNC_UNREADABLE
+                     : REASON_RESYNC_UNREADABLE_PEER_OLD);
+}
+
+void
+on_chunk_done (struct core *core, const struct core_event *event)
+{
+  const struct chunk *chunk;
+  uint64_t valid, blocks;
+  int error = event->error;
+
+  assert (event->slot < CORE_CHUNKS_MAX);
+  chunk = &core->chunks[event->slot];
+  assert (chunk->state == CHUNK_READING);
+  blocks = (chunk->length + MARKS_BLOCK - 1) / MARKS_BLOCK;
+  valid = blocks == 64 ? UINT64_MAX : (UINT64_C (1) << blocks) - 1;
+  blocks = event->blocks & valid;
+  if (error == 0 && event->unreadable != 0 && !link_can (core, WIRE_CAN_READ))
+    error = EIO;
+  if (chunk->stale || error != 0)
+    chunk_enter (core, event->slot, CHUNK_FREE);
+  else if (chunk->verify) {
+    chunk_enter (core, event->slot, CHUNK_FREE);
+    verify_compared (core, event->slot, blocks & ~event->unreadable,
+                     event->peer_unreadable);
+  }
+  else {
+    blocks |= chunk_take_later (core, event->slot);
+    if (chunk->compare)
+      marks_chunk_compared (core->marks, chunk->number, blocks);
+    send_chunk (core, event->slot, blocks, event->zeros, event->unreadable);
+  }
+  client_unlock (core, CORE_REQUESTS_MAX + event->slot);
+  if (error != 0 && !chunk->stale)
+    chunk_failed (core, error);
+}
+
+/* Counts the chunks in the hash exchange, and those that count against the
+ * resync window.
+ */
+static void
+count_chunks (const struct core *core, uint32_t *hashing, uint32_t *moving)
+{
+  uint32_t i;
+
+  *hashing = *moving = 0;
+  for (i = 0; i < CORE_CHUNKS_MAX; i++) {
+    enum chunk_state state = core->chunks[i].state;
+
+    if (state == CHUNK_HASHING || state == CHUNK_HASHED)
+      (*hashing)++;
+    else if (state != CHUNK_FREE)
+      (*moving)++;
+  }
+}
+
+/* Does a client wait until both copies of the chunk are equal? */
+static bool
+is_awaited (const struct core *core, const struct chunk *chunk)
+{
+  uint32_t slot = core->requests.lists[R_RECONCILE].head;
+  unsigned tries;
+
+  for (tries = 0; slot != NO_SLOT && tries < CORE_CHUNKS_MAX; tries++) {
+    const struct request *r = &core->requests.list[slot];
+
+    if (r->offset < chunk->offset + chunk->length &&
+        chunk->offset < r->offset + r->length)
+      return true;
+    slot = r->next;
+  }
+  return false;
+}
+
+/* The compared chunk that is sent next: one that a client waits for, else the
+ * one that was compared first.  Selecting by slot number would starve the
+ * chunks in the last slots.
+ */
+static uint32_t
+next_hashed (const struct core *core)
+{
+  uint32_t best = NO_SLOT, i;
+  bool best_is_awaited = false;
+
+  for (i = 0; i < CORE_CHUNKS_MAX; i++) {
+    const struct chunk *chunk = &core->chunks[i];
+    bool awaited;
+
+    if (chunk->state != CHUNK_HASHED)
+      continue;
+    awaited = is_awaited (core, chunk);
+    if (best == NO_SLOT || awaited > best_is_awaited ||
+        (awaited == best_is_awaited &&
+         chunk->since_ms < core->chunks[best].since_ms)) {
+      best = i;
+      best_is_awaited = awaited;
+    }
+  }
+  return best;
+}
+
+/* Starts as many chunks as the window allows.  Chunks that have their hashes go
+ * first, then new ones.  A chunk that waits for hashes does not count against
+ * the window.
+ */
+static void
+pump_chunks (struct core *core)
+{
+  uint32_t most = speed_window (core), i, hashing, moving;
+  uint64_t number;
+
+  if (most == 0)
+    return;
+  count_chunks (core, &hashing, &moving);
+  for (; moving < most && core_room (core); moving++, hashing--) {
+    i = next_hashed (core);
+    if (i == NO_SLOT)
+      break;
+    sync_lock_chunk (core, i);
+  }
+  for (i = 0; i < CORE_CHUNKS_MAX; i++) {
+    if (core->chunks[i].state != CHUNK_FREE || core->chunks[i].buffer_busy)
+      continue;
+    if (moving + hashing >= most + CORE_CHUNKS_HASHED ||
+        (speed_is_capped (core) &&
+         core->requests.lists[R_RECONCILE].head == NO_SLOT) ||
+        !core_room (core) || !next_chunk (core, &number))
+      return;
+    if (marks_chunk_to_compare (core->marks, number) &&
+        !ahead_is_acked (core, number * MARKS_CHUNK)) {
+      resync_seek (core, number); /* retry after the next ack */
+      return;
+    }
+    if (marks_chunk_to_compare (core->marks, number))
+      hashing++;
+    else if (moving < most)
+      moving++;
+    else {
+      resync_seek (core, number); /* retry when the window has room */
+      return;
+    }
+    start_chunk (core, i, number);
+  }
+}
+
+void
+sync_advance (struct core *core)
+{
+  uint64_t number;
+
+  if (core->phase != LINK_DECIDED || core->resync.phase == SYNC_OFF ||
+      core->resync.phase == SYNC_MARKS || core->resync.phase == SYNC_JOIN ||
+      core->change.kind != GEN_NONE || !core_record_saved (core) ||
+      !core_synced (core) || core->disk.failed)
+    return;
+  /* A member accepts data only from the primary of its own generation.  An
+   * outdated node accepts data only from a solo node.
+   */
+  if ((core->peering.relation == REL_SYNC && !core->peering.peer_joined) ||
+      (core->peering.relation == REL_SOURCE && core->record.both))
+    return;
+  if (core->resync.phase == SYNC_COPY) {
+    if (core->config.resync_rate != 0)
+      speed_refill (core);
+    holes_advance (core);
+    if (!holes_wanted (core) ||
+        core->requests.lists[R_RECONCILE].head != NO_SLOT)
+      pump_chunks (core);
+    if (holes_wanted (core) || any_chunk (core) ||
+        marks_next_chunk (core->marks, 0, &number))
+      return;
+    if (core->peering.relation == REL_SYNC) {
+      resync_end (core);
+      return;
+    }
+    if (!rollback_is_replicated (core))
+      return;
+    resync_drain (core);
+  }
+  if (core->resync.phase == SYNC_DRAIN &&
+      core->stream.acked_seq >= core->resync.drain_seq &&
+      !core_by_etcd (core)) {
+    resync_join (core);
+    change_agreed (core);
+    change_begin (core, GEN_JOIN, 0, 0);
+  }
+}
+
+/* T3 is durable here.  link_changed sends it to the peer. */
+void
+sync_joined (struct core *core)
+{
+  assert (core->resync.phase == SYNC_JOIN);
+  resync_end (core);
+  peering_joined (core);
+}

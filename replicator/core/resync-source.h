@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resync-source.h: the source of a resync or a reconcile.
+ */
+#ifndef DUET_CORE_RESYNC_SOURCE_H
+#define DUET_CORE_RESYNC_SOURCE_H
+
+#include "core.h"
+
+enum {
+  CORE_CHUNK_FRAMES = 64, /* at most, one for each block */
+  CORE_CHUNKS_HASHED = 4, /* compared ahead of the window */
+};
+
+void sync_start (struct core *core);
+void sync_reset (struct core *core);
+void sync_advance (struct core *core);
+void sync_joined (struct core *core);
+void sync_lock_chunk (struct core *core, uint32_t slot);
+void sync_locked (struct core *core, uint32_t slot);
+bool sync_is_source (const struct core *core);
+bool sync_sends_writes (const struct core *core);
+bool sync_waits_for_peer (const struct core *core);
+bool sync_moves_chunks (const struct core *core);
+void sync_send_marks (struct core *core);
+void on_chunk_done (struct core *core, const struct core_event *event);
+void on_marks (struct core *core, const struct wire_frame *frame,
+               const uint8_t *payload);
+void on_hash_reply (struct core *core, const struct wire_frame *frame);
+
+#endif /* DUET_CORE_RESYNC_SOURCE_H */

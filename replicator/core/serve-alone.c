@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * serve-alone.c: when a node may serve without its peer.  Only this file
+ * changes core->alone.
+ *
+ * A node that was solo when it stopped searches for its peer before it serves.
+ * Its copy was the newest one then.  But if its machine was restored to that
+ * moment, the peer may have newer writes, and nothing on this node shows that.
+ * So the node serves only when
+ *
+ *   - it has reached the peer, and the handshake decides;
+ *   - or the peer's machine reports that no node listens there, or, with
+ *     arbiter=etcd, the key has this node's generation;
+ *   - or the peer has been silent for dead_ms.
+ *
+ * The generation that a client reports is not enough: the client may not know
+ * that the peer has joined since.
+ *
+ * If the peer's copy is newer, this node does not serve, even if the peer
+ * cannot resync it now.
+ *
+ * A member that loses its peer goes on alone without a new client
+ *
+ *   - if the peer has reported that it cannot serve;
+ *   - or if a client without a proxy is still connected to this primary, and an
+ *     attempt to reach the peer has failed.
+ *
+ * In all other cases a client decides (client-accept.c), or etcd (etcd.c).
+ */
+#include <errno.h>
+
+#include "serve-alone.h"
+#include "client-requests.h"
+#include "etcd.h"
+#include "flush.h"
+#include "holder.h"
+#include "internal.h"
+#include "lease.h"
+
+static struct alone *
+own (struct core *core)
+{
+  return (struct alone *) &core->alone;
+}
+
+/* --------------------------------------------- a node that was solo before */
+
+static bool
+is_alone (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return record->data == DATA_CURRENT && !record->both && !record->outdated;
+}
+
+/* The search time allows for two requests to etcd. */
+void
+alone_start (struct core *core)
+{
+  if (is_alone (core) && !core->config.alone && core->record.peer != 0)
+    own (core)->search_until_ms = core->now_ms + core->config.dead_ms +
+      (core_by_etcd (core) ? 2 * CORE_ARBITER_MS : 0);
+}
+
+bool
+alone_searching (const struct core *core)
+{
+  return core->alone.search_until_ms != 0;
+}
+
+/* The peer's machine reports that no node listens there.  With arbiter=etcd,
+ * the key decides.
+ */
+void
+alone_peer_absent (struct core *core)
+{
+  if (!core_by_etcd (core))
+    own (core)->search_until_ms = 0;
+}
+
+void
+alone_advance (struct core *core)
+{
+  if (core->peer.met || core->peer.failed || etcd_confirms (core) ||
+      core->now_ms >= core->alone.search_until_ms)
+    own (core)->search_until_ms = 0;
+}
+
+uint64_t
+alone_deadline (const struct core *core)
+{
+  return alone_searching (core) ? core->alone.search_until_ms : UINT64_MAX;
+}
+
+/* ------------------------------------------ a member that loses its peer */
+
+/* The peer has reported that it cannot serve. */
+void
+alone_agreed (struct core *core)
+{
+  own (core)->consent = true;
+}
+
+/* The peer is back, or this node has made a generation of its own. */
+void
+alone_reset (struct core *core)
+{
+  own (core)->consent = own (core)->for_plain = false;
+}
+
+/* "consent" stays set, because the peer's report is still valid. */
+void
+alone_link_up (struct core *core)
+{
+  own (core)->for_plain = false;
+}
+
+/* A connection without a proxy that is still open was served by this primary in
+ * the present generation.  Any other role would have ended it.
+ */
+void
+alone_link_lost (struct core *core)
+{
+  assert (core->record.both);
+  own (core)->for_plain = !core_by_etcd (core) && core_is_primary (core) &&
+    !core->change.proxied && core->record.data == DATA_CURRENT &&
+    !core->disk.failed && client_any_plain (core) &&
+    holder_may_choose (core, &(struct core_open){ .proxied = false });
+}
+
+/* All operations of the lost link have ended. */
+void
+alone_link_down (struct core *core)
+{
+  if (core->alone.for_plain && !core->alone.consent)
+    own (core)->attempt = reconnect_ask (core);
+}
+
+static bool
+may_go_on (const struct core *core)
+{
+  return !core_by_etcd (core) && core->phase == LINK_NONE &&
+    core_drained (core) && core->record.data == DATA_CURRENT &&
+    core->record.both && !core->record.outdated && !core->disk.failed &&
+    !core->stopping && flush_is_synced (core) &&
+    !core->record.possibly_outdated;
+}
+
+/* T1, or T2 if the peer was the primary. */
+void
+alone_go_on (struct core *core)
+{
+  if (!may_go_on (core))
+    return;
+  if (core->alone.consent) {
+    change_begin (core, core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER, 0, 0);
+    record_confirm (core);
+  }
+  else if (core->alone.for_plain &&
+           core->reconnect.failed >= core->alone.attempt)
+    change_begin (core, GEN_SOLO, 0, 0);
+}
+
+/* ------------------------------------------------------------ handshake */
+
+/* The handshake has finished, and the link ends without a resync.  If this solo
+ * copy is older than the peer's, it is marked as outdated.  With arbiter=etcd
+ * that is not needed, because the key has the newer generation.
+ */
+void
+alone_part (struct core *core, enum gen_verdict verdict)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  struct gen_id mine = gen_current (&core->record);
+  bool is_older = verdict == GEN_TARGET ||
+    (verdict == GEN_REFUSE_STALE && gen_knows (peer, mine) &&
+     !gen_id_equal (gen_current (peer), mine));
+
+  if (!is_older || !is_alone (core) || core_by_etcd (core))
+    return;
+  record_outdate (core);
+  copy_is_behind (core);
+  client_end (core, true, ESHUTDOWN);
+}

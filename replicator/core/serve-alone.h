@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * serve-alone.h: when a node may serve without its peer.
+ */
+#ifndef DUET_CORE_SERVE_ALONE_H
+#define DUET_CORE_SERVE_ALONE_H
+
+#include "core.h"
+
+struct alone {
+  /* Do not serve, but try to reach the peer until then; 0: no search. */
+  uint64_t search_until_ms;
+  /* Reasons for a member to go solo after the link was lost: */
+  bool consent;     /* the peer has reported that it cannot serve */
+  bool for_plain;   /* clients without a proxy are connected */
+  uint64_t attempt; /* for_plain: connection attempt that must fail first */
+};
+
+void alone_start (struct core *core);
+bool alone_searching (const struct core *core);
+void alone_peer_absent (struct core *core);
+void alone_advance (struct core *core);
+uint64_t alone_deadline (const struct core *core);
+void alone_agreed (struct core *core);
+void alone_reset (struct core *core);
+void alone_link_up (struct core *core);
+void alone_link_lost (struct core *core);
+void alone_link_down (struct core *core);
+void alone_go_on (struct core *core);
+void alone_part (struct core *core, enum gen_verdict verdict);
+
+#endif /* DUET_CORE_SERVE_ALONE_H */

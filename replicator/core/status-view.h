@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * status-view.h: what users see of the core.
+ */
+#ifndef DUET_CORE_STATUS_VIEW_H
+#define DUET_CORE_STATUS_VIEW_H
+
+#include "core.h"
+
+/* What users were shown last. */
+struct reported {
+  enum core_state state;
+  enum reason reason;
+  bool linked, resyncing;
+  struct gen_id gen;
+  uint64_t size;
+  uint64_t holder;  /* number of the newest holder change */
+  uint64_t changes; /* how often the fields above have changed */
+};
+
+enum core_state core_state_of (const struct core *core, enum reason *reason);
+enum reason core_why_incomplete (const struct core *core);
+void view_advance (struct core *core);
+
+#endif /* DUET_CORE_STATUS_VIEW_H */

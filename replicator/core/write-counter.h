@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * write-counter.h: what is known of the peer's copy.
+ */
+#ifndef DUET_CORE_WRITE_COUNTER_H
+#define DUET_CORE_WRITE_COUNTER_H
+
+#include "core.h"
+#include "meta.h"
+
+/* The write counters, and what this node knows of the peer's copy. */
+struct copy {
+  struct meta_count count; /* the values to save */
+  uint32_t taken;          /* own counter in the present or last map write */
+  uint32_t durable;
+  uint64_t wrote_ms;    /* oldest write that no counter covers; 0: none */
+  uint64_t counting_ms; /* oldest write whose counter is not durable yet */
+  uint64_t counted_seq; /* newest received frame that the counter covers */
+  enum {
+    FORGETS_NOTHING,
+    FORGETS_PEER, /* the counter of a replaced peer must be erased on disk */
+    FORGETS_NOW,  /* the map write in progress erases it */
+  } forgets;
+  /* As the source: */
+  bool known; /* each block that the peer may miss is marked or in "recent" */
+  uint64_t node, boot;   /* of the peer, at the last handshake */
+  struct gen_id gen;     /* the newest generation that the peer may be in */
+  bool target;           /* the peer was the target of a resync */
+  struct recent *recent; /* frames acked since the peer's last counter */
+  uint32_t recent_head, recent_count;
+  bool behind; /* this copy was older than the peer remembered */
+  /* The peer has sent a counter since the handshake.  Until then, a restore of
+   * the peer would not be detected.
+   */
+  bool peer_counts;
+  /* Frames that did not fit into "recent": the number of the newest, and the
+   * time of the oldest.
+   */
+  uint64_t missed_seq, missed_ms;
+};
+
+bool copy_init (struct core *core);
+void copy_begin (struct core *core);
+void copy_wrote (struct core *core);
+void copy_tick (struct core *core);
+bool copy_forgets_peer (const struct core *core);
+void copy_taken (struct core *core);
+bool copy_granted (struct core *core);
+void copy_grant_received (struct core *core, bool counted);
+void copy_durable (struct core *core);
+void on_count (struct core *core, const struct wire_frame *frame);
+void copy_acked (struct core *core, uint64_t seq, uint64_t offset,
+                 uint64_t length);
+uint64_t copy_counted_ms (const struct core *core);
+void copy_handshake (struct core *core, enum gen_verdict verdict);
+void copy_compare (struct core *core, const struct wire_frame *frame);
+void copy_is_behind (struct core *core);
+void copy_demote (struct core *core);
+void copy_joined (struct core *core);
+void copy_write_failed (struct core *core);
+void copy_replaced (struct core *core);
+bool copy_marks_received (struct core *core);
+void copy_adopt_sent (struct core *core);
+void copy_adopted (struct core *core);
+
+#endif /* DUET_CORE_WRITE_COUNTER_H */
