@@ -5,10 +5,10 @@
  * first, then tells the backup.  Only this file changes core->clearing.
  */
 #include "active-regions.h"
-#include "write-counter.h"
 #include "flush.h"
 #include "internal.h"
 #include "link.h"
+#include "write-counter.h"
 
 enum { TICK_MS = 1000 };
 

@@ -11,14 +11,14 @@
 #include <errno.h>
 
 #include "admin.h"
-#include "handshake.h"
 #include "client-requests.h"
 #include "etcd.h"
 #include "flush.h"
+#include "handshake.h"
 #include "internal.h"
 #include "lease.h"
-#include "link.h"
 #include "link-pause.h"
+#include "link.h"
 #include "resize.h"
 #include "snapshot.h"
 #include "verify.h"

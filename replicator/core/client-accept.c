@@ -32,19 +32,19 @@
  */
 #include <errno.h>
 
-#include "handshake.h"
-#include "serve-alone.h"
+#include "client-accept.h"
 #include "client-requests.h"
+#include "client-sessions.h"
 #include "etcd.h"
 #include "flush.h"
+#include "handshake.h"
 #include "holder.h"
 #include "internal.h"
 #include "lease.h"
-#include "link.h"
-#include "client-accept.h"
 #include "link-pause.h"
+#include "link.h"
 #include "rollback.h"
-#include "client-sessions.h"
+#include "serve-alone.h"
 #include "status-view.h"
 
 static struct conns *

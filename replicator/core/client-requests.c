@@ -6,19 +6,19 @@
 #include <errno.h>
 #include <string.h>
 
-#include "resync-client-writes.h"
+#include "client-accept.h"
 #include "client-requests.h"
-#include "write-counter.h"
+#include "client-sessions.h"
+#include "data-send.h"
 #include "disk.h"
 #include "flush.h"
-#include "data-send.h"
 #include "holder.h"
 #include "internal.h"
 #include "link.h"
-#include "client-accept.h"
-#include "client-sessions.h"
-#include "snapshot.h"
+#include "resync-client-writes.h"
 #include "resync-source.h"
+#include "snapshot.h"
+#include "write-counter.h"
 
 static struct requests *
 own (struct core *core)
@@ -282,8 +282,7 @@ carry_out (struct core *core, uint32_t slot)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (core->peering.relation == REL_SYNC && !r->redo && r->kind != REQ_FLUSH &&
-      marks_overlap (core->marks, r->offset, r->length)) {
+  if (!r->redo && r->kind != REQ_FLUSH && writes_wait_for_reconcile (core, r)) {
     move_to (core, slot, R_RECONCILE);
     release_range (core, slot);
     return;
@@ -634,8 +633,7 @@ advance_requests (struct core *core)
     const struct request *r = &core->requests.list[slot];
 
     next = r->next;
-    if (core->peering.relation != REL_SYNC ||
-        !marks_overlap (core->marks, r->offset, r->length))
+    if (!writes_wait_for_reconcile (core, r))
       start (core, slot);
   }
   while ((slot = core->requests.lists[R_HELD].head) != NO_SLOT &&

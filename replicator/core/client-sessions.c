@@ -15,8 +15,8 @@
  *
  * Session numbers of old proxies have no time, and the rule does not apply.
  */
-#include "internal.h"
 #include "client-sessions.h"
+#include "internal.h"
 
 /* A disconnected client counts as present this long. */
 enum { CLONE_MS = 60000 };

@@ -7,13 +7,13 @@
  * durability=flush, a backup also reports them as received when they are
  * written.
  */
-#include "write-counter.h"
+#include "data-receive.h"
 #include "disk.h"
 #include "flush.h"
 #include "internal.h"
 #include "link.h"
 #include "resync-source.h"
-#include "data-receive.h"
+#include "write-counter.h"
 
 static struct target *
 own (struct core *core)

@@ -6,14 +6,14 @@
  * A dirty bit is cleared only by an acknowledgement (I6).  When the link is
  * lost, link_lose sets the bits of all frames that were not acknowledged.
  */
-#include "resync-client-writes.h"
 #include "client-requests.h"
-#include "write-counter.h"
-#include "flush.h"
 #include "data-send.h"
+#include "flush.h"
 #include "internal.h"
 #include "link.h"
+#include "resync-client-writes.h"
 #include "resync-source.h"
+#include "write-counter.h"
 
 /* Is there room in the send window for a client's write of COST bytes?  A part
  * of the window is reserved for chunks.  Otherwise, clients could fill the

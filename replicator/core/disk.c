@@ -14,10 +14,10 @@
 #include <errno.h>
 
 #include "client-requests.h"
-#include "write-counter.h"
 #include "disk.h"
 #include "internal.h"
 #include "link.h"
+#include "write-counter.h"
 
 static struct disk *
 own (struct core *core)

@@ -6,8 +6,8 @@
  */
 #include <errno.h>
 
-#include "handshake.h"
 #include "client-requests.h"
+#include "handshake.h"
 #include "internal.h"
 
 static struct change *

@@ -37,8 +37,8 @@
  */
 #include <string.h>
 
-#include "handshake.h"
 #include "client-requests.h"
+#include "handshake.h"
 #include "holder.h"
 #include "internal.h"
 #include "link.h"

@@ -11,40 +11,42 @@
 
 #include <assert.h>
 
-#include "generation-change.h"
-#include "chunk.h"
-#include "admin.h"
-#include "handshake.h"
-#include "serve-alone.h"
 #include "active-regions.h"
+#include "admin.h"
+#include "bitmaps.h"
+#include "chunk.h"
+#include "client-accept.h"
 #include "client-requests.h"
-#include "write-counter.h"
+#include "client-sessions.h"
+#include "core.h"
+#include "data-receive.h"
+#include "data-send.h"
 #include "disk.h"
 #include "etcd.h"
 #include "flush.h"
-#include "data-send.h"
-#include "holder.h"
-#include "resync-holes.h"
-#include "lease.h"
-#include "link.h"
-#include "client-accept.h"
-#include "link-pause.h"
-#include "resize.h"
-#include "client-sessions.h"
-#include "snapshot.h"
-#include "resync-source.h"
-#include "data-receive.h"
-#include "verify.h"
-#include "status-view.h"
-#include "core.h"
+#include "generation-change.h"
+#include "handshake.h"
 #include "heartbeat.h"
-#include "bitmaps.h"
+#include "holder.h"
+#include "lease.h"
+#include "link-pause.h"
+#include "link.h"
 #include "peering.h"
 #include "range-locks.h"
 #include "reconnect.h"
 #include "record.h"
+#include "resize.h"
+#include "resync-client-writes.h"
+#include "resync-holes.h"
 #include "resync-progress.h"
+#include "resync-source.h"
 #include "resync-speed.h"
+#include "serve-alone.h"
+#include "snapshot.h"
+#include "status-view.h"
+#include "switchover.h"
+#include "verify.h"
+#include "write-counter.h"
 
 #define NO_SLOT UINT32_MAX /* no request, chunk or connection */
 
@@ -79,7 +81,7 @@ struct core {
   OWNED struct reconnect reconnect;   /* reconnect.c */
   OWNED struct peer peer;             /* peering.c */
   OWNED struct peering peering;       /* peering.c */
-  OWNED struct switchover switchover; /* handshake.c */
+  OWNED struct switchover switchover; /* switchover.c */
   OWNED struct pause pause;           /* link-pause.c */
   OWNED struct alone alone;           /* serve-alone.c */
   OWNED struct etcd etcd;             /* etcd.c */

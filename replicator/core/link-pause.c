@@ -25,8 +25,8 @@
 #include "admin.h"
 #include "internal.h"
 #include "lease.h"
-#include "link.h"
 #include "link-pause.h"
+#include "link.h"
 
 static struct pause *
 own (struct core *core)

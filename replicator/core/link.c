@@ -7,27 +7,27 @@
  */
 #include <errno.h>
 
-#include "admin.h"
-#include "handshake.h"
-#include "serve-alone.h"
 #include "active-regions.h"
+#include "admin.h"
 #include "client-requests.h"
-#include "write-counter.h"
+#include "data-receive.h"
+#include "data-send.h"
 #include "disk.h"
 #include "flush.h"
-#include "data-send.h"
+#include "handshake.h"
 #include "holder.h"
-#include "resync-holes.h"
 #include "internal.h"
 #include "lease.h"
-#include "link.h"
 #include "link-pause.h"
+#include "link.h"
 #include "resize.h"
-#include "rollback.h"
-#include "snapshot.h"
+#include "resync-holes.h"
 #include "resync-source.h"
-#include "data-receive.h"
+#include "rollback.h"
+#include "serve-alone.h"
+#include "snapshot.h"
 #include "verify.h"
+#include "write-counter.h"
 
 /* Enter the next phase (link.h). */
 void
@@ -226,6 +226,21 @@ on_bye (struct core *core, uint64_t why)
   link_drop_now (core, reason);
 }
 
+/* The peer's disk has failed, and that is durable there.  So the peer cannot
+ * serve or be promoted before a resync.
+ */
+static void
+on_peer_failed (struct core *core)
+{
+  if (core->peering.relation == REL_SYNC) {
+    alone_agreed (core);
+    record_reinstate (core);
+  }
+  lease_resigned (core);
+  peer_failed (core);
+  link_drop_now (core, REASON_PEER_FAILED);
+}
+
 /* The source requests blocks of this node, or their hashes. */
 static void
 on_blocks_wanted (struct core *core, const struct wire_frame *frame)
@@ -345,14 +360,7 @@ link_advance (struct core *core)
   }
   if (core->phase == LINK_HELLO && core->peering.hello_got)
     link_decide (core);
-  if (core->peering.switching == SWITCH_GRANTING && !client_running (core) &&
-      !verify_runs (core) && flush_whole (core)) {
-    assert (core->unacked.count == 0); /* so both copies are equal */
-    client_end (core, true, ESHUTDOWN);
-    peering_switch (core, SWITCH_GRANTED, core->peering.switch_deadline_ms);
-    etcd_switch_granted (core);
-    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = copy_granted (core);
-  }
+  switchover_advance (core);
   disk_notify_peer (core);
   reconnect_advance (core);
   alone_go_on (core);

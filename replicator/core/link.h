@@ -19,6 +19,7 @@
 #define DUET_CORE_LINK_H
 
 #include "core.h"
+#include "link-pause.h"
 
 enum link_phase {
   LINK_NONE,
@@ -26,6 +27,38 @@ enum link_phase {
   LINK_HELLO,
   LINK_DECIDED,
   LINK_DROPPING,
+};
+
+/* State that is reset when the link is lost.  Each group of fields belongs to
+ * the file that its comment names.
+ */
+struct this_link {
+  /* data-receive.c: bytes that this copy still needs, and their maximum on this
+   * link.  The source reports them with the data.  0: not reported, for example
+   * by the first release.
+   */
+  uint64_t missing_bytes, missing_max_bytes;
+  bool marks_sent; /* the region map was sent to the source */
+  bool marks_due;  /* backup: send the region map after the fdatasync */
+
+  /* disk.c: send NACK or HANDOVER when DATA_FAILED is durable. */
+  bool notice_pending;
+  uint8_t notice_type;
+
+  enum resign_phase resigning; /* link-pause.c */
+  bool resign_asked;           /* admin.c: the backup was asked to resign */
+
+  /* write-counter.c */
+  bool counting;            /* both nodes update their write counters */
+  bool behind, peer_behind; /* the copy was restored to an older state */
+
+  /* snapshot.c */
+  bool listed;       /* the peer knows this node's snapshots */
+  bool snapshot_out; /* the store runs a snapshot command of the peer */
+
+  /* rollback.c: the peer's rollback and size limit, once received. */
+  bool rollback_received;
+  uint64_t rollback, limit;
 };
 
 void link_enter (struct core *core, enum link_phase next);

@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "generation.h"
 #include "bitmaps.h"
+#include "generation.h"
 
 enum {
   META_SLOT = 4096, /* bytes of a superblock slot */

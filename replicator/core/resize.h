@@ -5,8 +5,8 @@
 #ifndef DUET_CORE_RESIZE_H
 #define DUET_CORE_RESIZE_H
 
-#include "core.h"
 #include "bitmaps.h"
+#include "core.h"
 
 enum grow_phase {
   GROW_OFF,

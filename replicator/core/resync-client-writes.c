@@ -1,16 +1,122 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-client-writes.c: keeps the dirty bits correct while the source of a
- * resync is ahead of its target: a client's write is deferred, and only sets
- * dirty bits.  resync-speed.c decides when.
+ * resync-client-writes.c: decides when clients' writes wait during a resync.
  *
- * Frames that were sent before such a write are older than its dirty bits, so
- * their acknowledgement clears none of them.  For the same reason, a comparison
- * that began before the write says nothing about its blocks.
+ * For clients, a resync has three stages:
+ *
+ *   1. A write is acknowledged when it is durable on the source.  While much is
+ *      left to resync, or the send queue is long, the write is deferred: it
+ *      only sets dirty bits, like in DRBD's Ahead mode.  The resync sends these
+ *      blocks later, once, however often they were written.
+ *   2. Clients that write faster than the link would keep the resync from
+ *      ending.  So when the resync has sent 1.5 times its initial bytes, each
+ *      write is sent, and waits for room in the send queue.
+ *   3. When no dirty bit is left, writes also wait for the target's
+ *      acknowledgement, so that the target can become a member.
+ *
+ * With durability=flush, a resync begins in stage 2.  In all stages, a write
+ * waits for the range lock of an overlapping chunk that is being read.
+ *
+ * In a reconcile, the peer is a member, so each write waits for its
+ * acknowledgement.  Reads and writes also wait until their blocks are equal on
+ * both nodes.
  */
-#include "resync-client-writes.h"
 #include "internal.h"
+#include "resync-client-writes.h"
 
+enum {
+  /* The send queue is long if its delay exceeds this plus two round trips. */
+  QUEUE_MS = 50,
+  /* Writes are deferred while more than 1/8 of the initial bytes is dirty. */
+  DEFER_DIVISOR = 8,
+};
+
+/* ------------------------------------------------------ when writes wait */
+
+bool
+sync_sends_writes (const struct core *core)
+{
+  if (!sync_is_source (core))
+    return false;
+  return core->peering.relation == REL_SYNC ||
+    (core->resync.phase != SYNC_OFF && core->resync.phase != SYNC_MARKS);
+}
+
+bool
+sync_waits_for_peer (const struct core *core)
+{
+  return core->peering.relation == REL_SYNC ||
+    core->resync.phase == SYNC_DRAIN || core->resync.phase == SYNC_JOIN;
+}
+
+bool
+writes_wait_for_reconcile (const struct core *core, const struct request *r)
+{
+  return core->peering.relation == REL_SYNC &&
+    marks_overlap (core->marks, r->offset, r->length);
+}
+
+static bool
+serves_alone (const struct core *core)
+{
+  return core->peering.relation == REL_SOURCE &&
+    core->resync.phase == SYNC_COPY && !core->record.both &&
+    !core_by_flush (core);
+}
+
+bool
+is_first_stage (const struct core *core)
+{
+  return serves_alone (core) &&
+    core->resync.done_bytes / 3 <= core->resync.total_bytes / 2;
+}
+
+static uint64_t
+long_queue_ms (const struct core *core)
+{
+  return QUEUE_MS + 2 * core->heartbeat.base_rtt_ms;
+}
+
+bool
+speed_defers_writes (const struct core *core)
+{
+  if (!is_first_stage (core))
+    return false;
+  if (core->resync.done_bytes < core->resync.total_bytes &&
+      marks_dirty_bytes (core->marks) >
+        core->resync.total_bytes / DEFER_DIVISOR)
+    return true;
+  return frames_oldest_ms (core) > long_queue_ms (core);
+}
+
+/* The queue is kept short in two cases.  A target can join only after it has
+ * received the whole queue.  And a lease ends if heartbeats wait in the queue
+ * for too long.
+ */
+uint64_t
+speed_queue_max (const struct core *core)
+{
+  enum { MIN_BYTES = 256 * 1024, LEASE_PART = 4 };
+  uint64_t max_ms = UINT64_MAX, bytes;
+
+  if (core_by_etcd (core))
+    max_ms = core->config.lease_ms / LEASE_PART;
+  if (serves_alone (core) && long_queue_ms (core) < max_ms)
+    max_ms = long_queue_ms (core);
+  if (max_ms == UINT64_MAX || core->speed.flow_rate == 0)
+    return CORE_SENT_BYTES_MAX;
+  bytes = core->speed.flow_rate * max_ms;
+  if (bytes > CORE_SENT_BYTES_MAX)
+    return CORE_SENT_BYTES_MAX;
+  return bytes > MIN_BYTES ? bytes : MIN_BYTES;
+}
+
+/* ------------------------------------------------------- deferred writes */
+
+/* Frames that were sent before a deferred write have older data, so their
+ * acknowledgement must not clear its dirty bits.  For the same reason, a
+ * comparison that began before the write is not valid for its blocks.
+ */
 void
 ahead_mark (struct core *core, uint64_t offset, uint64_t length)
 {

@@ -15,9 +15,9 @@
 #include <string.h>
 
 #include "handshake.h"
-#include "resync-holes.h"
 #include "internal.h"
 #include "link.h"
+#include "resync-holes.h"
 
 enum { WORTH_BYTES = 4 * MARKS_CHUNK }; /* for less, comparing is faster */
 

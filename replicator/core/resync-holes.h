@@ -5,8 +5,8 @@
 #ifndef DUET_CORE_RESYNC_HOLES_H
 #define DUET_CORE_RESYNC_HOLES_H
 
-#include "core.h"
 #include "bitmaps.h"
+#include "core.h"
 
 struct holes {
   enum {

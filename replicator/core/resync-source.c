@@ -7,20 +7,20 @@
 #include <errno.h>
 #include <string.h>
 
-#include "handshake.h"
-#include "resync-client-writes.h"
 #include "client-requests.h"
-#include "write-counter.h"
+#include "data-send.h"
 #include "disk.h"
 #include "flush.h"
-#include "data-send.h"
-#include "resync-holes.h"
+#include "handshake.h"
 #include "internal.h"
 #include "lease.h"
 #include "link.h"
-#include "rollback.h"
+#include "resync-client-writes.h"
+#include "resync-holes.h"
 #include "resync-source.h"
+#include "rollback.h"
 #include "verify.h"
+#include "write-counter.h"
 
 bool
 sync_is_source (const struct core *core)
@@ -28,26 +28,6 @@ sync_is_source (const struct core *core)
   return core->phase == LINK_DECIDED &&
     (core->peering.relation == REL_SOURCE ||
      (core->peering.relation == REL_SYNC && core_is_primary (core)));
-}
-
-/* ------------------------------------------------------------- writes */
-
-/* Do client writes go to the peer now? */
-bool
-sync_sends_writes (const struct core *core)
-{
-  if (!sync_is_source (core))
-    return false;
-  return core->peering.relation == REL_SYNC ||
-    (core->resync.phase != SYNC_OFF && core->resync.phase != SYNC_MARKS);
-}
-
-/* Do replies to writes wait for the peer's acknowledgement? */
-bool
-sync_waits_for_peer (const struct core *core)
-{
-  return core->peering.relation == REL_SYNC ||
-    core->resync.phase == SYNC_DRAIN || core->resync.phase == SYNC_JOIN;
 }
 
 /* --------------------------------------------------- source: region map */

@@ -19,8 +19,6 @@ void sync_joined (struct core *core);
 void sync_lock_chunk (struct core *core, uint32_t slot);
 void sync_locked (struct core *core, uint32_t slot);
 bool sync_is_source (const struct core *core);
-bool sync_sends_writes (const struct core *core);
-bool sync_waits_for_peer (const struct core *core);
 bool sync_moves_chunks (const struct core *core);
 void sync_send_marks (struct core *core);
 void on_chunk_done (struct core *core, const struct core_event *event);

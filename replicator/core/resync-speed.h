@@ -30,10 +30,6 @@ void speed_begin (struct core *core);
 
 /* Returns how many chunks may be in flight, which can be 0. */
 uint32_t speed_window (const struct core *core);
-/* Should a client's write only set dirty bits, instead of being sent? */
-bool speed_defers_writes (const struct core *core);
-/* Returns how many bytes of clients' writes may be in flight on the link. */
-uint64_t speed_queue_max (const struct core *core);
 void speed_refill (struct core *core);
 /* Has the resync sent as much as resync-rate= allows? */
 bool speed_is_capped (const struct core *core);

@@ -24,8 +24,8 @@
 #ifndef DUET_CORE_RESYNC_WINDOW_DISK_H
 #define DUET_CORE_RESYNC_WINDOW_DISK_H
 
-#include "latency-baseline.h"
 #include "core.h"
+#include "latency-baseline.h"
 
 enum {
   DISK_WINDOW_SAMPLES = 8, /* at most one write is sampled per millisecond */

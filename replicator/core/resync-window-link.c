@@ -5,8 +5,8 @@
  */
 #include <assert.h>
 
-#include "resync-window-link.h"
 #include "bitmaps.h"
+#include "resync-window-link.h"
 
 void
 link_window_start (struct link_window *window, uint64_t now_ms)

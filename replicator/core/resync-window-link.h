@@ -23,8 +23,8 @@
 #ifndef DUET_CORE_RESYNC_WINDOW_LINK_H
 #define DUET_CORE_RESYNC_WINDOW_LINK_H
 
-#include "latency-baseline.h"
 #include "core.h"
+#include "latency-baseline.h"
 
 enum {
   /* Two turns of a disk with 7200 rpm: an fdatasync varies by so much there. */

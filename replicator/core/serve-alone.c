@@ -29,13 +29,13 @@
  */
 #include <errno.h>
 
-#include "serve-alone.h"
 #include "client-requests.h"
 #include "etcd.h"
 #include "flush.h"
 #include "holder.h"
 #include "internal.h"
 #include "lease.h"
+#include "serve-alone.h"
 
 static struct alone *
 own (struct core *core)

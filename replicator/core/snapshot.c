@@ -29,8 +29,8 @@
 #include <errno.h>
 
 #include "admin.h"
-#include "handshake.h"
 #include "client-requests.h"
+#include "handshake.h"
 #include "internal.h"
 #include "link.h"
 #include "resize.h"

@@ -6,8 +6,7 @@
  * Each step that changes what status, log or page show increases a counter.
  * Only then does the engine compare the whole status.
  */
-#include "serve-alone.h"
-#include "write-counter.h"
+#include "client-sessions.h"
 #include "disk.h"
 #include "etcd.h"
 #include "holder.h"
@@ -15,10 +14,11 @@
 #include "lease.h"
 #include "link-pause.h"
 #include "resize.h"
-#include "rollback.h"
-#include "client-sessions.h"
 #include "resync-source.h"
+#include "rollback.h"
+#include "serve-alone.h"
 #include "status-view.h"
+#include "write-counter.h"
 
 #define STATE_WORD(name, word) word,
 static const char *const state_words[] = { CORE_STATES (STATE_WORD) };

@@ -26,8 +26,8 @@
 
 #include <isa-l/crc.h>
 
-#include "little-endian.h"
 #include "bitmaps.h"
+#include "little-endian.h"
 #include "wire.h"
 #include "zeros.h"
 

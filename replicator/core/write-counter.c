@@ -30,13 +30,13 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "handshake.h"
 #include "client-requests.h"
-#include "write-counter.h"
 #include "etcd.h"
 #include "flush.h"
+#include "handshake.h"
 #include "internal.h"
 #include "link.h"
+#include "write-counter.h"
 
 enum {
   RECENT = 65536,             /* frames that are remembered */

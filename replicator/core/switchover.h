@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * switchover.h: the planned change of the primary.
+ */
+#ifndef DUET_CORE_SWITCHOVER_H
+#define DUET_CORE_SWITCHOVER_H
+
+#include "core.h"
+
+struct conn;
+
+/* The last switchover that this node has requested. */
+struct switchover {
+  uint64_t client, session; /* the session that caused it; 0: none */
+  uint64_t next_ms; /* earliest time for a client to cause the next one */
+};
+
+void link_ask_switch (struct core *core, const struct conn *conn, uint64_t how);
+void switchover_advance (struct core *core);
+void on_switch_request (struct core *core, uint64_t how);
+void on_switch_grant (struct core *core, uint64_t counted);
+void on_switch_deny (struct core *core, uint64_t why);
+
+#endif /* DUET_CORE_SWITCHOVER_H */
