@@ -29,35 +29,39 @@
 struct marks;
 
 enum {
-  CORE_REQUESTS_MAX = 1024, /* requests of clients at a time */
+  CORE_REQUESTS_MAX = 1024, /* concurrent client requests */
   CORE_CONNS_MAX = 1024,    /* connections of clients */
   CORE_CHUNKS_MAX = 16,     /* resync chunks in progress */
   CORE_SENT_MAX = 8192,     /* data frames without an acknowledgement */
   CORE_SENT_BYTES_MAX = 64 * 1024 * 1024,
-  CORE_ACTIONS_MAX = 4096, /* in the list of one step */
+  CORE_ACTIONS_MAX = 4096, /* actions that one step can return */
   /* Time from the last write to a region until its bit may be cleared. */
   CORE_REGION_IDLE_MS = 10000,
-  CORE_ATTEMPT_MS = 50, /* time to reach the peer when a client asks for it */
+  /* Timeout for connecting to the peer while a client waits. */
+  CORE_ATTEMPT_MS = 50,
   /* Longest time between two attempts to reach the peer. */
   CORE_RECONNECT_MS = 250,
-  CORE_PAUSED_MS = 10000, /* between attempts while the link is paused */
+  CORE_PAUSED_MS = 10000, /* reconnect interval of a paused link */
   /* Shortest time between two switchovers that clients cause, and between
    * refused handshakes.
    */
   CORE_RETRY_MS = 1000,
-  /* Slowest trim or zeroing of a disk, in bytes per ms (10 MB/s). */
+  /* Timeouts assume that a disk trims or zeroes at least this many bytes per ms
+   * (10 MB/s).
+   */
   CORE_ZERO_RATE = 10 * 1024,
   CORE_DIFFERENCES = 64, /* ranges listed after a comparison */
-  /* Limit for an acknowledgement, and for this node's disk, in multiples of
-   * dead_ms.
+  /* Timeout for the peer's acknowledgements and for this node's disk, in
+   * multiples of dead_ms.
    */
   CORE_STALL_FACTOR = 10,
   CORE_ARBITER_MS = 1000, /* longest time for an ACT_KEY_* */
-  /* First pause before etcd is asked again; it doubles. */
+  /* Delay before the first retry of an etcd request.  Each retry doubles it. */
   CORE_ARBITER_WAIT_MS = 50,
-  /* How often etcd is asked only to see whether it works. */
+  /* Interval of the health check of etcd. */
   CORE_PROBE_MS = 5000,
-  CORE_PINGS = 32, /* pings that may extend a lease when they are answered */
+  /* Only answers to this many of the newest pings extend a lease. */
+  CORE_PINGS = 32,
 };
 
 /* arbiter= */
@@ -95,8 +99,8 @@ enum core_durability {
 
 /* clients= */
 enum core_clients {
-  CLIENTS_ANY, /* all may write at the same time (the default) */
-  /* The client that has begun to write last excludes older ones. */
+  CLIENTS_ANY, /* all clients may write concurrently (the default) */
+  /* When a client writes, clients that were attached before it are fenced. */
   CLIENTS_ONE,
 };
 
@@ -121,13 +125,17 @@ struct core_config {
   uint64_t disabled;
   enum core_durability durability;
   enum core_clients clients;
-  /* Only with DURABILITY_FLUSH, else 0.  The node flushes when so many bytes
-   * were written since the last flush, or when the oldest of them is so old.
-   * Both >= 1.
+  /* Only with DURABILITY_FLUSH, else 0.  The node flushes when flush_bytes are
+   * unflushed, or when the oldest unflushed write is flush_ms old.  Both are at
+   * least 1.
    */
   uint64_t flush_bytes, flush_ms;
-  uint64_t rollback; /* snapshot of a rollback that is not finished; 0: none */
-  uint64_t limit;    /* size of the volume if its copies are larger, else 0 */
+  /* Id of the snapshot that an unfinished rollback restores; 0: no rollback. */
+  uint64_t rollback;
+  /* Size of the volume if a rollback has made it smaller than the data files;
+   * otherwise 0.
+   */
+  uint64_t limit;
 };
 
 /* Returns the smallest grace= for a lease=.  The clocks of both nodes may be
@@ -149,10 +157,10 @@ core_grace_min (uint32_t lease_ms)
 struct arbiter_value {
   uint64_t volume;
   struct gen_id gen;
-  /* The generation before; epoch 0: perhaps there was no key. */
+  /* The previous generation; epoch 0 if none is known. */
   struct gen_id parent;
   uint32_t kind;       /* enum gen_kind */
-  uint64_t maker;      /* id of the node that has created it */
+  uint64_t maker;      /* id of the node that created "gen" */
   uint64_t primary;    /* id of a node; 0: none yet */
   uint64_t members[2]; /* ids of nodes; {primary, 0}: one member */
 };
@@ -160,14 +168,14 @@ struct arbiter_value {
 enum arbiter_result {
   /* READ: "value" is the present value.  CAS: the key was changed. */
   ARBITER_DONE,
-  /* CAS: the key was not changed, because its revision is another one.  "value"
-   * is the present value.
+  /* CAS: the key was not changed, because its revision was not the expected
+   * one.  "value" is the present value.
    */
   ARBITER_CONFLICT,
   /* READ: no answer.  CAS: the key may have been changed, or may still be. */
   ARBITER_UNKNOWN,
-  /* Certainly not carried out: there was no connection, or etcd has refused it
-   * before looking at the key.
+  /* The request was certainly not carried out: there was no connection, or etcd
+   * refused the request before looking at the key.
    */
   ARBITER_UNREACHABLE,
 };
@@ -175,15 +183,16 @@ enum arbiter_result {
 struct arbiter_answer {
   enum arbiter_result result;
   uint64_t revision; /* mod revision of the key; 0: there is no key */
-  /* True: "value" is the content of the key.  False: the content could not be
-   * parsed.
-   */
+  /* True if the content of the key could be parsed into "value". */
   bool understood;
   struct arbiter_value value;
 };
 
 /* ------------------------------------------------------------ events */
 
+/* Each comment first lists the fields of struct core_event that the event uses.
+ * "slot = request" means that "slot" is the index of a request.
+ */
 enum core_event_type {
   EV_START,   /* the first event */
   EV_TICK,    /* core_deadline was reached; allowed at any time */
@@ -194,28 +203,31 @@ enum core_event_type {
    * written, and durable if that was required.  lost, again: see below.
    */
   EV_LOCAL_DONE,
-  /* link: connected, after both greetings.  There is only one link at a time.
+  /* link: the connection to the peer is established, and both nodes have
+   * identified themselves.  There is only one link at a time.
    */
   EV_LINK_UP,
-  /* link: it has ended.  All its frames were applied or dropped, so nothing of
-   * it can change the store any more.  peer_closed: see below.
+  /* link, peer_closed: the link has ended.  All its frames were applied or
+   * dropped, so they cannot change the store any more.
    */
   EV_LINK_DOWN,
   EV_CONNECT_FAILED, /* an ACT_CONNECT has failed */
-  /* link, frame; hello for HELLO and ADOPT; payload for MARKS and CLEAR.  The
-   * payload of a data frame is kept until ACT_APPLY has its seq.
+  /* link, frame: a frame has arrived.  HELLO and ADOPT also set "hello", and
+   * other control frames with a payload set "payload".  The caller keeps the
+   * payload of a data frame until ACT_APPLY names its seq.
    */
   EV_FRAME,
   /* link, seq, error: the frames of ACT_APPLY up to seq are written, and
    * durable if that was required.
    */
   EV_APPLIED,
-  EV_SB_DURABLE,   /* version, error */
+  EV_SB_DURABLE,   /* version, error: ACT_PERSIST_SB is finished */
   EV_MAP_DURABLE,  /* error: ACT_PERSIST_MAP is finished */
   EV_STORE_SYNCED, /* version and error of ACT_SYNC_STORE */
-  /* slot = chunk, error.  blocks: were read and differ.  zeros: those of them
-   * that are zero.  unreadable: those that this node cannot read.
-   * peer_unreadable: those that the peer could not read for its hashes.
+  /* slot = chunk, error: ACT_CHUNK is finished.  Four fields have one bit per
+   * block.  "blocks" were read and differ from the peer's; "zeros" are those of
+   * them that are all zeros.  This node cannot read the blocks in "unreadable",
+   * and the peer cannot read those in "peer_unreadable".
    */
   EV_CHUNK_DONE,
   /* slot = chunk: its frames have left the queue, so its buffer may be used
@@ -229,20 +241,21 @@ enum core_event_type {
   EV_STOP,        /* the process stops: end all requests that wait */
   EV_STORE_SHORT, /* the data file is shorter than the volume */
   EV_ADMIN,       /* slot = caller, command: a command of the administrator */
-  /* link: this node is about to end it because of an error, an invalid frame or
-   * another connection.  Not needed after ACT_DROP_LINK, or if the peer has
-   * closed it.
+  /* link: this node is about to close the link because of an error, an invalid
+   * frame or another connection.  Not needed after ACT_DROP_LINK, or if the
+   * peer has closed it.
    */
   EV_LINK_CLOSING,
   EV_ARBITER,       /* version and answer of an ACT_KEY_* */
   EV_STORE_FLUSHED, /* version and error of ACT_FLUSH_STORE */
-  /* Error of ACT_GROW.  bytes: size of a block device that is too small
-   * (ENOSPC), else 0.  room: without an error, new marks for the new size,
-   * which the core keeps; NULL if the size has not changed.
+  /* error: ACT_GROW is finished.  If a block device is too small (ENOSPC),
+   * "bytes" is its size; otherwise 0.  On success, "room" has empty bitmaps for
+   * the new size, which the core then owns, or is NULL if the size is
+   * unchanged.
    */
   EV_GROWN,
-  /* Version of ACT_HOLES.  payload: the map page, with a bit set for each
-   * region that is a hole.
+  /* version: ACT_HOLES is finished.  payload: the map page, with a bit set for
+   * each region that is a hole.
    */
   EV_HOLES,
   /* slot, link, seq and error of ACT_SNAPSHOT.  The result is durable. */
@@ -269,7 +282,7 @@ enum core_admin {
   ADMIN_RESUME, /* connect again */
   ADMIN_RESYNC, /* compare the peer's whole copy and make it equal */
   ADMIN_RESIZE, /* begin to enlarge the volume to "size" bytes */
-  /* A command for a snapshot on both nodes: "snapshot" and "id". */
+  /* Carry out the operation "snapshot" for the snapshot "id" on both nodes. */
   ADMIN_SNAPSHOT,
   ADMIN_KINDS,
 };
@@ -278,13 +291,18 @@ struct core_command {
   enum core_admin kind;
   /* SWITCH: the node that becomes primary. */
   enum { ADMIN_TO_OTHER, ADMIN_TO_ME, ADMIN_TO_PEER } to;
-  /* SWITCH: also if clients without a proxy lose their connection. */
+  /* SWITCH: proceed even if clients without a proxy lose their connection. */
   bool end_plain;
   bool repair;   /* VERIFY: make the copies equal */
   uint64_t rate; /* VERIFY: bytes per second; 0: no limit */
-  uint64_t size; /* RESIZE: bytes; ROLLBACK: the same, or 0: no change */
+  /* RESIZE, ROLLBACK: the new size in bytes.  With ROLLBACK, 0 keeps the size.
+   */
+  uint64_t size;
   enum wire_snapshot snapshot; /* SNAPSHOT: any value but ASK */
-  uint64_t id; /* of the snapshot; a new one for MAKE; ROLLBACK: 0 ends it */
+  /* SNAPSHOT: id of the snapshot.  MAKE needs an unused id.  ROLLBACK with id 0
+   * ends the rollback.
+   */
+  uint64_t id;
 };
 
 enum core_request_kind {
@@ -295,6 +313,7 @@ enum core_request_kind {
   REQ_FLUSH,
 };
 
+/* What a client reports when it connects (see exportname.h). */
 struct core_open {
   bool proxied;
   uint64_t client;  /* proxied: client id, not 0 */
@@ -302,13 +321,15 @@ struct core_open {
   /* Newest generation in which the client was served; epoch 0: none. */
   struct gen_id shown;
   bool unreachable; /* the client cannot reach the primary */
-  /* The client writes the content of this snapshot back; 0: none. */
+  /* Id of the snapshot that this client restores; 0 for an ordinary client. */
   uint64_t rollback;
   /* Only with CLIENTS_ONE: */
   char host[GEN_HOST]; /* host of the client; not empty */
-  bool counts_turns;   /* for a proxy: true unless it is of an older release */
-  uint64_t turn;       /* turn of the client; 0: it needs a new one */
-  bool take;           /* the client takes the volume before its first write */
+  /* The client is a proxy of a release that supports turns. */
+  bool counts_turns;
+  /* The client's fencing token (core/holder.c); 0 requests a new one. */
+  uint64_t turn;
+  bool take; /* the client takes the volume before its first write */
   /* With "take": an operator or a cluster manager says that the peer's machine
    * is switched off.
    */
@@ -322,18 +343,18 @@ struct core_open {
 struct core_path {
   uint64_t received_ms; /* when the last bytes arrived */
   uint64_t back_ms; /* when the network worked again after an interruption */
-  /* When the peer has last acknowledged data of a long queue. */
+  /* When the peer's TCP stack last acknowledged data while more was queued. */
   uint64_t taken_ms;
 };
 
 struct core_event {
   enum core_event_type type;
-  uint64_t now_ms; /* for each event; never decreases */
-  uint64_t random; /* for each event: 64 new random bits */
-  /* For each event: seconds since 1970, only to show them; 0: unknown. */
+  uint64_t now_ms; /* set in each event; never decreases */
+  uint64_t random; /* set in each event: 64 new random bits */
+  /* Set in each event: seconds since 1970, only for display; 0: unknown. */
   uint64_t wall_s;
-  /* For each event after core_deadline.  Without it, a slow link could look
-   * like a dead one.
+  /* Must be set in each event at or after core_deadline.  Otherwise a slow link
+   * could look like a dead one.
    */
   struct core_path path;
   uint32_t slot;
@@ -353,11 +374,11 @@ struct core_event {
    * disk works.
    */
   bool lost;
-  /* LOCAL_DONE of a read, with an error: the data was requested from the peer,
-   * and the link was lost.
+  /* LOCAL_DONE with an error: the request must be retried, because the link was
+   * lost while an unreadable block was being fetched from the peer.
    */
   bool again;
-  uint64_t took_us; /* LOCAL_DONE of a write; 0: unknown */
+  uint64_t took_us; /* LOCAL_DONE: duration of a write; 0: unknown */
   struct marks *room;
   /* LINK_DOWN: the peer's end was closed, by its process or its kernel.  False
    * after any other error, for example a timeout of TCP.
@@ -384,16 +405,20 @@ struct core_event {
 
 /* ----------------------------------------------------------- actions */
 
+/* Each comment first lists the fields of struct core_action that the action
+ * uses, as for the events.
+ */
 enum core_action_type {
   /* slot = request: read or write this node's copy, or do nothing for a flush.
-   * durable: then fdatasync.  EV_LOCAL_DONE follows.
+   * If "durable" is set, call fdatasync afterwards.  EV_LOCAL_DONE follows.
    */
   ACT_LOCAL,
   /* slot = request, error: answer the client.  The slot is free. */
   ACT_COMPLETE,
   /* slot = connection, error, reason: accept or refuse the client.  After an
-   * error, the slot is free.  version: the newer session that was the reason,
-   * or 0.  seq: the client's turn, or 0.
+   * error, the slot is free.  If a newer session of the client caused the
+   * refusal, "version" is its number; otherwise 0.  "seq" is the client's turn,
+   * or 0.
    */
   ACT_OPEN_DONE,
   /* slot = connection: all its requests will fail with ESHUTDOWN.  End the
@@ -411,8 +436,8 @@ enum core_action_type {
    * SNAPSHOTS: the labels of all snapshots
    */
   ACT_SEND,
-  /* link, seq: write the data of this frame.  durable: then fdatasync.
-   * EV_APPLIED follows.
+  /* link, seq: write the data of this frame.  If "durable" is set, call
+   * fdatasync afterwards.  EV_APPLIED follows.
    */
   ACT_APPLY,
   /* link, frame (a HASH_REQUEST): when all frames of earlier ACT_APPLYs are
@@ -420,8 +445,8 @@ enum core_action_type {
    * length and arg.  For a READ_REQUEST, send the data in a READ_REPLY.
    */
   ACT_HASH,
-  /* version: save core_record as it is now.  EV_SB_DURABLE follows.  One at a
-   * time.
+  /* version: write the present core_record to the superblock.  EV_SB_DURABLE
+   * follows.  One at a time.
    */
   ACT_PERSIST_SB,
   /* first, last: save these map pages as they are now.  EV_MAP_DURABLE follows.
@@ -429,16 +454,16 @@ enum core_action_type {
    */
   ACT_PERSIST_MAP,
   ACT_SYNC_STORE, /* version: fdatasync, then EV_STORE_SYNCED */
-  /* slot = chunk, offset, length, blocks: read these blocks.  compare: find
-   * those that differ from the hashes in the last HASH_REPLY with arg = slot.
-   * EV_CHUNK_DONE follows.
+  /* slot = chunk, offset, length, blocks: read these blocks.  If "compare" is
+   * set, find the blocks that differ from the hashes in the last HASH_REPLY
+   * with arg = slot.  EV_CHUNK_DONE follows.
    */
   ACT_CHUNK,
   /* Try once to connect to the peer, for at most "version" ms.  This also
    * limits an attempt that is in progress.
    */
   ACT_CONNECT,
-  ACT_DROP_LINK, /* link: end it.  EV_LINK_DOWN follows. */
+  ACT_DROP_LINK, /* link: close the link; EV_LINK_DOWN follows */
   ACT_STATE,     /* the state or its reason has changed: log it */
   /* Slot of the EV_ADMIN, error, reason: the command was accepted or refused.
    * This comes once, at most 2 * dead_ms and a second after the command.
@@ -454,8 +479,8 @@ enum core_action_type {
    * of the key in any case.
    */
   ACT_KEY_CAS,
-  /* version: fdatasync, while all else continues.  EV_STORE_FLUSHED follows.
-   * Only with DURABILITY_FLUSH.
+  /* version: call fdatasync in the background.  EV_STORE_FLUSHED follows.  Only
+   * with DURABILITY_FLUSH.
    */
   ACT_FLUSH_STORE,
   /* length: make both files ready for a volume of this size, which is at least
@@ -538,7 +563,9 @@ uint64_t core_deadline (const struct core *core);
  */
 uint64_t core_size (const struct core *core);
 
-/* Return what ACT_PERSIST_SB, ACT_SEND and ACT_PERSIST_MAP save or send. */
+/* These three functions return the data for ACT_PERSIST_SB, ACT_SEND and
+ * ACT_PERSIST_MAP.
+ */
 const struct gen_record *core_record (const struct core *core);
 const struct wire_hello *core_hello (const struct core *core);
 const uint8_t *core_map_page (const struct core *core, uint32_t page);
@@ -546,12 +573,13 @@ const uint8_t *core_map_page (const struct core *core, uint32_t page);
 const struct gen_holder *core_holder (const struct core *core);
 /* Returns the write counters to save with page 0 of the region map. */
 struct meta_count core_count (const struct core *core);
+/* These two functions return the payloads of CLEAR and HOLES frames. */
 const uint64_t *core_clear (const struct core *core);
 const uint8_t *core_holes (const struct core *core);
 /* Returns the value for ACT_KEY_CAS.  Valid until the next step. */
 const struct arbiter_value *core_arbiter_value (const struct core *core);
-/* Does the core wait for this HASH_REPLY?  Ask before the step: a wrong one
- * must not overwrite hashes that are in use.
+/* Does the core wait for this HASH_REPLY?  Call this before core_step, because
+ * an unexpected reply must not overwrite hashes that are in use.
  */
 bool core_hash_wanted (const struct core *core, const struct wire_frame *frame);
 
@@ -572,9 +600,9 @@ bool core_may_send_missed (const struct core *core);
 uint32_t core_repair_link (const struct core *core);
 /* Does the request in SLOT only wait for the peer's acknowledgement? */
 bool core_waits_for_ack (const struct core *core, uint32_t slot);
-/* May the last QUEUED frames wait, to be sent together with later ones?  Only
- * while other frames are in flight.  Their acknowledgement is an event; ask
- * again after it.
+/* Returns true if the last QUEUED frames may be delayed and batched with later
+ * ones.  That requires other frames in flight.  Call this again when those are
+ * acknowledged.
  */
 bool core_gathers (const struct core *core, uint32_t queued);
 /* May reads of open connections be answered without the core?  This stays true
@@ -587,11 +615,11 @@ bool core_reads_freely (const struct core *core);
 /* The comparison in progress, or the last one. */
 struct core_verify {
   bool active, repair;
-  enum reason ended;   /* why it has ended early; NONE: it is complete */
+  enum reason ended;   /* why it was aborted; NONE if it completed */
   uint64_t started_ms; /* 0: there was none since the start */
   uint64_t checked_bytes;
   uint64_t different_bytes, different_blocks;
-  /* Entries in "list"; if there are more ranges, the first ones. */
+  /* Number of entries in "list".  Ranges that do not fit are left out. */
   uint32_t count;
   struct core_difference {
     uint64_t offset, length;
@@ -601,7 +629,7 @@ struct core_verify {
 /* The resize in progress, or the last one that was requested on this node. */
 struct core_resize {
   bool active;
-  enum reason ended;   /* why it has failed; NONE: it has not */
+  enum reason ended;   /* why the resize failed, or NONE */
   uint64_t started_ms; /* 0: there was none since the start */
   uint64_t from_bytes, to_bytes;
   /* Size of the block device that is too small; 0: none. */
@@ -612,21 +640,21 @@ struct core_resize {
 struct core_view {
   enum core_state state;
   enum reason reason;
-  enum reason link_reason; /* why the last link was lost; NONE: it was not */
+  enum reason link_reason; /* why the last link was lost, or NONE */
   bool gen_durable;        /* the newest generation is durable */
   bool diverged;           /* diverged from the connected peer */
   uint32_t fork; /* diverged: number of generations that only this node has */
   bool refused;  /* the last link was refused; "reason" says why */
-  uint64_t peer_size_bytes;   /* refused: size of the peer's volume */
-  bool paused;                /* this node's operator has paused the link */
-  bool peer_paused;           /* the peer has paused it, as far as known */
-  bool serving;               /* client requests are carried out */
-  bool linked;                /* connected, and the handshake is finished */
-  bool resyncing;             /* source of a resync or reconcile */
-  enum core_state peer_state; /* as far as known; STATE_WAITING: unknown */
-  bool peer_serving;          /* as far as known */
-  uint64_t peer_version;      /* 0: unknown, or an early version */
-  struct gen_record record;   /* its size is the one for clients */
+  uint64_t peer_size_bytes; /* refused: size of the peer's volume */
+  bool paused;              /* this node's operator has paused the link */
+  bool peer_paused;         /* the peer has paused the link, as far as known */
+  bool serving;             /* client requests are carried out */
+  bool linked;              /* connected, and the handshake is finished */
+  bool resyncing;           /* source of a resync or reconcile */
+  enum core_state peer_state; /* STATE_WAITING if unknown */
+  bool peer_serving;          /* the peer is believed to serve clients */
+  uint64_t peer_version;      /* 0 if the peer has not reported its version */
+  struct gen_record record;   /* record.size is the size that clients see */
   uint64_t dirty_bytes;
   /* Only for the target of a resync: bytes to receive in all, and still to
    * receive.  0: unknown.
@@ -637,17 +665,17 @@ struct core_view {
   uint64_t resync_started_ms;
   uint32_t requests; /* requests in progress */
   uint32_t conns;
-  uint64_t rtt_ms; /* of the last ping */
+  uint64_t rtt_ms; /* round trip time of the last ping */
   /* Age of the oldest write that waits for the peer; 0: none. */
   uint64_t queue_ms;
   struct core_verify verify;
   struct core_resize resize;
-  uint64_t growing_to; /* this copy is being enlarged to this size; 0: no */
+  uint64_t growing_to; /* target size of a running resize, or 0 */
   /* Only with ARBITER_ETCD: */
-  bool arbiter_reached;   /* the last request was answered */
+  bool arbiter_reached;   /* etcd has answered the last request */
   enum gen_kind attempt;  /* the generation that etcd was asked to create */
-  uint64_t lease_left_ms; /* primary with a backup: remaining right to serve */
-  uint64_t grace_left_ms; /* backup: the primary may serve for so long */
+  uint64_t lease_left_ms; /* primary: time until its lease expires */
+  uint64_t grace_left_ms; /* backup: time until it may take over */
   /* Age of a disk operation that exceeds dead_ms; 0: there is none. */
   uint64_t disk_late_ms;
   uint64_t unflushed_bytes; /* written since the last flush */
@@ -655,7 +683,7 @@ struct core_view {
   bool cloned;
   uint64_t held_ms;  /* how long writes have waited for the last snapshot */
   uint64_t rollback; /* see struct core_config */
-  bool rolling_back; /* "reason" is the rollback */
+  bool rolling_back; /* "reason" reports a rollback */
   bool exclusive;    /* clients=one, and the peer supports it */
 };
 void core_view (const struct core *core, struct core_view *view);

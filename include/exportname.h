@@ -24,15 +24,16 @@
  *
  *   duet/1 snapshot=<name> id=<id> made=<ms since 1970> [since=<id of OLD>]
  *
- * A proxy without clients shows "idle", if the node has "knows-idle".  Then the
+ * A proxy without clients sends "idle", if the node has "knows-idle".  Then the
  * proxy does not prevent a rollback.
  *
  * With clients=one, a volume has one holder: of the clients that have written,
- * the one with the newest turn.  A turn is a period in which programs use a
- * proxy without a break; the nodes number the turns.  A proxy shows its turn,
- * or 0 for a new one, and the description has the turn that the node has
- * assigned.  Nodes of older releases refuse a name with turn=, and have none in
- * their descriptions.  With clients=any, the turn is 0.
+ * the one with the newest turn.  A turn is a fencing token: an increasing
+ * number that the nodes assign to each period in which programs use a proxy
+ * without a break.  A proxy sends its turn, or 0 for a new one, and the
+ * description has the turn that the node has assigned.  Nodes of older releases
+ * refuse a name with turn=, and have none in their descriptions.  With
+ * clients=any, the turn is 0.
  *
  * <client>, <id>, <node>, <volume> and <boot> have 16 hexadecimal digits in
  * lower case.  <session>, <turn>, <epoch> and <bytes> are decimal without
@@ -76,8 +77,8 @@ enum export_claim {
 /* The fields that a proxy sends in the export name. */
 struct export_ask {
   uint64_t client;  /* never 0 */
-  uint64_t session; /* from 1 */
-  /* Newest generation that has served it; epoch 0: none. */
+  uint64_t session; /* numbered from 1 */
+  /* Newest generation that has served the proxy; epoch 0: none. */
   struct gen_id shown;
   bool unreachable; /* the proxy cannot reach the primary */
   bool idle;        /* the proxy has no client */
@@ -110,13 +111,15 @@ struct export_description {
   uint64_t volume; /* 0: unknown */
   /* Newer session that was the reason of a refusal; 0: none. */
   uint64_t newest;
-  bool has_turn; /* false: an older release */
+  bool has_turn; /* false: the node's release has no turns */
   uint64_t turn; /* turn of this connection; 0: none */
   uint64_t held; /* turn of the holder; 0: there was none yet */
   /* Host of the holder; empty: unknown, or there is none. */
   char holder[EXPORTNAME_HOST_MAX];
   uint64_t since; /* first write of the holder, in seconds since 1970 */
-  /* Refused permanently, because its turn is older than the holder's. */
+  /* The client is refused permanently, because its turn is older than the
+   * holder's.
+   */
   bool fenced;
   char why[EXPORTNAME_WHY_MAX]; /* reason of a refusal, or empty */
 };
@@ -157,7 +160,7 @@ const char *exportname_snapshot (const char *name);
  */
 const char *exportname_rollback (const char *name);
 
-/* Is that the description of a snapshot? */
+/* Is DESCRIPTION that of a snapshot? */
 bool exportname_describes_snapshot (const char *description);
 
 /* Writes the description to TEXT, which has at least EXPORTNAME_DESCRIPTION_MAX

@@ -8,9 +8,9 @@
 #include "core.h"
 
 struct clearing {
-  uint64_t next_ms; /* when idle regions are looked for again */
-  /* When this node became the backup, until its older region bits are cleared;
-   * else 0.
+  uint64_t next_ms; /* time of the next scan for idle regions */
+  /* When this node became the backup.  Reset to 0 once the region bits from its
+   * time as primary are cleared.
    */
   uint64_t demoted_ms;
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * admin.c: commands of the administrator, one at a time.  In each step,
- * the node checks whether the command is complete, has become impossible, or
- * has timed out.  Then it is answered once.  A refusal says why and what to do.
+ * admin.c: commands of the administrator, one at a time.  In each step, the
+ * node checks whether the command is complete, has become impossible, or has
+ * timed out.  Each command gets exactly one answer.  A refusal says why and
+ * what to do.
  *
- * Commands use the same transitions as clients and failures: a switchover is
- * the same T4, and a copy that was discarded becomes a resync target because of
- * its record.  So a node or a link may fail at any moment of a command.
+ * Commands use the same transitions as clients and failures: a switchover
+ * creates the same generation as one that a client causes, and a copy that was
+ * discarded becomes a resync target because of its record.  So a node or a link
+ * may fail at any moment of a command.
  */
 #include <errno.h>
 
@@ -58,8 +60,8 @@ switched (const struct core *core)
     core_record_saved (core) && core->peering.switching == SWITCH_NONE;
 }
 
-/* Why the two linked copies are not in sync; NONE: they are, or the volume is
- * being created.
+/* Returns why the two linked copies are not in sync.  Returns NONE if they are
+ * in sync, or if the volume is being created.
  */
 enum reason
 admin_out_of_sync (const struct core *core)
@@ -72,7 +74,7 @@ admin_out_of_sync (const struct core *core)
   }
 }
 
-/* Why there can be no switchover; NONE: it can happen, now or soon. */
+/* Returns why a switchover is refused, or NONE. */
 static enum reason
 no_switch (const struct core *core)
 {
@@ -112,7 +114,7 @@ admin_changes (const struct core *core)
     core->peering.switching != SWITCH_NONE;
 }
 
-/* Why the command must wait; NONE: it can begin. */
+/* Returns why the command must wait, or NONE if it can begin. */
 static enum reason
 not_yet (const struct core *core)
 {
@@ -161,8 +163,8 @@ advance_switch (struct core *core)
     answer (core, ETIMEDOUT, why);
 }
 
-/* The administrator of the primary wants a switchover.  It continues as if
- * this node had requested it.
+/* The administrator of the primary wants a switchover.  This backup requests
+ * the role, as for a command of its own administrator.
  */
 void
 on_switch_offer (struct core *core, uint64_t how)
@@ -202,8 +204,8 @@ admin_denied (struct core *core, uint64_t why)
 
 /* ------------------------------------------------- promoted by force: T5 */
 
-/* With arbiter=etcd, only the key creates generations, and copies do not
- * diverge.
+/* With arbiter=etcd, "promote --force" and "discard" are refused: etcd approves
+ * each generation, so copies cannot diverge.
  */
 static enum reason
 etcd_decides (const struct core *core)
@@ -211,7 +213,7 @@ etcd_decides (const struct core *core)
   return core_by_etcd (core) ? REASON_ETCD_DECIDES : REASON_NONE;
 }
 
-/* Why this node cannot be promoted by force; NONE: it can, now or later. */
+/* Returns why "promote --force" is refused, or NONE. */
 static enum reason
 no_force (const struct core *core)
 {
@@ -245,7 +247,9 @@ is_quiet (const struct core *core)
     core_synced (core) && core_drained (core);
 }
 
-/* The peer is diverged, has refused the link, or was not reached just now. */
+/* A promotion may be forced if the copies have diverged, if the link was
+ * refused, or if a new attempt to reach the peer has failed.
+ */
 static bool
 may_force (const struct core *core)
 {
@@ -342,7 +346,7 @@ admin_pauses (const struct core *core)
   return core->admin.busy && core->admin.command.kind == ADMIN_PAUSE;
 }
 
-/* A change of the primary, of the members or of the link is in progress. */
+/* Is a change of the primary, of the members or of the link in progress? */
 static bool
 in_between (const struct core *core)
 {
@@ -360,8 +364,8 @@ has_read (const struct core *core)
     (core->admin.read != 0 && etcd_read_done (core, core->admin.read));
 }
 
-/* Why the primary could not go on alone; NONE: it could, or etcd has to be read
- * first.
+/* Returns why etcd would not let the primary continue alone.  Returns NONE if
+ * etcd allows it, or has not been read yet.
  */
 static enum reason
 not_alone (const struct core *core)
@@ -370,7 +374,7 @@ not_alone (const struct core *core)
                                                      : REASON_NONE;
 }
 
-/* Why the link cannot be paused; NONE: it can, now or later. */
+/* Returns why a pause is refused, or NONE. */
 static enum reason
 no_pause (const struct core *core)
 {
@@ -391,8 +395,8 @@ no_pause (const struct core *core)
   return REASON_NONE;
 }
 
-/* Both are members: have the backup resign.  Returns why it cannot yet, or
- * NONE.
+/* Makes the backup resign, that is, mark its copy as outdated.  Returns NONE if
+ * that has begun, or else why the command must wait.
  */
 static enum reason
 ask_to_resign (struct core *core)
@@ -430,7 +434,9 @@ admin_backup_resigned (struct core *core)
   }
 }
 
-/* The command waits until the peer has resigned, or until this node is solo. */
+/* Answers a pause or full resync that has begun: with success if DONE is true,
+ * and with an error if the command has failed or timed out.
+ */
 static void
 advance_resigning (struct core *core, bool done)
 {

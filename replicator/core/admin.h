@@ -15,9 +15,10 @@ struct admin {
   bool to_me; /* SWITCH: this node is to become primary */
   bool asked; /* the command has begun, here or by a request to the peer */
   enum reason denied; /* why the peer has denied the switchover */
-  uint64_t attempt;   /* FORCE: connection attempt that must fail; 0: none */
-  uint64_t read;      /* PAUSE, RESYNC: etcd read to wait for; 0: none */
-  bool marked;        /* RESYNC: all regions are marked for comparison */
+  /* FORCE: number of the connection attempt that must fail first; 0: none. */
+  uint64_t attempt;
+  uint64_t read; /* PAUSE, RESYNC: etcd read to wait for; 0: none */
+  bool marked;   /* RESYNC: all regions are marked for comparison */
   uint64_t deadline_ms;
 };
 

@@ -22,18 +22,21 @@ struct marks {
   uint64_t *block_map;     /* one word per chunk */
   uint64_t *compare_map;   /* one bit per chunk */
   uint64_t *marked_map;    /* one bit per chunk */
-  uint64_t compare_chunks; /* set in compare_map */
-  uint64_t dirty_blocks;   /* set in block_map, outside chunks to compare */
+  uint64_t compare_chunks; /* number of bits set in compare_map */
+  /* Number of bits set in block_map, except in chunks to compare. */
+  uint64_t dirty_blocks;
 
   uint8_t *map;
   uint8_t *durable;
   uint8_t *taken;
-  uint64_t set_regions;    /* set in map */
-  uint64_t urgent_regions; /* set in map, not durable, not taken */
-  bool wanted;             /* these pages must be saved: */
+  uint64_t set_regions;    /* number of bits set in "map" */
+  uint64_t urgent_regions; /* those that are neither durable nor being saved */
+  /* The pages wanted_first to wanted_last must be saved. */
+  bool wanted;
   uint32_t wanted_first;
   uint32_t wanted_last;
-  bool taking; /* these pages are being written: */
+  /* The pages taken_first to taken_last are being written. */
+  bool taking;
   uint32_t taken_first;
   uint32_t taken_last;
 
@@ -71,7 +74,7 @@ bool marks_region_marked (const struct marks *marks, uint64_t region);
 
 /* ----------------------------------------------------- bitmaps-regions.c */
 
-/* Set a region's bit.  True when it is durable already. */
+/* Sets a region's bit.  Returns true if the bit is already durable. */
 bool marks_set_region (struct marks *marks, uint64_t region);
 
 /* For marks_grow: copies the state of the region map to ROOM. */

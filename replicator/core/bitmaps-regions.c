@@ -89,7 +89,7 @@ marks_loaded (struct marks *marks)
 {
   uint64_t bytes = marks_map_bytes (marks), region;
 
-  /* A page that could not be read counts as all ones, padding too. */
+  /* A damaged page was loaded as all ones, so clear the padding. */
   for (region = marks->regions; region < bytes * 8 && region % 8; ++region)
     put_region (marks->map, region, false);
   memset (marks->map + region / 8, 0, bytes - region / 8);

@@ -150,7 +150,7 @@ region_chunks (const struct marks *marks, uint64_t region)
   return span;
 }
 
-/* Those bits of a chunk's word whose blocks lie in the span of blocks. */
+/* Returns the mask of the blocks of CHUNK that lie in BLOCKS. */
 static uint64_t
 chunk_bits (uint64_t chunk, struct span blocks)
 {
@@ -166,7 +166,7 @@ chunk_bits (uint64_t chunk, struct span blocks)
   return bits;
 }
 
-/* All blocks that a chunk has: fewer than 64 in the last one. */
+/* Returns the mask of all blocks of CHUNK.  The last chunk may be short. */
 static uint64_t
 whole_chunk (const struct marks *marks, uint64_t chunk)
 {
@@ -196,7 +196,9 @@ count_bits (uint64_t word)
   return (uint64_t) __builtin_popcountll (word);
 }
 
-/* The only place where the marks of a chunk change. */
+/* Sets the dirty bits and the compare bit of CHUNK.  All changes go through
+ * this function, which keeps the counters correct.
+ */
 static void
 put_chunk (struct marks *marks, uint64_t chunk, uint64_t blocks, bool compare)
 {
@@ -221,7 +223,7 @@ put_chunk (struct marks *marks, uint64_t chunk, uint64_t blocks, bool compare)
     put_bit (marks->marked_map, chunk, marked);
 }
 
-/* The first marked chunk of the span; its end when there is none. */
+/* Returns the first marked chunk in CHUNKS, or chunks.end if there is none. */
 static uint64_t
 find_marked (const struct marks *marks, struct span chunks)
 {

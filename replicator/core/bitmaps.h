@@ -23,12 +23,15 @@
 enum {
   MARKS_BLOCK = 4096,             /* bytes */
   MARKS_CHUNK = 64 * MARKS_BLOCK, /* bytes: 256 KiB */
-  MARKS_PAGE_BYTES = 4080,        /* region bits per map page / 8 */
+  MARKS_PAGE_BYTES = 4080,        /* bytes of region bits in a map page */
 };
 
+/* All three bitmaps of a volume. */
 struct marks;
 
-/* REGION_SIZE is a power of two, at least MARKS_CHUNK.  NULL: no memory. */
+/* REGION_SIZE is a power of two, at least MARKS_CHUNK.  Returns NULL if there
+ * is no memory.
+ */
 struct marks *marks_new (uint64_t size, uint32_t region_size);
 void marks_free (struct marks *marks);
 
@@ -38,7 +41,7 @@ void marks_free (struct marks *marks);
  */
 void marks_grow (struct marks *marks, struct marks *room);
 
-/* Bytes of the volume. */
+/* Returns the size of the volume in bytes. */
 uint64_t marks_size (const struct marks *marks);
 
 /* The region map as bytes, bit r%8 of byte r/8 is region r, padded with
@@ -63,8 +66,8 @@ void marks_suspect (struct marks *marks);
 
 /* --- regions ---------------------------------------------------------- */
 
-/* A write to the range begins, or has ended on both nodes.  A region with a
- * write in flight is never cleared.
+/* Call marks_use when a write to the range begins, and marks_unuse when it has
+ * ended on both nodes.  The bits of its regions stay set in between.
  */
 void marks_use (struct marks *marks, uint64_t offset, uint64_t length,
                 uint64_t now_ms);
@@ -75,16 +78,17 @@ void marks_unuse (struct marks *marks, uint64_t offset, uint64_t length,
 void marks_used (struct marks *marks, uint64_t offset, uint64_t length,
                  uint64_t now_ms);
 
-/* Set the region bits of the range.  True when all were durable already;
- * false when the map must be persisted first.
+/* Sets the region bits of the range.  Returns true if all of them are already
+ * durable, and false if the map must be saved first.
  */
 bool marks_set_regions (struct marks *marks, uint64_t offset, uint64_t length);
 bool marks_durable (const struct marks *marks, uint64_t offset,
                     uint64_t length);
 
-/* Clear up to COUNT regions that are set, idle since before IDLE_BEFORE_MS, not
- * in use, and have no marked chunk.  Their numbers go to REGIONS; returns how
- * many.  Starts where the last call ended.
+/* Clears the bits of up to COUNT regions that are idle since before
+ * IDLE_BEFORE_MS, and have no write in flight and no marked chunk.  Stores
+ * their numbers in REGIONS, and returns how many.  Continues where the last
+ * call ended.
  */
 uint32_t marks_clear_idle (struct marks *marks, uint64_t idle_before_ms,
                            uint64_t *regions, uint32_t count);
@@ -128,7 +132,7 @@ void marks_dirty (struct marks *marks, uint64_t offset, uint64_t length);
 void marks_suspect_range (struct marks *marks, uint64_t offset,
                           uint64_t length);
 
-/* Blocks that lie wholly in the range are durable on the peer now.  The
+/* Clears the dirty bits of the blocks that lie wholly in the range.  The
  * volume's last block counts as whole when the range reaches the end.
  */
 void marks_clean (struct marks *marks, uint64_t offset, uint64_t length);
@@ -171,7 +175,9 @@ bool marks_next_chunk (const struct marks *marks, uint64_t chunk,
 uint64_t marks_chunk_blocks (const struct marks *marks, uint64_t chunk);
 bool marks_chunk_to_compare (const struct marks *marks, uint64_t chunk);
 
-/* A chunk was compared: exactly BLOCKS of it differ. */
+/* Records the result of a comparison: BLOCKS become the dirty bits of CHUNK,
+ * and its compare bit is cleared.
+ */
 void marks_chunk_compared (struct marks *marks, uint64_t chunk,
                            uint64_t blocks);
 
@@ -180,7 +186,7 @@ void marks_chunk_compared (struct marks *marks, uint64_t chunk,
  */
 uint64_t marks_dirty_bytes (const struct marks *marks);
 
-/* Invariants by brute force (test builds).  Aborts when broken. */
+/* Checks all invariants, and aborts if one is broken.  For test builds. */
 void marks_check (const struct marks *marks);
 
 #endif /* DUET_CORE_BITMAPS_H */

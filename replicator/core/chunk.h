@@ -30,13 +30,14 @@ struct chunk {
   enum chunk_state state;
   bool compare;
   bool verify;
-  bool stale;       /* its link was lost: drop the result */
-  bool buffer_busy; /* until EV_CHUNK_FREE */
-  uint64_t later;   /* blocks that clients wrote meanwhile: dirty, not sent */
+  bool stale;       /* the link was lost, so the result is ignored */
+  bool buffer_busy; /* queued frames use the buffer, until EV_CHUNK_FREE */
+  /* Blocks that deferred writes have changed since the chunk began. */
+  uint64_t later;
   uint64_t number;
   uint64_t offset, length; /* bytes */
-  uint32_t unacked;        /* frames */
-  uint64_t since_ms;       /* when it entered its last state other than FREE */
+  uint32_t unacked;        /* number of unacknowledged frames */
+  uint64_t since_ms;       /* time of the last state change, except to FREE */
   uint64_t ahead_bytes;    /* clients' bytes in flight when it was sent */
 };
 
@@ -44,12 +45,15 @@ struct chunk {
 void chunk_begin (struct core *core, uint32_t slot, uint64_t number,
                   bool verify);
 void chunk_enter (struct core *core, uint32_t slot, enum chunk_state next);
-/* A frame of the chunk is sent; HAS_DATA: from its buffer. */
+/* Counts a sent frame.  HAS_DATA is true if the frame uses the chunk's buffer.
+ */
 void chunk_frame (struct core *core, uint32_t slot, bool has_data);
-/* A frame is acknowledged.  True: it was the last one, the chunk is FREE. */
+/* Counts an acknowledged frame.  After the last one, frees the chunk and
+ * returns true.
+ */
 bool chunk_acked (struct core *core, uint32_t slot);
 void chunk_buffer_free (struct core *core, uint32_t slot);
-/* The link is lost. */
+/* Aborts the chunk, because the link was lost. */
 void chunk_lost (struct core *core, uint32_t slot);
 /* Records a client's write that was marked dirty and not sent, in each chunk
  * that it overlaps.

@@ -3,13 +3,13 @@
  * client-accept.c: accepts or refuses the connections of clients, and is the
  * only file that changes core->conns.  A client that connects waits until the
  * node knows the answer.  That may take a round trip to the peer, a switchover,
- * or a new generation (T1, T2).
+ * or a new solo generation.
  *
  * An accepted session belongs to the present generation and ends with it (I2,
  * I7).
  *
- * The rules of arbiter=client, where a proxy shows the newest generation that
- * has answered it:
+ * The rules of arbiter=client, where a proxy "shows" (sends in its export name)
+ * the newest generation that has answered it:
  *
  *   The proxy shows a generation that this copy does not know: refused, the
  *   copy may be outdated.
@@ -85,8 +85,8 @@ is_made_for (const struct core *core, const struct core_open *open)
   return open->proxied && core->record.history[0].client == open->client;
 }
 
-/* Create a solo generation (T1 or T2), after one attempt to reach the peer.
- * OWN: only for this client.
+/* Creates a solo generation, after one attempt to reach the peer.  OWN is true
+ * if the generation is only for this client.
  */
 static struct open_answer
 open_by_new_generation (struct core *core, struct conn *conn, bool own)
@@ -117,10 +117,10 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
   return ANSWER (OPEN_WAIT, REASON_OPEN_GENERATION);
 }
 
-/* The solo generation was created for another client.  That client could leave
- * it for the other node if nothing was answered (generation.c).  With two
- * clients this must not happen, so a generation for no single client is
- * created.
+/* Admits a second client to a solo generation that was created for one client.
+ * Such a generation is discarded if its client moves to the peer without an
+ * answer (generation.c), which would lose the second client's writes.  So a
+ * generation for all clients is created first.
  */
 static struct open_answer
 open_to_others (struct core *core, struct conn *conn)
@@ -145,7 +145,9 @@ open_solo (struct core *core, struct conn *conn)
   if (!memory && !core->record.answered &&
       core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
-  /* The holder may not know this generation, and go to the other node. */
+  /* With clients=one, the holder may not know this generation yet, and could
+   * still make the peer solo.
+   */
   if (!core->record.answered && !holder_may_choose (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   if (!is_made_for (core, &conn->open))
@@ -234,7 +236,7 @@ open_unlinked (struct core *core, struct conn *conn)
   return answer;
 }
 
-/* Refused, with the reason that the status shows. */
+/* Refuses the client with the reason that the status shows. */
 static struct open_answer
 open_not_now (const struct core *core)
 {
@@ -454,7 +456,7 @@ on_close (struct core *core, uint32_t slot)
   own (core)->used--;
 }
 
-/* A request of the connection begins, or ends. */
+/* Counts a request that begins, or one that ends if BEGINS is false. */
 void
 open_count_request (struct core *core, uint32_t slot, bool begins)
 {

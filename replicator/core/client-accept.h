@@ -12,12 +12,14 @@ enum conn_state { CONN_FREE, CONN_OPENING, CONN_OPEN, CONN_ENDED };
 struct conn {
   enum conn_state state;
   struct core_open open;
-  uint32_t requests;    /* number in progress */
+  uint32_t requests;    /* number of requests in progress */
   uint64_t deadline_ms; /* OPENING: the client is refused at this time */
-  uint64_t attempt;     /* connection attempt that must fail; 0: none */
-  uint64_t ping;        /* ping that must be answered; 0: none */
-  uint64_t read;        /* etcd read that must succeed; 0: none */
-  uint64_t newest;      /* newer session that caused a refusal; 0: none */
+  /* The next three fields are numbers of operations that the client waits for.
+   */
+  uint64_t attempt; /* connection attempt that must fail; 0: none */
+  uint64_t ping;    /* ping that must be answered; 0: none */
+  uint64_t read;    /* etcd read that must succeed; 0: none */
+  uint64_t newest;  /* newer session that caused a refusal; 0: none */
   bool asked_switch;
   /* With clients=one, the client's turn (holder.c). */
   bool has_turn;

@@ -84,7 +84,7 @@ is_write (const struct request *r)
 
 /* ------------------------------------------------------------ requests */
 
-/* The request holds its range. */
+/* Called when the request has got its range lock. */
 static void
 client_locked (struct core *core, uint32_t slot)
 {
@@ -224,7 +224,9 @@ start (struct core *core, uint32_t slot)
   struct request *r = &own (core)->list[slot];
 
   if (r->kind == REQ_FLUSH ? !core_by_flush (core) : r->length == 0) {
-    /* durability=write: everything answered is durable already. */
+    /* Empty requests are no-ops.  So is a flush with durability=write, because
+     * each acknowledged write is already durable.
+     */
     finish (core, slot, 0);
     return;
   }
@@ -432,8 +434,8 @@ conn_ends (const struct conn *conn, bool plain_too)
     (conn->state == CONN_OPEN || conn->state == CONN_ENDED);
 }
 
-/* Ends the connections of proxies.  PLAIN_TOO: also those of clients without a
- * proxy.
+/* Ends the connections of proxies.  If PLAIN_TOO is true, also ends those of
+ * clients without a proxy.  Their requests fail with ERROR.
  */
 void
 client_end (struct core *core, bool plain_too, int error)
@@ -466,8 +468,9 @@ client_link_lost (struct core *core)
     if (r->state != R_RUNNING || !r->peer_needed)
       continue;
     r->peer_needed = false;
-    /* It is not known whether the peer has it.  If the peer is a member, the
-     * request is carried out again when this node serves again.
+    /* It is not known whether the peer has carried out the request.  If the
+     * peer is a member, the request is carried out again when this node serves
+     * again.
      */
     r->redo = core->record.both;
     maybe_finish (core, i);
@@ -483,6 +486,7 @@ client_solo (struct core *core)
   own (core)->were_served = false;
 }
 
+/* Is a client without a proxy connected? */
 bool
 client_any_plain (const struct core *core)
 {
@@ -501,7 +505,7 @@ client_running (const struct core *core)
   return core->requests.lists[R_RUNNING].head != NO_SLOT;
 }
 
-/* Does a write run?  Then the copies may differ. */
+/* Is a write in progress?  The copies may differ until it has finished. */
 bool
 client_writes (const struct core *core)
 {
@@ -541,8 +545,9 @@ client_fence (struct core *core, const struct core_open *open)
   }
 }
 
-/* NEXT is about to become the holder.  Ends the sessions that it replaces, and
- * aborts their requests.  Returns true when all these requests have ended.
+/* With clients=one, NEXT is about to become the client that may write.  Ends
+ * the sessions that it replaces, and aborts their requests.  Returns true when
+ * all these requests have ended.
  */
 bool
 client_replace (struct core *core, const struct gen_holder *next)

@@ -39,23 +39,25 @@ struct request {
   enum request_state state;
   enum core_request_kind kind;
   bool punch;
-  bool local_out;   /* ACT_LOCAL not answered yet */
+  bool local_out;   /* the local I/O (ACT_LOCAL) is in progress */
   bool peer_needed; /* reply waits for the peer's ack */
-  bool redo;        /* the link was lost: carry it out again */
-  bool used;        /* marks_use without marks_unuse */
+  bool redo;        /* repeat the request, because the link was lost */
+  bool used;        /* counted as a write in flight by marks_use */
   bool aborted;     /* ends with abort_error when its I/O has finished */
   int abort_error;
-  int error;         /* of the local I/O */
+  int error;         /* result of the local I/O */
   bool lost;         /* the peer cannot read the data either */
   bool again;        /* a read that must be restarted */
   uint64_t local_ms; /* when the local I/O began */
   uint32_t conn;
   uint64_t offset;
   uint64_t length;
-  uint64_t last_seq;   /* of its last frame that was sent */
-  uint64_t flush;      /* FLUSH: number that the peer must answer; 0: none */
-  uint64_t mark;       /* FLUSH: bytes written when it began */
-  uint32_t prev, next; /* in the list of its state */
+  uint64_t last_seq; /* sequence number of the last frame sent */
+  /* FLUSH: number of the WIRE_FLUSH that the peer must complete; 0: none. */
+  uint64_t flush;
+  /* FLUSH: total bytes written when the flush began. */
+  uint64_t mark;
+  uint32_t prev, next; /* neighbours in the list of its state */
 };
 
 struct request_list {

@@ -11,7 +11,7 @@
  *   - A proxy that was started later replaces the one before, which has
  *     normally ended.
  *   - If the earlier one comes back, both are running.  Then the earlier one is
- *     served, and the later one is refused as long as the earlier one is there.
+ *     served, and the later one is refused while the earlier one is connected.
  *
  * Session numbers of old proxies have no time, and the rule does not apply.
  */

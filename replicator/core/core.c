@@ -13,8 +13,8 @@
  *              its link
  *   candidate  two members, no link: acknowledges nothing
  *   primary    SYNC, and record.primary is this node: a reply needs both copies
- *   backup     SYNC, and it is the peer: refuses clients, applies frames
- *   syncing    data is SYNCING: does not serve, and makes no T1 or T2
+ *   backup     SYNC, and the peer is primary: refuses clients, applies frames
+ *   syncing    data is SYNCING: does not serve, and cannot go solo
  *   solo       the only member: a reply needs this copy and a dirty bit
  *   diverged   no data is sent; serves only if it is solo
  *   failed     does not serve or link until it is restarted
@@ -179,8 +179,8 @@ core_is_primary (const struct core *core)
   return core->record.primary == core->record.node;
 }
 
-/* Has everything ended that an earlier role has begun: operations on the files,
- * and requests to etcd?
+/* Have all operations on the files and all generation changes finished?  The
+ * node waits for that before a handshake or a change of its role.
  */
 bool
 core_drained (const struct core *core)
@@ -199,7 +199,7 @@ core_drained (const struct core *core)
   return true;
 }
 
-/* May requests start, and may their replies leave (I2, I7)? */
+/* May requests start, and may their replies be sent (I2, I7)? */
 bool
 core_may_serve (const struct core *core)
 {
@@ -215,7 +215,9 @@ core_may_serve (const struct core *core)
     return false;
   if (!lease_holds (core))
     return false;
-  /* While an attempt is undecided, no hello is sent, so requests may go on. */
+  /* Requests stop for the handshake.  But while etcd's answer about a new
+   * generation is unknown, the handshake is delayed, so requests may continue.
+   */
   if (core->phase == LINK_HELLO ||
       (core->phase == LINK_DRAINING && !etcd_undecided (core)))
     return false;
@@ -240,7 +242,7 @@ core_advance (struct core *core)
 
   do {
     again = change_finish (core);
-    resize_advance (core); /* a hello waits for it */
+    resize_advance (core); /* first, because the handshake waits for a resize */
     link_advance (core);
     etcd_advance (core);
     alone_advance (core);

@@ -50,7 +50,7 @@ accepts_data (const struct core *core)
     !core_is_primary (core);
 }
 
-/* The source has reported how much this copy misses. */
+/* The source has reported how many bytes are left to resync. */
 void
 target_set_missing (struct core *core, uint64_t bytes)
 {
@@ -175,7 +175,7 @@ reply (struct core *core)
   }
 }
 
-/* Have the next frames written whose region bits are durable (I5). */
+/* Issues the writes of the next frames whose region bits are durable (I5). */
 static void
 apply_frames (struct core *core)
 {

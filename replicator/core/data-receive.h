@@ -9,13 +9,14 @@
 
 /* Data frames from the peer, by their number on this link. */
 struct target {
-  struct gen_id gen;   /* of the source */
-  uint64_t rx_seq;     /* newest that was accepted */
-  uint64_t issued_seq; /* newest that was issued with ACT_APPLY */
+  struct gen_id gen;   /* generation that the frames must have */
+  uint64_t rx_seq;     /* newest frame accepted */
+  uint64_t issued_seq; /* newest frame issued with ACT_APPLY */
   uint64_t since_ms;   /* since when the oldest issued frame is in progress */
+  /* The newest frame that is written, and the newest reported as written. */
   uint64_t applied_seq, reply_seq;
-  uint64_t durable_seq,
-    ack_seq; /* durability=flush: durable, and acknowledged */
+  /* The newest frame that is durable, and the newest reported as durable. */
+  uint64_t durable_seq, ack_seq;
   struct {
     uint64_t offset, length;
     bool durable; /* the frame needs an fdatasync */

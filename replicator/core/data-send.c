@@ -4,7 +4,7 @@
  * and their acknowledgements.
  *
  * A dirty bit is cleared only by an acknowledgement (I6).  When the link is
- * lost, link_lose sets the bits of all frames that were not acknowledged.
+ * lost, frames_lost sets the bits of all frames that were not acknowledged.
  */
 #include "client-requests.h"
 #include "data-send.h"

@@ -14,15 +14,18 @@ struct sent {
   uint64_t offset;
   uint64_t length;
   uint64_t cost;    /* payload bytes, for the window */
-  uint32_t request; /* NO_SLOT: resync, or answered already */
-  uint32_t chunk;   /* NO_SLOT: a client's write */
+  uint32_t request; /* slot of the request; NO_SLOT for resync data */
+  uint32_t chunk;   /* slot of the chunk; NO_SLOT for a client's write */
 };
 
 /* Ring buffer of the unacknowledged frames. */
 struct unacked {
   struct sent frames[CORE_SENT_MAX];
   uint32_t head, count;
-  uint32_t seen; /* how many of the oldest are covered by WIRE_RECEIVED */
+  /* Number of frames at the head that the peer has written but not yet synced
+   * (WIRE_RECEIVED).
+   */
+  uint32_t seen;
   uint64_t bytes;
   uint64_t chunk_bytes; /* the part of "bytes" that belongs to chunks */
 };
@@ -30,16 +33,16 @@ struct unacked {
 /* Numbers of the data frames that were sent on this link. */
 struct stream {
   uint64_t tx_seq, acked_seq;
-  uint64_t ahead_seq; /* tx_seq when a write was last marked dirty, not sent */
+  uint64_t ahead_seq; /* tx_seq at the time of the last deferred write */
 };
 
 bool frames_room_for_write (const struct core *core, uint64_t cost);
-/* Sends a frame of the request in SLOT, or with RESYNC of the chunk in SLOT.
- * Returns its sequence number.
+/* Sends FRAME, and returns its sequence number.  SLOT is a chunk if RESYNC is
+ * true, and otherwise a request.
  */
 uint64_t frames_send (struct core *core, const struct wire_frame *frame,
                       uint32_t slot, bool resync);
-/* Returns the number of the last frame. */
+/* Sends the request in SLOT.  Returns the sequence number of its last frame. */
 uint64_t frames_send_request (struct core *core, uint32_t slot);
 uint64_t frames_oldest_ms (const struct core *core);
 void frames_lost (struct core *core);

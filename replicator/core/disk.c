@@ -3,10 +3,10 @@
  * disk.c: makes this node's files durable, and reacts to a disk that has
  * failed, and to one that hangs.  Only this file changes core->disk.
  *
- * The age of the oldest operation on this node's files counts.  After dead_ms,
- * the reason reports it.  After CORE_STALL_FACTOR times dead_ms, a primary
- * gives its role to a backup that is in sync, as if its disk had failed: a
- * system call that hangs can neither be cancelled nor waited for.
+ * If an operation on this node's files takes longer than dead_ms, the status
+ * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary gives
+ * its role to a backup that is in sync, as if its disk had failed: a system
+ * call that hangs can neither be cancelled nor waited for.
  *
  * Such a node counts as failed, even if all its calls return a moment later:
  * they may have changed the data after the peer took over (I1, I8).
@@ -120,8 +120,9 @@ on_sb_durable (struct core *core, const struct core_event *event)
 /* ------------------------------------------------------ a disk that hangs */
 
 /* If the timer is late by a large part of dead_ms, this node was suspended, and
- * that time does not count against the disk.  There is always a deadline in
- * that time: of the next heartbeat, or of an operation that is in progress.
+ * that time does not count against the disk.  A suspension always makes the
+ * timer late, because the timer is set for the next heartbeat or for an
+ * operation that is in progress.
  */
 void
 disk_note_time (struct core *core, uint64_t now_ms)

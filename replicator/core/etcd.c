@@ -80,7 +80,6 @@ value_of (const struct gen_record *record, const struct generation *gen,
   };
 }
 
-/* The present generation. */
 static struct arbiter_value
 present_value (const struct gen_record *record)
 {
@@ -104,7 +103,7 @@ etcd_switch_granted (struct core *core)
   own (core)->granted = gen_current (&core->record);
 }
 
-/* The present generation is newer than what was read. */
+/* Invalidates the cached state of the key after a change of the generation. */
 void
 etcd_forget_key (struct core *core)
 {
@@ -141,8 +140,9 @@ classify_key (const struct core *core, const struct arbiter_answer *answer)
 
 /* ------------------------------------------------- the wanted generation */
 
-/* The peer is linked, or has reported that it cannot serve.  So no attempt to
- * reach it has to fail, and the key may be missing or old.
+/* Is the peer linked, or has it reported that it cannot serve?  Then a new
+ * generation needs no failed connection attempt, and the key may be missing or
+ * old.
  */
 static bool
 agreed (const struct core *core)
@@ -161,7 +161,7 @@ wanted_alone (const struct core *core)
     return core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER;
   if (core->pause.here)
     return GEN_NONE;
-  /* A node that has just started gives its peer time to do so, too. */
+  /* A node that has just started gives its peer grace_ms to start, too. */
   if (core->peer.lost == REASON_NONE &&
       core->now_ms < core->etcd.start_ms + core->config.grace_ms)
     return GEN_NONE;
@@ -203,6 +203,7 @@ wanted_generation (const struct core *core)
 
 /* ------------------------------------------------------------- attempts */
 
+/* May etcd have been asked for a new generation, with an unknown result? */
 bool
 etcd_undecided (const struct core *core)
 {
@@ -225,7 +226,7 @@ begin_attempt (struct core *core, enum gen_kind kind)
   peering_switch_granted (core, false);
 }
 
-/* The generation was not created, and never will be. */
+/* Called when etcd has not created the requested generation, and never will. */
 static void
 attempt_void (struct core *core)
 {
@@ -236,7 +237,7 @@ attempt_void (struct core *core)
     link_drop_now (core, REASON_ETCD_SWITCH_LOST);
 }
 
-/* The generation was created: this node is in it now. */
+/* Called when etcd has created the requested generation. */
 static void
 attempt_done (struct core *core)
 {
@@ -413,8 +414,8 @@ on_arbiter (struct core *core, const struct core_event *event)
 
 /* ----------------------------------------------------- after each event */
 
-/* Both nodes are in the same generation, but the key is missing or old: one of
- * them writes it.  Nothing depends on the answer.
+/* Should this node write the present generation to a missing or old key?  Only
+ * one node of a pair in sync does so, and it does not wait for the result.
  */
 static bool
 publishes (const struct core *core)
@@ -438,7 +439,7 @@ publish (struct core *core)
   own (core)->key = KEY_UNREAD;
 }
 
-/* The number of a read that begins now or later. */
+/* Schedules a read of the key.  Returns its number, for etcd_read_done. */
 uint64_t
 etcd_read_soon (struct core *core)
 {
@@ -614,7 +615,8 @@ pair_reason (const struct core *core)
   return key_is_later (core) ? REASON_ETCD_BOTH_BEHIND : REASON_NONE;
 }
 
-/* The reason that users see, if it is etcd or the lease; else NONE. */
+/* Returns the reason for the status if etcd or the lease causes it, else NONE.
+ */
 enum reason
 etcd_reason (const struct core *core)
 {

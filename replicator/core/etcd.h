@@ -13,8 +13,9 @@ enum key_state {
   KEY_MINE,
   KEY_ABSENT,
   KEY_OLDER, /* an earlier generation of this node: etcd was restored */
-  /* Created by this node, but unknown to it.  An attempt is durable here before
-   * it is sent, so this node was restored or cloned.
+  /* The key names this node as the creator of a generation that this node does
+   * not know.  A node records each generation before it asks etcd, so this node
+   * was restored or cloned.
    */
   KEY_OWN_CHILD,
   KEY_PEER_SWITCH, /* a switchover that was granted, but not adopted here */
@@ -36,16 +37,20 @@ struct etcd {
   bool out;          /* that request is in flight */
   enum etcd_swap swap;
   bool reached; /* etcd has answered the last request */
+  /* Earliest time of the next request, present retry delay, and time of the
+   * next health check.
+   */
   uint64_t next_ms, wait_ms, probe_ms;
   uint64_t read_done; /* ticket of the newest read that ended */
   enum key_state key;
-  uint64_t revision;     /* of the key, in the newest answer */
+  uint64_t revision;     /* the key's revision in the newest answer */
   struct gen_id granted; /* generation of the last granted switchover */
+  /* The kind of generation that this node wants to create, or GEN_NONE. */
   enum gen_kind wanted;
   bool queried;     /* a read for "wanted" has succeeded or failed */
   bool allowed;     /* the key permits "wanted" */
   uint64_t attempt; /* connection attempt that must fail first */
-  uint64_t version; /* of the superblock that records the attempt */
+  uint64_t version; /* superblock version that records the attempt */
   bool sent;        /* the attempt may have reached etcd */
   bool agreed;      /* the peer was linked, or reported that it cannot serve */
   struct arbiter_value value; /* scratch for ACT_KEY_CAS */

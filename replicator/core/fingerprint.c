@@ -9,7 +9,7 @@
  *      32  16 bytes boot     the kernel's boot id
  *      48  u32  flags        1 stopped
  *      52  u32  count        of blocks, 0 .. 120
- *      56  u64  inode        of the data file, as the next four; 0: a device
+ *      56  u64  inode        of the data file, whose times follow; 0: a device
  *      64  u64  born_s
  *      72  u64  changed_s
  *      80  u32  born_ns

@@ -33,7 +33,7 @@ struct file_times {
 
 /* A block that holds a superblock, label or partition table, and the contents
  * that it may have, newest first: after a crash the last write need not be on
- * the disk.  XXH3; 0: none.
+ * the disk.  The contents are stored as XXH3 hashes; 0 is an unused entry.
  */
 struct signature_block {
   uint64_t offset;
@@ -41,10 +41,10 @@ struct signature_block {
 };
 
 struct fingerprint {
-  uint64_t number;    /* one more at each write, from 1; 0: there is none */
-  uint64_t sequence;  /* of the newest superblock at that moment */
-  uint32_t counted;   /* the node's write counter at that moment */
-  uint64_t written_s; /* since 1970 */
+  uint64_t number;    /* incremented at each write; 0: no fingerprint */
+  uint64_t sequence;  /* superblock sequence number at this write */
+  uint32_t counted;   /* the node's write counter at this write */
+  uint64_t written_s; /* time of this write, in seconds since 1970 */
   uint8_t boot[16];   /* the kernel's boot id */
   bool stopped;       /* clean shutdown: "file" is valid */
   struct file_times file;

@@ -5,8 +5,8 @@
  *
  * A write is acknowledged when it is written on both members, a flush when all
  * writes before it are durable on both.  The peer is asked by WIRE_FLUSH.
- * Flushes are numbered on each link.  If no data was sent since the newest one,
- * a flush shares it.
+ * Flushes are numbered on each link.  If no data was sent since the newest
+ * WIRE_FLUSH, a client's flush waits for that one instead of sending another.
  *
  * The node flushes by itself when too many bytes are not durable, or any of
  * them for too long.  Before a switchover, both nodes flush.
@@ -15,10 +15,10 @@
  *
  *   - a node that was one of two members and was restarted is possibly
  *     outdated.  If the peer stayed up, the peer is the source of a resync.
- *     Alone, the node makes no T1 or T2 (generation.c, client-accept.c);
+ *     The node does not go solo (generation.c, client-accept.c);
  *   - if both were restarted, neither copy is better, and they reconcile: all
  *     flushed writes are on both;
- *   - a node that has lost its peer makes its store durable before T1 or T2.
+ *   - a node that has lost its peer syncs its store before it goes solo.
  *     Otherwise it could lose writes that the peer's outdated copy still has;
  *   - a region bit is cleared only when both nodes have flushed after the last
  *     write there (I5).  So each lost write is in a region with a set bit.
@@ -42,7 +42,7 @@ core_by_flush (const struct core *core)
   return core->config.durability == DURABILITY_FLUSH;
 }
 
-/* This node serves clients, so it has to flush. */
+/* Does this node start flushes?  Only the node that serves clients does. */
 static bool
 is_flusher (const struct core *core)
 {
@@ -104,15 +104,15 @@ ask_peer (struct core *core)
   return f->asked;
 }
 
-/* Data is sent that no flush covers yet. */
+/* Called for each data frame.  The next flush needs a new WIRE_FLUSH. */
 void
 flush_sends (struct core *core)
 {
   own (core)->fresh = true;
 }
 
-/* A flush has ended.  It began at BEGAN_MS, when MARK bytes had been
- * written.  MUTUAL: both members have flushed.
+/* A flush has ended.  It began at BEGAN_MS, when MARK bytes had been written.
+ * MUTUAL is true if both members have flushed.
  */
 static void
 flushed (struct flush *f, uint64_t mark, uint64_t began_ms, bool mutual)
@@ -168,7 +168,9 @@ flush_whole (const struct core *core)
     (f->whole && f->whole_mark == f->wrote && f->asked == f->done);
 }
 
-/* Regions that were last written before this moment may be cleared. */
+/* Returns IDLE_BEFORE_MS, limited to the start of the last flush of both
+ * members.  Only bits of regions last written before that time may be cleared.
+ */
 uint64_t
 flush_clear_before (const struct core *core, uint64_t idle_before_ms)
 {
@@ -211,7 +213,7 @@ flush_end_request (struct core *core, const struct request *r)
     flushed (own (core), r->mark, r->local_ms, r->flush != 0);
 }
 
-/* A write has ended. */
+/* Counts a finished write as unflushed. */
 void
 flush_wrote (struct core *core, uint64_t bytes)
 {
@@ -328,7 +330,9 @@ flush_advance (struct core *core)
 {
   struct flush *f = own (core);
 
-  /* The volume had durability=flush before.  Now everything is durable. */
+  /* After a change from durability=flush to durability=write, record when the
+   * old writes have become durable.
+   */
   if (!core_by_flush (core)) {
     if (core->record.cached && !core->record.possibly_outdated &&
         core_synced (core))

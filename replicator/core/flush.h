@@ -14,24 +14,33 @@ struct request;
  */
 struct flush {
   /* As primary or alone. */
-  uint64_t wrote;     /* bytes */
-  uint64_t safe;      /* of these, durable on all members */
+  uint64_t wrote;     /* bytes written */
+  uint64_t safe;      /* bytes that are durable on all members */
   uint64_t oldest_ms; /* time of the oldest unflushed write; 0: none */
   uint64_t newest_ms; /* time of the newest write */
   bool running;       /* a background flush is in progress */
   bool local_done;
   bool mutual; /* the peer flushes, too */
+  /* For the background flush: bytes written and time at its start, and the
+   * numbers of its WIRE_FLUSH and its ACT_FLUSH_STORE.
+   */
   uint64_t mark, began_ms, number, local_version;
   /* Flushes of both members, on this link: */
-  uint64_t asked, done;          /* numbers of WIRE_FLUSH */
-  bool fresh;                    /* the next flush needs a new WIRE_FLUSH */
-  bool whole;                    /* such a flush has completed */
-  uint64_t whole_mark, whole_ms; /* "wrote" and time at the last one's start */
-  /* As backup. */
+  uint64_t asked, done; /* newest WIRE_FLUSH sent, and completed */
+  bool fresh;           /* the next flush needs a new WIRE_FLUSH */
+  /* Both members have completed a flush on this link. */
+  bool whole;
+  /* Bytes written and time at the start of the last such flush. */
+  uint64_t whole_mark, whole_ms;
+  /* As backup: the newest WIRE_FLUSH received, the last data frame before it,
+   * and the newest WIRE_FLUSH that was started.
+   */
   uint64_t wanted, wanted_seq, begun;
-  uint64_t target_version, target_ms; /* 0: none runs */
+  /* Number and start time of the backup's ACT_FLUSH_STORE; number 0: none runs.
+   */
+  uint64_t target_version, target_ms;
   /* In both roles. */
-  uint64_t version; /* of the newest ACT_FLUSH_STORE */
+  uint64_t version; /* number of the newest ACT_FLUSH_STORE */
   bool soft;        /* an fdatasync is due, because the link was lost */
 };
 

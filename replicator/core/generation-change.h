@@ -8,13 +8,13 @@
 #include "core.h"
 
 struct change {
-  enum gen_kind kind; /* GEN_NONE: there is none */
-  bool adopts;        /* made by the peer: answer ADOPTED */
+  enum gen_kind kind; /* GEN_NONE: no change is in progress */
+  bool adopts;        /* the peer created it, and expects WIRE_ADOPTED */
   uint32_t link;      /* the link on which both nodes agreed on it */
   bool proxied; /* the present generation has accepted a proxy's session */
 };
 
-/* Creates a generation (T1..T5) in the record.  Nothing is served, sent or
+/* Creates a generation of KIND in the record.  Nothing is served, sent or
  * answered until the generation is durable.
  */
 void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
@@ -23,8 +23,8 @@ void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
  * already.
  */
 void change_enter (struct core *core, enum gen_kind kind);
-/* Waits until the newest generation is durable.  ADOPTS: the peer has created
- * this generation.
+/* Waits until the newest generation is durable.  ADOPTS is true if the peer has
+ * created this generation.
  */
 void change_await (struct core *core, enum gen_kind kind, bool adopts);
 /* Ties the change to the present link.  The peer is notified only if this link
@@ -33,8 +33,9 @@ void change_await (struct core *core, enum gen_kind kind, bool adopts);
 void change_agreed (struct core *core);
 /* Aborts the change, because the store has failed. */
 void change_give_up (struct core *core);
-/* Completes the change if it is durable.  Returns true if it did. */
+/* Completes the change and returns true if the generation is durable. */
 bool change_finish (struct core *core);
+/* Records that the present generation has accepted a proxy's session. */
 void change_proxied (struct core *core);
 
 #endif /* DUET_CORE_GENERATION_CHANGE_H */

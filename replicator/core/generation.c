@@ -144,8 +144,8 @@ gen_adopt (struct gen_record *record, const struct gen_record *other)
 
 /* --- the table -------------------------------------------------------- */
 
-/* Data flows from one node to the other; only a current copy may be the
- * source.
+/* Returns the verdict for a resync from SOURCE, which must be a current copy.
+ * MINE is true if SOURCE is this node's record.
  */
 static enum gen_verdict
 flow (bool mine, const struct gen_record *source)
@@ -224,7 +224,7 @@ struct branch {
   const struct gen_record *record;
   uint32_t count;  /* number of these generations */
   bool quiet;      /* all are joins or switchovers */
-  uint64_t client; /* all were created for this client; else 0 */
+  uint64_t client; /* the one client that all were created for, or 0 */
 };
 
 /* The branch of RECORD's newest COUNT generations. */
@@ -331,7 +331,8 @@ gen_can_discard (const struct gen_record *me, const struct gen_record *peer)
     (me->node > peer->node || !is_spare (peer, theirs, me, mine));
 }
 
-/* Both have generations that the other does not know. */
+/* Decides between two copies that each have generations unknown to the other.
+ */
 static enum gen_verdict
 decide_fork (const struct gen_record *me, const struct gen_record *peer)
 {
@@ -358,7 +359,7 @@ decide_fork (const struct gen_record *me, const struct gen_record *peer)
   return GEN_DIVERGED;
 }
 
-/* Are all generations that NEWER has after OLDER's switchovers? */
+/* Has OLDER missed only switchovers, compared with NEWER? */
 static bool
 only_switched (const struct gen_record *newer, const struct gen_record *older)
 {
@@ -411,8 +412,8 @@ decide_line (bool mine, const struct gen_record *newer,
                                               : GEN_REFUSE_STALE;
 }
 
-/* Both are members of one generation.  With durability=flush, one that was
- * restarted has lost what was not flushed, and the other one has it.
+/* Both are members of one generation.  With durability=flush, a restarted node
+ * may have lost unflushed writes, so a node that stayed up is the source.
  */
 static enum gen_verdict
 decide_members (const struct gen_record *me, const struct gen_record *peer)
@@ -458,11 +459,12 @@ knows (const struct gen_record *holder, const struct gen_record *other)
     other->history_count == 0 && other->peer == holder->node;
 }
 
-/* RESIGNED marked its copy as outdated while both were members.  Then OTHER
- * failed, or was restarted and may have lost writes, before it had answered a
- * client alone.  So RESIGNED has each acknowledged write, and its copy is valid
- * again.  Or this was decided once already: OTHER is being overwritten, and
- * RESIGNED ended before it had recorded that its copy is valid.
+/* Is the outdated copy RESIGNED valid again?  It was marked as outdated while
+ * both nodes were members.  If OTHER then failed or lost its page cache before
+ * it answered a client alone, RESIGNED has each acknowledged write.
+ *
+ * Also true if OTHER is already being overwritten: an earlier handshake had
+ * this result, and RESIGNED's node stopped before recording it.
  */
 static bool
 is_reinstated (const struct gen_record *resigned,
@@ -481,8 +483,8 @@ is_reinstated (const struct gen_record *resigned,
     (other->data == DATA_FAILED || other->possibly_outdated);
 }
 
-/* RESIGNED is outdated, because there was a newer copy.  OTHER is older than
- * both, as after a restore from a backup.  So neither is the newest copy.
+/* Is OTHER even older than the outdated copy RESIGNED, as after a restore from
+ * a backup?  Then neither node has the newest data.
  */
 static bool
 is_older (const struct gen_record *other, const struct gen_record *resigned)

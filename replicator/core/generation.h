@@ -51,8 +51,8 @@ struct generation {
   uint64_t client;  /* the client that caused it; 0: none */
   uint64_t session; /* that client's session; 0 with client 0 */
   uint32_t kind;    /* enum gen_kind */
-  /* When this node created it, since 1970; 0: unknown.  Only for display, and
-   * not sent to the peer.
+  /* When this node created the generation, in seconds since 1970; 0: unknown.
+   * Only for display, and not sent to the peer.
    */
   uint32_t made_s;
 };
@@ -79,10 +79,10 @@ enum { GEN_HOST = 32 }; /* longest host name of a client, with its zero */
 
 /* clients=one: the client that may write (holder.c). */
 struct gen_holder {
-  uint64_t turns;        /* the newest turn that a client was given; 0: none */
-  uint64_t turn;         /* older turns are refused */
+  uint64_t turns;        /* newest turn (fencing token) assigned; 0: none */
+  uint64_t turn;         /* the holder's turn; older turns are refused */
   uint64_t client;       /* id; 0: a client without a proxy, or no holder */
-  uint64_t since_s;      /* since 1970 */
+  uint64_t since_s;      /* the holder's first write, in seconds since 1970 */
   char host[GEN_HOST];   /* padded with zeros; empty: no holder */
   char fenced[GEN_HOST]; /* host of the previous holder, now refused */
 };
@@ -95,7 +95,7 @@ struct gen_holder {
  */
 struct gen_record {
   uint64_t volume; /* volume id, 0 while blank */
-  uint64_t node;   /* my node id, never 0 */
+  uint64_t node;   /* this node's id, never 0 */
   uint64_t peer;   /* the peer's node id, 0 while unknown */
   uint64_t size;   /* volume size in bytes; never shrinks */
   /* Local: target size of a resize in progress, which the data file may have
@@ -106,7 +106,7 @@ struct gen_record {
   uint32_t region_size; /* bytes, a power of two, 256 KiB .. 1 GiB */
   uint32_t data;        /* enum data_state */
   uint64_t primary;     /* node id of the primary, 0: none yet */
-  bool both;            /* members are {me, peer}; else {me} */
+  bool both;            /* both nodes are members; false: only this node */
   bool answered;        /* this generation has answered a client */
   bool outdated;        /* the peer's copy replaces this one */
   bool has_data;        /* blank, but the data file is not empty */
@@ -114,8 +114,8 @@ struct gen_record {
    * (durability=flush).
    */
   bool cached;
-  /* The peer's copy may have more writes, because this member was restarted
-   * with "cached".  Sent, but not stored.
+  /* The peer's copy may have more writes, because this member may have lost its
+   * page cache, or was replaced by a clone.  This flag is sent, but not stored.
    */
   bool possibly_outdated;
   /* How many of the newest generations have certainly answered no client.  It
@@ -128,8 +128,8 @@ struct gen_record {
    * with an unknown result.  Kind GEN_NONE: none.
    */
   struct generation attempt;
-  uint64_t attempt_revision;    /* the key's revision that it expects */
-  struct gen_compared compared; /* local */
+  uint64_t attempt_revision;    /* key revision that the attempt expects */
+  struct gen_compared compared; /* local: result of duetctl verify */
   struct gen_holder holder;     /* sent in a HOLDER frame */
   bool holder_pending;          /* the peer may not know this holder yet */
 };
@@ -208,8 +208,8 @@ void gen_advance (struct gen_record *record, enum gen_kind kind,
  */
 void gen_replace (struct gen_record *record, uint64_t random, uint64_t session);
 
-/* Make RECORD's history that of OTHER (the target at a join, the second
- * node at a create or switch); node, peer and size stay.
+/* Copies the history of OTHER to RECORD, which becomes a member of OTHER's
+ * newest generation.  The node ids and the size in RECORD are unchanged.
  */
 void gen_adopt (struct gen_record *record, const struct gen_record *other);
 

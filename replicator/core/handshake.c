@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * handshake.c: what the two nodes agree on by messages: the decision of the
- * handshake, new generations at the peer, switchover, and the report of a
- * failed disk.
+ * handshake.c: acts on the result of the handshake, in which the nodes exchange
+ * their records (WIRE_HELLO_FRAME).  Also sends new generations to the peer,
+ * and adopts those of the peer.
  *
- * A node sends only what is durable on it.
+ * A node sends a generation only after it is durable on that node.
  */
 #include <errno.h>
 
@@ -59,8 +59,8 @@ link_create_alone (struct core *core)
     record_create (core);
 }
 
-/* target_advance continues: it records that this copy is being overwritten,
- * then it sends the region map.
+/* Makes this node the target of a resync.  Afterwards, target_advance records
+ * that this copy is being overwritten, and sends the region map.
  */
 static void
 become_target (struct core *core)
@@ -68,8 +68,8 @@ become_target (struct core *core)
   client_end (core, true, ESHUTDOWN);
   peering_decided (core, REL_TARGET);
   target_follow (core, gen_current (&core->peer.hello.record));
-  /* Nothing is known of a blank or failed copy.  This node's map records that,
-   * so that it is known after a crash of either node.
+  /* A blank or failed copy may differ anywhere.  All bits of this node's region
+   * map are set, so that the full comparison survives a crash of either node.
    */
   if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
     marks_dirty_all (core->marks);
@@ -211,7 +211,7 @@ link_decide (struct core *core)
     heartbeat_ping (core);
 }
 
-/* Do both nodes support this? */
+/* Do both nodes support ABILITY? */
 bool
 link_can (const struct core *core, enum wire_ability ability)
 {
@@ -289,7 +289,9 @@ on_adopted (struct core *core)
   copy_adopted (core);
 }
 
-/* A generation has become durable here. */
+/* Called when a new generation is durable on this node.  If both nodes are
+ * members, sends the generation to the peer, or confirms its adoption.
+ */
 void
 link_changed (struct core *core, enum gen_kind kind)
 {

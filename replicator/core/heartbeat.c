@@ -20,7 +20,7 @@ latest (uint64_t a, uint64_t b)
 
 /* ---------------------------------------------------------- signs of life */
 
-/* A link begins. */
+/* Resets the timers for a new link. */
 void
 heartbeat_start (struct core *core)
 {
@@ -51,8 +51,8 @@ heartbeat_progress (struct core *core)
   own (core)->progress_ms = core->now_ms;
 }
 
-/* A part of a frame counts too: a frame may need longer than dead_ms on a slow
- * link.
+/* Counts partly transferred frames as signs of life, because a frame may need
+ * longer than dead_ms on a slow link.
  */
 void
 heartbeat_note_path (struct core *core, const struct core_path *path)
@@ -147,10 +147,10 @@ heartbeat_misses_answer (const struct core *core)
   return awaits_answer (core) && core->now_ms >= core->heartbeat.answer_ms;
 }
 
-/* When the peer has been silent for too long.  While this node's disk is busy
- * with the peer's frames, the node receives nothing, so the timeout is
- * suspended.  After an interruption that was shorter than dead_ms, the peer
- * gets dead_ms again, because TCP needs time to repeat what was lost.
+/* Returns the time at which a silent peer counts as dead.  While this node's
+ * disk is busy with the peer's frames, the node receives nothing, so the
+ * timeout is suspended.  After an interruption that was shorter than dead_ms,
+ * the peer gets dead_ms again, because TCP needs time to repeat what was lost.
  */
 static uint64_t
 silent_at (const struct core *core)
@@ -163,7 +163,8 @@ silent_at (const struct core *core)
     core->config.dead_ms);
 }
 
-/* When a peer that is alive has acknowledged nothing for FACTOR times dead_ms.
+/* Returns the time at which acknowledgements will have been missing for FACTOR
+ * times dead_ms, or UINT64_MAX if none is expected.
  */
 static uint64_t
 stalled_at (const struct core *core, uint64_t factor)

@@ -30,7 +30,7 @@ void heartbeat_progress (struct core *core);
 void heartbeat_await_answer (struct core *core);
 bool heartbeat_misses_answer (const struct core *core);
 void heartbeat_note_path (struct core *core, const struct core_path *path);
-/* Returns the number of the ping. */
+/* Sends a ping, and returns its number. */
 uint64_t heartbeat_ping (struct core *core);
 void on_ping (struct core *core, uint64_t token);
 void on_pong (struct core *core, uint64_t token);

@@ -3,11 +3,11 @@
  * holder.c: clients=one: a volume has one holder, the client that may
  * write.
  *
- * Each client that attaches gets a turn, a number above all earlier ones.  A
- * client that writes becomes the holder.  From then on, clients with older
- * turns are refused.  So a virtual machine that has moved to another host takes
- * the volume along, and the old host cannot write any more, whenever it wakes
- * up.
+ * Each client that attaches gets a turn: a fencing token that is higher than
+ * all earlier ones.  A client that writes becomes the holder.  From then on,
+ * clients with older turns are refused.  So a virtual machine that has moved to
+ * another host takes the volume along, and the old host cannot write any more,
+ * whenever it wakes up.
  *
  * The order at the first write of a new holder:
  *
@@ -25,7 +25,7 @@
  * If a client leaves a node that serves alone for the other one, before it got
  * an answer, both nodes may give the same turn to different clients.  This does
  * no harm: the first of them to write becomes the holder, and the others with
- * the same turn are refused (fences).  After the next handshake, both nodes
+ * the same turn are refused.  After the next handshake, both nodes
  * know all turns.
  *
  * A client without a proxy, or with one of an older release, sends no turn.  It
@@ -49,6 +49,7 @@ own (struct core *core)
   return (struct holder *) &core->holder;
 }
 
+/* Is clients=one in effect?  A peer that is a member must support it, too. */
 bool
 holder_counts (const struct core *core)
 {
@@ -65,10 +66,9 @@ is_held (const struct gen_holder *holder)
 
 /* ------------------------------------------------------------ the record */
 
-/* BINDING: the holder itself changes, and requests wait until that is
- * replicated.  If there was no holder before, the new one may select this node
- * even if the peer does not know it yet, because no other client has the right
- * to select the peer.
+/* Records NEXT.  BINDING is true if the holder itself changes: then requests
+ * wait until NEXT is replicated.  The first holder of a volume may make this
+ * node solo even before that, because no other client may make the peer solo.
  */
 static void
 change (struct core *core, const struct gen_holder *next, bool binding)
@@ -123,7 +123,9 @@ follows (const struct core *core)
       (!core_is_primary (core) || core->peering.switching == SWITCH_GRANTED)));
 }
 
-/* The peer acknowledges with NUMBER.  0: no acknowledgement is expected. */
+/* Sends the holder to the peer, which acknowledges it with NUMBER.  If NUMBER
+ * is 0, no acknowledgement is expected.
+ */
 static void
 send (struct core *core, uint64_t number)
 {
@@ -177,8 +179,8 @@ on_correction (struct core *core, const struct gen_holder *reported)
   }
 }
 
-/* Of two members, the one with the newer holder is right: a primary that was
- * restored from a backup has an old one.
+/* Receives the peer's holder.  Between two members, the newer holder wins,
+ * because a primary that was restored from a backup has an old one.
  */
 void
 on_holder (struct core *core, const struct core_event *event)
@@ -316,7 +318,7 @@ shown (const struct core *core, const struct core_open *open)
     : 0;
 }
 
-/* Why this client is refused permanently; NONE: it is not. */
+/* Returns why the client is fenced permanently, or NONE. */
 enum reason
 holder_refusal (const struct core *core, const struct core_open *open)
 {
@@ -335,8 +337,8 @@ holder_refusal (const struct core *core, const struct core_open *open)
 
 /* May this client make the node go solo?  If there is a holder, only the holder
  * may, because it could be connected to the other node.  While the holder
- * changes, the nodes may have different holders.  Then only the backup can be
- * selected.
+ * changes, the nodes may have different holders.  Then only the backup may go
+ * solo.
  */
 bool
 holder_may_choose (const struct core *core, const struct core_open *open)
@@ -438,7 +440,8 @@ holder_admit (struct core *core, struct conn *conn)
   /* Another client became the holder while this one was waiting. */
   if (conn->has_turn && fences (&core->record.holder, &conn->open, conn->turn))
     conn->has_turn = false;
-  /* The peer may have given newer turns. */
+  /* Wait for the peer's first answer, because it may have assigned newer turns.
+   */
   if (!conn->has_turn && decides (core) && link_can (core, WIRE_CAN_HOLD) &&
       core->holder.known == 0)
     return REASON_HOLDER_SAVING;

@@ -15,7 +15,7 @@ struct conn;
 struct holder {
   uint64_t number;
   uint64_t binding; /* the newest change that requests must wait for */
-  uint64_t version; /* of the superblock with the newest change */
+  uint64_t version; /* superblock version with the newest change */
   /* On this link, as primary or source: */
   uint64_t sent, known; /* newest change sent; newest durable on the peer */
   /* As backup or target: */

@@ -76,7 +76,7 @@ struct core {
 
   /* The peer, and whether this node may serve without it. */
   OWNED enum link_phase phase;        /* link.c */
-  OWNED uint32_t link;                /* link.c; its number */
+  OWNED uint32_t link;                /* link.c; number of the link */
   OWNED struct heartbeat heartbeat;   /* heartbeat.c */
   OWNED struct reconnect reconnect;   /* reconnect.c */
   OWNED struct peer peer;             /* peering.c */
@@ -106,7 +106,10 @@ struct core {
   OWNED struct sessions sessions; /* client-sessions.c */
   OWNED struct requests requests; /* client-requests.c */
   OWNED struct flush flush;       /* flush.c */
-  struct ranges *ranges;          /* tags: requests, then chunks */
+  /* Range locks.  A request's tag is its slot, and a chunk's tag is
+   * CORE_REQUESTS_MAX plus its slot.
+   */
+  struct ranges *ranges;
 
   /* Commands. */
   OWNED struct admin admin;       /* admin.c */

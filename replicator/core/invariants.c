@@ -108,7 +108,7 @@ check_link (const struct core *core)
     assert (core->peering.switching == SWITCH_NONE);
     assert (core->unacked.count == 0);
   }
-  /* Between hello and decision, no request is at the disk. */
+  /* No local I/O of a request runs during the handshake. */
   if (core->phase == LINK_HELLO)
     assert (core->requests.local == 0);
   assert (core->stream.acked_seq <= core->stream.tx_seq);

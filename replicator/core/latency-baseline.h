@@ -2,9 +2,9 @@
 /*
  * latency-baseline.h: the lowest latency of the last 10 to 20 s.
  *
- * That is long enough for a window that is too wide to shrink, so that an
- * undisturbed latency is measured.  It is short enough to forget an earlier,
- * faster state of the machine.
+ * This period is long enough for an oversized resync window to shrink, so that
+ * an undisturbed latency is measured.  The period is short enough to forget an
+ * earlier, faster state of the machine.
  */
 #ifndef DUET_CORE_LATENCY_BASELINE_H
 #define DUET_CORE_LATENCY_BASELINE_H

@@ -34,7 +34,7 @@ core_by_etcd (const struct core *core)
 
 /* ----------------------------------------------------- the primary's side */
 
-/* A new link begins: answers to earlier pings grant nothing. */
+/* A new link begins: answers to earlier pings do not extend the lease. */
 void
 lease_reset (struct core *core)
 {
@@ -65,8 +65,8 @@ lease_answered (struct core *core, uint64_t token)
     own (core)->ends_ms = ends_ms;
 }
 
-/* The link is about to be closed.  The peer may conclude from that that this
- * node has given up its lease, so the lease has to end before.
+/* The link is about to be closed.  The peer takes a closed link as proof that
+ * this node has given up its lease, so the lease must end first.
  */
 void
 on_link_closing (struct core *core, const struct core_event *event)
@@ -94,8 +94,8 @@ lease_resigned (struct core *core)
   own (core)->peer_resigned = true;
 }
 
-/* The time from which on the peer has no lease.  If this node has resigned, it
- * gives the peer the whole time in any case.
+/* Returns when the peer's lease has certainly expired.  If this copy is
+ * outdated, the full grace time applies even if the peer gave up its lease.
  */
 uint64_t
 lease_free_ms (const struct core *core)
@@ -115,7 +115,7 @@ took_over (const struct core *core)
     core->record.history[0].kind == GEN_TAKEOVER && !core->record.answered;
 }
 
-/* The peer is the target of this node.  So its lease had ended at the
+/* Is this node resyncing the peer?  Then the peer's lease had ended at the
  * handshake, and it serves no client, although its pings are answered.
  */
 static bool

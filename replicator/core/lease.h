@@ -10,9 +10,9 @@
 struct lease {
   uint64_t ends_ms;    /* end of this primary's lease */
   bool closing;        /* the link is closing: pongs extend no lease */
-  uint64_t first_ping; /* of this link */
+  uint64_t first_ping; /* number of the first ping on this link */
   uint64_t pinged_ms[CORE_PINGS]; /* send times, by token */
-  uint64_t granted_ms; /* when a ping was last answered, or the start */
+  uint64_t granted_ms; /* when this node last answered a ping, or started */
   bool peer_resigned;  /* the peer has given up its lease since then */
 };
 

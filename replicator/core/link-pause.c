@@ -4,16 +4,16 @@
  * core->pause.
  *
  * Before the link is dropped, the backup records durably that its copy is
- * outdated, and reports that.  Then no client can select the backup, and the
- * primary goes on alone (T1).  If the link was dropped first, clients could
- * select either node, and two clients could select different nodes.
+ * outdated, and reports that.  This is called resigning.  The backup cannot
+ * take over any more, so the primary goes solo.  If the link were dropped
+ * first, two clients could make both nodes solo.
  *
  *   backup:   wanted --nothing in progress--> saving --durable--> reported
  *   primary:  asked --> resigned: drops the link, goes on alone
  *
- * The copy stays complete up to that moment until a resync.  It becomes valid
- * again by promote --force, or if the primary has failed, or is possibly
- * outdated, before it went on alone.
+ * Until a resync begins, the backup's copy stays as it was at the pause.  It
+ * becomes valid again by promote --force, or if the primary has failed, or is
+ * possibly outdated, before it went on alone.
  *
  * Paused nodes still exchange hellos, and then drop the link.  So each knows
  * which copy is newer.  A paused node is solo, or its copy is outdated: so one
@@ -82,7 +82,7 @@ pause_advance (struct core *core)
   }
 }
 
-/* No client can select the backup any more, so this node goes on alone. */
+/* The backup has marked its copy as outdated, so this node goes solo. */
 void
 on_resigned (struct core *core, uint64_t paused)
 {
@@ -121,14 +121,14 @@ pause_end (struct core *core)
   reconnect_in (core, 0);
 }
 
-/* THERE: the administrator of the peer has paused the link. */
+/* THERE is true if the administrator of the peer has paused the link. */
 void
 pause_set_peer (struct core *core, bool there)
 {
   own (core)->there = there;
 }
 
-/* Can no client select this node, even after a restart? */
+/* Is the node of RECORD unable to take over, even after a restart? */
 static bool
 is_out (const struct gen_record *record)
 {

@@ -18,7 +18,7 @@ enum resign_phase {
 /* Which operator has paused the link. */
 struct pause {
   bool here;
-  bool there; /* as far as known */
+  bool there; /* the peer's operator, as far as known */
 };
 
 void on_resign (struct core *core);

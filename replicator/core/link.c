@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * link.c: the link to the peer: its phases, received frames, and the loss of
- * the link.  What the two nodes agree on is in handshake.c.
- *
- * A node sends only what is durable on it.
+ * link.c: the phases of the link to the peer, the dispatch of received frames,
+ * and the loss of the link.  The handshake is in handshake.c.
  */
 #include <errno.h>
 
@@ -226,8 +224,8 @@ on_bye (struct core *core, uint64_t why)
   link_drop_now (core, reason);
 }
 
-/* The peer's disk has failed, and that is durable there.  So the peer cannot
- * serve or be promoted before a resync.
+/* The peer's disk has failed, and the peer has recorded the failure durably.
+ * So the peer cannot serve or be promoted before a resync.
  */
 static void
 on_peer_failed (struct core *core)

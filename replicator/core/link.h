@@ -9,8 +9,8 @@
  *     |                                              v
  *     +--down-- DROPPING <--drop, silence, refusal-- DECIDED
  *
- * DRAINING, HELLO  no request starts, no generation changes (rule: from
- *                  hello to decision no T1/T2 and no write)
+ * DRAINING, HELLO  no request starts and no generation is created, so that
+ *                  the record in the hello stays true until the decision
  * DECIDED          the handshake is finished; see enum relation
  * DROPPING         the link counts as lost, but its store operations may
  *                  still run: nothing new begins until EV_LINK_DOWN
@@ -49,8 +49,9 @@ struct this_link {
   bool resign_asked;           /* admin.c: the backup was asked to resign */
 
   /* write-counter.c */
-  bool counting;            /* both nodes update their write counters */
-  bool behind, peer_behind; /* the copy was restored to an older state */
+  bool counting; /* both nodes update their write counters */
+  /* This copy, or the peer's copy, was restored to an older state. */
+  bool behind, peer_behind;
 
   /* snapshot.c */
   bool listed;       /* the peer knows this node's snapshots */
@@ -64,6 +65,7 @@ struct this_link {
 void link_enter (struct core *core, enum link_phase next);
 struct core_action *link_send (struct core *core, enum wire_type type);
 void link_drop_now (struct core *core, enum reason reason);
+/* Sends WIRE_BYE with the code WHY, and drops the link. */
 void link_bye (struct core *core, uint64_t why, enum reason reason);
 void on_link_up (struct core *core, const struct core_event *event);
 void on_link_down (struct core *core, const struct core_event *event);

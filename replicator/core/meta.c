@@ -20,11 +20,11 @@
  *      12  u32  features        1 attempt, 2 cached, 4 growing, 8 grown,
  *                               16 disk, 32 compared, 64 idle, 128 unreadable,
  *                               256 holder;
- *                               an unknown bit is as a newer version
+ *                               an unknown bit counts as a newer version
  *      16  u64  sequence        one more at each write, from 1, at most
  *                               INT64_MAX
  *      24  u64  volume          volume id; 0: blank
- *      32  u64  node            my node id, not 0
+ *      32  u64  node            this node's id, not 0
  *      40  u64  peer            the peer's node id; 0: not known
  *      48  u64  size            of the volume in bytes, 1 .. 2^63 - 1
  *      56  u32  region_size     power of two, 256 KiB .. 1 GiB
@@ -40,7 +40,7 @@
  *     108  u32  idle            with feature 64, else 0: so many of the newest
  *                               generations have answered no client
  *     112  u64  grow_to         with feature 4, else 0: the volume is being
- *                               made so large (more than size), and the data
+ *                               grown from "size" to this size, and the data
  *                               file may have any length in between
  *     120  u64  made_size       with feature 8, else 0: the size that the
  *                               volume had at first, less than size
@@ -50,11 +50,11 @@
  *             it was made, in seconds since 1970, 0: not known
  *          those from history_count on are zeros
  *    1408  112 bytes disk_name   with feature 16, as all up to 1784, else
- *                               zeros: the name that the disk below the data
- *                               has for ever, ASCII, zeros behind it; or none
+ *                               zeros: the permanent name of the data's disk,
+ *                               ASCII, padded with zeros; may be empty
  *    1520  u32  sample_count    0 .. 16
  *    1524  u32  0
- *    1528  16 samples of 16 bytes, of blocks of the data that were at rest:
+ *    1528  16 samples of 16 bytes, of blocks of the data that were idle:
  *              0  u64 offset, a multiple of 4096, ascending,
  *              8  u64 hash, XXH3 of the block's 4096 bytes;
  *          those from sample_count on are zeros
@@ -81,22 +81,22 @@
  * Magic, version and crc stay where they are in all versions, so that a
  * newer superblock can be told from a broken one.
  *
- * The slots are written in turn, each write durable before anything
- * depends on it.  A crash can tear only the slot that was being written,
- * which nothing depended on yet: so when one slot fails its check the
- * other one is right.  A slot that passes its check and yet makes no
- * sense was not torn; then there is no safe answer but to refuse.
+ * The slots are written in turn, each write durable before anything depends on
+ * it.  A crash can tear only the slot that was being written, which nothing
+ * depended on yet: so when one slot fails its check the other one is right.  A
+ * slot with a correct checksum and invalid values was not torn, so the whole
+ * file is refused.
  *
  * A map page:
  *
  *       0  4080 bytes of bits: bit r % 8 of byte r / 8 is region
  *          page * 32640 + r
  *    4080  u32  magic           "DMAP"
- *    4084  u32  page            its own number: misplaced writes show
+ *    4084  u32  page            page number, to detect misplaced writes
  *    4088  u32  0
  *    4092  u32  crc             CRC32C of bytes 0 .. 4091
  *
- * Page 0 of a node that has counted (struct meta_count) has, instead:
+ * If the node has write counters (struct meta_count), page 0 ends with:
  *
  *    4080  u32  magic           "DCNT"
  *    4084  u32  own
@@ -296,7 +296,7 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
   assert (is_readable);
 }
 
-/* The history of an intact slot; false: a value out of range. */
+/* Reads the history.  Returns false if a value is out of range. */
 static bool
 decode_history (const uint8_t *slot, struct gen_record *record)
 {
@@ -322,7 +322,7 @@ decode_history (const uint8_t *slot, struct gen_record *record)
   return all_bytes (slot + used, SLOT_END - used, 0);
 }
 
-/* The name is shown to people: no byte of it can be anything but text. */
+/* The name is shown to users, so it must be printable ASCII. */
 static bool
 is_name (const char name[META_DISK_NAME])
 {
@@ -335,7 +335,7 @@ is_name (const char name[META_DISK_NAME])
     all_bytes ((const uint8_t *) name + length, META_DISK_NAME - length, 0);
 }
 
-/* Is what an intact slot says of the disk in range? */
+/* Are the disk name and the sample hashes in SLOT valid? */
 static bool
 disk_is_valid (const uint8_t *slot, uint64_t size)
 {
@@ -396,7 +396,7 @@ decode_holder (const uint8_t *slot, struct gen_record *record)
     all_bytes (slot + SLOT_HOLDER_END, SLOT_UNREADABLE - SLOT_HOLDER_END, 0);
 }
 
-/* Is what an intact slot says of unreadable ranges in range? */
+/* Is the list of unreadable ranges in SLOT valid? */
 static bool
 unreadable_is_valid (const uint8_t *slot, uint64_t size)
 {
@@ -420,7 +420,9 @@ unreadable_is_valid (const uint8_t *slot, uint64_t size)
     all_bytes (slot + used, SLOT_CRC - used, 0);
 }
 
-/* The attempt of an intact slot; false: a value out of range. */
+/* Reads the generation that was requested from etcd.  Returns false if a value
+ * is out of range.
+ */
 static bool
 decode_attempt (const uint8_t *slot, struct gen_record *record)
 {
@@ -449,7 +451,7 @@ decode_idle (const uint8_t *slot, struct gen_record *record)
   return idle == (record->idle != 0) && record->idle <= record->history_count;
 }
 
-/* The growth of an intact slot; false: a value out of range. */
+/* Reads the resize fields.  Returns false if a value is out of range. */
 static bool
 decode_growth (const uint8_t *slot, struct gen_record *record)
 {
@@ -465,9 +467,7 @@ decode_growth (const uint8_t *slot, struct gen_record *record)
                : record->made_size == 0;
 }
 
-/* A copy that was never part of a volume has no generations; one that
- * holds all that its generation acknowledged has at least that one.
- */
+/* A blank copy has no generation, and a current copy has at least one. */
 static bool
 history_is_valid (uint32_t data, uint32_t count)
 {
@@ -616,7 +616,7 @@ meta_get_unreadable (const uint8_t slot[META_SLOT],
   }
 }
 
-/* Did a slot with this result pass its check and yet make no sense? */
+/* Does REASON mean that a slot has a correct checksum but cannot be used? */
 static bool
 is_unsupported (enum meta_reason reason)
 {

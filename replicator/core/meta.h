@@ -19,10 +19,10 @@ enum {
   META_PAGE = 4096,        /* bytes of a map page on disk */
   META_MAP_OFFSET = 16384, /* first map page */
   META_VERSION = 1,
-  META_DISK_NAME = 112, /* bytes, with the zero behind it */
+  META_DISK_NAME = 112, /* bytes, with the terminating zero */
   META_SAMPLES = 16,
   META_SAMPLE_BYTES = 4096,
-  META_UNREADABLE = 120, /* ranges */
+  META_UNREADABLE = 120, /* most unreadable ranges in a superblock */
 };
 
 /* Ranges of the data that cannot be read, ascending, without overlaps. */
@@ -30,8 +30,8 @@ struct meta_unreadable {
   uint32_t count;
   struct meta_range {
     uint64_t offset, length;
-    /* What the data file has there is not the volume's content, even if it can
-     * be read.  False: the disk gave an error there.
+    /* True if the data file has wrong content in this range, even if it can be
+     * read.  False if the disk gave a read error there.
      */
     bool invalid;
   } ranges[META_UNREADABLE];
@@ -45,7 +45,7 @@ struct meta_disk {
   uint32_t sample_count;
   struct {
     uint64_t offset, hash;
-  } samples[META_SAMPLES]; /* by offset */
+  } samples[META_SAMPLES]; /* sorted by offset */
 };
 
 #define META_REASONS(X)                           \
@@ -60,7 +60,7 @@ enum meta_reason { META_REASONS (META_REASON_ENUM) META_REASON_COUNT };
 
 const char *meta_reason_text (enum meta_reason reason);
 
-/* A power of two, MARKS_CHUNK .. 1 GiB. */
+/* Is SIZE a power of two from MARKS_CHUNK to 1 GiB? */
 bool meta_is_region_size (uint32_t size);
 
 /* Encodes RECORD as a superblock slot.  SEQUENCE increases by one at each
@@ -106,7 +106,7 @@ bool meta_decode_page (uint32_t page, const uint8_t in[META_PAGE],
  */
 struct meta_count {
   uint32_t own;  /* 0: never counted; META_UNKNOWN: the page was damaged */
-  uint32_t peer; /* newest that is known of the peer's; 0: none */
+  uint32_t peer; /* the peer's newest known counter; 0: none */
 };
 
 #define META_UNKNOWN UINT32_MAX

@@ -89,7 +89,7 @@ peering_hello (struct core *core, const struct wire_hello *hello,
   peer_of (core)->hello.record.idle = (uint32_t) frame->seq;
 }
 
-/* The result of the handshake. */
+/* Records the result of the handshake. */
 void
 peering_decided (struct core *core, enum relation relation)
 {
@@ -105,7 +105,7 @@ peering_await_adoption (struct core *core)
   own (core)->peer_joined = false;
 }
 
-/* Both are in the present generation. */
+/* Records that both nodes are members of the present generation. */
 void
 peering_joined (struct core *core)
 {

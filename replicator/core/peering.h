@@ -8,7 +8,7 @@
  *   CREATE    the volume is being created (T0)
  *   SYNC      same generation, both members; see record.primary
  *   SOURCE    the peer is outdated, and this node resyncs it
- *   TARGET    the reverse
+ *   TARGET    this node is outdated, and the peer resyncs it
  *   DIVERGED  split brain: no data is sent
  */
 #ifndef DUET_CORE_PEERING_H
@@ -35,22 +35,23 @@ enum switch_phase {
 struct peering {
   bool hello_got;
   uint64_t able;    /* enum wire_ability that both nodes have */
-  uint64_t version; /* of the peer's program; only for the status */
+  uint64_t version; /* the peer's duet version, for the status */
   enum relation relation;
   bool peer_joined; /* the peer has adopted the present generation */
   enum switch_phase switching;
   uint64_t switch_deadline_ms;
-  bool switch_granted; /* by the peer; arbiter=etcd has to agree */
+  /* The peer has granted a switchover, which etcd still has to approve. */
+  bool switch_granted;
 };
 
 /* What is known of the peer, also while there is no link. */
 struct peer {
-  struct wire_hello hello; /* the last one received */
+  struct wire_hello hello; /* the peer's last hello */
   bool met;            /* the handshake finished on the present or last link */
   enum reason refused; /* why the last link was refused */
   enum reason lost;    /* why the last link was lost */
   bool failed;         /* its store has failed; reset by the next handshake */
-  bool replaced;       /* it was linked to another node in this one's place */
+  bool replaced;       /* the peer was linked to another node instead */
 };
 
 void peer_connected (struct core *core);

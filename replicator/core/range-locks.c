@@ -33,7 +33,7 @@ struct list {
 
 enum {
   AGES,  /* all entries, oldest first */
-  READY, /* those on the ready queue */
+  READY, /* entries that ranges_next has yet to return */
   LISTS,
 };
 
@@ -41,7 +41,7 @@ struct entry {
   uint64_t offset;
   uint64_t length;
   struct neighbours in[LISTS];
-  uint32_t blockers; /* older entries that overlap it */
+  uint32_t blockers; /* number of older entries that conflict with it */
   bool entered;
   bool exclusive;
   bool ready;

@@ -24,9 +24,9 @@ struct ranges;
 struct ranges *ranges_new (uint32_t capacity);
 void ranges_free (struct ranges *ranges);
 
-/* Enter TAG for [offset, offset+length).  Returns true when it holds the
- * range at once, false when it waits.  TAG must not be entered already.
- * A length of 0 conflicts with nothing.
+/* Requests a lock with TAG for [offset, offset+length).  Returns true when it
+ * holds the range at once, false when it waits.  TAG must not be entered
+ * already.  A length of 0 conflicts with nothing.
  */
 bool ranges_enter (struct ranges *ranges, uint32_t tag, uint64_t offset,
                    uint64_t length, bool exclusive);
@@ -44,7 +44,7 @@ bool ranges_next (struct ranges *ranges, uint32_t *tag);
 bool ranges_entered (const struct ranges *ranges, uint32_t tag);
 bool ranges_held (const struct ranges *ranges, uint32_t tag);
 
-/* Invariants of the structure, by brute force.  Aborts when broken. */
+/* Checks all invariants, and aborts if one is broken. */
 void ranges_check (const struct ranges *ranges);
 
 #endif /* DUET_CORE_RANGE_LOCKS_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * reconnect.c: attempts to reach the peer: in the background, less and less
- * often, and at once for a client that waits.  Only this file changes
+ * reconnect.c: attempts to reach the peer: in the background with exponential
+ * backoff, and at once for a client that waits.  Only this file changes
  * core->reconnect.
  */
 #include "internal.h"
@@ -48,9 +48,9 @@ start (struct core *core)
   core_emit (core, ACT_CONNECT)->version = timeout;
 }
 
-/* Returns the number of an attempt that begins now or later.  It does not wait
- * for an attempt in the background, which takes long if the peer is stopped:
- * such a peer accepts connections and never answers.
+/* Requests a new attempt, and returns its number.  A running background attempt
+ * is cut short, because it takes long if the peer is stopped: such a peer
+ * accepts connections and never answers.
  */
 uint64_t
 reconnect_ask (struct core *core)
@@ -86,7 +86,9 @@ reconnect_failed (struct core *core)
   own (core)->failed = core->reconnect.number;
 }
 
-/* The peer was reached, but there is no link.  IS_NEWER: its copy is newer. */
+/* The peer was reached, but there is no link.  IS_NEWER is true if the peer's
+ * copy is newer.
+ */
 void
 reconnect_refused (struct core *core, bool is_newer)
 {
@@ -96,7 +98,7 @@ reconnect_refused (struct core *core, bool is_newer)
     own (core)->failed = core->reconnect.wanted;
 }
 
-/* The peer was not reached. */
+/* The peer was not reached.  Schedules the next attempt with a longer delay. */
 void
 reconnect_later (struct core *core)
 {

@@ -12,14 +12,16 @@
 #include "core.h"
 
 struct reconnect {
-  uint64_t number; /* of the newest attempt */
+  uint64_t number; /* number of the newest attempt */
+  /* The newest attempt that was requested, and the newest that has failed. */
   uint64_t wanted, failed;
-  /* This attempt reached a peer with a newer copy, but no link resulted.  This
-   * node must not go solo.
+  /* The newest attempt that reached a peer with a newer copy, without a link as
+   * the result.  This node must not go solo after such an attempt.
    */
   uint64_t held;
-  bool running;      /* an attempt is in progress */
-  bool patient;      /* it has the longer timeout of a background attempt */
+  bool running; /* an attempt is in progress */
+  /* The running attempt has the long timeout of a background attempt. */
+  bool patient;
   uint64_t next_ms;  /* start of the next background attempt */
   uint64_t delay_ms; /* present backoff */
 };

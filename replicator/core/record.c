@@ -36,7 +36,9 @@ saving_of (struct core *core)
   return (struct saving *) &core->saving;
 }
 
-/* BINDING: nothing continues before the record is durable. */
+/* Schedules a write of the superblock.  If BINDING is true, the node waits
+ * until the write is durable (core_record_saved).
+ */
 static void
 save (struct core *core, bool binding)
 {
@@ -87,7 +89,9 @@ record_load (struct core *core, const struct gen_record *stored)
   *writable (&core->record) = *stored;
 }
 
-/* Data in the page cache may be lost, and the other member may have it. */
+/* Called at the start.  If this member ran with durability=flush, it may have
+ * lost unflushed writes that the peer has, so its copy is possibly outdated.
+ */
 void
 record_start (struct core *core)
 {
@@ -103,8 +107,8 @@ record_start (struct core *core)
 
 /* ---------------------------------------------------- state of the copy */
 
-/* T0.  A node without a peer is the only member.  So is a node whose file has
- * data: the peer gets a resync.
+/* Creates the volume.  A node without a peer is the only member.  So is a node
+ * whose file has data: the peer gets a resync.
  */
 void
 record_create (struct core *core)
@@ -123,7 +127,7 @@ record_create (struct core *core)
   save (core, true);
 }
 
-/* The peer's copy replaces this one. */
+/* Marks this copy as outdated, so that the peer's copy will replace it. */
 void
 record_outdate (struct core *core)
 {
@@ -158,7 +162,7 @@ record_suspect (struct core *core)
   save (core, true);
 }
 
-/* The peer's copy is written over this one. */
+/* Records that a resync is overwriting this copy. */
 void
 record_overwrite (struct core *core)
 {
@@ -205,13 +209,13 @@ record_fail (struct core *core)
 
 /* ---------------------------------------------------------- generations */
 
-/* No client was answered in the new generation yet, nor in the newest ones
- * before it.  This is recorded, so that this copy can be discarded in favour of
- * the peer's (gen_can_discard).  It is not recorded if a client waits, because
- * its first answer would need another write of the superblock.  For the same
- * reason, it is not recorded for a generation that was created for a client
- * with a proxy: its sessions show whether it has left (is_void in
- * generation.c).
+/* Counts the new generation as one that has answered no client, so that this
+ * copy can be discarded automatically after a split brain (gen_can_discard).
+ *
+ * The first answer then needs another write of the superblock.  So the count is
+ * skipped if a request waits.  Nor does it begin with a generation that was
+ * created for one proxy: the session numbers show whether that proxy has left
+ * (is_void in generation.c).
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -237,7 +241,7 @@ advance (struct core *core, enum gen_kind kind, uint64_t id, uint64_t client,
   record->history[0].made_s = (uint32_t) core->wall_s;
 }
 
-/* This node is the primary of the new generation. */
+/* Makes this node the primary of the new generation. */
 static void
 lead (struct core *core, enum gen_kind kind)
 {
@@ -251,7 +255,8 @@ lead (struct core *core, enum gen_kind kind)
   save (core, true);
 }
 
-/* Creates a generation (T1..T5) for CLIENT's SESSION; 0: for all clients. */
+/* Creates a generation for CLIENT's SESSION, or for all clients if CLIENT is 0.
+ */
 void
 record_make (struct core *core, enum gen_kind kind, uint64_t client,
              uint64_t session)
@@ -281,8 +286,9 @@ record_make (struct core *core, enum gen_kind kind, uint64_t client,
   lead (core, kind);
 }
 
-/* The peer cannot have taken over, or the operator has decided.  That counts
- * like an answer to a client.
+/* Treats the generation as if it had answered a client, so that any client is
+ * accepted.  Call this only if the peer cannot have taken over, or if the
+ * operator has decided.
  */
 void
 record_confirm (struct core *core)
@@ -291,7 +297,7 @@ record_confirm (struct core *core)
   writable (&core->record)->answered = true;
 }
 
-/* A generation that the peer has created. */
+/* Adopts a generation that the peer has created. */
 void
 record_adopt (struct core *core, const struct gen_record *peer)
 {
@@ -356,7 +362,7 @@ record_attempt_void (struct core *core)
 
 /* --------------------------------------------- holder, clients and peer */
 
-/* BINDING: no client is served before it is durable. */
+/* Records HOLDER.  If BINDING is true, clients wait until it is durable. */
 void
 record_hold (struct core *core, const struct gen_holder *holder, bool binding)
 {
@@ -365,7 +371,7 @@ record_hold (struct core *core, const struct gen_holder *holder, bool binding)
   save (core, binding);
 }
 
-/* PENDING: the backup may not know the holder yet. */
+/* PENDING is true if the backup may not know the holder yet. */
 void
 record_hold_pending (struct core *core, bool pending)
 {
@@ -399,8 +405,8 @@ record_answer (struct core *core)
   save (core, false);
 }
 
-/* Records the peer's node id.  IS_NEWEST: this copy has all writes that the
- * peer's copy has.
+/* Records the peer's node id.  IS_NEWEST is true if this copy has all writes
+ * that the peer's copy has.
  */
 void
 record_set_peer (struct core *core, bool is_newest)
@@ -418,7 +424,8 @@ record_set_peer (struct core *core, bool is_newest)
 
 /* --------------------------------------------------------- other fields */
 
-/* The volume had durability=flush before.  Now everything is durable. */
+/* Records that all writes of an earlier run with durability=flush are durable.
+ */
 void
 record_flushed (struct core *core)
 {
@@ -427,7 +434,7 @@ record_flushed (struct core *core)
   save (core, false);
 }
 
-/* The data file may have this length from now on. */
+/* Records that a resize may extend the data file to TO bytes. */
 void
 record_grow (struct core *core, uint64_t to)
 {
@@ -439,7 +446,7 @@ record_grow (struct core *core, uint64_t to)
   save (core, false);
 }
 
-/* Both files are ready: this copy is larger. */
+/* Records the new SIZE, after the data file and the metadata have grown. */
 void
 record_grown (struct core *core, uint64_t size)
 {

@@ -18,8 +18,8 @@ struct saving {
   uint64_t writing; /* version being written since began_ms; 0: none */
   uint64_t began_ms;
   uint64_t durable;
-  uint64_t binding; /* must be durable before the node continues */
-  uint64_t serving; /* must be durable before a client is answered */
+  uint64_t binding; /* the node waits until this version is durable */
+  uint64_t serving; /* clients wait until this version is durable */
 };
 
 void record_load (struct core *core, const struct gen_record *stored);

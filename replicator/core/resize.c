@@ -6,8 +6,8 @@
  *
  * A node grows in three steps, each durable before the next begins:
  *
- *   noting   the superblock says that the data file may be longer (grow_to)
- *   making   the data file gets its length, the region map its pages (ACT_GROW)
+ *   intent   the superblock says that the data file may be longer (grow_to)
+ *   extend   the data file gets its length, the region map its pages (ACT_GROW)
  *   saving   the superblock has the new size
  *
  * Clients get the new size after the last step (core->size).  If
@@ -16,9 +16,9 @@
  * On a pair, the primary does the steps that can be undone, then the backup
  * does all three, then the primary does the last one:
  *
- *   primary: noting, making                                     saving
+ *   primary: intent, extend                                     saving
  *                          |--resize-->                --resized-->| |
- *   backup:                            noting, making, saving        |
+ *   backup:                            intent, extend, saving        |
  *                                                      <--resized----+
  *
  * So the size that a primary of two members shows is durable on both, and a
@@ -95,7 +95,7 @@ emit_grow (struct core *core, uint64_t size)
   core_emit (core, ACT_GROW)->length = size;
 }
 
-/* The copy does not grow: undo what was done. */
+/* Aborts the resize, and restores the old length of the data file. */
 static void
 undo (struct core *core)
 {
@@ -168,7 +168,7 @@ result_of (int error, uint64_t bytes)
   return error == E2BIG ? WIRE_RESIZED_MAP : WIRE_RESIZED_ERROR;
 }
 
-/* Why a copy cannot grow, this node's or the peer's. */
+/* Converts RESULT to a reason.  HERE is true if RESULT is this node's. */
 static enum reason
 why_not (uint64_t result, bool here)
 {
@@ -215,7 +215,8 @@ not_between (const struct core *core)
 }
 
 /* The copies are large enough, but a rollback has limited the volume to a part
- * of them.  Behind that are zeros, since no client can write there.
+ * of them.  Raises this limit.  The added part is all zeros, because no client
+ * can write there.
  */
 static void
 raise_limit (struct core *core)
@@ -236,7 +237,9 @@ raise_limit (struct core *core)
   }
 }
 
-/* Returns NONE if the growth has begun.  It continues by itself. */
+/* Starts a resize, which resize_advance continues.  Returns NONE, or why the
+ * resize is refused.
+ */
 enum reason
 resize_begin (struct core *core, const struct core_command *command)
 {
@@ -379,8 +382,8 @@ resize_is_long (const struct core *core)
     core->now_ms - core->grow.begun_ms >= core->config.dead_ms / 2;
 }
 
-/* A resize by the administrator needs the backup, so it is given up.  A copy
- * that grows for its peer continues.
+/* The primary aborts a resize, because it needs the backup.  A copy that grows
+ * to match its peer continues.
  */
 void
 resize_link_lost (struct core *core)

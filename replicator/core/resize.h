@@ -28,8 +28,8 @@ enum grow_cause {
 struct grow {
   enum grow_phase phase;
   enum grow_cause cause;
-  uint64_t to;        /* bytes */
-  uint64_t version;   /* of the superblock that is waited for */
+  uint64_t to;        /* new size in bytes */
+  uint64_t version;   /* superblock version that must become durable */
   uint64_t begun_ms;  /* start of ACT_GROW */
   uint32_t link;      /* the link on which the resize began */
   struct marks *room; /* bitmaps for the new size, until marks_grow */

@@ -7,10 +7,10 @@
  * copies are equal.  If only the peer's region is a hole, the data is sent
  * without a comparison.
  *
- * Regions that a client writes meanwhile are left out.  This node is asked
- * first.  So if a region became a hole by a trim, the peer had received that
- * trim before it was asked, and all later changes of the peer's region come
- * from here.
+ * Regions that a client writes meanwhile are left out.  The source looks for
+ * its own holes first.  So if a region became a hole by a trim, the peer had
+ * received that trim before it was asked, and all later changes of the peer's
+ * region come from here.
  */
 #include <string.h>
 
@@ -19,7 +19,8 @@
 #include "link.h"
 #include "resync-holes.h"
 
-enum { WORTH_BYTES = 4 * MARKS_CHUNK }; /* for less, comparing is faster */
+/* A smaller resync is faster without the search for holes. */
+enum { WORTH_BYTES = 4 * MARKS_CHUNK };
 
 static struct holes *
 own (struct core *core)
@@ -101,7 +102,9 @@ on_holes_request (struct core *core, const struct wire_frame *frame)
   find_holes (core, core->holes.page);
 }
 
-/* The engine knows which regions are holes here. */
+/* Receives this node's holes (EV_HOLES).  A target sends them to the source.  A
+ * source asks for the target's holes next.
+ */
 void
 on_holes (struct core *core, const struct core_event *event)
 {

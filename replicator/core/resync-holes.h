@@ -17,7 +17,7 @@ struct holes {
   } phase;
   bool asked; /* target: a request of the peer is in progress */
   uint32_t page;
-  uint64_t ticket; /* of the newest ACT_HOLES */
+  uint64_t ticket; /* number of the newest ACT_HOLES */
   uint64_t since_ms;
   uint8_t bits[MARKS_PAGE_BYTES];
 };

@@ -5,7 +5,8 @@
  *
  *   off --> marks --> copy --> drain --> join --> off
  *
- * A reconcile ends after copy.  A lost link ends each phase.
+ * A reconcile ends after the copy phase.  If the link is lost, the resync ends
+ * in any phase.
  */
 #include "internal.h"
 

@@ -11,13 +11,12 @@
 enum resync_phase {
   SYNC_OFF,
   SYNC_MARKS, /* waiting for the peer's region map */
-  SYNC_COPY,  /* sending marked chunks.  With REL_SOURCE, clients' writes are
-                 answered without the peer */
-  /* Nothing is marked, and writes wait for the peer.  T3 follows when all
+  SYNC_COPY,  /* sending the chunks that are dirty or must be compared */
+  /* Nothing is marked, and writes wait for the peer.  The target joins when all
    * earlier frames are acknowledged.
    */
   SYNC_DRAIN,
-  SYNC_JOIN, /* T3 being persisted */
+  SYNC_JOIN, /* the generation with both members is being saved */
 };
 
 struct resync {

@@ -324,8 +324,8 @@ send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
     speed_chunk_equal (core);
 }
 
-/* A chunk could not be read.  If the peer has the same content, it goes on as
- * the primary; if this is the only whole copy, the resync begins again.
+/* A chunk could not be read.  If the peer is a member, this copy fails, and the
+ * peer takes over.  If this is the only complete copy, the resync restarts.
  */
 static void
 chunk_failed (struct core *core, int error)
@@ -523,7 +523,7 @@ sync_advance (struct core *core)
   }
 }
 
-/* T3 is durable here.  link_changed sends it to the peer. */
+/* Ends the resync, because the generation with both members is durable here. */
 void
 sync_joined (struct core *core)
 {

@@ -8,8 +8,8 @@
 #include "core.h"
 
 enum {
-  CORE_CHUNK_FRAMES = 64, /* at most, one for each block */
-  CORE_CHUNKS_HASHED = 4, /* compared ahead of the window */
+  CORE_CHUNK_FRAMES = 64, /* most frames per chunk: one for each block */
+  CORE_CHUNKS_HASHED = 4, /* chunks that may be hashed beyond the window */
 };
 
 void sync_start (struct core *core);

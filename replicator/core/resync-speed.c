@@ -18,11 +18,10 @@
 #include "resync-source.h"
 
 enum {
-  RATE_MS = 1000, /* a refill counts at most so much time */
+  RATE_MS = 1000, /* longest interval that one token refill covers */
   RATE_TICK_MS = 10,
 };
 
-/* core->speed is constant for all other files. */
 static struct speed *
 own (struct core *core)
 {

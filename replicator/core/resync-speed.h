@@ -23,9 +23,9 @@ struct speed {
   uint64_t refilled_ms;
 };
 
-/* The node starts. */
+/* Called once, when the node starts. */
 void speed_new (struct core *core);
-/* A resync begins. */
+/* Resets the windows and the rate limit for a new resync. */
 void speed_begin (struct core *core);
 
 /* Returns how many chunks may be in flight, which can be 0. */
@@ -35,20 +35,21 @@ void speed_refill (struct core *core);
 bool speed_is_capped (const struct core *core);
 uint64_t speed_deadline (const struct core *core);
 
-/* BYTES of a chunk are sent. */
+/* Charges BYTES of resync data against resync-rate=. */
 void speed_sent (struct core *core, uint64_t bytes);
-/* A compared chunk is equal on both nodes. */
+/* Called when a compared chunk is equal on both nodes. */
 void speed_chunk_equal (struct core *core);
-/* The last frame of CHUNK is acknowledged. */
+/* Called when the last frame of CHUNK is acknowledged. */
 void speed_chunk_acked (struct core *core, const struct chunk *chunk);
-/* A client's write is sent. */
+/* Called when a client's write is sent. */
 void speed_client_sent (struct core *core);
-/* A client's write has become durable on this node after TOOK_US. */
+/* Called when a client's write has become durable on this node after TOOK_US.
+ */
 void speed_client_wrote (struct core *core, uint64_t took_us);
 
-/* A frame is sent while no other frame is in flight. */
+/* Called when a frame is sent while no other frame is in flight. */
 void speed_flow_begin (struct core *core);
-/* A frame with BYTES of data is acknowledged. */
+/* Called when a frame with BYTES of data is acknowledged. */
 void speed_flow_acked (struct core *core, uint64_t bytes);
 
 #endif /* DUET_CORE_RESYNC_SPEED_H */

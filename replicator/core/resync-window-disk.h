@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-window-disk.h: the window of a resync while clients' writes wait only
- * for this node's disk.
+ * resync-window-disk.h: the window of a resync (its chunks in flight) while
+ * clients' writes wait only for this node's disk.
  *
  * A slow link or a slow target is no reason for fewer chunks then.  But chunks
  * use this node's processors and disk.  So the node measures how long clients'
@@ -17,9 +17,9 @@
  *     the window is wide, and for a new median.
  *   - While clients are idle, the window has its full size.
  *
- * Least progress: one chunk is read and sent while a second one is made
- * durable.  With only one chunk, a resync beside a client took 1.4 times as
- * long, and the p99 latency of the client's writes was a quarter lower.
+ * With the smallest window, one chunk is read and sent while a second one is
+ * made durable.  With only one chunk, a resync beside a client took 1.4 times
+ * as long, and the p99 latency of the client's writes was a quarter lower.
  */
 #ifndef DUET_CORE_RESYNC_WINDOW_DISK_H
 #define DUET_CORE_RESYNC_WINDOW_DISK_H
@@ -30,7 +30,7 @@
 enum {
   DISK_WINDOW_SAMPLES = 8, /* at most one write is sampled per millisecond */
   DISK_WINDOW_MIN = 2,
-  /* The minimum grows by one chunk for each such part of the round trip. */
+  /* The minimum grows by one chunk per this many ms of round trip time. */
   DISK_WINDOW_RTT_MS = 4,
   DISK_WINDOW_FACTOR = 3,
   DISK_WINDOW_FAST_US = 200, /* a write that is this fast is never slow */
@@ -56,19 +56,19 @@ struct disk_window {
   uint64_t paused_until_ms; /* no chunk begins before this time */
 };
 
-/* The node starts. */
+/* Called once, when the node starts. */
 void disk_window_new (struct disk_window *window, uint64_t now_ms);
 
-/* A resync begins. */
+/* Resets the window for a new resync. */
 void disk_window_start (struct disk_window *window);
 
 /* A client's write has become durable on this node after TOOK_US (0: unknown).
- * WITH_CHUNKS: chunks were in flight.
+ * WITH_CHUNKS is true if chunks were in flight.
  */
 void disk_window_wrote (struct disk_window *window, uint64_t now_ms,
                         uint64_t took_us, bool with_chunks);
 
-/* A chunk is finished. */
+/* Adjusts the window after a chunk has finished. */
 void disk_window_chunk_done (struct disk_window *window, uint64_t now_ms,
                              uint64_t base_rtt_ms);
 

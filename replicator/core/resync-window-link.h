@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-window-link.h: the window of a resync while clients' writes wait
- * behind its chunks, in the queue to the peer's disk.
+ * resync-window-link.h: the window of a resync (its chunks in flight) while
+ * clients' writes wait behind its chunks, in the queue to the peer's disk.
  *
  *   - A chunk is slow if its acknowledgement takes longer than the baseline by
  *     more than an allowance.
@@ -13,11 +13,11 @@
  *     window grows by one after as many acknowledgements as it is wide (Chiu
  *     and Jain 1989).
  *
- * Least progress: one chunk is always in flight.  If clients keep the queue
+ * At least one chunk is always in flight.  If clients keep the queue
  * full, at least every fifth byte belongs to the resync.
  *
- * Largest delay, once the window is stable: a write waits for one chunk, or for
- * the baseline, or half as long again as without a resync, whichever is
+ * Once the window is stable, a write waits for one chunk, or for
+ * the baseline, or 1.5 times as long as without a resync, whichever is
  * longest.  The first write after a pause waits for at most the allowance.
  */
 #ifndef DUET_CORE_RESYNC_WINDOW_LINK_H
@@ -27,7 +27,7 @@
 #include "latency-baseline.h"
 
 enum {
-  /* Two turns of a disk with 7200 rpm: an fdatasync varies by so much there. */
+  /* An fdatasync on a 7200 rpm disk varies by about two rotations. */
   LINK_WINDOW_SLOW_MS = 20,
   /* Clients count as idle this long after their last write. */
   LINK_WINDOW_IDLE_MS = 1000,
@@ -40,10 +40,10 @@ struct link_window {
   uint64_t idle_from_ms;       /* when clients begin to count as idle */
 };
 
-/* A resync begins. */
+/* Resets the window for a new resync. */
 void link_window_start (struct link_window *window, uint64_t now_ms);
 
-/* A client's write is sent. */
+/* Called when a client's write is sent. */
 void link_window_client (struct link_window *window, uint64_t now_ms);
 
 /* A chunk was acknowledged after TOOK_MS.  When the chunk was sent, clients had

@@ -19,7 +19,9 @@
 #include "rollback.h"
 #include "snapshot.h"
 
-/* The snapshot and the size that this node has recorded durably; 0: none. */
+/* Sets the rollback state that the store has made durable: the snapshot ID and
+ * the size LIMIT.  Each is 0 if there is none.
+ */
 void
 rollback_note (struct core *core, uint64_t id, uint64_t limit)
 {
@@ -46,7 +48,7 @@ rollback_reason (const struct core *core)
   return is_writing (core) ? REASON_ROLLBACK_RUNS : REASON_ROLLBACK_INTERRUPTED;
 }
 
-/* Why the rollback state excludes this client; NONE: it does not. */
+/* Returns why the rollback state excludes this client, or NONE. */
 enum reason
 rollback_refusal (const struct core *core, const struct core_open *open)
 {
@@ -88,7 +90,7 @@ bool
 rollback_is_replicated (const struct core *core)
 {
   if (core->rollback == 0 && !link_can (core, WIRE_CAN_SNAPSHOT))
-    return true; /* it ignores the size limit, which does no harm */
+    return true; /* an old peer ignores the size limit, which is harmless */
   return (core->rollback == 0 && core->limit == 0) ||
     (core->this_link.rollback_received && is_same_there (core));
 }

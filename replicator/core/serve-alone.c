@@ -69,7 +69,7 @@ alone_searching (const struct core *core)
 }
 
 /* The peer's machine reports that no node listens there.  With arbiter=etcd,
- * the key decides.
+ * the search continues until etcd confirms this node's generation.
  */
 void
 alone_peer_absent (struct core *core)
@@ -146,7 +146,7 @@ may_go_on (const struct core *core)
     !core->record.possibly_outdated;
 }
 
-/* T1, or T2 if the peer was the primary. */
+/* Creates a solo generation, if this node may do so without a new client. */
 void
 alone_go_on (struct core *core)
 {

@@ -8,12 +8,15 @@
 #include "core.h"
 
 struct alone {
-  /* Do not serve, but try to reach the peer until then; 0: no search. */
+  /* After a start as solo, the node looks for its peer until this time, and
+   * does not serve meanwhile.  0: the node is not searching.
+   */
   uint64_t search_until_ms;
   /* Reasons for a member to go solo after the link was lost: */
-  bool consent;     /* the peer has reported that it cannot serve */
-  bool for_plain;   /* clients without a proxy are connected */
-  uint64_t attempt; /* for_plain: connection attempt that must fail first */
+  bool consent;   /* the peer has reported that it cannot serve */
+  bool for_plain; /* clients without a proxy are connected */
+  /* With for_plain: number of the connection attempt that must fail first. */
+  uint64_t attempt;
 };
 
 void alone_start (struct core *core);

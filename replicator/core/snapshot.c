@@ -11,7 +11,7 @@
  *   waiting   for a resize, a reconcile or a switchover to end
  *   holding   no write begins; running ones end
  *   running   both stores create the snapshot
- *   asked     on a backup: the primary does this for the operator here
+ *   asked     this backup has forwarded the command to the primary
  *
  * If either store fails, or the link is lost meanwhile, the snapshot is deleted
  * on both: the peer may serve by then, and this copy may be outdated.  A
@@ -158,7 +158,7 @@ is_linked (const struct core *core)
      core->peering.relation == REL_TARGET);
 }
 
-/* The peer is the primary, so it creates the snapshot. */
+/* Must the command be forwarded, because the peer is the primary? */
 static bool
 asks_peer (const struct core *core)
 {
@@ -190,7 +190,7 @@ no_snapshot (const struct core *core)
   return REASON_NONE;
 }
 
-/* Is a change of the primary or of the members in progress? */
+/* Returns a reason to wait if the primary or the members are changing. */
 static enum reason
 role_changes (const struct core *core)
 {
@@ -200,8 +200,8 @@ role_changes (const struct core *core)
     : REASON_NONE;
 }
 
-/* Why no snapshot can be created now.  If there is no reason, both copies are
- * equal when no write runs, or only this copy is a member.
+/* Returns why no consistent snapshot can be created now.  NONE means that all
+ * members have equal copies as soon as no write is in progress.
  */
 static enum reason
 no_moment (const struct core *core)
@@ -215,7 +215,7 @@ no_moment (const struct core *core)
   return role_changes (core);
 }
 
-/* Why the command must wait; NONE: it can begin. */
+/* Returns why the command must wait, or NONE if it can begin. */
 static enum reason
 not_yet (const struct core *core)
 {
@@ -227,7 +227,7 @@ not_yet (const struct core *core)
     return REASON_CHANGE_RUNS;
   switch (core->snapshot.op) {
   case WIRE_SNAPSHOT_MAKE: return no_moment (core);
-  /* A new primary would replace this record by its own. */
+  /* A new primary would overwrite the rollback state with its own. */
   case WIRE_SNAPSHOT_ROLLBACK: return role_changes (core);
   default: return REASON_NONE;
   }
@@ -273,7 +273,7 @@ peer_is_first (const struct snapshot *snapshot)
      snapshot->op == WIRE_SNAPSHOT_RELEASE);
 }
 
-/* Does the peer have to do the same? */
+/* Must the peer carry out the operation, too? */
 static bool
 wants_peer (const struct core *core)
 {
@@ -294,14 +294,16 @@ run (struct core *core)
   if (!snapshot->alone)
     send_to_peer (core, snapshot->op);
   snapshot->here_due = peer_is_first (snapshot);
-  /* The peer may wait for clients that are about to leave the snapshot. */
+  /* The peer may wait for clients that are about to disconnect from the
+   * snapshot.
+   */
   if (snapshot->here_due)
     snapshot->deadline_ms += CORE_RETRY_MS * 3 / 4;
   else
     carry_out (core, snapshot->op);
 }
 
-/* Repeat a deletion or release at the peer that this node has carried out. */
+/* Sends the peer a deletion or release that it has missed. */
 static void
 repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
 {
@@ -313,7 +315,8 @@ repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
   send_to_peer (core, op);
 }
 
-/* The peer has answered, or the link was lost. */
+/* Carries out a deletion or release on this node, unless the peer has refused.
+ */
 static void
 follow_peer (struct core *core)
 {
@@ -325,8 +328,8 @@ follow_peer (struct core *core)
     carry_out (core, snapshot->op);
 }
 
-/* If neither node has the snapshot, the command fails.  If one of them had it,
- * it succeeds.
+/* Finishes any operation but a successful creation.  A missing snapshot is an
+ * error only if neither node has it.
  */
 static void
 finish_delete (struct core *core)
@@ -369,7 +372,7 @@ finish_running (struct core *core)
     finish (core, WIRE_SNAPSHOT_ERROR, REASON_STORE_FAILED);
     return;
   }
-  /* Both copies have the snapshot, or neither. */
+  /* One node has failed to create the snapshot, so delete it on both. */
   snapshot->undone_here = snapshot->here != WIRE_SNAPSHOT_OK;
   snapshot->undone = snapshot->undone_here ? snapshot->here : snapshot->there;
   snapshot->op = WIRE_SNAPSHOT_DELETE;
@@ -405,7 +408,9 @@ advance_waiting (struct core *core)
     finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
 }
 
-/* If something has changed, writes continue, and the command waits again. */
+/* Creates the snapshot when the running writes have ended.  If a precondition
+ * no longer holds, releases the writes and waits again.
+ */
 static void
 advance_holding (struct core *core)
 {
@@ -421,7 +426,9 @@ advance_holding (struct core *core)
 
 /* ------------------------------------------------------------ at the peer */
 
-/* The primary has waited until all earlier frames were written here. */
+/* Carries out the peer's command.  Before it creates a snapshot, the primary
+ * has waited until all earlier frames were written here.
+ */
 static void
 on_peers_command (struct core *core, const struct wire_frame *frame)
 {
@@ -476,7 +483,7 @@ on_snapshot_done (struct core *core, const struct wire_frame *frame)
   struct snapshot *snapshot = own (core);
   uint64_t result = frame->offset;
 
-  /* It may be the late answer to a command that was given up. */
+  /* Ignore a late answer to a command that has timed out. */
   if (!snapshot->there_out || frame->arg != snapshot->id)
     return;
   snapshot->there_out = false;

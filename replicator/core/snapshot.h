@@ -20,15 +20,17 @@ struct snapshot {
   enum snapshot_phase phase;
   enum wire_snapshot op;
   uint64_t id;
-  uint64_t limit; /* ROLLBACK: as core->limit */
+  uint64_t limit; /* ROLLBACK: the new value of core->limit */
   bool for_peer;  /* the backup has forwarded the command to this primary */
   bool alone;     /* the peer is not involved */
+  /* The operation is in progress in this node's store, or at the peer. */
   bool here_out, there_out;
-  bool here_due; /* this node's store follows when the peer has done it */
-  uint32_t link; /* the link on which it was sent or received */
-  uint64_t here, there; /* enum wire_snapshot_result */
-  uint64_t undone;      /* error that makes it delete the new snapshot, or OK */
-  bool undone_here;     /* that error came from this node's store */
+  bool here_due;        /* this node waits for the peer to go first */
+  uint32_t link;        /* the link on which the command was sent or received */
+  uint64_t here, there; /* each node's enum wire_snapshot_result */
+  /* The error because of which the new snapshot is deleted again, or OK. */
+  uint64_t undone;
+  bool undone_here; /* that error came from this node's store */
   uint64_t deadline_ms, hold_ms, here_ms;
   uint64_t held_ms; /* how long writes waited for the last snapshot */
   enum reason why;  /* why the command failed; NONE: it succeeded */

@@ -108,7 +108,7 @@ diverged_serves (const struct gen_record *record)
 }
 
 /* Have both copies been written since the fork?  This is not reported if the
- * peer is about to discard its copy (handshake.c, diverge).
+ * peer is about to discard its copy (see diverge in handshake.c).
  */
 static bool
 is_diverged (const struct core *core)

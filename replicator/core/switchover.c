@@ -84,7 +84,9 @@ on_switch_grant (struct core *core, uint64_t counted)
     link_drop_now (core, REASON_SWITCH_TOO_LATE);
     return;
   }
-  /* Clients would write behind the end of the peer's copy. */
+  /* If this node became the primary, clients could write past the end of the
+   * peer's smaller copy.
+   */
   if (core->peer.hello.record.size < core->size) {
     link_drop_now (core, REASON_SMALLER_THERE);
     return;
@@ -107,7 +109,8 @@ void
 on_switch_deny (struct core *core, uint64_t why)
 {
   admin_denied (core, why);
-  /* Otherwise, this node has withdrawn its request for the peer's. */
+  /* This node may have withdrawn its request in favour of the peer's request.
+   */
   if (core->peering.switching == SWITCH_ASKED)
     peering_switch (core, SWITCH_NONE, 0);
 }

@@ -12,7 +12,7 @@ struct conn;
 /* The last switchover that this node has requested. */
 struct switchover {
   uint64_t client, session; /* the session that caused it; 0: none */
-  uint64_t next_ms; /* earliest time for a client to cause the next one */
+  uint64_t next_ms; /* earliest time for a client to cause another switchover */
 };
 
 void link_ask_switch (struct core *core, const struct conn *conn, uint64_t how);

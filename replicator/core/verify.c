@@ -96,7 +96,7 @@ verify_stop (struct core *core)
 }
 
 /* Is a chunk being compared?  Then the primary must not change, because writes
- * of the next one would look like differences.
+ * of the new primary would look like differences.
  */
 bool
 verify_runs (const struct core *core)
@@ -192,10 +192,10 @@ repair (struct core *core)
   speed_begin (core);
 }
 
-/* These blocks of the chunk differ.  The range is still locked.  If this copy
- * has failed meanwhile, the comparison does not count.  Blocks that the peer
- * cannot read do not count as different: they are sent in any case, because a
- * write makes them readable.
+/* Records that BLOCKS of the chunk differ.  The range is still locked.  If this
+ * copy has failed meanwhile, the comparison does not count.  Blocks that the
+ * peer cannot read do not count as different: they are sent in any case,
+ * because a write makes them readable.
  */
 void
 verify_compared (struct core *core, uint32_t slot, uint64_t blocks,

@@ -19,7 +19,7 @@
  *
  * A greeting's payload: u64 node, u64 boot, u64 dials, u64 answer.  A
  * holder's: u64 turns, turn, client, since_s, 32 bytes host, 32 bytes fenced,
- * ASCII with zeros behind it.
+ * ASCII padded with zeros.
  */
 #include <assert.h>
 #include <string.h>
@@ -139,7 +139,7 @@ hash_bytes (uint32_t length)
   return blocks * WIRE_HASH;
 }
 
-/* Does payload_length, and the extent where there is one, suit the type? */
+/* Are the payload length and the byte range valid for the frame's type? */
 static bool
 lengths_fit (const struct wire_frame *frame)
 {
@@ -359,7 +359,7 @@ wire_encode_holder (const struct gen_holder *holder,
   memcpy (payload + 32 + GEN_HOST, holder->fenced, GEN_HOST);
 }
 
-/* Printable, without spaces, and with zeros behind it? */
+/* Is HOST printable, without spaces, and padded with zeros? */
 static bool
 is_host (const char host[GEN_HOST])
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * write-counter.c: what this node knows of the peer's copy.  Only this file
- * changes core->copy.
+ * write-counter.c: detects a copy that was restored to an older state, and
+ * determines which parts of the peer's copy a resync must compare.  Only this
+ * file changes core->copy.
  *
  * Write counters.  A node that was restored from a snapshot or a backup comes
  * back with old data and old metadata.  So both nodes have a counter.  While
@@ -125,7 +126,7 @@ copy_wrote (struct core *core)
     count_up (core);
 }
 
-/* About once a second. */
+/* Called about once a second.  Increases the counter if there were writes. */
 void
 copy_tick (struct core *core)
 {
@@ -136,9 +137,9 @@ copy_tick (struct core *core)
     count_up (core);
 }
 
-/* The counter of a peer that was replaced has to be forgotten durably before
- * the superblock names the new peer.  Otherwise it would be compared with the
- * new peer's.
+/* Must the write of the superblock wait?  The counter of a replaced peer must
+ * be erased on disk before the superblock names the new peer.  Otherwise the
+ * old counter would be compared with the new peer's.
  */
 bool
 copy_forgets_peer (const struct core *core)
@@ -171,9 +172,9 @@ copy_granted (struct core *core)
   return false;
 }
 
-/* COUNTED: the former primary's counter covers all of its writes.  If not, a
- * restore of the peer to a moment before them would not be noticed until the
- * peer counts again.
+/* COUNTED is true if the former primary's counter covers all of its writes.  If
+ * not, a restore of the peer to a moment before them would not be noticed until
+ * the peer counts again.
  */
 void
 copy_grant_received (struct core *core, bool counted)
@@ -260,8 +261,8 @@ copy_acked (struct core *core, uint64_t seq, uint64_t offset, uint64_t length)
     (struct recent){ seq, offset, length, core->now_ms };
 }
 
-/* Regions that were written after this time may not be cleared, because no
- * counter covers them yet.
+/* Returns the time up to which the counters of both nodes cover all writes.
+ * Bits of regions that were written later must stay set.
  */
 uint64_t
 copy_counted_ms (const struct core *core)
@@ -306,8 +307,8 @@ is_as_left (const struct core *core)
     gen_id_equal (gen_current (peer), copy->gen);
 }
 
-/* The peer probably has this data.  A small range is sent, because that is
- * faster than comparing it.
+/* Adds a recently acknowledged range to the resync, in case the peer was
+ * restored.  A small range is sent, because that is faster than comparing it.
  */
 static void
 again (struct core *core, const struct recent *recent)
@@ -335,14 +336,14 @@ copy_handshake (struct core *core, enum gen_verdict verdict)
     copy->known = false;
   copy->node = core->peer.hello.record.node;
   copy->peer_counts = false;
-  for (i = 0; i < copy->recent_count; i++) /* they are older than this link */
+  for (i = 0; i < copy->recent_count; i++) /* 0: sent on an earlier link */
     copy->recent[(copy->recent_head + i) % RECENT].seq = 0;
   if (core->record.peer != copy->node && copy->count.peer != 0) {
     copy->count.peer = 0;
     copy->forgets = FORGETS_PEER;
     marks_want_first (core->marks);
   }
-  /* The list is kept: this node may be the source the next time. */
+  /* Keep "recent", because this node may be the source on the next link. */
   if (!source)
     return;
   /* A backup does not know which blocks the former primary has lost.  So the
@@ -359,10 +360,11 @@ copy_handshake (struct core *core, enum gen_verdict verdict)
   copy->boot = core->peer.hello.boot;
 }
 
-/* The first frame of the peer's region map has the peer's counter, and the
- * newest counter of this node that the peer knows.  A clone of this node may
- * have counted further.  With durability=flush, a peer is possibly outdated
- * after each power cut, and the marked regions are enough.
+/* Checks whether either copy was restored.  The first frame of the peer's
+ * region map has the peer's counter, and the newest counter of this node that
+ * the peer knows.  A clone of this node may have counted further.  With
+ * durability=flush, a peer is possibly outdated after each power cut, and the
+ * marked regions are enough.
  */
 void
 copy_compare (struct core *core, const struct wire_frame *frame)
@@ -390,7 +392,7 @@ copy_compare (struct core *core, const struct wire_frame *frame)
     copy->count.own = (uint32_t) known;
 }
 
-/* The peer remembers a newer state of this copy. */
+/* Records that this copy is older than the peer remembers. */
 void
 copy_is_behind (struct core *core)
 {

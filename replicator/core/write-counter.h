@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * write-counter.h: what is known of the peer's copy.
+ * write-counter.h: detects a copy that was restored to an older state.
  */
 #ifndef DUET_CORE_WRITE_COUNTER_H
 #define DUET_CORE_WRITE_COUNTER_H
@@ -22,8 +22,11 @@ struct copy {
     FORGETS_NOW,  /* the map write in progress erases it */
   } forgets;
   /* As the source: */
-  bool known; /* each block that the peer may miss is marked or in "recent" */
-  uint64_t node, boot;   /* of the peer, at the last handshake */
+  /* True if each block that the peer may be missing is dirty, marked for
+   * comparison, or in "recent".  Then no other region has to be compared.
+   */
+  bool known;
+  uint64_t node, boot;   /* the peer's ids at the last handshake */
   struct gen_id gen;     /* the newest generation that the peer may be in */
   bool target;           /* the peer was the target of a resync */
   struct recent *recent; /* frames acked since the peer's last counter */

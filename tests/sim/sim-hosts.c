@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * sim-hosts.c: clients=one: a virtual machine that moves between hosts, each
- * with a proxy of its own.  Which programs may use a volume is decided by the
- * real turns.c.
+ * with its own proxy.  The real turns.c decides which programs may use the
+ * volume.
  *
- * A manager moves the machine, cancels that, and starts it elsewhere while the
- * first host hangs, is off, or has only lost its network.  So the same machine
- * may run on two hosts for a while.  Proxies come back with a memory of any
- * age.
+ * A cluster manager migrates the machine, cancels migrations, and starts the
+ * machine elsewhere while its host hangs, is off, or has lost its network.  So
+ * the same machine may run on two hosts for a while.  Proxies restart with a
+ * saved state of any age.
  *
- * The rule: when a client has written, nothing is answered any more to clients
- * that were attached before, and none of their writes happens.
+ * The rule that is checked: once a client has written, clients that were
+ * attached earlier get no answers, and their writes are not carried out.
  */
 #include <assert.h>
 
@@ -19,7 +19,9 @@
 enum {
   MANAGER_US = 150000, /* typical time between two decisions */
   MOVE_POLL_US = 2000,
-  MOVE_POLLS = 200, /* then the machine is started, whatever the old one does */
+  /* After this many polls, the destination starts even if the source is busy.
+   */
+  MOVE_POLLS = 200,
   CLAIM_POLL_US = 20000,
   CLAIM_POLLS = 200,
 };
@@ -71,7 +73,9 @@ save_if_due (struct sim *sim, struct client *client)
   sim_after (sim, sim_delay (sim, 300), event);
 }
 
-/* What was shown to the nodes may have changed: then a new session is due. */
+/* Saves the proxy's turn.  Opens a new session if the turn or claim has
+ * changed.
+ */
 void
 hosts_step (struct sim *sim, struct client *client)
 {
@@ -128,7 +132,9 @@ hosts_run (struct sim *sim, struct client *client)
   client->host.quiet = false;
 }
 
-/* Its requests fail, and it ends. */
+/* Stops the virtual machine if it is fenced.  Fails the run if there was no
+ * reason to fence it.
+ */
 static void
 fence (struct sim *sim, struct client *client)
 {
@@ -195,7 +201,7 @@ hosts_may_send (const struct client *client)
     turns_may_send (&host->turns, host->program);
 }
 
-/* The request goes out in this turn.  It is sent again in a newer one if the
+/* Records the turn in which OP is sent.  OP is sent again in a newer one if the
  * program has taken the volume meanwhile.  If the client has left a node that
  * served alone, the other node may have given it an older turn.
  */
@@ -229,7 +235,7 @@ hosts_start (struct sim *sim, struct client *client, bool amnesia)
       host->file_count < SIM_TURN_FILES ? host->file_count : SIM_TURN_FILES);
   file = &host->files[(host->file_count - 1 - back) % SIM_TURN_FILES];
   host->turns.turn = file->turn;
-  /* All programs have ended with it, or none. */
+  /* The virtual machine may have survived the restart of the proxy. */
   for (i = 1; i < TURNS_PROGRAMS && sim_chance (sim, 2); i++)
     if (program_is_known (&file->programs[i]) &&
         file->programs[i].id.pid == host->pid) {
@@ -255,8 +261,9 @@ other_host (struct sim *sim, const struct client *client)
                        sim->client_count];
 }
 
-/* Live migration: the destination is attached already, and the machine stops
- * on the first host before it runs there; or it is cancelled.
+/* Live migration: the destination is attached already, and the machine stops on
+ * the first host before it runs on the destination.  Some migrations are
+ * cancelled.
  */
 static void
 move (struct sim *sim, const struct sim_event *event)
@@ -302,8 +309,8 @@ migrate (struct sim *sim, struct client *from, struct client *to)
   sim_after (sim, sim_delay (sim, 30 * SIM_MS), event);
 }
 
-/* The machine is started elsewhere, while its host hangs, with what it has
- * sent, and with its node, perhaps.
+/* Freezes the host FROM with its in-flight requests, and sometimes its node.
+ * Starts the machine on TO meanwhile.
  */
 static void
 hang (struct sim *sim, struct client *from, struct client *to)
@@ -319,8 +326,8 @@ hang (struct sim *sim, struct client *from, struct client *to)
   hosts_run (sim, to);
 }
 
-/* The machine's host is there again.  Without a referee, its clients come back
- * only when its node has met the other one, which may have another holder now.
+/* Restarts the client of a host that was switched on.  Without etcd, waits
+ * until the host's node is linked, because the peer may have a newer holder.
  */
 static void
 client_on (struct sim *sim, const struct sim_event *event)
@@ -367,8 +374,8 @@ switch_on (struct sim *sim, const struct sim_event *event)
                .run = client_on, .node = -1, .a = (uint32_t) off->index });
 }
 
-/* Without a referee, a host may be switched off only while its node is in sync
- * with the other one, which cannot know what it has missed since.
+/* Without etcd, a host may be switched off only while both nodes are in sync.
+ * Otherwise the other node could take over with an outdated copy.
  */
 static bool
 may_go_off (const struct sim *sim, const struct node *node)
@@ -414,8 +421,8 @@ manage (struct sim *sim, const struct sim_event *event)
   uint64_t dice = sim_below (sim, 10);
 
   sim_after (sim, sim_delay (sim, MANAGER_US), *event);
-  /* The first holder is there before anything else happens: until then nobody
-   * can know which of two clients is the newer one.
+  /* Wait for the first write.  Until the volume has a holder, the nodes cannot
+   * tell which of two clients is newer.
    */
   if (sim->hosts.written == 0 || sim->phase != PHASE_RUN) {
     if (at->alive && !at->host.runs)
@@ -433,7 +440,7 @@ manage (struct sim *sim, const struct sim_event *event)
     hang (sim, at, to);
   else if (dice < 7)
     fence_host (sim, at, to);
-  else if (dice < 8) { /* it is started twice, by mistake */
+  else if (dice < 8) { /* the machine is started twice by mistake */
     sim->hosts.at = to->index;
     hosts_run (sim, to);
   }
@@ -446,9 +453,9 @@ hosts_begin (struct sim *sim)
              (struct sim_event){ .run = manage, .node = -1 });
 }
 
-/* NODE serves alone, and lets in a client that does not hold the volume.  If
- * the holder's proxy was not told of an answer, it may still choose the other
- * node: without a referee, both nodes may serve then.
+/* Allows a split brain in this run if the solo NODE accepts a client other than
+ * the holder, while the holder's proxy could still make the other node solo.
+ * Only etcd prevents that.
  */
 static void
 note_others (struct sim *sim, const struct node *node, const struct nbd *nbd)
@@ -510,8 +517,9 @@ hosts_equal (struct sim *sim)
   given[1] = given[0];
 }
 
-/* A write begins at NODE.  One that has not noticed yet that the other one has
- * taken over may begin some: they are never answered, and its copy is replaced.
+/* Checks that NODE starts writes in the order of their turns.  The check is per
+ * node, because a node that has not noticed a takeover may still start old
+ * writes.  Those are never acknowledged, and a resync overwrites them.
  */
 void
 hosts_check_local (struct sim *sim, struct node *node, const struct op *op)
@@ -546,9 +554,9 @@ hosts_end_older (struct sim *sim, const struct op *op)
   }
 }
 
-/* OP was answered.  Without a referee, a primary that was stopped and wakes up
- * answers reads until it notices that the other node has taken over: what such
- * a read has found does not count.
+/* Checks that the answered OP is not from a fenced client.  Without etcd, a
+ * primary that was suspended answers reads until it notices the takeover.  The
+ * data of such reads is not checked.
  */
 void
 hosts_check_answer (struct sim *sim, struct op *op)

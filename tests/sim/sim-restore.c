@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * sim-restore.c: somebody restores a node's machine, data and metadata, from
- * a snapshot that was taken at any moment before, as a power cut would have
- * left the disk.  It happens when the pair is whole again and idle, with the
- * peer there: what an old copy serves alone only etcd can know to be old.
+ * sim-restore.c: nodes whose machines are restored or cloned.
  *
- * Or a machine is cloned, as it is now or was then, and both run.  The other
- * node is linked to one of them at a time.  First to the clone, which no client
- * knows of; the one that clients know tries to get its link back and is turned
- * away.  Then the clone is ended, and perhaps the other node dies.  Only the
- * one that is linked is simulated: the other one does nothing meanwhile.
+ * Restore: a node's data and metadata are replaced by a crash-consistent image
+ * from an earlier moment.  This happens when the pair is in sync and idle.  The
+ * peer stays up, unless etcd can detect the old copy.
  *
- * The other node may fail before it has brought an old copy of the newest
- * generation up to date.  If that copy goes on alone, answered writes are lost,
- * and no node can know.  Duet does not promise more, and what clients see in
- * such a run is not judged.
+ * Clone: a clone of a node, in its present or an earlier state, takes over the
+ * link to the peer.  Clients do not know the clone, and the peer refuses the
+ * original.  Later the clone is stopped, and sometimes the peer crashes.  The
+ * original is not simulated while the clone runs.
+ *
+ * The peer may fail before it has resynced an old copy of the newest
+ * generation.  If that copy goes solo, acknowledged writes are lost, and no
+ * node can detect it.  This is a known limit, so the data that clients see in
+ * such a run is not checked.
  */
 #include <assert.h>
 #include <string.h>
 
 #include "sim.h"
 
-/* Both nodes have told each other of their last writes by then.  The backup's
- * copy is known to its primary at any time.
+/* After this time, the write counters of both nodes cover all writes.  Only the
+ * restore of a primary has to wait for that.
  */
 enum { SETTLED_MS = 3000 };
 
@@ -33,14 +33,16 @@ is_possible (const struct sim *sim)
     !sim->model->force && !sim->model->split && !sim->may_split;
 }
 
-/* The others have a clone. */
+/* Is a restore due in this run?  Seeds divisible by 4 get a clone instead. */
 static bool
 is_restored (const struct sim *sim)
 {
   return is_possible (sim) && sim->options.seed % 4 == 2 && sim->restores < 2;
 }
 
-/* Another volume's or node's snapshot is refused by name, as ever. */
+/* Does NODE's image belong to the present pair and size?  Other images are not
+ * restored.
+ */
 static bool
 is_of_pair (const struct sim *sim, int node)
 {
@@ -62,7 +64,8 @@ take_image (const struct disk *disk, struct image *image)
   memcpy (image->tags, disk->durable, sizeof image->tags);
 }
 
-/* Was THEN in the generation NOW, or had asked etcd for it? */
+/* Is the generation of NOW the one that THEN had, or had requested from etcd?
+ */
 static bool
 same_generation (const struct gen_record *now, const struct gen_record *then)
 {
@@ -104,7 +107,9 @@ restore_put (struct sim *sim, int node)
   put_image (sim, &sim->nodes[node], &sim->images[node]);
 }
 
-/* NODE makes a generation of its own, or lets a client in. */
+/* Called when NODE creates a generation or accepts a client.  Records whether a
+ * restored copy serves without its peer.
+ */
 void
 restore_serves (struct sim *sim, const struct node *node)
 {
@@ -117,7 +122,7 @@ restore_serves (struct sim *sim, const struct node *node)
   sim->old_served = sim->may_split = true;
 }
 
-/* Both copies are equal. */
+/* Called when both copies are equal, so neither counts as restored any more. */
 void
 restore_over (struct sim *sim)
 {
@@ -138,8 +143,8 @@ restore_note (struct sim *sim)
   take_image (disk, image);
 }
 
-/* Is NODE the primary of the generation that it was in then?  Nobody can tell
- * that what it wrote since is missing, unless both have counted.
+/* Is NODE the primary, in the same generation as in its image?  Then only the
+ * write counters can reveal a restore.
  */
 static bool
 is_still_primary (const struct sim *sim, int node)
@@ -150,7 +155,7 @@ is_still_primary (const struct sim *sim, int node)
     same_generation (record, &sim->images[node].record);
 }
 
-/* A node that was ended in the middle of it. */
+/* Restarts a node that was crashed during a restore or after a clone. */
 static void
 restart (struct sim *sim, const struct sim_event *event)
 {
@@ -170,8 +175,8 @@ later (struct sim *sim, uint64_t longest_ms, sim_handler *run, int node)
     (struct sim_event){ .run = run, .node = -1, .a = (uint32_t) node });
 }
 
-/* Does etcd's key tell that the pair went on since IMAGE was taken?  Who was
- * asking for a generation just then takes that for its own.
+/* Does etcd's key show that IMAGE is outdated?  Not if IMAGE has an open
+ * request for a generation, because the key may hold that generation.
  */
 static bool
 is_in_key (const struct sim *sim, const struct image *image)
@@ -183,7 +188,9 @@ is_in_key (const struct sim *sim, const struct image *image)
     !gen_id_equal (gen_current (now), gen_current (&image->record));
 }
 
-/* The pair is whole: is there a node to restore?  True when it was done. */
+/* Called when the pair is in sync.  Returns true if a node was restored, or if
+ * a restore is waiting for the write counters.
+ */
 bool
 restore_node (struct sim *sim)
 {
@@ -209,14 +216,16 @@ restore_node (struct sim *sim)
   put_image (sim, n, image);
   node_start (sim, n);
   sim->phase_us = sim->now_us;
-  /* Clients want to know at once what it serves. */
+  /* Clients try the restored node at once. */
   sim->tried_until = sim->now_us + sim_below (sim, 100 * SIM_MS);
   return true;
 }
 
 /* --- clones ------------------------------------------------------------- */
 
-/* Where a clone cannot take the only whole copy away with it. */
+/* May a clone start?  The pair must be in sync, so that the clone does not get
+ * the only complete copy.
+ */
 static bool
 may_clone (struct sim *sim)
 {
@@ -228,8 +237,8 @@ may_clone (struct sim *sim)
     check_converged (sim, &why);
 }
 
-/* Has NODE counted without its peer's having heard of it?  A clone may then
- * count the same number for another copy.
+/* Is NODE's write counter higher than its peer knows?  Then a clone may reach
+ * the same counter with different data.
  */
 static bool
 is_unheard (const struct sim *sim, int node)
@@ -238,15 +247,16 @@ is_unheard (const struct sim *sim, int node)
     core_count (sim->nodes[1 - node].core).peer;
 }
 
-/* One run in four with clones waits for a count that is not heard of. */
+/* A quarter of the runs with clones wait for an unreported write counter. */
 static bool
 waits_for_count (const struct sim *sim)
 {
   return sim->options.seed % 16 == 12;
 }
 
-/* One in two waits for a switchover since the snapshot.  Both for as long as
- * that may come.
+/* Is it time to start the clone?  Half of the runs with clones wait for a
+ * switchover after the images were taken, but only for three quarters of the
+ * run.
  */
 static bool
 is_moment (const struct sim *sim)
@@ -284,11 +294,11 @@ end_clone (struct sim *sim, const struct sim_event *event)
   }
   clone->runs = false;
   if (clone->first.record.size != node->disk.record.size)
-    return; /* the volume has grown: it stays in the node's place */
+    return; /* the volume has grown, so the clone replaces the original */
   node_crash (sim, node, true);
   sim_trace (sim, "%c: its clone is ended", 'A' + node->index);
   put_image (sim, node, &clone->first);
-  node->old = false; /* it knows, if it was turned away */
+  node->old = false; /* the peer's refusal warns the original */
   node->replaced = clone->linked;
   if (was_alive)
     node_start (sim, node);
@@ -298,15 +308,15 @@ end_clone (struct sim *sim, const struct sim_event *event)
   later (sim, 3000, restart, other->index);
 }
 
-/* The node that clients know in this place is not the one that is linked. */
+/* Is NODE replaced by a clone, which clients cannot reach? */
 bool
 clone_hides (const struct sim *sim, int node)
 {
   return sim->clone.runs && sim->clone.node == node;
 }
 
-/* The nodes have a connection: the peer turns away a second one that says that
- * it is the same node.
+/* Called when a link is up.  If the clone has it, the peer refuses the
+ * original.
  */
 void
 clone_linked (struct sim *sim)
@@ -314,7 +324,7 @@ clone_linked (struct sim *sim)
   sim->clone.linked |= sim->clone.runs;
 }
 
-/* To be called often: perhaps a clone begins to run. */
+/* Starts a clone if the conditions are met.  Called periodically. */
 void
 clone_look (struct sim *sim)
 {
@@ -343,8 +353,8 @@ clone_look (struct sim *sim)
   later (sim, 3000, end_clone, clone->node);
 }
 
-/* A node has counted.  When all is quiet, the copies are compared, and no
- * clone may begin any more.
+/* Called when a write counter has increased.  No clone starts after PHASE_HEAL,
+ * because the copies are compared then.
  */
 void
 clone_counted (struct sim *sim)

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * sim-sectors.c: single sectors that a disk cannot read any more.  A write
- * makes them readable again.  In a random run the disk can read them at last if
- * there is no peer that could give the content, so that nothing is ever lost.
- * In a story it cannot.
+ * sim-sectors.c: unreadable sectors.  A write makes them readable again.
+ *
+ * In a random run, a sector also recovers if the peer cannot supply its
+ * content, so that no data is lost.  In a story, the sector stays unreadable.
  */
 #include <errno.h>
 
 #include "sim.h"
 
-/* Cells that a node asks its peer for, and what goes on afterwards. */
+/* A request to the peer for cells that this node cannot read. */
 struct sector_ask {
   struct sector_ask *next;
   uint64_t number;
-  uint32_t first, count; /* those that the reader holds */
+  uint32_t first, count; /* the cells that the reader has locked */
   enum sector_answer answer;
-  struct sim_event then; /* with this in its data */
+  /* Runs after the answer, with this struct as its data. */
+  struct sim_event then;
 };
 
 bool
@@ -41,8 +42,8 @@ sectors_set (struct disk *disk, uint32_t first, uint32_t count, bool bad)
       disk->bad[i / 64] &= ~(UINT64_C (1) << (i % 64));
 }
 
-/* A slow disk may be one that tries the same sectors again and again.  Where
- * the other one does so, too, this one is well.
+/* Makes up to 16 blocks of NODE unreadable, except those that the peer cannot
+ * read.  DICE is a random number.
  */
 void
 sectors_strike (struct sim *sim, int node, uint32_t dice)
@@ -145,7 +146,9 @@ sectors_answer (struct sim *sim, struct node *node, const struct packet *packet)
   go_on (sim, ask, count > 0 ? SECTORS_READ : SECTORS_LOST);
 }
 
-/* The core has heard that the link is gone. */
+/* Makes all reads that wait for the peer retry.  Call this after the core has
+ * processed the loss of the link.
+ */
 void
 sectors_link_lost (struct sim *sim, struct node *node)
 {

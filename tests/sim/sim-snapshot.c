@@ -1,24 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * sim-snapshot.c: snapshots: an operator asks for them at any moment, at any
- * node, and the rules that come with them:
+ * sim-snapshot.c: an operator creates, deletes and rolls back snapshots at
+ * random moments, on either node.  These rules are checked:
  *
- *   no write runs while the primary's store makes one
+ * No write runs while the primary's store creates a snapshot.
  *
- *   a snapshot has the same content on both nodes; after a yes each member
- *   has it
+ * A snapshot has the same content on both nodes.  If the command succeeded,
+ * each member has the snapshot.
  *
- *   it is the whole volume as it was at one moment between the command and
- *   its answer
+ * No client is accepted after a rollback has begun, until it ends.
  *
- *   while the volume is rolled back, after a yes to that, nobody is let in
+ * A deleted snapshot is finally on neither node, even if one node was away.
  *
- *   one that was deleted, with a yes, is on neither node in the end, whichever
- *   was away
- *
- * The third is looked at in the end.  A snapshot that shows a write was taken
- * after that was sent; one that shows something older in its place, before it
- * was answered.  These moments must leave one for it.
+ * A snapshot shows the whole volume at one moment between the command and its
+ * answer.  That moment is after the start of each write that the snapshot has,
+ * and before the acknowledgement of each write that it is missing.  The end of
+ * the run checks that such a moment exists.
  */
 #include <errno.h>
 #include <string.h>
@@ -26,8 +23,11 @@
 #include "sim.h"
 
 enum {
-  ROLLBACK = 1000, /* above all ids of cuts */
-  OP_BITS = 8,     /* of an event; above them the limit, in blocks */
+  ROLLBACK = 1000, /* ids of rollbacks begin above all snapshot ids */
+  /* An event has the operation in these low bits, and the size limit in blocks
+   * above them.
+   */
+  OP_BITS = 8,
 };
 
 struct cut *
@@ -54,7 +54,9 @@ error_of (const struct node *node, const struct cut *cut, uint64_t op)
                                         : 0;
 }
 
-/* One volume may have grown already: what it has more is empty. */
+/* Compares the snapshot on both nodes.  If one copy has grown already, its
+ * additional part must be zeros.
+ */
 static void
 check_same (struct sim *sim, const struct cut *cut)
 {
@@ -72,7 +74,7 @@ check_same (struct sim *sim, const struct cut *cut)
   }
 }
 
-/* The store of NODE has done it. */
+/* Applies a snapshot operation to NODE's store.  Returns an errno, or 0. */
 static int
 change (struct sim *sim, struct node *node, uint64_t id, uint32_t what,
         bool for_peer)
@@ -107,7 +109,7 @@ change (struct sim *sim, struct node *node, uint64_t id, uint32_t what,
   return 0;
 }
 
-/* Flushes may go on. */
+/* Is a write running on NODE's disk?  Flushes do not count. */
 static bool
 writes (const struct sim *sim, const struct node *node)
 {
@@ -168,7 +170,7 @@ snapshot_act (struct sim *sim, struct node *node,
   sim_after (sim, sim_delay (sim, 1000) + node->disk.slow_us, event);
 }
 
-/* In its place among the peer's frames. */
+/* Carries out the peer's snapshot command, in order with its data frames. */
 void
 snapshot_apply (struct sim *sim, struct node *node,
                 const struct wire_frame *frame)
@@ -193,7 +195,9 @@ missed_by_peer (struct sim *sim, int node)
   return NULL;
 }
 
-/* The shells look into the peer's list now and then; here it is the truth. */
+/* Periodically reports deletions that the peer has missed.  The engine uses the
+ * list that the peer has sent; the simulator reads the peer's state directly.
+ */
 static void
 offer_missed (struct sim *sim, const struct sim_event *event)
 {
@@ -212,7 +216,7 @@ offer_missed (struct sim *sim, const struct sim_event *event)
   sim_after (sim, 20 * SIM_MS + sim_below (sim, 100 * SIM_MS), *event);
 }
 
-/* Has each node heard what it had missed? */
+/* Have all deletions reached both nodes? */
 bool
 snapshot_settled (struct sim *sim)
 {
@@ -240,7 +244,7 @@ ask (struct sim *sim, const struct sim_event *event)
     wanted.snapshot = WIRE_SNAPSHOT_DELETE;
     cut = &sim->cuts[sim_below (sim, sim->cut_count)];
     if (cut->tags[node->index] == NULL)
-      return; /* this node has none of that name */
+      return; /* this node does not have the snapshot */
     wanted.id = cut->id;
     cut->deleted = true;
   }
@@ -253,7 +257,7 @@ ask (struct sim *sim, const struct sim_event *event)
   admin_ask (sim, node, &wanted);
 }
 
-/* The node that serves is to note a rollback to snapshot ID; 0: its end. */
+/* Asks the serving node to record a rollback to snapshot ID.  ID 0 ends it. */
 static void
 note_rollback (struct sim *sim, uint64_t id)
 {
@@ -273,8 +277,8 @@ note_rollback (struct sim *sim, uint64_t id)
     if (!view.serving || (id == 0 && view.rollback == 0))
       continue;
     node->wanted_gen = gen_current (core_record (node->core));
-    /* The volume is smaller meanwhile, when no client is let in.  One without a
-     * proxy may be there already, and would notice.
+    /* Shrink the volume during the rollback, unless clients without a proxy may
+     * be connected: they would notice the smaller size.
      */
     wanted.size = id != 0 && sim->model->plain_max == 0
       ? MARKS_BLOCK * (1 + id % 7)
@@ -292,8 +296,8 @@ any_rollback (struct sim *sim)
     : 0;
 }
 
-/* The volume is rolled back at some moment, which takes a while, and the
- * operator does not rest before that is over.
+/* Begins or ends a rollback, and schedules itself again, so that each rollback
+ * ends eventually.
  */
 static void
 ask_rollback (struct sim *sim, const struct sim_event *event)
@@ -323,8 +327,7 @@ has_rollbacks (const struct sim *sim)
   return sim->snapshots && sim->options.seed % 8 == 2;
 }
 
-/* A node was asked for a switchover: somebody else wants the volume rolled back
- * just then.
+/* Schedules a rollback that races with the switchover that was just requested.
  */
 void
 snapshot_beside_switch (struct sim *sim)
@@ -334,8 +337,9 @@ snapshot_beside_switch (struct sim *sim)
                (struct sim_event){ .run = ask_beside_switch, .node = -1 });
 }
 
-/* NODE has let a client in.  One that does not know the generation in which the
- * rollback was noted went its own way, or was stopped then.
+/* Checks that NODE has not accepted a client during a rollback.  A node that
+ * does not know the rollback's generation is exempt: it has diverged, or was
+ * suspended.
  */
 void
 snapshot_let_in (struct sim *sim, const struct node *node)
@@ -364,7 +368,7 @@ snapshot_begin_run (struct sim *sim)
              (struct sim_event){ .run = offer_missed, .node = -1 });
 }
 
-/* NODE has said yes. */
+/* Checks the result of a snapshot command that has succeeded on NODE. */
 void
 snapshot_granted (struct sim *sim, const struct node *node)
 {
@@ -399,7 +403,7 @@ snapshot_granted (struct sim *sim, const struct node *node)
   bool a = cut->tags[0] != NULL, b = cut->tags[1] != NULL;
 
   if (node->wanted.snapshot == WIRE_SNAPSHOT_DELETE) {
-    /* It may have been deleted while it was being made. */
+    /* The deletion may have raced with the creation of the snapshot. */
     if (cut->tags[node->index] != NULL && cut->answered != 0)
       sim_fail (sim, "%c has deleted a snapshot and has it", 'A' + node->index);
     cut->gone = true;
@@ -418,7 +422,7 @@ snapshot_granted (struct sim *sim, const struct node *node)
 
 /* --- one moment --------------------------------------------------------- */
 
-/* The write whose content CELL of a snapshot has; NULL: none, or not known. */
+/* Returns the write that produced CELL of a snapshot, or NULL if unknown. */
 static const struct op *
 writer (const struct sim *sim, const uint32_t *tags, uint32_t cell)
 {
@@ -427,7 +431,7 @@ writer (const struct sim *sim, const uint32_t *tags, uint32_t cell)
   return value == 0 || value > sim->op_count ? NULL : &sim->ops[value - 1];
 }
 
-/* Does CELL show something that was over before OP began? */
+/* Is CELL from a write that was acknowledged before OP began? */
 static bool
 shows_older (const struct sim *sim, const uint32_t *tags, uint32_t cell,
              const struct op *op)
