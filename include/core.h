@@ -660,7 +660,6 @@ struct core_view {
    * receive.  0: unknown.
    */
   uint64_t missing_max_bytes, missing_bytes;
-  uint64_t resync_done_bytes;
   uint64_t resync_total_bytes;
   uint64_t resync_started_ms;
   uint32_t requests; /* requests in progress */

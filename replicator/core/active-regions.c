@@ -28,7 +28,7 @@ void
 clear_switched (struct core *core)
 {
   marks_forget (core->marks);
-  if (!core->this_link.marks_sent)
+  if (!core->this_link.map_sent)
     own (core)->demoted_ms = core->now_ms;
 }
 
@@ -48,7 +48,7 @@ clear_after_demotion (struct core *core)
   struct clearing *clearing = own (core);
 
   if (clearing->demoted_ms == 0 ||
-      copy_counted_ms (core) < clearing->demoted_ms)
+      counter_covered_ms (core) < clearing->demoted_ms)
     return;
   while (!core_is_primary (core) &&
          marks_clear_idle (core->marks, clearing->demoted_ms, clearing->regions,
@@ -67,15 +67,15 @@ clear_tick (struct core *core)
   if (core->now_ms < core->clearing.next_ms)
     return;
   own (core)->next_ms = core->now_ms + TICK_MS;
-  copy_tick (core);
+  counter_tick (core);
   clear_after_demotion (core);
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
       core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
       core->now_ms < CORE_REGION_IDLE_MS)
     return;
   idle_before = flush_clear_before (core, core->now_ms - CORE_REGION_IDLE_MS);
-  if (copy_counted_ms (core) < idle_before)
-    idle_before = copy_counted_ms (core);
+  if (counter_covered_ms (core) < idle_before)
+    idle_before = counter_covered_ms (core);
   count = marks_clear_idle (core->marks, idle_before, own (core)->regions,
                             WIRE_REGIONS_MAX);
   if (count == 0)

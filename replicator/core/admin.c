@@ -76,7 +76,7 @@ admin_out_of_sync (const struct core *core)
 
 /* Returns why a switchover is refused, or NONE. */
 static enum reason
-no_switch (const struct core *core)
+switch_refusal (const struct core *core)
 {
   enum reason why;
 
@@ -93,7 +93,7 @@ no_switch (const struct core *core)
     return why;
   if (core->record.primary == 0)
     return REASON_NO_PRIMARY;
-  if (!core->admin.asked && !etcd_lets_switch (core))
+  if (!core->admin.asked && !etcd_allows_switch (core))
     return REASON_SWITCH_ETCD;
   if (core->admin.asked && core->peering.switching == SWITCH_NONE &&
       core->admin.denied != REASON_NONE)
@@ -107,7 +107,7 @@ no_switch (const struct core *core)
 /* Is a change of the primary or of the members in progress, or not durable yet?
  */
 bool
-admin_changes (const struct core *core)
+admin_role_is_changing (const struct core *core)
 {
   return core->change.kind != GEN_NONE || !core_record_saved (core) ||
     !core_synced (core) || !core->peering.peer_joined ||
@@ -116,7 +116,7 @@ admin_changes (const struct core *core)
 
 /* Returns why the command must wait, or NONE if it can begin. */
 static enum reason
-not_yet (const struct core *core)
+wait_reason (const struct core *core)
 {
   if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC)
     return REASON_LINK_CHANGING;
@@ -124,7 +124,7 @@ not_yet (const struct core *core)
     return REASON_RECONCILING;
   if (resize_runs (core))
     return REASON_GROWING;
-  if (admin_changes (core))
+  if (admin_role_is_changing (core))
     return REASON_CHANGE_RUNS;
   return REASON_NONE;
 }
@@ -137,7 +137,7 @@ ask_for_switch (struct core *core)
 
   own (core)->asked = true;
   if (core->admin.to_me)
-    link_ask_switch (core, &operator_conn, how);
+    switchover_request (core, &operator_conn, how);
   else
     link_send (core, WIRE_SWITCH_OFFER)->frame.arg = how;
 }
@@ -151,12 +151,12 @@ advance_switch (struct core *core)
     answer (core, 0, REASON_NONE);
     return;
   }
-  why = no_switch (core);
+  why = switch_refusal (core);
   if (why != REASON_NONE) {
     answer (core, EPERM, why);
     return;
   }
-  why = core->admin.asked ? REASON_SWITCH_FAILED : not_yet (core);
+  why = core->admin.asked ? REASON_SWITCH_FAILED : wait_reason (core);
   if (why == REASON_NONE)
     ask_for_switch (core);
   else if (core->now_ms >= core->admin.deadline_ms)
@@ -178,10 +178,10 @@ on_switch_offer (struct core *core, uint64_t how)
   }
   if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
       core->peering.switching != SWITCH_NONE ||
-      core->this_link.resigning != RESIGN_NONE || !etcd_lets_switch (core))
+      core->this_link.resigning != RESIGN_NONE || !etcd_allows_switch (core))
     link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
   else
-    link_ask_switch (core, &operator_conn, how);
+    switchover_request (core, &operator_conn, how);
 }
 
 /* Why the peer's request for a switchover is denied. */
@@ -208,14 +208,14 @@ admin_denied (struct core *core, uint64_t why)
  * each generation, so copies cannot diverge.
  */
 static enum reason
-etcd_decides (const struct core *core)
+etcd_refusal (const struct core *core)
 {
-  return core_by_etcd (core) ? REASON_ETCD_DECIDES : REASON_NONE;
+  return core_uses_etcd (core) ? REASON_ETCD_DECIDES : REASON_NONE;
 }
 
 /* Returns why "promote --force" is refused, or NONE. */
 static enum reason
-no_force (const struct core *core)
+force_refusal (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
@@ -231,7 +231,8 @@ no_force (const struct core *core)
     return REASON_FORCE_SOURCE;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_TARGET)
     return REASON_FORCE_PEER_NEWER;
-  if (core->admin.attempt != 0 && core->reconnect.held >= core->admin.attempt)
+  if (core->admin.attempt != 0 &&
+      core->reconnect.found_newer >= core->admin.attempt)
     return core->peer.refused != REASON_NONE ? core->peer.refused
                                              : REASON_FORCE_PAUSED;
   if (!record->both && record->answered && !record->outdated)
@@ -273,9 +274,9 @@ advance_force (struct core *core)
       answer (core, 0, REASON_NONE);
     return;
   }
-  why = etcd_decides (core);
+  why = etcd_refusal (core);
   if (why == REASON_NONE)
-    why = no_force (core);
+    why = force_refusal (core);
   if (why != REASON_NONE) {
     answer (core, EPERM, why);
     return;
@@ -295,7 +296,7 @@ advance_force (struct core *core)
 /* ----------------------------------------------------------- discard */
 
 static enum reason
-no_discard (const struct core *core)
+discard_refusal (const struct core *core)
 {
   if (core->disk.failed)
     return REASON_STORE_FAILED_DISCARD;
@@ -318,9 +319,9 @@ advance_discard (struct core *core)
   enum reason why;
 
   if (!core->admin.asked) {
-    why = etcd_decides (core);
+    why = etcd_refusal (core);
     if (why == REASON_NONE)
-      why = no_discard (core);
+      why = discard_refusal (core);
     if (why != REASON_NONE) {
       answer (core, EPERM, why);
       return;
@@ -348,7 +349,7 @@ admin_pauses (const struct core *core)
 
 /* Is a change of the primary, of the members or of the link in progress? */
 static bool
-in_between (const struct core *core)
+in_transition (const struct core *core)
 {
   return core->change.kind != GEN_NONE || !core_record_saved (core) ||
     etcd_undecided (core) || core->resync.phase == SYNC_JOIN ||
@@ -358,9 +359,9 @@ in_between (const struct core *core)
 
 /* Has etcd been read since the command was given? */
 static bool
-has_read (const struct core *core)
+etcd_was_read (const struct core *core)
 {
-  return !core_by_etcd (core) ||
+  return !core_uses_etcd (core) ||
     (core->admin.read != 0 && etcd_read_done (core, core->admin.read));
 }
 
@@ -368,15 +369,16 @@ has_read (const struct core *core)
  * etcd allows it, or has not been read yet.
  */
 static enum reason
-not_alone (const struct core *core)
+solo_refusal (const struct core *core)
 {
-  return has_read (core) && !etcd_lets_switch (core) ? REASON_ETCD_NOT_ALONE
-                                                     : REASON_NONE;
+  return etcd_was_read (core) && !etcd_allows_switch (core)
+    ? REASON_ETCD_NOT_ALONE
+    : REASON_NONE;
 }
 
 /* Returns why a pause is refused, or NONE. */
 static enum reason
-no_pause (const struct core *core)
+pause_refusal (const struct core *core)
 {
   if (core->pause.here)
     return REASON_PAUSED_ALREADY;
@@ -384,13 +386,13 @@ no_pause (const struct core *core)
     return REASON_PAUSE_FAILED;
   if (core->record.data == DATA_BLANK)
     return REASON_PAUSE_BLANK;
-  if (in_between (core))
+  if (in_transition (core))
     return REASON_NONE;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
     return REASON_PAUSE_DIVERGED;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
-    return core->record.primary == 0 ? REASON_NO_PRIMARY : not_alone (core);
-  if (core->phase != LINK_DECIDED && !pause_fits (core))
+    return core->record.primary == 0 ? REASON_NO_PRIMARY : solo_refusal (core);
+  if (core->phase != LINK_DECIDED && !pause_is_safe (core))
     return REASON_PAUSE_NO_LINK;
   return REASON_NONE;
 }
@@ -403,9 +405,9 @@ ask_to_resign (struct core *core)
 {
   enum reason why;
 
-  if (core_by_etcd (core) && core->admin.read == 0)
+  if (core_uses_etcd (core) && core->admin.read == 0)
     own (core)->read = etcd_read_soon (core);
-  why = has_read (core) ? not_yet (core) : REASON_ETCD_ASKING;
+  why = etcd_was_read (core) ? wait_reason (core) : REASON_ETCD_ASKING;
   if (why != REASON_NONE)
     return why;
   own (core)->asked = true;
@@ -429,7 +431,7 @@ admin_backup_resigned (struct core *core)
   if (admin->command.kind == ADMIN_PAUSE)
     pause_begin (core);
   if (admin->command.kind == ADMIN_RESYNC) {
-    marks_dirty_all (core->marks);
+    marks_compare_all (core->marks);
     admin->marked = true;
   }
 }
@@ -440,14 +442,14 @@ admin_backup_resigned (struct core *core)
 static void
 advance_resigning (struct core *core, bool done)
 {
-  bool apart = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
+  bool unlinked = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
   bool resigned = core->pause.here || core->admin.marked;
 
   if (done)
     answer (core, 0, REASON_NONE);
   else if (core->disk.failed)
     answer (core, EIO, REASON_STORE_FAILED);
-  else if (apart && !resigned)
+  else if (unlinked && !resigned)
     answer (core, EPERM, REASON_SWITCH_LINK_LOST);
   else if (core->now_ms >= core->admin.deadline_ms) {
     if (core->pause.here && admin_pauses (core))
@@ -471,7 +473,7 @@ prepare_disconnect (struct core *core, enum reason refusal, bool no_backup)
     answer (core, EPERM, refusal);
     return false;
   }
-  if (!in_between (core)) {
+  if (!in_transition (core)) {
     if (core->peering.relation == REL_SYNC)
       why = ask_to_resign (core);
     else if (no_backup)
@@ -485,15 +487,15 @@ prepare_disconnect (struct core *core, enum reason refusal, bool no_backup)
 static void
 advance_pause (struct core *core)
 {
-  bool apart = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
+  bool unlinked = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
 
   if (core->admin.asked) {
     advance_resigning (core,
-                       core->pause.here && apart && pause_fits (core) &&
-                         !in_between (core));
+                       core->pause.here && unlinked && pause_is_safe (core) &&
+                         !in_transition (core));
     return;
   }
-  if (prepare_disconnect (core, no_pause (core), pause_fits (core))) {
+  if (prepare_disconnect (core, pause_refusal (core), pause_is_safe (core))) {
     pause_begin (core);
     link_bye (core, WIRE_BYE_PAUSE, REASON_PAUSED_HERE);
     answer (core, 0, REASON_NONE);
@@ -512,7 +514,7 @@ resume (struct core *core)
 /* ------------------------------------------------------- full resync */
 
 static enum reason
-no_resync (const struct core *core)
+resync_refusal (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
@@ -522,12 +524,12 @@ no_resync (const struct core *core)
     return REASON_RESYNC_DIVERGED;
   if (!core_is_primary (core) || core->peering.relation == REL_TARGET)
     return REASON_NOT_PRIMARY;
-  if (in_between (core))
+  if (in_transition (core))
     return REASON_NONE;
   if (core->phase != LINK_DECIDED && record->both)
     return REASON_RESYNC_NO_PEER;
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC
-    ? not_alone (core)
+    ? solo_refusal (core)
     : REASON_NONE;
 }
 
@@ -543,15 +545,15 @@ advance_resync (struct core *core)
 
   if (core->admin.asked) {
     advance_resigning (core,
-                       core->admin.marked && alone && !in_between (core) &&
+                       core->admin.marked && alone && !in_transition (core) &&
                          !marks_pages_urgent (core->marks) &&
                          !core->disk.map_writing);
     return;
   }
-  if (prepare_disconnect (core, no_resync (core), !record->both)) {
+  if (prepare_disconnect (core, resync_refusal (core), !record->both)) {
     own (core)->asked = own (core)->marked = true;
     link_drop_now (core, REASON_RESYNC_FULL);
-    marks_dirty_all (core->marks);
+    marks_compare_all (core->marks);
   }
 }
 

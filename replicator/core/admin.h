@@ -25,7 +25,7 @@ struct admin {
 void on_admin (struct core *core, const struct core_event *event);
 void on_switch_offer (struct core *core, uint64_t how);
 enum reason admin_out_of_sync (const struct core *core);
-bool admin_changes (const struct core *core);
+bool admin_role_is_changing (const struct core *core);
 uint64_t admin_why_denied (const struct core *core);
 void admin_denied (struct core *core, uint64_t why);
 bool admin_pauses (const struct core *core);

@@ -103,7 +103,7 @@ marks_loaded (struct marks *marks)
   for (region = 0; region < marks->regions; ++region)
     if (get_region (marks->map, region))
       marks->set_regions++;
-  marks_suspect (marks);
+  marks_compare_active (marks);
 }
 
 void
@@ -135,8 +135,8 @@ marks_unuse (struct marks *marks, uint64_t offset, uint64_t length,
 }
 
 void
-marks_used (struct marks *marks, uint64_t offset, uint64_t length,
-            uint64_t now_ms)
+marks_note_write (struct marks *marks, uint64_t offset, uint64_t length,
+                  uint64_t now_ms)
 {
   struct span span = marks_touched (marks, offset, length, marks->region_size);
   uint64_t i;

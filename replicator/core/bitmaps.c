@@ -260,7 +260,7 @@ mark_for_compare (struct marks *marks, uint64_t region)
 }
 
 void
-marks_suspect (struct marks *marks)
+marks_compare_active (struct marks *marks)
 {
   uint64_t region;
 
@@ -286,7 +286,7 @@ marks_dirty (struct marks *marks, uint64_t offset, uint64_t length)
 }
 
 void
-marks_suspect_range (struct marks *marks, uint64_t offset, uint64_t length)
+marks_compare_range (struct marks *marks, uint64_t offset, uint64_t length)
 {
   struct span chunks = marks_touched (marks, offset, length, MARKS_CHUNK);
   uint64_t i;
@@ -404,7 +404,7 @@ marks_holes (struct marks *marks, uint32_t page, const uint8_t *own,
 }
 
 void
-marks_dirty_all (struct marks *marks)
+marks_compare_all (struct marks *marks)
 {
   uint64_t i;
 

@@ -62,7 +62,7 @@ void marks_loaded (struct marks *marks);
 /* Marks all set regions for comparison.  Used when the dirty blocks are
  * unknown, for example after a takeover.
  */
-void marks_suspect (struct marks *marks);
+void marks_compare_active (struct marks *marks);
 
 /* --- regions ---------------------------------------------------------- */
 
@@ -75,8 +75,8 @@ void marks_unuse (struct marks *marks, uint64_t offset, uint64_t length,
                   uint64_t now_ms);
 
 /* Records the time of a write that came from the peer. */
-void marks_used (struct marks *marks, uint64_t offset, uint64_t length,
-                 uint64_t now_ms);
+void marks_note_write (struct marks *marks, uint64_t offset, uint64_t length,
+                       uint64_t now_ms);
 
 /* Sets the region bits of the range.  Returns true if all of them are already
  * durable, and false if the map must be saved first.
@@ -129,7 +129,7 @@ void marks_dirty (struct marks *marks, uint64_t offset, uint64_t length);
 /* Marks the chunks of the range for comparison, except those whose blocks are
  * all dirty.
  */
-void marks_suspect_range (struct marks *marks, uint64_t offset,
+void marks_compare_range (struct marks *marks, uint64_t offset,
                           uint64_t length);
 
 /* Clears the dirty bits of the blocks that lie wholly in the range.  The
@@ -158,7 +158,7 @@ void marks_holes (struct marks *marks, uint32_t page, const uint8_t *own,
                   const uint8_t *peer, uint64_t since_ms);
 
 /* Sets all region bits, and marks the whole volume for comparison. */
-void marks_dirty_all (struct marks *marks);
+void marks_compare_all (struct marks *marks);
 
 /* Clears the block map and the compare map, but not the region map. */
 void marks_forget (struct marks *marks);

@@ -47,7 +47,7 @@ chunk_enter (struct core *core, uint32_t slot, enum chunk_state next)
   if (next != CHUNK_FREE)
     chunk->since_ms = core->now_ms;
   if (next == CHUNK_SENT)
-    chunk->ahead_bytes = core->unacked.bytes - core->unacked.chunk_bytes;
+    chunk->client_bytes = core->unacked.bytes - core->unacked.chunk_bytes;
 }
 
 void
@@ -106,7 +106,7 @@ blocks_of (const struct chunk *chunk, uint64_t offset, uint64_t length)
 }
 
 void
-chunks_wrote (struct core *core, uint64_t offset, uint64_t length)
+chunks_note_deferred (struct core *core, uint64_t offset, uint64_t length)
 {
   uint32_t i;
 
@@ -115,16 +115,16 @@ chunks_wrote (struct core *core, uint64_t offset, uint64_t length)
 
     if (chunk->state != CHUNK_FREE && offset < chunk->offset + chunk->length &&
         chunk->offset < offset + length)
-      chunk->later |= blocks_of (chunk, offset, length);
+      chunk->deferred |= blocks_of (chunk, offset, length);
   }
 }
 
 uint64_t
-chunk_take_later (struct core *core, uint32_t slot)
+chunk_take_deferred (struct core *core, uint32_t slot)
 {
   struct chunk *chunk = own (core, slot);
-  uint64_t later = chunk->later;
+  uint64_t deferred = chunk->deferred;
 
-  chunk->later = 0;
-  return later;
+  chunk->deferred = 0;
+  return deferred;
 }

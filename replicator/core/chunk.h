@@ -33,12 +33,12 @@ struct chunk {
   bool stale;       /* the link was lost, so the result is ignored */
   bool buffer_busy; /* queued frames use the buffer, until EV_CHUNK_FREE */
   /* Blocks that deferred writes have changed since the chunk began. */
-  uint64_t later;
+  uint64_t deferred;
   uint64_t number;
   uint64_t offset, length; /* bytes */
   uint32_t unacked;        /* number of unacknowledged frames */
   uint64_t since_ms;       /* time of the last state change, except to FREE */
-  uint64_t ahead_bytes;    /* clients' bytes in flight when it was sent */
+  uint64_t client_bytes;   /* clients' bytes in flight when it was sent */
 };
 
 /* Initializes a chunk.  Its state remains FREE. */
@@ -58,8 +58,9 @@ void chunk_lost (struct core *core, uint32_t slot);
 /* Records a client's write that was marked dirty and not sent, in each chunk
  * that it overlaps.
  */
-void chunks_wrote (struct core *core, uint64_t offset, uint64_t length);
-/* Returns the blocks that chunks_wrote has recorded, and clears them. */
-uint64_t chunk_take_later (struct core *core, uint32_t slot);
+void chunks_note_deferred (struct core *core, uint64_t offset, uint64_t length);
+/* Returns the blocks that chunks_note_deferred has recorded, and clears them.
+ */
+uint64_t chunk_take_deferred (struct core *core, uint32_t slot);
 
 #endif /* DUET_CORE_CHUNK_H */

@@ -101,7 +101,7 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
       return ANSWER (OPEN_WAIT, REASON_OPEN_FLUSHING);
     if (conn->attempt == 0)
       conn->attempt = reconnect_ask (core);
-    if (core->reconnect.held >= conn->attempt)
+    if (core->reconnect.found_newer >= conn->attempt)
       return ANSWER (OPEN_NO,
                      core->peer.refused != REASON_NONE
                        ? core->peer.refused
@@ -138,17 +138,17 @@ open_solo (struct core *core, struct conn *conn)
 {
   const struct generation *now = &core->record.history[0];
   struct gen_id shown = conn->open.shown;
-  bool memory = conn->open.fence || (conn->open.proxied && shown.epoch != 0);
+  bool has_proof = conn->open.fence || (conn->open.proxied && shown.epoch != 0);
 
   if (alone_searching (core))
     return ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
-  if (!memory && !core->record.answered &&
+  if (!has_proof && !core->record.answered &&
       core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
   /* With clients=one, the holder may not know this generation yet, and could
    * still make the peer solo.
    */
-  if (!core->record.answered && !holder_may_choose (core, &conn->open))
+  if (!core->record.answered && !holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   if (!is_made_for (core, &conn->open))
     return now->client == 0 ? ANSWER (OPEN_YES, REASON_NONE)
@@ -170,16 +170,16 @@ open_by_switch (struct core *core, struct conn *conn)
     return ANSWER (OPEN_NO, REASON_PEER_KEEPS_ROLE);
   if (core->now_ms < core->switchover.next_ms && core->record.primary != 0)
     return ANSWER (OPEN_NO, REASON_PEER_ASKED_LATELY);
-  if (core_by_etcd (core)) {
+  if (core_uses_etcd (core)) {
     if (conn->read == 0)
       conn->read = etcd_read_soon (core);
     if (!etcd_read_done (core, conn->read))
       return ANSWER (OPEN_WAIT, REASON_ETCD_ASKING_SWITCH);
-    if (!etcd_lets_switch (core))
+    if (!etcd_allows_switch (core))
       return ANSWER (OPEN_NO, REASON_ETCD_NO_SWITCH_NOW);
   }
   conn->asked_switch = true;
-  link_ask_switch (core, conn, 0);
+  switchover_request (core, conn, 0);
   return ANSWER (OPEN_WAIT, REASON_OPEN_ASKING_SWITCH);
 }
 
@@ -196,7 +196,7 @@ open_linked (struct core *core, struct conn *conn)
   /* With a lease, the peer has confirmed already that this node is the primary.
    */
   if ((conn->open.proxied && conn->open.shown.epoch != 0) ||
-      core_by_etcd (core))
+      core_uses_etcd (core))
     return ANSWER (OPEN_YES, REASON_NONE);
   if (conn->ping == 0)
     conn->ping = heartbeat_ping (core);
@@ -209,7 +209,7 @@ static struct open_answer
 open_unlinked (struct core *core, struct conn *conn)
 {
   bool any = core->config.takeover == TAKEOVER_ANY || conn->open.fence;
-  bool memory = conn->open.proxied && conn->open.shown.epoch != 0;
+  bool has_proof = conn->open.proxied && conn->open.shown.epoch != 0;
   struct open_answer answer;
 
   if (core->phase != LINK_NONE && core->phase != LINK_DECIDED)
@@ -219,13 +219,13 @@ open_unlinked (struct core *core, struct conn *conn)
       ? ANSWER (OPEN_NO, REASON_DIVERGED)
       : ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
   if (core->record.possibly_outdated)
-    return ANSWER (OPEN_NO, core_why_incomplete (core));
-  if (!memory && !any)
+    return ANSWER (OPEN_NO, core_outdated_reason (core));
+  if (!has_proof && !any)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN);
   if (!core_is_primary (core) && core->config.takeover == TAKEOVER_MANUAL &&
       !conn->open.fence)
     return ANSWER (OPEN_NO, REASON_MANUAL);
-  if (!holder_may_choose (core, &conn->open))
+  if (!holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   answer = open_by_new_generation (core, conn, true);
   /* The operator has decided, so the generation counts as having answered a
@@ -238,7 +238,7 @@ open_unlinked (struct core *core, struct conn *conn)
 
 /* Refuses the client with the reason that the status shows. */
 static struct open_answer
-open_not_now (const struct core *core)
+refuse_with_status (const struct core *core)
 {
   enum reason reason = REASON_NONE;
 
@@ -250,7 +250,7 @@ open_not_now (const struct core *core)
  * which one it shows.
  */
 static struct open_answer
-open_by_key (struct core *core, struct conn *conn)
+open_with_etcd (struct core *core, struct conn *conn)
 {
   enum reason reason = etcd_reason (core);
 
@@ -259,7 +259,7 @@ open_by_key (struct core *core, struct conn *conn)
   if (core_may_serve (core))
     return ANSWER (OPEN_YES, REASON_NONE);
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
-    return open_not_now (core);
+    return refuse_with_status (core);
   if (core->record.both && core->phase == LINK_NONE && etcd_refuses (core))
     return ANSWER (OPEN_NO, reason);
   return ANSWER (OPEN_WAIT, reason != REASON_NONE ? reason : REASON_ETCD_WAITS);
@@ -270,7 +270,7 @@ may_be_stale (const struct core *core, const struct core_open *open)
 {
   if (!open->proxied || open->shown.epoch == 0)
     return false;
-  return core_by_etcd (core)
+  return core_uses_etcd (core)
     ? open->shown.epoch > gen_current (&core->record).epoch
     : !gen_holds (&core->record, open->shown);
 }
@@ -283,7 +283,7 @@ open_try (struct core *core, struct conn *conn)
   if (core->stopping)
     return ANSWER (OPEN_NO, REASON_STOPPING);
   if (core->disk.failed || core->record.data == DATA_FAILED)
-    return open_not_now (core);
+    return refuse_with_status (core);
   if (core->record.data == DATA_SYNCING || core->peering.relation == REL_TARGET)
     return ANSWER (OPEN_NO, REASON_INCOMPLETE);
   if (core->record.outdated)
@@ -303,8 +303,8 @@ open_try (struct core *core, struct conn *conn)
     return ANSWER (OPEN_NO, REASON_CLIENT_KNOWS_BETTER);
   if (holder_refusal (core, open) != REASON_NONE)
     return ANSWER (OPEN_NO, holder_refusal (core, open));
-  if (core_by_etcd (core))
-    return open_by_key (core, conn);
+  if (core_uses_etcd (core))
+    return open_with_etcd (core, conn);
   if (!core->record.both)
     return open_solo (core, conn);
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
@@ -375,7 +375,7 @@ open_advance (struct core *core)
   for (i = 0; i < CORE_CONNS_MAX && core->conns.opening > 0; i++) {
     if (core->conns.list[i].state != CONN_OPENING)
       continue;
-    if (!core_room (core))
+    if (!core_has_room (core))
       return;
     answer = open_unless_rollback (core, &own (core)->list[i]);
     if (answer.verdict == OPEN_WAIT &&

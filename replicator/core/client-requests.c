@@ -115,7 +115,7 @@ client_unlock (struct core *core, uint32_t tag)
     if (tag < CORE_REQUESTS_MAX)
       client_locked (core, tag);
     else
-      sync_locked (core, tag - CORE_REQUESTS_MAX);
+      source_chunk_locked (core, tag - CORE_REQUESTS_MAX);
   }
 }
 
@@ -137,7 +137,7 @@ finish (struct core *core, uint32_t slot, int error)
   struct request *r = &own (core)->list[slot];
   struct core_action *action;
 
-  assert (!r->local_out);
+  assert (!r->local_busy);
   assert (!r->peer_needed);
   if (error == 0)
     record_answer (core);
@@ -163,7 +163,7 @@ abort_request (struct core *core, uint32_t slot, int error)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (r->local_out || r->peer_needed) {
+  if (r->local_busy || r->peer_needed) {
     if (!r->aborted) {
       r->aborted = true;
       r->abort_error = error;
@@ -189,7 +189,7 @@ maybe_finish (struct core *core, uint32_t slot)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (r->state != R_RUNNING || r->local_out)
+  if (r->state != R_RUNNING || r->local_busy)
     return;
   if (r->redo && !r->aborted) {
     move_to (core, slot, R_READY);
@@ -223,7 +223,7 @@ start (struct core *core, uint32_t slot)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (r->kind == REQ_FLUSH ? !core_by_flush (core) : r->length == 0) {
+  if (r->kind == REQ_FLUSH ? !core_uses_flush (core) : r->length == 0) {
     /* Empty requests are no-ops.  So is a flush with durability=write, because
      * each acknowledged write is already durable.
      */
@@ -245,17 +245,17 @@ replicate (struct core *core, uint32_t slot)
 
   if (flush_holds_back (core) || snapshot_holds (core))
     return false;
-  if (!sync_sends_writes (core))
+  if (!writes_go_to_peer (core))
     marks_dirty (core->marks, r->offset, r->length);
-  else if (speed_defers_writes (core))
-    ahead_mark (core, r->offset, r->length);
+  else if (writes_are_deferred (core))
+    writes_defer (core, r->offset, r->length);
   else if (!frames_room_for_write (core, r->kind == REQ_WRITE ? r->length : 0))
     return false;
   else {
-    r->peer_needed = sync_waits_for_peer (core);
+    r->peer_needed = writes_wait_for_ack (core);
     r->last_seq = frames_send_request (core, slot);
   }
-  copy_wrote (core);
+  counter_wrote (core);
   return true;
 }
 
@@ -267,7 +267,7 @@ start_local (struct core *core, uint32_t slot)
   struct core_action *action = core_emit (core, ACT_LOCAL);
 
   r->error = 0;
-  r->local_out = true;
+  r->local_busy = true;
   r->local_ms = core->now_ms;
   if (r->kind == REQ_ZERO || r->kind == REQ_TRIM)
     r->local_ms += r->length / CORE_ZERO_RATE;
@@ -275,7 +275,7 @@ start_local (struct core *core, uint32_t slot)
     own (core)->local_ms = r->local_ms;
   action->slot = slot;
   action->durable = r->kind == REQ_FLUSH ||
-    (is_write (r) && !core_by_flush (core));
+    (is_write (r) && !core_uses_flush (core));
 }
 
 /* Carries out a READY request, unless it has to wait. */
@@ -341,8 +341,8 @@ on_local_done (struct core *core, const struct core_event *event)
 {
   struct request *r = &own (core)->list[event->slot];
 
-  assert (r->state == R_RUNNING && r->local_out);
-  r->local_out = false;
+  assert (r->state == R_RUNNING && r->local_busy);
+  r->local_busy = false;
   own (core)->local--;
   r->error = event->error;
   r->lost = event->lost;
@@ -351,11 +351,11 @@ on_local_done (struct core *core, const struct core_event *event)
   if (event->error == 0 && r->kind == REQ_WRITE)
     speed_client_wrote (core, event->took_us);
   if (event->error != 0 && is_write (r))
-    copy_write_failed (core);
+    counter_write_failed (core);
   if (event->error != 0 && event->fatal)
     core_fail (core, event->error, REASON_DATA_FDATASYNC);
   else if (event->error != 0 && is_write (r) &&
-           core->peering.relation == REL_SOURCE && sync_sends_writes (core))
+           core->peering.relation == REL_SOURCE && writes_go_to_peer (core))
     /* The peer may have this write: compare the copies again. */
     link_drop_now (core, REASON_RESYNC_WRITE_FAILED);
   maybe_finish (core, event->slot);
@@ -378,7 +378,7 @@ core_waits_for_ack (const struct core *core, uint32_t slot)
 {
   const struct request *r = &core->requests.list[slot];
 
-  return r->state == R_RUNNING && !r->local_out && r->peer_needed;
+  return r->state == R_RUNNING && !r->local_busy && r->peer_needed;
 }
 
 bool
@@ -606,7 +606,7 @@ client_find_oldest (struct core *core)
   requests->local_ms = core->now_ms;
   for (slot = requests->lists[R_RUNNING].head; slot != NO_SLOT;
        slot = requests->list[slot].next)
-    if (requests->list[slot].local_out &&
+    if (requests->list[slot].local_busy &&
         requests->list[slot].local_ms < requests->local_ms)
       requests->local_ms = requests->list[slot].local_ms;
 }
@@ -642,7 +642,7 @@ advance_requests (struct core *core)
       start (core, slot);
   }
   while ((slot = core->requests.lists[R_HELD].head) != NO_SLOT &&
-         core_room (core)) {
+         core_has_room (core)) {
     const struct request *r = &core->requests.list[slot];
 
     if (is_write (r) && !holder_acquire (core, open_conn (core, r->conn)))
@@ -652,7 +652,7 @@ advance_requests (struct core *core)
   for (slot = core->requests.lists[R_READY].head; slot != NO_SLOT;
        slot = next) {
     next = core->requests.list[slot].next;
-    if (!core_room (core))
+    if (!core_has_room (core))
       break;
     carry_out (core, slot);
   }

@@ -39,7 +39,7 @@ struct request {
   enum request_state state;
   enum core_request_kind kind;
   bool punch;
-  bool local_out;   /* the local I/O (ACT_LOCAL) is in progress */
+  bool local_busy;  /* the local I/O (ACT_LOCAL) is in progress */
   bool peer_needed; /* reply waits for the peer's ack */
   bool redo;        /* repeat the request, because the link was lost */
   bool used;        /* counted as a write in flight by marks_use */
@@ -56,7 +56,7 @@ struct request {
   /* FLUSH: number of the WIRE_FLUSH that the peer must complete; 0: none. */
   uint64_t flush;
   /* FLUSH: total bytes written when the flush began. */
-  uint64_t mark;
+  uint64_t began_bytes;
   uint32_t prev, next; /* neighbours in the list of its state */
 };
 

@@ -55,7 +55,7 @@ find (struct core *core, uint64_t id)
 
 /* Is the client's accepted proxy connected, or was it within CLONE_MS? */
 static bool
-is_there (const struct core *core, const struct client *client)
+is_present (const struct core *core, const struct client *client)
 {
   uint32_t i;
 
@@ -101,7 +101,7 @@ session_note (struct core *core, const struct core_open *open, uint64_t *newest)
   }
   if (started != 0 && started == client->replaced)
     note_clone (client, started);
-  if (started != 0 && started == client->clone && is_there (core, client)) {
+  if (started != 0 && started == client->clone && is_present (core, client)) {
     own (core)->clone_ms = core->now_ms;
     return REASON_SESSION_CLONE;
   }

@@ -74,7 +74,7 @@ core_new (const struct core_config *config, const struct gen_record *record,
   core->random = config->boot;
   core->marks = marks_new (record->size, record->region_size);
   core->ranges = ranges_new (CORE_REQUESTS_MAX + CORE_CHUNKS_MAX);
-  if (core->marks == NULL || core->ranges == NULL || !copy_init (core)) {
+  if (core->marks == NULL || core->ranges == NULL || !counter_init (core)) {
     core_free (core);
     return NULL;
   }
@@ -85,7 +85,7 @@ core_new (const struct core_config *config, const struct gen_record *record,
   }
   etcd_init (core);
   client_init (core);
-  sync_reset (core);
+  source_reset (core);
   return core;
 }
 
@@ -97,7 +97,7 @@ core_free (struct core *core)
   marks_free (core->marks);
   marks_free (core->grow.room);
   ranges_free (core->ranges);
-  free (core->copy.recent);
+  free (core->counters.recent);
   free (core);
 }
 
@@ -160,7 +160,7 @@ core_emit (struct core *core, enum core_action_type type)
 
 /* Is there room for the actions of one more request or chunk? */
 bool
-core_room (const struct core *core)
+core_has_room (const struct core *core)
 {
   enum { MOST_PER_REQUEST = 80, END_OF_STEP = 1200 };
 
@@ -187,7 +187,7 @@ core_drained (const struct core *core)
 {
   unsigned i;
 
-  if (core->snapshot.here_out)
+  if (core->snapshot.local_busy)
     return false;
   if (core->requests.local > 0 || core->disk.map_writing ||
       !core_record_saved (core) || core->change.kind != GEN_NONE ||
@@ -252,7 +252,7 @@ core_advance (struct core *core)
     holder_advance (core);
     snapshot_advance (core);
     client_advance (core);
-    sync_advance (core);
+    source_advance (core);
     verify_advance (core);
     disk_advance (core);
     admin_advance (core);
@@ -292,7 +292,7 @@ dispatch (struct core *core, const struct core_event *event)
     etcd_start (core);
     lease_grant (core);
     speed_new (core);
-    link_create_alone (core);
+    create_without_peer (core);
     core_want_sync (core);
     record_start (core);
     holder_start (core);
@@ -342,7 +342,7 @@ core_step (struct core *core, const struct core_event *event)
   heartbeat_note_path (core, &event->path);
   dispatch (core, event);
   core_advance (core);
-  if (!core_room (core))
+  if (!core_has_room (core))
     core->out.more = true;
   return &core->out;
 }

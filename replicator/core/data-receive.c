@@ -45,7 +45,7 @@ accepts_data (const struct core *core)
   if (core->disk.failed)
     return false;
   if (core->peering.relation == REL_TARGET)
-    return core->this_link.marks_sent;
+    return core->this_link.map_sent;
   return core->peering.relation == REL_SYNC && core->record.primary != 0 &&
     !core_is_primary (core);
 }
@@ -64,17 +64,17 @@ target_set_missing (struct core *core, uint64_t bytes)
 }
 
 void
-target_send_marks (struct core *core)
+target_send_map (struct core *core)
 {
-  core->this_link.marks_sent = true;
-  sync_send_marks (core);
+  core->this_link.map_sent = true;
+  send_region_map (core);
 }
 
 /* Sends the region map later, when the store is synced. */
 void
-target_defer_marks (struct core *core)
+target_defer_map (struct core *core)
 {
-  core->this_link.marks_due = true;
+  core->this_link.map_due = true;
 }
 
 /* This node is a member again.  The region map that it has sent does not count
@@ -83,7 +83,7 @@ target_defer_marks (struct core *core)
 void
 target_ended (struct core *core)
 {
-  core->this_link.marks_sent = false;
+  core->this_link.map_sent = false;
 }
 
 void
@@ -107,11 +107,11 @@ on_data (struct core *core, const struct wire_frame *frame)
   target->rx_seq = frame->seq;
   if ((frame->flags & WIRE_RESYNC) != 0)
     target_set_missing (core, frame->arg);
-  marks_used (core->marks, frame->offset, frame->length, core->now_ms);
+  marks_note_write (core->marks, frame->offset, frame->length, core->now_ms);
   at = (uint32_t) (frame->seq % CORE_SENT_MAX);
   target->frames[at].offset = frame->offset;
   target->frames[at].length = frame->length;
-  target->frames[at].durable = !core_by_flush (core) ||
+  target->frames[at].durable = !core_uses_flush (core) ||
     core->peering.relation == REL_TARGET || (frame->flags & WIRE_RESYNC) != 0;
 }
 
@@ -127,7 +127,7 @@ on_applied (struct core *core, const struct core_event *event)
   if (event->link != core->link || core->phase != LINK_DECIDED)
     return;
   assert (event->seq <= target->issued_seq);
-  copy_wrote (core);
+  counter_wrote (core);
   while (event->seq > target->applied_seq) {
     target->applied_seq++;
     if (target->frames[target->applied_seq % CORE_SENT_MAX].durable)
@@ -144,14 +144,14 @@ static void
 advance_target_state (struct core *core)
 {
   if (core->record.data != DATA_SYNCING && core->change.kind == GEN_NONE &&
-      !core->this_link.marks_sent) {
+      !core->this_link.map_sent) {
     if (marks_pages_urgent (core->marks) || core->disk.map_writing)
       return;
     record_overwrite (core);
   }
-  if (!core->this_link.marks_sent && core_record_saved (core) &&
+  if (!core->this_link.map_sent && core_record_saved (core) &&
       core_synced (core))
-    target_send_marks (core);
+    target_send_map (core);
 }
 
 /* Reports to the source which frames are durable, and which are only written.
@@ -182,7 +182,7 @@ apply_frames (struct core *core)
   struct target *target = own (core);
   struct core_action *action;
 
-  while (target->issued_seq < target->rx_seq && core_room (core)) {
+  while (target->issued_seq < target->rx_seq && core_has_room (core)) {
     uint32_t at = (uint32_t) ((target->issued_seq + 1) % CORE_SENT_MAX);
 
     if (!marks_set_regions (core->marks, target->frames[at].offset,
@@ -203,9 +203,9 @@ target_advance (struct core *core)
     return;
   if (core->peering.relation == REL_TARGET)
     advance_target_state (core);
-  if (core->this_link.marks_due && core_synced (core)) {
-    core->this_link.marks_due = false;
-    sync_send_marks (core);
+  if (core->this_link.map_due && core_synced (core)) {
+    core->this_link.map_due = false;
+    send_region_map (core);
   }
   apply_frames (core);
   reply (core);

@@ -26,8 +26,8 @@ struct target {
 void target_link_up (struct core *core);
 void target_follow (struct core *core, struct gen_id gen);
 void target_set_missing (struct core *core, uint64_t bytes);
-void target_send_marks (struct core *core);
-void target_defer_marks (struct core *core);
+void target_send_map (struct core *core);
+void target_defer_map (struct core *core);
 void target_ended (struct core *core);
 void on_data (struct core *core, const struct wire_frame *frame);
 void on_applied (struct core *core, const struct core_event *event);

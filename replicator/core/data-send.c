@@ -29,7 +29,7 @@ frames_room_for_write (const struct core *core, uint64_t cost)
   uint64_t bytes = core->unacked.bytes - core->unacked.chunk_bytes;
 
   return core->unacked.count + FRAMES_PER_STEP + FOR_CHUNKS <= CORE_SENT_MAX &&
-    (bytes == 0 || bytes + cost <= speed_queue_max (core));
+    (bytes == 0 || bytes + cost <= writes_queue_max (core));
 }
 
 /* Frames may be batched while at least four times as many are in flight.  The
@@ -41,7 +41,7 @@ core_gathers (const struct core *core, uint32_t queued)
   enum { PART = 4 };
   uint32_t in_flight = core->unacked.count - core->unacked.seen;
 
-  return core_by_flush (core) && core->peering.relation == REL_SYNC &&
+  return core_uses_flush (core) && core->peering.relation == REL_SYNC &&
     core->resync.phase == SYNC_OFF && in_flight > queued &&
     in_flight - queued >= PART * queued;
 }
@@ -145,7 +145,7 @@ pop_sent (struct core *core)
 {
   const struct sent *sent = &core->unacked.frames[core->unacked.head];
 
-  copy_acked (core, sent->seq, sent->offset, sent->length);
+  counter_acked (core, sent->seq, sent->offset, sent->length);
   core->unacked.bytes -= core->unacked.frames[core->unacked.head].cost;
   core->unacked.head = (core->unacked.head + 1) % CORE_SENT_MAX;
   core->unacked.count--;
@@ -162,7 +162,7 @@ on_received (struct core *core, uint64_t seq)
 {
   const struct sent *sent;
 
-  if (!sync_is_source (core) || !core_by_flush (core) ||
+  if (!core_is_source (core) || !core_uses_flush (core) ||
       seq > core->stream.tx_seq) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_RECEIVED);
     return;
@@ -185,7 +185,7 @@ on_received (struct core *core, uint64_t seq)
 void
 on_ack (struct core *core, uint64_t seq)
 {
-  if (!sync_is_source (core) || seq > core->stream.tx_seq ||
+  if (!core_is_source (core) || seq > core->stream.tx_seq ||
       seq < core->stream.acked_seq) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_ACK);
     return;
@@ -198,7 +198,7 @@ on_ack (struct core *core, uint64_t seq)
       break;
     pop_sent (core);
     speed_flow_acked (core, sent.cost);
-    ahead_clean (core, &sent);
+    writes_clear_acked (core, &sent);
     if (sent.chunk != NO_SLOT) {
       core->unacked.chunk_bytes -= sent.cost;
       if (chunk_acked (core, sent.chunk))

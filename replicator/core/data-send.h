@@ -33,7 +33,7 @@ struct unacked {
 /* Numbers of the data frames that were sent on this link. */
 struct stream {
   uint64_t tx_seq, acked_seq;
-  uint64_t ahead_seq; /* tx_seq at the time of the last deferred write */
+  uint64_t deferred_seq; /* tx_seq at the time of the last deferred write */
 };
 
 bool frames_room_for_write (const struct core *core, uint64_t cost);

@@ -74,7 +74,7 @@ disk_save_map (struct core *core)
   action->first = first;
   action->last = last;
   if (first == 0)
-    copy_taken (core);
+    counter_saving (core);
 }
 
 void
@@ -86,7 +86,7 @@ on_map_durable (struct core *core, const struct core_event *event)
     return;
   }
   marks_pages_durable (core->marks);
-  copy_durable (core);
+  counter_durable (core);
 }
 
 /* Cleared bits of the region map are not urgent: they are written at the next
@@ -95,9 +95,9 @@ on_map_durable (struct core *core, const struct core_event *event)
 void
 disk_save (struct core *core)
 {
-  if (!copy_forgets_peer (core))
+  if (!counter_forgets_peer (core))
     record_write (core);
-  if (marks_pages_urgent (core->marks) || copy_forgets_peer (core))
+  if (marks_pages_urgent (core->marks) || counter_forgets_peer (core))
     disk_save_map (core);
 }
 
@@ -137,7 +137,7 @@ disk_note_time (struct core *core, uint64_t now_ms)
 }
 
 static void
-earlier (uint64_t *since_ms, bool runs, uint64_t began_ms)
+keep_oldest (uint64_t *since_ms, bool runs, uint64_t began_ms)
 {
   if (runs && began_ms < *since_ms)
     *since_ms = began_ms;
@@ -152,21 +152,22 @@ busy_since (const struct core *core)
   uint64_t since_ms = UINT64_MAX;
   unsigned i;
 
-  earlier (&since_ms, core->requests.local > 0, core->requests.local_ms);
-  earlier (&since_ms, core->saving.writing != 0, core->saving.began_ms);
-  earlier (&since_ms, core->disk.map_writing, core->disk.map_ms);
-  earlier (&since_ms, !core_synced (core), core->disk.sync_ms);
-  earlier (&since_ms, core->flush.running && !core->flush.local_done,
-           core->flush.began_ms);
-  earlier (&since_ms, core->flush.target_version != 0, core->flush.target_ms);
-  earlier (&since_ms, core->snapshot.here_out, core->snapshot.here_ms);
-  earlier (&since_ms,
-           core->phase != LINK_NONE &&
-             core->target.issued_seq > core->target.applied_seq,
-           core->target.since_ms);
+  keep_oldest (&since_ms, core->requests.local > 0, core->requests.local_ms);
+  keep_oldest (&since_ms, core->saving.writing != 0, core->saving.began_ms);
+  keep_oldest (&since_ms, core->disk.map_writing, core->disk.map_ms);
+  keep_oldest (&since_ms, !core_synced (core), core->disk.sync_ms);
+  keep_oldest (&since_ms, core->flush.running && !core->flush.local_done,
+               core->flush.began_ms);
+  keep_oldest (&since_ms, core->flush.target_version != 0,
+               core->flush.target_ms);
+  keep_oldest (&since_ms, core->snapshot.local_busy, core->snapshot.local_ms);
+  keep_oldest (&since_ms,
+               core->phase != LINK_NONE &&
+                 core->target.issued_seq > core->target.applied_seq,
+               core->target.since_ms);
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
-    earlier (&since_ms, core->chunks[i].state == CHUNK_READING,
-             core->chunks[i].since_ms);
+    keep_oldest (&since_ms, core->chunks[i].state == CHUNK_READING,
+                 core->chunks[i].since_ms);
   /* Time in which this node was suspended does not count. */
   return since_ms < core->disk.awake_ms ? core->disk.awake_ms : since_ms;
 }
@@ -257,7 +258,7 @@ core_fail (struct core *core, int error, enum reason reason)
   if (core->peering.switching == SWITCH_GRANTING)
     peering_switch (core, SWITCH_NONE, 0);
   record_fail (core);
-  change_give_up (core);
+  change_abort (core);
   /* A proxy connects to the other node, if there is one.  All other clients
    * get the error.
    */

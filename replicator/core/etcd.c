@@ -50,13 +50,14 @@ etcd_start (struct core *core)
 }
 
 static struct core_action *
-ask (struct core *core, enum core_action_type type, enum etcd_swap swap)
+send_request (struct core *core, enum core_action_type type,
+              enum etcd_swap swap)
 {
   struct core_action *action = core_emit (core, type);
   struct etcd *etcd = own (core);
 
-  assert (!etcd->out);
-  etcd->out = true;
+  assert (!etcd->in_flight);
+  etcd->in_flight = true;
   etcd->swap = swap;
   action->version = ++etcd->ticket;
   return action;
@@ -222,17 +223,17 @@ begin_attempt (struct core *core, enum gen_kind kind)
   own (core)->allowed = false;
   own (core)->sent = false;
   own (core)->agreed = agreed (core);
-  change_agreed (core);
+  change_bind_link (core);
   peering_switch_granted (core, false);
 }
 
 /* Called when etcd has not created the requested generation, and never will. */
 static void
-attempt_void (struct core *core)
+attempt_failed (struct core *core)
 {
   bool was_switch = core->record.attempt.kind == GEN_SWITCH;
 
-  record_attempt_void (core);
+  record_attempt_failed (core);
   if (was_switch && core->change.link == core->link)
     link_drop_now (core, REASON_ETCD_SWITCH_LOST);
 }
@@ -263,13 +264,13 @@ attempt_done (struct core *core)
  * no longer succeed.
  */
 static void
-ask_attempt (struct core *core)
+send_attempt (struct core *core)
 {
   struct etcd *etcd = own (core);
   const struct gen_record *record = &core->record;
   bool cancels = record->data != DATA_CURRENT;
 
-  if (etcd->out || core->now_ms < etcd->next_ms)
+  if (etcd->in_flight || core->now_ms < etcd->next_ms)
     return;
   if (cancels)
     etcd->value = present_value (record);
@@ -279,14 +280,14 @@ ask_attempt (struct core *core)
     etcd->value = value_of (record, &record->attempt, gen_current (record),
                             record->node,
                             gen_keeps_both (record->attempt.kind));
-  ask (core, ACT_KEY_CAS, cancels ? SWAP_CANCEL : SWAP_ATTEMPT)
+  send_request (core, ACT_KEY_CAS, cancels ? SWAP_CANCEL : SWAP_ATTEMPT)
     ->seq = record->attempt_revision;
 }
 
 /* -------------------------------------------------------------- answers */
 
 static void
-ask_later (struct core *core)
+back_off (struct core *core)
 {
   struct etcd *etcd = own (core);
 
@@ -304,7 +305,7 @@ on_attempt_answer (struct core *core, const struct arbiter_answer *answer)
   switch (answer->result) {
   case ARBITER_DONE:
     if (core->etcd.swap == SWAP_CANCEL)
-      attempt_void (core);
+      attempt_failed (core);
     else
       attempt_done (core);
     break;
@@ -313,13 +314,13 @@ on_attempt_answer (struct core *core, const struct arbiter_answer *answer)
         gen_id_equal (answer->value.gen, record->attempt.gen))
       attempt_done (core);
     else
-      attempt_void (core);
+      attempt_failed (core);
     break;
   case ARBITER_UNKNOWN: own (core)->sent = true; break;
   case ARBITER_UNREACHABLE:
     /* Etcd has never got this request, so this node can forget it. */
     if (!core->etcd.sent)
-      attempt_void (core);
+      attempt_failed (core);
     break;
   }
 }
@@ -387,9 +388,9 @@ on_arbiter (struct core *core, const struct core_event *event)
   bool answered = answer->result == ARBITER_DONE ||
     answer->result == ARBITER_CONFLICT;
 
-  if (!etcd->out || event->version != etcd->ticket)
+  if (!etcd->in_flight || event->version != etcd->ticket)
     return;
-  etcd->out = false;
+  etcd->in_flight = false;
   etcd->reached = answered;
   if (answered) {
     etcd->wait_ms = 0;
@@ -402,7 +403,7 @@ on_arbiter (struct core *core, const struct core_event *event)
       client_end (core, true, ESHUTDOWN);
   }
   else
-    ask_later (core);
+    back_off (core);
   etcd->probe_ms = answered ? core->now_ms + CORE_PROBE_MS : etcd->next_ms;
   if (etcd->swap == SWAP_ATTEMPT || etcd->swap == SWAP_CANCEL)
     on_attempt_answer (core, answer);
@@ -418,7 +419,7 @@ on_arbiter (struct core *core, const struct core_event *event)
  * one node of a pair in sync does so, and it does not wait for the result.
  */
 static bool
-publishes (const struct core *core)
+should_publish (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
@@ -435,7 +436,7 @@ static void
 publish (struct core *core)
 {
   own (core)->value = present_value (&core->record);
-  ask (core, ACT_KEY_CAS, SWAP_PUBLISH)->seq = core->etcd.revision;
+  send_request (core, ACT_KEY_CAS, SWAP_PUBLISH)->seq = core->etcd.revision;
   own (core)->key = KEY_UNREAD;
 }
 
@@ -455,9 +456,9 @@ etcd_read_done (const struct core *core, uint64_t number)
 
 /* Would etcd allow a switchover, as far as is known? */
 bool
-etcd_lets_switch (const struct core *core)
+etcd_allows_switch (const struct core *core)
 {
-  if (!core_by_etcd (core))
+  if (!core_uses_etcd (core))
     return true;
   return core->etcd.reached &&
     (core->etcd.key == KEY_MINE || core->etcd.key == KEY_ABSENT ||
@@ -468,7 +469,7 @@ etcd_lets_switch (const struct core *core)
  * the peer has paused the link, the regular attempts are enough.
  */
 static void
-reach_out (struct core *core)
+probe_peer (struct core *core)
 {
   if (agreed (core))
     own (core)->attempt = 0;
@@ -484,11 +485,11 @@ follow_wanted (struct core *core)
   struct etcd *etcd = own (core);
 
   if (!etcd->allowed) {
-    if (etcd->out || core->now_ms < etcd->next_ms)
+    if (etcd->in_flight || core->now_ms < etcd->next_ms)
       return;
-    ask (core, ACT_KEY_READ, SWAP_NONE);
+    send_request (core, ACT_KEY_READ, SWAP_NONE);
     if (core->reconnect.failed >= etcd->attempt)
-      reach_out (core);
+      probe_peer (core);
   }
   else if (core->phase == LINK_DECIDED ||
            (core->reconnect.failed >= etcd->attempt && core_drained (core)))
@@ -496,9 +497,9 @@ follow_wanted (struct core *core)
 }
 
 static bool
-takes_part (const struct core *core)
+uses_etcd (const struct core *core)
 {
-  return core_by_etcd (core) && core->record.volume != 0 && !core->stopping &&
+  return core_uses_etcd (core) && core->record.volume != 0 && !core->stopping &&
     (!core->disk.failed || etcd_undecided (core));
 }
 
@@ -508,10 +509,10 @@ etcd_advance (struct core *core)
   struct etcd *etcd = own (core);
   enum gen_kind wanted;
 
-  if (!takes_part (core))
+  if (!uses_etcd (core))
     return;
   if (etcd_undecided (core)) {
-    ask_attempt (core);
+    send_attempt (core);
     return;
   }
   wanted = wanted_generation (core);
@@ -521,20 +522,21 @@ etcd_advance (struct core *core)
     if (etcd->reached)
       etcd->next_ms = core->now_ms;
     if (wanted != GEN_NONE)
-      reach_out (core);
+      probe_peer (core);
   }
   if (wanted != GEN_NONE)
     follow_wanted (core);
-  else if (!etcd->out && core->now_ms >= etcd->next_ms) {
-    if (etcd->reached && publishes (core))
+  else if (!etcd->in_flight && core->now_ms >= etcd->next_ms) {
+    if (etcd->reached && should_publish (core))
       publish (core);
     else if (core->now_ms >= etcd->probe_ms)
-      ask (core, ACT_KEY_READ, SWAP_NONE);
+      send_request (core, ACT_KEY_READ, SWAP_NONE);
   }
 }
 
 static void
-no_later (const struct core *core, uint64_t time_ms, uint64_t *deadline_ms)
+lower_deadline (const struct core *core, uint64_t time_ms,
+                uint64_t *deadline_ms)
 {
   if (time_ms > core->now_ms && time_ms < *deadline_ms)
     *deadline_ms = time_ms;
@@ -549,16 +551,17 @@ etcd_deadline (const struct core *core)
   const struct etcd *etcd = &core->etcd;
   uint64_t deadline_ms = UINT64_MAX;
 
-  if (!takes_part (core))
+  if (!uses_etcd (core))
     return UINT64_MAX;
-  if (!etcd->out) {
-    no_later (core, etcd->next_ms, &deadline_ms);
+  if (!etcd->in_flight) {
+    lower_deadline (core, etcd->next_ms, &deadline_ms);
     if (etcd->wanted == GEN_NONE)
-      no_later (core, etcd->probe_ms, &deadline_ms);
+      lower_deadline (core, etcd->probe_ms, &deadline_ms);
   }
   if (core->phase == LINK_NONE && core->record.both) {
-    no_later (core, lease_free_ms (core), &deadline_ms);
-    no_later (core, core->etcd.start_ms + core->config.grace_ms, &deadline_ms);
+    lower_deadline (core, lease_free_ms (core), &deadline_ms);
+    lower_deadline (core, core->etcd.start_ms + core->config.grace_ms,
+                    &deadline_ms);
   }
   return deadline_ms;
 }
@@ -584,7 +587,7 @@ etcd_refuses (const struct core *core)
 bool
 etcd_confirms (const struct core *core)
 {
-  return core_by_etcd (core) && core->etcd.reached &&
+  return core_uses_etcd (core) && core->etcd.reached &&
     core->etcd.key == KEY_MINE;
 }
 
@@ -594,8 +597,8 @@ etcd_confirms (const struct core *core)
 bool
 etcd_is_ahead (const struct core *core)
 {
-  return core_by_etcd (core) && !core->record.both && !etcd_undecided (core) &&
-    key_is_later (core);
+  return core_uses_etcd (core) && !core->record.both &&
+    !etcd_undecided (core) && key_is_later (core);
 }
 
 /* etcd_reason while the nodes are linked. */
@@ -622,7 +625,7 @@ etcd_reason (const struct core *core)
 {
   const struct etcd *etcd = &core->etcd;
 
-  if (!core_by_etcd (core) || core->record.data != DATA_CURRENT ||
+  if (!core_uses_etcd (core) || core->record.data != DATA_CURRENT ||
       core->record.possibly_outdated)
     return REASON_NONE;
   if (core->phase == LINK_DECIDED &&
@@ -658,8 +661,8 @@ etcd_check (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
-  if (!core_by_etcd (core)) {
-    assert (!core->etcd.out);
+  if (!core_uses_etcd (core)) {
+    assert (!core->etcd.in_flight);
     assert (core->etcd.ticket == 0);
     return;
   }
@@ -674,6 +677,6 @@ etcd_check (const struct core *core)
   assert (core->change.kind == GEN_NONE);
   assert (core->phase != LINK_HELLO);
   assert (record->data == DATA_CURRENT || record->data == DATA_FAILED);
-  if (core->etcd.out && core->etcd.swap == SWAP_ATTEMPT)
+  if (core->etcd.in_flight && core->etcd.swap == SWAP_ATTEMPT)
     assert (core->saving.durable >= core->etcd.version || core->disk.failed);
 }

@@ -34,7 +34,7 @@ enum etcd_swap {
 struct etcd {
   uint64_t start_ms; /* when this node was started */
   uint64_t ticket;   /* number of the newest request */
-  bool out;          /* that request is in flight */
+  bool in_flight;    /* that request is in flight */
   enum etcd_swap swap;
   bool reached; /* etcd has answered the last request */
   /* Earliest time of the next request, present retry delay, and time of the
@@ -66,7 +66,7 @@ void etcd_forget_key (struct core *core);
 bool etcd_undecided (const struct core *core);
 uint64_t etcd_read_soon (struct core *core);
 bool etcd_read_done (const struct core *core, uint64_t number);
-bool etcd_lets_switch (const struct core *core);
+bool etcd_allows_switch (const struct core *core);
 bool etcd_refuses (const struct core *core);
 bool etcd_confirms (const struct core *core);
 bool etcd_is_ahead (const struct core *core);

@@ -106,7 +106,7 @@ exportname_format (const struct export_ask *ask, char *text)
 }
 
 static void
-change (char *text, char from, char to)
+replace_char (char *text, char from, char to)
 {
   for (; *text != '\0'; text++)
     if (*text == from)
@@ -171,7 +171,7 @@ exportname_describe (const struct export_description *description, char *text)
   if (description->why[0] != '\0') {
     at = put_text (at, " why=");
     at = put_text (at, description->why);
-    change (at - strlen (description->why), ' ', '_');
+    replace_char (at - strlen (description->why), ' ', '_');
   }
   assert (at - text < EXPORTNAME_DESCRIPTION_MAX);
 }
@@ -417,7 +417,7 @@ exportname_parse_description (const char *text,
       good = get_decimal (&at, &description->newest);
     else if (get_text (&at, "why=")) {
       good = get_word (&at, description->why, sizeof description->why);
-      change (description->why, '_', ' ');
+      replace_char (description->why, '_', ' ');
     }
     else if (!get_holder (&at, description, &good))
       at += strcspn (at, " ");

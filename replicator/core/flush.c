@@ -37,7 +37,7 @@ own (struct core *core)
 }
 
 bool
-core_by_flush (const struct core *core)
+core_uses_flush (const struct core *core)
 {
   return core->config.durability == DURABILITY_FLUSH;
 }
@@ -46,7 +46,7 @@ core_by_flush (const struct core *core)
 static bool
 is_flusher (const struct core *core)
 {
-  return core_by_flush (core) && core_may_serve (core);
+  return core_uses_flush (core) && core_may_serve (core);
 }
 
 /* -------------------------------------------------------------- the link */
@@ -58,7 +58,7 @@ flush_link_up (struct core *core)
 
   f->asked = f->done = 0;
   f->wanted = f->wanted_seq = f->begun = 0;
-  f->fresh = true;
+  f->sent_data = true;
 }
 
 void
@@ -67,12 +67,12 @@ flush_link_lost (struct core *core)
   struct flush *f = own (core);
 
   f->asked = f->done = 0;
-  f->whole = false;
+  f->mutual_done = false;
   f->running = false;
   f->target_version = 0;
   f->wanted = f->begun = 0;
-  if (core_by_flush (core) && core->record.both)
-    f->soft = true;
+  if (core_uses_flush (core) && core->record.both)
+    f->sync_due = true;
 }
 
 /* Is everything durable that this node had when it lost its peer?  Before that,
@@ -82,7 +82,8 @@ flush_link_lost (struct core *core)
 bool
 flush_is_synced (const struct core *core)
 {
-  return !core_by_flush (core) || (!core->flush.soft && core_synced (core));
+  return !core_uses_flush (core) ||
+    (!core->flush.sync_due && core_synced (core));
 }
 
 /* --------------------------------------------------------- both members */
@@ -95,8 +96,8 @@ ask_peer (struct core *core)
 {
   struct flush *f = own (core);
 
-  if (f->fresh) {
-    f->fresh = false;
+  if (f->sent_data) {
+    f->sent_data = false;
     if (core->unacked.count == 0 && f->asked == f->done)
       heartbeat_progress (core);
     link_send (core, WIRE_FLUSH)->frame.arg = ++f->asked;
@@ -108,27 +109,27 @@ ask_peer (struct core *core)
 void
 flush_sends (struct core *core)
 {
-  own (core)->fresh = true;
+  own (core)->sent_data = true;
 }
 
-/* A flush has ended.  It began at BEGAN_MS, when MARK bytes had been written.
+/* A flush has ended.  It began at BEGAN_MS, when BYTES had been written.
  * MUTUAL is true if both members have flushed.
  */
 static void
-flushed (struct flush *f, uint64_t mark, uint64_t began_ms, bool mutual)
+flushed (struct flush *f, uint64_t bytes, uint64_t began_ms, bool mutual)
 {
-  if (mark > f->safe)
-    f->safe = mark;
+  if (bytes > f->durable)
+    f->durable = bytes;
   /* A write that ended in the same millisecond may not be covered. */
   if (f->oldest_ms <= began_ms)
     f->oldest_ms = f->newest_ms >= began_ms ? began_ms : 0;
   if (!mutual)
     return;
-  if (!f->whole || began_ms > f->whole_ms)
-    f->whole_ms = began_ms;
-  if (!f->whole || mark > f->whole_mark)
-    f->whole_mark = mark;
-  f->whole = true;
+  if (!f->mutual_done || began_ms > f->mutual_ms)
+    f->mutual_ms = began_ms;
+  if (!f->mutual_done || bytes > f->mutual_bytes)
+    f->mutual_bytes = bytes;
+  f->mutual_done = true;
 }
 
 static void
@@ -139,7 +140,7 @@ maybe_flushed (struct core *core)
   if (!f->running || !f->local_done || (f->mutual && f->done < f->number))
     return;
   f->running = false;
-  flushed (f, f->mark, f->began_ms, f->mutual);
+  flushed (f, f->began_bytes, f->began_ms, f->mutual);
 }
 
 void
@@ -160,12 +161,12 @@ on_flushed (struct core *core, uint64_t number)
 
 /* Have both members flushed since the last write? */
 bool
-flush_whole (const struct core *core)
+flush_covers_all (const struct core *core)
 {
   const struct flush *f = &core->flush;
 
-  return !core_by_flush (core) || !core_is_primary (core) ||
-    (f->whole && f->whole_mark == f->wrote && f->asked == f->done);
+  return !core_uses_flush (core) || !core_is_primary (core) ||
+    (f->mutual_done && f->mutual_bytes == f->wrote && f->asked == f->done);
 }
 
 /* Returns IDLE_BEFORE_MS, limited to the start of the last flush of both
@@ -176,11 +177,11 @@ flush_clear_before (const struct core *core, uint64_t idle_before_ms)
 {
   const struct flush *f = &core->flush;
 
-  if (!core_by_flush (core))
+  if (!core_uses_flush (core))
     return idle_before_ms;
-  if (!f->whole)
+  if (!f->mutual_done)
     return 0;
-  return f->whole_ms < idle_before_ms ? f->whole_ms : idle_before_ms;
+  return f->mutual_ms < idle_before_ms ? f->mutual_ms : idle_before_ms;
 }
 
 /* Time limit for a switchover.  It is longer with durability=flush, because
@@ -190,7 +191,7 @@ uint64_t
 flush_timeout_ms (const struct core *core)
 {
   return core->config.dead_ms *
-    (core_by_flush (core) ? (uint64_t) CORE_STALL_FACTOR : 1);
+    (core_uses_flush (core) ? (uint64_t) CORE_STALL_FACTOR : 1);
 }
 
 /* ----------------------------------------------------------- requests */
@@ -198,7 +199,7 @@ flush_timeout_ms (const struct core *core)
 void
 flush_begin_request (struct core *core, struct request *r)
 {
-  r->mark = core->flush.wrote;
+  r->began_bytes = core->flush.wrote;
   r->flush = 0;
   if (!core->record.both)
     return;
@@ -209,8 +210,8 @@ flush_begin_request (struct core *core, struct request *r)
 void
 flush_end_request (struct core *core, const struct request *r)
 {
-  if (core_by_flush (core))
-    flushed (own (core), r->mark, r->local_ms, r->flush != 0);
+  if (core_uses_flush (core))
+    flushed (own (core), r->began_bytes, r->local_ms, r->flush != 0);
 }
 
 /* Counts a finished write as unflushed. */
@@ -219,7 +220,7 @@ flush_wrote (struct core *core, uint64_t bytes)
 {
   struct flush *f = own (core);
 
-  if (!core_by_flush (core))
+  if (!core_uses_flush (core))
     return;
   f->wrote += bytes;
   f->newest_ms = core->now_ms;
@@ -235,7 +236,7 @@ flush_holds_back (const struct core *core)
 {
   const struct flush *f = &core->flush;
 
-  return f->running && f->wrote - f->mark >= core->config.flush_bytes;
+  return f->running && f->wrote - f->began_bytes >= core->config.flush_bytes;
 }
 
 /* ----------------------------------------------------- background flush */
@@ -248,8 +249,8 @@ is_due (const struct core *core)
   if (f->running || !is_flusher (core))
     return false;
   if (core->peering.switching == SWITCH_GRANTING)
-    return !client_running (core) && !flush_whole (core);
-  return f->wrote - f->safe >= core->config.flush_bytes ||
+    return !client_running (core) && !flush_covers_all (core);
+  return f->wrote - f->durable >= core->config.flush_bytes ||
     (f->oldest_ms != 0 && core->now_ms >= f->oldest_ms + core->config.flush_ms);
 }
 
@@ -260,7 +261,7 @@ begin (struct core *core)
 
   f->running = true;
   f->local_done = false;
-  f->mark = f->wrote;
+  f->began_bytes = f->wrote;
   f->began_ms = core->now_ms;
   f->local_version = ++f->version;
   core_emit (core, ACT_FLUSH_STORE)->version = f->local_version;
@@ -277,7 +278,7 @@ on_flush (struct core *core, uint64_t number)
 
   if (core->disk.failed)
     return;
-  if (!core_by_flush (core) || core->peering.relation != REL_SYNC ||
+  if (!core_uses_flush (core) || core->peering.relation != REL_SYNC ||
       core_is_primary (core) || number != f->wanted + 1) {
     link_error (core, REASON_BAD_FLUSH);
     return;
@@ -333,28 +334,29 @@ flush_advance (struct core *core)
   /* After a change from durability=flush to durability=write, record when the
    * old writes have become durable.
    */
-  if (!core_by_flush (core)) {
+  if (!core_uses_flush (core)) {
     if (core->record.cached && !core->record.possibly_outdated &&
         core_synced (core))
       record_flushed (core);
     return;
   }
-  if (f->soft && core->phase == LINK_NONE && core->requests.local == 0 &&
+  if (f->sync_due && core->phase == LINK_NONE && core->requests.local == 0 &&
       !core->disk.failed) {
-    f->soft = false;
+    f->sync_due = false;
     core_want_sync (core);
   }
   advance_backup (core);
   if (!core_is_primary (core)) {
-    f->safe = f->wrote;
+    f->durable = f->wrote;
     f->oldest_ms = 0;
-    f->whole = false;
+    f->mutual_done = false;
     return;
   }
   /* What was written before this link, or before this node became the primary,
    * has to be flushed too.
    */
-  if (core->record.both && !f->whole && f->oldest_ms == 0 && is_flusher (core))
+  if (core->record.both && !f->mutual_done && f->oldest_ms == 0 &&
+      is_flusher (core))
     f->oldest_ms = core->now_ms;
   if (is_due (core))
     begin (core);

@@ -15,7 +15,7 @@ struct request;
 struct flush {
   /* As primary or alone. */
   uint64_t wrote;     /* bytes written */
-  uint64_t safe;      /* bytes that are durable on all members */
+  uint64_t durable;   /* bytes that are durable on all members */
   uint64_t oldest_ms; /* time of the oldest unflushed write; 0: none */
   uint64_t newest_ms; /* time of the newest write */
   bool running;       /* a background flush is in progress */
@@ -24,14 +24,14 @@ struct flush {
   /* For the background flush: bytes written and time at its start, and the
    * numbers of its WIRE_FLUSH and its ACT_FLUSH_STORE.
    */
-  uint64_t mark, began_ms, number, local_version;
+  uint64_t began_bytes, began_ms, number, local_version;
   /* Flushes of both members, on this link: */
   uint64_t asked, done; /* newest WIRE_FLUSH sent, and completed */
-  bool fresh;           /* the next flush needs a new WIRE_FLUSH */
+  bool sent_data;       /* the next flush needs a new WIRE_FLUSH */
   /* Both members have completed a flush on this link. */
-  bool whole;
+  bool mutual_done;
   /* Bytes written and time at the start of the last such flush. */
-  uint64_t whole_mark, whole_ms;
+  uint64_t mutual_bytes, mutual_ms;
   /* As backup: the newest WIRE_FLUSH received, the last data frame before it,
    * and the newest WIRE_FLUSH that was started.
    */
@@ -41,10 +41,10 @@ struct flush {
   uint64_t target_version, target_ms;
   /* In both roles. */
   uint64_t version; /* number of the newest ACT_FLUSH_STORE */
-  bool soft;        /* an fdatasync is due, because the link was lost */
+  bool sync_due;    /* an fdatasync is due, because the link was lost */
 };
 
-bool core_by_flush (const struct core *core);
+bool core_uses_flush (const struct core *core);
 void flush_link_up (struct core *core);
 void flush_link_lost (struct core *core);
 void flush_sends (struct core *core);
@@ -53,7 +53,7 @@ bool flush_holds_back (const struct core *core);
 void flush_begin_request (struct core *core, struct request *r);
 void flush_end_request (struct core *core, const struct request *r);
 bool flush_is_synced (const struct core *core);
-bool flush_whole (const struct core *core);
+bool flush_covers_all (const struct core *core);
 uint64_t flush_clear_before (const struct core *core, uint64_t idle_before_ms);
 uint64_t flush_timeout_ms (const struct core *core);
 void on_flush (struct core *core, uint64_t number);

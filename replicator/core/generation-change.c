@@ -33,7 +33,7 @@ void
 change_enter (struct core *core, enum gen_kind kind)
 {
   if (kind == GEN_TAKEOVER || kind == GEN_FORCE)
-    marks_suspect (core->marks);
+    marks_compare_active (core->marks);
   if (kind != GEN_JOIN) {
     client_end (core, false, ESHUTDOWN);
     own (core)->proxied = false;
@@ -54,13 +54,13 @@ change_await (struct core *core, enum gen_kind kind, bool adopts)
 }
 
 void
-change_agreed (struct core *core)
+change_bind_link (struct core *core)
 {
   own (core)->link = core->link;
 }
 
 void
-change_give_up (struct core *core)
+change_abort (struct core *core)
 {
   own (core)->kind = GEN_NONE;
 }
@@ -75,7 +75,7 @@ change_finish (struct core *core)
   own (core)->kind = GEN_NONE;
   if (kind == GEN_SOLO || kind == GEN_TAKEOVER || kind == GEN_FORCE)
     client_solo (core);
-  link_changed (core, kind);
+  announce_generation (core, kind);
   return true;
 }
 

@@ -30,9 +30,9 @@ void change_await (struct core *core, enum gen_kind kind, bool adopts);
 /* Ties the change to the present link.  The peer is notified only if this link
  * still exists when the generation is durable.
  */
-void change_agreed (struct core *core);
+void change_bind_link (struct core *core);
 /* Aborts the change, because the store has failed. */
-void change_give_up (struct core *core);
+void change_abort (struct core *core);
 /* Completes the change and returns true if the generation is durable. */
 bool change_finish (struct core *core);
 /* Records that the present generation has accepted a proxy's session. */

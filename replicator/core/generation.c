@@ -148,7 +148,7 @@ gen_adopt (struct gen_record *record, const struct gen_record *other)
  * MINE is true if SOURCE is this node's record.
  */
 static enum gen_verdict
-flow (bool mine, const struct gen_record *source)
+resync_from (bool mine, const struct gen_record *source)
 {
   if (source->data != DATA_CURRENT)
     return GEN_REFUSE_STALE;
@@ -203,7 +203,7 @@ decide_one_blank (bool mine, const struct gen_record *holder,
     return mine ? GEN_CREATE_MINE : GEN_CREATE_PEER;
   if (holder->both)
     return GEN_REFUSE_BLANK;
-  return flow (mine, holder);
+  return resync_from (mine, holder);
 }
 
 bool
@@ -229,7 +229,7 @@ struct branch {
 
 /* The branch of RECORD's newest COUNT generations. */
 static struct branch
-describe (const struct gen_record *record, uint32_t count)
+branch_of (const struct gen_record *record, uint32_t count)
 {
   struct branch branch = { .record = record, .count = count, .quiet = true };
   const struct generation *gen;
@@ -275,7 +275,7 @@ newest_session (const struct branch *branch, uint64_t client)
  * served.
  */
 static bool
-is_void (const struct branch *branch, const struct branch *other)
+is_abandoned (const struct branch *branch, const struct branch *other)
 {
   return branch->client != 0 &&
     newest_session (other, branch->client) >
@@ -310,8 +310,8 @@ is_forced (const struct gen_record *record, uint32_t count)
  * has MINE generations, and PEER has THEIRS.
  */
 static bool
-is_spare (const struct gen_record *me, uint32_t mine,
-          const struct gen_record *peer, uint32_t theirs)
+is_discardable (const struct gen_record *me, uint32_t mine,
+                const struct gen_record *peer, uint32_t theirs)
 {
   return mine <= me->idle && peer->data == DATA_CURRENT &&
     !is_forced (peer, theirs);
@@ -327,8 +327,8 @@ gen_can_discard (const struct gen_record *me, const struct gen_record *peer)
       theirs == peer->history_count ||
       !gen_id_equal (me->history[mine].gen, peer->history[theirs].gen))
     return false;
-  return is_spare (me, mine, peer, theirs) &&
-    (me->node > peer->node || !is_spare (peer, theirs, me, mine));
+  return is_discardable (me, mine, peer, theirs) &&
+    (me->node > peer->node || !is_discardable (peer, theirs, me, mine));
 }
 
 /* Decides between two copies that each have generations unknown to the other.
@@ -344,18 +344,18 @@ decide_fork (const struct gen_record *me, const struct gen_record *peer)
   if (!gen_id_equal (me->history[mine].gen, peer->history[theirs].gen))
     return GEN_DIVERGED; /* histories that contradict each other */
 
-  a = describe (me, mine);
-  b = describe (peer, theirs);
+  a = branch_of (me, mine);
+  b = branch_of (peer, theirs);
   if (a.quiet && b.quiet)
     return GEN_DIVERGED;
   if (a.quiet)
-    return flow (false, peer);
+    return resync_from (false, peer);
   if (b.quiet)
-    return flow (true, me);
-  if (is_void (&a, &b))
-    return flow (false, peer);
-  if (is_void (&b, &a))
-    return flow (true, me);
+    return resync_from (true, me);
+  if (is_abandoned (&a, &b))
+    return resync_from (false, peer);
+  if (is_abandoned (&b, &a))
+    return resync_from (true, me);
   return GEN_DIVERGED;
 }
 
@@ -399,16 +399,16 @@ not_adopted (const struct gen_record *newer, const struct gen_record *older)
  * that it has all acknowledged writes.
  */
 static enum gen_verdict
-decide_line (bool mine, const struct gen_record *newer,
-             const struct gen_record *older)
+decide_descendant (bool mine, const struct gen_record *newer,
+                   const struct gen_record *older)
 {
   bool switched = only_switched (newer, older);
 
   if (switched && not_adopted (newer, older))
     return mine ? GEN_ADOPT_MINE : GEN_ADOPT_PEER;
   if (newer->data == DATA_CURRENT)
-    return flow (mine, newer);
-  return switched || only_idle (newer, older) ? flow (!mine, older)
+    return resync_from (mine, newer);
+  return switched || only_idle (newer, older) ? resync_from (!mine, older)
                                               : GEN_REFUSE_STALE;
 }
 
@@ -419,12 +419,13 @@ static enum gen_verdict
 decide_members (const struct gen_record *me, const struct gen_record *peer)
 {
   if (me->data != DATA_CURRENT)
-    return flow (false, peer);
+    return resync_from (false, peer);
   if (peer->data != DATA_CURRENT)
-    return flow (true, me);
+    return resync_from (true, me);
   if (me->possibly_outdated == peer->possibly_outdated)
     return GEN_SYNC;
-  return flow (peer->possibly_outdated, peer->possibly_outdated ? me : peer);
+  return resync_from (peer->possibly_outdated,
+                      peer->possibly_outdated ? me : peer);
 }
 
 /* Decides between two copies of one volume.  Neither is outdated or syncing. */
@@ -441,9 +442,9 @@ decide_history (const struct gen_record *me, const struct gen_record *peer)
     return decide_members (me, peer);
   }
   if (newer)
-    return decide_line (true, me, peer);
+    return decide_descendant (true, me, peer);
   if (older)
-    return decide_line (false, peer, me);
+    return decide_descendant (false, peer, me);
   return decide_fork (me, peer);
 }
 
@@ -451,7 +452,7 @@ decide_history (const struct gen_record *me, const struct gen_record *peer)
  * lost peer, HOLDER may have crashed before it recorded the new node id.
  */
 static bool
-knows (const struct gen_record *holder, const struct gen_record *other)
+accepts_peer (const struct gen_record *holder, const struct gen_record *other)
 {
   if (holder->peer == 0 || holder->peer == other->node)
     return true;
@@ -529,7 +530,7 @@ gen_decide (const struct gen_record *me, const struct gen_record *peer)
 
   if (me->volume != peer->volume)
     return GEN_REFUSE_VOLUME;
-  if (!knows (me, peer) || !knows (peer, me))
+  if (!accepts_peer (me, peer) || !accepts_peer (peer, me))
     return GEN_REFUSE_NODE;
 
   if (me->outdated && peer->outdated)
@@ -539,14 +540,14 @@ gen_decide (const struct gen_record *me, const struct gen_record *peer)
   if (is_older (me, peer) || is_older (peer, me))
     return GEN_REFUSE_STALE;
   if (me->outdated || peer->outdated)
-    return flow (peer->outdated, peer->outdated ? me : peer);
+    return resync_from (peer->outdated, peer->outdated ? me : peer);
 
   if (me->data == DATA_SYNCING && peer->data == DATA_SYNCING)
     return GEN_REFUSE_STALE;
   if (me->data == DATA_SYNCING)
-    return flow (false, peer);
+    return resync_from (false, peer);
   if (peer->data == DATA_SYNCING)
-    return flow (true, me);
+    return resync_from (true, me);
 
   return decide_history (me, peer);
 }

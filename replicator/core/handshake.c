@@ -29,7 +29,7 @@ send_adopt (struct core *core, enum gen_kind kind)
   holder_replicate (core);
   link_fill_hello (core);
   link_send (core, WIRE_ADOPT)->frame.arg = kind;
-  copy_adopt_sent (core);
+  counter_adopt_sent (core);
   peering_await_adoption (core);
   heartbeat_await_answer (core);
 }
@@ -42,18 +42,18 @@ create_volume (struct core *core)
   if (core->record.data == DATA_BLANK) {
     record_create (core);
     if (!core->record.both)
-      marks_dirty_all (core->marks);
+      marks_compare_all (core->marks);
   }
   peering_decided (core, REL_CREATE);
   change_await (core, GEN_CREATE, false);
-  change_agreed (core);
+  change_bind_link (core);
 }
 
 /* With peer=none, a new volume has one member.  A peer that is added later is
  * blank.
  */
 void
-link_create_alone (struct core *core)
+create_without_peer (struct core *core)
 {
   if (core->config.alone && core->record.data == DATA_BLANK)
     record_create (core);
@@ -72,33 +72,33 @@ become_target (struct core *core)
    * map are set, so that the full comparison survives a crash of either node.
    */
   if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
-    marks_dirty_all (core->marks);
+    marks_compare_all (core->marks);
   /* This copy is discarded because it has answered no client.  It may have been
    * in sync with a third node.  Region bits were cleared then, although these
    * regions differ from this peer's copy.
    */
   if (core->record.idle > 0 &&
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
-    marks_dirty_all (core->marks);
+    marks_compare_all (core->marks);
   marks_forget (core->marks);
   /* Blocks that are equal are not sent, so they have to be durable here. */
-  if (core_by_flush (core))
+  if (core_uses_flush (core))
     core_want_sync (core);
 }
 
 static void
-become_equal (struct core *core)
+become_member (struct core *core)
 {
   peering_joined (core);
   target_follow (core, gen_current (&core->record));
   if (core_is_primary (core))
-    sync_start (core);
+    source_start (core);
   else {
     client_end (core, true, ESHUTDOWN);
     marks_forget (core->marks);
     resync_end (core);
     if (core->record.primary != 0)
-      target_defer_marks (core);
+      target_defer_map (core);
   }
 }
 
@@ -113,7 +113,7 @@ grant_again (struct core *core)
   client_end (core, true, ESHUTDOWN);
   peering_decided (core, REL_SYNC);
   peering_switch (core, SWITCH_GRANTED, core->now_ms + core->config.dead_ms);
-  target_send_marks (core);
+  target_send_map (core);
 }
 
 static void
@@ -128,7 +128,7 @@ refuse (struct core *core, enum gen_verdict verdict)
   if (verdict != GEN_REFUSE_STALE && verdict != GEN_REFUSE_ARBITER &&
       verdict != GEN_REFUSE_DURABILITY)
     reconnect_refused (core, false);
-  alone_part (core, verdict);
+  alone_outdate_if_older (core, verdict);
   link_bye (core, verdict, core->peer.refused);
 }
 
@@ -154,13 +154,13 @@ same_arbiter (const struct core *core)
 {
   const struct wire_hello *peer = &core->peer.hello;
 
-  return ((peer->features & WIRE_ETCD) != 0) == core_by_etcd (core) &&
+  return ((peer->features & WIRE_ETCD) != 0) == core_uses_etcd (core) &&
     peer->lease_ms == core->config.lease_ms &&
     peer->grace_ms == core->config.grace_ms;
 }
 
 void
-link_decide (struct core *core)
+handshake_decide (struct core *core)
 {
   const struct gen_record *peer = &core->peer.hello.record;
   enum gen_verdict verdict = gen_decide (&core->record, peer);
@@ -168,7 +168,8 @@ link_decide (struct core *core)
   if (verdict < GEN_REFUSE_VOLUME && !same_arbiter (core))
     verdict = GEN_REFUSE_ARBITER;
   if (verdict < GEN_REFUSE_VOLUME &&
-      ((core->peer.hello.features & WIRE_CACHED) != 0) != core_by_flush (core))
+      ((core->peer.hello.features & WIRE_CACHED) != 0) !=
+        core_uses_flush (core))
     verdict = GEN_REFUSE_DURABILITY;
   /* A generation has the same members on both nodes. */
   if (verdict == GEN_SYNC && !(core->record.both && peer->both)) {
@@ -183,22 +184,22 @@ link_decide (struct core *core)
   if (verdict == GEN_SOURCE)
     record_reinstate (core);
   if (pause_handshake (core, verdict) || resize_handshake (core, verdict)) {
-    alone_part (core, verdict);
+    alone_outdate_if_older (core, verdict);
     return;
   }
-  copy_handshake (core, verdict);
+  counter_handshake (core, verdict);
   if (verdict <= GEN_CREATE_PEER)
     record_set_peer (core, verdict != GEN_TARGET);
   switch (verdict) {
-  case GEN_SYNC: become_equal (core); break;
+  case GEN_SYNC: become_member (core); break;
   case GEN_ADOPT_MINE:
-    become_equal (core);
+    become_member (core);
     send_adopt (core, GEN_SWITCH);
     break;
   case GEN_ADOPT_PEER: grant_again (core); break;
   case GEN_SOURCE:
     peering_decided (core, REL_SOURCE);
-    sync_start (core);
+    source_start (core);
     break;
   case GEN_TARGET: become_target (core); break;
   case GEN_CREATE_MINE: create_volume (core); break;
@@ -207,7 +208,7 @@ link_decide (struct core *core)
   default: refuse (core, verdict); break;
   }
   /* The primary's lease begins when this ping is answered. */
-  if (core_by_etcd (core) && core->phase == LINK_DECIDED)
+  if (core_uses_etcd (core) && core->phase == LINK_DECIDED)
     heartbeat_ping (core);
 }
 
@@ -215,14 +216,14 @@ link_decide (struct core *core)
 bool
 link_can (const struct core *core, enum wire_ability ability)
 {
-  return (core->peering.able & (uint64_t) ability) != 0;
+  return (core->peering.abilities & (uint64_t) ability) != 0;
 }
 
 void
 on_hello (struct core *core, const struct wire_hello *hello,
           const struct wire_frame *frame)
 {
-  if (core->peering.hello_got ||
+  if (core->peering.hello_received ||
       (core->phase != LINK_DRAINING && core->phase != LINK_HELLO)) {
     link_error (core, REASON_BAD_HELLO);
     return;
@@ -235,7 +236,7 @@ on_hello (struct core *core, const struct wire_hello *hello,
 /* ---------------------------------------------- generations by message */
 
 static bool
-adopt_fits (const struct core *core, uint64_t kind)
+may_adopt (const struct core *core, uint64_t kind)
 {
   switch (kind) {
   case GEN_CREATE:
@@ -263,7 +264,7 @@ on_adopt (struct core *core, const struct core_event *event)
   if (core->disk.failed)
     return;
   if (core->phase != LINK_DECIDED || core->change.kind != GEN_NONE ||
-      !adopt_fits (core, kind) ||
+      !may_adopt (core, kind) ||
       event->hello->record.node != core->peer.hello.record.node ||
       event->hello->record.history_count == 0 || !event->hello->record.both) {
     link_error (core, REASON_BAD_GENERATION);
@@ -271,7 +272,7 @@ on_adopt (struct core *core, const struct core_event *event)
   }
   record_adopt (core, &event->hello->record);
   change_await (core, (enum gen_kind) kind, true);
-  change_agreed (core);
+  change_bind_link (core);
   target_follow (core, gen_current (&core->record));
 }
 
@@ -286,14 +287,14 @@ on_adopted (struct core *core)
     return;
   }
   peering_joined (core);
-  copy_adopted (core);
+  counter_adopted (core);
 }
 
 /* Called when a new generation is durable on this node.  If both nodes are
  * members, sends the generation to the peer, or confirms its adoption.
  */
 void
-link_changed (struct core *core, enum gen_kind kind)
+announce_generation (struct core *core, enum gen_kind kind)
 {
   bool same_link = core->phase == LINK_DECIDED &&
     core->change.link == core->link;
@@ -308,7 +309,7 @@ link_changed (struct core *core, enum gen_kind kind)
       clear_switched (core);
     target_ended (core);
     etcd_forget_key (core);
-    copy_joined (core);
+    counter_joined (core);
     link_send (core, WIRE_ADOPTED);
     return;
   }
@@ -320,7 +321,7 @@ link_changed (struct core *core, enum gen_kind kind)
     return;
   }
   if (kind == GEN_JOIN)
-    sync_joined (core);
+    source_joined (core);
   peering_switch (core, SWITCH_NONE, 0);
   send_adopt (core, kind);
 }

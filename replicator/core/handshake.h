@@ -7,9 +7,9 @@
 
 #include "core.h"
 
-void link_decide (struct core *core);
-void link_create_alone (struct core *core);
-void link_changed (struct core *core, enum gen_kind kind);
+void handshake_decide (struct core *core);
+void create_without_peer (struct core *core);
+void announce_generation (struct core *core, enum gen_kind kind);
 bool link_can (const struct core *core, enum wire_ability ability);
 void on_hello (struct core *core, const struct wire_hello *hello,
                const struct wire_frame *frame);

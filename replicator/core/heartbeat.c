@@ -65,7 +65,8 @@ heartbeat_note_path (struct core *core, const struct core_path *path)
     return;
   heartbeat->received_ms = latest (heartbeat->received_ms, path->received_ms);
   heartbeat->progress_ms = latest (heartbeat->progress_ms, path->taken_ms);
-  if (path->back_ms < core_later (heartbeat->received_ms, core->config.dead_ms))
+  if (path->back_ms <
+      core_add_time (heartbeat->received_ms, core->config.dead_ms))
     heartbeat->back_ms = latest (heartbeat->back_ms, path->back_ms);
 }
 
@@ -156,9 +157,9 @@ static uint64_t
 silent_at (const struct core *core)
 {
   if (core->target.issued_seq > core->target.applied_seq ||
-      core->this_link.snapshot_out)
+      core->this_link.snapshot_busy)
     return UINT64_MAX;
-  return core_later (
+  return core_add_time (
     latest (core->heartbeat.received_ms, core->heartbeat.back_ms),
     core->config.dead_ms);
 }
@@ -171,17 +172,17 @@ stalled_at (const struct core *core, uint64_t factor)
 {
   if (core->unacked.count == 0 && core->flush.asked == core->flush.done)
     return UINT64_MAX;
-  return core_later (core->heartbeat.progress_ms,
-                     core->config.dead_ms * factor);
+  return core_add_time (core->heartbeat.progress_ms,
+                        core->config.dead_ms * factor);
 }
 
 /* A lease needs regular pings.  Without one, any frame is a sign of life. */
 static uint64_t
 ping_due_ms (const struct core *core)
 {
-  return core_later (core_by_etcd (core) ? core->heartbeat.ping_ms
-                                         : core->heartbeat.sent_ms,
-                     core->config.beat_ms);
+  return core_add_time (core_uses_etcd (core) ? core->heartbeat.ping_ms
+                                              : core->heartbeat.sent_ms,
+                        core->config.beat_ms);
 }
 
 void

@@ -51,7 +51,7 @@ own (struct core *core)
 
 /* Is clients=one in effect?  A peer that is a member must support it, too. */
 bool
-holder_counts (const struct core *core)
+holder_is_enforced (const struct core *core)
 {
   return core->config.clients == CLIENTS_ONE &&
     (!core->record.both || core->phase != LINK_DECIDED ||
@@ -71,7 +71,7 @@ is_held (const struct gen_holder *holder)
  * node solo even before that, because no other client may make the peer solo.
  */
 static void
-change (struct core *core, const struct gen_holder *next, bool binding)
+set_holder (struct core *core, const struct gen_holder *next, bool binding)
 {
   struct holder *holder = own (core);
   const struct gen_holder *now = &core->record.holder;
@@ -99,14 +99,14 @@ holder_start (struct core *core)
   own (core)->number = own (core)->binding = 1;
   if (core->config.clients == CLIENTS_ANY &&
       memcmp (&core->record.holder, &none, sizeof none) != 0)
-    change (core, &none, false);
+    set_holder (core, &none, false);
 }
 
 /* ------------------------------------------------------------- the peer */
 
 /* Does this node determine the holder for both nodes? */
 static bool
-decides (const struct core *core)
+is_authority (const struct core *core)
 {
   return core->phase == LINK_DECIDED && core->change.kind == GEN_NONE &&
     (core->peering.relation == REL_SOURCE ||
@@ -142,7 +142,7 @@ holder_replicate (struct core *core)
 {
   struct holder *holder = own (core);
 
-  if (!decides (core) || !link_can (core, WIRE_CAN_HOLD) ||
+  if (!is_authority (core) || !link_can (core, WIRE_CAN_HOLD) ||
       holder->sent == holder->number || core->saving.durable < holder->version)
     return;
   holder->sent = holder->number;
@@ -172,10 +172,10 @@ on_correction (struct core *core, const struct gen_holder *reported)
   struct gen_holder next = core->record.holder;
 
   if (core->peering.relation == REL_SYNC && is_newer (reported, &next))
-    change (core, reported, true);
+    set_holder (core, reported, true);
   else if (reported->turns > next.turns) {
     next.turns = reported->turns;
-    change (core, &next, false);
+    set_holder (core, &next, false);
   }
 }
 
@@ -211,7 +211,7 @@ on_holder (struct core *core, const struct core_event *event)
     own (core)->corrects = true;
   else {
     if (core->record.holder_pending || memcmp (now, &next, sizeof next) != 0)
-      change (core, &next, true);
+      set_holder (core, &next, true);
     record_hold_pending (core, false);
   }
   own (core)->reply_due = true;
@@ -275,7 +275,7 @@ holder_advance (struct core *core)
       !link_can (core, WIRE_CAN_HOLD) && is_held (&next)) {
     next.client = 0;
     memset (next.host, 0, sizeof next.host);
-    change (core, &next, false);
+    set_holder (core, &next, false);
   }
   if (!core->holder.reply_due || core->saving.durable < core->holder.version)
     return;
@@ -311,7 +311,7 @@ holder_replaces (const struct gen_holder *next, const struct conn *conn)
  * comes from a discarded copy.  Then the result is 0, as for a new client.
  */
 static uint64_t
-shown (const struct core *core, const struct core_open *open)
+reported_turn (const struct core *core, const struct core_open *open)
 {
   return open->counts_turns && open->turn <= core->record.holder.turns
     ? open->turn
@@ -323,9 +323,9 @@ enum reason
 holder_refusal (const struct core *core, const struct core_open *open)
 {
   const struct gen_holder *holder = &core->record.holder;
-  uint64_t turn = shown (core, open);
+  uint64_t turn = reported_turn (core, open);
 
-  if (!holder_counts (core))
+  if (!holder_is_enforced (core))
     return REASON_NONE;
   if (turn != 0 && fences (holder, open, turn))
     return REASON_FENCED;
@@ -341,7 +341,7 @@ holder_refusal (const struct core *core, const struct core_open *open)
  * solo.
  */
 bool
-holder_may_choose (const struct core *core, const struct core_open *open)
+holder_may_promote (const struct core *core, const struct core_open *open)
 {
   const struct gen_holder *holder = &core->record.holder;
 
@@ -357,7 +357,7 @@ assign_turn (struct core *core, struct conn *conn)
   struct gen_holder next = core->record.holder;
 
   conn->has_turn = true;
-  conn->turn = shown (core, &conn->open);
+  conn->turn = reported_turn (core, &conn->open);
   /* A client that takes the volume needs a turn above those of all attached
    * clients.
    */
@@ -367,7 +367,7 @@ assign_turn (struct core *core, struct conn *conn)
     next.turns = 1;
   if (conn->open.counts_turns) {
     next.turns++;
-    change (core, &next, false);
+    set_holder (core, &next, false);
     conn->known = core->holder.number;
   }
   if (conn->turn != 0)
@@ -393,7 +393,7 @@ holder_acquire (struct core *core, struct conn *conn)
   struct gen_holder next = *now;
   bool same = is_held (now) && conn->open.client == now->client;
 
-  if (!holder_counts (core) || conn->open.rollback != 0)
+  if (!holder_is_enforced (core) || conn->open.rollback != 0)
     return true;
   if (!conn->has_turn)
     assign_turn (core, conn);
@@ -410,7 +410,7 @@ holder_acquire (struct core *core, struct conn *conn)
   }
   if (!client_replace (core, &next))
     return false;
-  change (core, &next, true);
+  set_holder (core, &next, true);
   return false;
 }
 
@@ -426,7 +426,7 @@ release (struct core *core, const struct conn *conn)
     return;
   next.client = 0;
   memset (next.host, 0, sizeof next.host);
-  change (core, &next, true);
+  set_holder (core, &next, true);
 }
 
 /* Assigns a turn to an accepted client, and carries out "take" or "release".
@@ -435,15 +435,15 @@ release (struct core *core, const struct conn *conn)
 enum reason
 holder_admit (struct core *core, struct conn *conn)
 {
-  if (!holder_counts (core))
+  if (!holder_is_enforced (core))
     return REASON_NONE;
   /* Another client became the holder while this one was waiting. */
   if (conn->has_turn && fences (&core->record.holder, &conn->open, conn->turn))
     conn->has_turn = false;
   /* Wait for the peer's first answer, because it may have assigned newer turns.
    */
-  if (!conn->has_turn && decides (core) && link_can (core, WIRE_CAN_HOLD) &&
-      core->holder.known == 0)
+  if (!conn->has_turn && is_authority (core) &&
+      link_can (core, WIRE_CAN_HOLD) && core->holder.known == 0)
     return REASON_HOLDER_SAVING;
   if (!conn->has_turn)
     assign_turn (core, conn);
@@ -465,7 +465,7 @@ holder_check (const struct core *core)
 
   assert (core->holder.sent <= core->holder.number);
   assert (core->holder.known <= core->holder.sent);
-  if (!holder_counts (core))
+  if (!holder_is_enforced (core))
     return;
   for (i = 0; i < CORE_CONNS_MAX; i++)
     if (core->conns.list[i].state == CONN_OPEN && core->conns.list[i].has_turn)

@@ -32,12 +32,12 @@ void holder_advance (struct core *core);
 void on_holder (struct core *core, const struct core_event *event);
 void on_held (struct core *core, uint64_t number);
 
-bool holder_counts (const struct core *core);
+bool holder_is_enforced (const struct core *core);
 bool holder_awaits (const struct core *core);
 bool holder_is_replicated (const struct core *core);
 enum reason holder_refusal (const struct core *core,
                             const struct core_open *open);
-bool holder_may_choose (const struct core *core, const struct core_open *open);
+bool holder_may_promote (const struct core *core, const struct core_open *open);
 enum reason holder_admit (struct core *core, struct conn *conn);
 bool holder_acquire (struct core *core, struct conn *conn);
 bool holder_replaces (const struct gen_holder *next, const struct conn *conn);

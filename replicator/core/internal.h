@@ -70,7 +70,7 @@ struct core {
   OWNED struct saving saving;               /* record.c */
   OWNED struct change change;               /* generation-change.c */
   OWNED struct disk disk;                   /* disk.c */
-  OWNED struct copy copy;                   /* write-counter.c */
+  OWNED struct counters counters;           /* write-counter.c */
   OWNED uint64_t size; /* resize.c; durable size of the copies */
   struct marks *marks;
 
@@ -127,14 +127,14 @@ struct core {
 
 /* Returns A + B, saturated at UINT64_MAX, which means never. */
 static inline uint64_t
-core_later (uint64_t a, uint64_t b)
+core_add_time (uint64_t a, uint64_t b)
 {
   return a > UINT64_MAX - b ? UINT64_MAX : a + b;
 }
 
 uint64_t core_random (struct core *core);
 struct core_action *core_emit (struct core *core, enum core_action_type type);
-bool core_room (const struct core *core);
+bool core_has_room (const struct core *core);
 bool core_record_saved (const struct core *core);
 bool core_may_serve (const struct core *core);
 bool core_is_primary (const struct core *core);

@@ -55,7 +55,7 @@ check_request (const struct core *core, uint32_t slot)
   /* I5: the region bit is durable before the data. */
   if (write && (r->state == R_READY || r->state == R_RUNNING))
     assert (marks_durable (core->marks, r->offset, r->length));
-  if (r->local_out || r->peer_needed)
+  if (r->local_busy || r->peer_needed)
     assert (r->state == R_RUNNING);
   /* A request from an earlier role may still wait for the local disk, but not
    * for the peer.
@@ -94,7 +94,7 @@ check_requests (const struct core *core)
   for (i = 0; i < CORE_REQUESTS_MAX; i++)
     if (core->requests.list[i].state != R_FREE) {
       check_request (core, i);
-      local += core->requests.list[i].local_out;
+      local += core->requests.list[i].local_busy;
     }
   assert (local == core->requests.local);
 }
@@ -117,7 +117,7 @@ check_link (const struct core *core)
   assert (core->target.ack_seq <= core->target.durable_seq);
   assert (core->unacked.seen <= core->unacked.count);
   assert (core->flush.done <= core->flush.asked);
-  assert (core->flush.safe <= core->flush.wrote);
+  assert (core->flush.durable <= core->flush.wrote);
   assert (core->target.applied_seq <= core->target.issued_seq);
   assert (core->target.issued_seq <= core->target.rx_seq);
   if (core->peering.relation == REL_SYNC ||
@@ -142,7 +142,7 @@ check_generation (const struct core *core)
   /* While the link is paused, this node is solo or outdated, or it is about to
    * go on alone because the peer has failed.
    */
-  if (core->pause.here && !pause_fits (core))
+  if (core->pause.here && !pause_is_safe (core))
     assert (admin_pauses (core) || core->stopping || core->alone.consent);
   if (core->pause.here && core->phase == LINK_DECIDED)
     assert (core->this_link.resigning == RESIGN_REPORTED);

@@ -27,7 +27,7 @@ own (struct core *core)
 }
 
 bool
-core_by_etcd (const struct core *core)
+core_uses_etcd (const struct core *core)
 {
   return core->config.arbiter == ARBITER_ETCD;
 }
@@ -55,12 +55,12 @@ lease_answered (struct core *core, uint64_t token)
 {
   uint64_t ends_ms;
 
-  if (!core_by_etcd (core) || core->lease.closing ||
+  if (!core_uses_etcd (core) || core->lease.closing ||
       token < core->lease.first_ping ||
       core->heartbeat.ping_token - token >= CORE_PINGS)
     return;
-  ends_ms = core_later (core->lease.pinged_ms[token % CORE_PINGS],
-                        core->config.lease_ms);
+  ends_ms = core_add_time (core->lease.pinged_ms[token % CORE_PINGS],
+                           core->config.lease_ms);
   if (ends_ms > core->lease.ends_ms)
     own (core)->ends_ms = ends_ms;
 }
@@ -102,7 +102,7 @@ lease_free_ms (const struct core *core)
 {
   return core->lease.peer_resigned && !core->record.outdated
     ? 0
-    : core_later (core->lease.granted_ms, core->config.grace_ms);
+    : core_add_time (core->lease.granted_ms, core->config.grace_ms);
 }
 
 /* ------------------------------------------------------------------- both */
@@ -130,7 +130,7 @@ peer_is_target (const struct core *core)
 bool
 lease_holds (const struct core *core)
 {
-  if (!core_by_etcd (core))
+  if (!core_uses_etcd (core))
     return true;
   if (core->record.both)
     return core->now_ms < core->lease.ends_ms;
@@ -150,14 +150,15 @@ lease_wait_ms (const struct core *core)
 {
   uint64_t free_ms = lease_free_ms (core);
 
-  return core_by_etcd (core) && core->now_ms < free_ms ? free_ms - core->now_ms
-                                                       : 0;
+  return core_uses_etcd (core) && core->now_ms < free_ms
+    ? free_ms - core->now_ms
+    : 0;
 }
 
 uint64_t
 lease_deadline (const struct core *core)
 {
-  return core_by_etcd (core) && took_over (core) && !peer_is_target (core) &&
+  return core_uses_etcd (core) && took_over (core) && !peer_is_target (core) &&
       lease_free_ms (core) > core->now_ms
     ? lease_free_ms (core)
     : UINT64_MAX;
@@ -169,7 +170,7 @@ lease_check (const struct core *core)
   uint64_t newest_ms = 0;
   unsigned i;
 
-  assert (core_by_etcd (core) || core->lease.ends_ms == 0);
+  assert (core_uses_etcd (core) || core->lease.ends_ms == 0);
   if (core->phase != LINK_DECIDED)
     assert (core->lease.ends_ms == 0);
   for (i = 0; i < CORE_PINGS; i++)
@@ -178,6 +179,6 @@ lease_check (const struct core *core)
   assert (newest_ms <= core->now_ms);
   if (core->lease.ends_ms != 0)
     assert (core->lease.ends_ms <=
-            core_later (newest_ms, core->config.lease_ms));
+            core_add_time (newest_ms, core->config.lease_ms));
   assert (core->lease.granted_ms <= core->now_ms);
 }

@@ -16,7 +16,7 @@ struct lease {
   bool peer_resigned;  /* the peer has given up its lease since then */
 };
 
-bool core_by_etcd (const struct core *core);
+bool core_uses_etcd (const struct core *core);
 void on_link_closing (struct core *core, const struct core_event *event);
 void lease_reset (struct core *core);
 void lease_pinged (struct core *core);

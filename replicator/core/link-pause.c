@@ -90,7 +90,7 @@ on_resigned (struct core *core, uint64_t paused)
     link_error (core, REASON_BAD_RESIGNATION);
     return;
   }
-  alone_agreed (core);
+  alone_peer_resigned (core);
   pause_set_peer (core, paused != 0);
   lease_resigned (core);
   link_drop_now (core, REASON_PEER_RESIGNED);
@@ -101,7 +101,7 @@ on_resigned (struct core *core, uint64_t paused)
 
 /* May this node stay without its peer indefinitely? */
 bool
-pause_fits (const struct core *core)
+pause_is_safe (const struct core *core)
 {
   return !core->record.both || core->record.data != DATA_CURRENT ||
     core->record.outdated;
@@ -130,7 +130,7 @@ pause_set_peer (struct core *core, bool there)
 
 /* Is the node of RECORD unable to take over, even after a restart? */
 static bool
-is_out (const struct gen_record *record)
+cannot_take_over (const struct gen_record *record)
 {
   return record->outdated || record->data == DATA_SYNCING ||
     record->data == DATA_FAILED || record->possibly_outdated;
@@ -149,8 +149,8 @@ pause_handshake (struct core *core, enum gen_verdict verdict)
   pause_set_peer (core, there);
   if (verdict >= GEN_REFUSE_VOLUME || (!core->pause.here && !there))
     return false;
-  if (verdict == GEN_SOURCE && core->record.both && is_out (peer))
-    alone_agreed (core);
+  if (verdict == GEN_SOURCE && core->record.both && cannot_take_over (peer))
+    alone_peer_resigned (core);
   reconnect_refused (core, verdict != GEN_SOURCE && verdict != GEN_DIVERGED);
   link_drop_now (core, there ? REASON_PAUSED_THERE : REASON_PAUSED_HERE);
   return true;

@@ -25,7 +25,7 @@ void on_resign (struct core *core);
 void on_resigned (struct core *core, uint64_t paused);
 void pause_resign (struct core *core);
 void pause_advance (struct core *core);
-bool pause_fits (const struct core *core);
+bool pause_is_safe (const struct core *core);
 void pause_begin (struct core *core);
 void pause_end (struct core *core);
 void pause_set_peer (struct core *core, bool there);

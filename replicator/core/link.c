@@ -63,9 +63,9 @@ link_fill_hello (struct core *core)
   core->hello = (struct wire_hello){
     .record = core->record,
     .boot = core->config.boot,
-    .features = (core_by_etcd (core) ? WIRE_ETCD : 0u) |
+    .features = (core_uses_etcd (core) ? WIRE_ETCD : 0u) |
       (core->pause.here ? WIRE_PAUSED : 0u) |
-      (core_by_flush (core) ? WIRE_CACHED : 0u),
+      (core_uses_flush (core) ? WIRE_CACHED : 0u),
     .lease_ms = core->config.lease_ms,
     .grace_ms = core->config.grace_ms,
   };
@@ -83,7 +83,7 @@ link_lose (struct core *core, enum reason reason)
   peering_lost (core, reason);
   core->this_link = (struct this_link){ 0 };
   lease_reset (core);
-  sync_reset (core);
+  source_reset (core);
   flush_link_lost (core);
   resize_link_lost (core);
   snapshot_link_lost (core);
@@ -131,9 +131,9 @@ delay_ms (const struct core *core, bool lost)
 {
   if (core->pause.there)
     return CORE_PAUSED_MS;
-  if (!core->peer.met && lost)
+  if (!core->peer.identified && lost)
     return CORE_ATTEMPT_MS;
-  return !core->peer.met || core->peer.refused != REASON_NONE ||
+  return !core->peer.identified || core->peer.refused != REASON_NONE ||
       core->alone.consent
     ? CORE_RETRY_MS
     : 0;
@@ -155,7 +155,7 @@ on_link_down (struct core *core, const struct core_event *event)
     lease_resigned (core);
   link_enter (core, LINK_NONE);
   reconnect_in (core, delay_ms (core, lost));
-  if (!core->peer.met && !lost)
+  if (!core->peer.identified && !lost)
     reconnect_failed (core);
   alone_link_down (core);
 }
@@ -166,7 +166,7 @@ on_connect_failed (struct core *core, const struct core_event *event)
   if (!core->reconnect.running)
     return;
   if (event->replaced)
-    copy_replaced (core);
+    counter_replaced (core);
   if (event->absent)
     alone_peer_absent (core);
   pause_set_peer (core, false);
@@ -217,7 +217,7 @@ on_bye (struct core *core, uint64_t why)
            !core_is_primary (core) && core->record.data == DATA_CURRENT &&
            core->change.kind == GEN_NONE) {
     reason = REASON_RESTORED_HERE;
-    copy_demote (core);
+    counter_demote (core);
   }
   pause_set_peer (core, why == WIRE_BYE_PAUSE);
   lease_resigned (core);
@@ -231,7 +231,7 @@ static void
 on_peer_failed (struct core *core)
 {
   if (core->peering.relation == REL_SYNC) {
-    alone_agreed (core);
+    alone_peer_resigned (core);
     record_reinstate (core);
   }
   lease_resigned (core);
@@ -356,12 +356,12 @@ link_advance (struct core *core)
     hello->frame.offset = core->config.version;
     hello->frame.seq = core->record.idle;
   }
-  if (core->phase == LINK_HELLO && core->peering.hello_got)
-    link_decide (core);
+  if (core->phase == LINK_HELLO && core->peering.hello_received)
+    handshake_decide (core);
   switchover_advance (core);
   disk_notify_peer (core);
   reconnect_advance (core);
-  alone_go_on (core);
+  alone_try_solo (core);
   heartbeat_advance (core);
 }
 

@@ -38,8 +38,8 @@ struct this_link {
    * by the first release.
    */
   uint64_t missing_bytes, missing_max_bytes;
-  bool marks_sent; /* the region map was sent to the source */
-  bool marks_due;  /* backup: send the region map after the fdatasync */
+  bool map_sent; /* the region map was sent to the source */
+  bool map_due;  /* backup: send the region map after the fdatasync */
 
   /* disk.c: send NACK or HANDOVER when DATA_FAILED is durable. */
   bool notice_pending;
@@ -54,8 +54,8 @@ struct this_link {
   bool behind, peer_behind;
 
   /* snapshot.c */
-  bool listed;       /* the peer knows this node's snapshots */
-  bool snapshot_out; /* the store runs a snapshot command of the peer */
+  bool listed;        /* the peer knows this node's snapshots */
+  bool snapshot_busy; /* the store runs a snapshot command of the peer */
 
   /* rollback.c: the peer's rollback and size limit, once received. */
   bool rollback_received;

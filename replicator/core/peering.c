@@ -33,7 +33,7 @@ peer_of (struct core *core)
 void
 peer_connected (struct core *core)
 {
-  peer_of (core)->met = false;
+  peer_of (core)->identified = false;
   peer_of (core)->refused = REASON_NONE;
 }
 
@@ -43,8 +43,8 @@ peer_identified (struct core *core)
 {
   struct peer *peer = peer_of (core);
 
-  assert (core->phase == LINK_DECIDED && core->peering.hello_got);
-  peer->met = true;
+  assert (core->phase == LINK_DECIDED && core->peering.hello_received);
+  peer->identified = true;
   peer->failed = peer->replaced = false;
 }
 
@@ -81,9 +81,9 @@ void
 peering_hello (struct core *core, const struct wire_hello *hello,
                const struct wire_frame *frame)
 {
-  assert (!core->peering.hello_got);
-  own (core)->hello_got = true;
-  own (core)->able = frame->arg & ~core->config.disabled;
+  assert (!core->peering.hello_received);
+  own (core)->hello_received = true;
+  own (core)->abilities = frame->arg & ~core->config.disabled;
   own (core)->version = frame->offset;
   peer_of (core)->hello = *hello;
   peer_of (core)->hello.record.idle = (uint32_t) frame->seq;

@@ -33,9 +33,9 @@ enum switch_phase {
 };
 
 struct peering {
-  bool hello_got;
-  uint64_t able;    /* enum wire_ability that both nodes have */
-  uint64_t version; /* the peer's duet version, for the status */
+  bool hello_received;
+  uint64_t abilities; /* enum wire_ability that both nodes have */
+  uint64_t version;   /* the peer's duet version, for the status */
   enum relation relation;
   bool peer_joined; /* the peer has adopted the present generation */
   enum switch_phase switching;
@@ -47,7 +47,7 @@ struct peering {
 /* What is known of the peer, also while there is no link. */
 struct peer {
   struct wire_hello hello; /* the peer's last hello */
-  bool met;            /* the handshake finished on the present or last link */
+  bool identified;     /* the handshake finished on the present or last link */
   enum reason refused; /* why the last link was refused */
   enum reason lost;    /* why the last link was lost */
   bool failed;         /* its store has failed; reset by the next handshake */

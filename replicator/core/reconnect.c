@@ -44,7 +44,7 @@ start (struct core *core)
   }
   reconnect->number++;
   reconnect->running = true;
-  reconnect->patient = timeout > shortest;
+  reconnect->long_timeout = timeout > shortest;
   core_emit (core, ACT_CONNECT)->version = timeout;
 }
 
@@ -64,8 +64,8 @@ reconnect_ask (struct core *core)
     return reconnect->wanted;
   if (!reconnect->running)
     start (core);
-  else if (reconnect->patient) {
-    reconnect->patient = false;
+  else if (reconnect->long_timeout) {
+    reconnect->long_timeout = false;
     core_emit (core, ACT_CONNECT)->version = shortest_ms (core);
   }
   return reconnect->wanted;
@@ -93,7 +93,7 @@ void
 reconnect_refused (struct core *core, bool is_newer)
 {
   if (is_newer)
-    own (core)->held = core->reconnect.wanted;
+    own (core)->found_newer = core->reconnect.wanted;
   else
     own (core)->failed = core->reconnect.wanted;
 }

@@ -3,8 +3,8 @@
  * reconnect.h: attempts to connect to the peer.
  *
  * Attempts are numbered.  If a client or a command needs a new attempt, it gets
- * a number from reconnect_ask, and waits until "failed" or "held" reaches that
- * number.
+ * a number from reconnect_ask, and waits until "failed" or "found_newer"
+ * reaches that number.
  */
 #ifndef DUET_CORE_RECONNECT_H
 #define DUET_CORE_RECONNECT_H
@@ -18,10 +18,10 @@ struct reconnect {
   /* The newest attempt that reached a peer with a newer copy, without a link as
    * the result.  This node must not go solo after such an attempt.
    */
-  uint64_t held;
+  uint64_t found_newer;
   bool running; /* an attempt is in progress */
   /* The running attempt has the long timeout of a background attempt. */
-  bool patient;
+  bool long_timeout;
   uint64_t next_ms;  /* start of the next background attempt */
   uint64_t delay_ms; /* present backoff */
 };

@@ -99,7 +99,7 @@ record_start (struct core *core)
 
   record->possibly_outdated = record->cached && record->both &&
     record->data == DATA_CURRENT;
-  if (core_by_flush (core) && !record->cached) {
+  if (core_uses_flush (core) && !record->cached) {
     record->cached = true;
     save (core, true);
   }
@@ -185,7 +185,7 @@ revert_generation (struct core *core)
   struct gen_record *record = writable (&core->record), now = *record;
 
   if (core->change.kind == GEN_NONE || core->change.kind == GEN_CREATE ||
-      core->change.adopts || core_by_etcd (core))
+      core->change.adopts || core_uses_etcd (core))
     return;
   *record = core->previous;
   record->size = now.size;
@@ -215,7 +215,7 @@ record_fail (struct core *core)
  * The first answer then needs another write of the superblock.  So the count is
  * skipped if a request waits.  Nor does it begin with a generation that was
  * created for one proxy: the session numbers show whether that proxy has left
- * (is_void in generation.c).
+ * (is_abandoned in generation.c).
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -243,7 +243,7 @@ advance (struct core *core, enum gen_kind kind, uint64_t id, uint64_t client,
 
 /* Makes this node the primary of the new generation. */
 static void
-lead (struct core *core, enum gen_kind kind)
+become_primary (struct core *core, enum gen_kind kind)
 {
   struct gen_record *record = writable (&core->record);
 
@@ -283,7 +283,7 @@ record_make (struct core *core, enum gen_kind kind, uint64_t client,
     advance (core, kind, core_random (core), client, session);
     note_idle (core, kind);
   }
-  lead (core, kind);
+  become_primary (core, kind);
 }
 
 /* Treats the generation as if it had answered a client, so that any client is
@@ -345,12 +345,12 @@ record_attempt_done (struct core *core)
   record->attempt = (struct generation){ .kind = GEN_NONE };
   record->attempt_revision = 0;
   advance (core, (enum gen_kind) made.kind, made.gen.id, 0, 0);
-  lead (core, (enum gen_kind) made.kind);
+  become_primary (core, (enum gen_kind) made.kind);
 }
 
 /* Etcd has not accepted the attempt, and never will. */
 void
-record_attempt_void (struct core *core)
+record_attempt_failed (struct core *core)
 {
   struct gen_record *record = writable (&core->record);
 

@@ -41,7 +41,7 @@ void record_adopt (struct core *core, const struct gen_record *peer);
 void record_adopt_switch (struct core *core, struct gen_id made);
 void record_attempt (struct core *core, enum gen_kind kind);
 void record_attempt_done (struct core *core);
-void record_attempt_void (struct core *core);
+void record_attempt_failed (struct core *core);
 
 /* The holder, answers to clients, and the peer's identity. */
 void record_hold (struct core *core, const struct gen_holder *holder,

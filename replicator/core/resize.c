@@ -78,7 +78,7 @@ asked_here (const struct core *core)
 }
 
 static void
-end_view (struct core *core, enum reason why)
+report_result (struct core *core, enum reason why)
 {
   struct core_resize *view = &own (core)->view;
 
@@ -117,7 +117,7 @@ begin (struct core *core, enum grow_cause cause, uint64_t to)
   struct grow *grow = own (core);
 
   assert (grow->phase == GROW_OFF && grow->room == NULL);
-  grow->phase = GROW_NOTING;
+  grow->phase = GROW_INTENT;
   grow->cause = cause;
   grow->to = to;
   grow->link = core->link;
@@ -141,7 +141,7 @@ save (struct core *core)
 /* ------------------------------------------------------------- the answer */
 
 static bool
-link_stays (const struct core *core)
+is_same_link (const struct core *core)
 {
   return core->phase == LINK_DECIDED && core->link == core->grow.link &&
     core->peering.relation == REL_SYNC;
@@ -170,7 +170,7 @@ result_of (int error, uint64_t bytes)
 
 /* Converts RESULT to a reason.  HERE is true if RESULT is this node's. */
 static enum reason
-why_not (uint64_t result, bool here)
+reason_of (uint64_t result, bool here)
 {
   switch (result) {
   case WIRE_RESIZED_SMALL:
@@ -185,7 +185,7 @@ why_not (uint64_t result, bool here)
 /* ---------------------------------------------------------- the operator */
 
 static enum reason
-no_partner (const struct core *core)
+peer_refusal (const struct core *core)
 {
   enum reason why = admin_out_of_sync (core);
 
@@ -203,13 +203,14 @@ no_partner (const struct core *core)
 }
 
 static enum reason
-not_between (const struct core *core)
+busy_refusal (const struct core *core)
 {
   if (core->resync.phase != SYNC_OFF)
     return REASON_RESIZE_RECONCILING;
   if (core->verify.view.active)
     return REASON_RESIZE_VERIFY;
-  if (admin_changes (core) || core->this_link.resign_asked || core->stopping)
+  if (admin_role_is_changing (core) || core->this_link.resign_asked ||
+      core->stopping)
     return REASON_RESIZE_CHANGE_RUNS;
   return REASON_NONE;
 }
@@ -224,11 +225,11 @@ raise_limit (struct core *core)
   const struct grow *grow = &core->grow;
 
   if (core_size (core) == grow->view.to_bytes)
-    end_view (core, REASON_NONE);
+    report_result (core, REASON_NONE);
   else if (grow->raised)
-    end_view (core,
-              core->snapshot.why != REASON_NONE ? core->snapshot.why
-                                                : REASON_NOT_SERVING);
+    report_result (core,
+                   core->snapshot.why != REASON_NONE ? core->snapshot.why
+                                                     : REASON_NOT_SERVING);
   else {
     own (core)->raised = true;
     snapshot_begin (core, WIRE_SNAPSHOT_ROLLBACK, core->rollback, false);
@@ -257,9 +258,9 @@ resize_begin (struct core *core, const struct core_command *command)
     return REASON_RESIZE_TOO_LARGE;
   why = rollback_reason (core);
   if (why == REASON_NONE)
-    why = no_partner (core);
+    why = peer_refusal (core);
   if (why == REASON_NONE)
-    why = not_between (core);
+    why = busy_refusal (core);
   if (why != REASON_NONE)
     return why;
   own (core)->view = (struct core_resize){
@@ -316,7 +317,7 @@ on_resized (struct core *core, uint64_t result, uint64_t bytes)
     primary_has_grown (core, result, bytes);
     return;
   }
-  if (grow->phase != GROW_ASKED || !link_stays (core) ||
+  if (grow->phase != GROW_ASKED || !is_same_link (core) ||
       (result == WIRE_RESIZED_DONE && bytes != grow->to)) {
     link_error (core, REASON_BAD_GROWTH);
     return;
@@ -327,7 +328,7 @@ on_resized (struct core *core, uint64_t result, uint64_t bytes)
     return;
   }
   grow->view.disk_bytes = result == WIRE_RESIZED_SMALL ? bytes : 0;
-  end_view (core, why_not (result, false));
+  report_result (core, reason_of (result, false));
   undo (core);
 }
 
@@ -337,7 +338,7 @@ on_resized (struct core *core, uint64_t result, uint64_t bytes)
  * the peer?  Yes, if it has the newer copy or was the primary.
  */
 static bool
-may_go_on (const struct core *core, enum gen_verdict verdict)
+may_go_solo (const struct core *core, enum gen_verdict verdict)
 {
   return verdict == GEN_SOURCE || verdict == GEN_DIVERGED ||
     verdict == GEN_ADOPT_MINE ||
@@ -353,18 +354,18 @@ resize_handshake (struct core *core, enum gen_verdict verdict)
   struct grow *grow = own (core);
   uint64_t peer_size = core->peer.hello.record.size;
   bool smaller = core->record.size < peer_size;
-  bool again = grow->met == peer_size;
+  bool again = grow->peer_size == peer_size;
 
   if (verdict >= GEN_REFUSE_VOLUME)
     return false;
-  grow->met = 0;
+  grow->peer_size = 0;
   if (peer_size == core->record.size)
     return false;
-  grow->met = peer_size;
+  grow->peer_size = peer_size;
   if (smaller && core->now_ms >= grow->retry_ms)
     begin (core, GROW_TO_MATCH, peer_size);
   if (again) {
-    reconnect_refused (core, !may_go_on (core, verdict));
+    reconnect_refused (core, !may_go_solo (core, verdict));
     peer_refused (core,
                   !smaller                        ? REASON_SMALLER_THERE
                     : grow->failed != REASON_NONE ? grow->failed
@@ -378,7 +379,7 @@ resize_handshake (struct core *core, enum gen_verdict verdict)
 bool
 resize_is_long (const struct core *core)
 {
-  return core->grow.phase == GROW_MAKING &&
+  return core->grow.phase == GROW_EXTENDING &&
     core->now_ms - core->grow.begun_ms >= core->config.dead_ms / 2;
 }
 
@@ -394,8 +395,8 @@ resize_link_lost (struct core *core)
   if (!resize_runs (core) || !asked_here (core) || grow->phase == GROW_SAVING ||
       grow->phase == GROW_UNDOING)
     return;
-  end_view (core, REASON_RESIZE_LINK_LOST);
-  if (grow->phase == GROW_MAKING)
+  report_result (core, REASON_RESIZE_LINK_LOST);
+  if (grow->phase == GROW_EXTENDING)
     grow->cause = GROW_ABORTED;
   else
     undo (core);
@@ -409,16 +410,16 @@ grow_failed (struct core *core, int error, uint64_t bytes)
   struct grow *grow = own (core);
   enum wire_resized result = result_of (error, bytes);
 
-  if (grow->cause == GROW_BY_PEER && link_stays (core) && !core->disk.failed)
+  if (grow->cause == GROW_BY_PEER && is_same_link (core) && !core->disk.failed)
     send_to_peer (core, result, bytes);
   if (grow->cause == GROW_TO_MATCH) {
-    grow->failed = why_not (result, true);
+    grow->failed = reason_of (result, true);
     grow->retry_ms = core->now_ms + RETRY_MS;
     if (core->phase == LINK_NONE)
       peer_refused (core, grow->failed);
   }
   grow->view.disk_bytes = result == WIRE_RESIZED_SMALL ? bytes : 0;
-  end_view (core, why_not (result, true));
+  report_result (core, reason_of (result, true));
   undo (core);
 }
 
@@ -427,7 +428,7 @@ on_grown (struct core *core, const struct core_event *event)
 {
   struct grow *grow = own (core);
 
-  assert (grow->phase == GROW_MAKING || grow->phase == GROW_UNDOING);
+  assert (grow->phase == GROW_EXTENDING || grow->phase == GROW_UNDOING);
   assert (grow->room == NULL);
   if (grow->phase == GROW_UNDOING) {
     marks_free (event->room);
@@ -440,11 +441,11 @@ on_grown (struct core *core, const struct core_event *event)
   if (event->error != 0)
     grow_failed (core, event->error, event->bytes);
   else if (grow->cause == GROW_ABORTED || core->disk.failed) {
-    end_view (core, REASON_STORE_FAILED);
+    report_result (core, REASON_STORE_FAILED);
     undo (core);
   }
   else if (asked_here (core))
-    grow->phase = GROW_MADE;
+    grow->phase = GROW_EXTENDED;
   else
     save (core);
 }
@@ -459,14 +460,14 @@ finish (struct core *core)
   grow->phase = GROW_OFF;
   grow->failed = REASON_NONE;
   grow->retry_ms = 0;
-  if ((grow->cause == GROW_BY_PEER || asked_here (core)) && link_stays (core))
+  if ((grow->cause == GROW_BY_PEER || asked_here (core)) && is_same_link (core))
     send_to_peer (core, WIRE_RESIZED_DONE, core->size);
   if (grow->cause == GROW_TO_MATCH && core->phase == LINK_NONE) {
     peer_refused (core, REASON_NONE);
     reconnect_now (core);
   }
   if (core->limit == 0)
-    end_view (core, REASON_NONE);
+    report_result (core, REASON_NONE);
   /* A proxy reconnects at once, and gets the new size. */
   client_end (core, false, ESHUTDOWN);
 }
@@ -476,20 +477,20 @@ resize_advance (struct core *core)
 {
   struct grow *grow = own (core);
 
-  if (core->disk.failed && resize_runs (core) && grow->phase != GROW_MAKING &&
-      grow->phase != GROW_UNDOING) {
-    end_view (core, REASON_STORE_FAILED);
+  if (core->disk.failed && resize_runs (core) &&
+      grow->phase != GROW_EXTENDING && grow->phase != GROW_UNDOING) {
+    report_result (core, REASON_STORE_FAILED);
     undo (core);
   }
   if (grow->phase == GROW_OFF && grow->wanted != 0 && !core->disk.failed) {
     begin (core, GROW_BY_PEER, grow->wanted);
     grow->wanted = 0;
   }
-  if (grow->phase == GROW_NOTING && core->saving.durable >= grow->version) {
-    grow->phase = GROW_MAKING;
+  if (grow->phase == GROW_INTENT && core->saving.durable >= grow->version) {
+    grow->phase = GROW_EXTENDING;
     emit_grow (core, grow->to);
   }
-  if (grow->phase == GROW_MADE) {
+  if (grow->phase == GROW_EXTENDED) {
     grow->phase = GROW_ASKED;
     link_send (core, WIRE_RESIZE)->frame.arg = grow->to;
   }
@@ -513,10 +514,10 @@ resize_check (const struct core *core)
   assert (record->grow_to == 0 || record->grow_to > record->size);
   if (record->size > core->size)
     assert (grow->phase == GROW_SAVING || core->disk.failed);
-  if (grow->phase == GROW_MADE || grow->phase == GROW_ASKED)
-    assert (asked_here (core) && link_stays (core) && core_is_primary (core));
+  if (grow->phase == GROW_EXTENDED || grow->phase == GROW_ASKED)
+    assert (asked_here (core) && is_same_link (core) && core_is_primary (core));
   if (grow->room != NULL)
-    assert (grow->phase == GROW_MADE || grow->phase == GROW_ASKED);
+    assert (grow->phase == GROW_EXTENDED || grow->phase == GROW_ASKED);
   if (core->phase == LINK_HELLO)
     assert (!resize_runs (core) && core->size == record->size);
   if (core->phase != LINK_DECIDED)

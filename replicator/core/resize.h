@@ -10,12 +10,12 @@
 
 enum grow_phase {
   GROW_OFF,
-  GROW_NOTING,  /* grow_to is being made durable */
-  GROW_MAKING,  /* ACT_GROW is in progress */
-  GROW_MADE,    /* primary: WIRE_RESIZE is to be sent */
-  GROW_ASKED,   /* primary: waiting for WIRE_RESIZED */
-  GROW_SAVING,  /* the new size is being made durable */
-  GROW_UNDOING, /* ACT_GROW with the old size is in progress */
+  GROW_INTENT,    /* grow_to is being made durable */
+  GROW_EXTENDING, /* ACT_GROW is in progress */
+  GROW_EXTENDED,  /* primary: WIRE_RESIZE is to be sent */
+  GROW_ASKED,     /* primary: waiting for WIRE_RESIZED */
+  GROW_SAVING,    /* the new size is being made durable */
+  GROW_UNDOING,   /* ACT_GROW with the old size is in progress */
 };
 
 enum grow_cause {
@@ -37,7 +37,7 @@ struct grow {
   bool raised;     /* the change of core->limit to the new size has begun */
   uint64_t wanted; /* size that the primary has requested; 0: none */
   /* If a handshake finds different sizes: */
-  uint64_t met;       /* the peer's size at the last handshake; 0: equal */
+  uint64_t peer_size; /* the peer's size at the last handshake; 0: equal */
   uint64_t retry_ms;  /* earliest time to try GROW_TO_MATCH again */
   enum reason failed; /* why the last GROW_TO_MATCH failed */
 };

@@ -34,16 +34,16 @@ enum {
 /* ------------------------------------------------------ when writes wait */
 
 bool
-sync_sends_writes (const struct core *core)
+writes_go_to_peer (const struct core *core)
 {
-  if (!sync_is_source (core))
+  if (!core_is_source (core))
     return false;
   return core->peering.relation == REL_SYNC ||
     (core->resync.phase != SYNC_OFF && core->resync.phase != SYNC_MARKS);
 }
 
 bool
-sync_waits_for_peer (const struct core *core)
+writes_wait_for_ack (const struct core *core)
 {
   return core->peering.relation == REL_SYNC ||
     core->resync.phase == SYNC_DRAIN || core->resync.phase == SYNC_JOIN;
@@ -61,11 +61,11 @@ serves_alone (const struct core *core)
 {
   return core->peering.relation == REL_SOURCE &&
     core->resync.phase == SYNC_COPY && !core->record.both &&
-    !core_by_flush (core);
+    !core_uses_flush (core);
 }
 
 bool
-is_first_stage (const struct core *core)
+writes_may_be_deferred (const struct core *core)
 {
   return serves_alone (core) &&
     core->resync.done_bytes / 3 <= core->resync.total_bytes / 2;
@@ -78,9 +78,9 @@ long_queue_ms (const struct core *core)
 }
 
 bool
-speed_defers_writes (const struct core *core)
+writes_are_deferred (const struct core *core)
 {
-  if (!is_first_stage (core))
+  if (!writes_may_be_deferred (core))
     return false;
   if (core->resync.done_bytes < core->resync.total_bytes &&
       marks_dirty_bytes (core->marks) >
@@ -94,12 +94,12 @@ speed_defers_writes (const struct core *core)
  * for too long.
  */
 uint64_t
-speed_queue_max (const struct core *core)
+writes_queue_max (const struct core *core)
 {
   enum { MIN_BYTES = 256 * 1024, LEASE_PART = 4 };
   uint64_t max_ms = UINT64_MAX, bytes;
 
-  if (core_by_etcd (core))
+  if (core_uses_etcd (core))
     max_ms = core->config.lease_ms / LEASE_PART;
   if (serves_alone (core) && long_queue_ms (core) < max_ms)
     max_ms = long_queue_ms (core);
@@ -118,11 +118,11 @@ speed_queue_max (const struct core *core)
  * comparison that began before the write is not valid for its blocks.
  */
 void
-ahead_mark (struct core *core, uint64_t offset, uint64_t length)
+writes_defer (struct core *core, uint64_t offset, uint64_t length)
 {
   marks_dirty (core->marks, offset, length);
-  core->stream.ahead_seq = core->stream.tx_seq;
-  chunks_wrote (core, offset, length);
+  core->stream.deferred_seq = core->stream.tx_seq;
+  chunks_note_deferred (core, offset, length);
 }
 
 /* May the chunk at OFFSET be compared?  Not while a frame for it is in flight
@@ -130,17 +130,17 @@ ahead_mark (struct core *core, uint64_t offset, uint64_t length)
  * and then overwrite an equal block with the old data.
  */
 bool
-ahead_is_acked (const struct core *core, uint64_t offset)
+writes_allow_compare (const struct core *core, uint64_t offset)
 {
   uint32_t i;
 
-  if (core->stream.acked_seq >= core->stream.ahead_seq)
+  if (core->stream.acked_seq >= core->stream.deferred_seq)
     return true;
   for (i = 0; i < core->unacked.count; i++) {
     const struct sent *s = &core->unacked
                               .frames[(core->unacked.head + i) % CORE_SENT_MAX];
 
-    if (s->seq > core->stream.ahead_seq)
+    if (s->seq > core->stream.deferred_seq)
       return true;
     if (s->offset < offset + MARKS_CHUNK && offset < s->offset + s->length)
       return false;
@@ -151,20 +151,20 @@ ahead_is_acked (const struct core *core, uint64_t offset)
 /* SENT is acknowledged.  Clears its dirty bits, except those of later writes.
  */
 void
-ahead_clean (struct core *core, const struct sent *sent)
+writes_clear_acked (struct core *core, const struct sent *sent)
 {
-  uint64_t end = sent->offset + sent->length, later, at, next;
+  uint64_t end = sent->offset + sent->length, deferred, at, next;
 
-  if (sent->chunk == NO_SLOT && sent->seq <= core->stream.ahead_seq)
+  if (sent->chunk == NO_SLOT && sent->seq <= core->stream.deferred_seq)
     return;
-  later = sent->chunk == NO_SLOT ? 0 : core->chunks[sent->chunk].later;
-  if (later == 0) {
+  deferred = sent->chunk == NO_SLOT ? 0 : core->chunks[sent->chunk].deferred;
+  if (deferred == 0) {
     marks_clean (core->marks, sent->offset, sent->length);
     return;
   }
   for (at = sent->offset; at < end; at = next) {
     next = end - at < MARKS_BLOCK ? end : at + MARKS_BLOCK;
-    if ((later >> at % MARKS_CHUNK / MARKS_BLOCK & 1) == 0)
+    if ((deferred >> at % MARKS_CHUNK / MARKS_BLOCK & 1) == 0)
       marks_clean (core->marks, at, next - at);
   }
 }

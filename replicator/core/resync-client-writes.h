@@ -11,21 +11,21 @@ struct request;
 struct sent;
 
 /* Does the peer accept clients' writes now? */
-bool sync_sends_writes (const struct core *core);
+bool writes_go_to_peer (const struct core *core);
 /* Do replies to writes wait for the peer's acknowledgement? */
-bool sync_waits_for_peer (const struct core *core);
+bool writes_wait_for_ack (const struct core *core);
 /* Must the write or read R wait until its blocks are equal on both members? */
 bool writes_wait_for_reconcile (const struct core *core,
                                 const struct request *r);
 /* Is the resync in its first stage, in which writes may be deferred? */
-bool is_first_stage (const struct core *core);
+bool writes_may_be_deferred (const struct core *core);
 /* Should a client's write only set dirty bits now, instead of being sent? */
-bool speed_defers_writes (const struct core *core);
+bool writes_are_deferred (const struct core *core);
 /* Returns how many bytes of clients' writes may be in flight on the link. */
-uint64_t speed_queue_max (const struct core *core);
+uint64_t writes_queue_max (const struct core *core);
 
-void ahead_mark (struct core *core, uint64_t offset, uint64_t length);
-bool ahead_is_acked (const struct core *core, uint64_t offset);
-void ahead_clean (struct core *core, const struct sent *sent);
+void writes_defer (struct core *core, uint64_t offset, uint64_t length);
+bool writes_allow_compare (const struct core *core, uint64_t offset);
+void writes_clear_acked (struct core *core, const struct sent *sent);
 
 #endif /* DUET_CORE_RESYNC_CLIENT_WRITES_H */

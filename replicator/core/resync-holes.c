@@ -20,7 +20,7 @@
 #include "resync-holes.h"
 
 /* A smaller resync is faster without the search for holes. */
-enum { WORTH_BYTES = 4 * MARKS_CHUNK };
+enum { RESYNC_MIN_BYTES = 4 * MARKS_CHUNK };
 
 static struct holes *
 own (struct core *core)
@@ -35,7 +35,7 @@ holes_start (struct core *core)
 
   holes->phase = HOLES_OFF;
   if (!link_can (core, WIRE_CAN_HOLES) ||
-      marks_dirty_bytes (core->marks) < WORTH_BYTES)
+      marks_dirty_bytes (core->marks) < RESYNC_MIN_BYTES)
     return;
   holes->phase = HOLES_NEXT;
   holes->page = 0;

@@ -23,7 +23,7 @@
 #include "write-counter.h"
 
 bool
-sync_is_source (const struct core *core)
+core_is_source (const struct core *core)
 {
   return core->phase == LINK_DECIDED &&
     (core->peering.relation == REL_SOURCE ||
@@ -33,7 +33,7 @@ sync_is_source (const struct core *core)
 /* --------------------------------------------------- source: region map */
 
 void
-sync_start (struct core *core)
+source_start (struct core *core)
 {
   resync_begin (core);
   speed_begin (core);
@@ -42,7 +42,7 @@ sync_start (struct core *core)
 
 /* The link was lost: drops all chunks in progress. */
 void
-sync_reset (struct core *core)
+source_reset (struct core *core)
 {
   uint32_t i;
 
@@ -60,7 +60,7 @@ sync_reset (struct core *core)
 }
 
 void
-sync_send_marks (struct core *core)
+send_region_map (struct core *core)
 {
   uint32_t page, pages = marks_pages (core->marks);
 
@@ -71,8 +71,8 @@ sync_send_marks (struct core *core)
     action->frame.arg = pages;
     action->frame.payload_length = MARKS_PAGE_BYTES;
     if (page == 0 && link_can (core, WIRE_CAN_COUNT)) {
-      action->frame.seq = core->copy.durable;
-      action->frame.length = core->copy.count.peer;
+      action->frame.seq = core->counters.durable;
+      action->frame.length = core->counters.count.peer;
     }
   }
 }
@@ -83,33 +83,34 @@ on_marks (struct core *core, const struct wire_frame *frame,
 {
   uint32_t page = core->resync.marks_page, pages = marks_pages (core->marks);
 
-  if (!sync_is_source (core) || core->resync.phase != SYNC_MARKS ||
+  if (!core_is_source (core) || core->resync.phase != SYNC_MARKS ||
       frame->offset != page || frame->arg != pages ||
       frame->payload_length != MARKS_PAGE_BYTES) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_MARKS);
     return;
   }
   if (page == 0)
-    copy_compare (core, frame);
-  if (core->copy.known)
+    counter_compare (core, frame);
+  if (core->counters.known)
     marks_join_page (core->marks, page, payload);
   else
     marks_merge_page (core->marks, page, payload);
   resync_page (core);
-  if (page + 1 < pages || !copy_marks_received (core))
+  if (page + 1 < pages || !counter_map_received (core))
     return;
   resync_copy (core);
   holes_start (core);
   if (core->resync.total_bytes >= core->record.size)
     verify_forget (core);
   if (core->peering.relation == REL_SOURCE && core->record.both &&
-      !core_by_etcd (core)) {
+      !core_uses_etcd (core)) {
     /* The peer has durably recorded that its copy is outdated.  It cannot be
      * promoted, so this node may go solo.
      */
     change_begin (core,
-                  core_by_flush (core) && !core_is_primary (core) ? GEN_TAKEOVER
-                                                                  : GEN_SOLO,
+                  core_uses_flush (core) && !core_is_primary (core)
+                    ? GEN_TAKEOVER
+                    : GEN_SOLO,
                   0, 0);
     record_confirm (core);
   }
@@ -142,7 +143,7 @@ any_chunk (const struct core *core)
 /* Does a resync chunk use the disks or the link, so that it may delay clients?
  */
 bool
-sync_moves_chunks (const struct core *core)
+source_is_busy (const struct core *core)
 {
   unsigned i;
 
@@ -184,14 +185,14 @@ next_chunk (struct core *core, uint64_t *number)
 }
 
 void
-sync_lock_chunk (struct core *core, uint32_t slot)
+source_lock_chunk (struct core *core, uint32_t slot)
 {
   const struct chunk *chunk = &core->chunks[slot];
 
   chunk_enter (core, slot, CHUNK_LOCKING);
   if (ranges_enter (core->ranges, CORE_REQUESTS_MAX + slot, chunk->offset,
                     chunk->length, false))
-    sync_locked (core, slot);
+    source_chunk_locked (core, slot);
 }
 
 static void
@@ -212,7 +213,7 @@ read_chunk (struct core *core, uint32_t slot, uint64_t blocks)
  * queued.
  */
 void
-sync_locked (struct core *core, uint32_t slot)
+source_chunk_locked (struct core *core, uint32_t slot)
 {
   const struct chunk *chunk = &core->chunks[slot];
   uint64_t blocks = marks_chunk_blocks (core->marks, chunk->number);
@@ -228,7 +229,7 @@ sync_locked (struct core *core, uint32_t slot)
     return;
   }
   if (!chunk->compare)
-    chunk_take_later (core, slot); /* this read includes those blocks */
+    chunk_take_deferred (core, slot); /* this read includes those blocks */
   read_chunk (core, slot, blocks);
 }
 
@@ -240,7 +241,7 @@ start_chunk (struct core *core, uint32_t slot, uint64_t number)
 
   chunk_begin (core, slot, number, false);
   if (!chunk->compare) {
-    sync_lock_chunk (core, slot);
+    source_lock_chunk (core, slot);
     return;
   }
   chunk_enter (core, slot, CHUNK_HASHING);
@@ -362,7 +363,7 @@ on_chunk_done (struct core *core, const struct core_event *event)
                      event->peer_unreadable);
   }
   else {
-    blocks |= chunk_take_later (core, event->slot);
+    blocks |= chunk_take_deferred (core, event->slot);
     if (chunk->compare)
       marks_chunk_compared (core->marks, chunk->number, blocks);
     send_chunk (core, event->slot, blocks, event->zeros, event->unreadable);
@@ -449,11 +450,11 @@ pump_chunks (struct core *core)
   if (most == 0)
     return;
   count_chunks (core, &hashing, &moving);
-  for (; moving < most && core_room (core); moving++, hashing--) {
+  for (; moving < most && core_has_room (core); moving++, hashing--) {
     i = next_hashed (core);
     if (i == NO_SLOT)
       break;
-    sync_lock_chunk (core, i);
+    source_lock_chunk (core, i);
   }
   for (i = 0; i < CORE_CHUNKS_MAX; i++) {
     if (core->chunks[i].state != CHUNK_FREE || core->chunks[i].buffer_busy)
@@ -461,10 +462,10 @@ pump_chunks (struct core *core)
     if (moving + hashing >= most + CORE_CHUNKS_HASHED ||
         (speed_is_capped (core) &&
          core->requests.lists[R_RECONCILE].head == NO_SLOT) ||
-        !core_room (core) || !next_chunk (core, &number))
+        !core_has_room (core) || !next_chunk (core, &number))
       return;
     if (marks_chunk_to_compare (core->marks, number) &&
-        !ahead_is_acked (core, number * MARKS_CHUNK)) {
+        !writes_allow_compare (core, number * MARKS_CHUNK)) {
       resync_seek (core, number); /* retry after the next ack */
       return;
     }
@@ -481,7 +482,7 @@ pump_chunks (struct core *core)
 }
 
 void
-sync_advance (struct core *core)
+source_advance (struct core *core)
 {
   uint64_t number;
 
@@ -516,16 +517,16 @@ sync_advance (struct core *core)
   }
   if (core->resync.phase == SYNC_DRAIN &&
       core->stream.acked_seq >= core->resync.drain_seq &&
-      !core_by_etcd (core)) {
+      !core_uses_etcd (core)) {
     resync_join (core);
-    change_agreed (core);
+    change_bind_link (core);
     change_begin (core, GEN_JOIN, 0, 0);
   }
 }
 
 /* Ends the resync, because the generation with both members is durable here. */
 void
-sync_joined (struct core *core)
+source_joined (struct core *core)
 {
   assert (core->resync.phase == SYNC_JOIN);
   resync_end (core);

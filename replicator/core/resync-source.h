@@ -12,15 +12,15 @@ enum {
   CORE_CHUNKS_HASHED = 4, /* chunks that may be hashed beyond the window */
 };
 
-void sync_start (struct core *core);
-void sync_reset (struct core *core);
-void sync_advance (struct core *core);
-void sync_joined (struct core *core);
-void sync_lock_chunk (struct core *core, uint32_t slot);
-void sync_locked (struct core *core, uint32_t slot);
-bool sync_is_source (const struct core *core);
-bool sync_moves_chunks (const struct core *core);
-void sync_send_marks (struct core *core);
+void source_start (struct core *core);
+void source_reset (struct core *core);
+void source_advance (struct core *core);
+void source_joined (struct core *core);
+void source_lock_chunk (struct core *core, uint32_t slot);
+void source_chunk_locked (struct core *core, uint32_t slot);
+bool core_is_source (const struct core *core);
+bool source_is_busy (const struct core *core);
+void send_region_map (struct core *core);
 void on_chunk_done (struct core *core, const struct core_event *event);
 void on_marks (struct core *core, const struct wire_frame *frame,
                const uint8_t *payload);

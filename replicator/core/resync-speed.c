@@ -50,7 +50,7 @@ speed_begin (struct core *core)
 uint32_t
 speed_window (const struct core *core)
 {
-  return is_first_stage (core) && core->config.resync_rate == 0
+  return writes_may_be_deferred (core) && core->config.resync_rate == 0
     ? disk_window_chunks (&core->speed.disk, core->now_ms)
     : core->speed.link.chunks;
 }
@@ -108,7 +108,7 @@ void
 speed_chunk_acked (struct core *core, const struct chunk *chunk)
 {
   link_window_acked (&own (core)->link, core->now_ms,
-                     core->now_ms - chunk->since_ms, chunk->ahead_bytes);
+                     core->now_ms - chunk->since_ms, chunk->client_bytes);
   speed_chunk_equal (core);
 }
 
@@ -122,7 +122,7 @@ void
 speed_client_wrote (struct core *core, uint64_t took_us)
 {
   disk_window_wrote (&own (core)->disk, core->now_ms, took_us,
-                     sync_moves_chunks (core));
+                     source_is_busy (core));
 }
 
 void

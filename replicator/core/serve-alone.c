@@ -59,7 +59,7 @@ alone_start (struct core *core)
 {
   if (is_alone (core) && !core->config.alone && core->record.peer != 0)
     own (core)->search_until_ms = core->now_ms + core->config.dead_ms +
-      (core_by_etcd (core) ? 2 * CORE_ARBITER_MS : 0);
+      (core_uses_etcd (core) ? 2 * CORE_ARBITER_MS : 0);
 }
 
 bool
@@ -74,14 +74,14 @@ alone_searching (const struct core *core)
 void
 alone_peer_absent (struct core *core)
 {
-  if (!core_by_etcd (core))
+  if (!core_uses_etcd (core))
     own (core)->search_until_ms = 0;
 }
 
 void
 alone_advance (struct core *core)
 {
-  if (core->peer.met || core->peer.failed || etcd_confirms (core) ||
+  if (core->peer.identified || core->peer.failed || etcd_confirms (core) ||
       core->now_ms >= core->alone.search_until_ms)
     own (core)->search_until_ms = 0;
 }
@@ -96,7 +96,7 @@ alone_deadline (const struct core *core)
 
 /* The peer has reported that it cannot serve. */
 void
-alone_agreed (struct core *core)
+alone_peer_resigned (struct core *core)
 {
   own (core)->consent = true;
 }
@@ -122,10 +122,10 @@ void
 alone_link_lost (struct core *core)
 {
   assert (core->record.both);
-  own (core)->for_plain = !core_by_etcd (core) && core_is_primary (core) &&
+  own (core)->for_plain = !core_uses_etcd (core) && core_is_primary (core) &&
     !core->change.proxied && core->record.data == DATA_CURRENT &&
     !core->disk.failed && client_any_plain (core) &&
-    holder_may_choose (core, &(struct core_open){ .proxied = false });
+    holder_may_promote (core, &(struct core_open){ .proxied = false });
 }
 
 /* All operations of the lost link have ended. */
@@ -137,9 +137,9 @@ alone_link_down (struct core *core)
 }
 
 static bool
-may_go_on (const struct core *core)
+may_go_solo (const struct core *core)
 {
-  return !core_by_etcd (core) && core->phase == LINK_NONE &&
+  return !core_uses_etcd (core) && core->phase == LINK_NONE &&
     core_drained (core) && core->record.data == DATA_CURRENT &&
     core->record.both && !core->record.outdated && !core->disk.failed &&
     !core->stopping && flush_is_synced (core) &&
@@ -148,9 +148,9 @@ may_go_on (const struct core *core)
 
 /* Creates a solo generation, if this node may do so without a new client. */
 void
-alone_go_on (struct core *core)
+alone_try_solo (struct core *core)
 {
-  if (!may_go_on (core))
+  if (!may_go_solo (core))
     return;
   if (core->alone.consent) {
     change_begin (core, core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER, 0, 0);
@@ -168,7 +168,7 @@ alone_go_on (struct core *core)
  * that is not needed, because the key has the newer generation.
  */
 void
-alone_part (struct core *core, enum gen_verdict verdict)
+alone_outdate_if_older (struct core *core, enum gen_verdict verdict)
 {
   const struct gen_record *peer = &core->peer.hello.record;
   struct gen_id mine = gen_current (&core->record);
@@ -176,9 +176,9 @@ alone_part (struct core *core, enum gen_verdict verdict)
     (verdict == GEN_REFUSE_STALE && gen_knows (peer, mine) &&
      !gen_id_equal (gen_current (peer), mine));
 
-  if (!is_older || !is_alone (core) || core_by_etcd (core))
+  if (!is_older || !is_alone (core) || core_uses_etcd (core))
     return;
   record_outdate (core);
-  copy_is_behind (core);
+  counter_set_behind (core);
   client_end (core, true, ESHUTDOWN);
 }

@@ -24,12 +24,12 @@ bool alone_searching (const struct core *core);
 void alone_peer_absent (struct core *core);
 void alone_advance (struct core *core);
 uint64_t alone_deadline (const struct core *core);
-void alone_agreed (struct core *core);
+void alone_peer_resigned (struct core *core);
 void alone_reset (struct core *core);
 void alone_link_up (struct core *core);
 void alone_link_lost (struct core *core);
 void alone_link_down (struct core *core);
-void alone_go_on (struct core *core);
-void alone_part (struct core *core, enum gen_verdict verdict);
+void alone_try_solo (struct core *core);
+void alone_outdate_if_older (struct core *core, enum gen_verdict verdict);
 
 #endif /* DUET_CORE_SERVE_ALONE_H */

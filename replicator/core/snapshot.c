@@ -60,7 +60,7 @@ result_of (int error)
 }
 
 static enum reason
-why_not (uint64_t result, bool here)
+reason_of (uint64_t result, bool here)
 {
   switch (result) {
   case WIRE_SNAPSHOT_OK: return REASON_NONE;
@@ -92,7 +92,7 @@ snapshot_holds (const struct core *core)
   const struct snapshot *snapshot = &core->snapshot;
 
   return snapshot->phase == SNAPSHOT_HOLDING ||
-    (snapshot->phase == SNAPSHOT_RUNNING && snapshot->here_out &&
+    (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_busy &&
      snapshot->op == WIRE_SNAPSHOT_MAKE);
 }
 
@@ -167,7 +167,7 @@ asks_peer (const struct core *core)
 }
 
 static enum reason
-no_snapshot (const struct core *core)
+refusal (const struct core *core)
 {
   const struct snapshot *snapshot = &core->snapshot;
 
@@ -192,9 +192,10 @@ no_snapshot (const struct core *core)
 
 /* Returns a reason to wait if the primary or the members are changing. */
 static enum reason
-role_changes (const struct core *core)
+role_wait_reason (const struct core *core)
 {
-  return (core->peering.relation == REL_SYNC && admin_changes (core)) ||
+  return (core->peering.relation == REL_SYNC &&
+          admin_role_is_changing (core)) ||
       core->this_link.resign_asked
     ? REASON_CHANGE_RUNS
     : REASON_NONE;
@@ -204,7 +205,7 @@ role_changes (const struct core *core)
  * members have equal copies as soon as no write is in progress.
  */
 static enum reason
-no_moment (const struct core *core)
+create_wait_reason (const struct core *core)
 {
   if (resize_runs (core))
     return REASON_GROWING;
@@ -212,23 +213,23 @@ no_moment (const struct core *core)
     return REASON_NOT_SERVING;
   if (core->peering.relation == REL_SYNC && core->resync.phase != SYNC_OFF)
     return REASON_RECONCILING;
-  return role_changes (core);
+  return role_wait_reason (core);
 }
 
 /* Returns why the command must wait, or NONE if it can begin. */
 static enum reason
-not_yet (const struct core *core)
+wait_reason (const struct core *core)
 {
   /* A command of the former primary is still being stored.  It would overwrite
    * the record of this rollback.
    */
   if (core->snapshot.op == WIRE_SNAPSHOT_ROLLBACK &&
-      core->this_link.snapshot_out)
+      core->this_link.snapshot_busy)
     return REASON_CHANGE_RUNS;
   switch (core->snapshot.op) {
-  case WIRE_SNAPSHOT_MAKE: return no_moment (core);
+  case WIRE_SNAPSHOT_MAKE: return create_wait_reason (core);
   /* A new primary would overwrite the rollback state with its own. */
-  case WIRE_SNAPSHOT_ROLLBACK: return role_changes (core);
+  case WIRE_SNAPSHOT_ROLLBACK: return role_wait_reason (core);
   default: return REASON_NONE;
   }
 }
@@ -246,7 +247,7 @@ send_to_peer (struct core *core, enum wire_snapshot op)
   action->frame.payload_length = WIRE_SNAPSHOT_LABEL;
   if (op == WIRE_SNAPSHOT_ROLLBACK)
     action->frame.seq = snapshot->limit;
-  snapshot->there_out = true;
+  snapshot->peer_busy = true;
   snapshot->link = core->link;
 }
 
@@ -260,15 +261,15 @@ carry_out (struct core *core, enum wire_snapshot op)
   action->version = op;
   if (op == WIRE_SNAPSHOT_ROLLBACK)
     action->length = core->snapshot.limit;
-  own (core)->here_out = true;
-  own (core)->here_ms = core->now_ms;
+  own (core)->local_busy = true;
+  own (core)->local_ms = core->now_ms;
 }
 
 /* May the peer refuse, so that this node must wait for its answer? */
 static bool
 peer_is_first (const struct snapshot *snapshot)
 {
-  return !snapshot->alone && snapshot->undone == WIRE_SNAPSHOT_OK &&
+  return !snapshot->alone && snapshot->undo_error == WIRE_SNAPSHOT_OK &&
     (snapshot->op == WIRE_SNAPSHOT_DELETE ||
      snapshot->op == WIRE_SNAPSHOT_RELEASE);
 }
@@ -293,11 +294,11 @@ run (struct core *core)
   snapshot->alone = !wants_peer (core);
   if (!snapshot->alone)
     send_to_peer (core, snapshot->op);
-  snapshot->here_due = peer_is_first (snapshot);
+  snapshot->local_due = peer_is_first (snapshot);
   /* The peer may wait for clients that are about to disconnect from the
    * snapshot.
    */
-  if (snapshot->here_due)
+  if (snapshot->local_due)
     snapshot->deadline_ms += CORE_RETRY_MS * 3 / 4;
   else
     carry_out (core, snapshot->op);
@@ -322,7 +323,7 @@ follow_peer (struct core *core)
 {
   struct snapshot *snapshot = own (core);
 
-  snapshot->here_due = false;
+  snapshot->local_due = false;
   if (snapshot->there == WIRE_SNAPSHOT_OK ||
       snapshot->there == WIRE_SNAPSHOT_MISSING)
     carry_out (core, snapshot->op);
@@ -337,17 +338,17 @@ finish_delete (struct core *core)
   const struct snapshot *snapshot = &core->snapshot;
   uint64_t here = snapshot->here, there = snapshot->there;
 
-  if (snapshot->undone != WIRE_SNAPSHOT_OK)
-    finish (core, snapshot->undone,
-            why_not (snapshot->undone, snapshot->undone_here));
+  if (snapshot->undo_error != WIRE_SNAPSHOT_OK)
+    finish (core, snapshot->undo_error,
+            reason_of (snapshot->undo_error, snapshot->undo_is_local));
   else if (here != WIRE_SNAPSHOT_OK && here != WIRE_SNAPSHOT_MISSING)
-    finish (core, here, why_not (here, true));
+    finish (core, here, reason_of (here, true));
   else if (!snapshot->alone && there != WIRE_SNAPSHOT_OK &&
            there != WIRE_SNAPSHOT_MISSING)
-    finish (core, there, why_not (there, false));
+    finish (core, there, reason_of (there, false));
   else if (here == WIRE_SNAPSHOT_MISSING &&
            (snapshot->alone || there == WIRE_SNAPSHOT_MISSING))
-    finish (core, here, why_not (here, true));
+    finish (core, here, reason_of (here, true));
   else
     finish (core, WIRE_SNAPSHOT_OK, REASON_NONE);
 }
@@ -373,8 +374,9 @@ finish_running (struct core *core)
     return;
   }
   /* One node has failed to create the snapshot, so delete it on both. */
-  snapshot->undone_here = snapshot->here != WIRE_SNAPSHOT_OK;
-  snapshot->undone = snapshot->undone_here ? snapshot->here : snapshot->there;
+  snapshot->undo_is_local = snapshot->here != WIRE_SNAPSHOT_OK;
+  snapshot->undo_error = snapshot->undo_is_local ? snapshot->here
+                                                 : snapshot->there;
   snapshot->op = WIRE_SNAPSHOT_DELETE;
   run (core);
 }
@@ -383,7 +385,7 @@ static void
 advance_waiting (struct core *core)
 {
   struct snapshot *snapshot = own (core);
-  enum reason why = no_snapshot (core);
+  enum reason why = refusal (core);
 
   if (why != REASON_NONE) {
     finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
@@ -397,7 +399,7 @@ advance_waiting (struct core *core)
     send_to_peer (core, WIRE_SNAPSHOT_ASK);
     return;
   }
-  why = not_yet (core);
+  why = wait_reason (core);
   if (why == REASON_NONE && snapshot->op != WIRE_SNAPSHOT_MAKE)
     run (core);
   else if (why == REASON_NONE) {
@@ -416,7 +418,7 @@ advance_holding (struct core *core)
 {
   struct snapshot *snapshot = own (core);
 
-  if (no_snapshot (core) != REASON_NONE || not_yet (core) != REASON_NONE)
+  if (refusal (core) != REASON_NONE || wait_reason (core) != REASON_NONE)
     snapshot->phase = SNAPSHOT_WAITING;
   else if (!client_writes (core))
     run (core);
@@ -434,7 +436,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
 {
   struct core_action *action;
 
-  if (core->this_link.snapshot_out) {
+  if (core->this_link.snapshot_busy) {
     /* The previous command has timed out on the peer, but still runs here. */
     answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
     return;
@@ -446,7 +448,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
     link_error (core, REASON_BAD_SNAPSHOT);
     return;
   }
-  core->this_link.snapshot_out = true;
+  core->this_link.snapshot_busy = true;
   action = core_emit (core, ACT_SNAPSHOT);
   action->slot = SNAPSHOT_FOR_PEER;
   action->seq = frame->arg;
@@ -484,13 +486,13 @@ on_snapshot_done (struct core *core, const struct wire_frame *frame)
   uint64_t result = frame->offset;
 
   /* Ignore a late answer to a command that has timed out. */
-  if (!snapshot->there_out || frame->arg != snapshot->id)
+  if (!snapshot->peer_busy || frame->arg != snapshot->id)
     return;
-  snapshot->there_out = false;
+  snapshot->peer_busy = false;
   snapshot->there = result;
   if (snapshot->phase == SNAPSHOT_ASKED) {
     snapshot->held_ms = frame->length;
-    finish (core, result, why_not (result, false));
+    finish (core, result, reason_of (result, false));
   }
 }
 
@@ -500,17 +502,17 @@ on_snapshot_made (struct core *core, const struct core_event *event)
   struct snapshot *snapshot = own (core);
 
   if (event->slot == SNAPSHOT_FOR_ME) {
-    assert (snapshot->here_out && event->seq == snapshot->id);
-    snapshot->here_out = false;
+    assert (snapshot->local_busy && event->seq == snapshot->id);
+    snapshot->local_busy = false;
     snapshot->here = result_of (event->error);
     if (snapshot->op == WIRE_SNAPSHOT_MAKE)
       snapshot->held_ms = core->now_ms - snapshot->hold_ms;
     return;
   }
   if (event->link != core->link || core->phase != LINK_DECIDED ||
-      !core->this_link.snapshot_out)
+      !core->this_link.snapshot_busy)
     return;
-  core->this_link.snapshot_out = false;
+  core->this_link.snapshot_busy = false;
   if (!core->disk.failed)
     answer_peer (core, event->seq, result_of (event->error));
 }
@@ -521,12 +523,12 @@ snapshot_link_lost (struct core *core)
   struct snapshot *snapshot = own (core);
 
   /* The peer may serve from now on, without the snapshot. */
-  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->there_out &&
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->peer_busy &&
       (snapshot->op == WIRE_SNAPSHOT_MAKE ||
        (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0)) &&
       core->record.both)
     snapshot->there = WIRE_SNAPSHOT_NOT_NOW;
-  snapshot->there_out = false;
+  snapshot->peer_busy = false;
   if (snapshot->phase == SNAPSHOT_ASKED)
     finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_LINK_LOST);
 }
@@ -568,15 +570,15 @@ snapshot_advance (struct core *core)
     advance_waiting (core);
   if (snapshot->phase == SNAPSHOT_HOLDING)
     advance_holding (core);
-  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->here_due &&
-      !snapshot->there_out)
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_due &&
+      !snapshot->peer_busy)
     follow_peer (core);
-  if (snapshot->phase == SNAPSHOT_RUNNING && !snapshot->here_out &&
-      !snapshot->there_out)
+  if (snapshot->phase == SNAPSHOT_RUNNING && !snapshot->local_busy &&
+      !snapshot->peer_busy)
     finish_running (core);
-  if (snapshot->there_out && core->now_ms >= snapshot->deadline_ms &&
-      !snapshot->here_out) {
-    snapshot->there_out = false;
+  if (snapshot->peer_busy && core->now_ms >= snapshot->deadline_ms &&
+      !snapshot->local_busy) {
+    snapshot->peer_busy = false;
     finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_TIMEOUT_THERE);
   }
 }
@@ -619,11 +621,11 @@ snapshot_check (const struct core *core)
 {
   const struct snapshot *snapshot = &core->snapshot;
 
-  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->here_out &&
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_busy &&
       snapshot->op == WIRE_SNAPSHOT_MAKE)
     assert (!client_writes (core));
-  if (snapshot->here_out)
+  if (snapshot->local_busy)
     assert (snapshot->phase == SNAPSHOT_RUNNING);
-  if (snapshot->there_out)
+  if (snapshot->peer_busy)
     assert (core->phase == LINK_DECIDED && core->link == snapshot->link);
 }

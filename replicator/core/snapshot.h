@@ -24,14 +24,14 @@ struct snapshot {
   bool for_peer;  /* the backup has forwarded the command to this primary */
   bool alone;     /* the peer is not involved */
   /* The operation is in progress in this node's store, or at the peer. */
-  bool here_out, there_out;
-  bool here_due;        /* this node waits for the peer to go first */
+  bool local_busy, peer_busy;
+  bool local_due;       /* this node waits for the peer to go first */
   uint32_t link;        /* the link on which the command was sent or received */
   uint64_t here, there; /* each node's enum wire_snapshot_result */
   /* The error because of which the new snapshot is deleted again, or OK. */
-  uint64_t undone;
-  bool undone_here; /* that error came from this node's store */
-  uint64_t deadline_ms, hold_ms, here_ms;
+  uint64_t undo_error;
+  bool undo_is_local; /* that error came from this node's store */
+  uint64_t deadline_ms, hold_ms, local_ms;
   uint64_t held_ms; /* how long writes waited for the last snapshot */
   enum reason why;  /* why the command failed; NONE: it succeeded */
 };

@@ -53,7 +53,7 @@ solo_reason (const struct core *core)
 
 /* Why this copy may be outdated. */
 enum reason
-core_why_incomplete (const struct core *core)
+core_outdated_reason (const struct core *core)
 {
   return core->peer.replaced ? REASON_REPLACED : REASON_UNFLUSHED_LOST;
 }
@@ -70,7 +70,7 @@ unlinked_reason (const struct core *core)
   if (core->phase == LINK_DECIDED)
     return REASON_JOINING_HERE;
   if (core->record.possibly_outdated)
-    return core_why_incomplete (core);
+    return core_outdated_reason (core);
   if (core->config.alone)
     return REASON_ALONE_HAD_PEER;
   if (core->peer.lost != REASON_NONE)
@@ -129,7 +129,7 @@ diverged_reason (const struct core *core)
 }
 
 static enum core_state
-plain_state_of (const struct core *core, enum reason *reason)
+state_without_etcd (const struct core *core, enum reason *reason)
 {
   if (core->disk.failed) {
     *reason = core->disk.reason;
@@ -147,7 +147,7 @@ plain_state_of (const struct core *core, enum reason *reason)
   if (core->record.outdated && core->record.data == DATA_CURRENT) {
     *reason = core->peer.refused != REASON_NONE  ? core->peer.refused
       : pause_reason (core) != REASON_NONE       ? pause_reason (core)
-      : core->copy.behind                        ? REASON_RESTORED_HERE
+      : core->counters.behind                    ? REASON_RESTORED_HERE
       : core->this_link.resigning != RESIGN_NONE ? REASON_RESIGNING
                                                  : REASON_DISCARDED_WAITS;
     return STATE_SYNCING;
@@ -155,7 +155,7 @@ plain_state_of (const struct core *core, enum reason *reason)
   if (core->record.data == DATA_SYNCING) {
     *reason = core->peer.refused != REASON_NONE ? core->peer.refused
       : pause_reason (core) != REASON_NONE      ? pause_reason (core)
-      : core->copy.behind                       ? REASON_RESTORED_HERE
+      : core->counters.behind                   ? REASON_RESTORED_HERE
       : core->phase == LINK_DECIDED             ? REASON_RESYNC_TARGET
                                                 : REASON_RESYNC_WAITS;
     return STATE_SYNCING;
@@ -189,7 +189,7 @@ plain_state_of (const struct core *core, enum reason *reason)
 enum core_state
 core_state_of (const struct core *core, enum reason *reason)
 {
-  enum core_state state = plain_state_of (core, reason);
+  enum core_state state = state_without_etcd (core, reason);
   enum reason etcd = core->peer.refused == REASON_NONE ? etcd_reason (core)
                                                        : REASON_NONE;
 
@@ -256,13 +256,12 @@ core_view (const struct core *core, struct core_view *view)
     .dirty_bytes = marks_dirty_bytes (core->marks),
     .missing_max_bytes = core->this_link.missing_max_bytes,
     .missing_bytes = core->this_link.missing_bytes,
-    .resync_done_bytes = core->resync.done_bytes,
     .resync_total_bytes = core->resync.total_bytes,
     .resync_started_ms = core->resync.started_ms,
     .requests = core->requests.used,
     .conns = core->conns.used,
     .rtt_ms = core->heartbeat.rtt_ms,
-    .queue_ms = sync_waits_for_peer (core) ? frames_oldest_ms (core) : 0,
+    .queue_ms = writes_wait_for_ack (core) ? frames_oldest_ms (core) : 0,
     .verify = core->verify.view,
     .resize = core->grow.view,
     .arbiter_reached = core->etcd.reached,
@@ -270,7 +269,7 @@ core_view (const struct core *core, struct core_view *view)
     .lease_left_ms = lease_left_ms (core),
     .grace_left_ms = lease_wait_ms (core),
     .disk_late_ms = disk_late_ms (core),
-    .unflushed_bytes = core->flush.wrote - core->flush.safe,
+    .unflushed_bytes = core->flush.wrote - core->flush.durable,
     .cloned = session_is_cloned (core),
     .held_ms = core->snapshot.held_ms,
     .rollback = core->rollback,
@@ -285,7 +284,7 @@ core_view (const struct core *core, struct core_view *view)
   if (view->serving && core->rollback != 0)
     view->reason = rollback_reason (core);
   late_reason (core, view->state, &view->reason);
-  view->exclusive = holder_counts (core);
+  view->exclusive = holder_is_enforced (core);
   view->rolling_back = core->rollback != 0 &&
     view->reason == rollback_reason (core);
   view->refused = core->peer.refused != REASON_NONE &&

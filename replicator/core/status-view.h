@@ -19,7 +19,7 @@ struct reported {
 };
 
 enum core_state core_state_of (const struct core *core, enum reason *reason);
-enum reason core_why_incomplete (const struct core *core);
+enum reason core_outdated_reason (const struct core *core);
 void view_advance (struct core *core);
 
 #endif /* DUET_CORE_STATUS_VIEW_H */

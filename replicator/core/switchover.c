@@ -13,7 +13,7 @@
 #include "switchover.h"
 
 void
-link_ask_switch (struct core *core, const struct conn *conn, uint64_t how)
+switchover_request (struct core *core, const struct conn *conn, uint64_t how)
 {
   if (core->peering.switching != SWITCH_NONE)
     return;
@@ -30,7 +30,7 @@ void
 on_switch_request (struct core *core, uint64_t how)
 {
   bool mine = core_is_primary (core);
-  bool fits = core->peering.relation == REL_SYNC &&
+  bool possible = core->peering.relation == REL_SYNC &&
     core->change.kind == GEN_NONE && core_record_saved (core) &&
     !core->disk.failed && !core->stopping &&
     (mine || core->record.primary == 0);
@@ -40,10 +40,10 @@ on_switch_request (struct core *core, uint64_t how)
     return;
   }
   /* If both nodes request to be the first primary, the lower id wins. */
-  if (fits && core->peering.switching == SWITCH_ASKED &&
+  if (possible && core->peering.switching == SWITCH_ASKED &&
       core->record.node > core->peer.hello.record.node)
     peering_switch (core, SWITCH_NONE, 0);
-  if (!fits || core->peering.switching != SWITCH_NONE ||
+  if (!possible || core->peering.switching != SWITCH_NONE ||
       core->this_link.resign_asked || snapshot_runs (core) ||
       (mine &&
        (core->resync.phase != SYNC_OFF || !core->peering.peer_joined ||
@@ -61,12 +61,12 @@ void
 switchover_advance (struct core *core)
 {
   if (core->peering.switching == SWITCH_GRANTING && !client_running (core) &&
-      !verify_runs (core) && flush_whole (core)) {
+      !verify_runs (core) && flush_covers_all (core)) {
     assert (core->unacked.count == 0); /* so both copies are equal */
     client_end (core, true, ESHUTDOWN);
     peering_switch (core, SWITCH_GRANTED, core->peering.switch_deadline_ms);
     etcd_switch_granted (core);
-    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = copy_granted (core);
+    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = counter_granted (core);
   }
 }
 
@@ -91,13 +91,13 @@ on_switch_grant (struct core *core, uint64_t counted)
     link_drop_now (core, REASON_SMALLER_THERE);
     return;
   }
-  change_agreed (core);
+  change_bind_link (core);
   peering_await_adoption (core);
-  copy_grant_received (core, counted != 0);
+  counter_grant_received (core, counted != 0);
   heartbeat_await_answer (core);
   peering_switch (core, SWITCH_NONE, 0);
   lease_resigned (core);
-  if (core_by_etcd (core)) {
+  if (core_uses_etcd (core)) {
     peering_switch_granted (core, true);
     return;
   }

@@ -15,7 +15,8 @@ struct switchover {
   uint64_t next_ms; /* earliest time for a client to cause another switchover */
 };
 
-void link_ask_switch (struct core *core, const struct conn *conn, uint64_t how);
+void switchover_request (struct core *core, const struct conn *conn,
+                         uint64_t how);
 void switchover_advance (struct core *core);
 void on_switch_request (struct core *core, uint64_t how);
 void on_switch_grant (struct core *core, uint64_t counted);

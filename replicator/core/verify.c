@@ -121,7 +121,7 @@ start_next (struct core *core)
   if (verify->rate != 0)
     verify->wait_ms = core->now_ms +
       core->chunks[slot].length * 1000 / verify->rate;
-  sync_lock_chunk (core, slot);
+  source_lock_chunk (core, slot);
 }
 
 void
@@ -148,7 +148,7 @@ verify_advance (struct core *core)
   else if (verify->next == marks_chunks (core->marks))
     end (core, REASON_NONE);
   else if (core_may_serve (core) && core->peering.switching == SWITCH_NONE &&
-           core->now_ms >= verify->wait_ms && core_room (core))
+           core->now_ms >= verify->wait_ms && core_has_room (core))
     start_next (core);
 }
 
@@ -167,7 +167,7 @@ verify_locked (struct core *core, uint32_t slot)
 }
 
 static void
-note (struct core *core, uint64_t offset, uint64_t length)
+add_difference (struct core *core, uint64_t offset, uint64_t length)
 {
   struct core_verify *view = &own (core)->view;
   struct core_difference *last = NULL;
@@ -218,7 +218,7 @@ verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
     if ((blocks >> i & 1) == 0)
       continue;
     if ((peer_unreadable >> i & 1) == 0)
-      note (core, offset, length);
+      add_difference (core, offset, length);
     if (verify->view.repair || (peer_unreadable >> i & 1) != 0)
       marks_dirty (core->marks, offset, length);
   }

@@ -2,7 +2,7 @@
 /*
  * write-counter.c: detects a copy that was restored to an older state, and
  * determines which parts of the peer's copy a resync must compare.  Only this
- * file changes core->copy.
+ * file changes core->counters.
  *
  * Write counters.  A node that was restored from a snapshot or a backup comes
  * back with old data and old metadata.  So both nodes have a counter.  While
@@ -51,19 +51,19 @@ struct recent {
   uint64_t ms;
 };
 
-static struct copy *
+static struct counters *
 own (struct core *core)
 {
-  return (struct copy *) &core->copy;
+  return (struct counters *) &core->counters;
 }
 
 bool
-copy_init (struct core *core)
+counter_init (struct core *core)
 {
   if (core->config.disabled & WIRE_CAN_COUNT)
     return true;
-  own (core)->recent = calloc (RECENT, sizeof *core->copy.recent);
-  return core->copy.recent != NULL;
+  own (core)->recent = calloc (RECENT, sizeof *core->counters.recent);
+  return core->counters.recent != NULL;
 }
 
 void
@@ -76,7 +76,7 @@ core_load_count (struct core *core, struct meta_count count)
 struct meta_count
 core_count (const struct core *core)
 {
-  return core->copy.count;
+  return core->counters.count;
 }
 
 /* ------------------------------------------------------------- counting */
@@ -84,17 +84,18 @@ core_count (const struct core *core)
 static void
 count_up (struct core *core)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
 
-  copy->count.own = copy->count.own >= META_UNKNOWN - 1 ? 1
-                                                        : copy->count.own + 1;
+  counters->count.own = counters->count.own >= META_UNKNOWN - 1
+    ? 1
+    : counters->count.own + 1;
   /* If the previous counter is not durable yet, keep the time of its oldest
    * write.
    */
-  if (copy->counting_ms == 0)
-    copy->counting_ms = copy->wrote_ms;
-  copy->wrote_ms = 0;
-  copy->counted_seq = core->target.applied_seq;
+  if (counters->counting_ms == 0)
+    counters->counting_ms = counters->wrote_ms;
+  counters->wrote_ms = 0;
+  counters->counted_seq = core->target.applied_seq;
   marks_want_first (core->marks);
 }
 
@@ -102,38 +103,38 @@ count_up (struct core *core)
  * their counters.
  */
 void
-copy_begin (struct core *core)
+counter_begin (struct core *core)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
 
   if (core->this_link.counting || !link_can (core, WIRE_CAN_COUNT))
     return;
   core->this_link.counting = true;
-  if (copy->count.own < META_UNKNOWN - JUMP_MAX)
-    copy->count.own += (uint32_t) (core->config.boot % JUMP_MAX);
+  if (counters->count.own < META_UNKNOWN - JUMP_MAX)
+    counters->count.own += (uint32_t) (core->config.boot % JUMP_MAX);
   count_up (core);
 }
 
 void
-copy_wrote (struct core *core)
+counter_wrote (struct core *core)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
 
-  if (copy->wrote_ms == 0)
-    copy->wrote_ms = core->now_ms;
-  if (core->this_link.counting && copy->durable == copy->count.own &&
-      core->target.applied_seq - copy->counted_seq >= RECENT_URGENT)
+  if (counters->wrote_ms == 0)
+    counters->wrote_ms = core->now_ms;
+  if (core->this_link.counting && counters->durable == counters->count.own &&
+      core->target.applied_seq - counters->counted_seq >= RECENT_URGENT)
     count_up (core);
 }
 
 /* Called about once a second.  Increases the counter if there were writes. */
 void
-copy_tick (struct core *core)
+counter_tick (struct core *core)
 {
-  const struct copy *copy = &core->copy;
+  const struct counters *counters = &core->counters;
 
-  if (core->this_link.counting && copy->wrote_ms != 0 &&
-      copy->durable == copy->count.own)
+  if (core->this_link.counting && counters->wrote_ms != 0 &&
+      counters->durable == counters->count.own)
     count_up (core);
 }
 
@@ -142,17 +143,17 @@ copy_tick (struct core *core)
  * old counter would be compared with the new peer's.
  */
 bool
-copy_forgets_peer (const struct core *core)
+counter_forgets_peer (const struct core *core)
 {
-  return core->copy.forgets != FORGETS_NOTHING;
+  return core->counters.forgets != FORGETS_NOTHING;
 }
 
 /* The first page of the map, which has the counters, is being written. */
 void
-copy_taken (struct core *core)
+counter_saving (struct core *core)
 {
-  own (core)->taken = core->copy.count.own;
-  if (core->copy.forgets == FORGETS_PEER)
+  own (core)->taken = core->counters.count.own;
+  if (core->counters.forgets == FORGETS_PEER)
     own (core)->forgets = FORGETS_NOW;
 }
 
@@ -160,13 +161,13 @@ copy_taken (struct core *core)
  * all writes of this node.  If not, the next one will.
  */
 bool
-copy_granted (struct core *core)
+counter_granted (struct core *core)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
 
   if (!core->this_link.counting)
     return false;
-  if (copy->wrote_ms == 0 && copy->durable == copy->count.own)
+  if (counters->wrote_ms == 0 && counters->durable == counters->count.own)
     return true;
   count_up (core);
   return false;
@@ -177,7 +178,7 @@ copy_granted (struct core *core)
  * the peer counts again.
  */
 void
-copy_grant_received (struct core *core, bool counted)
+counter_grant_received (struct core *core, bool counted)
 {
   if (!counted)
     own (core)->peer_counts = false;
@@ -187,36 +188,37 @@ copy_grant_received (struct core *core, bool counted)
  * that depends on it.
  */
 void
-copy_durable (struct core *core)
+counter_durable (struct core *core)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
   struct core_action *action;
 
-  if (copy->forgets == FORGETS_NOW)
-    copy->forgets = FORGETS_NOTHING;
-  if (copy->taken == copy->durable)
+  if (counters->forgets == FORGETS_NOW)
+    counters->forgets = FORGETS_NOTHING;
+  if (counters->taken == counters->durable)
     return;
-  copy->durable = copy->taken;
-  if (copy->durable != copy->count.own)
+  counters->durable = counters->taken;
+  if (counters->durable != counters->count.own)
     return;
-  copy->counting_ms = 0;
+  counters->counting_ms = 0;
   if (!core->this_link.counting)
     return;
   action = link_send (core, WIRE_COUNT);
-  action->frame.arg = copy->durable;
-  action->frame.seq = copy->counted_seq;
+  action->frame.arg = counters->durable;
+  action->frame.seq = counters->counted_seq;
 }
 
 /* The peer's counter covers all frames up to SEQ. */
 static void
-forget_recent (struct copy *copy, uint64_t seq)
+forget_recent (struct counters *counters, uint64_t seq)
 {
-  while (copy->recent_count > 0 && copy->recent[copy->recent_head].seq <= seq) {
-    copy->recent_head = (copy->recent_head + 1) % RECENT;
-    copy->recent_count--;
+  while (counters->recent_count > 0 &&
+         counters->recent[counters->recent_head].seq <= seq) {
+    counters->recent_head = (counters->recent_head + 1) % RECENT;
+    counters->recent_count--;
   }
-  if (copy->missed_seq <= seq)
-    copy->missed_ms = 0;
+  if (counters->missed_seq <= seq)
+    counters->missed_ms = 0;
 }
 
 /* The peer sends its first counter after it has checked this node's counter,
@@ -230,7 +232,7 @@ on_count (struct core *core, const struct wire_frame *frame)
   if (core->phase == LINK_DECIDED &&
       (core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET))
-    copy_begin (core);
+    counter_begin (core);
   if (!core->this_link.counting || frame->arg == 0 ||
       frame->arg >= META_UNKNOWN || frame->seq > core->stream.tx_seq) {
     link_error (core, REASON_BAD_COUNT);
@@ -244,42 +246,44 @@ on_count (struct core *core, const struct wire_frame *frame)
 
 /* The peer has acknowledged a data frame. */
 void
-copy_acked (struct core *core, uint64_t seq, uint64_t offset, uint64_t length)
+counter_acked (struct core *core, uint64_t seq, uint64_t offset,
+               uint64_t length)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
 
   if (!core->this_link.counting)
     return;
-  if (copy->recent_count == RECENT) {
-    copy->known = false;
-    if (copy->missed_ms == 0)
-      copy->missed_ms = core->now_ms;
-    copy->missed_seq = seq;
+  if (counters->recent_count == RECENT) {
+    counters->known = false;
+    if (counters->missed_ms == 0)
+      counters->missed_ms = core->now_ms;
+    counters->missed_seq = seq;
     return;
   }
-  copy->recent[(copy->recent_head + copy->recent_count++) % RECENT] =
-    (struct recent){ seq, offset, length, core->now_ms };
+  counters->recent[(counters->recent_head + counters->recent_count++) %
+                   RECENT] = (struct recent){ seq, offset, length,
+                                              core->now_ms };
 }
 
 /* Returns the time up to which the counters of both nodes cover all writes.
  * Bits of regions that were written later must stay set.
  */
 uint64_t
-copy_counted_ms (const struct core *core)
+counter_covered_ms (const struct core *core)
 {
-  const struct copy *copy = &core->copy;
+  const struct counters *counters = &core->counters;
   const uint64_t since[] = {
-    copy->wrote_ms,
-    copy->counting_ms,
-    copy->missed_ms,
-    copy->recent_count > 0 ? copy->recent[copy->recent_head].ms : 0,
+    counters->wrote_ms,
+    counters->counting_ms,
+    counters->missed_ms,
+    counters->recent_count > 0 ? counters->recent[counters->recent_head].ms : 0,
   };
   uint64_t ms = core->now_ms;
   unsigned i;
 
   if (!core->this_link.counting)
     return ms;
-  if (!copy->peer_counts)
+  if (!counters->peer_counts)
     return 0;
   for (i = 0; i < sizeof since / sizeof since[0]; i++)
     if (since[i] != 0 && since[i] < ms)
@@ -293,54 +297,55 @@ copy_counted_ms (const struct core *core)
  * frames that this node has sent.
  */
 static bool
-is_as_left (const struct core *core)
+peer_is_unchanged (const struct core *core)
 {
   const struct gen_record *peer = &core->peer.hello.record;
-  const struct copy *copy = &core->copy;
+  const struct counters *counters = &core->counters;
 
-  if (copy->node != peer->node || peer->outdated || peer->possibly_outdated ||
-      (core_by_flush (core) && copy->boot != core->peer.hello.boot))
+  if (counters->node != peer->node || peer->outdated ||
+      peer->possibly_outdated ||
+      (core_uses_flush (core) && counters->boot != core->peer.hello.boot))
     return false;
   if (peer->data == DATA_SYNCING)
-    return copy->target;
+    return counters->target;
   return peer->data == DATA_CURRENT &&
-    gen_id_equal (gen_current (peer), copy->gen);
+    gen_id_equal (gen_current (peer), counters->gen);
 }
 
 /* Adds a recently acknowledged range to the resync, in case the peer was
  * restored.  A small range is sent, because that is faster than comparing it.
  */
 static void
-again (struct core *core, const struct recent *recent)
+resync_recent (struct core *core, const struct recent *recent)
 {
   if (recent->length < MARKS_CHUNK / 8)
     marks_dirty (core->marks, recent->offset, recent->length);
   else
-    marks_suspect_range (core->marks, recent->offset, recent->length);
+    marks_compare_range (core->marks, recent->offset, recent->length);
 }
 
 /* The handshake has ended with VERDICT.  Determines which part of the peer's
  * copy has to be compared.
  */
 void
-copy_handshake (struct core *core, enum gen_verdict verdict)
+counter_handshake (struct core *core, enum gen_verdict verdict)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
   bool source = verdict == GEN_SOURCE || verdict == GEN_ADOPT_MINE ||
     (verdict == GEN_SYNC && core_is_primary (core));
-  bool restarted = copy->boot != core->peer.hello.boot,
-       counted = copy->peer_counts;
+  bool restarted = counters->boot != core->peer.hello.boot,
+       counted = counters->peer_counts;
   uint32_t i;
 
-  if (!source || !is_as_left (core) || !link_can (core, WIRE_CAN_COUNT))
-    copy->known = false;
-  copy->node = core->peer.hello.record.node;
-  copy->peer_counts = false;
-  for (i = 0; i < copy->recent_count; i++) /* 0: sent on an earlier link */
-    copy->recent[(copy->recent_head + i) % RECENT].seq = 0;
-  if (core->record.peer != copy->node && copy->count.peer != 0) {
-    copy->count.peer = 0;
-    copy->forgets = FORGETS_PEER;
+  if (!source || !peer_is_unchanged (core) || !link_can (core, WIRE_CAN_COUNT))
+    counters->known = false;
+  counters->node = core->peer.hello.record.node;
+  counters->peer_counts = false;
+  for (i = 0; i < counters->recent_count; i++) /* 0: sent on an earlier link */
+    counters->recent[(counters->recent_head + i) % RECENT].seq = 0;
+  if (core->record.peer != counters->node && counters->count.peer != 0) {
+    counters->count.peer = 0;
+    counters->forgets = FORGETS_PEER;
     marks_want_first (core->marks);
   }
   /* Keep "recent", because this node may be the source on the next link. */
@@ -352,12 +357,13 @@ copy_handshake (struct core *core, enum gen_verdict verdict)
    * a peer that was restored since has lost some of its region bits, too.
    */
   if (!core_is_primary (core) ||
-      (restarted && (!counted || copy->missed_seq != 0)))
-    marks_suspect (core->marks);
-  for (i = 0; restarted && i < copy->recent_count; i++)
-    again (core, &copy->recent[(copy->recent_head + i) % RECENT]);
-  copy->missed_seq = 0;
-  copy->boot = core->peer.hello.boot;
+      (restarted && (!counted || counters->missed_seq != 0)))
+    marks_compare_active (core->marks);
+  for (i = 0; restarted && i < counters->recent_count; i++)
+    resync_recent (core,
+                   &counters->recent[(counters->recent_head + i) % RECENT]);
+  counters->missed_seq = 0;
+  counters->boot = core->peer.hello.boot;
 }
 
 /* Checks whether either copy was restored.  The first frame of the peer's
@@ -367,65 +373,65 @@ copy_handshake (struct core *core, enum gen_verdict verdict)
  * marked regions are enough.
  */
 void
-copy_compare (struct core *core, const struct wire_frame *frame)
+counter_compare (struct core *core, const struct wire_frame *frame)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
   uint64_t theirs = frame->seq, known = frame->length;
 
   if (!link_can (core, WIRE_CAN_COUNT))
     return;
-  core->this_link.peer_behind = theirs < copy->count.peer ||
-    (core->peer.hello.record.possibly_outdated && !core_by_flush (core)) ||
+  core->this_link.peer_behind = theirs < counters->count.peer ||
+    (core->peer.hello.record.possibly_outdated && !core_uses_flush (core)) ||
     (core->peer.hello.record.data == DATA_CURRENT &&
      gen_joined_since (&core->record, gen_current (&core->peer.hello.record)));
-  core->this_link.behind = copy->durable < known;
+  core->this_link.behind = counters->durable < known;
   if (core->this_link.peer_behind || core->this_link.behind)
-    copy->known = false;
+    counters->known = false;
   /* A restored member must learn that its copy is old.  Keep the higher
    * counter, so that the next handshake detects the restore again if this link
    * is lost.
    */
   if (core->peering.relation != REL_SYNC || !core->this_link.peer_behind)
-    copy->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
+    counters->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
   marks_want_first (core->marks);
-  if (copy->count.own < known || copy->count.own == META_UNKNOWN)
-    copy->count.own = (uint32_t) known;
+  if (counters->count.own < known || counters->count.own == META_UNKNOWN)
+    counters->count.own = (uint32_t) known;
 }
 
 /* Records that this copy is older than the peer remembers. */
 void
-copy_is_behind (struct core *core)
+counter_set_behind (struct core *core)
 {
   own (core)->behind = true;
 }
 
 void
-copy_demote (struct core *core)
+counter_demote (struct core *core)
 {
   client_end (core, true, ESHUTDOWN);
-  marks_dirty_all (core->marks);
+  marks_compare_all (core->marks);
   record_overwrite (core);
-  copy_is_behind (core);
+  counter_set_behind (core);
 }
 
 /* This copy has become a member by adopting the peer's generation. */
 void
-copy_joined (struct core *core)
+counter_joined (struct core *core)
 {
   own (core)->known = own (core)->behind = false;
-  copy_begin (core);
+  counter_begin (core);
 }
 
 /* A write has failed here that the peer may have. */
 void
-copy_write_failed (struct core *core)
+counter_write_failed (struct core *core)
 {
   own (core)->known = false;
 }
 
 /* The peer was reached, but it is linked to another node. */
 void
-copy_replaced (struct core *core)
+counter_replaced (struct core *core)
 {
   const struct gen_record *record = &core->record;
 
@@ -442,33 +448,33 @@ copy_replaced (struct core *core)
  * resync.  If both are older, the backup counts as outdated.
  */
 bool
-copy_marks_received (struct core *core)
+counter_map_received (struct core *core)
 {
-  struct copy *copy = own (core);
+  struct counters *counters = own (core);
   bool behind = core->this_link.behind,
        peer_behind = core->this_link.peer_behind;
 
   if (behind || peer_behind)
-    marks_dirty_all (core->marks);
+    marks_compare_all (core->marks);
   if (core->peering.relation == REL_SYNC && peer_behind) {
     link_bye (core, WIRE_BYE_BEHIND, REASON_RESTORED_THERE_FULL);
     return false;
   }
   if (core->peering.relation == REL_SYNC && behind) {
-    copy_demote (core);
+    counter_demote (core);
     link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
     return false;
   }
-  copy->known = true;
-  copy->target = core->peering.relation == REL_SOURCE;
-  copy->gen = gen_current (&core->record);
-  copy_begin (core);
+  counters->known = true;
+  counters->target = core->peering.relation == REL_SOURCE;
+  counters->gen = gen_current (&core->record);
+  counter_begin (core);
   return true;
 }
 
 /* The peer was sent this generation, and may be in it from now on. */
 void
-copy_adopt_sent (struct core *core)
+counter_adopt_sent (struct core *core)
 {
   own (core)->gen = gen_current (&core->record);
 }
@@ -477,10 +483,10 @@ copy_adopt_sent (struct core *core)
  * were equal.
  */
 void
-copy_adopted (struct core *core)
+counter_adopted (struct core *core)
 {
   own (core)->target = false;
   if (core->resync.phase == SYNC_OFF && core_is_primary (core))
     own (core)->known = true;
-  copy_begin (core);
+  counter_begin (core);
 }

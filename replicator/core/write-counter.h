@@ -9,7 +9,7 @@
 #include "meta.h"
 
 /* The write counters, and what this node knows of the peer's copy. */
-struct copy {
+struct counters {
   struct meta_count count; /* the values to save */
   uint32_t taken;          /* own counter in the present or last map write */
   uint32_t durable;
@@ -42,28 +42,28 @@ struct copy {
   uint64_t missed_seq, missed_ms;
 };
 
-bool copy_init (struct core *core);
-void copy_begin (struct core *core);
-void copy_wrote (struct core *core);
-void copy_tick (struct core *core);
-bool copy_forgets_peer (const struct core *core);
-void copy_taken (struct core *core);
-bool copy_granted (struct core *core);
-void copy_grant_received (struct core *core, bool counted);
-void copy_durable (struct core *core);
+bool counter_init (struct core *core);
+void counter_begin (struct core *core);
+void counter_wrote (struct core *core);
+void counter_tick (struct core *core);
+bool counter_forgets_peer (const struct core *core);
+void counter_saving (struct core *core);
+bool counter_granted (struct core *core);
+void counter_grant_received (struct core *core, bool counted);
+void counter_durable (struct core *core);
 void on_count (struct core *core, const struct wire_frame *frame);
-void copy_acked (struct core *core, uint64_t seq, uint64_t offset,
-                 uint64_t length);
-uint64_t copy_counted_ms (const struct core *core);
-void copy_handshake (struct core *core, enum gen_verdict verdict);
-void copy_compare (struct core *core, const struct wire_frame *frame);
-void copy_is_behind (struct core *core);
-void copy_demote (struct core *core);
-void copy_joined (struct core *core);
-void copy_write_failed (struct core *core);
-void copy_replaced (struct core *core);
-bool copy_marks_received (struct core *core);
-void copy_adopt_sent (struct core *core);
-void copy_adopted (struct core *core);
+void counter_acked (struct core *core, uint64_t seq, uint64_t offset,
+                    uint64_t length);
+uint64_t counter_covered_ms (const struct core *core);
+void counter_handshake (struct core *core, enum gen_verdict verdict);
+void counter_compare (struct core *core, const struct wire_frame *frame);
+void counter_set_behind (struct core *core);
+void counter_demote (struct core *core);
+void counter_joined (struct core *core);
+void counter_write_failed (struct core *core);
+void counter_replaced (struct core *core);
+bool counter_map_received (struct core *core);
+void counter_adopt_sent (struct core *core);
+void counter_adopted (struct core *core);
 
 #endif /* DUET_CORE_WRITE_COUNTER_H */

@@ -211,9 +211,9 @@ plain_link (struct core *c)
     c->stream.tx_seq = c->stream.acked_seq = 0;
     c->target.rx_seq = c->target.issued_seq = c->target.applied_seq =
       c->target.reply_seq = 0;
-    c->peer.met = c->phase == LINK_DROPPING && c->peer.met;
+    c->peer.identified = c->phase == LINK_DROPPING && c->peer.identified;
   }
-  if (!c->peering.hello_got || !linked (c))
+  if (!c->peering.hello_received || !linked (c))
     memset (&c->peer.hello, 0, sizeof c->peer.hello);
   c->peer.hello.boot = 0;
   if (decided) {
@@ -348,7 +348,7 @@ plain_connections (struct core *c)
   }
   reconnect->wanted = reconnect->wanted > reconnect->number;
   /* Nobody is paused here, so none is held. */
-  reconnect->number = reconnect->failed = reconnect->held = 0;
+  reconnect->number = reconnect->failed = reconnect->found_newer = 0;
   reconnect->next_ms = reconnect->delay_ms = 0;
   c->heartbeat.ping_token = c->heartbeat.pong_token = 0;
 }
@@ -384,15 +384,16 @@ plain_requests (struct core *c, unsigned node)
   for (i = 0; i < CHUNKS; i++) {
     struct chunk *chunk = &c->chunks[i];
 
-    chunk->since_ms = chunk->ahead_bytes = 0;
+    chunk->since_ms = chunk->client_bytes = 0;
     if (chunk->state == CHUNK_FREE)
       *chunk = (struct chunk){ .buffer_busy = chunk->buffer_busy };
   }
   if (!linked (c))
     return;
   c->stream.tx_seq -= sent;
-  c->stream.ahead_seq = c->stream.ahead_seq > sent ? c->stream.ahead_seq - sent
-                                                   : 0;
+  c->stream.deferred_seq = c->stream.deferred_seq > sent
+    ? c->stream.deferred_seq - sent
+    : 0;
   c->stream.acked_seq = 0;
   c->target.rx_seq -= applied;
   c->target.issued_seq -= applied;
@@ -402,7 +403,7 @@ plain_requests (struct core *c, unsigned node)
 
 /* What is known of the peer's copy: whether there is a time, not which. */
 static void
-plain_copy (struct copy *known)
+plain_copy (struct counters *known)
 {
   known->wrote_ms = known->wrote_ms != 0;
   known->counting_ms = known->counting_ms != 0;
@@ -426,7 +427,7 @@ plain_core (unsigned node)
   plain_versions (c, &world.nodes[node]);
   plain_connections (c);
   plain_requests (c, node);
-  plain_copy (&c->copy);
+  plain_copy (&c->counters);
   memset (&c->config, 0, sizeof c->config);
   memset (&c->hello, 0, sizeof c->hello);
   c->now_ms = c->random = 0;
@@ -464,7 +465,7 @@ gather (void)
     add_record (&c->record);
     if (c->change.kind != GEN_NONE && !c->change.adopts)
       add_record (&c->previous);
-    if (c->peering.hello_got && linked (c) && c->phase != LINK_DECIDED)
+    if (c->peering.hello_received && linked (c) && c->phase != LINK_DECIDED)
       add_record (&c->peer.hello.record);
   }
 }

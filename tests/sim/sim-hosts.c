@@ -215,7 +215,7 @@ hosts_sent (struct sim *sim, struct client *client, struct op *op)
 }
 
 void
-hosts_start (struct sim *sim, struct client *client, bool amnesia)
+hosts_start (struct sim *sim, struct client *client, bool state_lost)
 {
   struct host *host = host_of (client);
   const struct turns *file;
@@ -224,7 +224,7 @@ hosts_start (struct sim *sim, struct client *client, bool amnesia)
   turns_init (&host->turns, true);
   host->program = NULL;
   host->runs = host->quiet = host->saving = false;
-  if (amnesia)
+  if (state_lost)
     host->file_count = 0;
   if (host->file_count == 0)
     return;
@@ -563,11 +563,11 @@ hosts_check_answer (struct sim *sim, struct op *op)
 {
   bool writes = op->kind != OP_READ && op->kind != OP_FLUSH;
   bool newer = op->turn > sim->hosts.written;
-  bool referee = sim->model->arbiter == ARBITER_ETCD;
+  bool has_etcd = sim->model->arbiter == ARBITER_ETCD;
 
-  if (op->turn != sim->hosts.written && !(newer && (writes || referee)) &&
+  if (op->turn != sim->hosts.written && !(newer && (writes || has_etcd)) &&
       op->invoked > sim->hosts.written_order && !sim->may_split) {
-    if (writes || referee)
+    if (writes || has_etcd)
       sim_fail (sim,
                 "clients=one: op %u of turn %llu is answered, and a client with"
                 " turn %llu had written before",

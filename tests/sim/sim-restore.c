@@ -24,7 +24,7 @@
 /* After this time, the write counters of both nodes cover all writes.  Only the
  * restore of a primary has to wait for that.
  */
-enum { SETTLED_MS = 3000 };
+enum { COUNTERS_SYNCED_MS = 3000 };
 
 static bool
 is_possible (const struct sim *sim)
@@ -35,7 +35,7 @@ is_possible (const struct sim *sim)
 
 /* Is a restore due in this run?  Seeds divisible by 4 get a clone instead. */
 static bool
-is_restored (const struct sim *sim)
+is_restore_due (const struct sim *sim)
 {
   return is_possible (sim) && sim->options.seed % 4 == 2 && sim->restores < 2;
 }
@@ -198,12 +198,12 @@ restore_node (struct sim *sim)
   struct node *n = &sim->nodes[node];
   const struct image *image = &sim->images[node];
 
-  if (!is_restored (sim) || !image->taken || !is_of_pair (sim, node))
+  if (!is_restore_due (sim) || !image->taken || !is_of_pair (sim, node))
     return false;
   if (sim->settled_us == 0)
     sim->settled_us = sim->now_us;
   if (is_still_primary (sim, node) &&
-      sim->now_us < sim->settled_us + SETTLED_MS * SIM_MS)
+      sim->now_us < sim->settled_us + COUNTERS_SYNCED_MS * SIM_MS)
     return true;
   sim->settled_us = 0;
   sim->restores++;
@@ -241,7 +241,7 @@ may_clone (struct sim *sim)
  * the same counter with different data.
  */
 static bool
-is_unheard (const struct sim *sim, int node)
+has_unreported_count (const struct sim *sim, int node)
 {
   return sim->nodes[node].disk.count.own >
     core_count (sim->nodes[1 - node].core).peer;
@@ -259,14 +259,14 @@ waits_for_count (const struct sim *sim)
  * run.
  */
 static bool
-is_moment (const struct sim *sim)
+is_clone_due (const struct sim *sim)
 {
   const struct gen_record *record = core_record (sim->nodes[0].core);
   int node;
 
   if (waits_for_count (sim))
     return sim->op_count > sim->op_limit / 16 * 13 &&
-      (is_unheard (sim, 0) || is_unheard (sim, 1));
+      (has_unreported_count (sim, 0) || has_unreported_count (sim, 1));
   if (sim->options.seed % 8 != 0 || sim->op_count > sim->op_limit / 4 * 3)
     return true;
   for (node = 0; node < SIM_NODES; node++)
@@ -332,10 +332,10 @@ clone_look (struct sim *sim)
   struct node *node;
   bool is_old;
 
-  if (!may_clone (sim) || !is_moment (sim))
+  if (!may_clone (sim) || !is_clone_due (sim))
     return;
   clone->node = (int) sim_below (sim, SIM_NODES);
-  if (waits_for_count (sim) && is_unheard (sim, 1 - clone->node))
+  if (waits_for_count (sim) && has_unreported_count (sim, 1 - clone->node))
     clone->node = 1 - clone->node;
   clone->made = clone->runs = true;
   node = &sim->nodes[clone->node];

@@ -59,7 +59,7 @@ sectors_strike (struct sim *sim, int node, uint32_t dice)
 }
 
 static void
-go_on (struct sim *sim, struct sector_ask *ask, enum sector_answer answer)
+resume_read (struct sim *sim, struct sector_ask *ask, enum sector_answer answer)
 {
   ask->answer = answer;
   ask->then.data = ask;
@@ -143,7 +143,7 @@ sectors_answer (struct sim *sim, struct node *node, const struct packet *packet)
     if (cells_meet (cell + i, 1, ask->first, ask->count) &&
         sectors_are_bad (&node->disk, cell + i, 1))
       disk_rewrite (sim, node->index, cell + i, packet->tags[i]);
-  go_on (sim, ask, count > 0 ? SECTORS_READ : SECTORS_LOST);
+  resume_read (sim, ask, count > 0 ? SECTORS_READ : SECTORS_LOST);
 }
 
 /* Makes all reads that wait for the peer retry.  Call this after the core has
@@ -156,5 +156,5 @@ sectors_link_lost (struct sim *sim, struct node *node)
 
   node->asks = NULL;
   for (; ask != NULL; ask = ask->next)
-    go_on (sim, ask, SECTORS_AGAIN);
+    resume_read (sim, ask, SECTORS_AGAIN);
 }

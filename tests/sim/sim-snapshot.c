@@ -76,8 +76,8 @@ check_same (struct sim *sim, const struct cut *cut)
 
 /* Applies a snapshot operation to NODE's store.  Returns an errno, or 0. */
 static int
-change (struct sim *sim, struct node *node, uint64_t id, uint32_t what,
-        bool for_peer)
+apply_to_store (struct sim *sim, struct node *node, uint64_t id, uint32_t what,
+                bool for_peer)
 {
   uint64_t op = what % (1 << OP_BITS);
   uint64_t limit = (uint64_t) (what >> OP_BITS) * MARKS_BLOCK;
@@ -111,7 +111,7 @@ change (struct sim *sim, struct node *node, uint64_t id, uint32_t what,
 
 /* Is a write running on NODE's disk?  Flushes do not count. */
 static bool
-writes (const struct sim *sim, const struct node *node)
+is_writing (const struct sim *sim, const struct node *node)
 {
   uint32_t i;
 
@@ -131,9 +131,9 @@ done_here (struct sim *sim, const struct sim_event *event)
                              .slot = SNAPSHOT_FOR_ME,
                              .seq = event->c };
 
-  if (event->a == WIRE_SNAPSHOT_MAKE && writes (sim, node))
+  if (event->a == WIRE_SNAPSHOT_MAKE && is_writing (sim, node))
     sim_fail (sim, "%c writes while it makes a snapshot", 'A' + node->index);
-  done.error = change (sim, node, event->c, event->a, false);
+  done.error = apply_to_store (sim, node, event->c, event->a, false);
   node_step (sim, node, &done);
 }
 
@@ -146,7 +146,7 @@ done_for_peer (struct sim *sim, const struct sim_event *event)
                              .link = event->b,
                              .seq = event->c };
 
-  done.error = change (sim, node, event->c, event->a, true);
+  done.error = apply_to_store (sim, node, event->c, event->a, true);
   node_step (sim, node, &done);
   node_worker_next (sim, node);
 }
@@ -165,7 +165,7 @@ snapshot_act (struct sim *sim, struct node *node,
 
   event.a = event_of (action->version, action->length);
   event.c = action->seq;
-  if (action->version == WIRE_SNAPSHOT_MAKE && writes (sim, node))
+  if (action->version == WIRE_SNAPSHOT_MAKE && is_writing (sim, node))
     sim_fail (sim, "%c makes a snapshot while a write runs", 'A' + node->index);
   sim_after (sim, sim_delay (sim, 1000) + node->disk.slow_us, event);
 }

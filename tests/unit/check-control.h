@@ -86,7 +86,6 @@ set_fake (void)
         .history = { { .gen = { 7, 0x77 } } },
       },
       .dirty_bytes = 2048,
-      .resync_done_bytes = 512,
       .resync_total_bytes = 3072,
       .attempt = GEN_JOIN,
       .lease_left_ms = 500,

@@ -26,7 +26,7 @@ setup (void)
   core->marks = marks_new (core->record.size, MARKS_CHUNK);
   ck_assert_ptr_nonnull (core->marks);
   marks_set_regions (core->marks, 0, core->record.size);
-  marks_suspect (core->marks);
+  marks_compare_active (core->marks);
   link_enter (core, LINK_DRAINING);
   link_enter (core, LINK_HELLO);
   link_enter (core, LINK_DECIDED);
@@ -62,7 +62,7 @@ compared (void)
   unsigned chunks = 0, i;
 
   core->out.count = 0;
-  sync_advance (core);
+  source_advance (core);
   for (i = 0; i < core->out.count; i++) {
     const struct core_action *action = &core->out.list[i];
 
@@ -90,7 +90,7 @@ END_TEST
  */
 START_TEST (no_chunk_is_compared_before_an_outdated_write)
 {
-  ahead_mark (core, OURS * MARKS_CHUNK, MARKS_BLOCK);
+  writes_defer (core, OURS * MARKS_CHUNK, MARKS_BLOCK);
   ck_assert_uint_eq (compared () & 1U << OURS, 0);
   acknowledge ();
   ck_assert_uint_ne (compared () & 1U << OURS, 0);
@@ -102,8 +102,8 @@ START_TEST (an_outdated_write_cleans_nothing)
   const struct sent sent = core->unacked.frames[0];
 
   marks_forget (core->marks);
-  ahead_mark (core, sent.offset, sent.length);
-  ahead_clean (core, &sent);
+  writes_defer (core, sent.offset, sent.length);
+  writes_clear_acked (core, &sent);
   ck_assert (marks_overlap (core->marks, sent.offset, sent.length));
 }
 END_TEST

@@ -24,12 +24,12 @@ setup (void)
   core->marks = marks_new (MARKS_CHUNK, MARKS_CHUNK);
   ck_assert_ptr_nonnull (core->marks);
   marks_set_regions (core->marks, 0, MARKS_BLOCK);
-  marks_used (core->marks, 0, MARKS_BLOCK, WROTE_MS);
+  marks_note_write (core->marks, 0, MARKS_BLOCK, WROTE_MS);
   record_load (core, &(struct gen_record){ .node = ME, .primary = PEER });
   core->now_ms = HANDED_MS;
   clear_switched (core);
-  core->this_link.counting = core->copy.peer_counts = true;
-  core->copy.wrote_ms = WROTE_MS;
+  core->this_link.counting = core->counters.peer_counts = true;
+  core->counters.wrote_ms = WROTE_MS;
 }
 
 static void
@@ -54,7 +54,7 @@ START_TEST (a_handed_region_stays_until_it_is_counted)
 {
   ck_assert (is_marked_at (3000));
   ck_assert (is_marked_at (5000));
-  core->copy.counting_ms = 0; /* the count is durable */
+  core->counters.counting_ms = 0; /* the count is durable */
   ck_assert (!is_marked_at (7000));
 }
 END_TEST

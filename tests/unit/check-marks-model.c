@@ -302,7 +302,7 @@ step_bulk (struct model *model, struct marks *marks)
         mark_for_compare (model, i);
     break;
   case 1:
-    marks_dirty_all (marks);
+    marks_compare_all (marks);
     for (i = 0; i < model->regions; ++i)
       mark_for_compare (model, i);
     break;

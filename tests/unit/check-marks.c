@@ -50,7 +50,7 @@ START_TEST (sizes)
   ck_assert_uint_eq (marks_regions (marks), 1);
   ck_assert_uint_eq (marks_chunks (marks), 1);
   ck_assert_uint_eq (marks_pages (marks), 1);
-  marks_dirty_all (marks);
+  marks_compare_all (marks);
   ck_assert_uint_eq (marks_dirty_bytes (marks), 1);
   marks_clean (marks, 0, 1);
   ck_assert_uint_eq (marks_dirty_bytes (marks), 0);
@@ -89,7 +89,7 @@ START_TEST (memory_is_lazy)
   ck_assert_int_lt ((resident_pages () - before) * page, MIB);
 
   /* All coarse costs its bits, not the block map. */
-  marks_dirty_all (marks);
+  marks_compare_all (marks);
   ck_assert_uint_eq (marks_dirty_bytes (marks), 256 * GIB);
   ck_assert_int_lt ((resident_pages () - before) * page, 2 * MIB);
   marks_check (marks);
@@ -348,7 +348,7 @@ START_TEST (last_block_in_part)
   ck_assert_uint_eq (marks_chunk_blocks (marks, 1), 0);
 
   /* A coarse chunk in part is clean when all of it is. */
-  marks_dirty_all (marks);
+  marks_compare_all (marks);
   ck_assert_uint_eq (marks_dirty_bytes (marks), size);
   marks_clean (marks, MARKS_CHUNK, 4999);
   ck_assert (marks_chunk_to_compare (marks, 1));
@@ -400,7 +400,7 @@ START_TEST (doubt_does_not_matter_where_all_is_marked)
 
   marks_dirty (marks, 0, MARKS_CHUNK);
   marks_dirty (marks, MARKS_CHUNK, MARKS_CHUNK - MARKS_BLOCK);
-  marks_suspect_range (marks, 0, 3 * MARKS_CHUNK);
+  marks_compare_range (marks, 0, 3 * MARKS_CHUNK);
   ck_assert (!marks_chunk_to_compare (marks, 0));
   ck_assert_uint_eq (marks_chunk_blocks (marks, 0), UINT64_MAX);
   ck_assert (marks_chunk_to_compare (marks, 1));
