@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Does the text of each planted bug still stand in one place of the sources?
+"""Does the text of each planted bug still match one place in the sources?
 
 planted.py MUTANTS SOURCE...: `make tidy` runs it, because planting them all
 takes minutes.  Names those that do not apply; the exit status is 1 then.
@@ -24,13 +24,13 @@ def hunks(lines):
 
 
 def trouble(sources, lines):
-    """Why the change cannot be made; None: it can."""
+    """Return why the change does not apply, or None."""
     sources = dict(sources)
     for old, new in hunks(lines):
         places = [name for name, text in sources.items()
                   for _ in range(text.count(old))]
         if len(places) != 1:
-            return "its text stands in %d places: %s" % (
+            return "its text matches %d places: %s" % (
                 len(places), old.strip().split("\n")[0])
         name = places[0]
         sources[name] = sources[name].replace(old, new)
