@@ -2,15 +2,15 @@
 /*
  * active-regions.h: clears the region bits of idle regions.
  */
-#ifndef DUET_CORE_CLEAR_H
-#define DUET_CORE_CLEAR_H
+#ifndef DUET_CORE_ACTIVE_REGIONS_H
+#define DUET_CORE_ACTIVE_REGIONS_H
 
 #include "core.h"
 
 struct clearing {
-  uint64_t next_ms; /* when idle regions are looked for again */
-  /* When this node became the backup, until its older region bits are cleared;
-   * else 0.
+  uint64_t next_ms; /* time of the next scan for idle regions */
+  /* When this node became the backup.  Reset to 0 once the region bits from its
+   * time as primary are cleared.
    */
   uint64_t demoted_ms;
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
@@ -23,4 +23,4 @@ uint64_t clear_deadline (const struct core *core);
 void on_clear (struct core *core, const struct wire_frame *frame,
                const uint8_t *payload);
 
-#endif /* DUET_CORE_CLEAR_H */
+#endif /* DUET_CORE_ACTIVE_REGIONS_H */

@@ -15,16 +15,17 @@ struct admin {
   bool to_me; /* SWITCH: this node is to become primary */
   bool asked; /* the command has begun, here or by a request to the peer */
   enum reason denied; /* why the peer has denied the switchover */
-  uint64_t attempt;   /* FORCE: connection attempt that must fail; 0: none */
-  uint64_t read;      /* PAUSE, RESYNC: etcd read to wait for; 0: none */
-  bool marked;        /* RESYNC: all regions are marked for comparison */
+  /* FORCE: number of the connection attempt that must fail first; 0: none. */
+  uint64_t attempt;
+  uint64_t read; /* PAUSE, RESYNC: etcd read to wait for; 0: none */
+  bool marked;   /* RESYNC: all regions are marked for comparison */
   uint64_t deadline_ms;
 };
 
 void on_admin (struct core *core, const struct core_event *event);
 void on_switch_offer (struct core *core, uint64_t how);
 enum reason admin_out_of_sync (const struct core *core);
-bool admin_changes (const struct core *core);
+bool admin_role_is_changing (const struct core *core);
 uint64_t admin_why_denied (const struct core *core);
 void admin_denied (struct core *core, uint64_t why);
 bool admin_pauses (const struct core *core);

@@ -3,8 +3,8 @@
  * chunk.h: the chunks that a resync sends and a verify compares, and their
  * transitions.
  */
-#ifndef DUET_CHUNK_H
-#define DUET_CHUNK_H
+#ifndef DUET_CORE_CHUNK_H
+#define DUET_CORE_CHUNK_H
 
 #include "core.h"
 
@@ -30,32 +30,37 @@ struct chunk {
   enum chunk_state state;
   bool compare;
   bool verify;
-  bool stale;       /* its link was lost: drop the result */
-  bool buffer_busy; /* until EV_CHUNK_FREE */
-  uint64_t later;   /* blocks that clients wrote meanwhile: dirty, not sent */
+  bool stale;       /* the link was lost, so the result is ignored */
+  bool buffer_busy; /* queued frames use the buffer, until EV_CHUNK_FREE */
+  /* Blocks that deferred writes have changed since the chunk began. */
+  uint64_t deferred;
   uint64_t number;
   uint64_t offset, length; /* bytes */
-  uint32_t unacked;        /* frames */
-  uint64_t since_ms;       /* when it entered its last state other than FREE */
-  uint64_t ahead_bytes;    /* clients' bytes in flight when it was sent */
+  uint32_t unacked;        /* number of unacknowledged frames */
+  uint64_t since_ms;       /* time of the last state change, except to FREE */
+  uint64_t client_bytes;   /* clients' bytes in flight when it was sent */
 };
 
 /* Initializes a chunk.  Its state remains FREE. */
 void chunk_begin (struct core *core, uint32_t slot, uint64_t number,
                   bool verify);
 void chunk_enter (struct core *core, uint32_t slot, enum chunk_state next);
-/* A frame of the chunk is sent; HAS_DATA: from its buffer. */
+/* Counts a sent frame.  HAS_DATA is true if the frame uses the chunk's buffer.
+ */
 void chunk_frame (struct core *core, uint32_t slot, bool has_data);
-/* A frame is acknowledged.  True: it was the last one, the chunk is FREE. */
+/* Counts an acknowledged frame.  After the last one, frees the chunk and
+ * returns true.
+ */
 bool chunk_acked (struct core *core, uint32_t slot);
 void chunk_buffer_free (struct core *core, uint32_t slot);
-/* The link is lost. */
+/* Aborts the chunk, because the link was lost. */
 void chunk_lost (struct core *core, uint32_t slot);
 /* Records a client's write that was marked dirty and not sent, in each chunk
  * that it overlaps.
  */
-void chunks_wrote (struct core *core, uint64_t offset, uint64_t length);
-/* Returns the blocks that chunks_wrote has recorded, and clears them. */
-uint64_t chunk_take_later (struct core *core, uint32_t slot);
+void chunks_note_deferred (struct core *core, uint64_t offset, uint64_t length);
+/* Returns the blocks that chunks_note_deferred has recorded, and clears them.
+ */
+uint64_t chunk_take_deferred (struct core *core, uint32_t slot);
 
-#endif /* DUET_CHUNK_H */
+#endif /* DUET_CORE_CHUNK_H */

@@ -13,8 +13,8 @@
  *              its link
  *   candidate  two members, no link: acknowledges nothing
  *   primary    SYNC, and record.primary is this node: a reply needs both copies
- *   backup     SYNC, and it is the peer: refuses clients, applies frames
- *   syncing    data is SYNCING: does not serve, and makes no T1 or T2
+ *   backup     SYNC, and the peer is primary: refuses clients, applies frames
+ *   syncing    data is SYNCING: does not serve, and cannot go solo
  *   solo       the only member: a reply needs this copy and a dirty bit
  *   diverged   no data is sent; serves only if it is solo
  *   failed     does not serve or link until it is restarted
@@ -26,29 +26,29 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admin.h"
-#include "agree.h"
-#include "alone.h"
 #include "active-regions.h"
-#include "client.h"
-#include "peer-copy.h"
+#include "admin.h"
+#include "client-accept.h"
+#include "client-requests.h"
+#include "data-receive.h"
 #include "disk.h"
 #include "etcd.h"
 #include "flush.h"
+#include "handshake.h"
 #include "holder.h"
-#include "holes.h"
 #include "internal.h"
 #include "lease.h"
+#include "link-pause.h"
 #include "link.h"
-#include "open.h"
-#include "pause.h"
 #include "resize.h"
+#include "resync-holes.h"
+#include "resync-source.h"
 #include "rollback.h"
+#include "serve-alone.h"
 #include "snapshot.h"
-#include "source.h"
-#include "target.h"
+#include "status-view.h"
 #include "verify.h"
-#include "view.h"
+#include "write-counter.h"
 
 struct core *
 core_new (const struct core_config *config, const struct gen_record *record,
@@ -74,7 +74,7 @@ core_new (const struct core_config *config, const struct gen_record *record,
   core->random = config->boot;
   core->marks = marks_new (record->size, record->region_size);
   core->ranges = ranges_new (CORE_REQUESTS_MAX + CORE_CHUNKS_MAX);
-  if (core->marks == NULL || core->ranges == NULL || !copy_init (core)) {
+  if (core->marks == NULL || core->ranges == NULL || !counter_init (core)) {
     core_free (core);
     return NULL;
   }
@@ -85,7 +85,7 @@ core_new (const struct core_config *config, const struct gen_record *record,
   }
   etcd_init (core);
   client_init (core);
-  sync_reset (core);
+  source_reset (core);
   return core;
 }
 
@@ -97,7 +97,7 @@ core_free (struct core *core)
   marks_free (core->marks);
   marks_free (core->grow.room);
   ranges_free (core->ranges);
-  free (core->copy.recent);
+  free (core->counters.recent);
   free (core);
 }
 
@@ -160,7 +160,7 @@ core_emit (struct core *core, enum core_action_type type)
 
 /* Is there room for the actions of one more request or chunk? */
 bool
-core_room (const struct core *core)
+core_has_room (const struct core *core)
 {
   enum { MOST_PER_REQUEST = 80, END_OF_STEP = 1200 };
 
@@ -179,15 +179,15 @@ core_is_primary (const struct core *core)
   return core->record.primary == core->record.node;
 }
 
-/* Has everything ended that an earlier role has begun: operations on the files,
- * and requests to etcd?
+/* Have all operations on the files and all generation changes finished?  The
+ * node waits for that before a handshake or a change of its role.
  */
 bool
 core_drained (const struct core *core)
 {
   unsigned i;
 
-  if (core->snapshot.here_out)
+  if (core->snapshot.local_busy)
     return false;
   if (core->requests.local > 0 || core->disk.map_writing ||
       !core_record_saved (core) || core->change.kind != GEN_NONE ||
@@ -199,7 +199,7 @@ core_drained (const struct core *core)
   return true;
 }
 
-/* May requests start, and may their replies leave (I2, I7)? */
+/* May requests start, and may their replies be sent (I2, I7)? */
 bool
 core_may_serve (const struct core *core)
 {
@@ -215,7 +215,9 @@ core_may_serve (const struct core *core)
     return false;
   if (!lease_holds (core))
     return false;
-  /* While an attempt is undecided, no hello is sent, so requests may go on. */
+  /* Requests stop for the handshake.  But while etcd's answer about a new
+   * generation is unknown, the handshake is delayed, so requests may continue.
+   */
   if (core->phase == LINK_HELLO ||
       (core->phase == LINK_DRAINING && !etcd_undecided (core)))
     return false;
@@ -240,7 +242,7 @@ core_advance (struct core *core)
 
   do {
     again = change_finish (core);
-    resize_advance (core); /* a hello waits for it */
+    resize_advance (core); /* first, because the handshake waits for a resize */
     link_advance (core);
     etcd_advance (core);
     alone_advance (core);
@@ -250,7 +252,7 @@ core_advance (struct core *core)
     holder_advance (core);
     snapshot_advance (core);
     client_advance (core);
-    sync_advance (core);
+    source_advance (core);
     verify_advance (core);
     disk_advance (core);
     admin_advance (core);
@@ -290,7 +292,7 @@ dispatch (struct core *core, const struct core_event *event)
     etcd_start (core);
     lease_grant (core);
     speed_new (core);
-    link_create_alone (core);
+    create_without_peer (core);
     core_want_sync (core);
     record_start (core);
     holder_start (core);
@@ -340,7 +342,7 @@ core_step (struct core *core, const struct core_event *event)
   heartbeat_note_path (core, &event->path);
   dispatch (core, event);
   core_advance (core);
-  if (!core_room (core))
+  if (!core_has_room (core))
     core->out.more = true;
   return &core->out;
 }

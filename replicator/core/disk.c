@@ -3,21 +3,21 @@
  * disk.c: makes this node's files durable, and reacts to a disk that has
  * failed, and to one that hangs.  Only this file changes core->disk.
  *
- * The age of the oldest operation on this node's files counts.  After dead_ms,
- * the reason reports it.  After CORE_STALL_FACTOR times dead_ms, a primary
- * gives its role to a backup that is in sync, as if its disk had failed: a
- * system call that hangs can neither be cancelled nor waited for.
+ * If an operation on this node's files takes longer than dead_ms, the status
+ * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary gives
+ * its role to a backup that is in sync, as if its disk had failed: a system
+ * call that hangs can neither be cancelled nor waited for.
  *
  * Such a node counts as failed, even if all its calls return a moment later:
  * they may have changed the data after the peer took over (I1, I8).
  */
 #include <errno.h>
 
-#include "client.h"
-#include "peer-copy.h"
+#include "client-requests.h"
 #include "disk.h"
 #include "internal.h"
 #include "link.h"
+#include "write-counter.h"
 
 static struct disk *
 own (struct core *core)
@@ -74,7 +74,7 @@ disk_save_map (struct core *core)
   action->first = first;
   action->last = last;
   if (first == 0)
-    copy_taken (core);
+    counter_saving (core);
 }
 
 void
@@ -86,7 +86,7 @@ on_map_durable (struct core *core, const struct core_event *event)
     return;
   }
   marks_pages_durable (core->marks);
-  copy_durable (core);
+  counter_durable (core);
 }
 
 /* Cleared bits of the region map are not urgent: they are written at the next
@@ -95,9 +95,9 @@ on_map_durable (struct core *core, const struct core_event *event)
 void
 disk_save (struct core *core)
 {
-  if (!copy_forgets_peer (core))
+  if (!counter_forgets_peer (core))
     record_write (core);
-  if (marks_pages_urgent (core->marks) || copy_forgets_peer (core))
+  if (marks_pages_urgent (core->marks) || counter_forgets_peer (core))
     disk_save_map (core);
 }
 
@@ -120,8 +120,9 @@ on_sb_durable (struct core *core, const struct core_event *event)
 /* ------------------------------------------------------ a disk that hangs */
 
 /* If the timer is late by a large part of dead_ms, this node was suspended, and
- * that time does not count against the disk.  There is always a deadline in
- * that time: of the next heartbeat, or of an operation that is in progress.
+ * that time does not count against the disk.  A suspension always makes the
+ * timer late, because the timer is set for the next heartbeat or for an
+ * operation that is in progress.
  */
 void
 disk_note_time (struct core *core, uint64_t now_ms)
@@ -136,7 +137,7 @@ disk_note_time (struct core *core, uint64_t now_ms)
 }
 
 static void
-earlier (uint64_t *since_ms, bool runs, uint64_t began_ms)
+keep_oldest (uint64_t *since_ms, bool runs, uint64_t began_ms)
 {
   if (runs && began_ms < *since_ms)
     *since_ms = began_ms;
@@ -151,21 +152,22 @@ busy_since (const struct core *core)
   uint64_t since_ms = UINT64_MAX;
   unsigned i;
 
-  earlier (&since_ms, core->requests.local > 0, core->requests.local_ms);
-  earlier (&since_ms, core->saving.writing != 0, core->saving.began_ms);
-  earlier (&since_ms, core->disk.map_writing, core->disk.map_ms);
-  earlier (&since_ms, !core_synced (core), core->disk.sync_ms);
-  earlier (&since_ms, core->flush.running && !core->flush.local_done,
-           core->flush.began_ms);
-  earlier (&since_ms, core->flush.target_version != 0, core->flush.target_ms);
-  earlier (&since_ms, core->snapshot.here_out, core->snapshot.here_ms);
-  earlier (&since_ms,
-           core->phase != LINK_NONE &&
-             core->target.issued_seq > core->target.applied_seq,
-           core->target.since_ms);
+  keep_oldest (&since_ms, core->requests.local > 0, core->requests.local_ms);
+  keep_oldest (&since_ms, core->saving.writing != 0, core->saving.began_ms);
+  keep_oldest (&since_ms, core->disk.map_writing, core->disk.map_ms);
+  keep_oldest (&since_ms, !core_synced (core), core->disk.sync_ms);
+  keep_oldest (&since_ms, core->flush.running && !core->flush.local_done,
+               core->flush.began_ms);
+  keep_oldest (&since_ms, core->flush.target_version != 0,
+               core->flush.target_ms);
+  keep_oldest (&since_ms, core->snapshot.local_busy, core->snapshot.local_ms);
+  keep_oldest (&since_ms,
+               core->phase != LINK_NONE &&
+                 core->target.issued_seq > core->target.applied_seq,
+               core->target.since_ms);
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
-    earlier (&since_ms, core->chunks[i].state == CHUNK_READING,
-             core->chunks[i].since_ms);
+    keep_oldest (&since_ms, core->chunks[i].state == CHUNK_READING,
+                 core->chunks[i].since_ms);
   /* Time in which this node was suspended does not count. */
   return since_ms < core->disk.awake_ms ? core->disk.awake_ms : since_ms;
 }
@@ -256,7 +258,7 @@ core_fail (struct core *core, int error, enum reason reason)
   if (core->peering.switching == SWITCH_GRANTING)
     peering_switch (core, SWITCH_NONE, 0);
   record_fail (core);
-  change_give_up (core);
+  change_abort (core);
   /* A proxy connects to the other node, if there is one.  All other clients
    * get the error.
    */

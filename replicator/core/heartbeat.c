@@ -20,7 +20,7 @@ latest (uint64_t a, uint64_t b)
 
 /* ---------------------------------------------------------- signs of life */
 
-/* A link begins. */
+/* Resets the timers for a new link. */
 void
 heartbeat_start (struct core *core)
 {
@@ -51,8 +51,8 @@ heartbeat_progress (struct core *core)
   own (core)->progress_ms = core->now_ms;
 }
 
-/* A part of a frame counts too: a frame may need longer than dead_ms on a slow
- * link.
+/* Counts partly transferred frames as signs of life, because a frame may need
+ * longer than dead_ms on a slow link.
  */
 void
 heartbeat_note_path (struct core *core, const struct core_path *path)
@@ -65,7 +65,8 @@ heartbeat_note_path (struct core *core, const struct core_path *path)
     return;
   heartbeat->received_ms = latest (heartbeat->received_ms, path->received_ms);
   heartbeat->progress_ms = latest (heartbeat->progress_ms, path->taken_ms);
-  if (path->back_ms < core_later (heartbeat->received_ms, core->config.dead_ms))
+  if (path->back_ms <
+      core_add_time (heartbeat->received_ms, core->config.dead_ms))
     heartbeat->back_ms = latest (heartbeat->back_ms, path->back_ms);
 }
 
@@ -147,40 +148,41 @@ heartbeat_misses_answer (const struct core *core)
   return awaits_answer (core) && core->now_ms >= core->heartbeat.answer_ms;
 }
 
-/* When the peer has been silent for too long.  While this node's disk is busy
- * with the peer's frames, the node receives nothing, so the timeout is
- * suspended.  After an interruption that was shorter than dead_ms, the peer
- * gets dead_ms again, because TCP needs time to repeat what was lost.
+/* Returns the time at which a silent peer counts as dead.  While this node's
+ * disk is busy with the peer's frames, the node receives nothing, so the
+ * timeout is suspended.  After an interruption that was shorter than dead_ms,
+ * the peer gets dead_ms again, because TCP needs time to repeat what was lost.
  */
 static uint64_t
 silent_at (const struct core *core)
 {
   if (core->target.issued_seq > core->target.applied_seq ||
-      core->this_link.snapshot_out)
+      core->this_link.snapshot_busy)
     return UINT64_MAX;
-  return core_later (
+  return core_add_time (
     latest (core->heartbeat.received_ms, core->heartbeat.back_ms),
     core->config.dead_ms);
 }
 
-/* When a peer that is alive has acknowledged nothing for FACTOR times dead_ms.
+/* Returns the time at which acknowledgements will have been missing for FACTOR
+ * times dead_ms, or UINT64_MAX if none is expected.
  */
 static uint64_t
 stalled_at (const struct core *core, uint64_t factor)
 {
   if (core->unacked.count == 0 && core->flush.asked == core->flush.done)
     return UINT64_MAX;
-  return core_later (core->heartbeat.progress_ms,
-                     core->config.dead_ms * factor);
+  return core_add_time (core->heartbeat.progress_ms,
+                        core->config.dead_ms * factor);
 }
 
 /* A lease needs regular pings.  Without one, any frame is a sign of life. */
 static uint64_t
 ping_due_ms (const struct core *core)
 {
-  return core_later (core_by_etcd (core) ? core->heartbeat.ping_ms
-                                         : core->heartbeat.sent_ms,
-                     core->config.beat_ms);
+  return core_add_time (core_uses_etcd (core) ? core->heartbeat.ping_ms
+                                              : core->heartbeat.sent_ms,
+                        core->config.beat_ms);
 }
 
 void

@@ -11,40 +11,42 @@
 
 #include <assert.h>
 
-#include "change.h"
-#include "chunk.h"
-#include "admin.h"
-#include "agree.h"
-#include "alone.h"
 #include "active-regions.h"
-#include "client.h"
-#include "peer-copy.h"
+#include "admin.h"
+#include "bitmaps.h"
+#include "chunk.h"
+#include "client-accept.h"
+#include "client-requests.h"
+#include "client-sessions.h"
+#include "core.h"
+#include "data-receive.h"
+#include "data-send.h"
 #include "disk.h"
 #include "etcd.h"
 #include "flush.h"
-#include "frames.h"
-#include "holder.h"
-#include "holes.h"
-#include "lease.h"
-#include "link.h"
-#include "open.h"
-#include "pause.h"
-#include "resize.h"
-#include "session.h"
-#include "snapshot.h"
-#include "source.h"
-#include "target.h"
-#include "verify.h"
-#include "view.h"
-#include "core.h"
+#include "generation-change.h"
+#include "handshake.h"
 #include "heartbeat.h"
-#include "marks.h"
+#include "holder.h"
+#include "lease.h"
+#include "link-pause.h"
+#include "link.h"
 #include "peering.h"
-#include "ranges.h"
+#include "range-locks.h"
 #include "reconnect.h"
 #include "record.h"
+#include "resize.h"
+#include "resync-client-writes.h"
+#include "resync-holes.h"
 #include "resync-progress.h"
+#include "resync-source.h"
 #include "resync-speed.h"
+#include "serve-alone.h"
+#include "snapshot.h"
+#include "status-view.h"
+#include "switchover.h"
+#include "verify.h"
+#include "write-counter.h"
 
 #define NO_SLOT UINT32_MAX /* no request, chunk or connection */
 
@@ -66,22 +68,22 @@ struct core {
   /* This copy. */
   OWNED struct gen_record record, previous; /* record.c */
   OWNED struct saving saving;               /* record.c */
-  OWNED struct change change;               /* change.c */
+  OWNED struct change change;               /* generation-change.c */
   OWNED struct disk disk;                   /* disk.c */
-  OWNED struct copy copy;                   /* peer-copy.c */
+  OWNED struct counters counters;           /* write-counter.c */
   OWNED uint64_t size; /* resize.c; durable size of the copies */
   struct marks *marks;
 
   /* The peer, and whether this node may serve without it. */
   OWNED enum link_phase phase;        /* link.c */
-  OWNED uint32_t link;                /* link.c; its number */
+  OWNED uint32_t link;                /* link.c; number of the link */
   OWNED struct heartbeat heartbeat;   /* heartbeat.c */
   OWNED struct reconnect reconnect;   /* reconnect.c */
   OWNED struct peer peer;             /* peering.c */
   OWNED struct peering peering;       /* peering.c */
-  OWNED struct switchover switchover; /* agree.c */
-  OWNED struct pause pause;           /* pause.c */
-  OWNED struct alone alone;           /* alone.c */
+  OWNED struct switchover switchover; /* switchover.c */
+  OWNED struct pause pause;           /* link-pause.c */
+  OWNED struct alone alone;           /* serve-alone.c */
   OWNED struct etcd etcd;             /* etcd.c */
   OWNED struct lease lease;           /* lease.c */
   OWNED struct holder holder;         /* holder.c */
@@ -91,7 +93,7 @@ struct core {
   /* Data frames. */
   struct stream stream;
   struct unacked unacked;
-  OWNED struct target target; /* target.c */
+  OWNED struct target target; /* data-receive.c */
 
   /* Resync. */
   OWNED struct resync resync;                 /* resync-progress.c */
@@ -100,11 +102,14 @@ struct core {
   OWNED struct clearing clearing;             /* active-regions.c */
 
   /* Clients. */
-  OWNED struct conns conns;       /* open.c */
-  OWNED struct sessions sessions; /* session.c */
-  OWNED struct requests requests; /* client.c */
+  OWNED struct conns conns;       /* client-accept.c */
+  OWNED struct sessions sessions; /* client-sessions.c */
+  OWNED struct requests requests; /* client-requests.c */
   OWNED struct flush flush;       /* flush.c */
-  struct ranges *ranges;          /* tags: requests, then chunks */
+  /* Range locks.  A request's tag is its slot, and a chunk's tag is
+   * CORE_REQUESTS_MAX plus its slot.
+   */
+  struct ranges *ranges;
 
   /* Commands. */
   OWNED struct admin admin;       /* admin.c */
@@ -114,22 +119,22 @@ struct core {
   OWNED uint64_t rollback;
   OWNED uint64_t limit; /* rollback.c; size of the volume; 0: same as "size" */
   OWNED struct verify verify; /* verify.c */
-  OWNED struct holes holes;   /* holes.c */
+  OWNED struct holes holes;   /* resync-holes.c */
 
-  OWNED struct reported reported; /* view.c */
+  OWNED struct reported reported; /* status-view.c */
   struct core_actions out;
 };
 
 /* Returns A + B, saturated at UINT64_MAX, which means never. */
 static inline uint64_t
-core_later (uint64_t a, uint64_t b)
+core_add_time (uint64_t a, uint64_t b)
 {
   return a > UINT64_MAX - b ? UINT64_MAX : a + b;
 }
 
 uint64_t core_random (struct core *core);
 struct core_action *core_emit (struct core *core, enum core_action_type type);
-bool core_room (const struct core *core);
+bool core_has_room (const struct core *core);
 bool core_record_saved (const struct core *core);
 bool core_may_serve (const struct core *core);
 bool core_is_primary (const struct core *core);

@@ -27,14 +27,14 @@ own (struct core *core)
 }
 
 bool
-core_by_etcd (const struct core *core)
+core_uses_etcd (const struct core *core)
 {
   return core->config.arbiter == ARBITER_ETCD;
 }
 
 /* ----------------------------------------------------- the primary's side */
 
-/* A new link begins: answers to earlier pings grant nothing. */
+/* A new link begins: answers to earlier pings do not extend the lease. */
 void
 lease_reset (struct core *core)
 {
@@ -55,18 +55,18 @@ lease_answered (struct core *core, uint64_t token)
 {
   uint64_t ends_ms;
 
-  if (!core_by_etcd (core) || core->lease.closing ||
+  if (!core_uses_etcd (core) || core->lease.closing ||
       token < core->lease.first_ping ||
       core->heartbeat.ping_token - token >= CORE_PINGS)
     return;
-  ends_ms = core_later (core->lease.pinged_ms[token % CORE_PINGS],
-                        core->config.lease_ms);
+  ends_ms = core_add_time (core->lease.pinged_ms[token % CORE_PINGS],
+                           core->config.lease_ms);
   if (ends_ms > core->lease.ends_ms)
     own (core)->ends_ms = ends_ms;
 }
 
-/* The link is about to be closed.  The peer may conclude from that that this
- * node has given up its lease, so the lease has to end before.
+/* The link is about to be closed.  The peer takes a closed link as proof that
+ * this node has given up its lease, so the lease must end first.
  */
 void
 on_link_closing (struct core *core, const struct core_event *event)
@@ -94,15 +94,15 @@ lease_resigned (struct core *core)
   own (core)->peer_resigned = true;
 }
 
-/* The time from which on the peer has no lease.  If this node has resigned, it
- * gives the peer the whole time in any case.
+/* Returns when the peer's lease has certainly expired.  If this copy is
+ * outdated, the full grace time applies even if the peer gave up its lease.
  */
 uint64_t
 lease_free_ms (const struct core *core)
 {
   return core->lease.peer_resigned && !core->record.outdated
     ? 0
-    : core_later (core->lease.granted_ms, core->config.grace_ms);
+    : core_add_time (core->lease.granted_ms, core->config.grace_ms);
 }
 
 /* ------------------------------------------------------------------- both */
@@ -115,7 +115,7 @@ took_over (const struct core *core)
     core->record.history[0].kind == GEN_TAKEOVER && !core->record.answered;
 }
 
-/* The peer is the target of this node.  So its lease had ended at the
+/* Is this node resyncing the peer?  Then the peer's lease had ended at the
  * handshake, and it serves no client, although its pings are answered.
  */
 static bool
@@ -130,7 +130,7 @@ peer_is_target (const struct core *core)
 bool
 lease_holds (const struct core *core)
 {
-  if (!core_by_etcd (core))
+  if (!core_uses_etcd (core))
     return true;
   if (core->record.both)
     return core->now_ms < core->lease.ends_ms;
@@ -150,14 +150,15 @@ lease_wait_ms (const struct core *core)
 {
   uint64_t free_ms = lease_free_ms (core);
 
-  return core_by_etcd (core) && core->now_ms < free_ms ? free_ms - core->now_ms
-                                                       : 0;
+  return core_uses_etcd (core) && core->now_ms < free_ms
+    ? free_ms - core->now_ms
+    : 0;
 }
 
 uint64_t
 lease_deadline (const struct core *core)
 {
-  return core_by_etcd (core) && took_over (core) && !peer_is_target (core) &&
+  return core_uses_etcd (core) && took_over (core) && !peer_is_target (core) &&
       lease_free_ms (core) > core->now_ms
     ? lease_free_ms (core)
     : UINT64_MAX;
@@ -169,7 +170,7 @@ lease_check (const struct core *core)
   uint64_t newest_ms = 0;
   unsigned i;
 
-  assert (core_by_etcd (core) || core->lease.ends_ms == 0);
+  assert (core_uses_etcd (core) || core->lease.ends_ms == 0);
   if (core->phase != LINK_DECIDED)
     assert (core->lease.ends_ms == 0);
   for (i = 0; i < CORE_PINGS; i++)
@@ -178,6 +179,6 @@ lease_check (const struct core *core)
   assert (newest_ms <= core->now_ms);
   if (core->lease.ends_ms != 0)
     assert (core->lease.ends_ms <=
-            core_later (newest_ms, core->config.lease_ms));
+            core_add_time (newest_ms, core->config.lease_ms));
   assert (core->lease.granted_ms <= core->now_ms);
 }

@@ -1,33 +1,31 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * link.c: the link to the peer: its phases, received frames, and the loss of
- * the link.  What the two nodes agree on is in agree.c.
- *
- * A node sends only what is durable on it.
+ * link.c: the phases of the link to the peer, the dispatch of received frames,
+ * and the loss of the link.  The handshake is in handshake.c.
  */
 #include <errno.h>
 
-#include "admin.h"
-#include "agree.h"
-#include "alone.h"
 #include "active-regions.h"
-#include "client.h"
-#include "peer-copy.h"
+#include "admin.h"
+#include "client-requests.h"
+#include "data-receive.h"
+#include "data-send.h"
 #include "disk.h"
 #include "flush.h"
-#include "frames.h"
+#include "handshake.h"
 #include "holder.h"
-#include "holes.h"
 #include "internal.h"
 #include "lease.h"
+#include "link-pause.h"
 #include "link.h"
-#include "pause.h"
 #include "resize.h"
+#include "resync-holes.h"
+#include "resync-source.h"
 #include "rollback.h"
+#include "serve-alone.h"
 #include "snapshot.h"
-#include "source.h"
-#include "target.h"
 #include "verify.h"
+#include "write-counter.h"
 
 /* Enter the next phase (link.h). */
 void
@@ -65,9 +63,9 @@ link_fill_hello (struct core *core)
   core->hello = (struct wire_hello){
     .record = core->record,
     .boot = core->config.boot,
-    .features = (core_by_etcd (core) ? WIRE_ETCD : 0u) |
+    .features = (core_uses_etcd (core) ? WIRE_ETCD : 0u) |
       (core->pause.here ? WIRE_PAUSED : 0u) |
-      (core_by_flush (core) ? WIRE_CACHED : 0u),
+      (core_uses_flush (core) ? WIRE_CACHED : 0u),
     .lease_ms = core->config.lease_ms,
     .grace_ms = core->config.grace_ms,
   };
@@ -85,7 +83,7 @@ link_lose (struct core *core, enum reason reason)
   peering_lost (core, reason);
   core->this_link = (struct this_link){ 0 };
   lease_reset (core);
-  sync_reset (core);
+  source_reset (core);
   flush_link_lost (core);
   resize_link_lost (core);
   snapshot_link_lost (core);
@@ -133,9 +131,9 @@ delay_ms (const struct core *core, bool lost)
 {
   if (core->pause.there)
     return CORE_PAUSED_MS;
-  if (!core->peer.met && lost)
+  if (!core->peer.identified && lost)
     return CORE_ATTEMPT_MS;
-  return !core->peer.met || core->peer.refused != REASON_NONE ||
+  return !core->peer.identified || core->peer.refused != REASON_NONE ||
       core->alone.consent
     ? CORE_RETRY_MS
     : 0;
@@ -157,7 +155,7 @@ on_link_down (struct core *core, const struct core_event *event)
     lease_resigned (core);
   link_enter (core, LINK_NONE);
   reconnect_in (core, delay_ms (core, lost));
-  if (!core->peer.met && !lost)
+  if (!core->peer.identified && !lost)
     reconnect_failed (core);
   alone_link_down (core);
 }
@@ -168,7 +166,7 @@ on_connect_failed (struct core *core, const struct core_event *event)
   if (!core->reconnect.running)
     return;
   if (event->replaced)
-    copy_replaced (core);
+    counter_replaced (core);
   if (event->absent)
     alone_peer_absent (core);
   pause_set_peer (core, false);
@@ -219,11 +217,26 @@ on_bye (struct core *core, uint64_t why)
            !core_is_primary (core) && core->record.data == DATA_CURRENT &&
            core->change.kind == GEN_NONE) {
     reason = REASON_RESTORED_HERE;
-    copy_demote (core);
+    counter_demote (core);
   }
   pause_set_peer (core, why == WIRE_BYE_PAUSE);
   lease_resigned (core);
   link_drop_now (core, reason);
+}
+
+/* The peer's disk has failed, and the peer has recorded the failure durably.
+ * So the peer cannot serve or be promoted before a resync.
+ */
+static void
+on_peer_failed (struct core *core)
+{
+  if (core->peering.relation == REL_SYNC) {
+    alone_peer_resigned (core);
+    record_reinstate (core);
+  }
+  lease_resigned (core);
+  peer_failed (core);
+  link_drop_now (core, REASON_PEER_FAILED);
 }
 
 /* The source requests blocks of this node, or their hashes. */
@@ -343,19 +356,12 @@ link_advance (struct core *core)
     hello->frame.offset = core->config.version;
     hello->frame.seq = core->record.idle;
   }
-  if (core->phase == LINK_HELLO && core->peering.hello_got)
-    link_decide (core);
-  if (core->peering.switching == SWITCH_GRANTING && !client_running (core) &&
-      !verify_runs (core) && flush_whole (core)) {
-    assert (core->unacked.count == 0); /* so both copies are equal */
-    client_end (core, true, ESHUTDOWN);
-    peering_switch (core, SWITCH_GRANTED, core->peering.switch_deadline_ms);
-    etcd_switch_granted (core);
-    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = copy_granted (core);
-  }
+  if (core->phase == LINK_HELLO && core->peering.hello_received)
+    handshake_decide (core);
+  switchover_advance (core);
   disk_notify_peer (core);
   reconnect_advance (core);
-  alone_go_on (core);
+  alone_try_solo (core);
   heartbeat_advance (core);
 }
 

@@ -9,8 +9,8 @@
  *     |                                              v
  *     +--down-- DROPPING <--drop, silence, refusal-- DECIDED
  *
- * DRAINING, HELLO  no request starts, no generation changes (rule: from
- *                  hello to decision no T1/T2 and no write)
+ * DRAINING, HELLO  no request starts and no generation is created, so that
+ *                  the record in the hello stays true until the decision
  * DECIDED          the handshake is finished; see enum relation
  * DROPPING         the link counts as lost, but its store operations may
  *                  still run: nothing new begins until EV_LINK_DOWN
@@ -19,6 +19,7 @@
 #define DUET_CORE_LINK_H
 
 #include "core.h"
+#include "link-pause.h"
 
 enum link_phase {
   LINK_NONE,
@@ -28,9 +29,43 @@ enum link_phase {
   LINK_DROPPING,
 };
 
+/* State that is reset when the link is lost.  Each group of fields belongs to
+ * the file that its comment names.
+ */
+struct this_link {
+  /* data-receive.c: bytes that this copy still needs, and their maximum on this
+   * link.  The source reports them with the data.  0: not reported, for example
+   * by the first release.
+   */
+  uint64_t missing_bytes, missing_max_bytes;
+  bool map_sent; /* the region map was sent to the source */
+  bool map_due;  /* backup: send the region map after the fdatasync */
+
+  /* disk.c: send NACK or HANDOVER when DATA_FAILED is durable. */
+  bool notice_pending;
+  uint8_t notice_type;
+
+  enum resign_phase resigning; /* link-pause.c */
+  bool resign_asked;           /* admin.c: the backup was asked to resign */
+
+  /* write-counter.c */
+  bool counting; /* both nodes update their write counters */
+  /* This copy, or the peer's copy, was restored to an older state. */
+  bool behind, peer_behind;
+
+  /* snapshot.c */
+  bool listed;        /* the peer knows this node's snapshots */
+  bool snapshot_busy; /* the store runs a snapshot command of the peer */
+
+  /* rollback.c: the peer's rollback and size limit, once received. */
+  bool rollback_received;
+  uint64_t rollback, limit;
+};
+
 void link_enter (struct core *core, enum link_phase next);
 struct core_action *link_send (struct core *core, enum wire_type type);
 void link_drop_now (struct core *core, enum reason reason);
+/* Sends WIRE_BYE with the code WHY, and drops the link. */
 void link_bye (struct core *core, uint64_t why, enum reason reason);
 void on_link_up (struct core *core, const struct core_event *event);
 void on_link_down (struct core *core, const struct core_event *event);

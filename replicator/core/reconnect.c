@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * reconnect.c: attempts to reach the peer: in the background, less and less
- * often, and at once for a client that waits.  Only this file changes
+ * reconnect.c: attempts to reach the peer: in the background with exponential
+ * backoff, and at once for a client that waits.  Only this file changes
  * core->reconnect.
  */
 #include "internal.h"
@@ -44,13 +44,13 @@ start (struct core *core)
   }
   reconnect->number++;
   reconnect->running = true;
-  reconnect->patient = timeout > shortest;
+  reconnect->long_timeout = timeout > shortest;
   core_emit (core, ACT_CONNECT)->version = timeout;
 }
 
-/* Returns the number of an attempt that begins now or later.  It does not wait
- * for an attempt in the background, which takes long if the peer is stopped:
- * such a peer accepts connections and never answers.
+/* Requests a new attempt, and returns its number.  A running background attempt
+ * is cut short, because it takes long if the peer is stopped: such a peer
+ * accepts connections and never answers.
  */
 uint64_t
 reconnect_ask (struct core *core)
@@ -64,8 +64,8 @@ reconnect_ask (struct core *core)
     return reconnect->wanted;
   if (!reconnect->running)
     start (core);
-  else if (reconnect->patient) {
-    reconnect->patient = false;
+  else if (reconnect->long_timeout) {
+    reconnect->long_timeout = false;
     core_emit (core, ACT_CONNECT)->version = shortest_ms (core);
   }
   return reconnect->wanted;
@@ -86,17 +86,19 @@ reconnect_failed (struct core *core)
   own (core)->failed = core->reconnect.number;
 }
 
-/* The peer was reached, but there is no link.  IS_NEWER: its copy is newer. */
+/* The peer was reached, but there is no link.  IS_NEWER is true if the peer's
+ * copy is newer.
+ */
 void
 reconnect_refused (struct core *core, bool is_newer)
 {
   if (is_newer)
-    own (core)->held = core->reconnect.wanted;
+    own (core)->found_newer = core->reconnect.wanted;
   else
     own (core)->failed = core->reconnect.wanted;
 }
 
-/* The peer was not reached. */
+/* The peer was not reached.  Schedules the next attempt with a longer delay. */
 void
 reconnect_later (struct core *core)
 {

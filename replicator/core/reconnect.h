@@ -3,23 +3,25 @@
  * reconnect.h: attempts to connect to the peer.
  *
  * Attempts are numbered.  If a client or a command needs a new attempt, it gets
- * a number from reconnect_ask, and waits until "failed" or "held" reaches that
- * number.
+ * a number from reconnect_ask, and waits until "failed" or "found_newer"
+ * reaches that number.
  */
-#ifndef DUET_RECONNECT_H
-#define DUET_RECONNECT_H
+#ifndef DUET_CORE_RECONNECT_H
+#define DUET_CORE_RECONNECT_H
 
 #include "core.h"
 
 struct reconnect {
-  uint64_t number; /* of the newest attempt */
+  uint64_t number; /* number of the newest attempt */
+  /* The newest attempt that was requested, and the newest that has failed. */
   uint64_t wanted, failed;
-  /* This attempt reached a peer with a newer copy, but no link resulted.  This
-   * node must not go solo.
+  /* The newest attempt that reached a peer with a newer copy, without a link as
+   * the result.  This node must not go solo after such an attempt.
    */
-  uint64_t held;
-  bool running;      /* an attempt is in progress */
-  bool patient;      /* it has the longer timeout of a background attempt */
+  uint64_t found_newer;
+  bool running; /* an attempt is in progress */
+  /* The running attempt has the long timeout of a background attempt. */
+  bool long_timeout;
   uint64_t next_ms;  /* start of the next background attempt */
   uint64_t delay_ms; /* present backoff */
 };
@@ -35,4 +37,4 @@ void reconnect_tick (struct core *core);
 void reconnect_advance (struct core *core);
 uint64_t reconnect_deadline (const struct core *core);
 
-#endif /* DUET_RECONNECT_H */
+#endif /* DUET_CORE_RECONNECT_H */

@@ -5,8 +5,8 @@
  * Only these functions change core->record.  They also schedule the write of
  * the superblock.
  */
-#ifndef DUET_RECORD_H
-#define DUET_RECORD_H
+#ifndef DUET_CORE_RECORD_H
+#define DUET_CORE_RECORD_H
 
 #include "core.h"
 
@@ -18,8 +18,8 @@ struct saving {
   uint64_t writing; /* version being written since began_ms; 0: none */
   uint64_t began_ms;
   uint64_t durable;
-  uint64_t binding; /* must be durable before the node continues */
-  uint64_t serving; /* must be durable before a client is answered */
+  uint64_t binding; /* the node waits until this version is durable */
+  uint64_t serving; /* clients wait until this version is durable */
 };
 
 void record_load (struct core *core, const struct gen_record *stored);
@@ -41,7 +41,7 @@ void record_adopt (struct core *core, const struct gen_record *peer);
 void record_adopt_switch (struct core *core, struct gen_id made);
 void record_attempt (struct core *core, enum gen_kind kind);
 void record_attempt_done (struct core *core);
-void record_attempt_void (struct core *core);
+void record_attempt_failed (struct core *core);
 
 /* The holder, answers to clients, and the peer's identity. */
 void record_hold (struct core *core, const struct gen_holder *holder,
@@ -62,4 +62,4 @@ void record_write (struct core *core);
 void record_written (struct core *core, uint64_t version);
 void record_check (const struct gen_record *record);
 
-#endif /* DUET_RECORD_H */
+#endif /* DUET_CORE_RECORD_H */

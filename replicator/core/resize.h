@@ -5,17 +5,17 @@
 #ifndef DUET_CORE_RESIZE_H
 #define DUET_CORE_RESIZE_H
 
+#include "bitmaps.h"
 #include "core.h"
-#include "marks.h"
 
 enum grow_phase {
   GROW_OFF,
-  GROW_NOTING,  /* grow_to is being made durable */
-  GROW_MAKING,  /* ACT_GROW is in progress */
-  GROW_MADE,    /* primary: WIRE_RESIZE is to be sent */
-  GROW_ASKED,   /* primary: waiting for WIRE_RESIZED */
-  GROW_SAVING,  /* the new size is being made durable */
-  GROW_UNDOING, /* ACT_GROW with the old size is in progress */
+  GROW_INTENT,    /* grow_to is being made durable */
+  GROW_EXTENDING, /* ACT_GROW is in progress */
+  GROW_EXTENDED,  /* primary: WIRE_RESIZE is to be sent */
+  GROW_ASKED,     /* primary: waiting for WIRE_RESIZED */
+  GROW_SAVING,    /* the new size is being made durable */
+  GROW_UNDOING,   /* ACT_GROW with the old size is in progress */
 };
 
 enum grow_cause {
@@ -28,8 +28,8 @@ enum grow_cause {
 struct grow {
   enum grow_phase phase;
   enum grow_cause cause;
-  uint64_t to;        /* bytes */
-  uint64_t version;   /* of the superblock that is waited for */
+  uint64_t to;        /* new size in bytes */
+  uint64_t version;   /* superblock version that must become durable */
   uint64_t begun_ms;  /* start of ACT_GROW */
   uint32_t link;      /* the link on which the resize began */
   struct marks *room; /* bitmaps for the new size, until marks_grow */
@@ -37,7 +37,7 @@ struct grow {
   bool raised;     /* the change of core->limit to the new size has begun */
   uint64_t wanted; /* size that the primary has requested; 0: none */
   /* If a handshake finds different sizes: */
-  uint64_t met;       /* the peer's size at the last handshake; 0: equal */
+  uint64_t peer_size; /* the peer's size at the last handshake; 0: equal */
   uint64_t retry_ms;  /* earliest time to try GROW_TO_MATCH again */
   enum reason failed; /* why the last GROW_TO_MATCH failed */
 };

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resync-progress.c: the phase and progress of a resync, on its source.  Only
- * this file changes core->resync.  source.c has the rules.
+ * this file changes core->resync.  resync-source.c has the rules.
  *
  *   off --> marks --> copy --> drain --> join --> off
  *
- * A reconcile ends after copy.  A lost link ends each phase.
+ * A reconcile ends after the copy phase.  If the link is lost, the resync ends
+ * in any phase.
  */
 #include "internal.h"
 

@@ -3,21 +3,20 @@
  * resync-progress.h: the phase and progress of a resync, on its source.  A
  * reconcile is a resync whose target stays a member.
  */
-#ifndef DUET_RESYNC_H
-#define DUET_RESYNC_H
+#ifndef DUET_CORE_RESYNC_PROGRESS_H
+#define DUET_CORE_RESYNC_PROGRESS_H
 
 #include "core.h"
 
 enum resync_phase {
   SYNC_OFF,
   SYNC_MARKS, /* waiting for the peer's region map */
-  SYNC_COPY,  /* sending marked chunks.  With REL_SOURCE, clients' writes are
-                 answered without the peer */
-  /* Nothing is marked, and writes wait for the peer.  T3 follows when all
+  SYNC_COPY,  /* sending the chunks that are dirty or must be compared */
+  /* Nothing is marked, and writes wait for the peer.  The target joins when all
    * earlier frames are acknowledged.
    */
   SYNC_DRAIN,
-  SYNC_JOIN, /* T3 being persisted */
+  SYNC_JOIN, /* the generation with both members is being saved */
 };
 
 struct resync {
@@ -45,4 +44,4 @@ void resync_join (struct core *core);
 /* Any phase -> OFF: the resync has finished, or the link is lost. */
 void resync_end (struct core *core);
 
-#endif /* DUET_RESYNC_H */
+#endif /* DUET_CORE_RESYNC_PROGRESS_H */

@@ -3,12 +3,12 @@
  * resync-speed.h: all limits for the speed of a resync.  resync-speed.c
  * explains them.
  */
-#ifndef DUET_CORE_SPEED_H
-#define DUET_CORE_SPEED_H
+#ifndef DUET_CORE_RESYNC_SPEED_H
+#define DUET_CORE_RESYNC_SPEED_H
 
 #include "core.h"
-#include "speed-disk.h"
-#include "speed-link.h"
+#include "resync-window-disk.h"
+#include "resync-window-link.h"
 
 struct chunk;
 
@@ -23,36 +23,33 @@ struct speed {
   uint64_t refilled_ms;
 };
 
-/* The node starts. */
+/* Called once, when the node starts. */
 void speed_new (struct core *core);
-/* A resync begins. */
+/* Resets the windows and the rate limit for a new resync. */
 void speed_begin (struct core *core);
 
 /* Returns how many chunks may be in flight, which can be 0. */
 uint32_t speed_window (const struct core *core);
-/* Should a client's write only set dirty bits, instead of being sent? */
-bool speed_defers_writes (const struct core *core);
-/* Returns how many bytes of clients' writes may be in flight on the link. */
-uint64_t speed_queue_max (const struct core *core);
 void speed_refill (struct core *core);
 /* Has the resync sent as much as resync-rate= allows? */
 bool speed_is_capped (const struct core *core);
 uint64_t speed_deadline (const struct core *core);
 
-/* BYTES of a chunk are sent. */
+/* Charges BYTES of resync data against resync-rate=. */
 void speed_sent (struct core *core, uint64_t bytes);
-/* A compared chunk is equal on both nodes. */
+/* Called when a compared chunk is equal on both nodes. */
 void speed_chunk_equal (struct core *core);
-/* The last frame of CHUNK is acknowledged. */
+/* Called when the last frame of CHUNK is acknowledged. */
 void speed_chunk_acked (struct core *core, const struct chunk *chunk);
-/* A client's write is sent. */
+/* Called when a client's write is sent. */
 void speed_client_sent (struct core *core);
-/* A client's write has become durable on this node after TOOK_US. */
+/* Called when a client's write has become durable on this node after TOOK_US.
+ */
 void speed_client_wrote (struct core *core, uint64_t took_us);
 
-/* A frame is sent while no other frame is in flight. */
+/* Called when a frame is sent while no other frame is in flight. */
 void speed_flow_begin (struct core *core);
-/* A frame with BYTES of data is acknowledged. */
+/* Called when a frame with BYTES of data is acknowledged. */
 void speed_flow_acked (struct core *core, uint64_t bytes);
 
-#endif /* DUET_CORE_SPEED_H */
+#endif /* DUET_CORE_RESYNC_SPEED_H */

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resync-source.h: the source of a resync or a reconcile.
+ */
+#ifndef DUET_CORE_RESYNC_SOURCE_H
+#define DUET_CORE_RESYNC_SOURCE_H
+
+#include "core.h"
+
+enum {
+  CORE_CHUNK_FRAMES = 64, /* most frames per chunk: one for each block */
+  CORE_CHUNKS_HASHED = 4, /* chunks that may be hashed beyond the window */
+};
+
+void source_start (struct core *core);
+void source_reset (struct core *core);
+void source_advance (struct core *core);
+void source_joined (struct core *core);
+void source_lock_chunk (struct core *core, uint32_t slot);
+void source_chunk_locked (struct core *core, uint32_t slot);
+bool core_is_source (const struct core *core);
+bool source_is_busy (const struct core *core);
+void send_region_map (struct core *core);
+void on_chunk_done (struct core *core, const struct core_event *event);
+void on_marks (struct core *core, const struct wire_frame *frame,
+               const uint8_t *payload);
+void on_hash_reply (struct core *core, const struct wire_frame *frame);
+
+#endif /* DUET_CORE_RESYNC_SOURCE_H */

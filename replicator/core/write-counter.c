@@ -1,0 +1,492 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * write-counter.c: detects a copy that was restored to an older state, and
+ * determines which parts of the peer's copy a resync must compare.  Only this
+ * file changes core->counters.
+ *
+ * Write counters.  A node that was restored from a snapshot or a backup comes
+ * back with old data and old metadata.  So both nodes have a counter.  While
+ * they are linked and one of them writes, it increases its counter about once a
+ * second, stores it with the region map, and sends it to the peer.  The peer
+ * makes it durable before any region is cleared.  If a node returns with a
+ * lower counter than the peer remembers, its writes are missing, and all of its
+ * data is compared.  Two limits:
+ *
+ *   - Writes of a solo node are not counted.  Their regions stay marked until
+ *     the nodes reconnect.
+ *   - A restore to the last second before both nodes stopped is not detected.
+ *
+ * Clones of a node start with the same counter.  So each link begins with a
+ * jump of the counter, which differs between processes.
+ *
+ * Comparison.  A node that was the source ever since both copies were equal has
+ * marked each block that the peer has missed.  It need not compare other
+ * regions.  But the peer may have been restored to a moment after it last
+ * increased its counter.  So the blocks that it has acknowledged since then are
+ * remembered here, and are sent again.
+ *
+ * If the peer refuses this node because a clone has taken its place, this copy
+ * is possibly outdated from then on.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "client-requests.h"
+#include "etcd.h"
+#include "flush.h"
+#include "handshake.h"
+#include "internal.h"
+#include "link.h"
+#include "write-counter.h"
+
+enum {
+  RECENT = 65536,             /* frames that are remembered */
+  RECENT_URGENT = RECENT / 4, /* frames that force a counter increase */
+  JUMP_MAX = 16,
+};
+
+struct recent {
+  uint64_t seq;
+  uint64_t offset, length;
+  uint64_t ms;
+};
+
+static struct counters *
+own (struct core *core)
+{
+  return (struct counters *) &core->counters;
+}
+
+bool
+counter_init (struct core *core)
+{
+  if (core->config.disabled & WIRE_CAN_COUNT)
+    return true;
+  own (core)->recent = calloc (RECENT, sizeof *core->counters.recent);
+  return core->counters.recent != NULL;
+}
+
+void
+core_load_count (struct core *core, struct meta_count count)
+{
+  own (core)->count = count;
+  own (core)->durable = own (core)->taken = count.own;
+}
+
+struct meta_count
+core_count (const struct core *core)
+{
+  return core->counters.count;
+}
+
+/* ------------------------------------------------------------- counting */
+
+static void
+count_up (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  counters->count.own = counters->count.own >= META_UNKNOWN - 1
+    ? 1
+    : counters->count.own + 1;
+  /* If the previous counter is not durable yet, keep the time of its oldest
+   * write.
+   */
+  if (counters->counting_ms == 0)
+    counters->counting_ms = counters->wrote_ms;
+  counters->wrote_ms = 0;
+  counters->counted_seq = core->target.applied_seq;
+  marks_want_first (core->marks);
+}
+
+/* Both nodes have checked each other's counter.  From now on, they increase
+ * their counters.
+ */
+void
+counter_begin (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (core->this_link.counting || !link_can (core, WIRE_CAN_COUNT))
+    return;
+  core->this_link.counting = true;
+  if (counters->count.own < META_UNKNOWN - JUMP_MAX)
+    counters->count.own += (uint32_t) (core->config.boot % JUMP_MAX);
+  count_up (core);
+}
+
+void
+counter_wrote (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (counters->wrote_ms == 0)
+    counters->wrote_ms = core->now_ms;
+  if (core->this_link.counting && counters->durable == counters->count.own &&
+      core->target.applied_seq - counters->counted_seq >= RECENT_URGENT)
+    count_up (core);
+}
+
+/* Called about once a second.  Increases the counter if there were writes. */
+void
+counter_tick (struct core *core)
+{
+  const struct counters *counters = &core->counters;
+
+  if (core->this_link.counting && counters->wrote_ms != 0 &&
+      counters->durable == counters->count.own)
+    count_up (core);
+}
+
+/* Must the write of the superblock wait?  The counter of a replaced peer must
+ * be erased on disk before the superblock names the new peer.  Otherwise the
+ * old counter would be compared with the new peer's.
+ */
+bool
+counter_forgets_peer (const struct core *core)
+{
+  return core->counters.forgets != FORGETS_NOTHING;
+}
+
+/* The first page of the map, which has the counters, is being written. */
+void
+counter_saving (struct core *core)
+{
+  own (core)->taken = core->counters.count.own;
+  if (core->counters.forgets == FORGETS_PEER)
+    own (core)->forgets = FORGETS_NOW;
+}
+
+/* The peer is about to become the primary.  Returns whether the counter covers
+ * all writes of this node.  If not, the next one will.
+ */
+bool
+counter_granted (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (!core->this_link.counting)
+    return false;
+  if (counters->wrote_ms == 0 && counters->durable == counters->count.own)
+    return true;
+  count_up (core);
+  return false;
+}
+
+/* COUNTED is true if the former primary's counter covers all of its writes.  If
+ * not, a restore of the peer to a moment before them would not be noticed until
+ * the peer counts again.
+ */
+void
+counter_grant_received (struct core *core, bool counted)
+{
+  if (!counted)
+    own (core)->peer_counts = false;
+}
+
+/* Pages of the map are durable.  The peer gets the counter before anything
+ * that depends on it.
+ */
+void
+counter_durable (struct core *core)
+{
+  struct counters *counters = own (core);
+  struct core_action *action;
+
+  if (counters->forgets == FORGETS_NOW)
+    counters->forgets = FORGETS_NOTHING;
+  if (counters->taken == counters->durable)
+    return;
+  counters->durable = counters->taken;
+  if (counters->durable != counters->count.own)
+    return;
+  counters->counting_ms = 0;
+  if (!core->this_link.counting)
+    return;
+  action = link_send (core, WIRE_COUNT);
+  action->frame.arg = counters->durable;
+  action->frame.seq = counters->counted_seq;
+}
+
+/* The peer's counter covers all frames up to SEQ. */
+static void
+forget_recent (struct counters *counters, uint64_t seq)
+{
+  while (counters->recent_count > 0 &&
+         counters->recent[counters->recent_head].seq <= seq) {
+    counters->recent_head = (counters->recent_head + 1) % RECENT;
+    counters->recent_count--;
+  }
+  if (counters->missed_seq <= seq)
+    counters->missed_ms = 0;
+}
+
+/* The peer sends its first counter after it has checked this node's counter,
+ * which came with the region map.  Only then does this node increase its own.
+ * If it did so earlier and the link was lost, the higher counter could hide a
+ * restore in the next handshake.
+ */
+void
+on_count (struct core *core, const struct wire_frame *frame)
+{
+  if (core->phase == LINK_DECIDED &&
+      (core->peering.relation == REL_SYNC ||
+       core->peering.relation == REL_TARGET))
+    counter_begin (core);
+  if (!core->this_link.counting || frame->arg == 0 ||
+      frame->arg >= META_UNKNOWN || frame->seq > core->stream.tx_seq) {
+    link_error (core, REASON_BAD_COUNT);
+    return;
+  }
+  own (core)->count.peer = (uint32_t) frame->arg;
+  own (core)->peer_counts = true;
+  marks_want_first (core->marks);
+  forget_recent (own (core), frame->seq);
+}
+
+/* The peer has acknowledged a data frame. */
+void
+counter_acked (struct core *core, uint64_t seq, uint64_t offset,
+               uint64_t length)
+{
+  struct counters *counters = own (core);
+
+  if (!core->this_link.counting)
+    return;
+  if (counters->recent_count == RECENT) {
+    counters->known = false;
+    if (counters->missed_ms == 0)
+      counters->missed_ms = core->now_ms;
+    counters->missed_seq = seq;
+    return;
+  }
+  counters->recent[(counters->recent_head + counters->recent_count++) %
+                   RECENT] = (struct recent){ seq, offset, length,
+                                              core->now_ms };
+}
+
+/* Returns the time up to which the counters of both nodes cover all writes.
+ * Bits of regions that were written later must stay set.
+ */
+uint64_t
+counter_covered_ms (const struct core *core)
+{
+  const struct counters *counters = &core->counters;
+  const uint64_t since[] = {
+    counters->wrote_ms,
+    counters->counting_ms,
+    counters->missed_ms,
+    counters->recent_count > 0 ? counters->recent[counters->recent_head].ms : 0,
+  };
+  uint64_t ms = core->now_ms;
+  unsigned i;
+
+  if (!core->this_link.counting)
+    return ms;
+  if (!counters->peer_counts)
+    return 0;
+  for (i = 0; i < sizeof since / sizeof since[0]; i++)
+    if (since[i] != 0 && since[i] < ms)
+      ms = since[i];
+  return ms;
+}
+
+/* ------------------------------------------------------------ handshake */
+
+/* Is the peer's copy unchanged since the link was lost?  It may have got more
+ * frames that this node has sent.
+ */
+static bool
+peer_is_unchanged (const struct core *core)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  const struct counters *counters = &core->counters;
+
+  if (counters->node != peer->node || peer->outdated ||
+      peer->possibly_outdated ||
+      (core_uses_flush (core) && counters->boot != core->peer.hello.boot))
+    return false;
+  if (peer->data == DATA_SYNCING)
+    return counters->target;
+  return peer->data == DATA_CURRENT &&
+    gen_id_equal (gen_current (peer), counters->gen);
+}
+
+/* Adds a recently acknowledged range to the resync, in case the peer was
+ * restored.  A small range is sent, because that is faster than comparing it.
+ */
+static void
+resync_recent (struct core *core, const struct recent *recent)
+{
+  if (recent->length < MARKS_CHUNK / 8)
+    marks_dirty (core->marks, recent->offset, recent->length);
+  else
+    marks_compare_range (core->marks, recent->offset, recent->length);
+}
+
+/* The handshake has ended with VERDICT.  Determines which part of the peer's
+ * copy has to be compared.
+ */
+void
+counter_handshake (struct core *core, enum gen_verdict verdict)
+{
+  struct counters *counters = own (core);
+  bool source = verdict == GEN_SOURCE || verdict == GEN_ADOPT_MINE ||
+    (verdict == GEN_SYNC && core_is_primary (core));
+  bool restarted = counters->boot != core->peer.hello.boot,
+       counted = counters->peer_counts;
+  uint32_t i;
+
+  if (!source || !peer_is_unchanged (core) || !link_can (core, WIRE_CAN_COUNT))
+    counters->known = false;
+  counters->node = core->peer.hello.record.node;
+  counters->peer_counts = false;
+  for (i = 0; i < counters->recent_count; i++) /* 0: sent on an earlier link */
+    counters->recent[(counters->recent_head + i) % RECENT].seq = 0;
+  if (core->record.peer != counters->node && counters->count.peer != 0) {
+    counters->count.peer = 0;
+    counters->forgets = FORGETS_PEER;
+    marks_want_first (core->marks);
+  }
+  /* Keep "recent", because this node may be the source on the next link. */
+  if (!source)
+    return;
+  /* A backup does not know which blocks the former primary has lost.  So the
+   * marked regions are compared.  After a switchover that the peer did not
+   * adopt, this node is the primary already, and its own marked regions count:
+   * a peer that was restored since has lost some of its region bits, too.
+   */
+  if (!core_is_primary (core) ||
+      (restarted && (!counted || counters->missed_seq != 0)))
+    marks_compare_active (core->marks);
+  for (i = 0; restarted && i < counters->recent_count; i++)
+    resync_recent (core,
+                   &counters->recent[(counters->recent_head + i) % RECENT]);
+  counters->missed_seq = 0;
+  counters->boot = core->peer.hello.boot;
+}
+
+/* Checks whether either copy was restored.  The first frame of the peer's
+ * region map has the peer's counter, and the newest counter of this node that
+ * the peer knows.  A clone of this node may have counted further.  With
+ * durability=flush, a peer is possibly outdated after each power cut, and the
+ * marked regions are enough.
+ */
+void
+counter_compare (struct core *core, const struct wire_frame *frame)
+{
+  struct counters *counters = own (core);
+  uint64_t theirs = frame->seq, known = frame->length;
+
+  if (!link_can (core, WIRE_CAN_COUNT))
+    return;
+  core->this_link.peer_behind = theirs < counters->count.peer ||
+    (core->peer.hello.record.possibly_outdated && !core_uses_flush (core)) ||
+    (core->peer.hello.record.data == DATA_CURRENT &&
+     gen_joined_since (&core->record, gen_current (&core->peer.hello.record)));
+  core->this_link.behind = counters->durable < known;
+  if (core->this_link.peer_behind || core->this_link.behind)
+    counters->known = false;
+  /* A restored member must learn that its copy is old.  Keep the higher
+   * counter, so that the next handshake detects the restore again if this link
+   * is lost.
+   */
+  if (core->peering.relation != REL_SYNC || !core->this_link.peer_behind)
+    counters->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
+  marks_want_first (core->marks);
+  if (counters->count.own < known || counters->count.own == META_UNKNOWN)
+    counters->count.own = (uint32_t) known;
+}
+
+/* Records that this copy is older than the peer remembers. */
+void
+counter_set_behind (struct core *core)
+{
+  own (core)->behind = true;
+}
+
+void
+counter_demote (struct core *core)
+{
+  client_end (core, true, ESHUTDOWN);
+  marks_compare_all (core->marks);
+  record_overwrite (core);
+  counter_set_behind (core);
+}
+
+/* This copy has become a member by adopting the peer's generation. */
+void
+counter_joined (struct core *core)
+{
+  own (core)->known = own (core)->behind = false;
+  counter_begin (core);
+}
+
+/* A write has failed here that the peer may have. */
+void
+counter_write_failed (struct core *core)
+{
+  own (core)->known = false;
+}
+
+/* The peer was reached, but it is linked to another node. */
+void
+counter_replaced (struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (!record->both || record->data != DATA_CURRENT || record->outdated ||
+      record->possibly_outdated || core->change.kind != GEN_NONE ||
+      etcd_undecided (core))
+    return;
+  peer_replaced (core);
+  record_suspect (core);
+}
+
+/* The peer's whole region map has arrived.  Returns false if one of two members
+ * has an older copy than before: then the link ends, and the copy gets a
+ * resync.  If both are older, the backup counts as outdated.
+ */
+bool
+counter_map_received (struct core *core)
+{
+  struct counters *counters = own (core);
+  bool behind = core->this_link.behind,
+       peer_behind = core->this_link.peer_behind;
+
+  if (behind || peer_behind)
+    marks_compare_all (core->marks);
+  if (core->peering.relation == REL_SYNC && peer_behind) {
+    link_bye (core, WIRE_BYE_BEHIND, REASON_RESTORED_THERE_FULL);
+    return false;
+  }
+  if (core->peering.relation == REL_SYNC && behind) {
+    counter_demote (core);
+    link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
+    return false;
+  }
+  counters->known = true;
+  counters->target = core->peering.relation == REL_SOURCE;
+  counters->gen = gen_current (&core->record);
+  counter_begin (core);
+  return true;
+}
+
+/* The peer was sent this generation, and may be in it from now on. */
+void
+counter_adopt_sent (struct core *core)
+{
+  own (core)->gen = gen_current (&core->record);
+}
+
+/* The peer is in this generation.  If no region map is exchanged, both copies
+ * were equal.
+ */
+void
+counter_adopted (struct core *core)
+{
+  own (core)->target = false;
+  if (core->resync.phase == SYNC_OFF && core_is_primary (core))
+    own (core)->known = true;
+  counter_begin (core);
+}
