@@ -32,7 +32,7 @@ SHELLS := $(sort $(wildcard replicator/*.c \
 
 # What becomes a plugin or a program of its own.
 BOTH_PLUGINS := $(addprefix nbdkit-plugin/,client-sockets.c connections.c \
-  parameters.c process.c server-address.c)
+  heap.c parameters.c process.c server-address.c)
 DUET := $(addprefix nbdkit-plugin/,duet.c node-parameters.c) $(BOTH_PLUGINS)
 DUETPROXY := nbdkit-plugin/duetproxy.c $(BOTH_PLUGINS)
 DUETCTL := $(sort $(wildcard replicator/duetctl/*.c))
@@ -719,7 +719,7 @@ help:
 	@echo 'make deps-check     also what the tests need'
 	@echo 'make deps-page      also a browser, for the test of the page'
 	@echo 'make deps-dev       also what CC=clang needs'
-	@echo 'make demo           deps, all, then the show'
+	@echo 'make demo           build, then demonstrate a failover'
 	@echo 'make check          deps, all, then unit and end-to-end tests'
 	@echo '  SAN=address       the same under ASan, UBSan and LSan'
 	@echo '  SAN=thread        the same under TSan'
@@ -736,25 +736,25 @@ help:
 	@echo 'make check-proxmox  the plugin for Proxmox VE; PVE_SRC=its sources'
 	@echo 'make check-boot     a machine that boots with a volume in its fstab'
 	@echo 'make sim            the simulator, all modes, on all processors'
-	@echo '  SEEDS=20000 SEED=1  runs in all; the first seed'
+	@echo '  SEEDS=20000 SEED=1  number of runs; first seed'
 	@echo '  SIM_FLAGS=...     more: build/sim --help'
-	@echo 'make check-network  a pair on slow, distant and lossy lines'
+	@echo 'make check-network  a pair on links with low speed, latency or loss'
 	@echo 'make sim-mutants    does the simulator catch planted bugs?'
 	@echo '  MUTANTS=NAME...   only these of tests/sim/mutants.txt; JOBS=2'
-	@echo 'make sim-coverage   branches of the core that it never takes'
+	@echo 'make sim-coverage   branches of the core that no seed reaches'
 	@echo '  COVERAGE_SEEDS=5000, GCOV='
 	@echo 'make fuzz           clang, libFuzzer: look for inputs that break it'
 	@echo '  SECONDS=60        for each target'
 	@echo '  TARGETS="core"    only these'
-	@echo 'make fuzz-corpus    the corpus anew, from real sessions and finds'
+	@echo 'make fuzz-corpus    rebuild the inputs that the fuzzers start with'
 	@echo 'make explore        all orders of events within bounds, minutes'
-	@echo 'make linear         random faults under load, histories judged'
-	@echo '  SECONDS=600 SEED= how long; where to begin'
+	@echo 'make linear         check linearizability under random faults'
+	@echo '  SECONDS=600 SEED= duration; first seed'
 	@echo 'make daily          snapshots, backups, crashes in random order'
-	@echo '  SECONDS=600 SEED= how long; where to begin'
+	@echo '  SECONDS=600 SEED= duration; first seed'
 	@echo 'make bench          tables, plots and results.json in bench/out'
 	@echo '  BENCH=full        eighteen minutes; quick: two; smoke: seconds'
-	@echo '  DIR=build         folder of the data, on the disk that is meant'
+	@echo '  DIR=build         a folder on the disk to measure'
 	@echo '  PARTS="jobs pauses figures growth counts proxies processor'
 	@echo '         lines idle snapshots"'
 	@echo '  OUT=bench/out'
@@ -762,7 +762,7 @@ help:
 	@echo '  WITH=../old/build ROUNDS=20'
 	@echo 'V=1                 show the commands'
 	@echo 'make stories-update rewrite the traces in tests/sim/stories'
-	@echo 'make tidy           layout, linters, includes, what is pure'
+	@echo 'make tidy           formatting, linters, rules for the core'
 	@echo 'make install        DESTDIR= prefix= plugindir= unitdir='
 	@echo '                    completiondir=; the same for make uninstall'
 	@echo 'make deb            Debian packages, below build/deb'

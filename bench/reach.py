@@ -81,6 +81,8 @@ def job_rows(results):
     for depth in (1, 32):
         yield row(f'4K read, depth {depth}: to nbdkit file',
                   against(f'read-{depth}', 'duet', 'file'), 'x', '>=', 0.97)
+    yield row('128K sequential read, depth 8: to nbdkit file',
+              against('seqread', 'duet', 'file'), 'x', '>=', 0.97)
     for job, contestants in results['jobs']['jobs'].items():
         if 'proxy' in contestants and 'nbdplugin' in contestants:
             yield row(f"{job}: duetproxy to nbdkit's nbd plugin",

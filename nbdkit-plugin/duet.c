@@ -9,7 +9,6 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +17,7 @@
 #include "connections.h"
 #include "engine.h"
 #include "exportname.h"
+#include "heap.h"
 #include "link/link.h"
 #include "admin/control.h"
 #include "admin/node-http.h"
@@ -32,7 +32,6 @@
 enum {
   BLOCK_PREFERRED = 4096,
   BLOCK_MAX = 32 * 1024 * 1024,
-  MAPPED_BYTES = 128 * 1024,
   MESSAGE = 1024,
 };
 
@@ -55,12 +54,7 @@ struct handle {
 static void
 duet_load (void)
 {
-  /* Each thread of nbdkit keeps a buffer for its largest request.  When the
-   * thread ends, this memory returns to the system only if malloc has used mmap
-   * for it.  Without a fixed threshold, malloc soon stops using mmap below 32
-   * MiB.
-   */
-  mallopt (M_MMAP_THRESHOLD, MAPPED_BYTES);
+  heap_map_large_blocks ();
   options_print_help (&node_table, help);
 }
 
@@ -220,6 +214,7 @@ duet_after_fork (void)
     nbdkit_error ("cannot start a thread: %m");
     return -1;
   }
+  heap_prepare_requests ();
   process_report_ready ();
   return 0;
 }

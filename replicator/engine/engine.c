@@ -13,6 +13,15 @@
 #include "thread.h"
 #include "version.h"
 
+/* Some processors read slowly into the addresses that malloc returns for this
+ * size (nbdkit-plugin/heap.c), so the buffer is aligned.
+ */
+static void *
+allocate_chunk (void)
+{
+  return aligned_alloc (64, MARKS_CHUNK);
+}
+
 static bool
 allocate (struct engine *engine)
 {
@@ -31,9 +40,9 @@ allocate (struct engine *engine)
   }
   engine->free_conn_count = CORE_CONNS_MAX;
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
-    if ((engine->chunks[i].data = malloc (MARKS_CHUNK)) == NULL)
+    if ((engine->chunks[i].data = allocate_chunk ()) == NULL)
       return false;
-  engine->hash_buffer = malloc (MARKS_CHUNK);
+  engine->hash_buffer = allocate_chunk ();
   engine->jobs = jobs_new (3, engine);
   engine->chunk_jobs = jobs_new (1, engine);
   engine->log_jobs = jobs_new (1, engine);

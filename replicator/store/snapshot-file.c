@@ -30,6 +30,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -162,6 +163,12 @@ snapshot_file_rest (struct snapshot_file *file)
   file->journal = file->content = NULL;
 }
 
+static size_t
+bitmap_bytes (const struct snapshot_file *file)
+{
+  return (file->pieces / 64 + 1) * sizeof *file->has;
+}
+
 static struct snapshot_file *
 allocate (const char *path, int flags, uint64_t id, uint64_t size)
 {
@@ -174,9 +181,11 @@ allocate (const char *path, int flags, uint64_t id, uint64_t size)
   file->pieces = (size + SNAPSHOT_PIECE - 1) / SNAPSHOT_PIECE;
   file->content_at = (file->pieces * RECORD + SNAPSHOT_PIECE - 1) /
     SNAPSHOT_PIECE * SNAPSHOT_PIECE;
-  file->has = calloc (file->pieces / 64 + 1, sizeof *file->has);
+  /* With mmap, only the pages that have a set bit take memory. */
+  file->has = mmap (NULL, bitmap_bytes (file), PROT_READ | PROT_WRITE,
+                    MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   file->fd = open (path, flags | O_RDWR | O_CLOEXEC | O_NOCTTY, 0600);
-  if (file->has != NULL && file->fd != -1 && get_buffers (file))
+  if (file->has != MAP_FAILED && file->fd != -1 && get_buffers (file))
     return file;
   snapshot_file_close (file);
   return NULL;
@@ -192,7 +201,8 @@ snapshot_file_close (struct snapshot_file *file)
   if (file->fd != -1)
     close (file->fd);
   snapshot_file_rest (file);
-  free (file->has);
+  if (file->has != MAP_FAILED)
+    munmap (file->has, bitmap_bytes (file));
   free (file);
   errno = saved;
 }

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * heap.c: settings of malloc for nbdkit's request buffers.
+ *
+ * Each thread of nbdkit keeps a buffer for its largest request until its
+ * connection ends.  If malloc uses mmap for a buffer, the buffer begins 16
+ * bytes after the start of a page.  AMD Zen 3 processors copy from the page
+ * cache to such an address six times as slowly as to others.  So the buffers
+ * come from malloc's heap, which must be trimmed after they were freed.
+ */
+#include "heap.h"
+
+#include <malloc.h>
+
+enum {
+  LARGE_TABLE = 128 << 10,
+  LARGEST_THRESHOLD = 32 << 20, /* of glibc on 64-bit machines */
+};
+
+void
+heap_map_large_blocks (void)
+{
+  mallopt (M_MMAP_THRESHOLD, LARGE_TABLE);
+}
+
+void
+heap_prepare_requests (void)
+{
+  mallopt (M_MMAP_THRESHOLD, LARGEST_THRESHOLD);
+}
+
+void
+heap_trim (void)
+{
+  malloc_trim (0);
+}
