@@ -24,15 +24,15 @@ ADVICE (
   "both copies were written independently, and only the peer serves clients",
   "discard one copy with duetctl discard on its node")
 REASON (DISCARDED_WAITS,
-        "this copy was given up, and waits for a resync from the peer")
-ADVICE (DISCARDED_BOTH, "both copies were given up",
+        "this copy is outdated, and waits for a resync from the peer")
+ADVICE (DISCARDED_BOTH, "both copies were discarded",
         "run duetctl promote --force on the node whose copy you want to keep")
 ADVICE (DISCARDED_FOR_OLDER,
-        "this copy was given up for a newer one, but the peer's copy is "
+        "this copy was discarded for a newer one, but the peer's copy is "
         "older, as after a restore from a backup",
         "to keep this copy, run duetctl promote --force here")
 ADVICE (OLDER_THAN_DISCARDED,
-        "the peer's copy was given up for a newer one, but this copy is "
+        "the peer's copy was discarded for a newer one, but this copy is "
         "older, as after a restore from a backup",
         "to keep the peer's copy, run duetctl promote --force there")
 
@@ -197,12 +197,13 @@ ADVICE (OTHER_PEER_THERE,
         "the peer's copy is paired with another node than this one",
         "check peer= of both nodes")
 ADVICE (OTHER_SIZE, "the peer's volume has another size",
-        "give both nodes the same size=, and the newer one new files")
+        "give both nodes the same size=, and delete the files of the node "
+        "that was added")
 REASON (SMALLER_HERE,
         "the peer's copy is larger; this one grows before the nodes connect")
 ADVICE (SMALLER_THERE,
         "the peer's copy is smaller, and has to grow before the nodes connect",
-        "if that lasts, see the status of the peer")
+        "if this persists, see the status of the peer")
 ADVICE (DISK_SMALL_HERE,
         "this node's disk is too small for the volume's new size",
         "enlarge the disk")
@@ -217,7 +218,8 @@ ADVICE (REGION_SMALL,
 ADVICE (DISK_ERROR_HERE, "this node's disk gave an error",
         "see the log of this node")
 ADVICE (OTHER_REGION, "the peer uses another region size",
-        "give both nodes the same region=, and the newer one new files")
+        "give both nodes the same region=, and delete the files of the node "
+        "that was added")
 ADVICE (OTHER_ARBITER, "the peer has another arbiter=, lease= or grace=",
         "give both nodes the same")
 ADVICE (OTHER_DURABILITY,
@@ -237,11 +239,11 @@ ADVICE (BLANK_BOTH_HAVE_DATA,
         "choose the node that may be overwritten, stop it, delete its data "
         "file and its metadata, and start it")
 REASON (GREETING_OWN_ID,
-        "it has this node's own id: does peer= lead back here, or was the "
+        "it has this node's own id: does peer= point to this node, or was the "
         "metadata (.duet) copied from one node to the other?")
-REASON (GREETING_LINKED,
-        "it is linked to another node: is it the peer= of two, or this node a "
-        "copy of its peer?")
+REASON (
+  GREETING_LINKED,
+  "it is linked to another node: check peer=, and whether this node is a clone")
 REASON (GREETING_CLONE,
         "it has the id of this node's peer, which is linked: was the peer's "
         "machine cloned, or its metadata copied? Stop the clone, and delete "
@@ -254,11 +256,11 @@ REASON (TLS_ONLY_THERE, "it uses TLS, and this node has no tls- parameters")
 REASON (TLS_ONLY_HERE, "it does not use TLS, and this node has tls- parameters")
 REASON (TLS_VERSION, "it does not use TLS 1.3")
 REASON (TLS_KEY_THERE,
-        "it has another key: is tls-psk= the same on both, or has one a key "
-        "and the other a certificate?")
+        "it has another key: is tls-psk= the same on both, or does only one "
+        "node use a certificate?")
 REASON (TLS_KEY_HERE,
-        "it refuses this node's key: is tls-psk= the same on both, or has one "
-        "a key and the other a certificate?")
+        "it refuses this node's key: is tls-psk= the same on both, or does "
+        "only one node use a certificate?")
 REASON (TLS_CERTIFICATE_BAD_CA, "its certificate is not signed by tls-ca=")
 REASON (TLS_CERTIFICATE, "it refuses this node's certificate")
 REASON (TLS_CERTIFICATE_TIME,
@@ -286,7 +288,7 @@ REASON (PEER_STALLS,
         "times dead=")
 REASON (PEER_SLOW_TO_ANSWER, "the peer took too long to answer")
 ADVICE (PEER_REFUSED, "the peer refused the link", "see the log of the peer")
-REASON (DISCARDED, "this copy was given up")
+REASON (DISCARDED, "this copy was discarded")
 REASON (NEVER_ANSWERED,
         "this copy has served no client since the nodes were last connected, "
         "so the peer's copy is used")
@@ -304,7 +306,7 @@ ADVICE (RESYNC_UNREADABLE_PEER_OLD,
         "this copy has unreadable blocks, which the peer's version of duet "
         "cannot record",
         "upgrade the peer")
-REASON (GROWING_HERE, "this node's copy is being grown")
+REASON (GROWING_HERE, "this node's copy is being resized")
 REASON (NOT_TAKING_PART, "this node has failed or is being stopped")
 REASON (NO_ANSWER, "no answer")
 REASON (NAME_LOOKUP, "the name is being resolved")
@@ -319,7 +321,7 @@ ADVICE (PEER_LOOPBACK,
 REASON (OTHER_PROGRAM, "another program answers there")
 REASON (NO_GREETING, "it accepts connections but sends nothing")
 REASON (GREETING_LATE, "it did not finish the handshake in time")
-REASON (HANGS_UP, "it hangs up")
+REASON (HANGS_UP, "it closes the connection")
 REASON (NAMES_NEED_TLS, "none of its addresses may be used without TLS")
 REASON (BAD_HELLO, "the peer sent a second hello")
 REASON (BAD_GENERATION, "the peer sent an invalid generation")
@@ -493,10 +495,10 @@ REASON (FORCE_SOURCE,
 REASON (FORCE_PEER_NEWER, "the peer is connected and has the newer copy")
 REASON (FORCE_SERVES,
         "this node serves alone already, so there is nothing to force")
-REASON (DISCARDED_ALREADY, "this copy was given up already")
+REASON (DISCARDED_ALREADY, "this copy was discarded already")
 REASON (DISCARD_NOT_DIVERGED,
-        "a copy can be given up only while the node is diverged and connected "
-        "to its peer")
+        "a copy can be discarded only while the node is diverged and "
+        "connected to its peer")
 REASON (DISCARD_PEER_FAILED,
         "the peer's store has failed, so its copy cannot replace this one")
 ADVICE (VERIFY_RUNS, "a comparison is running already", "see the status")
@@ -532,11 +534,12 @@ ADVICE (SNAPSHOT_BUSY_HERE, "another operation on a snapshot is running",
 ADVICE (SNAPSHOT_BUSY_THERE, "the peer is busy with another snapshot",
         "try again in a moment")
 REASON (SNAPSHOT_READ_THERE,
-        "this snapshot is being read at the peer: end that first")
+        "this snapshot is being read at the peer: stop the reader first")
 ADVICE (SNAPSHOT_IN_USE,
         "this snapshot is being read, or the volume is being rolled back to it",
-        "end that first")
-REASON (SNAPSHOT_READ_HERE, "this snapshot is being read: end that first")
+        "stop the reader, or finish the rollback")
+REASON (SNAPSHOT_READ_HERE,
+        "this snapshot is being read: stop the reader first")
 ADVICE (SNAPSHOT_ROLLBACK, "the volume is being rolled back to this snapshot",
         "end the rollback first")
 ADVICE (SNAPSHOT_LOST, "this node has lost this snapshot", "delete it")
@@ -566,7 +569,7 @@ ADVICE (SNAPSHOT_ERROR_HERE, "this node's disk gave an error for its snapshots",
         "see the log of this node")
 ADVICE (SNAPSHOT_NOT_NOW, "the primary cannot make a snapshot now",
         "see its status")
-ADVICE (SNAPSHOT_TOO_MANY, "the volume has the largest number of snapshots",
+ADVICE (SNAPSHOT_TOO_MANY, "the volume has the maximum number of snapshots",
         "delete some first")
 REASON (SNAPSHOT_NONE, "there is no such snapshot")
 ADVICE (NOT_SERVING, "this node does not serve", "see its status")
@@ -585,10 +588,10 @@ ADVICE (RESIZE_VERIFY, "the copies are being compared",
         "wait until that has finished, or run duetctl verify --stop")
 ADVICE (RESIZE_CHANGE_RUNS, "another change is in progress",
         "try again in a moment")
-ADVICE (RESIZE_RUNS, "the volume is being grown already", "see the status")
-ADVICE (VERIFY_GROWING, "the volume is being grown",
+ADVICE (RESIZE_RUNS, "the volume is being resized already", "see the status")
+ADVICE (VERIFY_GROWING, "the volume is being resized",
         "try again when that has finished")
-REASON (GROWING, "the volume is being grown")
+REASON (GROWING, "the volume is being resized")
 ADVICE (RESYNC_DIVERGED, "both copies were written independently",
         "discard one copy with duetctl discard first")
 ADVICE (RESYNC_NO_PEER,
@@ -611,7 +614,7 @@ ADVICE (FILES_FULL_THERE,
         "see the log of the peer, and try again")
 ADVICE (DISK_ERROR_THERE, "the peer's disk gave an error",
         "see the log of the peer")
-ADVICE (RESIZE_LINK_LOST, "the link was lost before the growth was complete",
+ADVICE (RESIZE_LINK_LOST, "the link was lost before the resize was complete",
         "when the nodes are in sync, see the size, and try again if it is the "
         "old one")
 

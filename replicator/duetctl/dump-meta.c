@@ -352,7 +352,7 @@ show_record (const json_t *record)
   printf ("peer        %s\n", text (record, "peer"));
   printf ("data        %s: %s\n", text (record, "data"), data_meaning (record));
   if (json_is_true (json_object_get (record, "discard")))
-    printf ("            outdated: given up, or the peer continued alone\n");
+    printf ("            outdated: discarded, or the peer continued alone\n");
   if (json_is_true (json_object_get (record, "has_data")))
     printf ("            the data file was not empty, so it is not "
             "overwritten\n");

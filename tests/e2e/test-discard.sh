@@ -82,7 +82,7 @@ kill_node b
 kill_node a
 start_node b takeover=any
 wait_state b syncing
-node_status b .reason | grep -q 'given up\|up to date' ||
+node_status b .reason | grep -q 'outdated\|discarded\|up to date' ||
   fail "$(node_status b .reason)"
 nbdsh "$(node_uri b)" 'pass' 2> /dev/null && fail 'b serves what was given up'
 start_node a takeover=any

@@ -92,6 +92,6 @@ for keys in both turned new; do
 done
 identical
 if grep -h 'no link with' "$dir"/[ab].log |
-     grep -v 'Connection refused\|hangs up\|reset by peer'; then
+     grep -v 'Connection refused\|closes the connection\|reset by peer'; then
   fail 'a node was turned away'
 fi

@@ -22,8 +22,8 @@ cp "$dir/a.img" "$dir/b.img"
 cp "$dir/a.img.duet" "$dir/b.img.duet"
 start_node a
 start_node b
-says a "own id: does peer= lead back here, or was the metadata"
-says b "own id: does peer= lead back here, or was the metadata"
+says a "own id: does peer= point to this node, or was the metadata"
+says b "own id: does peer= point to this node, or was the metadata"
 stop_node b
 
 # The word is gone with its cause.
