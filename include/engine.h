@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * engine.h: a node, for the plugin, the control socket and tests.  The engine
- * has the mutex, the threads, the store and the link, and carries out the
- * actions of the core.
+ * engine.h: the interface of a node, used by the plugin, the control socket and
+ * tests.  The engine owns the mutex, the threads, the store and the link, and
+ * carries out the actions of the core.
  *
- * Functions return 0, or -1 with errno.  They may block: a request waits while
- * the peer is lost (at most dead_ms), or until a client selects this node
+ * Functions return 0, or -1 with errno set.  They may block: a request waits
+ * while the peer is lost (at most dead_ms), or until a client selects this node
  * (without a limit).  The status shows the reason.  engine_stop ends all
  * requests.
  */
@@ -26,7 +26,7 @@
 struct engine;
 struct engine_conn;
 
-/* Names for the user.  NULL: unknown. */
+/* Names that the status and messages show.  An unknown name is NULL. */
 struct engine_names {
   const char *volume, *node, *peer;
   /* URIs at which clients on this machine reach this node, one in each line;
@@ -37,33 +37,38 @@ struct engine_names {
 
 struct engine_config {
   struct engine_names names;
-  const char *file; /* see struct store_config */
+  /* The fields from "file" to "moved" are those of struct store_config. */
+  const char *file;
   const char *meta;
   uint64_t size;
   uint32_t region_size;
   bool existing;
   bool moved;
-  const char *listen; /* see struct link_config */
+  /* "listen" and "peer" are the addresses of struct link_config. */
+  const char *listen;
   const char *peer;
-  struct tls_config tls;         /* for the link */
-  bool insecure;                 /* see struct link_config */
-  struct core_config core;       /* the engine sets "boot" */
+  struct tls_config tls; /* keys for the TLS of the link */
+  bool insecure;         /* see struct link_config */
+  /* engine_new sets "boot", "version", "rollback" and "limit". */
+  struct core_config core;
   struct arbiter_config arbiter; /* only with ARBITER_ETCD */
   /* Writes a line to the log. */
   void (*log) (const char *line);
-  /* Has the client of this thread disconnected, or is the server stopping?
-   * Called when a request has waited for long.  May be NULL.
+  /* Returns true if the client that the calling thread serves has disconnected,
+   * or if the server is stopping.  Called periodically while a request waits.
+   * May be NULL.
    */
   bool (*gone) (void);
-  /* Are only the file descriptors left that are reserved for proxies?  May be
-   * NULL.
+  /* Returns true if clients without a proxy must be refused, because the
+   * remaining file descriptors are reserved for proxies.  May be NULL.
    */
   bool (*at_client_limit) (void);
-  /* Sets NAME to the client of this thread, a process or an address, for the
-   * user.  Returns true if it is on this machine.  May be NULL.
+  /* Sets NAME to the process or the address of the client that the calling
+   * thread serves.  Returns true if the client is on this machine.  May be
+   * NULL.
    */
   bool (*who) (char *name, size_t size);
-  /* The server processes several requests of a connection at a time. */
+  /* True if nbdkit processes several requests of a connection at a time. */
   bool parallel;
 };
 
@@ -92,25 +97,24 @@ void engine_free (struct engine *engine);
 uint64_t engine_size (const struct engine *engine);
 
 /* Opens a connection for a client.  NAME is the export name, see exportname.h.
- * Returns NULL with errno if this node does not accept the client.  Then ERROR
- * has the reason, the state of the node and the address of the primary.
+ * Returns NULL with errno set if this node does not accept the client.  Then
+ * ERROR has the reason, the state of the node and the address of the primary.
  */
 struct engine_conn *engine_open (struct engine *engine, const char *name,
                                  char *error, size_t error_size);
 void engine_close (struct engine_conn *conn);
-/* Counts a client that the server has refused, because it has too few file
- * descriptors.
+/* Records that a client was refused for lack of file descriptors.  The status
+ * then shows a warning for a minute.
  */
 void engine_turned_away (struct engine *engine);
-/* Return the size of what was opened, and whether it can be written.  A
- * snapshot has the size that the volume had, and cannot be written.
+/* Return the size of the export that CONN has opened, and whether the export is
+ * writable.  A snapshot is read-only, and has the size that the volume had when
+ * the snapshot was made.
  */
 uint64_t engine_conn_size (const struct engine_conn *conn);
 bool engine_conn_writable (const struct engine_conn *conn);
-/* Reports what has changed between two snapshots, if "snapshot/NEW/OLD" was
- * opened.  Otherwise the first function returns false.  The second one calls
- * UNCHANGED for ranges that were not written, and otherwise works like
- * engine_extents.  It may report only the first part of the range.
+/* Returns true if CONN has opened "snapshot/NEW/OLD", an export whose extents
+ * show the changes between two snapshots.
  */
 bool engine_conn_compares (const struct engine_conn *conn);
 struct engine_extent_calls {
@@ -118,19 +122,24 @@ struct engine_extent_calls {
   int (*unchanged) (void *opaque, uint64_t offset, uint64_t length);
   void *opaque;
 };
+/* Like engine_extents, for an export "snapshot/NEW/OLD".  Calls "unchanged"
+ * instead of "extent" for ranges that were not written between the two
+ * snapshots.  May report only the first part of the range.
+ */
 int engine_changed_extents (struct engine_conn *conn, uint64_t length,
                             uint64_t offset,
                             const struct engine_extent_calls *calls);
 
-/* Process requests of a client.  ESHUTDOWN: the connection was ended; the
- * client must connect again.
+/* These functions process a client's request.  They fail with ESHUTDOWN if the
+ * node has ended the connection; the client must then connect again.
  */
 int engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
                  uint64_t offset);
 int engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
                   uint64_t offset);
-/* Write zeros.  PUNCH: the space may be freed, as by a trim.  FAST: returns
- * EOPNOTSUPP if it would be as slow as a write.
+/* Both functions make the range read as zeros.  If PUNCH is true, the space may
+ * be freed, as by a trim.  If FAST is true and zeroing would be as slow as a
+ * write, engine_zero fails with EOPNOTSUPP.
  */
 int engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset);
 int engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
@@ -146,8 +155,8 @@ int engine_cache (struct engine_conn *conn, uint64_t length, uint64_t offset);
  * EXPORTNAME_DESCRIPTION_MAX bytes.
  */
 void engine_describe (struct engine *engine, char *text);
-/* Writes the description for a list of exports.  It has the reason if this
- * thread's last engine_open was refused.
+/* Like engine_describe, for a client that lists the exports.  If the last
+ * engine_open of this thread was refused, TEXT includes the reason.
  */
 void engine_describe_list (struct engine *engine, char *text);
 /* Calls ADD for each snapshot that clients can read here, with its name and
@@ -157,15 +166,15 @@ int engine_list_snapshots (struct engine *engine,
                            int (*add) (void *opaque, const char *name,
                                        const char *text),
                            void *opaque);
-/* Writes the description of the export that CONN has opened.  That of a
- * snapshot is the same on both nodes.
+/* Writes the description of the export that CONN has opened.  A snapshot has
+ * the same description on both nodes.
  */
 void engine_conn_describe (const struct engine_conn *conn, char *text);
 
 /* ------------------------------------------------------- administration */
 
 /* Carries out a command of the administrator, and waits for the result, at most
- * 2 * dead_ms and a second.  Returns 0, or -1 with errno and a message in
+ * 2 * dead_ms and a second.  Returns 0, or -1 with errno set and a message in
  * ERROR.  While one command is in progress, others are refused.
  */
 int engine_admin (struct engine *engine, const struct core_command *command,
@@ -173,8 +182,14 @@ int engine_admin (struct engine *engine, const struct core_command *command,
 
 struct engine_snapshot_request {
   enum wire_snapshot op;
-  const char *name; /* ROLLBACK: "" ends the rollback */
-  uint64_t size;    /* ROLLBACK: new size of the volume; 0: no change */
+  /* The name of the snapshot.  With WIRE_SNAPSHOT_ROLLBACK, "" ends the
+   * rollback.
+   */
+  const char *name;
+  /* With WIRE_SNAPSHOT_ROLLBACK, the new size of the volume, or 0 to keep the
+   * size.
+   */
+  uint64_t size;
 };
 
 /* Creates, deletes or releases a snapshot on both nodes, or begins or ends a
@@ -185,8 +200,12 @@ int engine_snapshot (struct engine *engine,
                      size_t error_size);
 
 struct engine_snapshot {
-  struct snapshot_info info; /* of this node, if HERE */
-  bool here, there;          /* THERE: on the peer, as far as known */
+  /* From this node if it has the snapshot, else from the peer. */
+  struct snapshot_info info;
+  /* Whether this node has the snapshot, and whether the peer's last list had
+   * it.
+   */
+  bool here, there;
   enum snapshot_state there_state;
 };
 /* Lists the snapshots of both nodes, oldest first.  LIST has room for 2 *
@@ -194,12 +213,14 @@ struct engine_snapshot {
  */
 uint32_t engine_snapshots (struct engine *engine, struct engine_snapshot *list);
 
-/* What was written between two snapshots. */
+/* The period between two snapshots, for engine_changes. */
 struct engine_interval {
-  const char *from, *to; /* names; TO is NULL for the present volume */
-  uint64_t size;         /* result: the size of the volume at TO */
+  /* Names of snapshots.  If "to" is NULL, the period lasts until now. */
+  const char *from, *to;
+  /* engine_changes sets this to the size of the volume at "to". */
+  uint64_t size;
 };
-/* Calls CHANGED for ranges behind OFFSET that were written in the interval, see
+/* Calls CHANGED for each range from OFFSET on that was written in INTERVAL, see
  * snapshots_changes.
  */
 int engine_changes (struct engine *engine, struct engine_interval *interval,
@@ -225,29 +246,33 @@ struct engine_figures {
   uint64_t count; /* requests answered without an error */
   uint64_t errors;
   uint64_t bytes;
-  uint64_t p50_us, p99_us, max_us; /* upper limit of the histogram's bucket */
+  /* Latencies.  A percentile is the upper limit of its histogram bucket. */
+  uint64_t p50_us, p99_us, max_us;
 };
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
   ENGINE_WARNINGS = 12,
   ENGINE_CLIENT = 80, /* longest name of a client, with its zero byte */
-  ENGINE_CLIENTS = 8, /* clients in the status */
+  ENGINE_CLIENTS = 8, /* most clients that the status lists */
 };
 
 struct engine_status {
   struct core_view view;
   char reason[ENGINE_REASON]; /* why the node is in this state */
-  bool healthy; /* nothing needs to be done, see docs/metrics.md */
+  bool healthy; /* true if the node needs no attention, see docs/metrics.md */
   /* Problems that do not stop the node. */
   char warnings[ENGINE_WARNINGS][ENGINE_REASON];
   uint32_t warning_count;
-  char clients[ENGINE_CLIENTS][ENGINE_CLIENT]; /* without duplicates */
-  bool clients_idle[ENGINE_CLIENTS]; /* only a proxy that has no client */
+  /* Names of the connected clients, without duplicates. */
+  char clients[ENGINE_CLIENTS][ENGINE_CLIENT];
+  /* True if that entry of "clients" is a proxy without a client of its own. */
+  bool clients_idle[ENGINE_CLIENTS];
   uint32_t client_count;
-  uint32_t idle_connections;          /* connections of idle proxies */
-  uint32_t snapshots, snapshots_lost; /* on this node */
-  uint64_t snapshot_bytes;            /* on this node's disk */
+  uint32_t idle_connections; /* connections of idle proxies */
+  /* Number of snapshots on this node, and how many of them are lost. */
+  uint32_t snapshots, snapshots_lost;
+  uint64_t snapshot_bytes; /* disk space of this node's snapshots */
   /* Name of the snapshot in view.rollback, if known. */
   char rollback[SNAPSHOT_NAME];
   char resize_ended[ENGINE_REASON]; /* why an enlargement has failed, or "" */
@@ -258,29 +283,30 @@ struct engine_status {
   bool arbiter_writable;                /* etcd would accept a write */
   struct engine_figures requests[ENGINE_KINDS];
   uint64_t resync_bytes_per_second;   /* in the last five seconds */
-  uint64_t verify_bytes_per_second;   /* since it began */
-  struct store_unreadable unreadable; /* on this node */
+  uint64_t verify_bytes_per_second;   /* average since the verify began */
+  struct store_unreadable unreadable; /* ranges that this node cannot read */
   struct engine_names names;
-  /* Space in the file system of the data file.  All 0: unknown, or a block
-   * device.
+  /* Space in the file system of the data file.  All three are 0 if the space is
+   * unknown, or if the data is on a block device.
    */
   uint64_t used_bytes, free_bytes, disk_bytes;
-  uint64_t fdatasyncs;        /* number for the data file, since the start */
+  uint64_t fdatasyncs;        /* calls for the data file since the start */
   uint64_t sync_callers;      /* callers that the fdatasyncs served */
-  struct engine_figures sync; /* their duration; "count" is their number */
+  struct engine_figures sync; /* duration of the fdatasyncs */
   /* Callers per fdatasync.  The _us fields hold numbers of callers. */
   struct engine_figures sync_group;
-  uint64_t rtt_us; /* of the last ping; 0: unknown */
+  uint64_t rtt_us; /* round trip time of the last ping; 0: unknown */
   uint64_t events; /* number of the newest event */
   const char *tls; /* "psk" or "x509"; NULL: the link has no TLS */
-  uint64_t bytes_sent, bytes_received; /* of the link */
+  uint64_t bytes_sent, bytes_received; /* traffic on the link */
   uint64_t frames_sent, frames_received;
   uint64_t link_sends, link_receives; /* sendmsg and recv calls */
 };
 void engine_status (struct engine *engine, struct engine_status *status);
 
-/* Since the start.  sync_group counts callers of an fdatasync, the others are
- * in us.  With 26 KB, this is too large for the stack.
+/* Histograms since the start of the process.  sync_group counts the callers per
+ * fdatasync; the others count microseconds.  With 26 KB, this struct is too
+ * large for the stack.
  */
 struct engine_histograms {
   struct latency_counts requests[ENGINE_KINDS];
@@ -293,7 +319,7 @@ const char *engine_kind_name (enum engine_kind kind);
 
 /* -------------------------------------------------------------- events */
 
-enum { ENGINE_EVENTS = 256 }; /* how many are kept */
+enum { ENGINE_EVENTS = 256 }; /* size of the ring buffer of events */
 
 enum engine_event_kind {
   EVENT_START,
@@ -306,7 +332,7 @@ enum engine_event_kind {
 };
 
 struct engine_event {
-  uint64_t number;  /* from 1, without gaps */
+  uint64_t number;  /* events are numbered from 1, without gaps */
   uint64_t time_ms; /* since 1970 */
   enum engine_event_kind kind;
   enum core_state state; /* the state after the event */
@@ -316,10 +342,10 @@ struct engine_event {
 
 const char *engine_event_name (enum engine_event_kind kind);
 
-/* Copies the events after number AFTER, oldest first.  Copies all that are kept
- * if AFTER is 0, or is higher than the newest number because it comes from an
- * earlier process.  LIST has room for ENGINE_EVENTS.  *BOOT is different for
- * each process.  Returns the newest number.
+/* Copies the events after number AFTER, oldest first.  Copies all events in the
+ * ring buffer if AFTER is 0, or is higher than the newest number because it
+ * comes from an earlier process.  LIST has room for ENGINE_EVENTS.  *BOOT is
+ * different for each process.  Returns the newest number.
  */
 uint64_t engine_events (struct engine *engine, uint64_t after,
                         struct engine_event *list, uint32_t *count,

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# after-install.sh UNITS SYSUSERS TMPFILES: what Debian's tools do after a
-# package was installed, after `make install` into these folders: make the
-# user duet and /etc/duet, and tell systemd of the units.  Without root, say
-# how.
+# after-install.sh UNITS SYSUSERS TMPFILES: runs after `make install` into these
+# folders.  Like the installation of a Debian package, it creates the user duet
+# and /etc/duet, and makes systemd load the units.  Without root, it only prints
+# the commands.
 set -euo pipefail
 
 units=$1 sysusers=$2/duet.conf tmpfiles=$3/duet.conf
 
 commands=("systemd-sysusers $sysusers" "systemd-tmpfiles --create $tmpfiles")
-# A prefix of one's own is none of the places where systemd looks.
+# systemd does not search a custom prefix, so link the units from /etc.
 case $units in
   /usr/lib/systemd/system | /lib/systemd/system | /etc/systemd/system | \
     /usr/local/lib/systemd/system) ;;

@@ -47,8 +47,7 @@ get_address (int fd, union address *address, socklen_t *length)
   return getsockname (fd, &address->any, length) == 0;
 }
 
-/* Was the connection with the local address MINE accepted by the socket that
- * listens on THEIRS?
+/* Returns true if a connection with the address LOCAL was accepted by LISTENER.
  */
 static bool
 is_from (const union address *mine, socklen_t length,

@@ -8,10 +8,10 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
-/* Remembers the listening sockets that were opened since the last call.
- * SERVER: nbdkit has opened them for clients; otherwise the plugin has opened
- * them for itself.  Call this in .get_ready and .after_fork, before the plugin
- * starts threads.
+/* Remembers the listening sockets that were opened since the last call.  SERVER
+ * is true if nbdkit has opened them for clients, and false if the plugin has
+ * opened them for itself.  Call this in .get_ready and .after_fork, before the
+ * plugin starts threads.
  */
 void client_sockets_note (bool server);
 
@@ -20,7 +20,9 @@ void client_sockets_listeners (void (*call) (const struct sockaddr *address,
                                              void *opaque),
                                void *opaque);
 
-/* Calls CALL for each client's socket, which it may shut down.  Any thread. */
+/* Calls CALL for the socket of each client.  CALL may shut the socket down.
+ * Any thread may call this.
+ */
 void client_sockets_each (void (*call) (int fd, int argument), int argument);
 
 #endif /* DUET_CLIENT_SOCKETS_H */

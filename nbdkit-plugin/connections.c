@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * connections.c: connection handling that nbdkit does not have: refuses clients
- * if few descriptors are left, recognizes clients, and ends connections.
+ * if few descriptors are left, identifies clients, and ends connections.
  */
 #include "connections.h"
 
@@ -30,15 +30,17 @@
 enum {
   SILENT_MS = 5000,
   SILENT_CHECK_MS = 1000,
-  /* The client flags and the shortest NBD option. */
+  /* Size of NBD's client flags plus the shortest NBD option. */
   REQUEST_BYTES = 20,
-  SHUTDOWN_STEP_MS = 10,  /* between two searches for connections to end */
-  SHUTDOWN_GRACE_MS = 300 /* for requests in progress */
+  SHUTDOWN_STEP_MS = 10,  /* interval between searches for connections to end */
+  SHUTDOWN_GRACE_MS = 300 /* time that requests in progress get to finish */
 };
 
 /* ----------------------------------------------------------- new clients */
 
-/* Ends a TCP connection that has sent no option and is silent for SILENT_MS. */
+/* Ends a TCP connection that has sent no NBD option and is silent for
+ * SILENT_MS.
+ */
 static void
 end_silent (int fd, int unused)
 {
@@ -148,8 +150,8 @@ connection_enter (atomic_bool *closed)
 }
 
 /* nbdkit reveals a closed connection only by an error of nbdkit_nanosleep.  If
- * the client has disconnected, each call writes a line to the log.  So it is
- * not called again for this connection.
+ * the client has disconnected, each call writes a line to the log.  So the
+ * result is remembered for the connection.
  */
 bool
 connection_check_closed (void)
@@ -202,10 +204,10 @@ pause_ms (unsigned ms)
  * Such a connection could prevent the deletion of a snapshot, or a switchover.
  *
  * Also ends idle connections when nbdkit shuts down, because nbdkit waits for
- * their end.  Its thread waits in recv, and only a shutdown of the socket wakes
- * it.  First, only receiving is shut down, so that requests in progress are
- * answered.  Later, sending is shut down too, for clients that do not read
- * their answers.
+ * their end.  A connection's thread waits in recv, and only a shutdown of the
+ * socket wakes it.  First, only receiving is shut down, so that requests in
+ * progress are answered.  Later, sending is shut down too, for clients that do
+ * not read their answers.
  */
 static void *
 watch (void *opaque)

@@ -18,21 +18,24 @@ int connections_preconnect (int readonly);
  * to "" if that is unknown.  Returns true if the client uses a unix socket.
  */
 bool connection_client (char *name, size_t size);
-/* Returns the process id of that client, or 0 if it is not at a unix socket. */
+/* Returns the process id of the client that is connecting, or 0 if the client
+ * does not use a unix socket.
+ */
 int64_t connection_process (void);
 
 /* Sets the connection that this thread works for.  CLOSED is that connection's
  * flag for connection_check_closed; NULL: no connection.
  */
 void connection_enter (atomic_bool *closed);
-/* Asks nbdkit, and remembers in CLOSED, whether the client of that connection
- * has disconnected or the server is shutting down.
+/* Returns true if the client of the connection that connection_enter has set
+ * has disconnected, or if the server is shutting down.  Remembers a true result
+ * in the connection's flag.
  */
 bool connection_check_closed (void);
 
 /* Ends connections of dead clients from now on, and idle ones when the server
  * shuts down.  If requests are still in progress then, another thread calls
- * END_REQUESTS.  Call this in .after_fork.  Returns 0, or -1 with errno.
+ * END_REQUESTS.  Call this in .after_fork.  Returns 0, or -1 with errno set.
  */
 int connections_start (void (*end_requests) (void));
 /* Stops the thread of connections_start.  Call it in .unload.  In .cleanup it

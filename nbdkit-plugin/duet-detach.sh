@@ -1,24 +1,25 @@
 #!/bin/sh
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# duet-detach --volume VOLUME [PROCESS]: ends duet-attach@VOLUME, the unit of
-# its device.  Without PROCESS, that has ended by itself and starts again.  When
-# something still uses a file system on the device, systemd does not unmount
-# it, and goes on: the disk would be gone, and with it what was not written
-# yet.  While the machine is shut down such processes are ended here, as they
-# would be a moment later; at any other time the device stays.
+# duet-detach: unmounts and detaches a device when a systemd unit stops.
 #
-# duet-detach --last VOLUME: the end of that unit, however it came.  While the
-# machine is shut down, a device that is still there would make it wait for a
-# proxy that ends next.
+# duet-detach --volume VOLUME [PROCESS]: stops duet-attach@VOLUME.  If PROCESS
+# is missing, the unit's process has exited and will be restarted, so the device
+# stays.  systemd stops the unit even if it could not unmount a busy file system
+# on the device, and detaching would then lose unwritten data.  So during a
+# shutdown, the processes that use the file system are killed first.  At any
+# other time, a mounted device stays attached.
 #
-# duet-detach DEVICE: the same as --volume for a device of nbd-client, in the
-# ExecStop= of its unit.
+# duet-detach --last VOLUME: runs after duet-attach@VOLUME has ended for any
+# reason.  During a shutdown, it detaches a remaining device by force.
+# Otherwise the shutdown would hang on the device once the proxy has stopped.
 #
-# duet-detach --unmount DEVICE...: ends the proxy's unit.  What was mounted by
-# hand might be unmounted after the proxy, whose disk it is on.  So it is
-# unmounted here while the machine is shut down; at any other time nothing
-# happens.
+# duet-detach DEVICE: like --volume, for the ExecStop= of a unit of nbd-client.
+#
+# duet-detach --unmount DEVICE...: runs when the proxy's unit stops.  During a
+# shutdown, it unmounts file systems that were mounted by hand, because systemd
+# might unmount them only after the proxy has stopped.  At any other time, it
+# does nothing.
 is_shutdown ()
 {
   [ "$(systemctl is-system-running)" = stopping ]
@@ -48,42 +49,43 @@ seconds_to_end=8
 seconds_to_die=4
 seconds_to_write=20
 
-# Where they are mounted, or their partitions, or what LVM has made of them.
-places ()
+# Prints the mount points of the devices, their partitions and LVM volumes.
+mount_points ()
 {
   # shellcheck disable=SC2086 # names in /dev
   lsblk -anrpo NAME $devices 2> /dev/null |
     awk 'NR == FNR { ours[$1]; next } $1 in ours { print $2 }' \
       - /proc/self/mounts |
-    while read -r place; do
-      printf '%b\n' "$place"
+    while read -r dir; do
+      printf '%b\n' "$dir"
     done
 }
 
-# end_users SIGNAL: of what has a file or a folder open there.
+# end_users SIGNAL: signals each process that uses one of the mount points.
 end_users ()
 {
-  places | while read -r place; do
+  mount_points | while read -r dir; do
     find /proc/[0-9]*/cwd /proc/[0-9]*/root /proc/[0-9]*/fd \
-      /proc/[0-9]*/map_files -lname "$place" -o -lname "$place/*" 2> /dev/null |
+      /proc/[0-9]*/map_files -lname "$dir" -o -lname "$dir/*" 2> /dev/null |
       cut -d / -f 3 | sort -u | xargs -r kill -s "$1" 2> /dev/null
   done
 }
 
-# is_free SECONDS: in this time.  Without a node umount waits, whoever asks.
-is_free ()
+# unmount_all SECONDS: fails if something is still mounted after SECONDS.
+# umount runs in the background, because it blocks while no node serves.
+unmount_all ()
 {
   end=$(($(date +%s) + $1))
-  while [ -n "$(places)" ]; do
+  while [ -n "$(mount_points)" ]; do
     [ "$(date +%s)" -lt "$end" ] || return 1
-    places | while read -r place; do
-      umount "$place" 2> /dev/null &
+    mount_points | while read -r dir; do
+      umount "$dir" 2> /dev/null &
     done
     sleep 1
   done
 }
 
-# Without a node, that would take for ever.
+# Calls sync with a time limit, because sync blocks while no node serves.
 write_all ()
 {
   sync &
@@ -95,21 +97,21 @@ write_all ()
 
 force=
 ! is_shutdown || force=--force
-if [ -n "$(places)" ] && [ -z "$force" ]; then
+if [ -n "$(mount_points)" ] && [ -z "$force" ]; then
   [ -z "$unmount_only" ] || exit 0
-  echo "$devices stays, because it is in use: unmount $(places)" >&2
+  echo "$devices stays, because it is in use: unmount $(mount_points)" >&2
   exit 1
 fi
-is_free "$seconds_to_finish" || {
+unmount_all "$seconds_to_finish" || {
   end_users TERM
-  is_free "$seconds_to_end"
+  unmount_all "$seconds_to_end"
 } || {
   end_users KILL
-  is_free "$seconds_to_die"
+  unmount_all "$seconds_to_die"
 } || {
-  # Something opens files there again and again, and finds none from now on.
-  places | while read -r place; do
-    umount -l "$place"
+  # New processes keep opening files there.  A lazy unmount stops that.
+  mount_points | while read -r dir; do
+    umount -l "$dir"
   done
   write_all
 }

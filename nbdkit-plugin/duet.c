@@ -46,7 +46,7 @@ static void (*disconnect) (int force);
 /* A connection, and a buffer for its description. */
 struct handle {
   struct engine_conn *conn;
-  atomic_bool closed; /* see connections.h */
+  atomic_bool closed; /* flag for connection_check_closed */
   char description[EXPORTNAME_DESCRIPTION_MAX];
 };
 

@@ -10,8 +10,8 @@
 
 #include "parameters.h"
 
-/* Checks the options for etcd.  This needs libcurl, so it is not in the table
- * of options, which duetctl uses, too.
+/* Checks the options for etcd.  The check needs libcurl.  So it is not part of
+ * the table of options, which is also linked into duetctl.
  */
 static int
 check_etcd (const char *name, const char *value, char error[OPTION_ERROR])

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# own-nbdkit.sh: is installed as lib/duet/nbdkit/nbdkit where the system's
-# nbdkit is not sound (build-nbdkit.sh); duet-start looks for nbdkit there
-# first.  Becomes the server that lies beside it, which was built to look for
-# plugins and filters elsewhere: it gets them by their paths.
+# own-nbdkit.sh: a wrapper that is installed as lib/duet/nbdkit/nbdkit if the
+# system's nbdkit has a known bug (build-nbdkit.sh).  duet-start prefers it.  It
+# executes duet's own build of nbdkit.  That build searches other folders for
+# plugins and filters, so their names are replaced by full paths.
 here=$(dirname "$(readlink -f "$0")")
 words=()
 for word; do

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * parameters.h: the parameters of nodes and proxies, as nbdkit or the command
- * line of duetproxy has them.
+ * parameters.h: the parameters of nodes and proxies, from the command line of
+ * nbdkit or duetproxy.
  */
 #ifndef DUET_PARAMETERS_H
 #define DUET_PARAMETERS_H
@@ -22,9 +22,9 @@ int proxy_parameter (struct proxy_options *options, const char *name,
 int proxy_parameters_complete (struct proxy_options *options);
 
 /* Reports ERROR, which a restart cannot fix: the value of the parameter NAME is
- * wrong, or, if NAME is NULL, the parameters do not go together.  If they come
- * from VOLUME.conf, reports the line, and ends the process.  Otherwise returns
- * -1.
+ * wrong, or, if NAME is NULL, the parameters do not go together.  If the
+ * parameters come from VOLUME.conf, reports the line, and ends the process.
+ * Otherwise returns -1.
  */
 int parameters_refuse (const struct option_table *table, const char *name,
                        const char *error);

@@ -9,8 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Sets what all processes and threads of the server inherit.  Call this in
- * .get_ready, before the process forks, changes its user or starts a thread.
+/* Raises the limit of file descriptors, and makes the process an IO flusher.
+ * Call this in .get_ready, before the process forks, changes its user or starts
+ * a thread.
  */
 void process_prepare (void);
 /* Makes wake-ups of threads faster.  Call this in .after_fork, before there are

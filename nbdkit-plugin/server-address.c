@@ -2,7 +2,7 @@
 /*
  * server-address.c: finds the addresses on which nbdkit listens from its
  * sockets.  The TLS options come from nbdkit's command line.  So does the path
- * of the unix socket, before that exists.
+ * of the unix socket, which is needed before the socket exists.
  */
 #include "server-address.h"
 
@@ -24,9 +24,9 @@ static char uris[URIS];
 
 /* ------------------------------------------------------- the command line */
 
-/* Returns the value of the option NAME if WORD contains it, or "" if it is the
- * next word.  LETTER is the short form; it may follow other letters that have
- * no value.  Returns NULL if WORD is another option.
+/* Returns the value of the option NAME if WORD contains it, or "" if the value
+ * is the next word.  LETTER is the short form; it may follow other letters that
+ * have no value.  Returns NULL if WORD is another option.
  */
 static const char *
 value_in (const char *word, const char *name, char letter)
@@ -76,8 +76,8 @@ server_address_remove_old (void)
 
 /* How the TLS options of nbdkit appear in a URI. */
 struct security {
-  const char *scheme; /* "s" or "" */
-  char *user;         /* NULL: none */
+  const char *scheme; /* "s" for nbds://, "" for nbd:// */
+  char *user;         /* user name of the pre-shared key, or NULL */
   char query[QUERY];  /* "tls-...=PATH" or "" */
 };
 

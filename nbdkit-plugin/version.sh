@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# version.sh [--date]: the version of these sources: the release that
-# include/version.h names, and the time (UTC) of their newest change, so that
-# a package that was built later is newer for apt.  In a git checkout without
-# changes that is the time of the last commit, elsewhere the newest file's; a
-# tree exported by git archive has both the same.  A file "version", which
-# `make deb` puts into its copy, decides instead.  --date: as in an e-mail.
+# version.sh [--date]: prints the version of these sources: the release from
+# include/version.h, and the time (UTC) of the newest change, so that apt treats
+# a later build as newer.  In a clean git checkout, this is the time of the last
+# commit.  Otherwise it is the mtime of the newest file, which git archive sets
+# to the commit's time.  A file "version", which `make deb` creates in its copy
+# of the tree, overrides both.  With --date, prints only the time (RFC 5322).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -8,25 +8,26 @@
 #include <stdint.h>
 
 /* Reads until LENGTH bytes have arrived or the file ends.  Continues after a
- * short transfer or a signal.  Returns the number of bytes, or -1 with errno.
+ * short transfer or a signal.  Returns the number of bytes, or -1 with errno
+ * set.
  */
 int64_t fileio_read_up_to (int fd, void *buffer, uint64_t length,
                            uint64_t offset);
-/* Read or write all bytes.  Return 0, or -1 with errno.  The end of the file is
- * EIO.
+/* Read or write all bytes.  Return 0, or -1 with errno set.  A read past the
+ * end of the file fails with EIO.
  */
 int fileio_read (int fd, void *buffer, uint64_t length, uint64_t offset);
 int fileio_write (int fd, const void *buffer, uint64_t length, uint64_t offset);
 int fileio_write_zeros (int fd, uint64_t length, uint64_t offset);
 
-/* Locks LENGTH bytes from OFFSET on for writing; LENGTH 0: up to the end.  The
- * lock belongs to the open file and not to the process.  Does not wait.
- * Returns -1 with EBUSY if another open file has the lock.
+/* Locks LENGTH bytes from OFFSET on for writing, or up to the end of the file
+ * if LENGTH is 0.  The lock belongs to the open file and not to the process.
+ * Does not wait.  Returns -1 with EBUSY if another open file has the lock.
  */
 int fileio_lock (int fd, uint64_t offset, uint64_t length);
 
 /* Calls fdatasync, and repeats it after a signal: an interrupted call has not
- * reported any error.  Returns 0, or -1 with errno.
+ * reported any error.  Returns 0, or -1 with errno set.
  */
 int fileio_sync (int fd);
 
@@ -37,12 +38,13 @@ int fileio_sync (int fd);
  */
 void fileio_forget (int fd, uint64_t offset, uint64_t length);
 
-/* Returns PATH as an absolute path, which the caller frees, or NULL with errno.
+/* Returns PATH as an absolute path, which the caller frees, or NULL with errno
+ * set.
  */
 char *fileio_absolute_path (const char *path);
 
 /* Opens the folder of PATH.  With O_TMPFILE, opens a new file without a name in
- * that folder.  Returns -1 with errno after an error.
+ * that folder.  Returns -1 with errno set after an error.
  */
 int fileio_open_folder (const char *path, int flags);
 /* Describes ERROR, which occurred when PATH was created or written.  Unlike

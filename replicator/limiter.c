@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * limiter.c: counts the lines of each kind.  If there is no free entry for a
- * new kind, it replaces the one that was used least.
+ * new kind, the new kind replaces the least recently used one.
  */
 #include "limiter.h"
 

@@ -21,14 +21,17 @@ enum {
 
 struct limiter {
   struct {
-    /* FROM_MS: time up to which lines were subtracted. */
+    /* A leaky bucket for the lines with the hash "kind".  "lines" falls by one
+     * each LIMITER_PAUSE_MS, counted from "from_ms".
+     */
     uint64_t kind, from_ms;
     uint32_t lines, left_out;
   } kinds[LIMITER_KINDS];
 };
 
-/* May LINE be written at NOW_MS?  Sets *LEFT_OUT to the number of lines of this
- * kind that were left out since the last one that was written.
+/* Counts LINE, and returns true if it may be written.  Sets *LEFT_OUT to the
+ * number of lines of this kind that were left out since the last one that was
+ * written.
  */
 bool limiter_may (struct limiter *limiter, const char *line, uint64_t now_ms,
                   uint32_t *left_out);

@@ -3,10 +3,10 @@
  * notice.c: writes lines to the log.  The functions block only as long as
  * writing a line takes.
  *
- * In a plugin, nbdkit writes errors and debug messages.  It has no level
- * between them, so other lines are written here.  The program duetproxy has no
- * nbdkit.  There, nbdkit's symbols are NULL, because they are weak, and all
- * lines are written here.
+ * In a plugin, nbdkit writes errors and debug messages.  nbdkit has no log
+ * level between these two, so notices are written here.  The program duetproxy
+ * has no nbdkit.  There, nbdkit's symbols are NULL, because they are weak, and
+ * all lines are written here.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -35,8 +35,8 @@ static bool is_verbose;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct limiter limiter; /* protected by LOCK */
 
-/* Returns false if LINE must be left out.  Otherwise, MORE is the text to write
- * behind it.
+/* Applies the rate limit.  Returns false if LINE must be left out.  Otherwise
+ * sets MORE to a suffix with the number of lines that were left out, or to "".
  */
 static bool
 is_allowed (const char *line, char more[MORE])

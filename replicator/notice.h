@@ -12,7 +12,7 @@
 /* Call this before the process can go into the background. */
 void notice_ready (void);
 
-/* Reports a status change that is no error.  The line begins with WHO. */
+/* Reports a status change that is not an error.  The line begins with WHO. */
 void notice (const char *who, const char *line);
 
 void notice_error (const char *format, ...)
@@ -21,7 +21,9 @@ void notice_error (const char *format, ...)
 /* Writes the line only if the user wants more output (-v). */
 void notice_debug (const char *format, ...)
   __attribute__ ((format (printf, 1, 2)));
-/* Only for duetproxy, because nbdkit has its own option -v. */
+/* Enables notice_debug in the program duetproxy.  In a plugin, nbdkit's option
+ * -v does that.
+ */
 void notice_set_verbose (void);
 
 #endif /* DUET_NOTICE_H */

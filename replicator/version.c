@@ -66,7 +66,7 @@ version_text (uint64_t number, char text[VERSION_TEXT])
 }
 
 /* Was the file of this program replaced, for example by an update?  Then the
- * kernel shows "(deleted)" behind its name.
+ * kernel shows "(deleted)" after its name.
  */
 bool
 version_is_replaced (void)

@@ -59,7 +59,9 @@ read_weight (const char *text)
   return weight;
 }
 
-/* Returns the weight of one range, for example ";q=0.5". */
+/* Returns the weight of one item of the header, for example 500 for
+ * "text/html;q=0.5".
+ */
 static unsigned
 weight_of (const char *item, size_t length)
 {

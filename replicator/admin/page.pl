@@ -1,9 +1,9 @@
 #!/usr/bin/perl
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# page.pl PAGE.html: the page as a list of bytes for a C compiler, and the
-# policy that lets a browser run the one style and the one script that are
-# in it, by their hashes, and load nothing else.
+# page.pl PAGE.html: prints the page as a list of bytes for the C compiler.
+# Also prints a Content-Security-Policy that allows only the page's own style
+# and script, identified by their hashes.
 use strict;
 use warnings;
 use Digest::SHA qw (sha256_base64);
@@ -24,14 +24,14 @@ sub hash_of
 }
 
 my ($style, $script) = (hash_of ('style'), hash_of ('script'));
-# What the policy would forbid must not stand in it.
+# Reject anything in the page that the policy would block.
 for my $bad (' style=', ' onclick=', ' src=', '<link', '@import', 'https:') {
   die "$name: has $bad\n" if index ($page, $bad) >= 0;
 }
 
 my @bytes = unpack 'C*', $page;
 while (my @line = splice @bytes, 0, 16) {
-  # As char, which is signed.
+  # Print the bytes as signed char.
   print join (', ', map { $_ < 128 ? $_ : $_ - 256 } @line), ",\n";
 }
 print "#define PAGE_POLICY \\\n",

@@ -15,7 +15,7 @@
 
 enum {
   REASON = 512,
-  RANGES = 10000, /* limit for one answer */
+  RANGES = 10000, /* most changed ranges in one answer */
 };
 
 static const char *
@@ -112,7 +112,8 @@ answer_snapshot (struct engine *engine, json_t *request)
 
 struct ranges {
   json_t *list;
-  uint64_t next; /* 0: all ranges are in the list */
+  /* Offset of the first range that did not fit into the list, or 0. */
+  uint64_t next;
 };
 
 static int

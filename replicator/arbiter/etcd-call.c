@@ -8,7 +8,8 @@
  * connection.  A request counts as sent when libcurl has read its body, because
  * etcd cannot carry it out without the body.
  *
- * The size of each answer and the time of the call are limited (I9).
+ * The size of each answer and the time of the call are limited (invariant I9 in
+ * docs/architecture.md).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -212,8 +213,8 @@ finish_request (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
 
 /* --------------------------------------------------------------- calls */
 
-/* Lets libcurl work once.  Returns true if there is a valid answer.  Sets
- * *FAILED if a request has failed.
+/* Advances the running requests without waiting.  Returns true if there is a
+ * valid answer.  Sets *FAILED if a request has failed.
  */
 static bool
 turn (struct etcd *etcd, struct call *call, unsigned *running, bool *failed)

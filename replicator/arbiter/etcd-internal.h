@@ -57,7 +57,7 @@ struct etcd {
   uint64_t deadline_ms;      /* time limit of the call in progress */
   struct etcd_header newest; /* header of the newest answer */
   char reason[ETCD_REASON_MAX];
-  /* Why writes are refused; "": they are accepted. */
+  /* Why etcd refuses writes, or "". */
   char refusal[ETCD_REASON_MAX];
   uint64_t probed_ms; /* when writes were last tested */
   atomic_bool stopped;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resolve.h: looks up the addresses of an endpoint in advance.  Otherwise,
- * libcurl asks a name server during each call, which has little time.
+ * libcurl asks a name server during each call, and a call has a short time
+ * limit.
  */
 #ifndef DUET_RESOLVE_H
 #define DUET_RESOLVE_H
@@ -12,10 +13,10 @@
 struct lookup;
 
 struct resolve {
-  struct lookup *lookup; /* NULL: the URL contains an address */
+  struct lookup *lookup; /* NULL if the URL has an IPv6 address */
   char *host;
   char *port;
-  /* The addresses that libcurl uses; it makes no copy. */
+  /* The list for CURLOPT_RESOLVE.  libcurl does not copy it. */
   struct curl_slist *list;
 };
 

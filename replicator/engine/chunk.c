@@ -19,8 +19,8 @@ hash_block (const uint8_t *data, size_t length, uint8_t hash[WIRE_HASH])
   memcpy (hash, canonical.digest, WIRE_HASH);
 }
 
-/* Read COUNT blocks from FIRST on.  *BAD gets those that can be read from
- * neither copy.
+/* Reads COUNT blocks of the chunk, starting with block FIRST.  Sets a bit in
+ * *BAD for each block that is still unreadable after an attempt to repair it.
  */
 static int
 read_run (struct engine *engine, const struct core_action *action,
@@ -48,7 +48,9 @@ read_run (struct engine *engine, const struct core_action *action,
   return 0;
 }
 
-/* Read the wanted blocks of a chunk.  Neighbours are read together. */
+/* Reads the blocks of the chunk that action->blocks selects.  Adjacent blocks
+ * are read together.
+ */
 static int
 read_blocks (struct engine *engine, const struct core_action *action,
              uint64_t *bad)
@@ -102,7 +104,8 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
   engine_step (engine, &event);
 }
 
-/* Log the blocks of REQUEST that this node cannot read, one line for each run.
+/* Logs the blocks of REQUEST that have a bit in BAD, because this node cannot
+ * read them.  Adjacent blocks share a line.
  */
 static void
 log_bad (struct engine *engine, const struct wire_frame *request, uint64_t bad)

@@ -20,8 +20,9 @@ client_disconnected (struct engine *engine)
 }
 
 /* Waits for WAKE.  Periodically checks whether the client of connection SLOT
- * has disconnected or the server is stopping, because a waiting request blocks
- * both.  In that case, reports EV_HANGUP and returns false.
+ * has disconnected or the server is stopping, because nbdkit can neither close
+ * the connection nor exit while a request waits.  In that case, reports
+ * EV_HANGUP and returns false.
  */
 static bool
 wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
@@ -45,9 +46,9 @@ wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
 
 /* --------------------------------------------------------- connections */
 
-/* Allocates a connection slot, or returns NO_SLOT.  PLAIN: the client has no
- * proxy.  The last slots are reserved for proxies, so that they can still fail
- * over to a busy node.
+/* Allocates a connection slot, or returns NO_SLOT.  PLAIN is true if the client
+ * has no proxy.  The last slots are reserved for proxies, so that they can
+ * still fail over to a busy node.
  */
 static uint32_t
 take_conn_locked (struct engine *engine, bool plain)
@@ -266,7 +267,8 @@ engine_on_synced (void *opaque, struct commit_waiter *list, int error)
   pthread_mutex_lock (&engine->lock);
   while (list != NULL) {
     request = caa_container_of (list, struct engine_request, synced);
-    list = list->next; /* a new request may use it after the step */
+    /* Advance first: after the step, a new request may reuse this waiter. */
+    list = list->next;
     done = (struct core_event){ .type = EV_LOCAL_DONE,
                                 .slot = (uint32_t) (request - engine->requests),
                                 .error = error,
@@ -311,11 +313,11 @@ is_done (void *opaque)
   return done;
 }
 
-/* If this is the only request, and only the peer's acknowledgement is missing,
- * receives it in this thread.  Returns false if the link's receiver does not
- * pause for that.  Apart from the acknowledgement, only the loss of the link
- * can change such a request, and that ends link_receive_acks.  LOCK is held
- * before and after.
+/* Receives the peer's acknowledgement in this thread, if REQUEST is the only
+ * request and waits for nothing else.  Returns false if that is not the case,
+ * or if the receiver thread has not paused.  The only other event that can
+ * affect such a request is the loss of the link, and then link_receive_acks
+ * returns, too.  LOCK is held before and after.
  */
 static bool
 receive_ack_locked (struct engine *engine, const struct engine_request *request,
@@ -350,7 +352,9 @@ sleep_locked (struct engine *engine, struct engine_request *request,
   bool woken = wait_for_wake (engine, &request->wake, conn);
   pthread_mutex_lock (&engine->lock);
   if (!woken && !request->asleep) {
-    /* The core has woken this thread at the same moment: the post will come. */
+    /* Another thread has cleared "asleep" meanwhile, and will post the
+     * semaphore.  Consume that post.
+     */
     engine_unlock_and_send (engine);
     while (sem_wait (&request->wake) == -1)
       ;
@@ -362,9 +366,10 @@ sleep_locked (struct engine *engine, struct engine_request *request,
 /* Wait until something has changed for the request.  LOCK is held before and
  * after.
  *
- * A worker that waits for an acknowledgement alone reads the link itself, so
- * that the receiver need not wake it.  This saves 10 us for each write at depth
- * 1, which is a sixth with both copies in memory (docs/performance.md).
+ * If only one worker waits for an acknowledgement, the worker reads the link
+ * itself, so that the receiver thread need not wake it.  This saves 10 us for
+ * each write at depth 1, a sixth of the latency with both copies in memory
+ * (docs/performance.md).
  */
 static void
 wait_for_change_locked (struct engine *engine, struct engine_request *request,
@@ -397,7 +402,9 @@ serve_locked (struct engine *engine, struct engine_request *request,
     done = (struct core_event){ .type = EV_LOCAL_DONE, .slot = slot };
     carry_out_locally (engine, request, &done);
     bool sync = done.error == 0 && request->local_sync;
-    /* engine_on_synced reports the end, perhaps in this thread. */
+    /* engine_on_synced reports the result of the fdatasync to the core, perhaps
+     * in this thread.
+     */
     if (sync)
       store_start_sync (engine->store, &request->synced);
     pthread_mutex_lock (&engine->lock);
@@ -615,7 +622,7 @@ engine_cache (struct engine_conn *conn, uint64_t length, uint64_t offset)
   uint64_t began_us = clock_us ();
 
   if (conn->snapshot != 0)
-    return 0; /* it is only a hint */
+    return 0; /* a cache request is only a hint */
   int r = ask_served (conn);
 
   if (r == 0)

@@ -37,7 +37,7 @@ wall_ms (void)
   return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
 }
 
-/* Add an event without text.  LOCK is held. */
+/* Adds an event; the caller fills in its text.  LOCK is held. */
 static struct engine_event *
 add_locked (struct engine *engine, enum engine_event_kind kind)
 {
@@ -143,8 +143,8 @@ engine_report_changes_locked (struct engine *engine)
   events->shown = view;
   if (view.gen_durable)
     events->gen = gen_current (&view.record);
-  /* Clear the last failure only after a handshake, which can fail on a working
-   * connection.
+  /* Forget why the last attempt to connect failed only when the handshake has
+   * succeeded.  A TCP connection alone is not enough.
    */
   if (view.linked && !before.linked)
     engine->refused[0] = '\0';

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * holder.c: clients=one: determines a client's host name, and formats messages
- * about the holder.
+ * about the holder, the one client that may write.
  */
 #include <stdio.h>
 #include <string.h>
@@ -13,8 +13,9 @@
 _Static_assert((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
                "a host name is as long everywhere");
 
-/* Copies the turn and the claim from ASK to OPEN, and sets the host.  If ASK
- * has no host, uses this node's name for a local client (HERE), or else CLIENT.
+/* Copies the fields for clients=one from the export name ASK to OPEN: the turn
+ * (a number that orders the clients), the claim and the host.  If ASK has no
+ * host, uses this node's name for a local client, or else CLIENT.
  */
 void
 engine_read_turn (const struct engine *engine, const struct export_ask *ask,
@@ -35,7 +36,9 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
   exportname_set_host (open->host, client[0] != '\0' ? client : "unknown");
 }
 
-/* "beta holds it since 2026-01-31 12:00:00", or "". */
+/* Writes a text such as "beta holds it since 2026-01-31 12:00:00", or "" if the
+ * volume has no holder.
+ */
 static void
 holder_text (const struct gen_holder *holder, char text[ENGINE_HOLDER])
 {
@@ -52,7 +55,9 @@ holder_text (const struct gen_holder *holder, char text[ENGINE_HOLDER])
   snprintf (text, ENGINE_HOLDER, "%s holds it since %s", holder->host, since);
 }
 
-/* Why a client is refused, with the holder if that is the cause. */
+/* Writes why a client is refused.  If another client holds the volume and that
+ * is the reason, TEXT names the holder.
+ */
 void
 engine_refusal_locked (const struct engine *engine, enum reason reason,
                        char text[ENGINE_REASON])
@@ -78,7 +83,7 @@ engine_holder_changed (const struct gen_holder *before,
     strcmp (before->host, now->host) != 0;
 }
 
-/* One sentence for the log and the events. */
+/* Describes the new holder NOW, for the log and the list of events. */
 void
 engine_holder_message (const struct gen_holder *now, char text[ENGINE_REASON])
 {

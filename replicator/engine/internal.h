@@ -25,10 +25,10 @@
  *   now.c               the core's clock
  *   jobs.c              threads for work that may block
  *
- * LOCK in comments means engine->lock.  It guards the core and each field below
- * that is marked "lock".  It is never held across a system call that may block.
- * The link, the store and the jobs have internal locks.  LOCK must not be taken
- * while one of those is held.
+ * LOCK in comments means engine->lock.  LOCK guards the core and the fields
+ * whose comment says so.  LOCK is never held across a system call that may
+ * block.  The link, the store and the jobs have internal locks.  LOCK must not
+ * be taken while one of those is held.
  */
 #ifndef DUET_ENGINE_INTERNAL_H
 #define DUET_ENGINE_INTERNAL_H
@@ -50,14 +50,15 @@
 #define ENGINE_CHANGED "all data will be compared with the peer's copy"
 
 enum {
-  ENGINE_SYNC_FRAMES = 512, /* applied before one fdatasync */
+  /* Most frames and bytes from the peer in one batch (struct engine_batch). */
+  ENGINE_SYNC_FRAMES = 512,
   ENGINE_SYNC_BYTES = 8 * 1024 * 1024,
   /* If a write of at least this size must be durable, its writeback starts at
    * once, before the fdatasync.  Smaller writes are better batched.
    */
   ENGINE_WRITEBACK_BYTES = 128 * 1024,
-  /* After so many bytes, if more frames are waiting, a job does the fdatasync
-   * while the receiver continues.
+  /* A batch that needs an fdatasync ends at this size.  If more frames are
+   * waiting, a job does the fdatasync while the receiver thread continues.
    */
   ENGINE_BESIDE_BYTES = 128 * 1024,
   ENGINE_LINE = 768,    /* longest line for the log */
@@ -65,15 +66,19 @@ enum {
   ENGINE_SLOW_MS = 500, /* the status reports writes that wait this long */
   /* Failed connection attempts in a row before they are logged: 1 to 2 s. */
   ENGINE_FAILURES = 8,
-  ENGINE_LOGGED = 8,    /* log lines remembered to avoid repeats */
-  ENGINE_HASHES = 64,   /* blocks in a chunk */
-  ENGINE_WAIT_MS = 500, /* between checks for a disconnected client */
+  ENGINE_LOGGED = 8,  /* log lines remembered to avoid repeats */
+  ENGINE_HASHES = 64, /* blocks in a chunk */
+  /* Interval at which a waiting request checks whether its client has
+   * disconnected.
+   */
+  ENGINE_WAIT_MS = 500,
   /* Longest gap between acks that counts as a steady load at queue depth 1. */
   ENGINE_LONE_US = 4000,
-  ENGINE_SAMPLES = 10, /* of a resync's progress */
+  ENGINE_SAMPLES = 10, /* samples for the speed of a resync */
   ENGINE_SAMPLE_MS = 500,
-  ENGINE_RANGES = 512,             /* changed ranges in one reply */
-  ENGINE_LABELS = 8,               /* of snapshots that are about to be made */
+  ENGINE_RANGES = 512, /* changed ranges in one reply */
+  /* Labels that are remembered for snapshots that are about to be made. */
+  ENGINE_LABELS = 8,
   ENGINE_FRAMES_AWAITED = 1 << 16, /* flag in frames_out: the worker sleeps */
   /* Longer frames are sent without batching. */
   ENGINE_GATHERED_BYTES = 16 * 1024,
@@ -91,24 +96,31 @@ struct engine_batch {
   uint64_t seq;
   uint32_t frames;
   uint64_t bytes;
-  bool sync; /* one of them has to be durable */
-  int error; /* of writing them */
+  bool sync; /* at least one frame needs an fdatasync */
+  int error; /* errno of a failed write or read, or 0 */
 };
 
-/* A job makes frames durable while the receiver continues (sync.c). */
+/* State of the job that makes the peer's writes durable while the receiver
+ * thread continues (sync.c).
+ */
 struct engine_syncing {
   bool running;
-  struct engine_batch next; /* what the job has to report */
+  struct engine_batch next; /* the batch that the job syncs and reports next */
 };
 
-/* What has to be done when LOCK is released.  All steps under one lock add to
- * it, and engine_unlock_and_send does it.
+/* Work that is deferred until LOCK is released.  Each step of the core may add
+ * work, and engine_unlock_and_send does all of it.
  */
 struct engine_due {
+  /* True if the queued frames must be sent at once. */
   bool flush;
-  uint32_t gathered; /* frames that may wait while core_gathers is true */
-  uint32_t woken[CORE_REQUESTS_MAX], woken_count; /* requests */
-  uint32_t drop_link;                             /* 0: none */
+  /* Number of small queued frames that may wait to be sent together with later
+   * ones.  The core decides how long.
+   */
+  uint32_t gathered;
+  /* Slots of the requests whose workers must be woken. */
+  uint32_t woken[CORE_REQUESTS_MAX], woken_count;
+  uint32_t drop_link; /* number of the link to close; 0: none */
 };
 
 /* A frame in the send queue, and the buffer to release when it has been sent.
@@ -116,10 +128,16 @@ struct engine_due {
 struct out_frame {
   struct link_frame link; /* must be the first field */
   struct engine *engine;
-  uint32_t request; /* NO_SLOT: none */
+  /* The slot of the request or chunk whose buffer has the payload; the other
+   * one, or both, are NO_SLOT.
+   */
+  uint32_t request;
   uint32_t chunk;
-  bool embedded; /* part of a request; else allocated with its payload */
-  bool counted;  /* included in engine->unread */
+  /* True if the frame is part of a struct engine_request, and must not be
+   * freed.
+   */
+  bool embedded;
+  bool counted; /* the frame is counted in engine->unread */
 };
 
 /* A client's request.
@@ -134,7 +152,7 @@ struct out_frame {
 struct engine_request {
   sem_t wake;
   struct commit_waiter synced; /* waits for the fdatasync of a write */
-  /* lock: */
+  /* LOCK guards the following fields. */
   bool local_go, done, asleep;
   bool local_sync; /* the local I/O ends with an fdatasync */
   int error;
@@ -149,18 +167,21 @@ struct engine_conn {
   struct engine *engine;
   uint32_t slot;
   sem_t wake;
-  atomic_bool open;           /* written under LOCK */
-  bool done;                  /* lock */
-  int error;                  /* lock */
-  enum reason reason;         /* lock */
-  uint64_t newest;            /* lock */
-  uint64_t turn;              /* lock */
-  char client[ENGINE_CLIENT]; /* lock; name for the user, "": unknown */
-  bool idle;                  /* lock; a proxy that has no client */
-  /* For a connection to a snapshot.  It is allocated separately, not in
-   * engine->conns.
+  /* The fields from "open" to "idle" are written under LOCK. */
+  atomic_bool open;
+  bool done;          /* the core has accepted or refused the client */
+  int error;          /* errno of a refusal, or 0 */
+  enum reason reason; /* why the client was refused */
+  /* The client's newer session, if that caused the refusal, else 0. */
+  uint64_t newest;
+  /* clients=one: the client's number.  Newer clients have higher ones. */
+  uint64_t turn;
+  char client[ENGINE_CLIENT]; /* name for the status; "": unknown */
+  bool idle; /* the client is a proxy without a client of its own */
+  /* The remaining fields are for a connection to a snapshot.  Such a connection
+   * is allocated separately, not in engine->conns.
    */
-  uint64_t snapshot; /* id, else 0 */
+  uint64_t snapshot; /* id of the snapshot; 0: a connection to the volume */
   uint64_t since;    /* id of the snapshot to compare with, or 0 */
   uint64_t size;
   struct snapshot_label label;
@@ -197,37 +218,42 @@ struct engine_snapshots {
   uint32_t labels_noted;
   /* The snapshots of this node, as sent to the peer, and those of the peer. */
   struct engine_snapshot_list here, there;
-  bool there_known; /* "there" was received on the present link */
+  bool there_known; /* the peer has sent its list on the present link */
   struct engine_missed missed[SNAPSHOTS_MISSED]; /* copy of the store's list */
   uint32_t missed_count;
   uint64_t disk_bytes, free_bytes; /* space used by snapshots; free space */
   bool nearly_full;
-  uint64_t rollback;  /* as last reported to the core */
-  uint64_t limit;     /* as last reported to the core */
-  atomic_bool ending; /* without LOCK */
+  /* snapshots_rollback and snapshots_limit, as last reported to the core. */
+  uint64_t rollback;
+  uint64_t limit;
+  atomic_bool ending; /* the node is stopping; read without LOCK */
 };
 
 /* A resync chunk's buffers. */
 struct engine_chunk {
   uint8_t *data;                             /* MARKS_CHUNK bytes */
-  uint8_t hashes[ENGINE_HASHES * WIRE_HASH]; /* the peer's */
+  uint8_t hashes[ENGINE_HASHES * WIRE_HASH]; /* the peer's hash of each block */
   atomic_uint frames_out;
 };
 
 /* The request to the peer for a block that this node cannot read. */
 struct engine_repair {
   pthread_mutex_t one; /* serializes repairs; taken before engine->lock */
-  /* engine->lock: */
-  uint32_t link;   /* on which the request was sent; 0: it was lost */
-  uint64_t number; /* of the request */
+  /* LOCK guards the following fields. */
+  /* The link on which the request was sent; 0 if that link is lost or no
+   * request is pending.
+   */
+  uint32_t link;
+  uint64_t number; /* identifies the request; the reply repeats it */
   bool answered;
-  uint32_t length; /* of the answer; 0: the peer cannot read it either */
+  /* Bytes in the reply; 0 if the peer cannot read the block either. */
+  uint32_t length;
   uint8_t content[STORE_BLOCK];
 };
 
 /* Samples of a resync's progress, newest last, to compute its speed. */
 struct engine_samples {
-  uint64_t started_ms; /* which resync */
+  uint64_t started_ms; /* start time of the sampled resync */
   uint32_t count;
   struct {
     uint64_t ms, left_bytes;
@@ -244,8 +270,8 @@ struct engine_command {
 
 /* A ring of the last events.  Event N is at index (N - 1) % ENGINE_EVENTS. */
 struct engine_events {
-  uint64_t count;   /* since the start */
-  uint64_t changes; /* core_changes when "shown" was updated */
+  uint64_t count;   /* number of events since the start */
+  uint64_t changes; /* value of core_changes when "shown" was updated */
   struct core_view shown;
   struct gen_id gen; /* the newest durable generation */
   struct engine_event list[ENGINE_EVENTS];
@@ -254,18 +280,19 @@ struct engine_events {
 struct engine {
   struct engine_config config;
   struct store *store;
-  struct tls_context *tls; /* NULL: the link has none */
+  struct tls_context *tls; /* NULL if the link has no TLS */
   struct link *link;
-  struct jobs *jobs;          /* metadata, syncs */
-  struct jobs *log_jobs;      /* the log, also when the disk hangs */
-  struct jobs *chunk_jobs;    /* resync reads */
+  struct jobs *jobs;          /* writes metadata, calls fdatasync */
+  struct jobs *log_jobs;      /* writes the log, even if the disk hangs */
+  struct jobs *chunk_jobs;    /* reads the chunks of a resync */
   struct jobs *snapshot_jobs; /* frees the space of snapshots */
-  struct arbiter *arbiter;    /* NULL: arbiter=client */
+  struct arbiter *arbiter;    /* NULL with arbiter=client */
   struct jobs *key_jobs;      /* requests to etcd, one thread */
-  _Atomic uint64_t size;      /* that clients get, written under LOCK */
+  /* Size of the volume for clients; written under LOCK. */
+  _Atomic uint64_t size;
 
   pthread_mutex_t lock;
-  /* lock: */
+  /* LOCK guards the following fields. */
   struct core *core;
   /* Not 0 while reads may bypass the core (core_reads_freely).  Each such
    * period has a new number.  Written under LOCK, and reset to 0 before any
@@ -273,32 +300,38 @@ struct engine {
    */
   _Atomic uint64_t free_reads;
   uint64_t free_reads_count;
-  _Atomic uint64_t deadline_ms; /* of the core, after its last step */
+  _Atomic uint64_t deadline_ms; /* core_deadline after the last step */
   bool stopping;
   pthread_cond_t timer_wake; /* CLOCK_MONOTONIC */
-  uint64_t timer_target;     /* ms; when the timer wakes up next */
+  uint64_t timer_target;     /* when the timer wakes up next, in ms */
   pthread_cond_t slot_free;
   uint32_t free_requests[CORE_REQUESTS_MAX], free_request_count;
   uint32_t free_conns[CORE_CONNS_MAX], free_conn_count;
-  /* When a client was last refused because of each limit; 0: never. */
+  /* When a client was last refused for lack of connection slots, and for lack
+   * of file descriptors; 0: never.
+   */
   _Atomic uint64_t conn_limit_ms, fd_limit_ms;
   struct engine_conn conns[CORE_CONNS_MAX];
   struct engine_request requests[CORE_REQUESTS_MAX];
   struct engine_chunk chunks[CORE_CHUNKS_MAX];
   uint64_t random;
-  pthread_cond_t applied; /* apply_seq, dead_link or the
-                                           state changed */
+  /* Broadcast when apply_seq, dead_link, "syncing", "repair" or the node's
+   * state changes.
+   */
+  pthread_cond_t applied;
   uint32_t apply_link, dead_link;
   enum reason dead_reason; /* why dead_link was dropped */
+  /* The core allows the frames of apply_link up to this number to be written.
+   */
   uint64_t apply_seq;
   bool apply_sync; /* frame apply_seq needs an fdatasync */
   struct engine_syncing syncing;
   bool polling; /* run_poll is queued or runs */
-  /* Another program has changed the data (store_changed_why), and the copies
-   * have not been in sync since.
+  /* True if another program has changed the data (store_changed_why), and the
+   * copies have not been in sync since.
    */
   bool changed;
-  struct store_space space; /* at the last poll */
+  struct store_space space; /* disk space at the last poll */
   /* Recent log lines.  They keep a refused peer from causing the same line at
    * each attempt.  engine_log_state_locked resets them.
    */
@@ -308,11 +341,12 @@ struct engine {
   /* Why the last attempt to reach the peer failed. */
   char refused[ENGINE_REFUSED];
   uint32_t failures;   /* consecutive failures with that reason */
-  uint64_t refused_ms; /* time of the last refusal; 0: never */
-  bool refused_again;  /* a refusal happened since the last failed attempt */
-  char arbiter_reason[ETCD_REASON_MAX];  /* "": etcd answers */
-  char arbiter_refusal[ETCD_REASON_MAX]; /* "": etcd accepts writes */
-  bool keys_ended; /* shutdown: no more requests to etcd */
+  uint64_t refused_ms; /* when a link was last refused; 0: never */
+  /* True if a link was refused since the last failed attempt to connect. */
+  bool refused_again;
+  char arbiter_reason[ETCD_REASON_MAX];  /* why etcd does not answer, or "" */
+  char arbiter_refusal[ETCD_REASON_MAX]; /* why etcd refuses writes, or "" */
+  bool keys_ended; /* the node is stopping: send no more requests to etcd */
   struct engine_samples samples;
   struct engine_command command;
   struct engine_events events;
@@ -324,20 +358,22 @@ struct engine {
   uint64_t ping_token, ping_us, rtt_us;
   struct engine_due due;
 
-  /* the link's frame callback only: */
+  /* Only the thread that receives frames uses the next four fields. */
   /* When an ack last woke the worker of the only request. */
   uint64_t lone_ack_us;
   struct engine_batch batch;
   struct held_frames held;
   uint8_t *hash_buffer; /* MARKS_CHUNK bytes */
 
-  /* Frames from engine_new_frame that are still queued, except WIRE_MARKS. */
+  /* Number of frames from engine_new_frame that are still queued, without the
+   * pages of the region map (WIRE_MARKS).
+   */
   atomic_uint unread;
 
   pthread_t timer;
   bool running;
 
-  /* statistics, atomic: */
+  /* Statistics.  They are atomic and need no lock. */
   struct latency latency[ENGINE_KINDS], rtt;
   atomic_uint_fast64_t count[ENGINE_KINDS], bytes[ENGINE_KINDS],
     errors[ENGINE_KINDS];
@@ -354,14 +390,17 @@ void engine_watch_pauses (void);
 uint64_t engine_missed_ms (void);
 
 /* step.c */
-/* One step and its actions; LOCK is held.  Adds to engine->due. */
+/* Passes EVENT to the core and dispatches the resulting actions.  Work that
+ * must wait for the release of LOCK is added to engine->due.  LOCK is held.
+ */
 void engine_step_locked (struct engine *engine, struct core_event *event);
-/* The same for a frame of the peer.  True: the caller has to carry out OWN
- * (ACT_HASH or ACT_SNAPSHOT) before it continues with the next frame.
+/* Like engine_step_locked, for a frame of the peer.  Returns true if the caller
+ * must carry out the action *OWN (ACT_HASH or ACT_SNAPSHOT) before the next
+ * frame.
  */
 bool engine_step_frame_locked (struct engine *engine, struct core_event *event,
                                struct core_action *own);
-/* Take the lock, step, release, send what was queued. */
+/* Takes LOCK, then calls engine_step_locked and engine_unlock_and_send. */
 void engine_step (struct engine *engine, struct core_event *event);
 /* Releases LOCK, then sends the queued frames and wakes the workers whose
  * requests have changed.
@@ -391,7 +430,9 @@ void engine_log_once_locked (struct engine *engine, const char *format, ...)
 void engine_log_state_locked (struct engine *engine);
 
 /* client.c */
-/* Clients' writes are durable, or ERROR has happened (commit_on_done). */
+/* The store calls this when the fdatasync for the clients' writes in LIST has
+ * finished.  ERROR is its errno, or 0.
+ */
 void engine_on_synced (void *engine, struct commit_waiter *list, int error);
 
 /* status.c */
@@ -405,7 +446,7 @@ void engine_reason_locked (const struct engine *engine,
  * (exportname.h).
  */
 struct engine_open_result {
-  const char *why; /* why it was refused; NULL: it was accepted */
+  const char *why; /* why the client was refused; NULL if it was accepted */
   uint64_t newest;
   uint64_t turn;
   bool fenced;
@@ -465,8 +506,8 @@ void engine_note_label_locked (struct engine *engine,
  * data frames?
  */
 bool engine_snapshot_is_ordered (uint64_t what);
-/* Reports changes of this node's snapshots to the core.  SEND: also sends
- * deletions and releases that the peer has missed.
+/* Reports changes of this node's snapshots to the core.  If SEND is true, also
+ * sends deletions and releases that the peer has missed.
  */
 void engine_poll_snapshots (struct engine *engine, bool send);
 /* Queues a job for an ACT_SNAPSHOT; LOCK is held. */
@@ -489,7 +530,7 @@ void engine_receive_snapshots_locked (struct engine *engine,
 
 /* client.c */
 /* Records why the last open in this thread was refused.  The client gets REASON
- * if it then lists the exports.  NULL: no reason is reported.
+ * if it then lists the exports.  REASON may be NULL.
  */
 void engine_note_refusal (const char *reason);
 
@@ -523,8 +564,8 @@ uint64_t engine_rollback_id_locked (const struct engine *engine,
 bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
 
 /* snapshot-missed.c */
-/* Forgets the deletions and releases that the peer has carried out.  SEND:
- * sends the next remaining one.
+/* Forgets the deletions and releases that the peer has carried out.  If SEND is
+ * true, sends the next remaining one.
  */
 void engine_send_missed (struct engine *engine, bool send);
 /* Updates the engine's copy of the store's list of missed changes; LOCK is
@@ -537,8 +578,8 @@ void engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
 extern const struct link_callbacks engine_link_callbacks;
 
 /* sync.c */
-/* For the receiver: make BATCH durable, and report it to the core.  MORE: the
- * next frames have arrived.
+/* Makes BATCH durable and reports it to the core.  The thread that receives
+ * frames calls this.  MORE is true if further frames have arrived.
  */
 void engine_sync_batch (struct engine *engine, const struct engine_batch *batch,
                         bool more);
@@ -566,20 +607,20 @@ int engine_answer_hash (struct engine *engine, uint32_t link,
 /* repair.c */
 enum engine_repaired {
   REPAIR_DONE,   /* all blocks can be read */
-  REPAIR_ALONE,  /* some are unreadable, and no peer is in sync */
-  REPAIR_LOST,   /* some are unreadable on both nodes */
+  REPAIR_ALONE,  /* a block is unreadable, and the peer is not in sync */
+  REPAIR_LOST,   /* a block is unreadable on both nodes */
   REPAIR_AGAIN,  /* the link was lost: restart the request */
   REPAIR_FAILED, /* the disk has failed */
 };
 /* Fetches the unreadable blocks of the range from the peer, and rewrites them.
- * FOR_WRITE: only blocks that the write covers partially.  The caller holds the
- * range lock.
+ * If FOR_WRITE is true, repairs only blocks that the write covers partially.
+ * The caller holds the range lock.
  */
 enum engine_repaired engine_repair (struct engine *engine, uint64_t offset,
                                     uint64_t length, bool for_write);
-/* For a backup whose write covers unreadable blocks partially.  Marks those
- * blocks as invalid; the primary still has their data.  Returns true if the
- * write may be retried.
+/* Marks the unreadable blocks that the range covers only partially as invalid.
+ * The backup calls this after a write has failed; the primary still has the
+ * data of those blocks.  Returns true if the write may be retried.
  */
 bool engine_free_edges (struct engine *engine, uint64_t offset,
                         uint64_t length);

@@ -22,8 +22,8 @@ struct jobs {
   void *owner;
   pthread_mutex_t lock;
   pthread_cond_t wake;
-  struct job *head, **tail; /* lock */
-  bool stopping;            /* lock */
+  struct job *head, **tail; /* guarded by "lock" */
+  bool stopping;            /* guarded by "lock" */
   unsigned threads, running;
   pthread_t *ids;
 };

@@ -9,8 +9,8 @@
 
 struct jobs;
 
-/* jobs_start starts the THREADS threads.  OWNER is passed to each job.  Returns
- * NULL if there is no memory.
+/* Creates a queue with THREADS threads, which jobs_start starts.  OWNER is
+ * passed to each job.  Returns NULL if there is no memory.
  */
 struct jobs *jobs_new (unsigned threads, void *owner);
 int jobs_start (struct jobs *jobs);
@@ -23,8 +23,8 @@ void jobs_free (struct jobs *jobs);
  * core.
  */
 void *job_new (size_t size);
-/* Have one of the threads call RUN (OWNER, JOB), with JOB from job_new, and
- * free it.  Never blocks.
+/* Queues JOB, which comes from job_new.  One of the threads calls RUN (OWNER,
+ * JOB) and then frees JOB.  Never blocks.
  */
 void jobs_add (struct jobs *jobs, void (*run) (void *owner, void *job),
                void *job);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * log.c: lines for the log, written by a thread of its own, also while
- * the disk hangs.
+ * log.c: the node's log.  A dedicated thread writes the lines, so that logging
+ * works while the data disk hangs.
  */
 #include <stdarg.h>
 #include <stdio.h>

@@ -21,8 +21,8 @@ enum { JUMP_MS = 50 }; /* smaller jumps are normal adjustments */
 
 static atomic_bool is_watching;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static int64_t ahead_ms;   /* wall clock minus boot time; LOCK */
-static uint64_t missed_ms; /* LOCK */
+static int64_t ahead_ms;   /* wall clock minus boot time; guarded by "lock" */
+static uint64_t missed_ms; /* sum of all jumps; guarded by "lock" */
 
 static int64_t
 read_ms (clockid_t clock)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * peer.c: frames from the peer, processed by the link's receiver thread.
- * It writes all frames that have arrived, then does one fdatasync and sends one
- * acknowledgement.
+ * peer.c: frames from the peer, processed by the link's receiver thread.  The
+ * thread writes all frames that have arrived, then does one fdatasync and sends
+ * one acknowledgement.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -71,8 +71,8 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
   engine_unlock_and_send (engine);
 }
 
-/* A peer that stops or starts cannot be reached for a moment.  That is not
- * logged.  It is logged if the same failure repeats.
+/* Records why an attempt to connect has failed.  The reason is logged only if
+ * it repeats, because a peer that restarts is always unreachable for a moment.
  */
 static void
 note_failure_locked (struct engine *engine, const char *why)
@@ -120,7 +120,7 @@ on_refused (void *opaque, const char *address, const char *why)
 }
 
 /* Wait until the core allows the frame to be written; LOCK is held.  Returns
- * false if the link was dropped, or this node's store has failed, instead.
+ * false if the link is dropped or this node's store fails first.
  */
 static bool
 wait_to_apply_locked (struct engine *engine, uint32_t link, uint64_t seq)
@@ -225,8 +225,8 @@ apply (struct engine *engine, const struct wire_frame *frame,
   engine->batch.frames++;
 }
 
-/* Is it time to make durable what was written?  LAST: no other frame has
- * arrived yet.
+/* Returns true if BATCH must be synced and reported now.  LAST is true if no
+ * further frame has arrived yet.
  */
 static bool
 is_due (const struct engine_batch *batch, bool last)
@@ -238,9 +238,9 @@ is_due (const struct engine_batch *batch, bool last)
      batch->bytes >= (batch->sync ? ENGINE_BESIDE_BYTES : ENGINE_SYNC_BYTES));
 }
 
-/* Detects a client that writes steadily at queue depth 1.  WOKEN: this ack has
- * woken the worker of the only request.  Returns true if the worker should
- * receive its next ack itself.
+/* Detects a client that writes steadily at queue depth 1.  WOKEN is true if
+ * this ack has woken the worker of the only request.  Returns true if the
+ * worker should receive its next ack itself.
  */
 static bool
 note_lone_ack (struct engine *engine, bool woken)
@@ -292,8 +292,8 @@ carry_out (struct engine *engine, const struct core_action *action)
     engine->batch.error = error;
 }
 
-/* Wait until the frame's data may be written.  What the step has queued is sent
- * before.  LOCK is held before and after.
+/* Sends the frames that the last step has queued, then waits like
+ * wait_to_apply_locked.  LOCK is held before and after.
  */
 static bool
 admit_data_locked (struct engine *engine, uint32_t link, uint64_t seq)
@@ -342,7 +342,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
     engine->batch = (struct engine_batch){ .link = link };
   }
   /* A peer that requests answers and does not read them must not fill this
-   * node's memory (I9).
+   * node's memory (invariant I9 in docs/architecture.md).
    */
   if (atomic_load (&engine->unread) > ENGINE_UNREAD_MAX)
     return -1;

@@ -3,11 +3,11 @@
  * repair.c: if this node's disk cannot read a block, the block is read
  * from the peer and written again, so that the disk uses another sector.
  *
- * The caller is a request or a chunk of a resync that holds the range, so no
- * other write is in progress there.  If the request is not aligned, others may
- * write to the rest of the block.  They get the same read error and come here,
- * too.  Only one repair runs at a time: the next one finds the block repaired,
- * and writes again.
+ * The caller is a request or a chunk of a resync that holds the range lock, so
+ * no other write is in progress there.  If the request is not aligned, other
+ * requests may write to the rest of the block.  They get the same read error
+ * and come here, too.  Only one repair runs at a time: the next one finds the
+ * block repaired, and writes again.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -17,9 +17,9 @@
 
 enum answer {
   ANSWER_CONTENT,
-  ANSWER_NONE,    /* the peer cannot read it either */
+  ANSWER_NONE,    /* the peer cannot read the block either */
   ANSWER_LOST,    /* the link was lost */
-  ANSWER_NO_PEER, /* no peer is in sync and supports the request */
+  ANSWER_NO_PEER, /* the peer is not in sync, or its release is too old */
 };
 
 void

@@ -71,8 +71,8 @@ name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,
   return 0;
 }
 
-/* Delete or release the snapshot on both nodes, or on neither.  While the peer
- * is asked, no client can open it here.
+/* Delete or release the snapshot on both nodes, or on neither.  Until the peer
+ * has answered, no client can open the snapshot on this node.
  */
 static int
 end_snapshot (struct engine *engine, const struct core_command *command,
@@ -150,7 +150,9 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
   pthread_mutex_lock (&engine->lock);
   core_view (engine->core, &view);
   for (i = 0; i < there->count; i++) {
-    /* A peer that is away deletes it when it returns. */
+    /* Hide a snapshot that was deleted here.  The peer deletes it when it
+     * reconnects.
+     */
     if (!view.linked &&
         engine_is_deleted_locked (engine, there->list[i].label.id))
       continue;

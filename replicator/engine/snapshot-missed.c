@@ -3,17 +3,21 @@
  * snapshot-missed.c: deletions and releases of snapshots that the peer
  * has missed while it was away, or has refused.
  *
- * The store remembers them.  The peer's list shows which of them it has carried
- * out: those are forgotten, and the core is offered the others, one at a time.
- * Only a list of the present link counts, and only while no snapshot command is
- * in progress: the peer may have created a snapshot that it has not listed yet.
+ * The store remembers these changes.  The peer's list of snapshots shows which
+ * changes the peer has carried out, and those are forgotten.  The core sends
+ * the others again, one at a time.  The peer's list is used only if it arrived
+ * on the present link, and only while no snapshot command is in progress: the
+ * peer may have created a snapshot that it has not listed yet.
  */
 #include <string.h>
 
 #include "clock.h"
 #include "internal.h"
 
-enum { AGAIN_MS = 60000 }; /* a client that reads a snapshot may take hours */
+/* Interval between retries.  The peer refuses a deletion while a client reads
+ * the snapshot, which may take hours.
+ */
+enum { AGAIN_MS = 60000 };
 
 static const struct snapshot_info *
 find (const struct engine_snapshot_list *list, uint64_t id)

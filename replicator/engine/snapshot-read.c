@@ -154,8 +154,8 @@ engine_conn_compares (const struct engine_conn *conn)
   return conn->since != 0;
 }
 
-/* Ranges that were written.  They are collected before their content is looked
- * at.
+/* Ranges that were written between two snapshots.  They are collected first,
+ * and their extents are looked up afterwards.
  */
 struct changed_ranges {
   uint64_t first, end;

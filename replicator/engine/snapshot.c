@@ -307,7 +307,9 @@ engine_run_snapshot (struct engine *engine, const struct core_action *action)
       engine_log (engine, "a snapshot could not be made or deleted: %s",
                   fileio_error (done.error, engine->config.file));
   }
-  /* The peer gets the list before the answer. */
+  /* Poll first, so that the peer gets the new list of snapshots before the
+   * result of the operation.
+   */
   engine_poll_snapshots (engine, false);
   engine_step (engine, &done);
   tidy_soon (engine);

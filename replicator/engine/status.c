@@ -13,7 +13,9 @@
 
 /* -------------------------------------------------------------- reason */
 
-/* What has to happen before a node without its peer serves. */
+/* Returns a hint that says what would make this node serve without its peer, or
+ * "" if no hint applies.
+ */
 static const char *
 how_to_serve (const struct engine *engine, const struct core_view *view)
 {
@@ -181,7 +183,9 @@ fill_figures (struct engine *engine, struct engine_status *status)
   status->link_receives = counts.receives;
 }
 
-/* A solo node counts as healthy.  Only its absent peer does not. */
+/* A node that serves without its peer counts as healthy: the peer is the node
+ * that needs attention.
+ */
 static bool
 is_healthy (const struct core_view *view)
 {
@@ -222,7 +226,9 @@ was_recent (uint64_t ms)
   return ms != 0 && engine_now_ms () < ms + RECENT_MS;
 }
 
-/* While there is a link, the reason does not mention refused connections. */
+/* Warns of a refused connection to the link's port.  The warning is needed only
+ * while the link is up; otherwise status->reason reports the refusal.
+ */
 static void
 warn_of_refused_locked (const struct engine *engine,
                         struct engine_status *status)
@@ -258,7 +264,9 @@ warn_of_clients (const struct engine *engine, struct engine_status *status)
     warn (status, REASON_CLIENTS_AT_LIMIT);
 }
 
-/* Names the first range; the status has all. */
+/* The warning names only the first unreadable range.  status->unreadable lists
+ * all of them.
+ */
 static void
 warn_of_unreadable (struct engine_status *status)
 {
@@ -305,7 +313,9 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
     warn (status, REASON_CLIENTS_NOT_ONE);
 }
 
-/* A client with several connections is named once. */
+/* Lists the connected clients in STATUS.  A client with several connections is
+ * listed once.
+ */
 static void
 name_clients_locked (const struct engine *engine, struct engine_status *status)
 {
@@ -313,7 +323,9 @@ name_clients_locked (const struct engine *engine, struct engine_status *status)
     const struct engine_conn *conn = &engine->conns[i];
     uint32_t known = 0;
 
-    /* The session of an idle proxy may have ended without its knowledge. */
+    /* Also count a connection that the node has ended: an idle proxy may not
+     * have noticed that yet.
+     */
     status->idle_connections += conn->idle;
     if (!atomic_load (&conn->open) || conn->client[0] == '\0')
       continue;

@@ -114,7 +114,9 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
     break;
   case ACT_DROP_LINK: drop_link_locked (engine, action); break;
   case ACT_STATE:
-    /* If the node has failed, no frame may wait any longer. */
+    /* Wake the receiver thread: if the node has failed, the thread must stop
+     * waiting for permission to write a frame.
+     */
     pthread_cond_broadcast (&engine->applied);
     engine_log_state_locked (engine);
     break;

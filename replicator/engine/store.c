@@ -16,7 +16,7 @@ struct store_job {
 };
 
 struct map_job {
-  uint32_t first, count; /* pages */
+  uint32_t first, count; /* range of pages of the region map */
   struct meta_count counts;
   uint8_t pages[];
 };

@@ -13,7 +13,10 @@ enum {
   /* More unacknowledged bytes than heartbeats and acks alone can cause. */
   MUCH_BYTES = 32 * 1024,
   SILENT_MS = 250,
-  FEW_BYTES = 1024, /* more than a greeting has, less than a hello */
+  /* More than the first frame of a connection (the greeting), but less than the
+   * HELLO frame that follows.
+   */
+  FEW_BYTES = 1024,
 };
 
 void

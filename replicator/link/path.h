@@ -14,7 +14,10 @@
 struct path {
   /* How much of this node's data was acknowledged at the last path_poll. */
   uint64_t acked_bytes;
-  bool broken; /* at the last call, TCP was retransmitting */
+  /* At the last path_poll, TCP was retransmitting or its acknowledgements were
+   * overdue.
+   */
+  bool broken;
   struct core_path times;
 };
 
@@ -23,8 +26,8 @@ struct path {
  */
 void path_open (struct path *path, int fd);
 
-/* Updates "times".  NOW_MS is the present time of the clock that they use.
- * QUEUED is true if the socket was full.
+/* Updates path->times.  NOW_MS is the time of the core's clock.  QUEUED is true
+ * if the socket's send buffer was full.
  */
 void path_poll (struct path *path, int fd, bool queued, uint64_t now_ms);
 
@@ -33,8 +36,9 @@ void path_poll (struct path *path, int fd, bool queued, uint64_t now_ms);
  */
 bool path_is_silent (const struct path *path, uint64_t now_ms);
 
-/* At the end of a connection: did only the greeting arrive at the peer,
- * although this node has sent more?
+/* Returns true if only the small first frame has reached the peer, and TCP is
+ * retransmitting what followed.  This suggests a path MTU problem.  Call this
+ * when the connection ends.
  */
 bool path_is_stuck (int fd);
 

@@ -112,7 +112,9 @@ tls_check (const struct tls_config *config, char *error, size_t error_size)
 
 /* ----------------------------------------------------------------- files */
 
-/* Accepts the text as any editor saves it, see textfile.h. */
+/* Normalizes the encoding and the line ends of TEXT, see textfile.h.  Returns
+ * NULL, or what is wrong with the text.
+ */
 static const char *
 clean_text (struct text *text, size_t length)
 {
@@ -425,8 +427,8 @@ explain_certificate (const struct link_context *context, unsigned status)
   return NULL;
 }
 
-/* Is the other side a node without TLS?  Then it has sent the beginning of a
- * greeting.
+/* Returns a message if BYTES begin with the magic number of duet's link: then
+ * the other side is a node without TLS.  Otherwise returns NULL.
  */
 static const char *
 explain_foreign (const uint8_t *bytes, size_t count)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * tls-context.h: the keys for the TLS of the link.  Both nodes have the same
- * options, and each verifies the other.  Only TLS 1.3, without resumption of
- * sessions.
+ * options, and each verifies the other.  The link uses only TLS 1.3, without
+ * resumption of sessions.
  */
 #ifndef DUET_TLS_CONTEXT_H
 #define DUET_TLS_CONTEXT_H
@@ -12,13 +12,18 @@
 
 enum { TLS_KEY_MIN = 16 }; /* shortest pre-shared key, in bytes */
 
-/* Names of files.  All NULL: no TLS. */
+/* The tls- options.  Either "psk" is set, or "ca", "cert" and "key".  If all
+ * are NULL, the link has no TLS.
+ */
 struct tls_config {
-  const char *psk;  /* pre-shared keys; or the next three: */
-  const char *ca;   /* authorities for the peer's certificate */
-  const char *cert; /* this node's certificate */
-  const char *key;  /* its private key */
-  const char *name; /* host in the peer's certificate; NULL: that of peer= */
+  const char *psk;  /* file with pre-shared keys */
+  const char *ca;   /* file with the trusted authorities */
+  const char *cert; /* file with this node's certificate */
+  const char *key;  /* file with this node's private key */
+  /* The host that the peer's certificate must name.  If NULL, the host of peer=
+   * is used.
+   */
+  const char *name;
 };
 
 /* Checks that these options are complete and may be used together.  Returns -1

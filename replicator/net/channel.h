@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * channel.h: a connection with or without TLS.  Only the code that opens a
- * connection knows which.
+ * connection needs to know whether TLS is used.
  *
  * One thread may send while another one receives.
  */
@@ -34,17 +34,17 @@ enum channel_progress {
 };
 
 /* Begins to use TLS with the keys in CONTEXT, which must exist as long as the
- * channel.  IS_CLIENT: this side has connected.  Returns false if there is no
- * memory.
+ * channel.  IS_CLIENT is true if this side has opened the connection.  Returns
+ * false if there is no memory.
  */
 bool channel_start_tls (struct channel *channel,
                         const struct tls_context *context, bool is_client);
 
 /* Continues the TLS handshake on a non-blocking socket, with at most one recv.
- * CHANNEL_OVER: WHY is the reason, or NULL if the other side has closed the
- * connection.  The text is valid as long as the context.  CHANNEL_READY: data
- * may already be in memory, so call channel_receive before you wait for the
- * socket.
+ * If the result is CHANNEL_OVER, *WHY is the reason, or NULL if the other side
+ * has closed the connection.  The text is valid as long as the context.  If the
+ * result is CHANNEL_READY, data may already be buffered, so call
+ * channel_receive before you wait for the socket.
  */
 enum channel_progress channel_handshake (struct channel *channel,
                                          const char **why);
@@ -63,8 +63,8 @@ void channel_shutdown_receive (const struct channel *channel);
 void channel_close (struct channel *channel);
 
 /* Sends as much of IOV as is possible without waiting, with one system call.
- * Returns the number of bytes accepted, or -1 with errno; EAGAIN if the socket
- * is full.  Accepted bytes may still be in memory: as long as
+ * Returns the number of bytes accepted, or -1 with errno set; EAGAIN if the
+ * socket is full.  Accepted bytes may still be in memory: as long as
  * channel_has_unsent is true, call this again, also with an empty IOV.
  */
 ssize_t channel_send (struct channel *channel, const struct iovec *iov,

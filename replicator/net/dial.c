@@ -69,7 +69,9 @@ start (struct dial_try *try, int max_segment)
     leave (try, strerrordesc_np (errno));
 }
 
-/* Begins with the next address if it is time.  Returns false if not. */
+/* Starts to connect to the next address, if there is one and it is due.
+ * Returns true if an attempt was started.
+ */
 static bool
 start_next (struct dial *dial, uint64_t now_ms)
 {

@@ -24,9 +24,11 @@ struct dial {
   struct dial_try {
     struct lookup_address address;
     enum try_stage stage;
-    int fd;          /* while it is in progress */
-    bool connected;  /* it was connected at least once */
-    const char *why; /* why it has ended, as static text; NULL: no answer */
+    int fd;         /* the socket while connect() is in progress, else -1 */
+    bool connected; /* connect() has succeeded at least once */
+    /* Why the attempt has failed, as static text; NULL if there was no answer.
+     */
+    const char *why;
   } tries[LOOKUP_ADDRESSES];
   size_t count;
   int max_segment;  /* largest TCP segment, set by the caller; 0: no limit */
@@ -34,7 +36,9 @@ struct dial {
   uint64_t until_ms;
 };
 
-/* Begins to connect to COUNT addresses.  Ends at UNTIL_MS, by clock_ms. */
+/* Begins to connect to COUNT addresses.  Gives up when clock_ms reaches
+ * UNTIL_MS.
+ */
 void dial_begin (struct dial *dial, const struct lookup_address *addresses,
                  size_t count, uint64_t until_ms);
 
@@ -55,6 +59,7 @@ void dial_refused (struct dial *dial, const char *why);
 /* Sets the sockets to wait for. */
 void dial_polls (const struct dial *dial,
                  struct pollfd polls[LOOKUP_ADDRESSES]);
+/* Returns when the attempts must be advanced even if no socket is ready. */
 uint64_t dial_wake_ms (const struct dial *dial);
 
 /* Is there another address that may still work? */

@@ -10,7 +10,10 @@
 #include "keepalive.h"
 
 enum {
-  REPEATED = 2, /* packets without an answer; one alone may be lost */
+  /* Retransmissions or probes without an answer that indicate a dead machine.
+   * A single packet may just be lost.
+   */
+  REPEATED = 2,
   CLIENT_IDLE_S = 30,
   CLIENT_INTERVAL_S = 10,
   CLIENT_PROBES = 4,

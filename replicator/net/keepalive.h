@@ -5,7 +5,8 @@
  *
  * If a machine loses power, or a firewall forgets the connection, TCP does not
  * notice this while the connection is idle.  If data is in flight, TCP notices
- * it after a quarter of an hour.  These functions do nothing for other sockets.
+ * it after a quarter of an hour.  These functions do nothing for sockets that
+ * are not TCP.
  */
 #ifndef DUET_KEEPALIVE_H
 #define DUET_KEEPALIVE_H

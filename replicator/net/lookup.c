@@ -24,10 +24,11 @@ struct lookup {
   struct gaicb request;
   bool fixed;       /* the host is an IP address */
   bool asked;       /* "request" is in progress */
-  bool answered;    /* there was a result or an error */
+  bool answered;    /* at least one request has finished */
   uint64_t next_ms; /* time of the next request */
   const char *error;
-  struct lookup_address preferred; /* length 0: none */
+  /* See lookup_prefer; the length is 0 if no address is preferred. */
+  struct lookup_address preferred;
   struct lookup_address addresses[LOOKUP_ADDRESSES];
   size_t count;
 };

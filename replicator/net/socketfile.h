@@ -16,7 +16,8 @@
 bool socketfile_free (const char *path, const char *option, char *error,
                       size_t error_size);
 
-/* Returns a non-blocking connection to the socket PATH, or -1 with errno. */
+/* Returns a non-blocking connection to the socket PATH, or -1 with errno set.
+ */
 int socketfile_connect (const char *path);
 
 #endif /* DUET_SOCKETFILE_H */

@@ -31,7 +31,7 @@
 #include "tls.h"
 
 enum {
-  RECORD_MAX = 16384, /* data in a record */
+  RECORD_MAX = 16384, /* most bytes of data in a record */
   /* The size of an encrypted record, perhaps after a key update. */
   RECORD_ROOM = RECORD_MAX + 512,
   ENCRYPTED_MAX = 8 * RECORD_ROOM,
@@ -49,15 +49,21 @@ struct tls {
   const struct tls_context *context;
   pthread_mutex_t mutex;
   gnutls_session_t session; /* under the mutex */
-  /* Under the mutex, but the sending thread may read it without the mutex. */
+  /* Encrypted data that is not sent yet.  The mutex guards it, but the sending
+   * thread may read it without the mutex.
+   */
   struct span encrypted;
   bool is_agreed; /* the handshake is finished */
   /* A buffer for small pieces; only the sending thread uses it. */
   uint8_t *record;
-  /* Not decrypted yet; only the receiving thread uses it. */
+  /* Received data that is not decrypted yet.  Only the receiving thread uses
+   * it.
+   */
   struct span received;
-  const char *over; /* why the connection has ended; receiving thread */
-  int over_errno;   /* errno to return with "over" */
+  /* Why the connection has ended, or NULL.  Only the receiving thread uses it.
+   */
+  const char *over;
+  int over_errno; /* errno to return with "over" */
 };
 
 /* ------------------------------------------------- called by GnuTLS */
@@ -259,7 +265,9 @@ send_alert (struct channel *channel, gnutls_alert_description_t alert)
   tls_send (channel, NULL, 0);
 }
 
-/* Does it look like a TLS record?  The first byte is a type from 20 to 24. */
+/* Does RECEIVED begin like a TLS record?  The first byte is a type from 20 to
+ * 24.
+ */
 static bool
 is_record (const struct span *received)
 {
@@ -314,7 +322,8 @@ has_used_key (gnutls_session_t session)
 }
 
 /* Checks the key or certificate of the other side after the handshake.  Returns
- * NULL, or the reason, and sets the alert.
+ * NULL if the other side is accepted.  Otherwise returns the reason, and sets
+ * *ALERT to the alert to send.
  */
 static const char *
 verify_peer (const struct tls *tls, gnutls_alert_description_t *alert)
@@ -339,7 +348,7 @@ verify_peer (const struct tls *tls, gnutls_alert_description_t *alert)
     &(struct tls_failure){ .kind = TLS_CERTIFICATE, .code = (int) status });
 }
 
-/* Processes the end of the handshake.  RESULT is that of GnuTLS. */
+/* Processes the end of the handshake.  RESULT is from gnutls_handshake. */
 static enum channel_progress
 finish_handshake (struct channel *channel, int result, const char **why)
 {
@@ -449,7 +458,8 @@ next_record (struct position position, uint8_t *record, size_t *length)
   return record;
 }
 
-/* Encrypts as much as fits.  Returns the number of bytes, or -1 with errno. */
+/* Encrypts as much as fits.  Returns the number of bytes, or -1 with errno set.
+ */
 static ssize_t
 encrypt (struct tls *tls, const struct iovec *iov, int count)
 {

@@ -28,8 +28,9 @@ struct tls_failure {
     TLS_FOREIGN, /* the other side has no TLS */
   } kind;
   int code;
-  const uint8_t *bytes; /* TLS_FOREIGN: the first bytes that it has sent */
-  size_t count;         /* their number */
+  /* With TLS_FOREIGN, the first bytes that the other side has sent. */
+  const uint8_t *bytes;
+  size_t count; /* length of "bytes" */
 };
 
 /* The keys, and how the other side is verified.  Does not change while a
@@ -37,10 +38,10 @@ struct tls_failure {
  */
 struct tls_context {
   gnutls_priority_t priority;
-  /* NULL: pre-shared keys are used. */
+  /* NULL if pre-shared keys are used. */
   gnutls_certificate_credentials_t certificate;
-  gnutls_psk_client_credentials_t psk_client; /* NULL: only for servers */
-  gnutls_psk_server_credentials_t psk_server; /* NULL: only for clients */
+  gnutls_psk_client_credentials_t psk_client; /* may be NULL on a server */
+  gnutls_psk_server_credentials_t psk_server; /* may be NULL on a client */
   bool verify_peer;      /* the other side must have a certificate, too */
   const char *peer_name; /* name in the other side's certificate; NULL: any */
   /* Explains why a handshake has failed, in words for the user.  If it is NULL

@@ -72,7 +72,7 @@ describe (blkid_probe probe, int found, char what[64])
     snprintf (what, 64, "a partition table (%.30s)", table);
 }
 
-/* Is it a VHD of fixed size?  Such a file has the content of the disk, and a
+/* Is FD a VHD of fixed size?  Such a file has the content of the disk, and a
  * footer behind it.
  */
 static bool

@@ -10,12 +10,12 @@
 #include <stdint.h>
 
 struct contents {
-  bool wrapped;  /* it is a disk image in another format, or compressed */
-  char what[64]; /* for example "an ext4 file system"; "": unknown */
+  bool wrapped; /* the content is an archive, or a disk image that is not raw */
+  char what[64]; /* for example "a file system (ext4)"; "": unknown */
 };
 
 /* Finds out what FD, of SIZE bytes, contains.  Only reads.  Returns -1 with
- * errno if it cannot be read.
+ * errno set if it cannot be read.
  */
 int contents_look (int fd, uint64_t size, struct contents *contents);
 

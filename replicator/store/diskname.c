@@ -20,8 +20,8 @@
 
 enum { TEXT = 4096, HASH_DIGITS = 17 };
 
-/* In order of preference.  A device-mapper device has its own name, and also
- * that of the underlying disk.
+/* The sysfs attributes that may name a disk, in order of preference.  A
+ * device-mapper device has its own name, and also that of the underlying disk.
  */
 static const struct {
   const char *kind, *attribute;

@@ -2,10 +2,10 @@
 /*
  * fingerprint-file.c: reads and writes the fingerprint of the data.
  *
- * Earlier releases do not change these slots, but they write superblocks and
- * region maps.  So each fingerprint contains the number of the superblock and
- * of the region map that it belongs to.  It is ignored if it is older than
- * these.
+ * Earlier releases do not update the fingerprint, but they write superblocks
+ * and region maps.  So each fingerprint contains the number of the superblock
+ * and of the region map that it belongs to.  A fingerprint that is older than
+ * the superblock or the region map is ignored.
  */
 #include "fingerprint-file.h"
 

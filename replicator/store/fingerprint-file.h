@@ -30,9 +30,10 @@ void fingerprint_file_read (struct fingerprint_file *file, uint64_t sequence);
 const struct fingerprint *
 fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted);
 
-/* Writes FINGERPRINT, and sets its numbers.  It survives the end of the
- * process.  It survives a power failure only after the metadata file was
- * synced.  Returns 0, or -1 with errno.  Any thread may call it.
+/* Writes FINGERPRINT, with the numbers of the present superblock and region
+ * map.  The fingerprint survives the end of the process.  It survives a power
+ * failure only after the metadata file was synced.  Returns 0, or -1 with
+ * errno set.  Any thread may call it.
  */
 int fingerprint_file_write (struct fingerprint_file *file,
                             const struct fingerprint *fingerprint);

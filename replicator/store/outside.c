@@ -5,7 +5,8 @@
  *
  * Mounting a file system changes its superblock.  So the metadata contains
  * hashes of the blocks with superblocks, labels and partition tables
- * (signatures.c).  The node updates the hash before it writes such a block.  So
+ * (signatures.c).  These are the "observed" blocks, and their hashes are the
+ * "fingerprint".  The node updates the hash before it writes such a block.  So
  * after a crash at any moment, one of the saved hashes is right.
  *
  * After a power failure, the newest hashes may be missing, because they are
@@ -13,8 +14,8 @@
  * time of the file shows that it was not written after the boot, no other
  * program has changed it.
  *
- * When a node is stopped normally, it also saves the times of the file, which
- * show each write.  Reading the file, chmod, and a copy with preserved times do
+ * When a node is stopped normally, it also saves the file's mtime, which any
+ * write changes.  Reading the file, chmod, and a copy with preserved times do
  * not count as a change.
  */
 #include "outside.h"
@@ -57,7 +58,8 @@ _Static_assert((int) SIGNATURE_BLOCK == (int) FINGERPRINT_BLOCK_BYTES,
  * was published.
  */
 struct blocks {
-  struct blocks *older; /* other threads may still read it */
+  /* The previous list, which other threads may still read. */
+  struct blocks *older;
   uint32_t count;
   uint64_t offsets[FINGERPRINT_BLOCKS];
 };
@@ -69,13 +71,15 @@ struct outside {
   _Atomic (struct blocks *) blocks;
   atomic_bool begun;
 
-  pthread_mutex_t lock;   /* held during a write to an observed block */
-  struct fingerprint now; /* it has the hashes of "blocks" */
+  pthread_mutex_t lock; /* held during a write to an observed block */
+  /* The current fingerprint, with the hashes of "blocks". */
+  struct fingerprint now;
   bool unsynced; /* the newest fingerprint may be lost in a power failure */
   uint64_t synced_ms;
   bool searching; /* an observed block was written since the last search */
 
-  uint64_t search_ms; /* only outside_poll uses it */
+  /* Time of the next search for partitions; only outside_poll uses it. */
+  uint64_t search_ms;
 };
 
 /* ----------------------------------------------------- hashes and times */
@@ -178,8 +182,8 @@ fits (const struct signature_block *block, uint64_t hash)
   return hash == 0 || block->hashes[0] == 0;
 }
 
-/* After a crash and a reboot: were all writes to the file made before the
- * reboot, as the node's own were?
+/* Returns true if the file's mtime fits a last write by the node itself: the
+ * mtime is before the last boot, and at most LAG_S after the saved fingerprint.
  */
 static bool
 is_from_before (const struct fingerprint *left, const struct file_times *found)
@@ -241,7 +245,7 @@ outside_is_same_file (int fd, const struct metafile *meta)
 /* --------------------------------------------------------- while it is open */
 
 /* Saves the fingerprint.  The lock is held, except at the start.  Returns 0, or
- * -1 with errno.
+ * -1 with errno set.
  */
 static int
 put (struct outside *outside)
@@ -251,8 +255,9 @@ put (struct outside *outside)
                                  &outside->now);
 }
 
-/* Selects the blocks to observe.  The hash of a new one is unknown, because it
- * may be written right now.  The lock is held, except at the start.
+/* Selects the blocks to observe.  The hash of a newly selected block is left
+ * unknown, because the block may be written right now.  The lock is held,
+ * except at the start.
  */
 static int
 choose_blocks (struct outside *outside, uint64_t size)
@@ -376,7 +381,7 @@ outside_free (struct outside *outside)
   free (outside);
 }
 
-/* Returns the index of the first observed block that ends behind OFFSET. */
+/* Returns the index of the first observed block that ends after OFFSET. */
 static uint32_t
 first_behind (const struct blocks *blocks, uint64_t offset)
 {
@@ -415,8 +420,8 @@ hash_after (const struct outside *outside, uint64_t at, const uint8_t *buffer,
   return hash_block (block);
 }
 
-/* Adds the hash that BLOCK is about to get.  Returns true if it is new.  The
- * lock is held.
+/* Adds the hash that BLOCK is about to get.  Returns true if the block's list
+ * of hashes has changed.  The lock is held.
  */
 static bool
 expect (struct signature_block *block, uint64_t hash)

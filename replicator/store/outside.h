@@ -16,7 +16,7 @@ struct outside;
 struct store;
 
 enum outside_verdict {
-  OUTSIDE_UNCHANGED, /* or there is no fingerprint to compare with */
+  OUTSIDE_UNCHANGED, /* no change was found, or there is no fingerprint */
   OUTSIDE_POSSIBLE,  /* the data may have changed */
   OUTSIDE_CHANGED,   /* the superblocks of file systems differ */
 };
@@ -30,14 +30,15 @@ enum outside_verdict outside_check (const struct store *store, uint64_t size,
 /* Is FD the file that the last run has used, and not a copy of it? */
 bool outside_is_same_file (int fd, const struct metafile *meta);
 
-/* Begins to observe the data.  Only reads, because the start may still be
- * refused.  Returns NULL with errno if it fails.
+/* Hashes the blocks that are observed for changes: superblocks, labels and
+ * partition tables.  Only reads, because the start may still be refused.
+ * Returns NULL with errno set if it fails.
  */
 struct outside *outside_start (int fd, bool is_device, uint64_t size,
                                struct metafile *meta);
 /* Begins to update the hashes of observed blocks.  From now on, the saved mtime
  * is invalid.  Call this before any write to the data or metadata.  Returns 0,
- * or -1 with errno.  Any thread may call it, also several times.
+ * or -1 with errno set.  Any thread may call it, also several times.
  */
 int outside_begin (struct outside *outside);
 /* Saves the state of the data, which has SIZE bytes and is durable, because the
@@ -46,8 +47,9 @@ int outside_begin (struct outside *outside);
 void outside_stop (struct outside *outside, uint64_t size);
 void outside_free (struct outside *outside);
 
-/* Prepares a write of BUFFER (NULL: zeros).  If it returns true, call
- * outside_after_write after the write.  Any thread may call it.
+/* Updates the fingerprint before a write of BUFFER, or of zeros if BUFFER is
+ * NULL.  If the result is true, a lock is held: call outside_after_write after
+ * the write.  Any thread may call it.
  */
 bool outside_before_write (struct outside *outside, const uint8_t *buffer,
                            uint64_t offset, uint64_t length);

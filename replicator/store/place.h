@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * place.h: is this a place where a data file may be created, and will it
- * survive a reboot?
+ * place.h: checks the file system of a data or metadata file: whether the file
+ * may be created there, and whether it survives a reboot.
  */
 #ifndef DUET_PLACE_H
 #define DUET_PLACE_H
 
 #include <stdbool.h>
 
-/* Returns the system's folder, for example /dev, in which PATH would be
- * created, or NULL if it is another folder.  PATH does not exist.  In such a
- * folder, PATH is probably a mistyped device name.
+/* If PATH, which does not exist, would be created below /dev, /proc, /sys or
+ * /run, returns that folder.  PATH is then probably a mistyped device name.
+ * Otherwise returns NULL.
  */
 const char *place_of_system (const char *path);
 

@@ -10,12 +10,12 @@
  * are taken when the region bits of these blocks have been cleared.
  *
  * The node's own writes must not look like a change.  Before a block is
- * written, the bit of its region is durable (I5), and samples in such a region
- * are ignored.  So one rule is enough: when a bit is cleared on disk, the
- * superblock has no sample from before it was set.  recognise_pages ensures
- * this, and may have to write a superblock while clients wait.  This is rare,
- * because store_poll removes such samples earlier: it runs each second, and a
- * bit stays set for longer.
+ * written, the dirty bit of its region is durable (invariant I5), and samples
+ * in such a region are ignored.  So one rule is enough: when a bit is cleared
+ * on disk, the superblock has no sample of that region from before the bit was
+ * set.  recognise_pages ensures this, and may have to write a superblock while
+ * clients wait.  This is rare, because store_poll removes such samples earlier:
+ * it runs each second, and a bit stays set for longer.
  */
 #include "recognise.h"
 
@@ -35,8 +35,8 @@
 #include "store.h"
 
 enum {
-  SEARCH_MS = 60000, /* between searches for blocks to sample */
-  /* Between searches for blocks that were written recently. */
+  SEARCH_MS = 60000, /* interval of searches for blocks to sample */
+  /* Interval of searches for blocks that were written recently. */
   RECENT_MS = 10000,
   PROBES = 8, /* blocks read for each sample */
 };
@@ -49,8 +49,9 @@ region_of (const struct store *store, uint64_t offset)
   return offset / metafile_record (store->meta)->region_size;
 }
 
-/* Is the bit of this region set on disk?  Also true behind the end of the
- * loaded map, if the volume has grown.  The lock is held, except at the start.
+/* Returns true if the dirty bit of the region with OFFSET is set on disk.  Also
+ * true past the end of the loaded map, if the volume has grown.  The lock is
+ * held, except at the start.
  */
 static bool
 is_marked (const struct store *store, uint64_t offset)
@@ -61,8 +62,8 @@ is_marked (const struct store *store, uint64_t offset)
     (store->map[region / 8] >> (region % 8) & 1) != 0;
 }
 
-/* Computes the hash of the block at OFFSET.  Returns -1 with errno if the block
- * cannot be read.
+/* Computes the hash of the block at OFFSET.  Returns -1 with errno set if the
+ * block cannot be read.
  */
 static int
 sample_block (const struct store *store, uint64_t offset, uint64_t *hash,
@@ -79,7 +80,9 @@ sample_block (const struct store *store, uint64_t offset, uint64_t *hash,
 
 /* ------------------------------------------------------------- at open */
 
-/* Is it the same disk or file, and not a copy? */
+/* Returns true if the data is on the same disk or in the same file as in the
+ * last run, and is not a copy.  NAME is the disk's present name.
+ */
 static bool
 is_same_disk (const struct store *store, const char *name)
 {
@@ -121,8 +124,9 @@ recognise (struct store *store, const struct gen_record *record, char *text,
               "changed%s%s",
               changed, disk->sample_count, other[0] != '\0' ? ", it is " : "",
               other);
-    /* If all known blocks of a file have changed, it is accepted only if the
-     * peer has a copy, too.  Then it is not served before it was compared.
+    /* If no sample matches any more, a file is accepted only if the peer has a
+     * current copy.  The file is then compared with that copy before it is
+     * served.
      */
     return is_same_disk (store, name) &&
         (known > 0 || (!store->is_device && record->both))
@@ -287,8 +291,9 @@ next_data (const struct store *store, uint64_t offset)
                     : (uint64_t) data / META_SAMPLE_BYTES * META_SAMPLE_BYTES;
 }
 
-/* Reads the block at OFFSET, unless its region is marked.  Remembers it for a
- * sample if it is the first one that is not zero, or if there is none yet.
+/* Reads the block at OFFSET, unless its region is dirty.  The block becomes the
+ * candidate for the next sample if it is not all zeros, or if there is no
+ * candidate yet.
  */
 static void
 try_block (struct store *store, uint64_t offset, bool *is_zero)
@@ -313,7 +318,9 @@ try_block (struct store *store, uint64_t offset, bool *is_zero)
   pthread_mutex_unlock (&known->lock);
 }
 
-/* Inserts the sample; they are sorted by offset.  The lock is held. */
+/* Adds the candidate known->found to the samples, which are sorted by offset.
+ * The lock is held.
+ */
 static void
 add_sample (struct recognition *known, uint64_t recent)
 {

@@ -17,7 +17,7 @@ struct store;
 enum recognised {
   RECOGNISED,
   RECOGNISED_EDITED,  /* the same disk or file, but some blocks have changed */
-  RECOGNISED_OTHER,   /* another disk, with no known block */
+  RECOGNISED_OTHER,   /* another disk, and no sample confirms the data */
   RECOGNISED_CHANGED, /* blocks have changed that the node has not written */
 };
 
@@ -27,14 +27,18 @@ enum recognised {
 enum recognised recognise (struct store *store, const struct gen_record *record,
                            char *text, size_t text_size);
 
-/* Accepts the data as it is now.  KEEP: keeps the present samples. */
+/* Accepts the data as it is now.  If KEEP is false, the saved samples are
+ * discarded.
+ */
 void recognise_adopt (struct store *store, bool keep);
 
-/* Records where a write will be.  Any thread may call this. */
+/* Records the position of a write, so that the block can be sampled later.  Any
+ * thread may call this.
+ */
 void recognise_wrote (struct store *store, uint64_t offset, uint64_t length);
 
-/* Updates the samples before map pages with BITS are written.  Returns 0, or -1
- * with errno.
+/* Updates the samples before COUNT pages of the region map are written with
+ * BITS.  Returns 0, or -1 with errno set.
  */
 int recognise_pages (struct store *store, uint32_t first, uint32_t count,
                      const uint8_t *bits);

@@ -16,12 +16,14 @@
 #include "store-internal.h"
 #include "store.h"
 
-/* Limit for pieces with content in a batch: 32 MiB. */
+/* Most pieces in a batch that copies their old content: 32 MiB. */
 enum { CONTENT_PIECES = 512 };
 
-/* A thread that waits for a copy.  It is on the stack of this thread. */
+/* A range whose old content must be copied.  The waiting thread owns the
+ * struct.
+ */
 struct copy_waiter {
-  uint64_t next, end; /* numbers of pieces */
+  uint64_t next, end; /* the pieces from "next" up to "end" remain */
   struct copy_waiter *later;
   bool done;
 };
@@ -31,7 +33,7 @@ struct copy_waiter {
  */
 struct live {
   struct snapshots *snapshots;
-  uint64_t hole_end; /* from the last piece to here, there are zeros */
+  uint64_t hole_end; /* the volume is a hole from "last" up to here */
   uint64_t last;
 };
 
@@ -114,8 +116,8 @@ gather (struct snapshots *snapshots, struct snapshot_file *file, uint32_t most,
   return count;
 }
 
-/* Copies one batch for all that wait.  The copy lock is held, but not while the
- * batch is copied.
+/* Copies one batch for all waiting threads.  The copy lock is held, but not
+ * while the batch is copied.
  */
 static void
 copy_batch_locked (struct snapshots *snapshots, uint64_t *pieces)

@@ -224,7 +224,7 @@ is_whole (struct snapshot_file *file, const struct record *record)
      wire_crc32c (file->content, length) == record->content_crc);
 }
 
-/* Clears what a crash has left behind the last valid record. */
+/* Clears what a crash has left after the last valid record. */
 static int
 clear_after (struct snapshot_file *file, uint64_t count)
 {
@@ -304,7 +304,9 @@ punch (const struct snapshot_file *file, uint64_t offset, uint64_t length)
   return r;
 }
 
-/* Makes a hole, because a crash may have left content there. */
+/* Stores a piece of zeros as a hole.  The range must be cleared, because a
+ * crash may have left content there.
+ */
 static int
 add_zeros (const struct snapshot_file *file, uint64_t offset, uint64_t length)
 {
@@ -388,7 +390,9 @@ seek (const struct snapshot_file *file, uint64_t offset, uint64_t end,
 {
   off_t at = lseek (file->fd, (off_t) (file->content_at + offset), whence);
 
-  /* With ENXIO, the rest of the file is a hole; otherwise it is unknown. */
+  /* ENXIO means that the rest of the file is a hole.  After another error, the
+   * range is treated as data.
+   */
   if (at == -1)
     return whence == SEEK_DATA && errno != ENXIO ? offset : end;
   uint64_t found = (uint64_t) at - file->content_at;

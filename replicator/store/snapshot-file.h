@@ -12,29 +12,34 @@
 struct snapshot_file;
 
 enum {
-  SNAPSHOT_FILE_PIECES = 16384, /* how many can be added at a time */
+  SNAPSHOT_FILE_PIECES = 16384, /* most pieces in one snapshot_file_add */
 };
 
 /* Reads the old content of a piece: LENGTH bytes at OFFSET of the volume.
- * Returns 0, or -1 with errno.
+ * Returns 0, or -1 with errno set.
  */
 typedef int snapshot_source (void *opaque, uint64_t offset, uint64_t length,
                              void *buffer);
 
 /* Creates the file for a volume of SIZE bytes.  The caller syncs the folder.
- * Returns NULL with errno if it fails.
+ * Returns NULL with errno set if it fails.
  */
 struct snapshot_file *snapshot_file_new (const char *path, uint64_t id,
                                          uint64_t size);
-/* Opens an existing file.  CONTENT: the old content is needed, and not only the
- * list of pieces.
+/* Opens an existing file.  CONTENT is true if the old content is needed, and
+ * not only the list of pieces.
  */
 struct snapshot_file *snapshot_file_open (const char *path, uint64_t id,
                                           uint64_t size, bool content);
 void snapshot_file_close (struct snapshot_file *file);
-/* Frees memory, because no piece will be added for long. */
+/* Frees the buffers for adding pieces.  snapshot_file_add allocates them again
+ * if necessary.
+ */
 void snapshot_file_rest (struct snapshot_file *file);
 
+/* Return the number of pieces in the volume, the number of pieces in the file,
+ * and the file's size on disk.
+ */
 uint64_t snapshot_file_pieces (const struct snapshot_file *file);
 uint64_t snapshot_file_count (const struct snapshot_file *file);
 uint64_t snapshot_file_disk_bytes (const struct snapshot_file *file);
@@ -47,7 +52,7 @@ bool snapshot_file_has (const struct snapshot_file *file, uint64_t piece);
 int snapshot_file_add (struct snapshot_file *file, const uint64_t *pieces,
                        uint32_t count, snapshot_source *source, void *opaque);
 
-/* Reads a range of the volume.  All its pieces are in the file. */
+/* Reads a range of the volume.  All pieces of the range must be in the file. */
 int snapshot_file_read (struct snapshot_file *file, void *buffer,
                         uint64_t length, uint64_t offset);
 /* Returns the next offset, from OFFSET on, that may have data, or END. */
@@ -59,8 +64,8 @@ uint64_t snapshot_file_next_hole (const struct snapshot_file *file,
 
 /* Frees the space of all content. */
 void snapshot_file_drop_content (struct snapshot_file *file);
-/* Truncates the file, which is not used any more.  DURABLE: also syncs the
- * truncation.
+/* Truncates the file, which is not used any more.  If DURABLE is true, also
+ * syncs the truncation.
  */
 void snapshot_file_drop_all (struct snapshot_file *file, bool durable);
 

@@ -4,8 +4,8 @@
  * folder.
  *
  * The file has two slots of SLOT bytes.  They are written in turn, so one of
- * them is always valid.  They are allocated once, so also a full disk can
- * record that the snapshots are lost.  A slot, little endian:
+ * them is always valid.  They are allocated once, so the loss of the snapshots
+ * can be recorded even on a full disk.  A slot, little endian:
  *
  *     0  8 bytes  "DUETSNAP"
  *     8  u32      version, 1
@@ -79,7 +79,7 @@ slot_sequence (uint8_t *slot)
 static bool
 fits (const struct snapshots *snapshots, const struct snapshot *next)
 {
-  /* The copies never shrink. */
+  /* The data file never shrinks, so no snapshot can be larger. */
   if (next->size > store_size (snapshots->store))
     return false;
   if (next->state != SNAPSHOT_DELETED &&

@@ -29,14 +29,17 @@
 
 struct snapshot {
   struct snapshot_label label;
-  uint64_t size;     /* of the copy of the volume at that time */
-  uint64_t limit;    /* of the volume, if that was less, else 0 */
+  uint64_t size;  /* size of the data file when the snapshot was made */
+  uint64_t limit; /* size of the volume if that was less than "size", else 0 */
   _Atomic int state; /* enum snapshot_state; may become LOST at any time */
   _Atomic int error;
-  struct snapshot_file *file; /* NULL: it was lost before it was opened */
+  /* NULL if the snapshot was lost before its file was opened. */
+  struct snapshot_file *file;
   atomic_uint readers;
-  bool emptied; /* its content was freed; under "command" */
-  /* New readers are refused, see snapshots_close_one; under "list". */
+  bool emptied; /* the old content was freed; guarded by "command" */
+  /* True while new readers are refused, see snapshots_close_one.  Guarded by
+   * "list".
+   */
   bool closed;
 };
 
@@ -61,7 +64,9 @@ struct snapshots {
   /* Oldest first.  Old content is copied only to the newest one. */
   struct snapshot *all[SNAPSHOTS_MAX];
   uint32_t count;
-  /* Old content must be copied: there is a snapshot that is not lost. */
+  /* True if writes must copy old content, because a snapshot exists that is not
+   * lost.
+   */
   atomic_bool any;
 
   /* The state of snapshot-copy.c.  "copy_lock" protects all but "taken". */
@@ -69,21 +74,29 @@ struct snapshots {
   pthread_cond_t copied;
   bool copying;
   struct copy_waiter *first_waiter, **last_waiter;
-  uint64_t *taken; /* pieces that are being copied to the newest snapshot */
+  /* Bitmap of the pieces that were assigned to a batch for the newest snapshot.
+   */
+  uint64_t *taken;
 
   /* Protects the following fields, and snapshots_lose. */
   pthread_mutex_t index_lock;
-  int index;                 /* -1: there is none yet */
-  _Atomic uint64_t rollback; /* id of the snapshot; changed under "command" */
-  _Atomic uint64_t limit;    /* size of the volume, or 0; under "command" */
-  uint64_t sequence;         /* number of the newest list on disk */
+  int index; /* descriptor of the index file; -1: no file yet */
+  /* Id of the snapshot of an unfinished rollback, or 0; changed under
+   * "command".
+   */
+  _Atomic uint64_t rollback;
+  /* Size of the volume if that is less than the data file, else 0; changed
+   * under "command".
+   */
+  _Atomic uint64_t limit;
+  uint64_t sequence; /* number of the newest list on disk */
   struct snapshot_missed missed[SNAPSHOTS_MISSED];
   uint32_t missed_count;
 };
 
 /* From snapshot-index.c: */
-/* Reads the list.  Returns 0, or -1 with errno: ENOENT if there is none, EINVAL
- * if it is damaged, ESTALE if it belongs to another copy.
+/* Reads the list.  Returns 0, or -1 with errno set: ENOENT if there is none,
+ * EINVAL if it is damaged, ESTALE if it belongs to another copy.
  */
 int snapshot_index_open (struct snapshots *snapshots);
 int snapshot_make_folder (const struct snapshots *snapshots);
@@ -93,8 +106,8 @@ int snapshot_index_save (struct snapshots *snapshots);
 int snapshot_index_save_locked (struct snapshots *snapshots);
 
 /* From snapshot-limit.c: */
-/* Writes the limit of a new snapshot, if it has one.  It is durable together
- * with the folder.  Returns 0 or -1.
+/* Saves snapshot->limit, unless it is 0.  The caller syncs the folder.  Returns
+ * 0 or -1.
  */
 int snapshot_limit_write (const struct snapshots *snapshots,
                           const struct snapshot *snapshot);
@@ -124,13 +137,16 @@ bool snapshot_content_wanted (const struct snapshots *snapshots, uint32_t i);
 /* Marks all snapshots as lost, because old content cannot be copied any more.
  */
 void snapshots_lose (struct snapshots *snapshots, int error);
-/* Returns the index of the snapshot in the list, or COUNT. */
+/* Returns the index of the snapshot in the list, or snapshots->count if the
+ * snapshot does not exist or is deleted.
+ */
 uint32_t snapshot_number (const struct snapshots *snapshots, uint64_t id);
 
 bool snapshots_have (const struct snapshots *snapshots, uint64_t id);
-/* Marks the snapshot as lost. */
 void snapshot_set_lost (struct snapshot *snapshot, int error);
-/* Updates "any".  "list" is held for writing. */
+/* Updates snapshots->any after a change of the list.  "list" is held for
+ * writing.
+ */
 void snapshots_note_any (struct snapshots *snapshots);
 /* Returns the path of a snapshot's file.  The caller frees it. */
 char *snapshot_path (const struct snapshots *snapshots, uint64_t id);
@@ -147,8 +163,8 @@ snapshot_is_alive (const struct snapshot *snapshot)
 /* From snapshot-open.c; the caller holds "list" for writing, except at the
  * start:
  */
-/* Creates "taken" for a volume of SIZE bytes.  Returns -1 if there is no
- * memory.
+/* Allocates the bitmap snapshots->taken for a volume of SIZE bytes.  Returns -1
+ * if there is no memory.
  */
 int snapshots_new_taken (struct snapshots *snapshots, uint64_t size);
 

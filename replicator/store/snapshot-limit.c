@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-limit.c: the size of a snapshot of a volume that was smaller than
- * its copies, because it had been rolled back to a snapshot from before a
- * resize.
+ * snapshot-limit.c: saves the size of a snapshot that is smaller than the data
+ * file.  After a rollback to a snapshot from before a resize, the volume is
+ * smaller than its data file, and so are new snapshots.
  *
  * The file ID.limit has the size as a decimal number and a newline.  Earlier
- * releases ignore this file, and the snapshot has zeros behind its end there.
+ * releases ignore this file, and show the snapshot padded with zeros.
  */
 #include <errno.h>
 #include <inttypes.h>

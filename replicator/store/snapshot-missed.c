@@ -126,7 +126,7 @@ snapshots_forget_missed (struct snapshots *snapshots, const uint64_t *ids,
   pthread_mutex_lock (&snapshots->index_lock);
   for (uint32_t i = 0; i < count; i++)
     changed |= remove_locked (snapshots, ids[i]);
-  /* If this fails, the entries are only removed later. */
+  /* A failure is harmless: the entries stay on disk until the next save. */
   if (changed)
     snapshot_index_save_locked (snapshots);
   pthread_mutex_unlock (&snapshots->index_lock);

@@ -16,7 +16,9 @@
 #include "fileio.h"
 #include "snapshot-internal.h"
 
-/* Removes files that are not in the list, because of a crash. */
+/* Removes snapshot files that the index does not list.  A crash can leave such
+ * files behind.
+ */
 static void
 remove_strays (const struct snapshots *snapshots)
 {
@@ -37,7 +39,9 @@ remove_strays (const struct snapshots *snapshots)
   closedir (dir);
 }
 
-/* Begins with the newest snapshot, because older ones need its file. */
+/* Opens the files of all snapshots, newest first.  If a file cannot be opened,
+ * all older snapshots are lost too, because they need that file.
+ */
 static void
 open_files (struct snapshots *snapshots, char *why, size_t why_size)
 {
@@ -133,7 +137,9 @@ snapshots_open (struct store *store, const char *folder, uint64_t node,
   snapshots->folder = strdup (folder);
   pthread_mutex_init (&snapshots->command, NULL);
   pthread_mutex_init (&snapshots->index_lock, NULL);
-  /* Otherwise a change of the list might wait forever while new writes come. */
+  /* Prefer the thread that changes the list.  Otherwise a steady stream of
+   * writes to the volume could starve it.
+   */
   pthread_rwlockattr_init (&attr);
   pthread_rwlockattr_setkind_np (&attr,
                                  PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);

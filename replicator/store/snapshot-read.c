@@ -45,7 +45,9 @@ run (const struct snapshots *snapshots, uint32_t i, uint64_t offset,
   return length;
 }
 
-/* Can the snapshot be read?  It may be lost at any moment. */
+/* Returns 0 if snapshot number I can be read, or -1 with errno set.  A snapshot
+ * may become lost at any moment.
+ */
 static int
 check (const struct snapshots *snapshots, uint32_t i)
 {
@@ -170,7 +172,7 @@ file_extents (const struct snapshot_file *file, uint64_t offset, uint64_t end,
 }
 
 /* Reports the extents of a range that is in one file.  If the range is in the
- * volume and was written in between, it counts as data.
+ * volume and was written meanwhile, it counts as data.
  */
 static int
 run_extents (struct snapshots *snapshots, uint32_t i, uint64_t offset,

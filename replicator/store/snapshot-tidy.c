@@ -4,12 +4,12 @@
  *
  * Reading a snapshot needs the files of all newer ones.  So a deleted snapshot
  * is only marked, until its content was moved to the next older one.  The
- * newest one receives the old content of writes, so this waits until there is a
- * newer one.
+ * newest snapshot still receives the old content of writes, so its content is
+ * moved only after a newer snapshot was made.
  */
 #include "snapshot-internal.h"
 
-enum { PIECES = 256 }; /* moved in one step */
+enum { PIECES = 256 }; /* pieces that are moved in one step */
 
 /* Removes snapshot number I, which is not needed any more.  "command" is held.
  */
@@ -44,7 +44,7 @@ read_file (void *opaque, uint64_t offset, uint64_t length, void *buffer)
 }
 
 /* Moves content of snapshot number I to the next older one.  Returns true if
- * there may be more.  *FAILED: there was an error.  "command" is held.
+ * there may be more.  Sets *FAILED after an error.  "command" is held.
  */
 static bool
 merge (struct snapshots *snapshots, uint32_t i, bool *failed)
@@ -66,7 +66,9 @@ merge (struct snapshots *snapshots, uint32_t i, bool *failed)
   return !*failed;
 }
 
-/* Does one step for snapshot number I, if there is something to do. */
+/* Does one step to free the space of snapshot number I.  Returns true if it has
+ * made progress.
+ */
 static bool
 tidy_one (struct snapshots *snapshots, uint32_t i)
 {

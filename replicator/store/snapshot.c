@@ -18,7 +18,9 @@
 #include "store.h"
 
 enum {
-  /* Time until the end of a closed connection is noticed. */
+  /* How long a deletion waits for readers.  The server may need this time to
+   * notice that a reader has disconnected.
+   */
   READERS_WAIT_MS = 800,
   READERS_LOOK_MS = 10,
 };
@@ -93,7 +95,6 @@ snapshots_lose (struct snapshots *snapshots, int error)
   pthread_mutex_unlock (&snapshots->index_lock);
 }
 
-/* Sets "any".  "list" is held for writing. */
 void
 snapshots_note_any (struct snapshots *snapshots)
 {
@@ -231,7 +232,9 @@ snapshots_prepare (struct snapshots *snapshots, uint64_t id)
   return r;
 }
 
-/* Can one more snapshot with LABEL be made?  "command" is held. */
+/* Returns 0 if a snapshot with LABEL can be added, or -1 with errno set.
+ * "command" is held.
+ */
 static int
 check_label (const struct snapshots *snapshots,
              const struct snapshot_label *label)
@@ -329,7 +332,6 @@ why_unchanged (const struct snapshots *snapshots, uint32_t i,
     : 0;
 }
 
-/* Changes the state of snapshot ID to STATE. */
 static int
 change_state (struct snapshots *snapshots, uint64_t id,
               enum snapshot_state state)
@@ -354,7 +356,9 @@ change_state (struct snapshots *snapshots, uint64_t id,
   return r;
 }
 
-/* Prevents new readers of snapshot ID, if STATE is a possible state for it. */
+/* Blocks new readers of snapshot ID.  Fails if the snapshot cannot change to
+ * STATE.
+ */
 static int
 close_one (struct snapshots *snapshots, uint64_t id, enum snapshot_state state)
 {

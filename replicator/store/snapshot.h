@@ -11,8 +11,8 @@
  * A snapshot never harms the volume: if the disk of the snapshots is full or
  * has an error, all snapshots are lost, and writes continue.
  *
- * The functions return 0, or -1 with errno.  They may block.  Any thread may
- * call them, unless their comment says otherwise.
+ * The functions return 0, or -1 with errno set.  They may block.  Any thread
+ * may call them, unless their comment says otherwise.
  */
 #ifndef DUET_SNAPSHOT_H
 #define DUET_SNAPSHOT_H
@@ -35,14 +35,14 @@ enum {
 struct snapshot_label {
   /* Equal on both nodes for the same snapshot; not 0. */
   uint64_t id;
-  uint64_t made_ms; /* when it was made, since 1970 */
+  uint64_t made_ms; /* creation time, in ms since 1970 */
   char name[SNAPSHOT_NAME];
 };
 
 enum snapshot_state {
-  SNAPSHOT_KEPT,     /* it can be read */
+  SNAPSHOT_KEPT,     /* the snapshot can be read */
   SNAPSHOT_RELEASED, /* only the list of changed pieces is kept */
-  SNAPSHOT_LOST,     /* lost, see "error" */
+  SNAPSHOT_LOST,     /* unusable after a disk error or a full disk */
   SNAPSHOT_DELETED,  /* not listed; older snapshots need its content */
 };
 
@@ -52,16 +52,17 @@ struct snapshot_range {
 
 /* The time between two snapshots. */
 struct snapshot_interval {
-  uint64_t from, to; /* ids; to = 0: until now */
+  uint64_t from, to; /* ids of snapshots; "to" is 0 for the present */
 };
 
 struct snapshot_info {
   struct snapshot_label label;
   enum snapshot_state state;
-  int error;              /* LOST: because of this error */
-  uint64_t size;          /* size of the volume at that time */
-  uint64_t changed_bytes; /* written until the next snapshot, or until now */
-  uint64_t disk_bytes;    /* size of its file on disk */
+  int error;     /* with SNAPSHOT_LOST, the errno that caused the loss */
+  uint64_t size; /* size of the volume at that time */
+  /* Bytes written between this snapshot and the next one, or until now. */
+  uint64_t changed_bytes;
+  uint64_t disk_bytes; /* size of its file on disk */
 };
 
 /* Reads the snapshots of the copy with the id NODE.  Ignores those of another
@@ -73,38 +74,44 @@ struct snapshots *snapshots_open (struct store *store, const char *folder,
                                   uint64_t node, char *why, size_t why_size);
 void snapshots_close (struct snapshots *snapshots);
 
-/* Is it a valid name?  It has letters, digits and ".:_+@-", and begins with a
- * letter or digit.
+/* Returns true if NAME is valid for a snapshot: it consists of letters, digits
+ * and ".:_+@-", and begins with a letter or digit.
  */
 bool snapshot_is_name (const char *name);
 
 /* Makes a snapshot of the volume as it is now; it is durable when this returns
- * 0.  No write may be in progress.  EEXIST: the name or the id exists already.
- * EMFILE: there are too many.  Call snapshots_prepare before, while writes
- * continue: then this is faster.
+ * 0.  No write may be in progress.  Fails with EEXIST if the name or the id
+ * exists already, and with EMFILE if there are too many snapshots.
  */
 int snapshots_make (struct snapshots *snapshots,
                     const struct snapshot_label *label);
+/* Creates the files of snapshot ID in advance, while writes continue, so that
+ * snapshots_make is faster.
+ */
 int snapshots_prepare (struct snapshots *snapshots, uint64_t id);
 
-/* Deletes a snapshot, durably.  ENOENT: it does not exist.  EBUSY: it is being
- * read.  ETXTBSY: a rollback to it is not finished.
+/* Deletes a snapshot, durably.  Fails with ENOENT if the snapshot does not
+ * exist, with EBUSY if it is being read, and with ETXTBSY if a rollback to it
+ * is not finished.
  */
 int snapshots_delete (struct snapshots *snapshots, uint64_t id);
 /* Frees the content of a snapshot, durably, but keeps the list of changed
- * pieces.  Errors as above; ENODATA: it is lost.
+ * pieces.  Fails like snapshots_delete, or with ENODATA if the snapshot is
+ * lost.
  */
 int snapshots_release (struct snapshots *snapshots, uint64_t id);
-/* Prevents new readers of the snapshot until snapshots_reopen_one.  So it can
- * be deleted or released; STATE says which.  Errors as above.
+/* Blocks new readers of the snapshot until snapshots_reopen_one, to prepare its
+ * deletion or release.  STATE is the intended state.  Fails like
+ * snapshots_delete or snapshots_release.
  */
 int snapshots_close_one (struct snapshots *snapshots, uint64_t id,
                          enum snapshot_state state);
 void snapshots_reopen_one (struct snapshots *snapshots, uint64_t id);
 
-/* Changes that the peer may have missed.  They are remembered, also after a
- * restart, until snapshots_forget_missed is called.  IDS has room for
- * SNAPSHOTS_MISSED.  Returns their number.
+/* Fills IDS with the snapshots whose deletion or release the peer may have
+ * missed, and returns their number.  IDS has room for SNAPSHOTS_MISSED.  An id
+ * stays in this list, also after a restart, until snapshots_forget_missed
+ * removes it.
  */
 uint32_t snapshots_missed (struct snapshots *snapshots, uint64_t *ids);
 void snapshots_forget_missed (struct snapshots *snapshots, const uint64_t *ids,
@@ -113,12 +120,12 @@ void snapshots_forget_missed (struct snapshots *snapshots, const uint64_t *ids,
 int snapshots_delete_at_peer (struct snapshots *snapshots,
                               const struct snapshot_label *label);
 
-/* Records durably that a rollback to this snapshot has begun, or with 0 that it
- * has ended.  This node need not have the snapshot.  ENOSPC: the old content
- * would not fit into the newest snapshot.
+/* Records durably that a rollback to snapshot ID has begun, or, if ID is 0,
+ * that the rollback has ended.  This node need not have the snapshot.  Fails
+ * with ENOSPC if the overwritten data would not fit into the newest snapshot.
  *
- * LIMIT is the size of the volume in bytes if that is less than the size of its
- * copies, else 0.  New snapshots have this size.
+ * LIMIT is the size of the volume in bytes if that is less than the size of the
+ * data file, else 0.  New snapshots have this size.
  */
 int snapshots_set_rollback (struct snapshots *snapshots, uint64_t id,
                             uint64_t limit);
@@ -133,12 +140,13 @@ bool snapshots_tidy (struct snapshots *snapshots);
  */
 uint32_t snapshots_list (struct snapshots *snapshots,
                          struct snapshot_info *list);
-/* Finds a snapshot.  ENOENT: there is none with this name. */
+/* Finds a snapshot by name.  Fails with ENOENT if there is none. */
 int snapshots_find (struct snapshots *snapshots, const char *name,
                     struct snapshot_info *info);
 
-/* Between these two calls, the snapshot is not deleted.  EIO: it is lost.
- * ENODATA: it was released.
+/* Register and unregister a reader.  A snapshot with readers cannot be deleted
+ * or released.  snapshots_hold fails with EIO if the snapshot is lost, and with
+ * ENODATA if it was released.
  */
 int snapshots_hold (struct snapshots *snapshots, uint64_t id);
 void snapshots_let_go (struct snapshots *snapshots, uint64_t id);
@@ -157,9 +165,9 @@ int snapshots_extents (struct snapshots *snapshots, uint64_t id,
 
 /* Calls CHANGED for each range that was written in INTERVAL.  Begins at OFFSET,
  * in ascending order, and stops if CHANGED returns -1.  The ranges are whole
- * pieces, except at the end of the volume.  ENOENT: one of the snapshots does
- * not exist.  EINVAL: "to" is older than "from".  EIO: the changes are not
- * known any more.
+ * pieces, except at the end of the volume.  Fails with ENOENT if one of the
+ * snapshots does not exist, with EINVAL if "to" is older than "from", and with
+ * EIO if "from" is lost.
  */
 int snapshots_changes (struct snapshots *snapshots,
                        struct snapshot_interval interval, uint64_t offset,

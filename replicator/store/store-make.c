@@ -89,8 +89,8 @@ new_node_id (uint64_t *id)
   return 0;
 }
 
-/* Refuses to create a file in a folder of the system: the user has mistyped the
- * name of a device.
+/* Refuses to create a file in a system folder such as /dev, because the user
+ * has probably mistyped the name of a device.
  */
 static int
 check_place (const char *path, const char *parameter,

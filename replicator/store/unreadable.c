@@ -44,7 +44,7 @@ end_of (const struct meta_range *range)
 
 /* ------------------------------------------------------------- the list */
 
-/* Returns the index of the first range that ends behind OFFSET. */
+/* Returns the index of the first range that ends after OFFSET. */
 static uint32_t
 find (const struct meta_unreadable *list, uint64_t offset)
 {
@@ -75,9 +75,9 @@ append (struct meta_unreadable *list, struct meta_range range)
   return true;
 }
 
-/* Replaces the part of LIST in [OFFSET, OFFSET + LENGTH) by NEW, which has that
- * range or the length 0.  Returns false if there is no room; then LIST is
- * unchanged.
+/* Replaces the part of LIST in [OFFSET, OFFSET + LENGTH) by NEW.  NEW covers
+ * exactly that range, or has the length 0 to remove the range.  Returns false
+ * if there is no room; then LIST is unchanged.
  */
 static bool
 replace (struct meta_unreadable *list, uint64_t offset, uint64_t length,
@@ -110,7 +110,9 @@ replace (struct meta_unreadable *list, uint64_t offset, uint64_t length,
   return fits;
 }
 
-/* Does LIST have a part of the range?  INVALID: only an invalid one. */
+/* Returns true if a range in LIST overlaps the given range.  If INVALID is
+ * true, only invalid ranges count.
+ */
 static bool
 touches (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
          bool invalid)
@@ -122,8 +124,7 @@ touches (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
   return false;
 }
 
-/* Updates what depends on the list, after each change of it.  The lock is held.
- */
+/* Must be called after each change of the list.  The lock is held. */
 static void
 changed (struct unreadable *unreadable)
 {
@@ -245,8 +246,8 @@ store_is_medium_error (int error)
     error == EBADMSG;
 }
 
-/* Records that the disk has returned an error.  Returns false if there are too
- * many.  The lock is held.
+/* Records that the disk has returned an error.  Returns false if there are so
+ * many errors that the disk counts as failed.  The lock is held.
  */
 static bool
 note_locked (struct unreadable *unreadable, uint64_t offset, uint64_t length)
@@ -297,7 +298,7 @@ find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
       return -1;
     *bad |= UINT64_C (1) << at / STORE_BLOCK;
     if (unreadable_is_invalid (store, offset + at, part))
-      continue; /* it is invalid, although the disk can read it */
+      continue; /* the error came from the list, not from the disk */
     pthread_mutex_lock (&unreadable->lock);
     few = note_locked (unreadable, offset + at, part);
     pthread_mutex_unlock (&unreadable->lock);
@@ -314,7 +315,7 @@ store_read_blocks (struct store *store, void *buffer, uint64_t offset,
   *bad = 0;
   if (store_read (store, buffer, offset, length) == 0)
     return 0;
-  /* Behind the end of a shortened file, an error is not a bad sector. */
+  /* Past the end of a shortened file, an error is not a bad sector. */
   if (!store_is_medium_error (errno) || !store_is_whole (store))
     return -1;
   return find_bad (store, buffer, offset, length, bad);

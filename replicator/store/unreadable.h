@@ -20,22 +20,27 @@ struct unreadable {
   pthread_mutex_t lock;
   /* The lock protects the following fields. */
   struct meta_unreadable list;
-  bool unsaved;            /* the superblock has an older list */
-  uint64_t rewritten;      /* unreadable blocks that were written later */
-  uint64_t hour_ms, found; /* blocks found since "hour_ms" */
+  bool unsaved;       /* the superblock has an older list */
+  uint64_t rewritten; /* unreadable blocks that were written later */
+  /* "found" counts the unreadable blocks that were found since the time
+   * "hour_ms".
+   */
+  uint64_t hour_ms, found;
 };
 
 /* Reads the list from the superblock.  The metadata is open. */
 void unreadable_load (struct store *store);
-/* Does the data file lack the volume's content in this range? */
+/* Returns true if a part of the range is marked invalid: the volume's content
+ * there is lost, so reads must fail.
+ */
 bool unreadable_is_invalid (struct store *store, uint64_t offset,
                             uint64_t length);
 /* Removes earlier errors from the list, because the range could be read. */
 void unreadable_was_read (struct store *store, uint64_t offset,
                           uint64_t length);
-/* Removes the range from the list, because it was written, so that it can be
- * read again, also after a crash.  Returns -1 with errno if that could not be
- * made durable.
+/* Removes a range that was just written from the list, so that it can be read
+ * again, also after a crash.  Returns -1 with errno set if the change could not
+ * be made durable.
  */
 int unreadable_was_written (struct store *store, uint64_t offset,
                             uint64_t length);

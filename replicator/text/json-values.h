@@ -38,7 +38,7 @@ id_or_null_json (uint64_t id)
   return id != 0 ? id_json (id) : json_null ();
 }
 
-/* JSON numbers end at 2^63 - 1, so larger ones are reduced to that. */
+/* jansson's integers are signed, so VALUE is capped at 2^63 - 1. */
 static inline json_t *
 number_json (uint64_t value)
 {

@@ -76,8 +76,8 @@ unit_at (const uint8_t *bytes, enum encoding encoding)
                               : (uint32_t) (bytes[0] << 8 | bytes[1]);
 }
 
-/* Converts UTF-16. file->text must have room for three bytes for each two.
- * Returns false if the text ends within a character.
+/* Converts UTF-16.  file->text must have room for three bytes for each two
+ * bytes of input.  Returns false if the text ends within a character.
  */
 static bool
 from_utf16 (const uint8_t *bytes, size_t size, enum encoding encoding,

@@ -20,17 +20,18 @@ struct textfile {
   char *text; /* NULL: there is no text */
   size_t length;
   bool changed; /* the text differs from the bytes in the file */
-  bool recoded; /* the file was UTF-16, which no library can read */
+  bool recoded; /* the file was UTF-16, which TLS libraries cannot read */
 };
 
-/* Returns NULL, or a message that says what is wrong with the bytes.  Does not
- * change bytes that are not UTF-8: textfile_is_utf8 finds them.
+/* Converts BYTES to a normalized text in FILE.  Returns NULL, or a message that
+ * says what is wrong with the bytes.  Does not change bytes that are not UTF-8:
+ * textfile_is_utf8 finds them.
  */
 const char *textfile_clean (const void *bytes, size_t size,
                             struct textfile *file);
 
-/* Returns NULL, or a message that says what is wrong.  The message does not
- * contain the path.
+/* Reads PATH and converts it like textfile_clean.  Returns NULL, or a message
+ * that says what is wrong.  The message does not contain the path.
  */
 const char *textfile_read (const char *path, struct textfile *file);
 

@@ -30,8 +30,8 @@ is_digit (char c)
   return c >= '0' && c <= '9';
 }
 
-/* Returns the text behind the number, without blanks.  Returns NULL if there is
- * no number or if it is too large.
+/* Returns the text after the number, without leading blanks.  Returns NULL if
+ * there is no number or if it is too large.
  */
 static const char *
 read_decimal (const char *text, struct decimal *number)

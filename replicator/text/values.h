@@ -28,7 +28,7 @@ const char *values_time (const char *text, uint32_t unit_ms, uint64_t *ms);
 const char *values_size_text (uint64_t bytes, char text[VALUES_TEXT]);
 
 /* Writes BYTES for people, for example "64 MiB" or "1.4 GiB".  With EXACT, a
- * size that is no whole number of a unit is written as "67108865 bytes".
+ * size that is not a multiple of its unit is written as "67108865 bytes".
  */
 const char *values_people (uint64_t bytes, bool exact, char text[VALUES_TEXT]);
 
