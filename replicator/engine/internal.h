@@ -22,7 +22,7 @@
  *   frames.c            frames to the peer
  *   chunk.c             reads and compares the chunks of a resync
  *   repair.c            fetches unreadable blocks from the peer
- *   now.c               the core's clock
+ *   core-clock.c        the core's clock
  *   jobs.c              threads for work that may block
  *
  * LOCK in comments means engine->lock.  LOCK guards the core and the fields
@@ -381,7 +381,7 @@ struct engine {
 
 #define NO_SLOT UINT32_MAX
 
-/* now.c */
+/* core-clock.c */
 uint64_t engine_now_ms (void);
 /* From now on, engine_now_ms includes the time in which the machine was paused.
  * engine_missed_ms returns the total of that time.

@@ -223,20 +223,20 @@ engine_snapshot_status_locked (const struct engine *engine,
 /* ----------------------------------------------------------- carrying out */
 
 static void
-run_tidy (void *opaque, void *job)
+run_reclaim (void *opaque, void *job)
 {
   struct engine *engine = opaque;
 
   (void) job;
   while (!atomic_load (&engine->snapshots.ending) &&
-         snapshots_tidy (store_snapshots (engine->store)))
+         snapshots_reclaim (store_snapshots (engine->store)))
     continue;
 }
 
 static void
-tidy_soon (struct engine *engine)
+queue_reclaim (struct engine *engine)
 {
-  jobs_add (engine->snapshot_jobs, run_tidy, job_new (0));
+  jobs_add (engine->snapshot_jobs, run_reclaim, job_new (0));
 }
 
 /* A snapshot that this node does not have may exist on the peer, and the peer
@@ -312,7 +312,7 @@ engine_run_snapshot (struct engine *engine, const struct core_action *action)
    */
   engine_poll_snapshots (engine, false);
   engine_step (engine, &done);
-  tidy_soon (engine);
+  queue_reclaim (engine);
 }
 
 static void
@@ -352,5 +352,5 @@ engine_start_snapshots (struct engine *engine)
   read_list (engine, &engine->snapshots.here);
   engine->snapshots.rollback = engine->config.core.rollback;
   engine->snapshots.limit = engine->config.core.limit;
-  tidy_soon (engine);
+  queue_reclaim (engine);
 }

@@ -32,7 +32,7 @@
 #include "fileio.h"
 #include "fingerprint-file.h"
 #include "core/marks.h"
-#include "place.h"
+#include "filesystem.h"
 #include "core/zeros.h"
 
 struct metafile {
@@ -233,7 +233,7 @@ metafile_is (const struct metafile *meta, int fd)
 bool
 metafile_is_memory (const struct metafile *meta)
 {
-  return place_is_memory (meta->fd);
+  return filesystem_is_memory (meta->fd);
 }
 
 const struct gen_record *

@@ -2,15 +2,15 @@
 /*
  * snapshot-internal.h: declarations for these source files:
  *
- *   snapshot.c        the list: make, delete, find
- *   snapshot-open.c   read the snapshots at the start
- *   snapshot-tidy.c   free space
- *   snapshot-index.c  the list on disk
- *   snapshot-missed.c changes that the peer may have missed
- *   snapshot-file.c   the file of a snapshot
- *   snapshot-limit.c  the volume's size after a rollback to a smaller snapshot
- *   snapshot-copy.c   copy old content before a write
- *   snapshot-read.c   read a snapshot, and what has changed since
+ *   snapshot.c         the list: make, delete, find
+ *   snapshot-open.c    read the snapshots at the start
+ *   snapshot-reclaim.c free space
+ *   snapshot-index.c   the list on disk
+ *   snapshot-missed.c  changes that the peer may have missed
+ *   snapshot-file.c    the file of a snapshot
+ *   snapshot-limit.c   the volume's size after a rollback to a smaller snapshot
+ *   snapshot-copy.c    copy old content before a write
+ *   snapshot-read.c    read a snapshot, and what has changed since
  *
  * Locks are taken in this order: "command", "list", then "copy_lock" or
  * "index_lock".  Threads that write to the volume or read a snapshot hold

@@ -134,7 +134,7 @@ uint64_t snapshots_limit (const struct snapshots *snapshots);
 /* Frees some space of deleted snapshots.  This may take a moment.  Returns true
  * if there is more to do.
  */
-bool snapshots_tidy (struct snapshots *snapshots);
+bool snapshots_reclaim (struct snapshots *snapshots);
 
 /* Fills LIST, oldest first; it has room for SNAPSHOTS_MAX.  Returns the number.
  */

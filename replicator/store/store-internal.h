@@ -26,8 +26,8 @@ enum {
   STORE_RECENTS = META_SAMPLES / 2,
 };
 
-/* How the data can be recognized, see recognise.c. */
-struct recognition {
+/* How the data can be recognized, see disk-identity.c. */
+struct disk_identity {
   /* Where the last write to a region began.  Without a lock.  Several regions
    * share an entry.
    */
@@ -78,8 +78,8 @@ struct store {
   uint32_t bad_pages;
   struct snapshots *snapshots;
   char snapshots_why[STORE_WHY]; /* why some cannot be read, or "" */
-  struct recognition known;
-  struct outside *outside; /* NULL while the store is being opened */
+  struct disk_identity known;
+  struct change_detector *detector; /* NULL while the store is being opened */
   /* Why the data counts as changed by another program, or "". */
   char changed_why[STORE_WHY];
   struct unreadable unreadable;
@@ -121,7 +121,7 @@ struct store_message {
   size_t size;
 };
 
-/* From store-open.c, for store-make.c: */
+/* From store-open.c, for store-create.c: */
 /* Writes the message and sets errno.  Always returns -1. */
 int store_refuse (const struct store_message *message, int error,
                   const char *format, ...)
@@ -134,11 +134,11 @@ int store_has_data (const struct store *store, uint64_t size);
  */
 int store_load_map (struct store *store, const struct store_message *message);
 
-/* From store-make.c: */
+/* From store-create.c: */
 struct store_config;
 /* Creates a volume at its first start: missing files, and then the metadata. */
-int store_make_volume (struct store *store, const struct store_config *config,
-                       const char *meta_path, struct gen_record *record,
-                       const struct store_message *message);
+int store_create_volume (struct store *store, const struct store_config *config,
+                         const char *meta_path, struct gen_record *record,
+                         const struct store_message *message);
 
 #endif /* DUET_STORE_INTERNAL_H */

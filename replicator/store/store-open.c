@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * store-open.c: opens the data and the metadata of a volume.  store-make.c
+ * store-open.c: opens the data and the metadata of a volume.  store-create.c
  * creates them if they are missing.
  *
  * No file is changed before it is certain that it belongs to the volume and
@@ -14,9 +14,9 @@
  * After a failed fdatasync, the page cache may differ from the disk, see
  * forget_doubtful.
  *
- * A disk that is not the volume's is refused (recognise.c), unless the user
- * allows it.  If another program has changed the volume's disk (outside.c), the
- * volume is opened and compared with the peer's copy.
+ * A disk that is not the volume's is refused (disk-identity.c), unless the user
+ * allows it.  If another program has changed the volume's disk
+ * (change-detector.c), the volume is opened and compared with the peer's copy.
  *
  * If the start is refused, the new files are deleted (store_undo).
  *
@@ -41,9 +41,9 @@
 #include "core/zeros.h"
 #include "diskname.h"
 #include "fileio.h"
-#include "outside.h"
-#include "place.h"
-#include "recognise.h"
+#include "change-detector.h"
+#include "filesystem.h"
+#include "disk-identity.h"
 #include "store-internal.h"
 
 #define LOCK_BYTE ((uint64_t) INT64_MAX - 1)
@@ -262,7 +262,7 @@ distrust (struct store *store, struct gen_record *record, bool changed,
   memset (store->map, 0xff, regions / 8);
   if (regions % 8 != 0)
     store->map[regions / 8] = (uint8_t) ((1U << regions % 8) - 1);
-  recognise_adopt (store, keep_samples);
+  identity_adopt (store, keep_samples);
   record->cached |= changed && record->data != DATA_BLANK;
   metafile_forget_count (store->meta);
   if (metafile_save_pages (store->meta, 0, store->pages, store->map,
@@ -274,8 +274,8 @@ distrust (struct store *store, struct gen_record *record, bool changed,
 }
 
 static int
-refuse_data (const struct store *store, enum recognised found, const char *text,
-             const struct store_message *message)
+refuse_data (const struct store *store, enum identity_result found,
+             const char *text, const struct store_message *message)
 {
   return store_refuse (
     message, EINVAL,
@@ -285,7 +285,7 @@ refuse_data (const struct store *store, enum recognised found, const char *text,
     "was moved, restored or changed, say moved=yes once: then "
     "all of it is compared with the peer's",
     store->path,
-    found == RECOGNISED_OTHER
+    found == IDENTITY_OTHER_DISK
       ? "leads to another disk than this node's data is on"
       : "is not the data that this node has left",
     text, store->meta_path);
@@ -295,32 +295,32 @@ refuse_data (const struct store *store, enum recognised found, const char *text,
  * Also checks whether another program has changed it.
  */
 static int
-check_recognised (struct store *store, const struct store_config *config,
-                  struct gen_record *record,
-                  const struct store_message *message)
+check_identity (struct store *store, const struct store_config *config,
+                struct gen_record *record, const struct store_message *message)
 {
   char text[2 * META_DISK_NAME + 128], why[256];
-  enum recognised found = recognise (store, record, text, sizeof text);
-  enum outside_verdict outside = OUTSIDE_UNCHANGED;
+  enum identity_result found = identity_check (store, record, text,
+                                               sizeof text);
+  enum detector_result change = DETECTED_NOTHING;
 
-  if (found >= RECOGNISED_OTHER && !config->moved)
+  if (found >= IDENTITY_OTHER_DISK && !config->moved)
     return refuse_data (store, found, text, message);
   if (record->data != DATA_BLANK)
-    outside = outside_check (store, record->size, why, sizeof why);
-  if (outside != OUTSIDE_UNCHANGED || found == RECOGNISED_EDITED)
+    change = detector_check (store, record->size, why, sizeof why);
+  if (change != DETECTED_NOTHING || found == IDENTITY_EDITED)
     snprintf (store->changed_why, sizeof store->changed_why,
               "another program %s %s while this node was stopped (%s)",
-              outside == OUTSIDE_POSSIBLE && found == RECOGNISED
+              change == DETECTED_POSSIBLE_CHANGE && found == IDENTITY_MATCHES
                 ? "may have changed"
                 : "has changed",
-              store->path, found == RECOGNISED_EDITED ? text : why);
-  if (found == RECOGNISED && outside == OUTSIDE_UNCHANGED) {
-    recognise_adopt (store, true);
+              store->path, found == IDENTITY_EDITED ? text : why);
+  if (found == IDENTITY_MATCHES && change == DETECTED_NOTHING) {
+    identity_adopt (store, true);
     return 0;
   }
-  return distrust (store, record,
-                   found != RECOGNISED || outside == OUTSIDE_CHANGED,
-                   found == RECOGNISED || found == RECOGNISED_OTHER, message);
+  return distrust (
+    store, record, found != IDENTITY_MATCHES || change == DETECTED_CHANGE,
+    found == IDENTITY_MATCHES || found == IDENTITY_OTHER_DISK, message);
 }
 
 /* Opens an existing volume. */
@@ -332,7 +332,7 @@ load_volume (struct store *store, const struct store_config *config,
   if (check_known (store, config, record, message) == -1 ||
       store_lock_data (store, message) == -1 ||
       store_load_map (store, message) == -1 ||
-      check_recognised (store, config, record, message) == -1 ||
+      check_identity (store, config, record, message) == -1 ||
       cut_back (store, record, message) == -1)
     return -1;
 
@@ -465,14 +465,14 @@ open_volume (struct store *store, const struct store_config *config,
                          "%s: file= and meta= must not be the same file",
                          store->path);
   int r = store->meta == NULL || metafile_is_new (store->meta)
-    ? store_make_volume (store, config, meta_path, record, message)
+    ? store_create_volume (store, config, meta_path, record, message)
     : load_volume (store, config, record, message);
   if (r == -1)
     return -1;
 
   probe_zeros (store);
-  store->is_nfs = !store->is_device && place_is_nfs (store->fd);
-  if (!store->is_device && place_is_memory (store->fd))
+  store->is_nfs = !store->is_device && filesystem_is_nfs (store->fd);
+  if (!store->is_device && filesystem_is_memory (store->fd))
     store->in_memory = store->path;
   else if (metafile_is_memory (store->meta))
     store->in_memory = store->meta_path;
@@ -484,9 +484,9 @@ open_volume (struct store *store, const struct store_config *config,
   forget_doubtful (store, record);
   if (open_snapshots (store, config, record, message) == -1)
     return -1;
-  store->outside = outside_start (store->fd, store->is_device, store->size,
+  store->detector = detector_new (store->fd, store->is_device, store->size,
                                   store->meta);
-  return store->outside != NULL
+  return store->detector != NULL
     ? 0
     : store_refuse (message, errno, "%s: cannot write the metadata: %m",
                     store->meta_path);

@@ -33,8 +33,8 @@
 #include <unistd.h>
 
 #include "fileio.h"
-#include "outside.h"
-#include "recognise.h"
+#include "change-detector.h"
+#include "disk-identity.h"
 #include "store-internal.h"
 
 enum {
@@ -49,9 +49,9 @@ store_close (struct store *store)
   if (store == NULL)
     return;
   snapshots_close (store->snapshots);
-  if (store->outside != NULL && commit_error (store->commit) == 0)
-    outside_stop (store->outside, store->size);
-  outside_free (store->outside);
+  if (store->detector != NULL && commit_error (store->commit) == 0)
+    detector_stop (store->detector, store->size);
+  detector_free (store->detector);
   commit_free (store->commit);
   metafile_close (store->meta);
   if (store->fd != -1)
@@ -228,13 +228,13 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   bool followed;
   int r;
 
-  if (outside_begin (store->outside) == -1)
+  if (detector_begin_writes (store->detector) == -1)
     return -1;
-  recognise_wrote (store, offset, length);
-  followed = outside_before_write (store->outside, buffer, offset, length);
+  identity_note_write (store, offset, length);
+  followed = detector_before_write (store->detector, buffer, offset, length);
   r = write_pieces (store, buffer, offset, length);
   if (followed)
-    outside_after_write (store->outside);
+    detector_after_write (store->detector);
   return r;
 }
 
@@ -471,16 +471,16 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
   check_range (store, offset, length);
   if (length == 0)
     return 0;
-  if (outside_begin (store->outside) == -1 ||
+  if (detector_begin_writes (store->detector) == -1 ||
       store_keep_old (store, offset, length) == -1)
     return -1;
-  recognise_wrote (store, offset, length);
-  followed = outside_before_write (store->outside, NULL, offset, length);
+  identity_note_write (store, offset, length);
+  followed = detector_before_write (store->detector, NULL, offset, length);
   r = zero (store, offset, length, punch, fast);
   if (r == -1 && make_room (store))
     r = zero (store, offset, length, punch, fast);
   if (followed)
-    outside_after_write (store->outside);
+    detector_after_write (store->detector);
   return r == 0 ? unreadable_was_written (store, offset, length) : -1;
 }
 
@@ -637,7 +637,7 @@ int
 store_save_record (struct store *store, const struct gen_record *record)
 {
   assert (record->size <= store->size);
-  if (outside_begin (store->outside) == -1)
+  if (detector_begin_writes (store->detector) == -1)
     return -1;
   return metafile_save_record (store->meta, record);
 }
@@ -647,8 +647,8 @@ store_save_pages (struct store *store, uint32_t first, uint32_t count,
                   const uint8_t *bits, struct meta_count counts)
 {
   assert ((uint64_t) first + count <= store->pages);
-  if (outside_begin (store->outside) == -1 ||
-      recognise_pages (store, first, count, bits) == -1)
+  if (detector_begin_writes (store->detector) == -1 ||
+      identity_before_map_write (store, first, count, bits) == -1)
     return -1;
   return metafile_save_pages (store->meta, first, count, bits, counts);
 }

@@ -193,7 +193,7 @@ struct store_space store_space (const struct store *store);
 int store_grow (struct store *store, uint64_t size, uint64_t *device_bytes);
 void store_stop_growing (struct store *store);
 
-/* Takes samples by which the data can be recognized, see recognise.c.  One
+/* Takes samples by which the data can be recognized, see disk-identity.c.  One
  * thread calls this about every second.
  */
 void store_poll (struct store *store, uint64_t now_ms);

@@ -205,7 +205,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
   assert (snapshots_before_writes (all, &begin, 1) == 0);
   if (snapshots_make (all, &label) == 0) {
     assert (snapshots_before_writes (all, &end, 1) == 0);
-    while (snapshots_tidy (all))
+    while (snapshots_reclaim (all))
       ;
     try_all (all);
   }

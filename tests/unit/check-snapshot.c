@@ -155,7 +155,7 @@ START_TEST (one_that_is_read_is_not_deleted)
   ck_assert_int_eq (errno, EBUSY);
   snapshots_let_go (all_snapshots (), 1);
   ck_assert_int_eq (snapshots_delete (all_snapshots (), 1), 0);
-  ck_assert (snapshots_tidy (all_snapshots ()));
+  ck_assert (snapshots_reclaim (all_snapshots ()));
   ck_assert (!exists (old_file (1)));
   ck_assert (!snapshots_any (all_snapshots ()));
 }
@@ -294,14 +294,14 @@ START_TEST (any_order_of_things)
       break;
     case 3: reopen (); break;
     case 4:
-    case 5: snapshots_tidy (all_snapshots ()); break;
+    case 5: snapshots_reclaim (all_snapshots ()); break;
     default: change (&random, newest);
     }
     if (step % 10 == 9)
       for (id = 1; id <= newest; id++)
         compare (id);
   }
-  while (snapshots_tidy (all_snapshots ()))
+  while (snapshots_reclaim (all_snapshots ()))
     ;
   for (uint64_t id = 1; id <= newest; id++)
     compare (id);
@@ -521,7 +521,7 @@ START_TEST (deletions_are_remembered)
     ck_assert_int_eq (make (id), 0);
   ck_assert_int_eq (snapshots_delete (all_snapshots (), 1), 0);
   ck_assert_int_eq (snapshots_release (all_snapshots (), 2), 0);
-  while (snapshots_tidy (all_snapshots ()))
+  while (snapshots_reclaim (all_snapshots ()))
     continue;
   reopen ();
   ck_assert (is_missed (1) && is_missed (2) && !is_missed (3) && is_missed (9));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * now.c: the core's clock.
+ * core-clock.c: the core's clock.
  *
  * CLOCK_BOOTTIME continues while a machine is suspended, but not while the host
  * pauses a virtual machine, and it cannot be set.  After such a pause, the

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-tidy.c: frees the space of deleted snapshots.
+ * snapshot-reclaim.c: frees the space of deleted snapshots.
  *
  * Reading a snapshot needs the files of all newer ones.  So a deleted snapshot
  * is only marked, until its content was moved to the next older one.  The
@@ -70,7 +70,7 @@ merge (struct snapshots *snapshots, uint32_t i, bool *failed)
  * made progress.
  */
 static bool
-tidy_one (struct snapshots *snapshots, uint32_t i)
+reclaim_one (struct snapshots *snapshots, uint32_t i)
 {
   struct snapshot *snapshot = snapshots->all[i];
   bool failed = false;
@@ -96,13 +96,13 @@ tidy_one (struct snapshots *snapshots, uint32_t i)
 }
 
 bool
-snapshots_tidy (struct snapshots *snapshots)
+snapshots_reclaim (struct snapshots *snapshots)
 {
   bool more = false;
 
   pthread_mutex_lock (&snapshots->command);
   for (uint32_t i = 0; i < snapshots->count && !more; i++)
-    more = tidy_one (snapshots, i);
+    more = reclaim_one (snapshots, i);
   pthread_mutex_unlock (&snapshots->command);
   return more;
 }

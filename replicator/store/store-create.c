@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * store-make.c: creates a volume at its first start.
+ * store-create.c: creates a volume at its first start.
  *
  * The volume exists when its first superblock is durable.  The superblock is
  * written last, so after a crash, the creation starts again.  A disk that
@@ -14,8 +14,8 @@
 
 #include "contents.h"
 #include "fileio.h"
-#include "place.h"
-#include "recognise.h"
+#include "filesystem.h"
+#include "disk-identity.h"
 #include "store-internal.h"
 #include "store.h"
 
@@ -93,10 +93,10 @@ new_node_id (uint64_t *id)
  * has probably mistyped the name of a device.
  */
 static int
-check_place (const char *path, const char *parameter,
-             const struct store_message *message)
+check_folder (const char *path, const char *parameter,
+              const struct store_message *message)
 {
-  const char *root = place_of_system (path);
+  const char *root = filesystem_system_folder (path);
 
   if (root == NULL)
     return 0;
@@ -138,9 +138,9 @@ check_contents (const struct store *store, const struct store_config *config,
 }
 
 int
-store_make_volume (struct store *store, const struct store_config *config,
-                   const char *meta_path, struct gen_record *record,
-                   const struct store_message *message)
+store_create_volume (struct store *store, const struct store_config *config,
+                     const char *meta_path, struct gen_record *record,
+                     const struct store_message *message)
 {
   uint64_t size;
 
@@ -162,8 +162,9 @@ store_make_volume (struct store *store, const struct store_config *config,
       message, EFBIG,
       "size=%" PRIu64 " needs too large a region map; choose a larger region=",
       size);
-  if ((store->fd == -1 && check_place (store->path, "file", message) == -1) ||
-      (store->meta == NULL && check_place (meta_path, "meta", message) == -1) ||
+  if ((store->fd == -1 && check_folder (store->path, "file", message) == -1) ||
+      (store->meta == NULL &&
+       check_folder (meta_path, "meta", message) == -1) ||
       check_contents (store, config, message) == -1)
     return -1;
 
@@ -192,7 +193,7 @@ store_make_volume (struct store *store, const struct store_config *config,
   record->has_data = found == 1;
   if (new_node_id (&record->node) == -1)
     return store_refuse (message, errno, "cannot get random numbers: %m");
-  recognise_adopt (store, false);
+  identity_adopt (store, false);
   if (metafile_format (store->meta, record) == -1)
     return store_refuse (message, errno, "%s: cannot create the metadata: %m",
                          meta_path);

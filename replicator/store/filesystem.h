@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * place.h: checks the file system of a data or metadata file: whether the file
- * may be created there, and whether it survives a reboot.
+ * filesystem.h: checks the file system of a data or metadata file: whether the
+ * file may be created there, and whether it survives a reboot.
  */
-#ifndef DUET_PLACE_H
-#define DUET_PLACE_H
+#ifndef DUET_FILESYSTEM_H
+#define DUET_FILESYSTEM_H
 
 #include <stdbool.h>
 
@@ -12,14 +12,14 @@
  * /run, returns that folder.  PATH is then probably a mistyped device name.
  * Otherwise returns NULL.
  */
-const char *place_of_system (const char *path);
+const char *filesystem_system_folder (const char *path);
 
 /* Is the file in memory, so that it is lost when the machine stops? */
-bool place_is_memory (int fd);
+bool filesystem_is_memory (int fd);
 
 /* Is the file on NFS?  There, the error of a write can be reported to another
  * write.
  */
-bool place_is_nfs (int fd);
+bool filesystem_is_nfs (int fd);
 
-#endif /* DUET_PLACE_H */
+#endif /* DUET_FILESYSTEM_H */

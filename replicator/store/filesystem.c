@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * place.c: recognizes folders in which a data file must not be created.  For
- * example, file=/dev/sdbb is a wrong name, and must not become a file in
+ * filesystem.c: recognizes folders in which a data file must not be created.
+ * For example, file=/dev/sdbb is a wrong name, and must not become a file in
  * memory.
  */
-#include "place.h"
+#include "filesystem.h"
 
 #include <linux/magic.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ is_below (const char *path, const char *root)
 }
 
 const char *
-place_of_system (const char *path)
+filesystem_system_folder (const char *path)
 {
   static const char *const roots[] = { "/dev", "/proc", "/sys", "/run" };
   const char *slash = strrchr (path, '/'), *found = NULL;
@@ -42,7 +42,7 @@ place_of_system (const char *path)
 }
 
 bool
-place_is_memory (int fd)
+filesystem_is_memory (int fd)
 {
   struct statfs fs;
 
@@ -51,7 +51,7 @@ place_is_memory (int fd)
 }
 
 bool
-place_is_nfs (int fd)
+filesystem_is_nfs (int fd)
 {
   struct statfs fs;
 

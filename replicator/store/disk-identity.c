@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * recognise.c: recognizes the data of a node, so that it is not confused with
- * another disk that has got the same device name.
+ * disk-identity.c: recognizes the data of a node, so that it is not confused
+ * with another disk that has got the same device name.
  *
  * The superblock contains the permanent name of the disk, if there is one
  * (diskname.c), and samples: hashes of some blocks.  Half of the samples are
@@ -13,11 +13,11 @@
  * written, the dirty bit of its region is durable (invariant I5), and samples
  * in such a region are ignored.  So one rule is enough: when a bit is cleared
  * on disk, the superblock has no sample of that region from before the bit was
- * set.  recognise_pages ensures this, and may have to write a superblock while
- * clients wait.  This is rare, because store_poll removes such samples earlier:
- * it runs each second, and a bit stays set for longer.
+ * set.  identity_before_map_write ensures this, and may have to write a
+ * superblock while clients wait.  This is rare, because store_poll removes such
+ * samples earlier: it runs each second, and a bit stays set for longer.
  */
-#include "recognise.h"
+#include "disk-identity.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -30,7 +30,7 @@
 #include "core/zeros.h"
 #include "diskname.h"
 #include "fileio.h"
-#include "outside.h"
+#include "change-detector.h"
 #include "store-internal.h"
 #include "store.h"
 
@@ -41,7 +41,7 @@ enum {
   PROBES = 8, /* blocks read for each sample */
 };
 
-#define NOWHERE UINT64_MAX
+#define NO_OFFSET UINT64_MAX
 
 static uint64_t
 region_of (const struct store *store, uint64_t offset)
@@ -54,7 +54,7 @@ region_of (const struct store *store, uint64_t offset)
  * held, except at the start.
  */
 static bool
-is_marked (const struct store *store, uint64_t offset)
+is_dirty (const struct store *store, uint64_t offset)
 {
   uint64_t region = region_of (store, offset);
 
@@ -88,12 +88,12 @@ is_same_disk (const struct store *store, const char *name)
 {
   return store->is_device
     ? name[0] != '\0' && strcmp (name, metafile_disk (store->meta)->name) == 0
-    : outside_is_same_file (store->fd, store->meta);
+    : detector_is_same_file (store->fd, store->meta);
 }
 
-enum recognised
-recognise (struct store *store, const struct gen_record *record, char *text,
-           size_t text_size)
+enum identity_result
+identity_check (struct store *store, const struct gen_record *record,
+                char *text, size_t text_size)
 {
   const struct meta_disk *disk = metafile_disk (store->meta);
   uint32_t known = 0, changed = 0;
@@ -109,7 +109,7 @@ recognise (struct store *store, const struct gen_record *record, char *text,
     /* A block of zeros proves nothing, because most disks have them. */
     if (hash == disk->samples[i].hash)
       known += !is_zero;
-    else if (!is_marked (store, offset))
+    else if (!is_dirty (store, offset))
       changed++;
   }
   diskname_read (store->fd, name);
@@ -130,25 +130,25 @@ recognise (struct store *store, const struct gen_record *record, char *text,
      */
     return is_same_disk (store, name) &&
         (known > 0 || (!store->is_device && record->both))
-      ? RECOGNISED_EDITED
-      : RECOGNISED_CHANGED;
+      ? IDENTITY_EDITED
+      : IDENTITY_OTHER_DATA;
   }
   snprintf (text, text_size, "%s", other);
-  return known > 0 || other[0] == '\0' ? RECOGNISED : RECOGNISED_OTHER;
+  return known > 0 || other[0] == '\0' ? IDENTITY_MATCHES : IDENTITY_OTHER_DISK;
 }
 
 void
-recognise_adopt (struct store *store, bool keep)
+identity_adopt (struct store *store, bool keep)
 {
-  struct recognition *known = &store->known;
+  struct disk_identity *known = &store->known;
 
   known->disk = (struct meta_disk){ .sample_count = 0 };
   if (keep)
     known->disk = *metafile_disk (store->meta);
   diskname_read (store->fd, known->disk.name);
   for (uint32_t i = 0; i < known->disk.sample_count; i++)
-    known->about[i].touched = is_marked (store, known->disk.samples[i].offset);
-  known->reading = known->found = NOWHERE;
+    known->about[i].touched = is_dirty (store, known->disk.samples[i].offset);
+  known->reading = known->found = NO_OFFSET;
   known->unsaved = memcmp (&known->disk, metafile_disk (store->meta),
                            sizeof known->disk) != 0;
   metafile_set_disk (store->meta, &known->disk);
@@ -157,7 +157,7 @@ recognise_adopt (struct store *store, bool keep)
 /* ------------------------------------------------------ while it is open */
 
 void
-recognise_wrote (struct store *store, uint64_t offset, uint64_t length)
+identity_note_write (struct store *store, uint64_t offset, uint64_t length)
 {
   const uint64_t size = metafile_record (store->meta)->region_size;
   uint64_t at = offset;
@@ -172,7 +172,7 @@ recognise_wrote (struct store *store, uint64_t offset, uint64_t length)
 
 /* Removes the samples for which FORGET is true.  The lock is held. */
 static bool
-drop_samples (struct recognition *known, const bool forget[META_SAMPLES])
+drop_samples (struct disk_identity *known, const bool forget[META_SAMPLES])
 {
   struct meta_disk *disk = &known->disk;
   uint32_t kept = 0, i;
@@ -197,7 +197,7 @@ static int
 save (struct store *store)
 {
   metafile_set_disk (store->meta, &store->known.disk);
-  if (outside_begin (store->outside) == -1 ||
+  if (detector_begin_writes (store->detector) == -1 ||
       metafile_save_disk (store->meta) == -1)
     return -1;
   store->known.unsaved = false;
@@ -210,7 +210,7 @@ save (struct store *store)
 static void
 note_cleared (struct store *store, uint64_t region)
 {
-  struct recognition *known = &store->known;
+  struct disk_identity *known = &store->known;
   uint64_t offset = atomic_load_explicit (&known->wrote[region % STORE_WROTE],
                                           memory_order_relaxed);
   uint32_t i = STORE_CLEARED - 1;
@@ -246,10 +246,10 @@ put_bits (struct store *store, uint64_t begin, uint64_t length,
 }
 
 int
-recognise_pages (struct store *store, uint32_t first, uint32_t count,
-                 const uint8_t *bits)
+identity_before_map_write (struct store *store, uint32_t first, uint32_t count,
+                           const uint8_t *bits)
 {
-  struct recognition *known = &store->known;
+  struct disk_identity *known = &store->known;
   const uint64_t begin = (uint64_t) first * MARKS_PAGE_BYTES;
   const uint64_t end = begin + (uint64_t) count * MARKS_PAGE_BYTES;
   bool forget[META_SAMPLES] = { false };
@@ -265,15 +265,15 @@ recognise_pages (struct store *store, uint32_t first, uint32_t count,
 
     if (byte < begin || byte >= end)
       continue;
-    if (is_marked (store, offset))
+    if (is_dirty (store, offset))
       known->about[i].touched = true;
     else
       forget[i] = known->about[i].touched;
   }
-  if (known->reading != NOWHERE && is_marked (store, known->reading))
-    known->reading = NOWHERE;
-  if (known->found != NOWHERE && is_marked (store, known->found))
-    known->found = NOWHERE;
+  if (known->reading != NO_OFFSET && is_dirty (store, known->reading))
+    known->reading = NO_OFFSET;
+  if (known->found != NO_OFFSET && is_dirty (store, known->found))
+    known->found = NO_OFFSET;
   if (drop_samples (known, forget))
     r = save (store);
   pthread_mutex_unlock (&known->lock);
@@ -298,20 +298,20 @@ next_data (const struct store *store, uint64_t offset)
 static void
 try_block (struct store *store, uint64_t offset, bool *is_zero)
 {
-  struct recognition *known = &store->known;
+  struct disk_identity *known = &store->known;
   uint64_t hash;
-  bool at_rest;
+  bool is_clean;
 
   *is_zero = true;
   pthread_mutex_lock (&known->lock);
-  at_rest = !is_marked (store, offset);
-  if (at_rest)
+  is_clean = !is_dirty (store, offset);
+  if (is_clean)
     known->reading = offset;
   pthread_mutex_unlock (&known->lock);
-  if (!at_rest || sample_block (store, offset, &hash, is_zero) == -1)
+  if (!is_clean || sample_block (store, offset, &hash, is_zero) == -1)
     return;
   pthread_mutex_lock (&known->lock);
-  if (known->reading == offset && (known->found == NOWHERE || !*is_zero)) {
+  if (known->reading == offset && (known->found == NO_OFFSET || !*is_zero)) {
     known->found = offset;
     known->found_hash = hash;
   }
@@ -322,7 +322,7 @@ try_block (struct store *store, uint64_t offset, bool *is_zero)
  * The lock is held.
  */
 static void
-add_sample (struct recognition *known, uint64_t recent)
+add_sample (struct disk_identity *known, uint64_t recent)
 {
   struct meta_disk *disk = &known->disk;
   uint32_t at = disk->sample_count;
@@ -346,7 +346,7 @@ add_sample (struct recognition *known, uint64_t recent)
  * ordinary sample that is closest to its neighbour.  The lock is held.
  */
 static void
-make_room (struct recognition *known)
+make_room (struct disk_identity *known)
 {
   const struct meta_disk *disk = &known->disk;
   bool forget[META_SAMPLES] = { false };
@@ -378,7 +378,7 @@ make_room (struct recognition *known)
  * recent sample, and returns true.  The lock is held.
  */
 static bool
-refresh_sample (struct recognition *known, uint64_t offset, uint64_t clear)
+refresh_sample (struct disk_identity *known, uint64_t offset, uint64_t clear)
 {
   for (uint32_t i = 0; i < known->disk.sample_count; i++)
     if (known->disk.samples[i].offset == offset) {
@@ -392,7 +392,7 @@ refresh_sample (struct recognition *known, uint64_t offset, uint64_t clear)
 static void
 sample_recent (struct store *store)
 {
-  struct recognition *known = &store->known;
+  struct disk_identity *known = &store->known;
   const uint64_t size = metafile_record (store->meta)->size;
   uint32_t have = 0, i;
   uint64_t offset, clear;
@@ -404,17 +404,17 @@ sample_recent (struct store *store)
     offset = known->cleared[i].offset;
     clear = known->cleared[i].clear;
     if (clear == 0 || offset + META_SAMPLE_BYTES > size ||
-        is_marked (store, offset))
+        is_dirty (store, offset))
       continue;
     if (!refresh_sample (known, offset, clear)) {
       pthread_mutex_unlock (&known->lock);
       try_block (store, offset, &is_zero);
       pthread_mutex_lock (&known->lock);
-      if (known->found == NOWHERE)
+      if (known->found == NO_OFFSET)
         continue;
       make_room (known);
       add_sample (known, clear);
-      known->reading = known->found = NOWHERE;
+      known->reading = known->found = NO_OFFSET;
     }
     have++;
   }
@@ -424,7 +424,7 @@ sample_recent (struct store *store)
 static void
 sample_part (struct store *store, uint64_t begin, uint64_t end)
 {
-  struct recognition *known = &store->known;
+  struct disk_identity *known = &store->known;
   uint64_t step = (end - begin) / PROBES / META_SAMPLE_BYTES *
     META_SAMPLE_BYTES;
   uint64_t offset, at;
@@ -440,9 +440,9 @@ sample_part (struct store *store, uint64_t begin, uint64_t end)
     try_block (store, at, &is_zero);
   }
   pthread_mutex_lock (&known->lock);
-  if (known->found != NOWHERE && known->disk.sample_count < META_SAMPLES)
+  if (known->found != NO_OFFSET && known->disk.sample_count < META_SAMPLES)
     add_sample (known, 0);
-  known->reading = known->found = NOWHERE;
+  known->reading = known->found = NO_OFFSET;
   pthread_mutex_unlock (&known->lock);
 }
 
@@ -474,7 +474,7 @@ search (struct store *store)
 void
 store_poll (struct store *store, uint64_t now_ms)
 {
-  struct recognition *known = &store->known;
+  struct disk_identity *known = &store->known;
   const bool is_current = metafile_is_current (store->meta);
   bool touched[META_SAMPLES], stale;
 
@@ -493,7 +493,7 @@ store_poll (struct store *store, uint64_t now_ms)
     known->search_ms = now_ms + SEARCH_MS;
     search (store);
   }
-  outside_poll (store->outside, store->commit, store->size, now_ms);
+  detector_poll (store->detector, store->commit, store->size, now_ms);
   pthread_mutex_lock (&known->lock);
   if (known->unsaved)
     /* The metafile remembers an error, and the next save returns it. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-now.c: a machine that was paused has lost time, which its wall clock
- * learns of.  Both clocks are the test's.
+ * check-core-clock.c: a machine that was paused has lost time, which its wall
+ * clock learns of.  Both clocks are the test's.
  */
 #include <check.h>
 #include <time.h>
@@ -62,7 +62,7 @@ END_TEST
 int
 main (void)
 {
-  Suite *suite = suite_create ("now");
+  Suite *suite = suite_create ("core-clock");
   TCase *tcase = tcase_create ("now");
 
   tcase_add_test (tcase, jumps_forward_are_time);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * outside.c: notices that another program has changed the data while the node
- * was stopped, for example because the image was mounted or checked.
+ * change-detector.c: notices that another program has changed the data while
+ * the node was stopped, for example because the image was mounted or checked.
  *
  * Mounting a file system changes its superblock.  So the metadata contains
  * hashes of the blocks with superblocks, labels and partition tables
@@ -18,7 +18,7 @@
  * write changes.  Reading the file, chmod, and a copy with preserved times do
  * not count as a change.
  */
-#include "outside.h"
+#include "change-detector.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -64,7 +64,7 @@ struct blocks {
   uint64_t offsets[FINGERPRINT_BLOCKS];
 };
 
-struct outside {
+struct change_detector {
   int fd;
   bool is_device;
   struct metafile *meta;
@@ -76,9 +76,9 @@ struct outside {
   struct fingerprint now;
   bool unsynced; /* the newest fingerprint may be lost in a power failure */
   uint64_t synced_ms;
-  bool searching; /* an observed block was written since the last search */
+  bool search_due; /* an observed block was written since the last search */
 
-  /* Time of the next search for partitions; only outside_poll uses it. */
+  /* Time of the next search for partitions; only detector_poll uses it. */
   uint64_t search_ms;
 };
 
@@ -125,14 +125,14 @@ times_of (int fd)
  * second.
  */
 static bool
-same_change (const struct file_times *left, const struct file_times *found)
+same_mtime (const struct file_times *saved, const struct file_times *found)
 {
-  return left->changed_s == found->changed_s &&
-    (left->changed_ns == found->changed_ns || found->changed_ns == 0);
+  return saved->changed_s == found->changed_s &&
+    (saved->changed_ns == found->changed_ns || found->changed_ns == 0);
 }
 
 static void
-read_boot (uint8_t boot[16])
+read_boot_id (uint8_t boot[16])
 {
   char text[37] = "";
   int fd = open ("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
@@ -174,7 +174,7 @@ booted_s (void)
 /* ------------------------------------------------------------ at the start */
 
 static bool
-fits (const struct signature_block *block, uint64_t hash)
+has_hash (const struct signature_block *block, uint64_t hash)
 {
   for (unsigned i = 0; i < FINGERPRINT_HASHES; i++)
     if (block->hashes[i] == hash)
@@ -186,60 +186,62 @@ fits (const struct signature_block *block, uint64_t hash)
  * mtime is before the last boot, and at most LAG_S after the saved fingerprint.
  */
 static bool
-is_from_before (const struct fingerprint *left, const struct file_times *found)
+mtime_is_own_write (const struct fingerprint *saved,
+                    const struct file_times *found)
 {
   return found->changed_s < booted_s () &&
-    found->changed_s <= left->written_s + LAG_S;
+    found->changed_s <= saved->written_s + LAG_S;
 }
 
-enum outside_verdict
-outside_check (const struct store *store, uint64_t size, char *text,
-               size_t text_size)
+enum detector_result
+detector_check (const struct store *store, uint64_t size, char *text,
+                size_t text_size)
 {
-  const struct fingerprint *left = metafile_fingerprint (store->meta);
+  const struct fingerprint *saved = metafile_fingerprint (store->meta);
   struct file_times found = times_of (store->fd);
   uint32_t changed = 0, first = 0;
   uint8_t boot[16];
 
   text[0] = '\0';
-  if (left == NULL)
-    return OUTSIDE_UNCHANGED;
-  for (uint32_t i = left->count; i-- > 0;)
-    if (left->blocks[i].offset + SIGNATURE_BLOCK <= size &&
-        !fits (&left->blocks[i], hash_at (store->fd, left->blocks[i].offset))) {
+  if (saved == NULL)
+    return DETECTED_NOTHING;
+  for (uint32_t i = saved->count; i-- > 0;)
+    if (saved->blocks[i].offset + SIGNATURE_BLOCK <= size &&
+        !has_hash (&saved->blocks[i],
+                   hash_at (store->fd, saved->blocks[i].offset))) {
       changed++;
       first = i;
     }
-  read_boot (boot);
+  read_boot_id (boot);
   if (changed > 0) {
     snprintf (text, text_size,
               "%" PRIu32 " of %" PRIu32 " blocks with superblocks, labels and "
               "partition tables are not as the node has left them, the first "
               "at byte %" PRIu64,
-              changed, left->count, left->blocks[first].offset);
-    if (left->stopped || memcmp (boot, left->boot, sizeof boot) == 0)
-      return OUTSIDE_CHANGED;
-    return !store->is_device && is_from_before (left, &found)
-      ? OUTSIDE_UNCHANGED
-      : OUTSIDE_POSSIBLE;
+              changed, saved->count, saved->blocks[first].offset);
+    if (saved->stopped || memcmp (boot, saved->boot, sizeof boot) == 0)
+      return DETECTED_CHANGE;
+    return !store->is_device && mtime_is_own_write (saved, &found)
+      ? DETECTED_NOTHING
+      : DETECTED_POSSIBLE_CHANGE;
   }
-  if (store->is_device || !left->stopped || same_change (&left->file, &found))
-    return OUTSIDE_UNCHANGED;
+  if (store->is_device || !saved->stopped || same_mtime (&saved->file, &found))
+    return DETECTED_NOTHING;
   snprintf (text, text_size,
             "the file was written, or replaced by a copy, after the node had "
             "ended");
-  return OUTSIDE_POSSIBLE;
+  return DETECTED_POSSIBLE_CHANGE;
 }
 
 bool
-outside_is_same_file (int fd, const struct metafile *meta)
+detector_is_same_file (int fd, const struct metafile *meta)
 {
-  const struct fingerprint *left = metafile_fingerprint (meta);
+  const struct fingerprint *saved = metafile_fingerprint (meta);
   struct file_times found = times_of (fd);
 
-  return left != NULL && left->file.inode != 0 && left->file.born_s != 0 &&
-    left->file.inode == found.inode && left->file.born_s == found.born_s &&
-    left->file.born_ns == found.born_ns;
+  return saved != NULL && saved->file.inode != 0 && saved->file.born_s != 0 &&
+    saved->file.inode == found.inode && saved->file.born_s == found.born_s &&
+    saved->file.born_ns == found.born_ns;
 }
 
 /* --------------------------------------------------------- while it is open */
@@ -248,11 +250,11 @@ outside_is_same_file (int fd, const struct metafile *meta)
  * -1 with errno set.
  */
 static int
-put (struct outside *outside)
+save_fingerprint (struct change_detector *detector)
 {
-  outside->now.written_s = wall_clock_s ();
-  return fingerprint_file_write (metafile_fingerprints (outside->meta),
-                                 &outside->now);
+  detector->now.written_s = wall_clock_s ();
+  return fingerprint_file_write (metafile_fingerprints (detector->meta),
+                                 &detector->now);
 }
 
 /* Selects the blocks to observe.  The hash of a newly selected block is left
@@ -260,18 +262,18 @@ put (struct outside *outside)
  * except at the start.
  */
 static int
-choose_blocks (struct outside *outside, uint64_t size)
+choose_blocks (struct change_detector *detector, uint64_t size)
 {
   struct blocks *blocks = calloc (1, sizeof *blocks);
-  struct fingerprint *now = &outside->now;
+  struct fingerprint *now = &detector->now;
   struct signature_block old[FINGERPRINT_BLOCKS];
   uint32_t old_count = now->count, i, j = 0;
 
   if (blocks == NULL)
     return -1;
-  blocks->count = signatures_find (outside->fd, size, blocks->offsets,
+  blocks->count = signatures_find (detector->fd, size, blocks->offsets,
                                    FINGERPRINT_BLOCKS);
-  blocks->older = outside->blocks;
+  blocks->older = detector->blocks;
   if (blocks->older != NULL && blocks->older->count == blocks->count &&
       memcmp (blocks->older->offsets, blocks->offsets,
               sizeof blocks->offsets) == 0) {
@@ -288,7 +290,7 @@ choose_blocks (struct outside *outside, uint64_t size)
       now->blocks[i] = old[j];
     now->blocks[i].offset = blocks->offsets[i];
   }
-  outside->blocks = blocks;
+  detector->blocks = blocks;
   return 0;
 }
 
@@ -296,94 +298,94 @@ choose_blocks (struct outside *outside, uint64_t size)
  * now, because the lock is held, except at the start.
  */
 static void
-read_unknown (struct outside *outside)
+read_unknown (struct change_detector *detector)
 {
-  struct fingerprint *now = &outside->now;
+  struct fingerprint *now = &detector->now;
 
   for (uint32_t i = 0; i < now->count; i++)
     if (now->blocks[i].hashes[0] == 0)
-      now->blocks[i].hashes[0] = hash_at (outside->fd, now->blocks[i].offset);
+      now->blocks[i].hashes[0] = hash_at (detector->fd, now->blocks[i].offset);
 }
 
-struct outside *
-outside_start (int fd, bool is_device, uint64_t size, struct metafile *meta)
+struct change_detector *
+detector_new (int fd, bool is_device, uint64_t size, struct metafile *meta)
 {
-  struct outside *outside = calloc (1, sizeof *outside);
+  struct change_detector *detector = calloc (1, sizeof *detector);
 
-  if (outside == NULL)
+  if (detector == NULL)
     return NULL;
-  outside->fd = fd;
-  outside->is_device = is_device;
-  outside->meta = meta;
-  pthread_mutex_init (&outside->lock, NULL);
-  read_boot (outside->now.boot);
+  detector->fd = fd;
+  detector->is_device = is_device;
+  detector->meta = meta;
+  pthread_mutex_init (&detector->lock, NULL);
+  read_boot_id (detector->now.boot);
   if (!is_device)
-    outside->now.file = times_of (fd);
-  if (choose_blocks (outside, size) == -1) {
-    outside_free (outside);
+    detector->now.file = times_of (fd);
+  if (choose_blocks (detector, size) == -1) {
+    detector_free (detector);
     return NULL;
   }
-  read_unknown (outside);
-  return outside;
+  read_unknown (detector);
+  return detector;
 }
 
 int
-outside_begin (struct outside *outside)
+detector_begin_writes (struct change_detector *detector)
 {
   int r = 0;
 
-  if (atomic_load_explicit (&outside->begun, memory_order_acquire))
+  if (atomic_load_explicit (&detector->begun, memory_order_acquire))
     return 0;
-  pthread_mutex_lock (&outside->lock);
-  if (!outside->begun) {
-    r = put (outside) == -1 ? -1 : metafile_sync (outside->meta);
-    outside->begun = r == 0;
+  pthread_mutex_lock (&detector->lock);
+  if (!detector->begun) {
+    r = save_fingerprint (detector) == -1 ? -1 : metafile_sync (detector->meta);
+    detector->begun = r == 0;
   }
-  pthread_mutex_unlock (&outside->lock);
+  pthread_mutex_unlock (&detector->lock);
   return r;
 }
 
 void
-outside_stop (struct outside *outside, uint64_t size)
+detector_stop (struct change_detector *detector, uint64_t size)
 {
-  struct fingerprint *now = &outside->now;
+  struct fingerprint *now = &detector->now;
 
   /* If nothing was written, the fingerprint of the last run is still right.
    * fsync also makes the times of the file durable.
    */
-  if (!outside->begun || fsync (outside->fd) == -1)
+  if (!detector->begun || fsync (detector->fd) == -1)
     return;
-  if (choose_blocks (outside, size) == -1)
+  if (choose_blocks (detector, size) == -1)
     return;
   for (uint32_t i = 0; i < now->count; i++)
     memset (now->blocks[i].hashes, 0, sizeof now->blocks[i].hashes);
-  read_unknown (outside);
-  if (!outside->is_device)
-    now->file = times_of (outside->fd);
+  read_unknown (detector);
+  if (!detector->is_device)
+    now->file = times_of (detector->fd);
   now->stopped = true;
-  if (put (outside) == 0)
+  if (save_fingerprint (detector) == 0)
     /* If this fails, the next start checks the data as after a crash. */
-    metafile_sync (outside->meta);
+    metafile_sync (detector->meta);
 }
 
 void
-outside_free (struct outside *outside)
+detector_free (struct change_detector *detector)
 {
   struct blocks *blocks, *older;
 
-  if (outside == NULL)
+  if (detector == NULL)
     return;
-  for (blocks = outside->blocks; blocks != NULL; blocks = older) {
+  for (blocks = detector->blocks; blocks != NULL; blocks = older) {
     older = blocks->older;
     free (blocks);
   }
-  pthread_mutex_destroy (&outside->lock);
-  free (outside);
+  pthread_mutex_destroy (&detector->lock);
+  free (detector);
 }
 
 /* Returns the index of the first observed block that ends after OFFSET. */
 static uint32_t
-first_behind (const struct blocks *blocks, uint64_t offset)
+first_ending_after (const struct blocks *blocks, uint64_t offset)
 {
   uint32_t low = 0, high = blocks->count;
 
@@ -402,8 +404,8 @@ first_behind (const struct blocks *blocks, uint64_t offset)
  * unknown.
  */
 static uint64_t
-hash_after (const struct outside *outside, uint64_t at, const uint8_t *buffer,
-            uint64_t offset, uint64_t length)
+hash_after (const struct change_detector *detector, uint64_t at,
+            const uint8_t *buffer, uint64_t offset, uint64_t length)
 {
   uint8_t block[SIGNATURE_BLOCK];
   uint64_t begin = offset > at ? offset : at;
@@ -411,7 +413,7 @@ hash_after (const struct outside *outside, uint64_t at, const uint8_t *buffer,
                                                         : at + SIGNATURE_BLOCK;
 
   if (end - begin < SIGNATURE_BLOCK &&
-      fileio_read (outside->fd, block, sizeof block, at) == -1)
+      fileio_read (detector->fd, block, sizeof block, at) == -1)
     return 0;
   if (buffer != NULL)
     memcpy (block + (begin - at), buffer + (begin - offset), end - begin);
@@ -424,7 +426,7 @@ hash_after (const struct outside *outside, uint64_t at, const uint8_t *buffer,
  * of hashes has changed.  The lock is held.
  */
 static bool
-expect (struct signature_block *block, uint64_t hash)
+add_hash (struct signature_block *block, uint64_t hash)
 {
   if (block->hashes[0] == 0 || block->hashes[0] == hash)
     return false;
@@ -439,40 +441,40 @@ expect (struct signature_block *block, uint64_t hash)
 }
 
 bool
-outside_before_write (struct outside *outside, const uint8_t *buffer,
-                      uint64_t offset, uint64_t length)
+detector_before_write (struct change_detector *detector, const uint8_t *buffer,
+                       uint64_t offset, uint64_t length)
 {
-  const struct blocks *blocks = outside->blocks;
-  uint32_t i = first_behind (blocks, offset);
+  const struct blocks *blocks = detector->blocks;
+  uint32_t i = first_ending_after (blocks, offset);
   bool changed = false;
   uint64_t now_ms;
 
   if (i == blocks->count || blocks->offsets[i] >= offset + length)
     return false;
-  pthread_mutex_lock (&outside->lock);
-  blocks = outside->blocks;
-  for (i = first_behind (blocks, offset);
+  pthread_mutex_lock (&detector->lock);
+  blocks = detector->blocks;
+  for (i = first_ending_after (blocks, offset);
        i < blocks->count && blocks->offsets[i] < offset + length; i++)
-    changed |= expect (
-      &outside->now.blocks[i],
-      hash_after (outside, blocks->offsets[i], buffer, offset, length));
-  outside->searching |= changed;
+    changed |= add_hash (
+      &detector->now.blocks[i],
+      hash_after (detector, blocks->offsets[i], buffer, offset, length));
+  detector->search_due |= changed;
   /* The metafile remembers an error, and the next save returns it. */
-  if (changed && put (outside) == 0) {
+  if (changed && save_fingerprint (detector) == 0) {
     now_ms = clock_ms ();
-    outside->unsynced = now_ms - outside->synced_ms < SYNC_MS;
-    if (!outside->unsynced) {
-      metafile_sync (outside->meta);
-      outside->synced_ms = now_ms;
+    detector->unsynced = now_ms - detector->synced_ms < SYNC_MS;
+    if (!detector->unsynced) {
+      metafile_sync (detector->meta);
+      detector->synced_ms = now_ms;
     }
   }
   return true;
 }
 
 void
-outside_after_write (struct outside *outside)
+detector_after_write (struct change_detector *detector)
 {
-  pthread_mutex_unlock (&outside->lock);
+  pthread_mutex_unlock (&detector->lock);
 }
 
 /* Keeps only the newest hash of each observed block, when all data is durable.
@@ -480,9 +482,9 @@ outside_after_write (struct outside *outside)
  * noticed.  The lock is held.
  */
 static void
-forget_older (struct outside *outside, struct commit *commit)
+forget_older (struct change_detector *detector, struct commit *commit)
 {
-  struct fingerprint *now = &outside->now;
+  struct fingerprint *now = &detector->now;
   bool found = false;
 
   for (uint32_t i = 0; i < now->count; i++)
@@ -492,29 +494,29 @@ forget_older (struct outside *outside, struct commit *commit)
   for (uint32_t i = 0; i < now->count; i++)
     memset (&now->blocks[i].hashes[1], 0,
             (FINGERPRINT_HASHES - 1) * sizeof now->blocks[i].hashes[0]);
-  outside->unsynced |= put (outside) == 0;
+  detector->unsynced |= save_fingerprint (detector) == 0;
 }
 
 void
-outside_poll (struct outside *outside, struct commit *commit, uint64_t size,
-              uint64_t now_ms)
+detector_poll (struct change_detector *detector, struct commit *commit,
+               uint64_t size, uint64_t now_ms)
 {
   bool unsynced;
 
-  if (!outside->begun)
+  if (!detector->begun)
     return;
-  pthread_mutex_lock (&outside->lock);
-  if (now_ms >= outside->search_ms) {
-    outside->search_ms = now_ms + SEARCH_MS;
-    read_unknown (outside);
-    forget_older (outside, commit);
-    if (outside->searching)
-      choose_blocks (outside, size);
-    outside->searching = false;
+  pthread_mutex_lock (&detector->lock);
+  if (now_ms >= detector->search_ms) {
+    detector->search_ms = now_ms + SEARCH_MS;
+    read_unknown (detector);
+    forget_older (detector, commit);
+    if (detector->search_due)
+      choose_blocks (detector, size);
+    detector->search_due = false;
   }
-  unsynced = outside->unsynced;
-  outside->unsynced = false;
-  pthread_mutex_unlock (&outside->lock);
+  unsynced = detector->unsynced;
+  detector->unsynced = false;
+  pthread_mutex_unlock (&detector->lock);
   if (unsynced)
-    metafile_sync (outside->meta);
+    metafile_sync (detector->meta);
 }

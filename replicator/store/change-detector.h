@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * change-detector.h: has another program changed the data while the node was
+ * stopped? Only for store-open.c, store.c and disk-identity.c.
+ */
+#ifndef DUET_CHANGE_DETECTOR_H
+#define DUET_CHANGE_DETECTOR_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct commit;
+struct metafile;
+struct change_detector;
+struct store;
+
+enum detector_result {
+  DETECTED_NOTHING, /* no change was found, or there is no fingerprint */
+  DETECTED_POSSIBLE_CHANGE, /* the data may have changed */
+  DETECTED_CHANGE,          /* the superblocks of file systems differ */
+};
+
+/* Compares the store's data, which has SIZE bytes, with the fingerprint in the
+ * metadata.  TEXT explains a difference.
+ */
+enum detector_result detector_check (const struct store *store, uint64_t size,
+                                     char *text, size_t text_size);
+
+/* Is FD the file that the last run has used, and not a copy of it? */
+bool detector_is_same_file (int fd, const struct metafile *meta);
+
+/* Hashes the blocks that are observed for changes: superblocks, labels and
+ * partition tables.  Only reads, because the start may still be refused.
+ * Returns NULL with errno set if it fails.
+ */
+struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
+                                      struct metafile *meta);
+/* Begins to update the hashes of observed blocks.  From now on, the saved mtime
+ * is invalid.  Call this before any write to the data or metadata.  Returns 0,
+ * or -1 with errno set.  Any thread may call it, also several times.
+ */
+int detector_begin_writes (struct change_detector *detector);
+/* Saves the state of the data, which has SIZE bytes and is durable, because the
+ * node stops.  After an error, the next start checks the data as after a crash.
+ */
+void detector_stop (struct change_detector *detector, uint64_t size);
+void detector_free (struct change_detector *detector);
+
+/* Updates the fingerprint before a write of BUFFER, or of zeros if BUFFER is
+ * NULL.  If the result is true, a lock is held: call detector_after_write after
+ * the write.  Any thread may call it.
+ */
+bool detector_before_write (struct change_detector *detector,
+                            const uint8_t *buffer, uint64_t offset,
+                            uint64_t length);
+void detector_after_write (struct change_detector *detector);
+
+/* Updates the fingerprint.  One thread calls this about every second.  COMMIT
+ * syncs the data.
+ */
+void detector_poll (struct change_detector *detector, struct commit *commit,
+                    uint64_t size, uint64_t now_ms);
+
+#endif /* DUET_CHANGE_DETECTOR_H */

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * disk-identity.h: do the data and the metadata belong together?  Only for
+ * store-open.c and store.c.
+ */
+#ifndef DUET_DISK_IDENTITY_H
+#define DUET_DISK_IDENTITY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "core/generation.h"
+
+struct store;
+
+enum identity_result {
+  IDENTITY_MATCHES,
+  IDENTITY_EDITED,     /* the same disk or file, but some blocks have changed */
+  IDENTITY_OTHER_DISK, /* another disk, and no sample confirms the data */
+  IDENTITY_OTHER_DATA, /* blocks have changed that the node has not written */
+};
+
+/* Compares the data with the samples in the metadata.  The region map is
+ * loaded.  TEXT explains a difference.
+ */
+enum identity_result identity_check (struct store *store,
+                                     const struct gen_record *record,
+                                     char *text, size_t text_size);
+
+/* Accepts the data as it is now.  If KEEP is false, the saved samples are
+ * discarded.
+ */
+void identity_adopt (struct store *store, bool keep);
+
+/* Records the position of a write, so that the block can be sampled later.  Any
+ * thread may call this.
+ */
+void identity_note_write (struct store *store, uint64_t offset,
+                          uint64_t length);
+
+/* Updates the samples before COUNT pages of the region map are written with
+ * BITS.  Returns 0, or -1 with errno set.
+ */
+int identity_before_map_write (struct store *store, uint32_t first,
+                               uint32_t count, const uint8_t *bits);
+
+#endif /* DUET_DISK_IDENTITY_H */
