@@ -58,7 +58,7 @@ struct engine_config {
    * or if the server is stopping.  Called periodically while a request waits.
    * May be NULL.
    */
-  bool (*gone) (void);
+  bool (*client_disconnected) (void);
   /* Returns true if clients without a proxy must be refused, because the
    * remaining file descriptors are reserved for proxies.  May be NULL.
    */
@@ -67,7 +67,7 @@ struct engine_config {
    * thread serves.  Returns true if the client is on this machine.  May be
    * NULL.
    */
-  bool (*who) (char *name, size_t size);
+  bool (*client_name) (char *name, size_t size);
   /* True if nbdkit processes several requests of a connection at a time. */
   bool parallel;
 };
@@ -106,7 +106,7 @@ void engine_close (struct engine_conn *conn);
 /* Records that a client was refused for lack of file descriptors.  The status
  * then shows a warning for a minute.
  */
-void engine_turned_away (struct engine *engine);
+void engine_note_fd_limit (struct engine *engine);
 /* Return the size of the export that CONN has opened, and whether the export is
  * writable.  A snapshot is read-only, and has the size that the volume had when
  * the snapshot was made.
@@ -116,7 +116,7 @@ bool engine_conn_writable (const struct engine_conn *conn);
 /* Returns true if CONN has opened "snapshot/NEW/OLD", an export whose extents
  * show the changes between two snapshots.
  */
-bool engine_conn_compares (const struct engine_conn *conn);
+bool engine_conn_is_diff (const struct engine_conn *conn);
 struct engine_extent_calls {
   int (*extent) (void *opaque, uint64_t offset, uint64_t length, bool hole);
   int (*unchanged) (void *opaque, uint64_t offset, uint64_t length);
@@ -206,7 +206,7 @@ struct engine_snapshot {
    * it.
    */
   bool here, there;
-  enum snapshot_state there_state;
+  enum snapshot_state peer_state;
 };
 /* Lists the snapshots of both nodes, oldest first.  LIST has room for 2 *
  * SNAPSHOTS_MAX.
@@ -242,7 +242,7 @@ enum engine_kind {
   ENGINE_KINDS,
 };
 
-struct engine_figures {
+struct engine_stats {
   uint64_t count; /* requests answered without an error */
   uint64_t errors;
   uint64_t bytes;
@@ -281,7 +281,7 @@ struct engine_status {
   enum core_durability durability;
   char arbiter_reason[ETCD_REASON_MAX]; /* why etcd does not answer, or "" */
   bool arbiter_writable;                /* etcd would accept a write */
-  struct engine_figures requests[ENGINE_KINDS];
+  struct engine_stats requests[ENGINE_KINDS];
   uint64_t resync_bytes_per_second;   /* in the last five seconds */
   uint64_t verify_bytes_per_second;   /* average since the verify began */
   struct store_unreadable unreadable; /* ranges that this node cannot read */
@@ -290,11 +290,11 @@ struct engine_status {
    * unknown, or if the data is on a block device.
    */
   uint64_t used_bytes, free_bytes, disk_bytes;
-  uint64_t fdatasyncs;        /* calls for the data file since the start */
-  uint64_t sync_callers;      /* callers that the fdatasyncs served */
-  struct engine_figures sync; /* duration of the fdatasyncs */
+  uint64_t fdatasyncs;      /* calls for the data file since the start */
+  uint64_t sync_callers;    /* callers that the fdatasyncs served */
+  struct engine_stats sync; /* duration of the fdatasyncs */
   /* Callers per fdatasync.  The _us fields hold numbers of callers. */
-  struct engine_figures sync_group;
+  struct engine_stats sync_group;
   uint64_t rtt_us; /* round trip time of the last ping; 0: unknown */
   uint64_t events; /* number of the newest event */
   const char *tls; /* "psk" or "x509"; NULL: the link has no TLS */

@@ -50,25 +50,25 @@ get_address (int fd, union address *address, socklen_t *length)
 /* Returns true if a connection with the address LOCAL was accepted by LISTENER.
  */
 static bool
-is_from (const union address *mine, socklen_t length,
-         const struct listener *theirs)
+was_accepted_by (const union address *local, socklen_t length,
+                 const struct listener *listener)
 {
-  const union address *a = &theirs->address;
+  const union address *a = &listener->address;
 
-  if (mine->any.sa_family != a->any.sa_family)
+  if (local->any.sa_family != a->any.sa_family)
     return false;
-  switch (mine->any.sa_family) {
+  switch (local->any.sa_family) {
   case AF_INET:
-    return mine->in.sin_port == a->in.sin_port &&
+    return local->in.sin_port == a->in.sin_port &&
       (a->in.sin_addr.s_addr == htonl (INADDR_ANY) ||
-       mine->in.sin_addr.s_addr == a->in.sin_addr.s_addr);
+       local->in.sin_addr.s_addr == a->in.sin_addr.s_addr);
   case AF_INET6:
-    return mine->in6.sin6_port == a->in6.sin6_port &&
+    return local->in6.sin6_port == a->in6.sin6_port &&
       (IN6_IS_ADDR_UNSPECIFIED (&a->in6.sin6_addr) ||
-       IN6_ARE_ADDR_EQUAL (&mine->in6.sin6_addr, &a->in6.sin6_addr));
+       IN6_ARE_ADDR_EQUAL (&local->in6.sin6_addr, &a->in6.sin6_addr));
   default:
-    return length == theirs->length && length > sizeof (sa_family_t) &&
-      memcmp (mine, a, length) == 0;
+    return length == listener->length && length > sizeof (sa_family_t) &&
+      memcmp (local, a, length) == 0;
   }
 }
 
@@ -79,7 +79,7 @@ find (const union address *address, socklen_t length)
   unsigned i;
 
   for (i = 0; i < listener_count; i++)
-    if (is_from (address, length, &listeners[i]))
+    if (was_accepted_by (address, length, &listeners[i]))
       return &listeners[i];
   return NULL;
 }
@@ -97,7 +97,7 @@ is_listening (int fd)
 }
 
 static void
-note (int fd, bool server)
+add_listener (int fd, bool server)
 {
   struct listener *listener = &listeners[listener_count];
 
@@ -143,7 +143,7 @@ client_sockets_note (bool server)
   if (folder == NULL)
     return;
   while ((fd = next_descriptor (folder)) != -1)
-    note (fd, server);
+    add_listener (fd, server);
   closedir (folder);
 }
 

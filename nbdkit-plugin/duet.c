@@ -134,7 +134,7 @@ duet_thread_model (void)
 static bool
 is_exposed (const char *address)
 {
-  return address != NULL && link_leads_out (address);
+  return address != NULL && link_address_is_exposed (address);
 }
 
 /* Is a restart useless after ERROR, because the configuration is wrong?  A
@@ -166,9 +166,9 @@ duet_get_ready (void)
   notice_ready ();
   process_prepare ();
   options.config.log = log_line;
-  options.config.gone = connection_check_closed;
+  options.config.client_disconnected = connection_check_closed;
   options.config.at_client_limit = process_is_at_plain_client_limit;
-  options.config.who = connection_client;
+  options.config.client_name = connection_client;
   parameters_names (&options.config.names.volume, &options.config.names.node,
                     &options.config.names.peer);
   options.config.names.uris = server_address_uris ();
@@ -282,7 +282,7 @@ duet_preconnect (int readonly)
   int result = connections_preconnect (readonly);
 
   if (result == -1)
-    engine_turned_away (engine);
+    engine_note_fd_limit (engine);
   return result;
 }
 
@@ -484,7 +484,7 @@ duet_extents (void *handle, uint32_t count, uint64_t offset, uint32_t flags,
                                              .opaque = extents };
 
   (void) flags;
-  if (engine_conn_compares (conn))
+  if (engine_conn_is_diff (conn))
     return answer (engine_changed_extents (conn, count, offset, &calls));
   return answer (engine_extents (conn, count, offset, add_extent, extents));
 }

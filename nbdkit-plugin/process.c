@@ -87,7 +87,7 @@ process_prepare_threads (void)
 
 /* Are at most RESERVED descriptors left? */
 static bool
-is_left (rlim_t reserved)
+only_reserved_left (rlim_t reserved)
 {
   int lowest_free = eventfd (0, EFD_CLOEXEC);
 
@@ -106,14 +106,14 @@ at_most (rlim_t share, rlim_t most)
 bool
 process_is_at_client_limit (void)
 {
-  return is_left (at_most (limit / 3, SERVER_DESCRIPTORS));
+  return only_reserved_left (at_most (limit / 3, SERVER_DESCRIPTORS));
 }
 
 bool
 process_is_at_plain_client_limit (void)
 {
-  return is_left (at_most (limit / 3, SERVER_DESCRIPTORS) +
-                  at_most (limit / 8, PROXY_DESCRIPTORS));
+  return only_reserved_left (at_most (limit / 3, SERVER_DESCRIPTORS) +
+                             at_most (limit / 8, PROXY_DESCRIPTORS));
 }
 
 uint64_t

@@ -128,7 +128,7 @@ fileio_sync (int fd)
 }
 
 void
-fileio_forget (int fd, uint64_t offset, uint64_t length)
+fileio_drop_cache (int fd, uint64_t offset, uint64_t length)
 {
   if (length > 0) /* for the kernel, 0 means "up to the end" */
     posix_fadvise (fd, (off_t) offset, (off_t) length, POSIX_FADV_DONTNEED);

@@ -36,7 +36,7 @@ int fileio_sync (int fd);
  * then treats its pages as written.  Pages that are dirty, or mapped by another
  * program, stay in the cache.
  */
-void fileio_forget (int fd, uint64_t offset, uint64_t length);
+void fileio_drop_cache (int fd, uint64_t offset, uint64_t length);
 
 /* Returns PATH as an absolute path, which the caller frees, or NULL with errno
  * set.

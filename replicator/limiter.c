@@ -20,8 +20,8 @@ kind_of (const char *line)
 }
 
 bool
-limiter_may (struct limiter *limiter, const char *line, uint64_t now_ms,
-             uint32_t *left_out)
+limiter_admit (struct limiter *limiter, const char *line, uint64_t now_ms,
+               uint32_t *left_out)
 {
   uint64_t kind = kind_of (line), passed;
   uint32_t at = 0, i;

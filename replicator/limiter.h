@@ -33,7 +33,7 @@ struct limiter {
  * number of lines of this kind that were left out since the last one that was
  * written.
  */
-bool limiter_may (struct limiter *limiter, const char *line, uint64_t now_ms,
-                  uint32_t *left_out);
+bool limiter_admit (struct limiter *limiter, const char *line, uint64_t now_ms,
+                    uint32_t *left_out);
 
 #endif /* DUET_LIMITER_H */

@@ -39,13 +39,13 @@ static struct limiter limiter; /* protected by LOCK */
  * sets MORE to a suffix with the number of lines that were left out, or to "".
  */
 static bool
-is_allowed (const char *line, char more[MORE])
+apply_rate_limit (const char *line, char more[MORE])
 {
   uint32_t left_out;
   bool allowed;
 
   pthread_mutex_lock (&lock);
-  allowed = limiter_may (&limiter, line, clock_ms (), &left_out);
+  allowed = limiter_admit (&limiter, line, clock_ms (), &left_out);
   pthread_mutex_unlock (&lock);
   more[0] = '\0';
   if (left_out > 0)
@@ -95,7 +95,7 @@ notice (const char *who, const char *line)
   char more[MORE];
 
   notice_debug ("%s", line);
-  if (is_allowed (line, more))
+  if (apply_rate_limit (line, more))
     write_line (LOG_NOTICE, who, line, more);
 }
 
@@ -109,7 +109,7 @@ notice_error (const char *format, ...)
   va_start (arguments, format);
   vsnprintf (line, sizeof line, format, arguments);
   va_end (arguments);
-  if (!is_allowed (line, more))
+  if (!apply_rate_limit (line, more))
     ;
   else if (nbdkit_error != NULL)
     nbdkit_error ("%s%s", line, more);

@@ -35,7 +35,7 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
               .disk_bytes = 4096 },
     .here = true,
     .there = true,
-    .there_state = SNAPSHOT_RELEASED,
+    .peer_state = SNAPSHOT_RELEASED,
   };
   list[1] = (struct engine_snapshot){
     .info = { .label = { .id = 2, .made_ms = 2000, .name = "tuesday" },
@@ -43,7 +43,7 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
               .state = SNAPSHOT_LOST,
               .error = ENOSPC },
     .there = true,
-    .there_state = SNAPSHOT_LOST,
+    .peer_state = SNAPSHOT_LOST,
   };
   return 2;
 }

@@ -58,8 +58,8 @@ static struct rate
 rate_of (const struct look *now, const struct look *before,
          enum engine_kind kind)
 {
-  const struct engine_figures *a = &now->status.requests[kind];
-  const struct engine_figures *b = &before->status.requests[kind];
+  const struct engine_stats *a = &now->status.requests[kind];
+  const struct engine_stats *b = &before->status.requests[kind];
   struct latency_counts counts = now->histograms.requests[kind];
   uint64_t us = now->us - before->us;
 

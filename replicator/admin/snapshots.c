@@ -37,7 +37,7 @@ snapshot_json (const struct engine_snapshot *snapshot)
     info->label.name, "id", id_json (info->label.id), "time_ms",
     (json_int_t) info->label.made_ms, "size_bytes", (json_int_t) info->size,
     "state", state_word (info->state), "here", snapshot->here, "peer",
-    snapshot->there ? json_string (state_word (snapshot->there_state))
+    snapshot->there ? json_string (state_word (snapshot->peer_state))
                     : json_null (),
     "changed_bytes", (json_int_t) info->changed_bytes, "disk_bytes",
     (json_int_t) info->disk_bytes, "error",

@@ -193,7 +193,7 @@ resize_json (const struct engine_status *status)
 }
 
 static json_t *
-figures_json (const struct engine_figures *figures)
+figures_json (const struct engine_stats *figures)
 {
   return json_pack (
     "{s:o, s:o, s:o, s:o, s:o, s:o}", "count", number_json (figures->count),
@@ -236,8 +236,8 @@ link_json (const struct engine_status *status)
 static json_t *
 fdatasync_json (const struct engine_status *status)
 {
-  const struct engine_figures *sync = &status->sync;
-  const struct engine_figures *group = &status->sync_group;
+  const struct engine_stats *sync = &status->sync;
+  const struct engine_stats *group = &status->sync_group;
 
   return json_pack (
     "{s:o, s:o, s:o, s:o, s:o, s:o}", "p50_us", number_json (sync->p50_us),

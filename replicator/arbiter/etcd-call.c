@@ -217,7 +217,8 @@ finish_request (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
  * valid answer.  Sets *FAILED if a request has failed.
  */
 static bool
-turn (struct etcd *etcd, struct call *call, unsigned *running, bool *failed)
+advance_requests (struct etcd *etcd, struct call *call, unsigned *running,
+                  bool *failed)
 {
   int unused;
   CURLMsg *message;
@@ -242,7 +243,7 @@ turn (struct etcd *etcd, struct call *call, unsigned *running, bool *failed)
 }
 
 bool
-etcd_ask (struct etcd *etcd, struct call *call)
+etcd_call (struct etcd *etcd, struct call *call)
 {
   unsigned begun = 0, running = 0;
   uint64_t now = clock_ms (), next_ms = now;
@@ -262,7 +263,7 @@ etcd_ask (struct etcd *etcd, struct call *call)
       running += !failed;
       next_ms = now + etcd->patience_ms;
     }
-    answered = turn (etcd, call, &running, &failed);
+    answered = advance_requests (etcd, call, &running, &failed);
     if (answered || (running == 0 && begun == etcd->count))
       break;
     if (failed)

@@ -31,7 +31,7 @@ struct endpoint {
 /* A call and its result. */
 struct call {
   const char *path;
-  char *body; /* etcd_ask frees it */
+  char *body; /* etcd_call frees it */
   const char *key;
   /* Parses an answer.  Returns NULL, or a message that says what is wrong. */
   const char *(*parse) (struct call *call, const char *text, size_t size);
@@ -70,6 +70,6 @@ bool etcd_prepare (const struct etcd *etcd, struct endpoint *endpoint);
  * Frees the body of CALL.  After a failure, the reason is that of the last
  * endpoint that has failed.
  */
-bool etcd_ask (struct etcd *etcd, struct call *call);
+bool etcd_call (struct etcd *etcd, struct call *call);
 
 #endif /* DUET_ETCD_INTERNAL_H */

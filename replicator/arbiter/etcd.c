@@ -124,7 +124,7 @@ login (struct etcd *etcd)
     .token = token,
   };
 
-  if (!etcd_ask (etcd, &call))
+  if (!etcd_call (etcd, &call))
     return false;
   snprintf (line, sizeof line, "%s%s", name, token);
   etcd->token_header = curl_slist_append (NULL, line);
@@ -140,7 +140,7 @@ login (struct etcd *etcd)
   return etcd->token_header != NULL;
 }
 
-/* Like etcd_ask, as the configured user.  A token expires.  So if etcd refuses
+/* Like etcd_call, as the configured user.  A token expires.  So if etcd refuses
  * the request, it is sent once more with a new token.  BODY is the text of the
  * request.
  */
@@ -152,14 +152,14 @@ ask_as_user (struct etcd *etcd, struct call *call, const char *body)
   if (etcd->user != NULL && fresh && !login (etcd))
     return false;
   call->body = body != NULL ? strdup (body) : NULL;
-  if (etcd_ask (etcd, call))
+  if (etcd_call (etcd, call))
     return true;
   if (call->refused)
     forget_token (etcd);
   if (fresh || !call->refused || call->sent || !login (etcd))
     return false;
   call->body = strdup (body);
-  return etcd_ask (etcd, call);
+  return etcd_call (etcd, call);
 }
 
 static const char *

@@ -150,7 +150,7 @@ engine_answer_hash (struct engine *engine, uint32_t link,
   }
   pthread_mutex_lock (&engine->lock);
   link_queue (engine->link, &frame->link);
-  engine->due.flush = true;
+  engine->deferred.flush = true;
   engine_unlock_and_send (engine);
   return 0;
 }

@@ -16,7 +16,8 @@
 static bool
 client_disconnected (struct engine *engine)
 {
-  return engine->config.gone != NULL && engine->config.gone ();
+  return engine->config.client_disconnected != NULL &&
+    engine->config.client_disconnected ();
 }
 
 /* Waits for WAKE.  Periodically checks whether the client of connection SLOT
@@ -51,13 +52,13 @@ wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot)
  * still fail over to a busy node.
  */
 static uint32_t
-take_conn_locked (struct engine *engine, bool plain)
+alloc_conn_locked (struct engine *engine, bool plain)
 {
   enum { FOR_PROXIES = CORE_CONNS_MAX / 8 };
 
   if (plain && engine->config.at_client_limit != NULL &&
       engine->config.at_client_limit ()) {
-    engine_turned_away (engine);
+    engine_note_fd_limit (engine);
     return NO_SLOT;
   }
   if (engine->free_conn_count <= (plain ? FOR_PROXIES : 0)) {
@@ -106,13 +107,14 @@ engine_describe_list (struct engine *engine, char *text)
 }
 
 void
-engine_turned_away (struct engine *engine)
+engine_note_fd_limit (struct engine *engine)
 {
   atomic_store (&engine->fd_limit_ms, engine_now_ms ());
 }
 
 static int
-read_name (const char *name, struct export_ask *ask, struct core_open *open)
+parse_export_name (const char *name, struct export_ask *ask,
+                   struct core_open *open)
 {
   enum exportname_kind kind = exportname_parse (name, ask);
 
@@ -134,8 +136,8 @@ engine_open (struct engine *engine, const char *name, char *error,
 {
   struct core_event event = { .type = EV_OPEN };
   char client[ENGINE_CLIENT] = "";
-  bool here = engine->config.who != NULL &&
-    engine->config.who (client, sizeof client);
+  bool is_local = engine->config.client_name != NULL &&
+    engine->config.client_name (client, sizeof client);
   struct export_ask ask = { .client = 0 };
   struct engine_conn *conn;
   int why;
@@ -143,9 +145,9 @@ engine_open (struct engine *engine, const char *name, char *error,
   if (exportname_snapshot (name) != NULL)
     return engine_open_snapshot (engine, exportname_snapshot (name), error,
                                  error_size);
-  if (read_name (name, &ask, &event.open) == -1)
+  if (parse_export_name (name, &ask, &event.open) == -1)
     return refuse (engine, EINVAL, "malformed export name", error, error_size);
-  engine_read_turn (engine, &ask, client, here, &event.open);
+  engine_read_turn (engine, &ask, client, is_local, &event.open);
   pthread_mutex_lock (&engine->lock);
   if (exportname_rollback (name) != NULL) {
     event.open.rollback = engine_rollback_id_locked (
@@ -156,7 +158,7 @@ engine_open (struct engine *engine, const char *name, char *error,
                      error_size);
     }
   }
-  event.slot = take_conn_locked (
+  event.slot = alloc_conn_locked (
     engine, !event.open.proxied && exportname_rollback (name) == NULL);
   if (event.slot == NO_SLOT) {
     pthread_mutex_unlock (&engine->lock);
@@ -251,7 +253,7 @@ carry_out_locally (struct engine *engine, const struct engine_request *request,
     break;
   case REPAIR_LOST: done->lost = is_read; break;
   case REPAIR_AGAIN: done->again = true; break;
-  case REPAIR_ALONE:
+  case REPAIR_NO_PEER:
   case REPAIR_FAILED: break;
   }
 }
@@ -280,7 +282,7 @@ engine_on_synced (void *opaque, struct commit_waiter *list, int error)
 }
 
 static uint32_t
-take_request_locked (struct engine *engine)
+alloc_request_locked (struct engine *engine)
 {
   while (engine->free_request_count == 0 && !engine->stopping)
     pthread_cond_wait (&engine->slot_free, &engine->lock);
@@ -290,7 +292,7 @@ take_request_locked (struct engine *engine)
 }
 
 static void
-give_request_locked (struct engine *engine, uint32_t slot)
+free_request_locked (struct engine *engine, uint32_t slot)
 {
   pthread_cond_signal (&engine->slot_free);
   engine->free_requests[engine->free_request_count++] = slot;
@@ -378,7 +380,7 @@ wait_for_change_locked (struct engine *engine, struct engine_request *request,
   uint32_t slot = (uint32_t) (request - engine->requests);
 
   if (!receive_ack_locked (engine, request, slot, conn) && !request->done &&
-      !request->local_go)
+      !request->local_io_due)
     sleep_locked (engine, request, conn);
 }
 
@@ -392,11 +394,11 @@ serve_locked (struct engine *engine, struct engine_request *request,
   struct core_event done;
 
   while (!request->done) {
-    if (!request->local_go) {
+    if (!request->local_io_due) {
       wait_for_change_locked (engine, request, conn);
       continue;
     }
-    request->local_go = false;
+    request->local_io_due = false;
     engine_unlock_and_send (engine);
     request->local_us = clock_us ();
     done = (struct core_event){ .type = EV_LOCAL_DONE, .slot = slot };
@@ -431,7 +433,7 @@ wait_for_frames (struct engine *engine, struct engine_request *request,
 }
 
 static int
-carry_out (struct engine_conn *conn, struct core_event *event, void *buffer)
+run_request (struct engine_conn *conn, struct core_event *event, void *buffer)
 {
   struct engine *engine = conn->engine;
   struct engine_request *request;
@@ -445,7 +447,7 @@ carry_out (struct engine_conn *conn, struct core_event *event, void *buffer)
   event->type = EV_REQUEST;
   event->request.conn = conn->slot;
   pthread_mutex_lock (&engine->lock);
-  slot = take_request_locked (engine);
+  slot = alloc_request_locked (engine);
   if (slot == NO_SLOT) {
     pthread_mutex_unlock (&engine->lock);
     errno = ESHUTDOWN;
@@ -455,7 +457,7 @@ carry_out (struct engine_conn *conn, struct core_event *event, void *buffer)
   event->slot = slot;
   request->event = *event;
   request->buffer = buffer;
-  request->done = request->local_go = request->asleep = false;
+  request->done = request->local_io_due = request->asleep = false;
   engine_step_locked (engine, event);
   serve_locked (engine, request, slot, conn->slot);
   error = request->error;
@@ -464,7 +466,7 @@ carry_out (struct engine_conn *conn, struct core_event *event, void *buffer)
     wait_for_frames (engine, request, conn->slot);
     pthread_mutex_lock (&engine->lock);
   }
-  give_request_locked (engine, slot);
+  free_request_locked (engine, slot);
   engine_unlock_and_send (engine);
   errno = error;
   return error == 0 ? 0 : -1;
@@ -473,8 +475,8 @@ carry_out (struct engine_conn *conn, struct core_event *event, void *buffer)
 /* Adds a request to the statistics.  Returns its result R, and preserves errno.
  */
 static int
-count (struct engine *engine, enum engine_kind kind, uint64_t began_us,
-       uint64_t length, int r)
+count_request (struct engine *engine, enum engine_kind kind, uint64_t began_us,
+               uint64_t length, int r)
 {
   if (r == -1) {
     atomic_fetch_add_explicit (&engine->errors[kind], 1, memory_order_relaxed);
@@ -488,29 +490,30 @@ count (struct engine *engine, enum engine_kind kind, uint64_t began_us,
 }
 
 /* The fast path: reads from the page cache without the core and without LOCK.
- * As with a seqlock, the result is valid if free_reads is unchanged after the
- * read, and the connection is still open.  Then no write had begun, and this
- * node was serving.
+ * As with a seqlock, the result is valid if fast_read_period is unchanged after
+ * the read, and the connection is still open.  Then no write had begun, and
+ * this node was serving.
  *
  * A read that needs the disk goes through the core, which must notice a disk
  * that hangs.  So does a read after the core's deadline, because this process
  * may have been suspended for long.
  *
- * free_reads must be loaded after the data.  The kernel's copy ends with an
- * atomic operation on the page, which ensures this order.
+ * fast_read_period must be loaded after the data.  The kernel's copy ends with
+ * an atomic operation on the page, which ensures this order.
  */
 static bool
-read_freely (struct engine_conn *conn, void *buffer, uint64_t length,
-             uint64_t offset)
+read_fast_path (struct engine_conn *conn, void *buffer, uint64_t length,
+                uint64_t offset)
 {
   struct engine *engine = conn->engine;
-  uint64_t number = atomic_load (&engine->free_reads);
+  uint64_t number = atomic_load (&engine->fast_read_period);
   uint64_t size = atomic_load (&engine->size);
 
   return number != 0 && offset <= size && length <= size - offset &&
     store_read_cached (engine->store, buffer, offset, length) &&
     engine_now_ms () < atomic_load (&engine->deadline_ms) &&
-    atomic_load (&engine->free_reads) == number && atomic_load (&conn->open);
+    atomic_load (&engine->fast_read_period) == number &&
+    atomic_load (&conn->open);
 }
 
 int
@@ -525,10 +528,10 @@ engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
   if (conn->snapshot != 0)
     return snapshots_read (store_snapshots (conn->engine->store),
                            conn->snapshot, buffer, length, offset);
-  if (read_freely (conn, buffer, length, offset))
-    return count (conn->engine, ENGINE_READ, began_us, length, 0);
-  return count (conn->engine, ENGINE_READ, began_us, length,
-                carry_out (conn, &event, buffer));
+  if (read_fast_path (conn, buffer, length, offset))
+    return count_request (conn->engine, ENGINE_READ, began_us, length, 0);
+  return count_request (conn->engine, ENGINE_READ, began_us, length,
+                        run_request (conn, &event, buffer));
 }
 
 int
@@ -540,8 +543,8 @@ engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
     .request = { .kind = REQ_WRITE, .offset = offset, .length = length },
   };
 
-  return count (conn->engine, ENGINE_WRITE, began_us, length,
-                carry_out (conn, &event, (void *) buffer));
+  return count_request (conn->engine, ENGINE_WRITE, began_us, length,
+                        run_request (conn, &event, (void *) buffer));
 }
 
 int
@@ -552,8 +555,8 @@ engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset)
     .request = { .kind = REQ_TRIM, .offset = offset, .length = length },
   };
 
-  return count (conn->engine, ENGINE_TRIM, began_us, length,
-                carry_out (conn, &event, NULL));
+  return count_request (conn->engine, ENGINE_TRIM, began_us, length,
+                        run_request (conn, &event, NULL));
 }
 
 int
@@ -572,19 +575,19 @@ engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
     errno = EOPNOTSUPP;
     return -1;
   }
-  return count (conn->engine, ENGINE_ZERO, began_us, length,
-                carry_out (conn, &event, NULL));
+  return count_request (conn->engine, ENGINE_ZERO, began_us, length,
+                        run_request (conn, &event, NULL));
 }
 
 /* Checks that the connection is still served, with a read of length 0.  That is
  * enough for extents and read-ahead, which are only hints about the local file.
  */
 static int
-ask_served (struct engine_conn *conn)
+check_served (struct engine_conn *conn)
 {
   struct core_event event = { .request = { .kind = REQ_READ } };
 
-  return carry_out (conn, &event, NULL);
+  return run_request (conn, &event, NULL);
 }
 
 int
@@ -593,8 +596,8 @@ engine_flush (struct engine_conn *conn)
   uint64_t began_us = clock_us ();
   struct core_event event = { .request = { .kind = REQ_FLUSH } };
 
-  return count (conn->engine, ENGINE_FLUSH, began_us, 0,
-                carry_out (conn, &event, NULL));
+  return count_request (conn->engine, ENGINE_FLUSH, began_us, 0,
+                        run_request (conn, &event, NULL));
 }
 
 int
@@ -609,11 +612,11 @@ engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
     return snapshots_extents (
       store_snapshots (conn->engine->store), conn->snapshot,
       (struct snapshot_range){ offset, length }, extent, opaque);
-  int r = ask_served (conn);
+  int r = check_served (conn);
 
   if (r == 0)
     r = store_extents (conn->engine->store, offset, length, extent, opaque);
-  return count (conn->engine, ENGINE_EXTENTS, began_us, length, r);
+  return count_request (conn->engine, ENGINE_EXTENTS, began_us, length, r);
 }
 
 int
@@ -623,9 +626,9 @@ engine_cache (struct engine_conn *conn, uint64_t length, uint64_t offset)
 
   if (conn->snapshot != 0)
     return 0; /* a cache request is only a hint */
-  int r = ask_served (conn);
+  int r = check_served (conn);
 
   if (r == 0)
     r = store_cache (conn->engine->store, offset, length);
-  return count (conn->engine, ENGINE_CACHE, began_us, length, r);
+  return count_request (conn->engine, ENGINE_CACHE, began_us, length, r);
 }

@@ -22,7 +22,7 @@ enum { JUMP_MS = 50 }; /* smaller jumps are normal adjustments */
 static atomic_bool is_watching;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static int64_t ahead_ms;   /* wall clock minus boot time; guarded by "lock" */
-static uint64_t missed_ms; /* sum of all jumps; guarded by "lock" */
+static uint64_t paused_ms; /* sum of all jumps; guarded by "lock" */
 
 static int64_t
 read_ms (clockid_t clock)
@@ -41,12 +41,12 @@ engine_watch_pauses (void)
 }
 
 uint64_t
-engine_missed_ms (void)
+engine_paused_ms (void)
 {
   pthread_mutex_lock (&lock);
-  uint64_t missed = missed_ms;
+  uint64_t paused = paused_ms;
   pthread_mutex_unlock (&lock);
-  return missed;
+  return paused;
 }
 
 uint64_t
@@ -60,9 +60,9 @@ engine_now_ms (void)
   boot_ms = read_ms (CLOCK_BOOTTIME);
   ahead = read_ms (CLOCK_REALTIME) - boot_ms;
   if (ahead > ahead_ms + JUMP_MS)
-    missed_ms += (uint64_t) (ahead - ahead_ms);
+    paused_ms += (uint64_t) (ahead - ahead_ms);
   ahead_ms = ahead;
-  boot_ms += (int64_t) missed_ms;
+  boot_ms += (int64_t) paused_ms;
   pthread_mutex_unlock (&lock);
   return (uint64_t) boot_ms;
 }

@@ -37,11 +37,11 @@ allocate (struct engine *engine)
   engine->jobs = jobs_new (3, engine);
   engine->chunk_jobs = jobs_new (1, engine);
   engine->log_jobs = jobs_new (1, engine);
-  engine->key_jobs = jobs_new (1, engine);
+  engine->etcd_jobs = jobs_new (1, engine);
   engine->snapshot_jobs = jobs_new (1, engine);
   return engine->hash_buffer != NULL && engine->jobs != NULL &&
     engine->chunk_jobs != NULL && engine->log_jobs != NULL &&
-    engine->key_jobs != NULL && engine->snapshot_jobs != NULL;
+    engine->etcd_jobs != NULL && engine->snapshot_jobs != NULL;
 }
 
 static bool
@@ -174,7 +174,7 @@ engine_start (struct engine *engine, char *error, size_t error_size)
       jobs_start (engine->chunk_jobs) == -1 ||
       jobs_start (engine->log_jobs) == -1 ||
       jobs_start (engine->snapshot_jobs) == -1 ||
-      (engine->arbiter != NULL && jobs_start (engine->key_jobs) == -1))
+      (engine->arbiter != NULL && jobs_start (engine->etcd_jobs) == -1))
     return -1;
   engine_start_snapshots (engine);
   if (store_bad_pages (engine->store) > 0)
@@ -240,7 +240,7 @@ engine_stop (struct engine *engine)
     arbiter_stop (engine->arbiter);
   store_stop_growing (engine->store);
   pthread_mutex_lock (&engine->lock);
-  engine->keys_ended = true;
+  engine->etcd_stopped = true;
   running = engine->running;
   engine->running = false;
   pthread_cond_signal (&engine->timer_wake);
@@ -248,7 +248,7 @@ engine_stop (struct engine *engine)
   if (running)
     pthread_join (engine->timer, NULL);
   link_stop (engine->link);
-  jobs_stop (engine->key_jobs);
+  jobs_stop (engine->etcd_jobs);
   jobs_stop (engine->chunk_jobs);
   atomic_store (&engine->snapshots.ending, true);
   jobs_stop (engine->jobs);
@@ -272,7 +272,7 @@ engine_free (struct engine *engine)
   jobs_free (engine->jobs);
   jobs_free (engine->chunk_jobs);
   jobs_free (engine->log_jobs);
-  jobs_free (engine->key_jobs);
+  jobs_free (engine->etcd_jobs);
   jobs_free (engine->snapshot_jobs);
   arbiter_free (engine->arbiter);
   for (i = 0; i < CORE_CHUNKS_MAX; i++)

@@ -80,7 +80,7 @@ engine_ask_arbiter_locked (struct engine *engine,
 {
   struct key_job *job;
 
-  if (engine->keys_ended)
+  if (engine->etcd_stopped)
     return;
   job = job_new (sizeof *job);
   job->action = *action;
@@ -88,5 +88,5 @@ engine_ask_arbiter_locked (struct engine *engine,
     job->value = *core_arbiter_value (engine->core);
   else
     job->value.volume = core_record (engine->core)->volume;
-  jobs_add (engine->key_jobs, run_key, job);
+  jobs_add (engine->etcd_jobs, run_key, job);
 }

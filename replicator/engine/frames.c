@@ -177,8 +177,8 @@ engine_queue_locked (struct engine *engine, const struct core_action *action)
   }
   link_queue (engine->link, &frame->link);
   if (data && (action->frame.flags & WIRE_RESYNC) == 0 &&
-      action->frame.payload_length <= ENGINE_GATHERED_BYTES)
-    engine->due.gathered++;
+      action->frame.payload_length <= ENGINE_BATCHED_BYTES)
+    engine->deferred.batched++;
   else
-    engine->due.flush = true;
+    engine->deferred.flush = true;
 }

@@ -19,7 +19,7 @@ _Static_assert((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
  */
 void
 engine_read_turn (const struct engine *engine, const struct export_ask *ask,
-                  const char *client, bool here, struct core_open *open)
+                  const char *client, bool is_local, struct core_open *open)
 {
   const char *node = engine->config.names.node;
 
@@ -29,7 +29,7 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
     ask->claim == EXPORT_CLAIM_FENCE;
   open->fence = ask->claim == EXPORT_CLAIM_FENCE;
   open->release = ask->claim == EXPORT_CLAIM_RELEASE;
-  if (here && node != NULL)
+  if (is_local && node != NULL)
     client = node;
   if (ask->host[0] != '\0')
     client = ask->host;

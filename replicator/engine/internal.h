@@ -60,7 +60,7 @@ enum {
   /* A batch that needs an fdatasync ends at this size.  If more frames are
    * waiting, a job does the fdatasync while the receiver thread continues.
    */
-  ENGINE_BESIDE_BYTES = 128 * 1024,
+  ENGINE_BACKGROUND_SYNC_BYTES = 128 * 1024,
   ENGINE_LINE = 768,    /* longest line for the log */
   ENGINE_REFUSED = 320, /* longest message about a refused link */
   ENGINE_SLOW_MS = 500, /* the status reports writes that wait this long */
@@ -73,7 +73,7 @@ enum {
    */
   ENGINE_WAIT_MS = 500,
   /* Longest gap between acks that counts as a steady load at queue depth 1. */
-  ENGINE_LONE_US = 4000,
+  ENGINE_DEPTH_ONE_US = 4000,
   ENGINE_SAMPLES = 10, /* samples for the speed of a resync */
   ENGINE_SAMPLE_MS = 500,
   ENGINE_RANGES = 512, /* changed ranges in one reply */
@@ -81,7 +81,7 @@ enum {
   ENGINE_LABELS = 8,
   ENGINE_FRAMES_AWAITED = 1 << 16, /* flag in frames_out: the worker sleeps */
   /* Longer frames are sent without batching. */
-  ENGINE_GATHERED_BYTES = 16 * 1024,
+  ENGINE_BATCHED_BYTES = 16 * 1024,
   /* Limit for queued frames that the peer has not read.  A working peer stays
    * below a hundredth of this.
    */
@@ -111,13 +111,13 @@ struct engine_syncing {
 /* Work that is deferred until LOCK is released.  Each step of the core may add
  * work, and engine_unlock_and_send does all of it.
  */
-struct engine_due {
+struct engine_deferred {
   /* True if the queued frames must be sent at once. */
   bool flush;
   /* Number of small queued frames that may wait to be sent together with later
    * ones.  The core decides how long.
    */
-  uint32_t gathered;
+  uint32_t batched;
   /* Slots of the requests whose workers must be woken. */
   uint32_t woken[CORE_REQUESTS_MAX], woken_count;
   uint32_t drop_link; /* number of the link to close; 0: none */
@@ -153,7 +153,7 @@ struct engine_request {
   sem_t wake;
   struct commit_waiter synced; /* waits for the fdatasync of a write */
   /* LOCK guards the following fields. */
-  bool local_go, done, asleep;
+  bool local_io_due, done, asleep;
   bool local_sync; /* the local I/O ends with an fdatasync */
   int error;
   struct core_event event; /* the original EV_REQUEST */
@@ -217,8 +217,8 @@ struct engine_snapshots {
   struct snapshot_label labels[ENGINE_LABELS];
   uint32_t labels_noted;
   /* The snapshots of this node, as sent to the peer, and those of the peer. */
-  struct engine_snapshot_list here, there;
-  bool there_known; /* the peer has sent its list on the present link */
+  struct engine_snapshot_list local, peer;
+  bool peer_list_known; /* the peer has sent its list on the present link */
   struct engine_missed missed[SNAPSHOTS_MISSED]; /* copy of the store's list */
   uint32_t missed_count;
   uint64_t disk_bytes, free_bytes; /* space used by snapshots; free space */
@@ -287,7 +287,7 @@ struct engine {
   struct jobs *chunk_jobs;    /* reads the chunks of a resync */
   struct jobs *snapshot_jobs; /* frees the space of snapshots */
   struct arbiter *arbiter;    /* NULL with arbiter=client */
-  struct jobs *key_jobs;      /* requests to etcd, one thread */
+  struct jobs *etcd_jobs;     /* requests to etcd, one thread */
   /* Size of the volume for clients; written under LOCK. */
   _Atomic uint64_t size;
 
@@ -298,8 +298,8 @@ struct engine {
    * period has a new number.  Written under LOCK, and reset to 0 before any
    * action of the step begins.
    */
-  _Atomic uint64_t free_reads;
-  uint64_t free_reads_count;
+  _Atomic uint64_t fast_read_period;
+  uint64_t fast_read_periods;
   _Atomic uint64_t deadline_ms; /* core_deadline after the last step */
   bool stopping;
   pthread_cond_t timer_wake; /* CLOCK_MONOTONIC */
@@ -315,12 +315,12 @@ struct engine {
   struct engine_request requests[CORE_REQUESTS_MAX];
   struct engine_chunk chunks[CORE_CHUNKS_MAX];
   uint64_t random;
-  /* Broadcast when apply_seq, dead_link, "syncing", "repair" or the node's
+  /* Broadcast when apply_seq, dropped_link, "syncing", "repair" or the node's
    * state changes.
    */
   pthread_cond_t applied;
-  uint32_t apply_link, dead_link;
-  enum reason dead_reason; /* why dead_link was dropped */
+  uint32_t apply_link, dropped_link;
+  enum reason drop_reason; /* why dropped_link was dropped */
   /* The core allows the frames of apply_link up to this number to be written.
    */
   uint64_t apply_seq;
@@ -346,7 +346,7 @@ struct engine {
   bool refused_again;
   char arbiter_reason[ETCD_REASON_MAX];  /* why etcd does not answer, or "" */
   char arbiter_refusal[ETCD_REASON_MAX]; /* why etcd refuses writes, or "" */
-  bool keys_ended; /* the node is stopping: send no more requests to etcd */
+  bool etcd_stopped; /* the node is stopping: send no more requests to etcd */
   struct engine_samples samples;
   struct engine_command command;
   struct engine_events events;
@@ -356,11 +356,11 @@ struct engine {
    * trip time.
    */
   uint64_t ping_token, ping_us, rtt_us;
-  struct engine_due due;
+  struct engine_deferred deferred;
 
   /* Only the thread that receives frames uses the next four fields. */
   /* When an ack last woke the worker of the only request. */
-  uint64_t lone_ack_us;
+  uint64_t depth_one_ack_us;
   struct engine_batch batch;
   struct held_frames held;
   uint8_t *hash_buffer; /* MARKS_CHUNK bytes */
@@ -384,10 +384,10 @@ struct engine {
 /* core-clock.c */
 uint64_t engine_now_ms (void);
 /* From now on, engine_now_ms includes the time in which the machine was paused.
- * engine_missed_ms returns the total of that time.
+ * engine_paused_ms returns the total of that time.
  */
 void engine_watch_pauses (void);
-uint64_t engine_missed_ms (void);
+uint64_t engine_paused_ms (void);
 
 /* step.c */
 /* Passes EVENT to the core and dispatches the resulting actions.  Work that
@@ -464,7 +464,7 @@ void engine_report_changes_locked (struct engine *engine);
 enum { ENGINE_HOLDER = 80 }; /* longest text about a holder */
 void engine_read_turn (const struct engine *engine,
                        const struct export_ask *ask, const char *client,
-                       bool here, struct core_open *open);
+                       bool is_local, struct core_open *open);
 void engine_refusal_locked (const struct engine *engine, enum reason reason,
                             char text[ENGINE_REASON]);
 bool engine_holder_changed (const struct gen_holder *before,
@@ -605,25 +605,25 @@ int engine_answer_hash (struct engine *engine, uint32_t link,
                         const struct wire_frame *request);
 
 /* repair.c */
-enum engine_repaired {
-  REPAIR_DONE,   /* all blocks can be read */
-  REPAIR_ALONE,  /* a block is unreadable, and the peer is not in sync */
-  REPAIR_LOST,   /* a block is unreadable on both nodes */
-  REPAIR_AGAIN,  /* the link was lost: restart the request */
-  REPAIR_FAILED, /* the disk has failed */
+enum engine_repair_result {
+  REPAIR_DONE,    /* all blocks can be read */
+  REPAIR_NO_PEER, /* a block is unreadable, and the peer is not in sync */
+  REPAIR_LOST,    /* a block is unreadable on both nodes */
+  REPAIR_AGAIN,   /* the link was lost: restart the request */
+  REPAIR_FAILED,  /* the disk has failed */
 };
 /* Fetches the unreadable blocks of the range from the peer, and rewrites them.
  * If FOR_WRITE is true, repairs only blocks that the write covers partially.
  * The caller holds the range lock.
  */
-enum engine_repaired engine_repair (struct engine *engine, uint64_t offset,
-                                    uint64_t length, bool for_write);
+enum engine_repair_result engine_repair (struct engine *engine, uint64_t offset,
+                                         uint64_t length, bool for_write);
 /* Marks the unreadable blocks that the range covers only partially as invalid.
  * The backup calls this after a write has failed; the primary still has the
  * data of those blocks.  Returns true if the write may be retried.
  */
-bool engine_free_edges (struct engine *engine, uint64_t offset,
-                        uint64_t length);
+bool engine_invalidate_edges (struct engine *engine, uint64_t offset,
+                              uint64_t length);
 /* Answers a READ_REQUEST of the primary.  Returns 0, or errno if the disk has
  * failed.
  */
@@ -632,9 +632,9 @@ int engine_answer_read (struct engine *engine, uint32_t link,
 /* Wake the thread that waits for a READ_REPLY: the reply has arrived, or the
  * link was lost.  LOCK is held.
  */
-void engine_note_answer_locked (struct engine *engine,
-                                const struct wire_frame *frame,
-                                const uint8_t *payload);
+void engine_on_read_reply_locked (struct engine *engine,
+                                  const struct wire_frame *frame,
+                                  const uint8_t *payload);
 void engine_end_repair_locked (struct engine *engine);
 /* Logs a message about a range, unless it was logged recently. */
 void engine_log_range (struct engine *engine, uint64_t offset, uint64_t length,

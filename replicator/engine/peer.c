@@ -32,7 +32,7 @@ on_up (void *opaque, uint32_t link)
   pthread_mutex_lock (&engine->lock);
   engine->apply_seq = 0;
   engine->apply_link = link;
-  engine->snapshots.there_known = false;
+  engine->snapshots.peer_list_known = false;
   engine_step_locked (engine, &event);
   engine_unlock_and_send (engine);
 }
@@ -61,8 +61,8 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
   while (engine->syncing.running)
     pthread_cond_wait (&engine->applied, &engine->lock);
   core_view (engine->core, &view);
-  if (engine->dead_link == link)
-    why = reason_text (engine->dead_reason);
+  if (engine->dropped_link == link)
+    why = reason_text (engine->drop_reason);
   if (!view.refused) /* a refusal was logged with the state */
     engine_log_once_locked (engine, "link to %s closed: %s",
                             engine->config.peer, why);
@@ -126,7 +126,7 @@ static bool
 wait_to_apply_locked (struct engine *engine, uint32_t link, uint64_t seq)
 {
   for (;;) {
-    if (engine->dead_link == link || !core_takes_data (engine->core))
+    if (engine->dropped_link == link || !core_takes_data (engine->core))
       return false;
     if (engine->apply_link == link && engine->apply_seq >= seq)
       return true;
@@ -157,7 +157,7 @@ write_frame (struct engine *engine, const struct wire_frame *frame,
   int r = access_store (engine, frame, payload);
 
   if (r == -1 && store_is_medium_error (errno) &&
-      engine_free_edges (engine, frame->offset, frame->length))
+      engine_invalidate_edges (engine, frame->offset, frame->length))
     r = access_store (engine, frame, payload);
   if (r == -1 && engine->batch.error == 0)
     engine->batch.error = errno;
@@ -235,7 +235,8 @@ is_due (const struct engine_batch *batch, bool last)
     return true;
   return batch->frames > 0 &&
     (last || batch->frames >= ENGINE_SYNC_FRAMES ||
-     batch->bytes >= (batch->sync ? ENGINE_BESIDE_BYTES : ENGINE_SYNC_BYTES));
+     batch->bytes >=
+       (batch->sync ? ENGINE_BACKGROUND_SYNC_BYTES : ENGINE_SYNC_BYTES));
 }
 
 /* Detects a client that writes steadily at queue depth 1.  WOKEN is true if
@@ -243,13 +244,13 @@ is_due (const struct engine_batch *batch, bool last)
  * worker should receive its next ack itself.
  */
 static bool
-note_lone_ack (struct engine *engine, bool woken)
+track_depth_one (struct engine *engine, bool woken)
 {
   uint64_t now_us = woken ? clock_us () : 0;
-  uint64_t since_us = now_us - engine->lone_ack_us;
+  uint64_t since_us = now_us - engine->depth_one_ack_us;
 
-  engine->lone_ack_us = now_us;
-  return woken && since_us < ENGINE_LONE_US;
+  engine->depth_one_ack_us = now_us;
+  return woken && since_us < ENGINE_DEPTH_ONE_US;
 }
 
 /* --------------------------------------------------- processing a frame */
@@ -270,7 +271,7 @@ note_frame_locked (struct engine *engine, const struct wire_frame *frame,
   if (frame->type == WIRE_SNAPSHOT || frame->type == WIRE_SNAPSHOTS)
     engine_receive_snapshots_locked (engine, frame, payload);
   if (frame->type == WIRE_READ_REPLY)
-    engine_note_answer_locked (engine, frame, payload);
+    engine_on_read_reply_locked (engine, frame, payload);
   if (frame->type == WIRE_PONG)
     measure_rtt_locked (engine, frame->arg);
 }
@@ -298,7 +299,7 @@ carry_out (struct engine *engine, const struct core_action *action)
 static bool
 admit_data_locked (struct engine *engine, uint32_t link, uint64_t seq)
 {
-  if (engine->due.flush || engine->due.woken_count > 0) {
+  if (engine->deferred.flush || engine->deferred.woken_count > 0) {
     engine_unlock_and_send (engine);
     pthread_mutex_lock (&engine->lock);
   }
@@ -329,7 +330,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
   note_frame_locked (engine, frame, payload);
   woken = ack && engine->free_request_count == CORE_REQUESTS_MAX - 1;
   has_own = engine_step_frame_locked (engine, &event, &own);
-  woken = woken && engine->due.woken_count > 0;
+  woken = woken && engine->deferred.woken_count > 0;
   writes = is_data (frame) && admit_data_locked (engine, link, frame->seq);
   engine_unlock_and_send (engine);
   if (has_own)
@@ -346,7 +347,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
    */
   if (atomic_load (&engine->unread) > ENGINE_UNREAD_MAX)
     return -1;
-  return ack && note_lone_ack (engine, woken) ? LINK_PAUSE : 0;
+  return ack && track_depth_one (engine, woken) ? LINK_PAUSE : 0;
 }
 
 const struct link_callbacks engine_link_callbacks = {

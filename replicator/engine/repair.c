@@ -49,7 +49,7 @@ ask_peer (struct engine *engine, uint64_t offset, uint32_t length,
     action.frame.arg = ++repair->number;
     repair->answered = false;
     link_queue (engine->link, &engine_new_frame (engine, &action, 0)->link);
-    engine->due.flush = true;
+    engine->deferred.flush = true;
     engine_unlock_and_send (engine);
     link_resume_receiver (engine->link);
     pthread_mutex_lock (&engine->lock);
@@ -66,9 +66,9 @@ ask_peer (struct engine *engine, uint64_t offset, uint32_t length,
 }
 
 void
-engine_note_answer_locked (struct engine *engine,
-                           const struct wire_frame *frame,
-                           const uint8_t *payload)
+engine_on_read_reply_locked (struct engine *engine,
+                             const struct wire_frame *frame,
+                             const uint8_t *payload)
 {
   struct engine_repair *repair = &engine->repair;
 
@@ -90,13 +90,13 @@ engine_end_repair_locked (struct engine *engine)
 }
 
 /* Repair one block that cannot be read.  repair->one is held. */
-static enum engine_repaired
+static enum engine_repair_result
 repair_block (struct engine *engine, uint64_t offset, uint32_t length,
-              bool is_shared, bool for_write)
+              bool is_partial, bool for_write)
 {
   uint8_t content[STORE_BLOCK];
 
-  if (is_shared && !store_blocks_are_whole (engine->store))
+  if (is_partial && !store_blocks_are_whole (engine->store))
     return REPAIR_FAILED;
   switch (ask_peer (engine, offset, length, content)) {
   case ANSWER_CONTENT:
@@ -109,13 +109,13 @@ repair_block (struct engine *engine, uint64_t offset, uint32_t length,
     return REPAIR_LOST;
   case ANSWER_LOST: return REPAIR_AGAIN;
   case ANSWER_NO_PEER:
-  default: return REPAIR_ALONE;
+  default: return REPAIR_NO_PEER;
   }
 }
 
 /* Adjacent blocks with the same result, for one line in the log. */
 struct run {
-  enum engine_repaired result;
+  enum engine_repair_result result;
   uint64_t offset, length;
 };
 
@@ -126,7 +126,7 @@ log_run (struct engine *engine, const struct run *run)
     [REPAIR_DONE] =
       "could not be read here: they were read from the peer's copy and "
       "written again",
-    [REPAIR_ALONE] =
+    [REPAIR_NO_PEER] =
       "cannot be read here, and no other copy is in sync: reading them is an "
       "error until they are written again",
     [REPAIR_LOST] =
@@ -140,8 +140,8 @@ log_run (struct engine *engine, const struct run *run)
 }
 
 static void
-add_to_run (struct engine *engine, struct run *run, enum engine_repaired result,
-            uint64_t offset, uint64_t length)
+add_to_run (struct engine *engine, struct run *run,
+            enum engine_repair_result result, uint64_t offset, uint64_t length)
 {
   if (run->result != result || run->offset + run->length != offset) {
     log_run (engine, run);
@@ -150,29 +150,29 @@ add_to_run (struct engine *engine, struct run *run, enum engine_repaired result,
   run->length += length;
 }
 
-enum engine_repaired
+enum engine_repair_result
 engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
                bool for_write)
 {
   uint64_t size = store_size (engine->store), end = offset + length;
   uint64_t at = offset - offset % STORE_BLOCK, part, bad;
-  enum engine_repaired result = REPAIR_DONE, one;
+  enum engine_repair_result result = REPAIR_DONE, one;
   uint8_t block[STORE_BLOCK];
   struct run run = { .length = 0 };
 
   pthread_mutex_lock (&engine->repair.one);
   for (; at < end && result != REPAIR_FAILED; at += part) {
     part = size - at < STORE_BLOCK ? size - at : STORE_BLOCK;
-    bool is_shared = at < offset || at + part > end;
+    bool is_partial = at < offset || at + part > end;
 
     /* A block that is written as a whole need not be read. */
-    if (for_write && !is_shared)
+    if (for_write && !is_partial)
       continue;
     one = REPAIR_FAILED;
     if (store_read_blocks (engine->store, block, at, part, &bad) == 0) {
       if (bad == 0)
         continue;
-      one = repair_block (engine, at, (uint32_t) part, is_shared, for_write);
+      one = repair_block (engine, at, (uint32_t) part, is_partial, for_write);
     }
     add_to_run (engine, &run, one, at, part);
     /* No copy has the block, but it is now marked invalid, so the write can
@@ -189,7 +189,8 @@ engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
 }
 
 bool
-engine_free_edges (struct engine *engine, uint64_t offset, uint64_t length)
+engine_invalidate_edges (struct engine *engine, uint64_t offset,
+                         uint64_t length)
 {
   uint64_t size = store_size (engine->store), end = offset + length;
   uint64_t at = offset - offset % STORE_BLOCK, part, bad;
@@ -235,7 +236,7 @@ engine_answer_read (struct engine *engine, uint32_t link,
   memcpy (frame + 1, content, action.frame.length);
   pthread_mutex_lock (&engine->lock);
   link_queue (engine->link, &frame->link);
-  engine->due.flush = true;
+  engine->deferred.flush = true;
   engine_unlock_and_send (engine);
   return 0;
 }

@@ -80,10 +80,10 @@ end_snapshot (struct engine *engine, const struct core_command *command,
 {
   struct snapshots *snapshots = store_snapshots (engine->store);
 
-  if (snapshots_close_one (snapshots, command->id,
-                           command->snapshot == WIRE_SNAPSHOT_DELETE
-                             ? SNAPSHOT_DELETED
-                             : SNAPSHOT_RELEASED) == -1 &&
+  if (snapshots_block_readers (snapshots, command->id,
+                               command->snapshot == WIRE_SNAPSHOT_DELETE
+                                 ? SNAPSHOT_DELETED
+                                 : SNAPSHOT_RELEASED) == -1 &&
       errno != ENOENT) {
     enum reason reason = errno == EBUSY ? REASON_SNAPSHOT_READ_HERE
       : errno == ETXTBSY                ? REASON_SNAPSHOT_ROLLBACK
@@ -94,7 +94,7 @@ end_snapshot (struct engine *engine, const struct core_command *command,
   }
   int r = engine_admin (engine, command, error, error_size), saved = errno;
 
-  snapshots_reopen_one (snapshots, command->id);
+  snapshots_unblock_readers (snapshots, command->id);
   errno = saved;
   return r;
 }
@@ -136,33 +136,33 @@ compare_ages (const void *a, const void *b)
 uint32_t
 engine_snapshots (struct engine *engine, struct engine_snapshot *list)
 {
-  struct snapshot_info *here = calloc (SNAPSHOTS_MAX, sizeof *here);
-  const struct engine_snapshot_list *there = &engine->snapshots.there;
+  struct snapshot_info *local = calloc (SNAPSHOTS_MAX, sizeof *local);
+  const struct engine_snapshot_list *peer = &engine->snapshots.peer;
   struct core_view view;
   uint32_t count, i, j;
 
-  if (here == NULL)
+  if (local == NULL)
     return 0;
-  count = snapshots_list (store_snapshots (engine->store), here);
+  count = snapshots_list (store_snapshots (engine->store), local);
   for (i = 0; i < count; i++)
-    list[i] = (struct engine_snapshot){ .info = here[i], .here = true };
-  free (here);
+    list[i] = (struct engine_snapshot){ .info = local[i], .here = true };
+  free (local);
   pthread_mutex_lock (&engine->lock);
   core_view (engine->core, &view);
-  for (i = 0; i < there->count; i++) {
+  for (i = 0; i < peer->count; i++) {
     /* Hide a snapshot that was deleted here.  The peer deletes it when it
      * reconnects.
      */
     if (!view.linked &&
-        engine_is_deleted_locked (engine, there->list[i].label.id))
+        engine_is_deleted_locked (engine, peer->list[i].label.id))
       continue;
     for (j = 0; j < count; j++)
-      if (list[j].info.label.id == there->list[i].label.id)
+      if (list[j].info.label.id == peer->list[i].label.id)
         break;
     if (j == count)
-      list[count++] = (struct engine_snapshot){ .info = there->list[i] };
+      list[count++] = (struct engine_snapshot){ .info = peer->list[i] };
     list[j].there = true;
-    list[j].there_state = there->list[i].state;
+    list[j].peer_state = peer->list[i].state;
   }
   pthread_mutex_unlock (&engine->lock);
   qsort (list, count, sizeof *list, compare_ages);

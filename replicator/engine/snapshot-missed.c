@@ -17,7 +17,7 @@
 /* Interval between retries.  The peer refuses a deletion while a client reads
  * the snapshot, which may take hours.
  */
-enum { AGAIN_MS = 60000 };
+enum { RETRY_MS = 60000 };
 
 static const struct snapshot_info *
 find (const struct engine_snapshot_list *list, uint64_t id)
@@ -28,19 +28,23 @@ find (const struct engine_snapshot_list *list, uint64_t id)
   return NULL;
 }
 
-/* Does the peer still have to delete or release snapshot ID?  Sets *WHAT to the
- * operation.
- */
-static bool
-is_due_locked (const struct engine_snapshots *all, uint64_t id,
-               enum wire_snapshot *what)
+/* Returns the operation that this node has carried out on snapshot ID. */
+static enum wire_snapshot
+missed_operation_locked (const struct engine_snapshots *all, uint64_t id)
 {
-  const struct snapshot_info *there = find (&all->there, id);
-
-  *what = find (&all->here, id) == NULL ? WIRE_SNAPSHOT_DELETE
+  return find (&all->local, id) == NULL ? WIRE_SNAPSHOT_DELETE
                                         : WIRE_SNAPSHOT_RELEASE;
-  return there != NULL &&
-    (*what == WIRE_SNAPSHOT_DELETE || there->state == SNAPSHOT_KEPT);
+}
+
+/* Does the peer still have to delete or release snapshot ID? */
+static bool
+is_due_locked (const struct engine_snapshots *all, uint64_t id)
+{
+  const struct snapshot_info *peer = find (&all->peer, id);
+
+  return peer != NULL &&
+    (missed_operation_locked (all, id) == WIRE_SNAPSHOT_DELETE ||
+     peer->state == SNAPSHOT_KEPT);
 }
 
 static void
@@ -52,7 +56,7 @@ offer_locked (struct engine *engine, uint32_t i, enum wire_snapshot what)
                               .version = what };
   uint64_t now_ms = clock_ms ();
 
-  if ((missed->sent_ms != 0 && now_ms - missed->sent_ms < AGAIN_MS) ||
+  if ((missed->sent_ms != 0 && now_ms - missed->sent_ms < RETRY_MS) ||
       !core_may_send_missed (engine->core))
     return;
   missed->sent_ms = now_ms;
@@ -65,20 +69,20 @@ engine_send_missed (struct engine *engine, bool send)
   struct engine_snapshots *all = &engine->snapshots;
   uint64_t done[SNAPSHOTS_MISSED];
   uint32_t count = 0;
-  enum wire_snapshot what;
 
   pthread_mutex_lock (&engine->lock);
   /* If this copy is outdated, the peer keeps the snapshots that were deleted
    * here.
    */
-  bool given_up = core_record (engine->core)->outdated;
-  bool known = all->there_known && core_may_send_missed (engine->core);
+  bool outdated = core_record (engine->core)->outdated;
+  bool known = all->peer_list_known && core_may_send_missed (engine->core);
 
   for (uint32_t i = 0; i < all->missed_count; i++)
-    if (given_up || (known && !is_due_locked (all, all->missed[i].id, &what)))
+    if (outdated || (known && !is_due_locked (all, all->missed[i].id)))
       done[count++] = all->missed[i].id;
     else if (known && send)
-      offer_locked (engine, i, what);
+      offer_locked (engine, i,
+                    missed_operation_locked (all, all->missed[i].id));
   engine_unlock_and_send (engine);
   if (count == 0)
     return;

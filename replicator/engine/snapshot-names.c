@@ -23,8 +23,8 @@ engine_is_deleted_locked (const struct engine *engine, uint64_t id)
   for (uint32_t i = 0; i < all->missed_count; i++)
     if (all->missed[i].id == id) {
       /* If the snapshot is still listed here, it was only released. */
-      for (uint32_t j = 0; j < all->here.count; j++)
-        if (all->here.list[j].label.id == id)
+      for (uint32_t j = 0; j < all->local.count; j++)
+        if (all->local.list[j].label.id == id)
           return false;
       return true;
     }
@@ -42,7 +42,7 @@ find_in (const struct engine *engine, const struct engine_snapshot_list *list,
     const struct snapshot_label *label = &list->list[i].label;
 
     if ((label->id == id || strcmp (label->name, name) == 0) &&
-        (list == &engine->snapshots.here ||
+        (list == &engine->snapshots.local ||
          !engine_is_deleted_locked (engine, label->id)))
       return label;
   }
@@ -52,11 +52,11 @@ find_in (const struct engine *engine, const struct engine_snapshot_list *list,
 const struct snapshot_label *
 engine_snapshot_by_id_locked (const struct engine *engine, uint64_t id)
 {
-  const struct snapshot_label *label = find_in (engine, &engine->snapshots.here,
-                                                id, "");
+  const struct snapshot_label *label = find_in (
+    engine, &engine->snapshots.local, id, "");
 
   return label != NULL ? label
-                       : find_in (engine, &engine->snapshots.there, id, "");
+                       : find_in (engine, &engine->snapshots.peer, id, "");
 }
 
 /* Returns 0 if NAME is not an id. */
@@ -74,7 +74,7 @@ read_id (const char *name)
 }
 
 static void
-when (const struct snapshot_label *label, char *text, size_t size)
+format_time (const struct snapshot_label *label, char *text, size_t size)
 {
   time_t seconds = (time_t) (label->made_ms / 1000);
   struct tm local;
@@ -85,46 +85,46 @@ when (const struct snapshot_label *label, char *text, size_t size)
 }
 
 static void
-describe_duplicates (const struct snapshot_label *here,
-                     const struct snapshot_label *there, char *error,
+describe_duplicates (const struct snapshot_label *local,
+                     const struct snapshot_label *peer, char *error,
                      size_t error_size)
 {
   enum { WHEN = 32 };
-  char here_when[WHEN], there_when[WHEN];
+  char local_time[WHEN], peer_time[WHEN];
 
-  when (here, here_when, sizeof here_when);
-  when (there, there_when, sizeof there_when);
+  format_time (local, local_time, sizeof local_time);
+  format_time (peer, peer_time, sizeof peer_time);
   snprintf (error, error_size,
             "there are two snapshots of that name: %016" PRIx64
             ", made %s, on this node, and %016" PRIx64
             ", made %s, on the peer; use that number instead of the name, and "
             "delete the one that is not wanted",
-            here->id, here_when, there->id, there_when);
+            local->id, local_time, peer->id, peer_time);
 }
 
 const struct snapshot_label *
 engine_find_snapshot_locked (const struct engine *engine, const char *name,
                              char *error, size_t error_size)
 {
-  const struct snapshot_label *here = find_in (engine, &engine->snapshots.here,
+  const struct snapshot_label *local = find_in (
+    engine, &engine->snapshots.local, 0, name);
+  const struct snapshot_label *peer = find_in (engine, &engine->snapshots.peer,
                                                0, name);
-  const struct snapshot_label *there = find_in (
-    engine, &engine->snapshots.there, 0, name);
 
-  if (here != NULL && there != NULL && here->id != there->id) {
-    describe_duplicates (here, there, error, error_size);
+  if (local != NULL && peer != NULL && local->id != peer->id) {
+    describe_duplicates (local, peer, error, error_size);
     errno = ENOTUNIQ;
     return NULL;
   }
-  if (here == NULL)
-    here = there;
-  if (here == NULL && read_id (name) != 0)
-    here = engine_snapshot_by_id_locked (engine, read_id (name));
-  if (here == NULL) {
+  if (local == NULL)
+    local = peer;
+  if (local == NULL && read_id (name) != 0)
+    local = engine_snapshot_by_id_locked (engine, read_id (name));
+  if (local == NULL) {
     snprintf (error, error_size, "there is no snapshot \"%s\"", name);
     errno = ENOENT;
   }
-  return here;
+  return local;
 }
 
 uint64_t

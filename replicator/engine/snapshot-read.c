@@ -66,7 +66,7 @@ engine_open_snapshot (struct engine *engine, const char *names, char *error,
       engine_note_refusal (error);
     return NULL;
   }
-  if (snapshots_hold (snapshots, info.label.id) == -1) {
+  if (snapshots_add_reader (snapshots, info.label.id) == -1) {
     snprintf (error, error_size, "the snapshot \"%s\" cannot be read: %s", name,
               info.state == SNAPSHOT_RELEASED ? "its content was released"
                 : info.state == SNAPSHOT_LOST ? "it is lost"
@@ -78,7 +78,7 @@ engine_open_snapshot (struct engine *engine, const char *names, char *error,
     since = open_since (engine, old + 1, info.label.id, error, error_size);
   conn = old != NULL && since == 0 ? NULL : calloc (1, sizeof *conn);
   if (conn == NULL) {
-    snapshots_let_go (snapshots, info.label.id);
+    snapshots_remove_reader (snapshots, info.label.id);
     return NULL;
   }
   conn->engine = engine;
@@ -92,7 +92,8 @@ engine_open_snapshot (struct engine *engine, const char *names, char *error,
 void
 engine_close_snapshot (struct engine_conn *conn)
 {
-  snapshots_let_go (store_snapshots (conn->engine->store), conn->snapshot);
+  snapshots_remove_reader (store_snapshots (conn->engine->store),
+                           conn->snapshot);
   free (conn);
 }
 
@@ -118,15 +119,15 @@ engine_list_snapshots (struct engine *engine,
                                    const char *text),
                        void *opaque)
 {
-  const struct engine_snapshot_list *here = &engine->snapshots.here;
+  const struct engine_snapshot_list *local = &engine->snapshots.local;
   char text[EXPORTNAME_DESCRIPTION_MAX];
   int r = 0;
 
   pthread_mutex_lock (&engine->lock);
-  for (uint32_t i = 0; i < here->count && r == 0; i++)
-    if (here->list[i].state == SNAPSHOT_KEPT) {
-      describe_label (&here->list[i].label, text);
-      r = add (opaque, here->list[i].label.name, text);
+  for (uint32_t i = 0; i < local->count && r == 0; i++)
+    if (local->list[i].state == SNAPSHOT_KEPT) {
+      describe_label (&local->list[i].label, text);
+      r = add (opaque, local->list[i].label.name, text);
     }
   pthread_mutex_unlock (&engine->lock);
   return r;
@@ -149,7 +150,7 @@ engine_conn_describe (const struct engine_conn *conn, char *text)
 }
 
 bool
-engine_conn_compares (const struct engine_conn *conn)
+engine_conn_is_diff (const struct engine_conn *conn)
 {
   return conn->since != 0;
 }

@@ -67,14 +67,14 @@ engine_snapshot_payload (const struct engine *engine,
 {
   return action->frame.type == WIRE_SNAPSHOT
     ? WIRE_SNAPSHOT_LABEL
-    : engine->snapshots.here.count * (size_t) WIRE_SNAPSHOT_LABEL;
+    : engine->snapshots.local.count * (size_t) WIRE_SNAPSHOT_LABEL;
 }
 
 void
 engine_fill_snapshot_locked (const struct engine *engine,
                              const struct core_action *action, uint8_t *payload)
 {
-  const struct engine_snapshot_list *here = &engine->snapshots.here;
+  const struct engine_snapshot_list *local = &engine->snapshots.local;
   struct snapshot_info info = { 0 };
 
   if (action->frame.type == WIRE_SNAPSHOT) {
@@ -82,8 +82,8 @@ engine_fill_snapshot_locked (const struct engine *engine,
     encode (&info, payload);
     return;
   }
-  for (uint32_t i = 0; i < here->count; i++)
-    encode (&here->list[i], payload + i * (size_t) WIRE_SNAPSHOT_LABEL);
+  for (uint32_t i = 0; i < local->count; i++)
+    encode (&local->list[i], payload + i * (size_t) WIRE_SNAPSHOT_LABEL);
 }
 
 static void
@@ -98,7 +98,7 @@ engine_receive_snapshots_locked (struct engine *engine,
                                  const struct wire_frame *frame,
                                  const uint8_t *payload)
 {
-  struct engine_snapshot_list *there = &engine->snapshots.there;
+  struct engine_snapshot_list *peer = &engine->snapshots.peer;
   struct snapshot_info info;
 
   if (frame->type == WIRE_SNAPSHOT) {
@@ -107,11 +107,11 @@ engine_receive_snapshots_locked (struct engine *engine,
     return;
   }
   jobs_add (engine->jobs, run_send_missed, job_new (0));
-  engine->snapshots.there_known = true;
-  there->count = 0;
+  engine->snapshots.peer_list_known = true;
+  peer->count = 0;
   for (uint32_t i = 0; i < frame->payload_length / WIRE_SNAPSHOT_LABEL; i++)
     if (decode (payload + i * (size_t) WIRE_SNAPSHOT_LABEL, &info))
-      there->list[there->count++] = info;
+      peer->list[peer->count++] = info;
 }
 
 /* ------------------------------------------------------------- the list */
@@ -127,8 +127,8 @@ log_lost (struct engine *engine, const struct engine_snapshot_list *now)
       lost++;
       newest = &now->list[i];
     }
-  for (i = 0; i < engine->snapshots.here.count; i++)
-    lost_before += engine->snapshots.here.list[i].state == SNAPSHOT_LOST;
+  for (i = 0; i < engine->snapshots.local.count; i++)
+    lost_before += engine->snapshots.local.list[i].state == SNAPSHOT_LOST;
   if (newest != NULL && lost > lost_before)
     engine_log (
       engine,
@@ -161,7 +161,7 @@ engine_poll_snapshots (struct engine *engine, bool send)
 {
   struct core_event changed = { .type = EV_SNAPSHOTS };
   struct engine_snapshot_list *now = calloc (1, sizeof *now);
-  struct engine_snapshot_list *here = &engine->snapshots.here;
+  struct engine_snapshot_list *local = &engine->snapshots.local;
   uint64_t disk_bytes, free_bytes, missed[SNAPSHOTS_MISSED];
   uint64_t rollback, limit;
   uint32_t missed_count;
@@ -184,10 +184,10 @@ engine_poll_snapshots (struct engine *engine, bool send)
   engine->snapshots.nearly_full = nearly_full;
   engine_note_missed_locked (engine, missed, missed_count);
   if (rollback != engine->snapshots.rollback ||
-      limit != engine->snapshots.limit || now->count != here->count ||
-      memcmp (now->list, here->list, now->count * sizeof now->list[0]) != 0) {
+      limit != engine->snapshots.limit || now->count != local->count ||
+      memcmp (now->list, local->list, now->count * sizeof now->list[0]) != 0) {
     log_lost (engine, now);
-    *here = *now;
+    *local = *now;
     engine->snapshots.rollback = changed.seq = rollback;
     engine->snapshots.limit = changed.bytes = limit;
     engine_step_locked (engine, &changed);
@@ -206,10 +206,10 @@ engine_snapshot_status_locked (const struct engine *engine,
   const struct snapshot_label *rollback = engine_snapshot_by_id_locked (
     engine, all->rollback);
 
-  status->snapshots = all->here.count;
+  status->snapshots = all->local.count;
   status->snapshot_bytes = all->disk_bytes;
-  for (uint32_t i = 0; i < all->here.count; i++)
-    status->snapshots_lost += all->here.list[i].state == SNAPSHOT_LOST;
+  for (uint32_t i = 0; i < all->local.count; i++)
+    status->snapshots_lost += all->local.list[i].state == SNAPSHOT_LOST;
   if (status->snapshots_lost > 0)
     snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
               ENGINE_SNAPSHOTS_LOST);
@@ -349,7 +349,7 @@ engine_start_snapshots (struct engine *engine)
                                             missed);
 
   engine_note_missed_locked (engine, missed, missed_count);
-  read_list (engine, &engine->snapshots.here);
+  read_list (engine, &engine->snapshots.local);
   engine->snapshots.rollback = engine->config.core.rollback;
   engine->snapshots.limit = engine->config.core.limit;
   queue_reclaim (engine);

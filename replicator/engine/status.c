@@ -140,13 +140,13 @@ fill_syncs (struct engine *engine, struct engine_status *status)
 
   store_sync_counts (engine->store, &status->fdatasyncs, &status->sync_callers);
   store_sync_histograms (engine->store, &duration, &group);
-  status->sync = (struct engine_figures){
+  status->sync = (struct engine_stats){
     .count = duration.count,
     .p50_us = latency_counts_quantile (&duration, 500),
     .p99_us = latency_counts_quantile (&duration, 990),
     .max_us = duration.max_us,
   };
-  status->sync_group = (struct engine_figures){
+  status->sync_group = (struct engine_stats){
     .count = group.count,
     .p50_us = latency_counts_quantile (&group, 500),
     .p99_us = latency_counts_quantile (&group, 990),
@@ -155,13 +155,13 @@ fill_syncs (struct engine *engine, struct engine_status *status)
 }
 
 static void
-fill_figures (struct engine *engine, struct engine_status *status)
+fill_stats (struct engine *engine, struct engine_status *status)
 {
   struct link_counts counts;
   unsigned i;
 
   for (i = 0; i < ENGINE_KINDS; i++) {
-    struct engine_figures *f = &status->requests[i];
+    struct engine_stats *f = &status->requests[i];
 
     f->count = atomic_load (&engine->count[i]);
     f->errors = atomic_load (&engine->errors[i]);
@@ -373,7 +373,7 @@ engine_status (struct engine *engine, struct engine_status *status)
   status->durability = engine->config.core.durability;
   snprintf (status->peer_address, sizeof status->peer_address, "%s",
             engine->config.peer != NULL ? engine->config.peer : "");
-  fill_figures (engine, status);
+  fill_stats (engine, status);
 }
 
 void

@@ -16,9 +16,9 @@
 static void
 drop_link_locked (struct engine *engine, const struct core_action *action)
 {
-  engine->dead_link = action->link;
-  engine->dead_reason = action->reason;
-  engine->due.drop_link = action->link;
+  engine->dropped_link = action->link;
+  engine->drop_reason = action->reason;
+  engine->deferred.drop_link = action->link;
   pthread_cond_broadcast (&engine->applied);
 }
 
@@ -33,7 +33,7 @@ wake_request_locked (struct engine *engine, uint32_t slot)
   if (!request->asleep)
     return;
   request->asleep = false;
-  engine->due.woken[engine->due.woken_count++] = slot;
+  engine->deferred.woken[engine->deferred.woken_count++] = slot;
 }
 
 /* Publishes the values that threads read without LOCK: the size, the core's
@@ -43,15 +43,15 @@ wake_request_locked (struct engine *engine, uint32_t slot)
 static void
 publish_locked (struct engine *engine)
 {
-  bool is_free = core_reads_freely (engine->core);
+  bool may_bypass = core_reads_freely (engine->core);
 
   atomic_store (&engine->deadline_ms, core_deadline (engine->core));
   if (atomic_load (&engine->size) != core_size (engine->core))
     atomic_store (&engine->size, core_size (engine->core));
-  if (is_free == (atomic_load (&engine->free_reads) != 0))
+  if (may_bypass == (atomic_load (&engine->fast_read_period) != 0))
     return;
-  atomic_exchange (&engine->free_reads,
-                   is_free ? ++engine->free_reads_count : 0);
+  atomic_exchange (&engine->fast_read_period,
+                   may_bypass ? ++engine->fast_read_periods : 0);
 }
 
 static void
@@ -76,7 +76,7 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
   switch (action->type) {
   case ACT_LOCAL:
     request = &engine->requests[action->slot];
-    request->local_go = true;
+    request->local_io_due = true;
     request->local_sync = action->durable;
     wake_request_locked (engine, action->slot);
     break;
@@ -200,18 +200,18 @@ engine_step_locked (struct engine *engine, struct core_event *event)
 void
 engine_unlock_and_send (struct engine *engine)
 {
-  struct engine_due *due = &engine->due;
-  bool flush = due->flush ||
-    (due->gathered > 0 && !core_gathers (engine->core, due->gathered));
-  uint32_t drop = due->drop_link;
-  uint32_t woken[CORE_REQUESTS_MAX], woken_count = due->woken_count, i;
+  struct engine_deferred *deferred = &engine->deferred;
+  bool flush = deferred->flush ||
+    (deferred->batched > 0 && !core_gathers (engine->core, deferred->batched));
+  uint32_t drop = deferred->drop_link;
+  uint32_t woken[CORE_REQUESTS_MAX], woken_count = deferred->woken_count, i;
 
-  due->flush = false;
+  deferred->flush = false;
   if (flush)
-    due->gathered = 0;
-  due->drop_link = 0;
-  due->woken_count = 0;
-  memcpy (woken, due->woken, woken_count * sizeof woken[0]);
+    deferred->batched = 0;
+  deferred->drop_link = 0;
+  deferred->woken_count = 0;
+  memcpy (woken, deferred->woken, woken_count * sizeof woken[0]);
   pthread_mutex_unlock (&engine->lock);
   if (flush)
     link_flush (engine->link);
@@ -252,7 +252,7 @@ engine_timer (void *opaque)
 {
   enum { LONGEST_MS = 1000, POLL_MS = 1000 };
   struct engine *engine = opaque;
-  uint64_t poll_ms = 0, missed = 0;
+  uint64_t poll_ms = 0, paused_ms = 0;
 
   pthread_mutex_lock (&engine->lock);
   while (engine->running) {
@@ -262,8 +262,8 @@ engine_timer (void *opaque)
     struct timespec at;
 
     engine_sample_locked (engine, now);
-    if (missed != engine_missed_ms ()) {
-      missed = engine_missed_ms ();
+    if (paused_ms != engine_paused_ms ()) {
+      paused_ms = engine_paused_ms ();
       engine_log (
         engine,
         "the clock was set forward, as after a pause of this machine: this "

@@ -142,7 +142,7 @@ address_resolve (const char *text, int listen, char *error, size_t error_size)
 }
 
 bool
-link_leads_out (const char *address)
+link_address_is_exposed (const char *address)
 {
   char error[ADDRESS_TEXT + 256];
   struct addrinfo *found = address_resolve (address, 1, error, sizeof error);

@@ -291,7 +291,7 @@ static void
 dial_next (struct connector *connector, const char *why)
 {
   handshake_close (&connector->outgoing);
-  dial_refused (&connector->dial, why);
+  dial_reject (&connector->dial, why);
   connector->state = DIAL_CONNECTING;
   connector_on_dial (connector);
 }

@@ -160,7 +160,7 @@ void link_counts (struct link *link, struct link_counts *counts);
 /* Can other machines reach ADDRESS?  Returns false if its name is not known
  * now.
  */
-bool link_leads_out (const char *address);
+bool link_address_is_exposed (const char *address);
 
 /* Checks the form HOST:PORT.  Returns 0, or -1 with a message. */
 int link_check_address (const char *address, char *error, size_t error_size);

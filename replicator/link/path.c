@@ -11,12 +11,12 @@
 
 enum {
   /* More unacknowledged bytes than heartbeats and acks alone can cause. */
-  MUCH_BYTES = 32 * 1024,
+  BACKLOG_BYTES = 32 * 1024,
   SILENT_MS = 250,
   /* More than the first frame of a connection (the greeting), but less than the
    * HELLO frame that follows.
    */
-  FEW_BYTES = 1024,
+  FIRST_FRAME_BYTES = 1024,
 };
 
 void
@@ -51,7 +51,7 @@ path_poll (struct path *path, int fd, bool queued, uint64_t now_ms)
   if (info.tcpi_bytes_acked != path->acked_bytes &&
       (queued ||
        info.tcpi_unacked * info.tcpi_snd_mss + info.tcpi_notsent_bytes >=
-         MUCH_BYTES))
+         BACKLOG_BYTES))
     path->times.taken_ms = acked_ms;
   path->acked_bytes = info.tcpi_bytes_acked;
 }
@@ -71,5 +71,5 @@ path_is_stuck (int fd)
   memset (&info, 0, sizeof info);
   return getsockopt (fd, IPPROTO_TCP, TCP_INFO, &info, &length) == 0 &&
     info.tcpi_retransmits > 0 && info.tcpi_unacked > 0 &&
-    info.tcpi_bytes_acked > 0 && info.tcpi_bytes_acked < FEW_BYTES;
+    info.tcpi_bytes_acked > 0 && info.tcpi_bytes_acked < FIRST_FRAME_BYTES;
 }

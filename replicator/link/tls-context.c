@@ -431,7 +431,7 @@ explain_certificate (const struct link_context *context, unsigned status)
  * the other side is a node without TLS.  Otherwise returns NULL.
  */
 static const char *
-explain_foreign (const uint8_t *bytes, size_t count)
+explain_not_tls (const uint8_t *bytes, size_t count)
 {
   for (size_t i = 0; i < sizeof WIRE_MAGIC && i < count; i++)
     if (bytes[i] != (uint8_t) (WIRE_MAGIC >> (8 * i)))
@@ -450,9 +450,9 @@ explain (const struct tls_context *context, const struct tls_failure *failure)
   case TLS_CERTIFICATE:
     return explain_certificate ((const struct link_context *) context,
                                 (unsigned) failure->code);
-  case TLS_FOREIGN: break;
+  case TLS_NOT_TLS: break;
   }
-  return explain_foreign (failure->bytes, failure->count);
+  return explain_not_tls (failure->bytes, failure->count);
 }
 
 /* ------------------------------------------------------------- life cycle */

@@ -38,12 +38,12 @@ count_of (const struct dial *dial, enum try_stage stage)
 }
 
 static void
-leave (struct dial_try *try, const char *why)
+end_try (struct dial_try *try, const char *why)
 {
   if (try->fd != -1)
     close (try->fd);
   try->fd = -1;
-  try->stage = TRY_OVER;
+  try->stage = TRY_ENDED;
   try->why = why;
 }
 
@@ -54,9 +54,9 @@ start (struct dial_try *try, int max_segment)
 
   try->fd = socket (try->address.sockaddr.ss_family,
                     SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  try->stage = TRY_UNDER_WAY;
+  try->stage = TRY_CONNECTING;
   if (try->fd == -1) {
-    leave (try, strerrordesc_np (errno));
+    end_try (try, strerrordesc_np (errno));
     return;
   }
   setsockopt (try->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
@@ -66,7 +66,7 @@ start (struct dial_try *try, int max_segment)
   if (connect (try->fd, (struct sockaddr *) &try->address.sockaddr,
                try->address.length) == -1 &&
       errno != EINPROGRESS)
-    leave (try, strerrordesc_np (errno));
+    end_try (try, strerrordesc_np (errno));
 }
 
 /* Starts to connect to the next address, if there is one and it is due.
@@ -79,7 +79,7 @@ start_next (struct dial *dial, uint64_t now_ms)
   size_t i = 0;
 
   if (left == 0 ||
-      (now_ms < dial->next_ms && count_of (dial, TRY_UNDER_WAY) > 0))
+      (now_ms < dial->next_ms && count_of (dial, TRY_CONNECTING) > 0))
     return false;
   while (dial->tries[i].stage != TRY_WAITING)
     i++;
@@ -99,24 +99,24 @@ start_next (struct dial *dial, uint64_t now_ms)
  * the caller rejects this connection.
  */
 static int
-give (struct dial *dial, struct dial_try *given)
+take_socket (struct dial *dial, struct dial_try *winner)
 {
-  int fd = given->fd;
+  int fd = winner->fd;
 
-  given->fd = -1;
+  winner->fd = -1;
   for (size_t i = 0; i < dial->count; i++)
-    if (dial->tries[i].stage == TRY_UNDER_WAY) {
-      leave (&dial->tries[i], NULL);
+    if (dial->tries[i].stage == TRY_CONNECTING) {
+      end_try (&dial->tries[i], NULL);
       dial->tries[i].stage = TRY_WAITING;
     }
-  given->stage = TRY_GIVEN;
-  given->connected = true;
+  winner->stage = TRY_CONNECTED;
+  winner->connected = true;
   return fd;
 }
 
 /* Checks the sockets.  Returns one that is connected, or NULL. */
 static struct dial_try *
-look (struct dial *dial)
+find_connected (struct dial *dial)
 {
   struct pollfd polls[LOOKUP_ADDRESSES];
 
@@ -132,7 +132,7 @@ look (struct dial *dial)
     getsockopt (polls[i].fd, SOL_SOCKET, SO_ERROR, &error, &length);
     if (error == 0)
       return &dial->tries[i];
-    leave (&dial->tries[i], strerrordesc_np (error));
+    end_try (&dial->tries[i], strerrordesc_np (error));
   }
   return NULL;
 }
@@ -144,12 +144,12 @@ dial_turn (struct dial *dial)
   struct dial_try *connected;
 
   do {
-    connected = look (dial);
+    connected = find_connected (dial);
     if (connected != NULL)
-      return give (dial, connected);
+      return take_socket (dial, connected);
   } while (now_ms < dial->until_ms && start_next (dial, now_ms));
   errno = EINPROGRESS;
-  if (now_ms < dial->until_ms && count_of (dial, TRY_UNDER_WAY) > 0)
+  if (now_ms < dial->until_ms && count_of (dial, TRY_CONNECTING) > 0)
     return -1;
   dial_end (dial);
   errno = ETIMEDOUT;
@@ -157,11 +157,11 @@ dial_turn (struct dial *dial)
 }
 
 void
-dial_refused (struct dial *dial, const char *why)
+dial_reject (struct dial *dial, const char *why)
 {
   for (size_t i = 0; i < dial->count; i++)
-    if (dial->tries[i].stage == TRY_GIVEN)
-      leave (&dial->tries[i], why);
+    if (dial->tries[i].stage == TRY_CONNECTED)
+      end_try (&dial->tries[i], why);
 }
 
 void
@@ -226,6 +226,6 @@ void
 dial_end (struct dial *dial)
 {
   for (size_t i = 0; i < dial->count; i++)
-    if (dial->tries[i].stage == TRY_UNDER_WAY)
-      leave (&dial->tries[i], NULL);
+    if (dial->tries[i].stage == TRY_CONNECTING)
+      end_try (&dial->tries[i], NULL);
 }

@@ -15,9 +15,9 @@
 
 enum try_stage {
   TRY_WAITING,
-  TRY_UNDER_WAY, /* connect() is in progress */
-  TRY_GIVEN,     /* connected; the caller has the socket */
-  TRY_OVER,
+  TRY_CONNECTING, /* connect() is in progress */
+  TRY_CONNECTED,  /* connected; the caller has the socket */
+  TRY_ENDED,
 };
 
 struct dial {
@@ -46,7 +46,7 @@ void dial_begin (struct dial *dial, const struct lookup_address *addresses,
  * time to time.  Returns a connected, non-blocking socket, which belongs to the
  * caller.  Returns -1 with EINPROGRESS if there is none yet, or with another
  * errno if no address or no time is left.  If the caller rejects the
- * connection, it calls dial_refused, and then this function for the next
+ * connection, it calls dial_reject, and then this function for the next
  * address.
  */
 int dial_turn (struct dial *dial);
@@ -54,7 +54,7 @@ int dial_turn (struct dial *dial);
 /* Records that the caller has rejected the last connection.  WHY is static
  * text.
  */
-void dial_refused (struct dial *dial, const char *why);
+void dial_reject (struct dial *dial, const char *why);
 
 /* Sets the sockets to wait for. */
 void dial_polls (const struct dial *dial,

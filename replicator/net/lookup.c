@@ -23,7 +23,7 @@ struct lookup {
   struct addrinfo hints;
   struct gaicb request;
   bool fixed;       /* the host is an IP address */
-  bool asked;       /* "request" is in progress */
+  bool pending;     /* "request" is in progress */
   bool answered;    /* at least one request has finished */
   uint64_t next_ms; /* time of the next request */
   const char *error;
@@ -37,7 +37,7 @@ struct lookup {
  * family is not LAST.
  */
 static const struct addrinfo *
-next_in_turn (const struct addrinfo *found, uint64_t taken, int last)
+next_address (const struct addrinfo *found, uint64_t taken, int last)
 {
   const struct addrinfo *any = NULL;
   uint64_t bit = 1;
@@ -65,7 +65,7 @@ bit_of (const struct addrinfo *found, const struct addrinfo *address)
 }
 
 static void
-take (struct lookup *lookup, const struct addrinfo *found)
+store_addresses (struct lookup *lookup, const struct addrinfo *found)
 {
   const struct addrinfo *a;
   uint64_t taken = 0;
@@ -73,7 +73,7 @@ take (struct lookup *lookup, const struct addrinfo *found)
 
   lookup->count = 0;
   while (lookup->count < LOOKUP_ADDRESSES &&
-         (a = next_in_turn (found, taken, last)) != NULL) {
+         (a = next_address (found, taken, last)) != NULL) {
     struct lookup_address *address = &lookup->addresses[lookup->count++];
 
     memset (address, 0, sizeof *address);
@@ -91,7 +91,7 @@ on_answer (struct lookup *lookup, int error, struct addrinfo *found)
   lookup->answered = true;
   lookup->error = error != 0 ? gai_strerror (error) : NULL;
   if (error == 0) {
-    take (lookup, found);
+    store_addresses (lookup, found);
     freeaddrinfo (found);
   }
 }
@@ -127,7 +127,7 @@ lookup_free (struct lookup *lookup)
 {
   if (lookup == NULL)
     return;
-  if (lookup->asked && gai_cancel (&lookup->request) == EAI_NOTCANCELED)
+  if (lookup->pending && gai_cancel (&lookup->request) == EAI_NOTCANCELED)
     return; /* The request cannot be cancelled, so its memory must stay. */
   if (lookup->request.ar_result != NULL)
     freeaddrinfo (lookup->request.ar_result);
@@ -141,7 +141,7 @@ fetch_answer (struct lookup *lookup)
 
   if (error == EAI_INPROGRESS)
     return;
-  lookup->asked = false;
+  lookup->pending = false;
   on_answer (lookup, error, lookup->request.ar_result);
   lookup->request.ar_result = NULL;
 }
@@ -154,10 +154,10 @@ lookup_refresh (struct lookup *lookup)
 
   if (lookup->fixed)
     return;
-  if (lookup->asked)
+  if (lookup->pending)
     fetch_answer (lookup);
-  if (!lookup->asked && now_ms >= lookup->next_ms) {
-    lookup->asked = getaddrinfo_a (GAI_NOWAIT, list, 1, NULL) == 0;
+  if (!lookup->pending && now_ms >= lookup->next_ms) {
+    lookup->pending = getaddrinfo_a (GAI_NOWAIT, list, 1, NULL) == 0;
     lookup->next_ms = now_ms + PAUSE_MS;
   }
 }
@@ -171,7 +171,7 @@ lookup_is_fixed (const struct lookup *lookup)
 bool
 lookup_is_open (const struct lookup *lookup)
 {
-  return lookup->asked && !lookup->answered;
+  return lookup->pending && !lookup->answered;
 }
 
 static bool

@@ -53,7 +53,7 @@ struct tls {
    * thread may read it without the mutex.
    */
   struct span encrypted;
-  bool is_agreed; /* the handshake is finished */
+  bool handshake_done; /* the handshake is finished */
   /* A buffer for small pieces; only the sending thread uses it. */
   uint8_t *record;
   /* Received data that is not decrypted yet.  Only the receiving thread uses
@@ -62,8 +62,8 @@ struct tls {
   struct span received;
   /* Why the connection has ended, or NULL.  Only the receiving thread uses it.
    */
-  const char *over;
-  int over_errno; /* errno to return with "over" */
+  const char *end_reason;
+  int end_errno; /* errno to return with "end_reason" */
 };
 
 /* ------------------------------------------------- called by GnuTLS */
@@ -199,7 +199,7 @@ tls_end (struct channel *channel)
   struct tls *tls = channel->tls;
 
   /* Send close_notify, unless a record is only partly sent. */
-  if (tls->is_agreed && tls->over == NULL && !tls_has_unsent (tls) &&
+  if (tls->handshake_done && tls->end_reason == NULL && !tls_has_unsent (tls) &&
       gnutls_bye (tls->session, GNUTLS_SHUT_WR) == 0)
     tls_send (channel, NULL, 0);
   tls_free (tls);
@@ -238,7 +238,7 @@ explain (const struct tls *tls, const struct tls_failure *failure)
   case TLS_REFUSED:
     return gnutls_alert_get_name ((gnutls_alert_description_t) failure->code);
   case TLS_CERTIFICATE: return explain_certificate ((unsigned) failure->code);
-  case TLS_FOREIGN: break;
+  case TLS_NOT_TLS: break;
   }
   return "what it sent is not TLS";
 }
@@ -252,7 +252,7 @@ explain_error (const struct tls *tls, int error)
     failure.kind = TLS_REFUSED;
     failure.code = (int) gnutls_alert_get (tls->session);
   }
-  else if (tls->is_agreed)
+  else if (tls->handshake_done)
     return gnutls_strerror (error);
   return explain (tls, &failure);
 }
@@ -293,7 +293,7 @@ receive_part (struct channel *channel, const char **why)
   if (!is_first || is_record (received))
     return CHANNEL_READY;
   *why = explain (channel->tls,
-                  &(struct tls_failure){ .kind = TLS_FOREIGN,
+                  &(struct tls_failure){ .kind = TLS_NOT_TLS,
                                          .bytes = received->bytes,
                                          .count = received->end });
   send_alert (channel, GNUTLS_A_UNEXPECTED_MESSAGE);
@@ -357,8 +357,8 @@ finish_handshake (struct channel *channel, int result, const char **why)
 
   if (result == 0) {
     *why = verify_peer (tls, &alert);
-    tls->is_agreed = *why == NULL;
-    if (tls->is_agreed)
+    tls->handshake_done = *why == NULL;
+    if (tls->handshake_done)
       return CHANNEL_READY;
   }
   else {
@@ -386,7 +386,7 @@ tls_handshake (struct channel *channel, const char **why)
   bool has_received = false;
 
   *why = NULL;
-  while (!tls->is_agreed) {
+  while (!tls->handshake_done) {
     int result = gnutls_handshake (tls->session);
 
     if (result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED) {
@@ -537,14 +537,14 @@ decrypt (struct tls *tls, uint8_t *buffer, size_t size)
 {
   size_t count = 0;
 
-  while (count < size && tls->over == NULL) {
+  while (count < size && tls->end_reason == NULL) {
     ssize_t length;
 
     pthread_mutex_lock (&tls->mutex);
     length = gnutls_record_recv (tls->session, buffer + count, size - count);
     if (length < 0 && gnutls_error_is_fatal ((int) length)) {
-      tls->over = explain_error (tls, (int) length);
-      tls->over_errno = EPROTO;
+      tls->end_reason = explain_error (tls, (int) length);
+      tls->end_errno = EPROTO;
     }
     pthread_mutex_unlock (&tls->mutex);
 
@@ -553,7 +553,7 @@ decrypt (struct tls *tls, uint8_t *buffer, size_t size)
     else if (length == GNUTLS_E_AGAIN || length == GNUTLS_E_INTERRUPTED)
       break;
     else if (length == 0)
-      tls->over = "closed by the peer";
+      tls->end_reason = "closed by the peer";
   }
   return count;
 }
@@ -566,7 +566,7 @@ tls_receive (struct channel *channel, void *buffer, size_t size,
   struct span *received = &tls->received;
   size_t count = decrypt (tls, buffer, size);
 
-  if (count == 0 && tls->over == NULL) {
+  if (count == 0 && tls->end_reason == NULL) {
     ssize_t arrived;
 
     assert (received->start == received->end);
@@ -585,7 +585,7 @@ tls_receive (struct channel *channel, void *buffer, size_t size,
   }
   if (count > 0)
     return (ssize_t) count;
-  *why = tls->over;
-  errno = tls->over_errno;
-  return tls->over != NULL ? -1 : 0;
+  *why = tls->end_reason;
+  errno = tls->end_errno;
+  return tls->end_reason != NULL ? -1 : 0;
 }

@@ -25,10 +25,10 @@ struct tls_failure {
      * gnutls_certificate_status_t.
      */
     TLS_CERTIFICATE,
-    TLS_FOREIGN, /* the other side has no TLS */
+    TLS_NOT_TLS, /* the other side has no TLS */
   } kind;
   int code;
-  /* With TLS_FOREIGN, the first bytes that the other side has sent. */
+  /* With TLS_NOT_TLS, the first bytes that the other side has sent. */
   const uint8_t *bytes;
   size_t count; /* length of "bytes" */
 };

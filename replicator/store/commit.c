@@ -198,7 +198,7 @@ run_round (struct commit *commit, uint32_t round, bool failed, uint32_t self)
     /* The next program that opens the file may not learn of the error.  So the
      * data must leave the cache now.
      */
-    fileio_forget (commit->fd, 0, INT64_MAX);
+    fileio_drop_cache (commit->fd, 0, INT64_MAX);
   }
   if (!failed)
     latency_add (&commit->duration, clock_us () - began_us);

@@ -116,7 +116,7 @@ diskname_read (int fd, char name[META_DISK_NAME])
 }
 
 bool
-diskname_makes_zeros (int fd)
+diskname_has_write_zeroes (int fd)
 {
   char text[TEXT];
   struct stat st;

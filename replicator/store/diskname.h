@@ -19,6 +19,6 @@ void diskname_read (int fd, char name[META_DISK_NAME]);
 /* Can the device that FD is open on zero a range by itself (WRITE ZEROES)?
  * True if this is unknown.
  */
-bool diskname_makes_zeros (int fd);
+bool diskname_has_write_zeroes (int fd);
 
 #endif /* DUET_DISKNAME_H */

@@ -111,7 +111,8 @@ fingerprint_file_write (struct fingerprint_file *file,
 }
 
 void
-fingerprint_file_follow (struct fingerprint_file *file, uint64_t sequence)
+fingerprint_file_on_superblock (struct fingerprint_file *file,
+                                uint64_t sequence)
 {
   pthread_mutex_lock (&file->lock);
   file->sequence = sequence;
@@ -123,7 +124,7 @@ fingerprint_file_follow (struct fingerprint_file *file, uint64_t sequence)
 }
 
 void
-fingerprint_file_count (struct fingerprint_file *file, uint32_t counted)
+fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted)
 {
   pthread_mutex_lock (&file->lock);
   if (file->written && file->counted != counted) {

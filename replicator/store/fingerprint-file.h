@@ -41,10 +41,11 @@ int fingerprint_file_write (struct fingerprint_file *file,
 /* Call this when a superblock with the number SEQUENCE is written.  Updates the
  * fingerprint, if there is one.  The caller syncs both.
  */
-void fingerprint_file_follow (struct fingerprint_file *file, uint64_t sequence);
+void fingerprint_file_on_superblock (struct fingerprint_file *file,
+                                     uint64_t sequence);
 /* Call this when a region map with the number COUNTED is written.  Updates the
  * fingerprint, if there is one.  The caller syncs both.
  */
-void fingerprint_file_count (struct fingerprint_file *file, uint32_t counted);
+void fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted);
 
 #endif /* DUET_FINGERPRINT_FILE_H */

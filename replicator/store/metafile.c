@@ -86,7 +86,7 @@ read_slots (struct metafile *meta, char *error, size_t error_size)
    */
   fileio_sync (meta->fd);
   if (fstat (meta->fd, &st) == 0)
-    fileio_forget (meta->fd, 0, (uint64_t) st.st_size);
+    fileio_drop_cache (meta->fd, 0, (uint64_t) st.st_size);
   if (fileio_read_up_to (meta->fd, slots, sizeof slots, 0) == -1) {
     snprintf (error, error_size, "%s: cannot read the superblock: %m",
               meta->path);
@@ -362,7 +362,7 @@ metafile_load_map (struct metafile *meta, uint8_t **map, uint64_t *map_bytes,
       ++*bad_pages;
     }
   }
-  fingerprint_file_count (meta->fingerprints, meta->count.own);
+  fingerprint_file_on_map (meta->fingerprints, meta->count.own);
   clear_tail (*map, *map_bytes, regions (record->size, record->region_size));
   return 0;
 }
@@ -418,7 +418,7 @@ save_record_locked (struct metafile *meta, const struct gen_record *record)
   if (fileio_write (meta->fd, meta->buffer, META_SLOT,
                     (uint64_t) slot * META_SLOT) == -1)
     return -1;
-  fingerprint_file_follow (meta->fingerprints, meta->sequence + 1);
+  fingerprint_file_on_superblock (meta->fingerprints, meta->sequence + 1);
   if (sync_locked (meta) == -1)
     return -1;
   meta->sequence++;
@@ -518,7 +518,7 @@ save_pages_locked (struct metafile *meta, uint32_t first, uint32_t count,
                    const uint8_t *bits, struct meta_count counts)
 {
   if (first == 0)
-    fingerprint_file_count (meta->fingerprints, counts.own);
+    fingerprint_file_on_map (meta->fingerprints, counts.own);
   for (uint32_t i = 0; i < count; i++) {
     meta_encode_page (first + i, bits + (size_t) i * MARKS_PAGE_BYTES,
                       meta->buffer);

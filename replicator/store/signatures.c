@@ -23,7 +23,7 @@ struct area {
 static const struct {
   uint64_t offset;
   bool from_end;
-} places[] = {
+} superblocks[] = {
   /* MBR; ext2 to ext4 at 1024; xfs, LUKS, FAT, NTFS; LVM's label at 512; swap;
    * md 1.1
    */
@@ -86,14 +86,14 @@ signatures_find (int fd, uint64_t size, uint64_t *offsets, uint32_t max)
   unsigned area_count = find_areas (fd, size, areas);
   uint32_t count = 0;
 
-  for (unsigned i = 0; i < sizeof places / sizeof places[0]; i++)
+  for (unsigned i = 0; i < sizeof superblocks / sizeof superblocks[0]; i++)
     for (unsigned j = 0; j < area_count && count < max; j++) {
       uint64_t length = areas[j].end - areas[j].begin, offset;
 
-      if (places[i].offset >= length)
+      if (superblocks[i].offset >= length)
         continue;
-      offset = places[i].from_end ? areas[j].end - places[i].offset
-                                  : areas[j].begin + places[i].offset;
+      offset = superblocks[i].from_end ? areas[j].end - superblocks[i].offset
+                                       : areas[j].begin + superblocks[i].offset;
       offset -= offset % SIGNATURE_BLOCK;
       if (offset + SIGNATURE_BLOCK <= size)
         count = insert (offsets, count, offset);

@@ -54,7 +54,7 @@ snapshot_copy_end (struct snapshots *snapshots)
 {
   pthread_cond_destroy (&snapshots->copied);
   pthread_mutex_destroy (&snapshots->copy_lock);
-  free (snapshots->taken);
+  free (snapshots->claimed);
 }
 
 static int
@@ -82,7 +82,7 @@ skip_copied (const struct snapshots *snapshots, struct snapshot_file *file,
 {
   while (waiter->next < waiter->end &&
          (snapshot_file_has (file, waiter->next) ||
-          (snapshots->taken[waiter->next / 64] >> (waiter->next % 64) & 1)))
+          (snapshots->claimed[waiter->next / 64] >> (waiter->next % 64) & 1)))
     waiter->next++;
 }
 
@@ -102,7 +102,7 @@ gather (struct snapshots *snapshots, struct snapshot_file *file, uint32_t most,
     for (; waiter->next < waiter->end && count < most;
          skip_copied (snapshots, file, waiter)) {
       pieces[count++] = waiter->next;
-      snapshots->taken[waiter->next / 64] |= UINT64_C (1)
+      snapshots->claimed[waiter->next / 64] |= UINT64_C (1)
         << (waiter->next % 64);
     }
     if (waiter->next < waiter->end)

@@ -67,7 +67,8 @@ struct snapshot_file {
   /* Only the thread that adds pieces uses the following fields. */
   uint32_t batch;
   int error;
-  uint8_t *journal; /* buffer for new records; NULL after snapshot_file_rest */
+  uint8_t *
+    journal; /* buffer for new records; NULL after snapshot_file_free_buffers */
   uint8_t *content; /* buffer for one piece */
 };
 
@@ -155,7 +156,7 @@ get_buffers (struct snapshot_file *file)
 }
 
 void
-snapshot_file_rest (struct snapshot_file *file)
+snapshot_file_free_buffers (struct snapshot_file *file)
 {
   free (file->journal);
   free (file->content);
@@ -191,7 +192,7 @@ snapshot_file_close (struct snapshot_file *file)
     return;
   if (file->fd != -1)
     close (file->fd);
-  snapshot_file_rest (file);
+  snapshot_file_free_buffers (file);
   free (file->has);
   free (file);
   errno = saved;
@@ -214,7 +215,7 @@ snapshot_file_new (const char *path, uint64_t id, uint64_t size)
 
 /* Does the content have the checksum of its record? */
 static bool
-is_whole (struct snapshot_file *file, const struct record *record)
+has_valid_crc (struct snapshot_file *file, const struct record *record)
 {
   uint64_t length = piece_bytes (file, record->piece);
 
@@ -271,7 +272,8 @@ load (struct snapshot_file *file, bool content, struct record *batch)
       break;
     batch[in_batch++] = record;
   }
-  for (i = 0; i < in_batch && (!content || is_whole (file, &batch[i])); i++)
+  for (i = 0; i < in_batch && (!content || has_valid_crc (file, &batch[i]));
+       i++)
     set_has (file, batch[i].piece);
   return clear_after (file, snapshot_file_count (file));
 }

@@ -35,7 +35,7 @@ void snapshot_file_close (struct snapshot_file *file);
 /* Frees the buffers for adding pieces.  snapshot_file_add allocates them again
  * if necessary.
  */
-void snapshot_file_rest (struct snapshot_file *file);
+void snapshot_file_free_buffers (struct snapshot_file *file);
 
 /* Return the number of pieces in the volume, the number of pieces in the file,
  * and the file's size on disk.

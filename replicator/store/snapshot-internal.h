@@ -37,8 +37,8 @@ struct snapshot {
   struct snapshot_file *file;
   atomic_uint readers;
   bool emptied; /* the old content was freed; guarded by "command" */
-  /* True while new readers are refused, see snapshots_close_one.  Guarded by
-   * "list".
+  /* True while new readers are refused, see snapshots_block_readers.  Guarded
+   * by "list".
    */
   bool closed;
 };
@@ -57,8 +57,8 @@ struct snapshots {
   char *folder;
   uint64_t node;
 
-  pthread_mutex_t command; /* held while the list is changed */
-  struct snapshot *spare;  /* made by snapshots_prepare; under "command" */
+  pthread_mutex_t command;   /* held while the list is changed */
+  struct snapshot *prepared; /* made by snapshots_prepare; under "command" */
 
   pthread_rwlock_t list;
   /* Oldest first.  Old content is copied only to the newest one. */
@@ -69,14 +69,14 @@ struct snapshots {
    */
   atomic_bool any;
 
-  /* The state of snapshot-copy.c.  "copy_lock" protects all but "taken". */
+  /* The state of snapshot-copy.c.  "copy_lock" protects all but "claimed". */
   pthread_mutex_t copy_lock;
   pthread_cond_t copied;
   bool copying;
   struct copy_waiter *first_waiter, **last_waiter;
   /* Bitmap of the pieces that were assigned to a batch for the newest snapshot.
    */
-  uint64_t *taken;
+  uint64_t *claimed;
 
   /* Protects the following fields, and snapshots_lose. */
   pthread_mutex_t index_lock;
@@ -147,7 +147,7 @@ void snapshot_set_lost (struct snapshot *snapshot, int error);
 /* Updates snapshots->any after a change of the list.  "list" is held for
  * writing.
  */
-void snapshots_note_any (struct snapshots *snapshots);
+void snapshots_update_any (struct snapshots *snapshots);
 /* Returns the path of a snapshot's file.  The caller frees it. */
 char *snapshot_path (const struct snapshots *snapshots, uint64_t id);
 void snapshot_free (struct snapshot *snapshot);
@@ -166,7 +166,7 @@ snapshot_is_alive (const struct snapshot *snapshot)
 /* Allocates the bitmap snapshots->taken for a volume of SIZE bytes.  Returns -1
  * if there is no memory.
  */
-int snapshots_new_taken (struct snapshots *snapshots, uint64_t size);
+int snapshots_new_claimed (struct snapshots *snapshots, uint64_t size);
 
 /* From snapshot-read.c; the caller holds "list": */
 /* Was PIECE written between the snapshots FROM and TO? */

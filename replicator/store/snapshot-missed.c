@@ -47,18 +47,18 @@ add_locked (struct snapshots *snapshots, const struct snapshot_label *label)
   struct snapshot_missed *list = snapshots->missed;
   struct snapshot_missed entry = { label->id,
                                    (uint32_t) (label->made_ms / 1000) };
-  uint32_t youngest = 0;
+  uint32_t newest = 0;
 
   for (uint32_t i = 0; i < snapshots->missed_count; i++) {
     if (list[i].id == entry.id)
       return false;
-    if (list[i].made_s > list[youngest].made_s)
-      youngest = i;
+    if (list[i].made_s > list[newest].made_s)
+      newest = i;
   }
   if (snapshots->missed_count < SNAPSHOTS_MISSED)
     list[snapshots->missed_count++] = entry;
-  else if (list[youngest].made_s > entry.made_s)
-    list[youngest] = entry;
+  else if (list[newest].made_s > entry.made_s)
+    list[newest] = entry;
   return true;
 }
 

@@ -20,7 +20,7 @@
  * files behind.
  */
 static void
-remove_strays (const struct snapshots *snapshots)
+remove_orphans (const struct snapshots *snapshots)
 {
   DIR *dir = opendir (snapshots->folder);
   const struct dirent *entry;
@@ -71,7 +71,7 @@ open_files (struct snapshots *snapshots, char *why, size_t why_size)
       changed = true;
     }
     else if (i + 1 < snapshots->count)
-      snapshot_file_rest (snapshot->file);
+      snapshot_file_free_buffers (snapshot->file);
     free (path);
   }
   if (changed)
@@ -79,14 +79,14 @@ open_files (struct snapshots *snapshots, char *why, size_t why_size)
 }
 
 int
-snapshots_new_taken (struct snapshots *snapshots, uint64_t size)
+snapshots_new_claimed (struct snapshots *snapshots, uint64_t size)
 {
-  uint64_t *taken = calloc (size / SNAPSHOT_PIECE / 64 + 2, sizeof *taken);
+  uint64_t *claimed = calloc (size / SNAPSHOT_PIECE / 64 + 2, sizeof *claimed);
 
-  if (taken == NULL)
+  if (claimed == NULL)
     return -1;
-  free (snapshots->taken);
-  snapshots->taken = taken;
+  free (snapshots->claimed);
+  snapshots->claimed = claimed;
   return 0;
 }
 
@@ -154,11 +154,11 @@ snapshots_open (struct store *store, const char *folder, uint64_t node,
     open_files (snapshots, why, why_size);
   else if (errno != ENOENT && errno != ENOTDIR)
     forget_index (snapshots, why, why_size);
-  remove_strays (snapshots);
-  snapshots_note_any (snapshots);
+  remove_orphans (snapshots);
+  snapshots_update_any (snapshots);
   if (snapshots->any &&
-      snapshots_new_taken (snapshots,
-                           snapshots->all[snapshots->count - 1]->size) == -1) {
+      snapshots_new_claimed (
+        snapshots, snapshots->all[snapshots->count - 1]->size) == -1) {
     snapshots_close (snapshots);
     return NULL;
   }
@@ -170,8 +170,8 @@ snapshots_close (struct snapshots *snapshots)
 {
   if (snapshots == NULL)
     return;
-  if (snapshots->spare != NULL)
-    snapshot_remove (snapshots, snapshots->spare);
+  if (snapshots->prepared != NULL)
+    snapshot_remove (snapshots, snapshots->prepared);
   while (snapshots->count > 0)
     snapshot_free (snapshots->all[--snapshots->count]);
   if (snapshots->index != -1)

@@ -21,7 +21,7 @@ enum { EXTENTS = 64 }; /* extents of the volume that are reported together */
  * is held.
  */
 static struct snapshot_file *
-where (const struct snapshots *snapshots, uint32_t i, uint64_t piece)
+file_with_piece (const struct snapshots *snapshots, uint32_t i, uint64_t piece)
 {
   for (; i < snapshots->count; i++)
     if (snapshots->all[i]->file != NULL &&
@@ -33,14 +33,14 @@ where (const struct snapshots *snapshots, uint32_t i, uint64_t piece)
 /* Returns how many bytes from OFFSET on are in the same file, at most LENGTH.
  */
 static uint64_t
-run (const struct snapshots *snapshots, uint32_t i, uint64_t offset,
-     uint64_t length, struct snapshot_file **file)
+run_length (const struct snapshots *snapshots, uint32_t i, uint64_t offset,
+            uint64_t length, struct snapshot_file **file)
 {
   uint64_t end = offset + length, piece = offset / SNAPSHOT_PIECE;
 
-  *file = where (snapshots, i, piece);
+  *file = file_with_piece (snapshots, i, piece);
   while (++piece * SNAPSHOT_PIECE < end)
-    if (where (snapshots, i, piece) != *file)
+    if (file_with_piece (snapshots, i, piece) != *file)
       return piece * SNAPSHOT_PIECE - offset;
   return length;
 }
@@ -49,7 +49,7 @@ run (const struct snapshots *snapshots, uint32_t i, uint64_t offset,
  * may become lost at any moment.
  */
 static int
-check (const struct snapshots *snapshots, uint32_t i)
+check_readable (const struct snapshots *snapshots, uint32_t i)
 {
   if (i < snapshots->count && snapshots->all[i]->state == SNAPSHOT_KEPT)
     return 0;
@@ -60,11 +60,11 @@ check (const struct snapshots *snapshots, uint32_t i)
 }
 
 int
-snapshots_hold (struct snapshots *snapshots, uint64_t id)
+snapshots_add_reader (struct snapshots *snapshots, uint64_t id)
 {
   pthread_rwlock_rdlock (&snapshots->list);
   uint32_t i = snapshot_number (snapshots, id);
-  int r = check (snapshots, i);
+  int r = check_readable (snapshots, i);
 
   if (r == 0 && snapshots->all[i]->closed) {
     errno = EBUSY;
@@ -77,7 +77,7 @@ snapshots_hold (struct snapshots *snapshots, uint64_t id)
 }
 
 void
-snapshots_let_go (struct snapshots *snapshots, uint64_t id)
+snapshots_remove_reader (struct snapshots *snapshots, uint64_t id)
 {
   pthread_rwlock_rdlock (&snapshots->list);
   uint32_t i = snapshot_number (snapshots, id);
@@ -100,7 +100,7 @@ read_live (struct snapshots *snapshots, uint32_t i, uint8_t *to,
   if (store_read (snapshots->store, to, offset, length) == -1)
     return -1;
   for (; length > 0; to += bytes, offset += bytes, length -= bytes) {
-    bytes = run (snapshots, i, offset, length, &file);
+    bytes = run_length (snapshots, i, offset, length, &file);
     if (file != NULL && snapshot_file_read (file, to, bytes, offset) == -1)
       return -1;
   }
@@ -117,15 +117,15 @@ snapshots_read (struct snapshots *snapshots, uint64_t id, void *buffer,
 
   pthread_rwlock_rdlock (&snapshots->list);
   uint32_t i = snapshot_number (snapshots, id);
-  int r = check (snapshots, i);
+  int r = check_readable (snapshots, i);
 
   for (; r == 0 && length > 0; to += bytes, offset += bytes, length -= bytes) {
-    bytes = run (snapshots, i, offset, length, &file);
+    bytes = run_length (snapshots, i, offset, length, &file);
     r = file != NULL ? snapshot_file_read (file, to, bytes, offset)
                      : read_live (snapshots, i, to, bytes, offset);
   }
   if (r == 0 || snapshots->all[i]->state == SNAPSHOT_LOST)
-    r = check (snapshots, i);
+    r = check_readable (snapshots, i);
   pthread_rwlock_unlock (&snapshots->list);
   return r;
 }
@@ -179,7 +179,7 @@ run_extents (struct snapshots *snapshots, uint32_t i, uint64_t offset,
              uint64_t length, struct extents *extents)
 {
   struct snapshot_file *file;
-  uint64_t bytes = run (snapshots, i, offset, length, &file);
+  uint64_t bytes = run_length (snapshots, i, offset, length, &file);
 
   extents->count = 0;
   if (file != NULL)
@@ -188,7 +188,7 @@ run_extents (struct snapshots *snapshots, uint32_t i, uint64_t offset,
         -1 &&
       extents->count < EXTENTS)
     return -1;
-  if (run (snapshots, i, offset, bytes, &file) < bytes || file != NULL) {
+  if (run_length (snapshots, i, offset, bytes, &file) < bytes || file != NULL) {
     extents->count = 0;
     add_extent (extents, offset, bytes, false);
   }
@@ -207,7 +207,7 @@ snapshots_extents (struct snapshots *snapshots, uint64_t id,
 
   pthread_rwlock_rdlock (&snapshots->list);
   uint32_t i = snapshot_number (snapshots, id), reported = 0, j;
-  int r = check (snapshots, i);
+  int r = check_readable (snapshots, i);
 
   while (r == 0 && offset < end && reported < EXTENTS) {
     r = run_extents (snapshots, i, offset, end - offset, &extents);

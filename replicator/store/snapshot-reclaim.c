@@ -30,7 +30,7 @@ drop (struct snapshots *snapshots, uint32_t i)
       snapshots->all[j] = snapshots->all[j - 1];
     snapshots->all[i] = snapshot;
   }
-  snapshots_note_any (snapshots);
+  snapshots_update_any (snapshots);
   pthread_rwlock_unlock (&snapshots->list);
   if (saved)
     snapshot_remove (snapshots, snapshot);
@@ -83,7 +83,7 @@ reclaim_one (struct snapshots *snapshots, uint32_t i)
       return false;
     if (merge (snapshots, i, &failed))
       return true;
-    snapshot_file_rest (snapshots->all[i - 1]->file);
+    snapshot_file_free_buffers (snapshots->all[i - 1]->file);
     return !failed && drop (snapshots, i);
   }
   if (snapshot->state == SNAPSHOT_RELEASED && !snapshot->emptied &&

@@ -22,7 +22,7 @@ enum {
    * notice that a reader has disconnected.
    */
   READERS_WAIT_MS = 800,
-  READERS_LOOK_MS = 10,
+  READERS_POLL_MS = 10,
 };
 
 static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
@@ -96,7 +96,7 @@ snapshots_lose (struct snapshots *snapshots, int error)
 }
 
 void
-snapshots_note_any (struct snapshots *snapshots)
+snapshots_update_any (struct snapshots *snapshots)
 {
   snapshots->any = snapshots->count > 0 &&
     snapshot_is_alive (snapshots->all[snapshots->count - 1]);
@@ -187,34 +187,35 @@ snapshots_make_room (struct snapshots *snapshots)
 static int
 prepare (struct snapshots *snapshots, uint64_t id)
 {
-  struct snapshot *spare = snapshots->spare;
+  struct snapshot *prepared = snapshots->prepared;
   uint64_t size = store_size (snapshots->store);
 
-  if (spare != NULL && spare->label.id == id && spare->size == size &&
-      spare->limit == snapshots->limit)
+  if (prepared != NULL && prepared->label.id == id && prepared->size == size &&
+      prepared->limit == snapshots->limit)
     return 0;
-  if (spare != NULL)
-    snapshot_remove (snapshots, spare);
-  snapshots->spare = NULL;
+  if (prepared != NULL)
+    snapshot_remove (snapshots, prepared);
+  snapshots->prepared = NULL;
   if (snapshot_make_folder (snapshots) == -1)
     return -1;
-  spare = calloc (1, sizeof *spare);
-  if (spare == NULL)
+  prepared = calloc (1, sizeof *prepared);
+  if (prepared == NULL)
     return -1;
-  spare->label.id = id;
-  spare->size = size;
-  spare->limit = snapshots->limit;
+  prepared->label.id = id;
+  prepared->size = size;
+  prepared->limit = snapshots->limit;
   char *path = snapshot_path (snapshots, id);
-  spare->file = snapshot_file_new (path, id, size);
-  bool made = spare->file != NULL && snapshot_index_create (snapshots) == 0 &&
-    snapshot_limit_write (snapshots, spare) == 0 &&
+  prepared->file = snapshot_file_new (path, id, size);
+  bool made = prepared->file != NULL &&
+    snapshot_index_create (snapshots) == 0 &&
+    snapshot_limit_write (snapshots, prepared) == 0 &&
     fileio_sync_folder (path) == 0;
 
   free (path);
   if (made)
-    snapshots->spare = spare;
+    snapshots->prepared = prepared;
   else
-    snapshot_remove (snapshots, spare);
+    snapshot_remove (snapshots, prepared);
   return made ? 0 : -1;
 }
 
@@ -264,10 +265,10 @@ check_label (const struct snapshots *snapshots,
 static int
 append (struct snapshots *snapshots)
 {
-  struct snapshot *snapshot = snapshots->spare;
+  struct snapshot *snapshot = snapshots->prepared;
   uint32_t count = snapshots->count;
 
-  if (snapshots_new_taken (snapshots, snapshot->size) == -1)
+  if (snapshots_new_claimed (snapshots, snapshot->size) == -1)
     return -1;
   snapshots->all[snapshots->count++] = snapshot;
   if (snapshot_index_save (snapshots) == -1) {
@@ -276,7 +277,7 @@ append (struct snapshots *snapshots)
      */
     int error = errno;
     snapshots->count--;
-    snapshots->spare = NULL;
+    snapshots->prepared = NULL;
     snapshot_file_drop_all (snapshot->file, true);
     snapshot_remove (snapshots, snapshot);
     snapshots_lose (snapshots, error);
@@ -285,9 +286,9 @@ append (struct snapshots *snapshots)
     return -1;
   }
   if (count > 0 && snapshots->all[count - 1]->file != NULL)
-    snapshot_file_rest (snapshots->all[count - 1]->file);
-  snapshots->spare = NULL;
-  snapshots_note_any (snapshots);
+    snapshot_file_free_buffers (snapshots->all[count - 1]->file);
+  snapshots->prepared = NULL;
+  snapshots_update_any (snapshots);
   return 0;
 }
 
@@ -300,7 +301,7 @@ snapshots_make (struct snapshots *snapshots, const struct snapshot_label *label)
   if (check_label (snapshots, label) == 0 &&
       prepare (snapshots, label->id) == 0 &&
       store_sync (snapshots->store) == 0) {
-    snapshots->spare->label = *label;
+    snapshots->prepared->label = *label;
     pthread_rwlock_wrlock (&snapshots->list);
     r = append (snapshots);
     pthread_rwlock_unlock (&snapshots->list);
@@ -315,8 +316,8 @@ snapshots_make (struct snapshots *snapshots, const struct snapshot_label *label)
  * become STATE, or 0.  "list" is held.
  */
 static int
-why_unchanged (const struct snapshots *snapshots, uint32_t i,
-               enum snapshot_state state)
+state_change_error (const struct snapshots *snapshots, uint32_t i,
+                    enum snapshot_state state)
 {
   if (i == snapshots->count)
     return ENOENT;
@@ -342,7 +343,7 @@ change_state (struct snapshots *snapshots, uint64_t id,
   pthread_rwlock_wrlock (&snapshots->list);
   uint32_t i = snapshot_number (snapshots, id);
 
-  errno = why_unchanged (snapshots, i, state);
+  errno = state_change_error (snapshots, i, state);
   if (errno == 0) {
     int before = snapshots->all[i]->state;
 
@@ -360,11 +361,12 @@ change_state (struct snapshots *snapshots, uint64_t id,
  * STATE.
  */
 static int
-close_one (struct snapshots *snapshots, uint64_t id, enum snapshot_state state)
+block_readers (struct snapshots *snapshots, uint64_t id,
+               enum snapshot_state state)
 {
   pthread_rwlock_wrlock (&snapshots->list);
   uint32_t i = snapshot_number (snapshots, id);
-  int error = why_unchanged (snapshots, i, state);
+  int error = state_change_error (snapshots, i, state);
 
   if (error == 0)
     snapshots->all[i]->closed = true;
@@ -380,11 +382,11 @@ typedef int state_change (struct snapshots *snapshots, uint64_t id,
  * server may not have noticed yet that a reader has closed its connection.
  */
 static int
-when_unread (state_change *change, struct snapshots *snapshots, uint64_t id,
-             enum snapshot_state state)
+retry_while_read (state_change *change, struct snapshots *snapshots,
+                  uint64_t id, enum snapshot_state state)
 {
-  const struct timespec wait = { .tv_nsec = READERS_LOOK_MS * 1000000L };
-  unsigned tries = READERS_WAIT_MS / READERS_LOOK_MS;
+  const struct timespec wait = { .tv_nsec = READERS_POLL_MS * 1000000L };
+  unsigned tries = READERS_WAIT_MS / READERS_POLL_MS;
   int r;
 
   while ((r = change (snapshots, id, state)) == -1 && errno == EBUSY &&
@@ -396,24 +398,24 @@ when_unread (state_change *change, struct snapshots *snapshots, uint64_t id,
 int
 snapshots_delete (struct snapshots *snapshots, uint64_t id)
 {
-  return when_unread (change_state, snapshots, id, SNAPSHOT_DELETED);
+  return retry_while_read (change_state, snapshots, id, SNAPSHOT_DELETED);
 }
 
 int
 snapshots_release (struct snapshots *snapshots, uint64_t id)
 {
-  return when_unread (change_state, snapshots, id, SNAPSHOT_RELEASED);
+  return retry_while_read (change_state, snapshots, id, SNAPSHOT_RELEASED);
 }
 
 int
-snapshots_close_one (struct snapshots *snapshots, uint64_t id,
-                     enum snapshot_state state)
+snapshots_block_readers (struct snapshots *snapshots, uint64_t id,
+                         enum snapshot_state state)
 {
-  return when_unread (close_one, snapshots, id, state);
+  return retry_while_read (block_readers, snapshots, id, state);
 }
 
 void
-snapshots_reopen_one (struct snapshots *snapshots, uint64_t id)
+snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id)
 {
   pthread_rwlock_wrlock (&snapshots->list);
   uint32_t i = snapshot_number (snapshots, id);

@@ -100,13 +100,13 @@ int snapshots_delete (struct snapshots *snapshots, uint64_t id);
  * lost.
  */
 int snapshots_release (struct snapshots *snapshots, uint64_t id);
-/* Blocks new readers of the snapshot until snapshots_reopen_one, to prepare its
- * deletion or release.  STATE is the intended state.  Fails like
+/* Blocks new readers of the snapshot until snapshots_unblock_readers, to
+ * prepare its deletion or release.  STATE is the intended state.  Fails like
  * snapshots_delete or snapshots_release.
  */
-int snapshots_close_one (struct snapshots *snapshots, uint64_t id,
-                         enum snapshot_state state);
-void snapshots_reopen_one (struct snapshots *snapshots, uint64_t id);
+int snapshots_block_readers (struct snapshots *snapshots, uint64_t id,
+                             enum snapshot_state state);
+void snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id);
 
 /* Fills IDS with the snapshots whose deletion or release the peer may have
  * missed, and returns their number.  IDS has room for SNAPSHOTS_MISSED.  An id
@@ -145,13 +145,13 @@ int snapshots_find (struct snapshots *snapshots, const char *name,
                     struct snapshot_info *info);
 
 /* Register and unregister a reader.  A snapshot with readers cannot be deleted
- * or released.  snapshots_hold fails with EIO if the snapshot is lost, and with
- * ENODATA if it was released.
+ * or released.  snapshots_add_reader fails with EIO if the snapshot is lost,
+ * and with ENODATA if it was released.
  */
-int snapshots_hold (struct snapshots *snapshots, uint64_t id);
-void snapshots_let_go (struct snapshots *snapshots, uint64_t id);
+int snapshots_add_reader (struct snapshots *snapshots, uint64_t id);
+void snapshots_remove_reader (struct snapshots *snapshots, uint64_t id);
 
-/* Reads a part of a snapshot, after snapshots_hold. */
+/* Reads a part of a snapshot, after snapshots_add_reader. */
 int snapshots_read (struct snapshots *snapshots, uint64_t id, void *buffer,
                     uint64_t length, uint64_t offset);
 /* Like store_extents, but may report only the first extents of the range.

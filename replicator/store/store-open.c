@@ -374,8 +374,8 @@ forget_doubtful (const struct store *store, const struct gen_record *record)
     end = i * record->region_size;
     if (first >= store->size)
       return;
-    fileio_forget (store->fd, first,
-                   (end < store->size ? end : store->size) - first);
+    fileio_drop_cache (store->fd, first,
+                       (end < store->size ? end : store->size) - first);
   }
 }
 
@@ -429,7 +429,7 @@ probe_zeros (struct store *store)
   };
 
   if (store->is_device) {
-    store->unsupported[WAY_PUNCH] = !diskname_makes_zeros (store->fd);
+    store->unsupported[WAY_PUNCH] = !diskname_has_write_zeroes (store->fd);
     return;
   }
   int fd = fileio_open_folder (store->path, O_TMPFILE | O_RDWR);

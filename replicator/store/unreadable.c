@@ -114,8 +114,8 @@ replace (struct meta_unreadable *list, uint64_t offset, uint64_t length,
  * true, only invalid ranges count.
  */
 static bool
-touches (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
-         bool invalid)
+overlaps (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
+          bool invalid)
 {
   for (uint32_t i = find (list, offset);
        i < list->count && list->ranges[i].offset < offset + length; i++)
@@ -126,7 +126,7 @@ touches (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
 
 /* Must be called after each change of the list.  The lock is held. */
 static void
-changed (struct unreadable *unreadable)
+note_list_changed (struct unreadable *unreadable)
 {
   unreadable->unsaved = true;
   atomic_store (&unreadable->any, unreadable->list.count > 0);
@@ -174,7 +174,7 @@ unreadable_is_invalid (struct store *store, uint64_t offset, uint64_t length)
   if (!atomic_load (&unreadable->any))
     return false;
   pthread_mutex_lock (&unreadable->lock);
-  bool invalid = touches (&unreadable->list, offset, length, true);
+  bool invalid = overlaps (&unreadable->list, offset, length, true);
   pthread_mutex_unlock (&unreadable->lock);
   return invalid;
 }
@@ -187,10 +187,10 @@ unreadable_was_read (struct store *store, uint64_t offset, uint64_t length)
   if (!atomic_load (&unreadable->any))
     return;
   pthread_mutex_lock (&unreadable->lock);
-  if (touches (&unreadable->list, offset, length, false) &&
-      !touches (&unreadable->list, offset, length, true) &&
+  if (overlaps (&unreadable->list, offset, length, false) &&
+      !overlaps (&unreadable->list, offset, length, true) &&
       replace (&unreadable->list, offset, length, (struct meta_range){ 0 }))
-    changed (unreadable);
+    note_list_changed (unreadable);
   pthread_mutex_unlock (&unreadable->lock);
 }
 
@@ -202,7 +202,7 @@ count_blocks (const struct meta_unreadable *list, uint64_t offset,
   uint64_t blocks = 0, at = offset - offset % STORE_BLOCK;
 
   for (; at < offset + length; at += STORE_BLOCK)
-    blocks += touches (list, at, STORE_BLOCK, false);
+    blocks += overlaps (list, at, STORE_BLOCK, false);
   return blocks;
 }
 
@@ -215,8 +215,8 @@ unreadable_was_written (struct store *store, uint64_t offset, uint64_t length)
   if (!atomic_load (&unreadable->any))
     return 0;
   pthread_mutex_lock (&unreadable->lock);
-  if (touches (&unreadable->list, offset, length, false)) {
-    bool invalid = touches (&unreadable->list, offset, length, true);
+  if (overlaps (&unreadable->list, offset, length, false)) {
+    bool invalid = overlaps (&unreadable->list, offset, length, true);
     uint64_t blocks = count_blocks (&unreadable->list, offset, length);
 
     /* The new content must be durable before the range counts as valid. */
@@ -229,7 +229,7 @@ unreadable_was_written (struct store *store, uint64_t offset, uint64_t length)
     }
     if (r == 0) {
       unreadable->rewritten += blocks;
-      changed (unreadable);
+      note_list_changed (unreadable);
       r = invalid ? save_locked (store) : 0;
     }
   }
@@ -275,7 +275,7 @@ note_locked (struct unreadable *unreadable, uint64_t offset, uint64_t length)
         list->count >= RANGES_MAX ||
         !replace (list, offset, range.length, range))
       return false;
-    changed (unreadable);
+    note_list_changed (unreadable);
     next = offset + range.length;
   }
   return true;
@@ -288,9 +288,9 @@ find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
 {
   struct unreadable *unreadable = &store->unreadable;
   uint64_t at, part;
-  bool few = true;
+  bool below_limit = true;
 
-  for (at = 0; at < length && few; at += part) {
+  for (at = 0; at < length && below_limit; at += part) {
     part = length - at < STORE_BLOCK ? length - at : STORE_BLOCK;
     if (store_read (store, buffer + at, offset + at, part) == 0)
       continue;
@@ -300,11 +300,11 @@ find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
     if (unreadable_is_invalid (store, offset + at, part))
       continue; /* the error came from the list, not from the disk */
     pthread_mutex_lock (&unreadable->lock);
-    few = note_locked (unreadable, offset + at, part);
+    below_limit = note_locked (unreadable, offset + at, part);
     pthread_mutex_unlock (&unreadable->lock);
   }
   errno = EIO;
-  return few ? 0 : -1;
+  return below_limit ? 0 : -1;
 }
 
 int
@@ -335,7 +335,7 @@ store_rewrite (struct store *store, const void *content, uint64_t offset,
       store_sync (store) == -1)
     return -1;
   /* Reads the content again from the disk, and not from the page cache. */
-  fileio_forget (store->fd, offset, length);
+  fileio_drop_cache (store->fd, offset, length);
   if (fileio_read (store->fd, found, length, offset) == -1)
     return -1;
   errno = EIO;
@@ -375,7 +375,7 @@ store_invalidate (struct store *store, uint64_t offset, uint64_t length)
   errno = EIO;
   if (unreadable->list.count < RANGES_MAX &&
       replace (&unreadable->list, offset, length, range)) {
-    changed (unreadable);
+    note_list_changed (unreadable);
     r = save_locked (store);
   }
   pthread_mutex_unlock (&unreadable->lock);

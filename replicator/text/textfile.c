@@ -48,24 +48,24 @@ encoding_of (const uint8_t *bytes, size_t size, size_t *mark)
 }
 
 static char *
-put_letter (char *to, uint32_t letter)
+put_utf8 (char *to, uint32_t character)
 {
-  if (letter < 0x80) {
-    *to++ = (char) letter;
+  if (character < 0x80) {
+    *to++ = (char) character;
     return to;
   }
-  if (letter < 0x800)
-    *to++ = (char) (0xc0 | letter >> 6);
+  if (character < 0x800)
+    *to++ = (char) (0xc0 | character >> 6);
   else {
-    if (letter < 0x10000)
-      *to++ = (char) (0xe0 | letter >> 12);
+    if (character < 0x10000)
+      *to++ = (char) (0xe0 | character >> 12);
     else {
-      *to++ = (char) (0xf0 | letter >> 18);
-      *to++ = (char) (0x80 | (letter >> 12 & 0x3f));
+      *to++ = (char) (0xf0 | character >> 18);
+      *to++ = (char) (0x80 | (character >> 12 & 0x3f));
     }
-    *to++ = (char) (0x80 | (letter >> 6 & 0x3f));
+    *to++ = (char) (0x80 | (character >> 6 & 0x3f));
   }
-  *to++ = (char) (0x80 | (letter & 0x3f));
+  *to++ = (char) (0x80 | (character & 0x3f));
   return to;
 }
 
@@ -100,7 +100,7 @@ from_utf16 (const uint8_t *bytes, size_t size, enum encoding encoding,
     }
     else if (unit >= 0xd800 && unit < 0xe000)
       return false;
-    to = put_letter (to, unit);
+    to = put_utf8 (to, unit);
   }
   file->length = (size_t) (to - file->text);
   return true;
@@ -216,7 +216,7 @@ textfile_read (const char *path, struct textfile *file)
  * invalid.
  */
 static size_t
-letter_length (const uint8_t *text)
+utf8_length (const uint8_t *text)
 {
   static const uint32_t least[] = { 0, 0, 0x80, 0x800, 0x10000 };
   size_t length = text[0] < 0x80 ? 1
@@ -224,15 +224,15 @@ letter_length (const uint8_t *text)
     : text[0] >> 4 == 14         ? 3
     : text[0] >> 3 == 30         ? 4
                                  : 0;
-  uint32_t letter = length > 1 ? text[0] & (0x7fu >> length) : text[0];
+  uint32_t character = length > 1 ? text[0] & (0x7fu >> length) : text[0];
 
   for (size_t i = 1; i < length; i++) {
     if (text[i] >> 6 != 2)
       return 0;
-    letter = letter << 6 | (text[i] & 0x3f);
+    character = character << 6 | (text[i] & 0x3f);
   }
-  if (length == 0 || letter < least[length] || letter > 0x10ffff ||
-      (letter >= 0xd800 && letter < 0xe000))
+  if (length == 0 || character < least[length] || character > 0x10ffff ||
+      (character >= 0xd800 && character < 0xe000))
     return 0;
   return length;
 }
@@ -243,7 +243,7 @@ textfile_is_utf8 (const char *text)
   const uint8_t *at = (const uint8_t *) text;
 
   while (*at != '\0') {
-    size_t length = letter_length (at);
+    size_t length = utf8_length (at);
 
     if (length == 0)
       return false;
@@ -256,7 +256,7 @@ void
 textfile_make_printable (char *text)
 {
   while (*text != '\0') {
-    size_t length = letter_length ((const uint8_t *) text);
+    size_t length = utf8_length ((const uint8_t *) text);
 
     if (length == 0 || *text == 0x7f ||
         ((unsigned char) *text < ' ' && *text != '\n' && *text != '\t')) {
@@ -271,7 +271,7 @@ void
 textfile_plain_blanks (char *text)
 {
   static const struct {
-    const char *letter, *plain;
+    const char *character, *plain;
   } blanks[] = {
     { "\xc2\xa0", " " },     /* no-break space */
     { "\xe2\x80\xaf", " " }, /* narrow no-break space */
@@ -286,12 +286,13 @@ textfile_plain_blanks (char *text)
     size_t i = 0, count = sizeof blanks / sizeof blanks[0];
 
     while (i < count &&
-           strncmp (text, blanks[i].letter, strlen (blanks[i].letter)) != 0)
+           strncmp (text, blanks[i].character, strlen (blanks[i].character)) !=
+             0)
       i++;
     if (i == count)
       *to++ = *text++;
     else {
-      text += strlen (blanks[i].letter);
+      text += strlen (blanks[i].character);
       if (blanks[i].plain[0] != '\0')
         *to++ = blanks[i].plain[0];
     }

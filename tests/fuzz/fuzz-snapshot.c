@@ -164,14 +164,14 @@ try_snapshot (struct snapshots *all, const struct snapshot_info *info)
   if (snapshots_changes (all, (struct snapshot_interval){ id, 0 }, 0,
                          see_changed, &end) == -1)
     assert (info->state == SNAPSHOT_LOST);
-  if (snapshots_hold (all, id) == -1)
+  if (snapshots_add_reader (all, id) == -1)
     return;
   end = 0;
   assert (snapshots_read (all, id, content, info->size, 0) == 0);
   assert (snapshots_extents (all, id, (struct snapshot_range){ 0, info->size },
                              see_extent, &end) == 0);
   assert (end == info->size);
-  snapshots_let_go (all, id);
+  snapshots_remove_reader (all, id);
 }
 
 static void

@@ -42,12 +42,12 @@ START_TEST (jumps_forward_are_time)
     pass (1000, 1010);
     ck_assert_uint_eq (engine_now_ms (), began + (i + 1) * 1000);
   }
-  ck_assert_uint_eq (engine_missed_ms (), 0);
+  ck_assert_uint_eq (engine_paused_ms (), 0);
 
   began = engine_now_ms ();
   pass (10, 60010);
   ck_assert_uint_eq (engine_now_ms (), began + 60010);
-  ck_assert_uint_eq (engine_missed_ms (), 60000);
+  ck_assert_uint_eq (engine_paused_ms (), 60000);
   pass (10, 10);
   ck_assert_uint_eq (engine_now_ms (), began + 60020);
 

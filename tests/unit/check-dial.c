@@ -96,7 +96,7 @@ START_TEST (whoever_answers_is_taken)
   ck_assert (dial_has_more (&dial));
 
   /* It comes to nothing: the others again, and then why. */
-  dial_refused (&dial, "not the one");
+  dial_reject (&dial, "not the one");
   dial.until_ms = clock_ms () + 50;
   ck_assert_int_eq (dial_on (&dial), -1);
   ck_assert_str_eq (dial_best (&dial)->why, "not the one");

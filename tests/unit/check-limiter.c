@@ -19,22 +19,22 @@ START_TEST (a_few_then_one_at_a_time)
 
   for (i = 0; i < 1000; i++) {
     snprintf (line, sizeof line, "link to 192.0.2.1:%u closed", i);
-    said += limiter_may (&limiter, line, now_ms, &left_out);
+    said += limiter_admit (&limiter, line, now_ms, &left_out);
   }
   ck_assert_uint_eq (said, LIMITER_BURST);
-  ck_assert (limiter_may (&limiter, "another line", now_ms, &left_out));
+  ck_assert (limiter_admit (&limiter, "another line", now_ms, &left_out));
 
   now_ms += LIMITER_PAUSE_MS;
-  ck_assert (limiter_may (&limiter, line, now_ms, &left_out));
+  ck_assert (limiter_admit (&limiter, line, now_ms, &left_out));
   ck_assert_uint_eq (left_out, 1000 - LIMITER_BURST);
-  ck_assert (!limiter_may (&limiter, line, now_ms, &left_out));
+  ck_assert (!limiter_admit (&limiter, line, now_ms, &left_out));
 
   now_ms += 1000 * (uint64_t) LIMITER_PAUSE_MS;
   for (i = 0; i < LIMITER_BURST; i++) {
-    ck_assert (limiter_may (&limiter, line, now_ms, &left_out));
+    ck_assert (limiter_admit (&limiter, line, now_ms, &left_out));
     ck_assert_uint_eq (left_out, i == 0);
   }
-  ck_assert (!limiter_may (&limiter, line, now_ms, &left_out));
+  ck_assert (!limiter_admit (&limiter, line, now_ms, &left_out));
 }
 END_TEST
 
@@ -47,7 +47,7 @@ START_TEST (many_kinds)
   for (i = 0; i < 26 * 26; i++) {
     line[1] = (char) ('A' + i / 26);
     line[2] = (char) ('A' + i % 26);
-    ck_assert (limiter_may (&limiter, line, i, &left_out));
+    ck_assert (limiter_admit (&limiter, line, i, &left_out));
   }
 }
 END_TEST

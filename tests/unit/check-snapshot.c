@@ -93,7 +93,7 @@ assert_lost (uint64_t id, int error)
     ck_assert_int_eq (info.error, error);
   ck_assert_int_eq (snapshots_read (all_snapshots (), id, &byte, 1, 0), -1);
   ck_assert_int_eq (errno, EIO);
-  ck_assert_int_eq (snapshots_hold (all_snapshots (), id), -1);
+  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), id), -1);
   fill (5, 10, 99);
   assert_bytes (5, 10, 99);
 }
@@ -150,10 +150,10 @@ START_TEST (one_that_is_read_is_not_deleted)
 {
   must_open (SIZE);
   ck_assert_int_eq (make (1), 0);
-  ck_assert_int_eq (snapshots_hold (all_snapshots (), 1), 0);
+  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), 0);
   ck_assert_int_eq (snapshots_delete (all_snapshots (), 1), -1);
   ck_assert_int_eq (errno, EBUSY);
-  snapshots_let_go (all_snapshots (), 1);
+  snapshots_remove_reader (all_snapshots (), 1);
   ck_assert_int_eq (snapshots_delete (all_snapshots (), 1), 0);
   ck_assert (snapshots_reclaim (all_snapshots ()));
   ck_assert (!exists (old_file (1)));
@@ -554,18 +554,18 @@ START_TEST (a_closed_one_gets_no_reader)
 {
   must_open (SIZE);
   ck_assert_int_eq (make (1), 0);
-  ck_assert_int_eq (snapshots_hold (all_snapshots (), 1), 0);
-  ck_assert_int_eq (snapshots_close_one (all_snapshots (), 1, SNAPSHOT_DELETED),
-                    -1);
+  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), 0);
+  ck_assert_int_eq (
+    snapshots_block_readers (all_snapshots (), 1, SNAPSHOT_DELETED), -1);
   ck_assert_int_eq (errno, EBUSY);
-  snapshots_let_go (all_snapshots (), 1);
-  ck_assert_int_eq (snapshots_close_one (all_snapshots (), 1, SNAPSHOT_DELETED),
-                    0);
-  ck_assert_int_eq (snapshots_hold (all_snapshots (), 1), -1);
+  snapshots_remove_reader (all_snapshots (), 1);
+  ck_assert_int_eq (
+    snapshots_block_readers (all_snapshots (), 1, SNAPSHOT_DELETED), 0);
+  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), -1);
   ck_assert_int_eq (errno, EBUSY);
-  snapshots_reopen_one (all_snapshots (), 1);
-  ck_assert_int_eq (snapshots_hold (all_snapshots (), 1), 0);
-  snapshots_let_go (all_snapshots (), 1);
+  snapshots_unblock_readers (all_snapshots (), 1);
+  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), 0);
+  snapshots_remove_reader (all_snapshots (), 1);
 }
 END_TEST
 
