@@ -55,8 +55,7 @@ on_switchover (struct engine *engine, json_t *request)
     wanted.to = ADMIN_TO_PEER;
   else if (strcmp (to, "other") != 0)
     return commands_refusal (
-      "switchover is to \"this\" node, its \"peer\", or the \"other\" one "
-      "than now");
+      "the target of a switchover must be \"this\", \"peer\" or \"other\"");
   wanted.end_plain = end_plain != 0;
   if (engine_admin (engine, &wanted, reason, sizeof reason) == -1)
     return commands_refusal (reason);

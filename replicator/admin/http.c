@@ -360,10 +360,10 @@ on_request (void *opaque, struct MHD_Connection *connection, const char *path,
                "nothing can be changed here: GET or HEAD only");
   else if (!http->config.expose && host[0] != '\0' && !is_of_here (host))
     http_line (&answer, MHD_HTTP_MISDIRECTED_REQUEST,
-               "this server is on loopback: call it localhost, or by its "
-               "number (or give the plugin http-expose=yes)");
+               "this server is on loopback: use localhost or its IP address "
+               "in the URL (or set http-expose=yes)");
   else if (!read_after (connection, &request.after))
-    http_line (&answer, MHD_HTTP_BAD_REQUEST, "after= is a number");
+    http_line (&answer, MHD_HTTP_BAD_REQUEST, "after= must be a number");
   else {
     unsigned plain = accept_weight (accept, "text/plain");
     unsigned open = accept_weight (accept, "application/openmetrics-text");
@@ -501,9 +501,9 @@ listen_at (const struct http_config *config, char *error, size_t error_size)
     return -1;
   if (!config->expose && !address_is_loopback (addresses))
     snprintf (error, error_size,
-              "http=%s: that leads out of this machine, and there is neither "
-              "a password nor TLS: use a loopback address, or say "
-              "http-expose=yes",
+              "http=%s: this is not a loopback address, and the HTTP server "
+              "has neither a password nor TLS: use a loopback address, or "
+              "set http-expose=yes",
               config->address);
   else if (listener_open_all (addresses, "http", config->address, &fd, 1, error,
                               error_size) == -1)

@@ -61,7 +61,8 @@ put_node (struct metrics *m, const struct engine_status *status)
 
   metrics_family (m, METRICS_INFO, "duet_build_info", "The version of duet.");
   metrics_number (m, 1, "version", duet_version, NULL);
-  metrics_family (m, METRICS_INFO, "duet_node_info", "Who this node is.");
+  metrics_family (m, METRICS_INFO, "duet_node_info",
+                  "Ids and settings of this node, as labels.");
   metrics_number (m, 1, "volume", id_or_nothing (record->volume, volume),
                   "node", id_or_nothing (record->node, node), "peer",
                   id_or_nothing (record->peer, peer), "peer_address",
@@ -72,8 +73,7 @@ put_node (struct metrics *m, const struct engine_status *status)
              view->state);
   put_state (m, "duet_peer_state", "1 for the state of the peer, if known.",
              view->peer_state != STATE_WAITING, view->peer_state);
-  metrics_gauge (m, "duet_healthy",
-                 "1 when nothing must be done about this node.",
+  metrics_gauge (m, "duet_healthy", "1 when this node needs no attention.",
                  status->healthy);
   metrics_gauge (m, "duet_serving",
                  "1 while clients' requests are carried out.", view->serving);
@@ -107,36 +107,44 @@ put_copies (struct metrics *m, const struct engine_status *status)
   uint64_t left = view->dirty_bytes < total ? view->dirty_bytes : total;
 
   metrics_gauge (m, "duet_dirty_bytes",
-                 "What may differ between the two copies.", view->dirty_bytes);
+                 "Bytes that may differ between the two copies.",
+                 view->dirty_bytes);
   metrics_gauge (m, "duet_resync_active",
                  "1 while the peer is brought up to date.", view->resyncing);
   metrics_gauge (m, "duet_resync_done_bytes",
-                 "Settled by the resync under way.", total - left);
+                 "Bytes that the running resync has finished.", total - left);
   metrics_gauge (m, "duet_resync_total_bytes",
-                 "To settle when that resync started.", total);
+                 "Bytes that the running resync had to process at its start.",
+                 total);
   metrics_gauge (m, "duet_snapshots", "Snapshots at this node.",
                  status->snapshots);
-  metrics_gauge (m, "duet_snapshots_lost", "Of these, lost.",
+  metrics_gauge (m, "duet_snapshots_lost",
+                 "Snapshots of this node that are lost.",
                  status->snapshots_lost);
-  metrics_gauge (m, "duet_snapshot_bytes", "That they take on the disk.",
+  metrics_gauge (m, "duet_snapshot_bytes",
+                 "Disk space used by this node's snapshots.",
                  status->snapshot_bytes);
-  metrics_gauge (m, "duet_diverged", "1 when both copies were written apart.",
+  metrics_gauge (m, "duet_diverged",
+                 "1 when the copies have diverged (split "
+                 "brain).",
                  view->diverged);
   metrics_gauge (m, "duet_verify_active", "1 while both copies are compared.",
                  view->verify.active);
   metrics_gauge (m, "duet_verify_checked_bytes",
-                 "Compared by the comparison under way, or the last one.",
+                 "Bytes compared by the running or last verify.",
                  view->verify.checked_bytes);
-  metrics_gauge (m, "duet_verify_different_bytes", "Of those, found to differ.",
+  metrics_gauge (m, "duet_verify_different_bytes",
+                 "Bytes found to differ by the running or "
+                 "last verify.",
                  view->verify.different_bytes);
   metrics_gauge (m, "duet_unrepaired_bytes",
-                 "Found to differ by a comparison and not repaired since.",
+                 "Bytes found to differ by a verify and not repaired since.",
                  view->record.compared.different_bytes);
   metrics_gauge (m, "duet_unreadable_bytes",
-                 "Of this node's copy, cannot be read.",
+                 "Bytes of this node's copy that cannot be read.",
                  status->unreadable.bytes);
   metrics_counter (m, "duet_unreadable_rewritten_total",
-                   "Blocks that could not be read and were written anew.",
+                   "Blocks that could not be read and were rewritten.",
                    status->unreadable.rewritten_blocks);
   if (view->record.compared.whole_s != 0)
     metrics_gauge (m, "duet_compared_timestamp_seconds",
@@ -144,13 +152,13 @@ put_copies (struct metrics *m, const struct engine_status *status)
                    view->record.compared.whole_s);
   if (status->disk_bytes == 0)
     return;
-  metrics_gauge (m, "duet_data_used_bytes",
-                 "What the data file takes of its file system.",
+  metrics_gauge (m, "duet_data_used_bytes", "Disk space used by the data file.",
                  status->used_bytes);
-  metrics_gauge (m, "duet_data_free_bytes", "Free for it in that file system.",
+  metrics_gauge (m, "duet_data_free_bytes",
+                 "Free space in the data file's file system.",
                  status->free_bytes);
-  metrics_gauge (m, "duet_data_disk_bytes", "Size of that file system.",
-                 status->disk_bytes);
+  metrics_gauge (m, "duet_data_disk_bytes",
+                 "Size of the data file's file system.", status->disk_bytes);
 }
 
 static void
@@ -160,7 +168,7 @@ put_requests (struct metrics *m, const struct engine_status *status,
   enum engine_kind kind;
 
   metrics_family (m, METRICS_HISTOGRAM, "duet_request_duration_seconds",
-                  "From a request's arrival to its answer.");
+                  "Time from a request's arrival to its answer.");
   for (kind = 0; kind < ENGINE_KINDS; kind++)
     metrics_durations (m, &histograms->requests[kind], "kind",
                        engine_kind_name (kind), NULL);
@@ -174,9 +182,9 @@ put_requests (struct metrics *m, const struct engine_status *status,
   for (kind = 0; kind < ENGINE_KINDS; kind++)
     metrics_number (m, status->requests[kind].errors, "kind",
                     engine_kind_name (kind), NULL);
-  metrics_gauge (m, "duet_requests_in_flight", "Requests of clients now.",
+  metrics_gauge (m, "duet_requests_in_flight", "Client requests in progress.",
                  status->view.requests);
-  metrics_gauge (m, "duet_connections", "NBD connections of clients now.",
+  metrics_gauge (m, "duet_connections", "Open NBD connections of clients.",
                  status->view.conns);
 }
 
@@ -204,20 +212,23 @@ put_disk_and_link (struct metrics *m, const struct engine_status *status,
                   "Requests and frames that an fdatasync made durable.");
   metrics_numbers (m, &histograms->sync_group, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_disk_late_seconds",
-                  "How long the disk has not answered, above dead=.");
+                  "Age of a disk operation that exceeds dead=, else 0.");
   metrics_seconds (m, view->disk_late_ms * 1000, NULL);
   metrics_family (m, METRICS_GAUGE, "duet_link_queue_seconds",
                   "How long the oldest write that clients wait for has been "
                   "on its way to the peer.");
   metrics_seconds (m, view->queue_ms * 1000, NULL);
   metrics_family (m, METRICS_HISTOGRAM, "duet_link_rtt_seconds",
-                  "From a ping to the peer's answer.");
+                  "Round trip time of pings to the peer.");
   metrics_durations (m, &histograms->rtt, NULL);
-  put_pair (m, "duet_link_bytes_total", "Bytes over the link, as without TLS.",
-            status->bytes_sent, status->bytes_received);
+  put_pair (m, "duet_link_bytes_total",
+            "Bytes over the link, without TLS overhead.", status->bytes_sent,
+            status->bytes_received);
   put_pair (m, "duet_link_frames_total", "Frames over the link.",
             status->frames_sent, status->frames_received);
-  put_pair (m, "duet_link_system_calls_total", "Calls that moved them.",
+  put_pair (m, "duet_link_system_calls_total",
+            "System calls that sent or received on the "
+            "link.",
             status->link_sends, status->link_receives);
   if (status->arbiter != ARBITER_ETCD)
     return;
@@ -227,7 +238,7 @@ put_disk_and_link (struct metrics *m, const struct engine_status *status,
                  "1 when etcd would accept a write: a node could take over.",
                  status->arbiter_writable);
   metrics_family (m, METRICS_GAUGE, "duet_lease_left_seconds",
-                  "A primary's right to serve.");
+                  "Time until the primary's lease expires.");
   metrics_seconds (m, view->lease_left_ms * 1000, NULL);
 }
 
@@ -250,7 +261,8 @@ on_metrics (struct node_http *node, const struct http_request *request,
     put_requests (m, &status, histograms);
     put_disk_and_link (m, &status, histograms);
     metrics_counter (m, "duet_events_total",
-                     "Changes that duetctl events tells.", status.events);
+                     "Events since the start, see duetctl events.",
+                     status.events);
     metrics_process (m);
   }
   if (m != NULL)

@@ -136,11 +136,13 @@ why_no_changes (int error)
   switch (error) {
   case ENOENT:
     return "this node has no such snapshot: see duetctl snapshot list";
-  case EINVAL: return "the first snapshot is the younger one";
+  case EINVAL: return "the first snapshot is newer than the second";
   case ENOTUNIQ:
     return "the peer has another snapshot of that name: duetctl snapshot list "
            "shows the id of each, which can be used instead";
-  default: return "what was written since is lost: see duetctl snapshot list";
+  default:
+    return "the list of changes since that snapshot is lost: see "
+           "duetctl snapshot list";
   }
 }
 

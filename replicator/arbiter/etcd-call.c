@@ -158,7 +158,7 @@ check_header (const struct etcd *etcd, const struct etcd_header *header)
   if (header->cluster != etcd->newest.cluster)
     return "another etcd cluster answers there";
   if (header->revision < etcd->newest.revision)
-    return "etcd has lost what it had said before (restored from a backup?)";
+    return "etcd's revision has gone backwards (restored from a backup?)";
   return NULL;
 }
 

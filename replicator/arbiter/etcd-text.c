@@ -206,13 +206,13 @@ hear_outcome (const json_t *answer, const char *key, bool *done,
 
   *done = json_is_true (json_object_get (answer, "succeeded"));
   if (json_array_size (responses) != 1)
-    return "the answer does not say what came of the transaction";
+    return "the answer has no result of the transaction";
   if (*done)
     return json_is_object (json_object_get (first, "response_put"))
       ? NULL
-      : "the answer does not say what was put";
+      : "the answer has no result of the put request";
   if (!json_is_object (range))
-    return "the answer does not say what is there";
+    return "the answer has no result of the range request";
   return hear_kvs (range, key, present);
 }
 

@@ -43,7 +43,7 @@ open_since (struct engine *engine, const char *old, uint64_t id, char *error,
             "this node does not know what was written since \"%s\": %s", old,
             errno == ENOENT     ? "it has no such snapshot"
               : errno == EINVAL ? "that snapshot is the newer one"
-                                : "that is lost");
+                                : "the list of changes is lost");
   return 0;
 }
 

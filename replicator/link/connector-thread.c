@@ -212,7 +212,7 @@ check_open (const struct connector *connector, const struct sockaddr *address,
       address_is_local (address))
     return 0;
   snprintf (error, error_size,
-            "%s=%s leads out of this machine, and the link has no TLS: give "
+            "%s=%s is not a loopback address, and the link has no TLS: give "
             "tls-psk= (or tls-ca=, tls-cert= and tls-key=), or insecure=yes "
             "if nobody else can reach that network",
             which, name);

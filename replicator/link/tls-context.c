@@ -94,8 +94,8 @@ tls_check (const struct tls_config *config, char *error, size_t error_size)
 
   if (config->psk != NULL && x509)
     snprintf (error, error_size,
-              "tls-psk= stands alone: a link has either a key or "
-              "certificates (tls-ca=, tls-cert=, tls-key=)");
+              "tls-psk= cannot be combined with certificates: a link has "
+              "either a key or certificates (tls-ca=, tls-cert=, tls-key=)");
   else if (x509 && missing != NULL)
     snprintf (error, error_size,
               "%s= is missing: certificates need tls-ca=, tls-cert= and "

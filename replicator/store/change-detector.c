@@ -216,8 +216,8 @@ detector_check (const struct store *store, uint64_t size, char *text,
   if (changed > 0) {
     snprintf (text, text_size,
               "%" PRIu32 " of %" PRIu32 " blocks with superblocks, labels and "
-              "partition tables are not as the node has left them, the first "
-              "at byte %" PRIu64,
+              "partition tables have changed, the first at "
+              "byte %" PRIu64,
               changed, saved->count, saved->blocks[first].offset);
     if (saved->stopped || memcmp (boot, saved->boot, sizeof boot) == 0)
       return DETECTED_CHANGE;
@@ -229,7 +229,7 @@ detector_check (const struct store *store, uint64_t size, char *text,
     return DETECTED_NOTHING;
   snprintf (text, text_size,
             "the file was written, or replaced by a copy, after the node had "
-            "ended");
+            "stopped");
   return DETECTED_POSSIBLE_CHANGE;
 }
 

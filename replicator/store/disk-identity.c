@@ -115,13 +115,12 @@ identity_check (struct store *store, const struct gen_record *record,
   diskname_read (store->fd, name);
   if (disk->name[0] != '\0' && strcmp (name, disk->name) != 0)
     snprintf (other, sizeof other, "\"%s\", not \"%s\"",
-              name[0] != '\0' ? name : "no disk with a name of its own",
+              name[0] != '\0' ? name : "a disk without a persistent name",
               disk->name);
   /* A copy that has failed is compared completely, so changes do not matter. */
   if (changed > 0 && (record->data != DATA_FAILED || known == 0)) {
     snprintf (text, text_size,
-              "%" PRIu32 " of %" PRIu32 " blocks that were at rest have "
-              "changed%s%s",
+              "%" PRIu32 " of %" PRIu32 " sampled blocks have changed%s%s",
               changed, disk->sample_count, other[0] != '\0' ? ", it is " : "",
               other);
     /* If no sample matches any more, a file is accepted only if the peer has a

@@ -102,8 +102,8 @@ check_folder (const char *path, const char *parameter,
     return 0;
   return store_refuse (
     message, ENOENT,
-    "%s=%s is not there, and no file is made below %s, where it "
-    "would not stay: is the name right?",
+    "%s=%s does not exist, and duet creates no file below %s, because it "
+    "would not survive a reboot: check the name",
     parameter, path, root);
 }
 
@@ -117,22 +117,20 @@ check_contents (const struct store *store, const struct store_config *config,
   if (store->fd == -1 || store->file_size == 0 || config->existing)
     return 0;
   if (contents_look (store->fd, store->file_size, &contents) == -1)
-    return store_refuse (message, errno, "%s: cannot see what it holds: %m",
+    return store_refuse (message, errno, "%s: cannot probe its contents: %m",
                          store->path);
   if (contents.wrapped)
     return store_refuse (
       message, EINVAL,
-      "%s holds %s, and a volume begins with the bytes of its "
-      "file as they are: make a raw image of it (qemu-img "
-      "convert -O raw) and give that, or, if those bytes are "
-      "meant, say existing=yes",
+      "%s holds %s, but a volume needs a raw image: convert the file "
+      "(qemu-img convert -O raw), or set existing=yes to serve its bytes "
+      "unchanged",
       store->path, contents.what);
   if (store->is_device && contents.what[0] != '\0')
     return store_refuse (
       message, EEXIST,
-      "%s holds %s: is it the right disk? If the volume shall "
-      "begin with what is there, say existing=yes; if it may be "
-      "lost, empty the disk (wipefs --all)",
+      "%s holds %s: is it the right disk? To keep this data in the volume, "
+      "set existing=yes; to discard the data, erase the disk (wipefs --all)",
       store->path, contents.what);
   return 0;
 }

@@ -149,9 +149,9 @@ check_known (const struct store *store, const struct store_config *config,
 {
   if (store->fd == -1)
     return store_refuse (message, ENOENT,
-                         "%s is not there, but its metadata is: restore it, or "
-                         "remove the metadata to start this node blank and "
-                         "resync it from its peer",
+                         "%s does not exist, but its metadata does: restore "
+                         "it, or remove the metadata to start this node "
+                         "blank and resync it from its peer",
                          store->path);
   if (config->size > record->size)
     return store_refuse (
@@ -180,8 +180,8 @@ check_known (const struct store *store, const struct store_config *config,
     return store_refuse (message, EINVAL,
                          "%s has %" PRIu64
                          " bytes, but its metadata says %" PRIu64
-                         ": it was changed from outside; restore it, or remove "
-                         "the metadata to start this node blank",
+                         ": another program has changed its size; restore "
+                         "it, or remove the metadata to start this node blank",
                          store->path, store->file_size, record->size);
   if (metafile_pages (record->size, record->region_size) == 0)
     return store_refuse (message, EFBIG,
@@ -241,8 +241,7 @@ cut_back (struct store *store, struct gen_record *record,
   if (ftruncate (store->fd, (off_t) record->size) == -1 ||
       fsync (store->fd) == -1)
     return store_refuse (
-      message, errno, "%s: cannot take back a growth that was not finished: %m",
-      store->path);
+      message, errno, "%s: cannot undo an unfinished resize: %m", store->path);
   store->file_size = record->size;
   return 0;
 }
@@ -279,15 +278,15 @@ refuse_data (const struct store *store, enum identity_result found,
 {
   return store_refuse (
     message, EINVAL,
-    "%s %s (%s). If file= is wrong, correct it, best with a "
-    "name of /dev/disk/by-id; if it is a new and empty disk, "
-    "delete the metadata, %s, and the peer fills it; if the data "
-    "was moved, restored or changed, say moved=yes once: then "
-    "all of it is compared with the peer's",
+    "%s %s (%s). If file= is wrong, correct it, preferably with a name from "
+    "/dev/disk/by-id; if it is a new and empty disk, delete the metadata, "
+    "%s, and the peer fills it; if the data was moved, restored or changed, "
+    "set moved=yes for one start: then all data is compared with the peer's "
+    "copy",
     store->path,
     found == IDENTITY_OTHER_DISK
-      ? "leads to another disk than this node's data is on"
-      : "is not the data that this node has left",
+      ? "is not the disk that has this node's data"
+      : "does not have the data that this node last stored",
     text, store->meta_path);
 }
 
@@ -452,8 +451,8 @@ open_volume (struct store *store, const struct store_config *config,
   if (store->is_device && config->meta == NULL)
     return store_refuse (
       message, EINVAL,
-      "%s is a block device: say with meta= where its metadata "
-      "goes, on a disk that stays",
+      "%s is a block device: set meta= to a file on persistent storage for "
+      "its metadata",
       store->path);
 
   store->meta = metafile_open (meta_path, false, message->text, message->size);

@@ -109,7 +109,7 @@ values_size (const char *text, uint64_t *bytes)
   if (!read_size_unit (unit, &shift))
     return "not a size, write one as 256G (units are K, M, G, T, P and E)";
   if (shift == 0 && number.part != 0)
-    return "not a size: there are no parts of a byte";
+    return "not a size: fractions of a byte are not allowed";
   part = shift > FRACTION_BITS
     ? (number.part << FRACTION_BITS) / number.scale << (shift - FRACTION_BITS)
     : (number.part << shift) / number.scale;
@@ -151,7 +151,7 @@ values_time (const char *text, uint32_t unit_ms, uint64_t *ms)
     unit_ms = units[i].ms;
   }
   if (number.part * unit_ms % number.scale != 0)
-    return "not a time: there are no parts of a millisecond";
+    return "not a time: fractions of a millisecond are not allowed";
   if (__builtin_mul_overflow (number.whole, unit_ms, ms) ||
       __builtin_add_overflow (*ms, number.part * unit_ms / number.scale, ms))
     return "too long";

@@ -14,7 +14,7 @@ refused ()
   timeout 20 env "${preload[@]}" "$NBDKIT" -f -U "$dir/x.sock" "$DUET" \
     "$dir/x.img" size=1M "$@" < /dev/null > "$dir/out" 2>&1 || status=$?
   [ "$status" = 1 ] || fail "$*: status $status: $(cat "$dir/out")"
-  grep -q 'leads out of this machine.*give tls-psk=.*or insecure=yes' \
+  grep -q 'is not a loopback address.*give tls-psk=.*or insecure=yes' \
     "$dir/out" || fail "$*: $(cat "$dir/out")"
   grep -qF "$1 leads" "$dir/out" || fail "$1 is not named: $(cat "$dir/out")"
   [ ! -e "$dir/x.img" ] || fail "$*: made the data file"

@@ -73,13 +73,13 @@ node 'http-expose=yes needs http=' http-expose=yes
 refuses 'http-expose=yes needs http=' "$DUETPROXY" node=nbd://x http-expose=yes
 for address in 0.0.0.0:1 '[::]:1'; do
   where=$(sed 's/[][]/\\&/g' <<< "$address")
-  node "http=$where: that leads out of this machine.*http-expose=yes" \
+  node "http=$where: this is not a loopback address.*http-expose=yes" \
     http="$address"
-  refuses "http=$where: that leads out of this machine" "$DUETPROXY" \
+  refuses "http=$where: this is not a loopback address" "$DUETPROXY" \
     node=nbd://x http="$address"
 done
-node 'that leads out of this machine.*http-expose=yes' http=:1
-node 'leads out of this machine, and the link has no TLS' listen=:1
+node 'this is not a loopback address.*http-expose=yes' http=:1
+node 'is not a loopback address, and the link has no TLS' listen=:1
 
 # TLS of the link.
 require_command certtool
@@ -88,8 +88,8 @@ new_ca ca
 new_cert x ca "${here[@]}"
 new_cert y ca "${here[@]}"
 x509_of x ca
-node 'tls-psk= stands alone' tls-psk="$dir/psk" "${x509[@]}"
-node 'tls-psk= stands alone' tls-psk="$dir/psk" tls-cert="$dir/x.pem"
+node 'tls-psk= cannot be combined' tls-psk="$dir/psk" "${x509[@]}"
+node 'tls-psk= cannot be combined' tls-psk="$dir/psk" tls-cert="$dir/x.pem"
 node 'tls-ca= is missing' tls-cert="$dir/x.pem" tls-key="$dir/x.key"
 node 'tls-cert= is missing' tls-ca="$dir/ca.pem" tls-key="$dir/x.key"
 node 'tls-key= is missing' tls-ca="$dir/ca.pem" tls-cert="$dir/x.pem"

@@ -133,4 +133,4 @@ verify_both
 stop_node b
 truncate -s 400M "$dir/b.img"
 (start_node b) 2> "$dir/says" && fail 'it started'
-grep -q 'changed from outside' "$dir/b.log" || fail 'it does not say why'
+grep -q 'has changed its size' "$dir/b.log" || fail 'it does not say why'

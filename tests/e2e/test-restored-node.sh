@@ -112,7 +112,7 @@ cp --sparse=always "$dir/$old.img" "$dir/newest.img"
 rm "$dir/$old.img"
 restore "$old" "$old.img"
 ! (start_node "$old") > "$dir/says" 2>&1 || fail 'old data is taken for new'
-grep -q 'is not the data that this node has left' "$dir/$old.log" ||
+grep -q 'the data that this node last stored' "$dir/$old.log" ||
   fail "$(tail -n 3 "$dir/$old.log")"
 mv "$dir/newest.img" "$dir/$old.img"
 start_node "$old"

@@ -31,7 +31,7 @@ nbdsh "$proxy_uri" 'h.pwrite(os.urandom(1 << 20), 3 << 20)'
 kill_node a
 
 mv "$dir/a.img" "$dir/aside"
-refuses 'a.img is not there, but its metadata is: restore it, or'
+refuses 'a.img does not exist, but its metadata does: restore it, or'
 truncate -s 1M "$dir/a.img"
 refuses 'a.img has 1048576 bytes, but its metadata says 67108864: it was'
 mv "$dir/aside" "$dir/a.img"
@@ -50,7 +50,7 @@ if chattr +i "$dir/a.img" 2> /dev/null; then
   refuses 'a.img: .* the node needs read and write access to it'
   chattr -i "$dir/a.img"
 fi
-refuses 'only an IPv6 address stands in brackets' \
+refuses 'only an IPv6 address may be in brackets' \
   peer="[127.0.0.1]:${link_port[b]}"
 
 # Nothing that a refused start of a new node has made is left behind, and

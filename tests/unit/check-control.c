@@ -305,7 +305,7 @@ static const struct {
   { "{\"command\": \"resync\", \"full\": false}\n", "must be true" },
   { "{\"command\": \"switchover\", \"to\": 1}\n", "\"to\", a string" },
   { "{\"command\": \"switchover\", \"now\": true}\n", "\"to\", a string" },
-  { "{\"command\": \"switchover\", \"to\": \"me\"}\n", "\"this\" node" },
+  { "{\"command\": \"switchover\", \"to\": \"me\"}\n", "must be" },
 };
 
 START_TEST (bad_lines_are_answered)

@@ -562,7 +562,7 @@ START_TEST (another_cluster_is_refused)
   fake.range.text = FAKE_OK (
     "{\"header\":{\"cluster_id\":\"7\",\"revision\":\"4\"}}");
   ck_assert_int_eq (etcd_read (etcd, KEY, &value), ETCD_UNREACHABLE);
-  assert_reason (etcd, "has lost what it had said");
+  assert_reason (etcd, "revision has gone backwards");
   fake.range.text = RANGE;
   ck_assert_int_eq (etcd_read (etcd, KEY, &value), ETCD_DONE);
   etcd_free (etcd);

@@ -147,7 +147,7 @@ START_TEST (restored_data_is_noticed)
     ck_assert_ptr_nonnull (strstr (store_changed_why (store), "has changed"));
   }
   else
-    refuses ("blocks that were at rest have changed", file);
+    refuses ("sampled blocks have changed", file);
 }
 END_TEST
 
@@ -171,7 +171,7 @@ START_TEST (another_file_is_refused)
   end ();
   unlink (file);
   write_file (file, 0, kept, SIZE);
-  refuses ("blocks that were at rest have changed", file);
+  refuses ("sampled blocks have changed", file);
 }
 END_TEST
 
@@ -183,7 +183,7 @@ START_TEST (other_data_is_refused)
   make_volume ();
   /* Somebody writes where this node has not. */
   fill (0, SIZE, 0);
-  refuses ("blocks that were at rest have changed", file);
+  refuses ("sampled blocks have changed", file);
 
   /* Where it has written itself, and nowhere else, anything may be. */
   ck_assert (!record.cached);
@@ -258,13 +258,13 @@ START_TEST (another_disk_is_refused)
   store = store_open (&config, &record, message, sizeof message);
   ck_assert_msg (store != NULL, "%s", message);
   config.file = other_device;
-  refuses ("leads to another disk", "disk.img");
+  refuses ("is not the disk that", "disk.img");
   ck_assert_ptr_nonnull (strstr (message, "moved=yes"));
   config.moved = true;
   opens ();
   config.moved = false;
   config.file = device;
-  refuses ("leads to another disk", other);
+  refuses ("is not the disk that", other);
   config.moved = true;
   opens ();
   config.moved = false;
@@ -353,13 +353,13 @@ START_TEST (a_misspelt_device_is_no_file)
   config.meta = meta;
   for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
     config.file = paths[i];
-    refuses (paths[i], "is the name right?");
+    refuses (paths[i], "check the name");
     ck_assert (!exists (paths[i]));
     ck_assert (!exists (meta));
   }
   config.file = file;
   config.meta = "/dev/sdzz.duet";
-  refuses ("meta=/dev/sdzz.duet", "is the name right?");
+  refuses ("meta=/dev/sdzz.duet", "check the name");
   ck_assert (!exists (file));
 }
 END_TEST

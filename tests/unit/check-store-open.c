@@ -266,7 +266,7 @@ START_TEST (unfinished_growth_is_taken_back)
   store_close (store);
   store = NULL;
   ck_assert_int_eq (truncate (file, 4 * MIB + 1), 0);
-  refused (0, 0, "has 4194305 bytes", "changed from outside");
+  refused (0, 0, "has 4194305 bytes", "has changed its size");
 }
 END_TEST
 
@@ -317,7 +317,7 @@ START_TEST (missing_or_changed_data_is_refused)
   ck_assert_int_eq (truncate (file, MIB + 1), 0);
   refused (0, 0, "has 1048577 bytes", "1048576");
   ck_assert_int_eq (unlink (file), 0);
-  refused (0, 0, "is not there", "resync");
+  refused (0, 0, "does not exist", "resync");
   ck_assert (!exists (file));
 }
 END_TEST
