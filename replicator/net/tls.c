@@ -550,8 +550,13 @@ decrypt (struct tls *tls, uint8_t *buffer, size_t size)
 
     if (length > 0)
       count += (size_t) length;
-    else if (length == GNUTLS_E_AGAIN || length == GNUTLS_E_INTERRUPTED)
-      break;
+    else if (length == GNUTLS_E_AGAIN || length == GNUTLS_E_INTERRUPTED) {
+      /* GnuTLS also returns this after a key update, although more records may
+       * have arrived.
+       */
+      if (tls->received.start == tls->received.end)
+        break;
+    }
     else if (length == 0)
       tls->end_reason = "closed by the peer";
   }

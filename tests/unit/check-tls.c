@@ -409,6 +409,62 @@ wait_for_room (int fd)
   poll (&polled, 1, 1000);
 }
 
+/* Returns a GnuTLS client on FD that has KEY.  The caller frees *CREDENTIALS.
+ */
+static gnutls_session_t
+new_raw_client (int fd, gnutls_psk_client_credentials_t *credentials)
+{
+  const gnutls_datum_t key = { (unsigned char[]){ 0, 1, 2, 3, 4, 5, 6, 7, 8, 9,
+                                                  10, 11, 12, 13, 14, 15 },
+                               16 };
+  gnutls_session_t session;
+
+  gnutls_psk_allocate_client_credentials (credentials);
+  gnutls_psk_set_client_credentials (*credentials, "duet", &key,
+                                     GNUTLS_PSK_KEY_RAW);
+  gnutls_init (&session, GNUTLS_CLIENT | GNUTLS_NONBLOCK);
+  gnutls_priority_set_direct (
+    session, "NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+ECDHE-PSK", NULL);
+  gnutls_credentials_set (session, GNUTLS_CRD_PSK, *credentials);
+  gnutls_transport_set_int (session, fd);
+  return session;
+}
+
+/* A key update arrives in the same recv as the data before and after it. */
+START_TEST (data_after_a_key_update_is_received)
+{
+  struct tls_context *context = context_of (KEY);
+  gnutls_psk_client_credentials_t credentials;
+  struct channel channel;
+  enum channel_progress progress;
+  const char *why;
+  char byte;
+  int wire;
+
+  open_end (&channel, &wire, context, false);
+  gnutls_session_t session = new_raw_client (wire, &credentials);
+  do {
+    ck_assert (!gnutls_error_is_fatal (gnutls_handshake (session)));
+    progress = channel_handshake (&channel, &why);
+  } while (progress == CHANNEL_PART);
+  ck_assert_int_eq (progress, CHANNEL_READY);
+
+  ck_assert_int_eq (gnutls_record_send (session, "a", 1), 1);
+  ck_assert_int_eq (gnutls_session_key_update (session, GNUTLS_KU_PEER), 0);
+  ck_assert_int_eq (gnutls_record_send (session, "b", 1), 1);
+  ck_assert_int_eq (channel_receive (&channel, &byte, 1, &why), 1);
+  ck_assert_int_eq (byte, 'a');
+  ck_assert_int_eq (channel_receive (&channel, &byte, 1, &why), 1);
+  ck_assert_int_eq (byte, 'b');
+
+  gnutls_deinit (session);
+  gnutls_psk_free_client_credentials (credentials);
+  channel_close (&channel);
+  close (wire);
+  tls_context_free (context);
+}
+END_TEST
+
 /* The other side: GnuTLS itself, one thread, which sends back what it gets
  * and updates the keys of both sides as often as GnuTLS allows.
  */
@@ -419,21 +475,10 @@ echo_with_updates (int fd)
   size_t start = 0, end = 0, echoed = 0;
   unsigned updates = 0;
   uint64_t next_ms;
-  const gnutls_datum_t key = { (unsigned char[]){ 0, 1, 2, 3, 4, 5, 6, 7, 8, 9,
-                                                  10, 11, 12, 13, 14, 15 },
-                               16 };
   gnutls_psk_client_credentials_t credentials;
-  gnutls_session_t session;
+  gnutls_session_t session = new_raw_client (fd, &credentials);
   int r;
 
-  gnutls_psk_allocate_client_credentials (&credentials);
-  gnutls_psk_set_client_credentials (credentials, "duet", &key,
-                                     GNUTLS_PSK_KEY_RAW);
-  gnutls_init (&session, GNUTLS_CLIENT | GNUTLS_NONBLOCK);
-  gnutls_priority_set_direct (
-    session, "NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+ECDHE-PSK", NULL);
-  gnutls_credentials_set (session, GNUTLS_CRD_PSK, credentials);
-  gnutls_transport_set_int (session, fd);
   while ((r = gnutls_handshake (session)) != 0)
     ck_assert_msg (!gnutls_error_is_fatal (r), "%s", gnutls_strerror (r));
 
@@ -615,6 +660,7 @@ main (void)
   tcase_add_test (one, what_is_not_tls_is_named);
   tcase_add_test (one, changed_records_end_it);
   tcase_add_test (one, the_end_is_announced);
+  tcase_add_test (one, data_after_a_key_update_is_received);
   tcase_add_test (one, two_threads_and_key_updates);
   suite_add_tcase (suite, one);
   tcase_set_timeout (links, 60);
