@@ -66,3 +66,24 @@ engine_now_ms (void)
   pthread_mutex_unlock (&lock);
   return (uint64_t) boot_ms;
 }
+
+uint64_t
+engine_wall_ms (void)
+{
+  return (uint64_t) read_ms (CLOCK_REALTIME);
+}
+
+struct timespec
+engine_monotonic_after (uint64_t ms)
+{
+  struct timespec at;
+
+  clock_gettime (CLOCK_MONOTONIC, &at);
+  at.tv_sec += (time_t) (ms / 1000);
+  at.tv_nsec += (long) (ms % 1000) * 1000000;
+  if (at.tv_nsec >= 1000000000) {
+    at.tv_sec++;
+    at.tv_nsec -= 1000000000;
+  }
+  return at;
+}

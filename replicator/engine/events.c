@@ -28,15 +28,6 @@ engine_event_name (enum engine_event_kind kind)
   return kind_names[kind];
 }
 
-static uint64_t
-wall_ms (void)
-{
-  struct timespec now;
-
-  clock_gettime (CLOCK_REALTIME, &now);
-  return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
-
 /* Adds an event; the caller fills in its text.  LOCK is held. */
 static struct engine_event *
 add_locked (struct engine *engine, enum engine_event_kind kind)
@@ -46,7 +37,7 @@ add_locked (struct engine *engine, enum engine_event_kind kind)
 
   *event = (struct engine_event){
     .number = ++events->count,
-    .time_ms = wall_ms (),
+    .time_ms = engine_wall_ms (),
     .kind = kind,
     .state = events->shown.state,
     .gen = events->gen,

@@ -128,8 +128,8 @@ struct engine_deferred {
 struct out_frame {
   struct link_frame link; /* must be the first field */
   struct engine *engine;
-  /* The slot of the request or chunk whose buffer has the payload; the other
-   * one, or both, are NO_SLOT.
+  /* The slot of the request or chunk whose buffer has the payload.  An unused
+   * field is NO_SLOT.
    */
   uint32_t request;
   uint32_t chunk;
@@ -388,10 +388,15 @@ uint64_t engine_now_ms (void);
  */
 void engine_watch_pauses (void);
 uint64_t engine_paused_ms (void);
+/* Returns the milliseconds since 1970. */
+uint64_t engine_wall_ms (void);
+/* Returns the time of CLOCK_MONOTONIC in MS milliseconds, for a timed wait. */
+struct timespec engine_monotonic_after (uint64_t ms);
 
 /* step.c */
 /* Passes EVENT to the core and dispatches the resulting actions.  Work that
- * must wait for the release of LOCK is added to engine->due.  LOCK is held.
+ * must wait for the release of LOCK is added to engine->deferred.  LOCK is
+ * held.
  */
 void engine_step_locked (struct engine *engine, struct core_event *event);
 /* Like engine_step_locked, for a frame of the peer.  Returns true if the caller

@@ -18,7 +18,6 @@ static uint64_t
 new_snapshot (struct engine *engine, const char *name, char *error,
               size_t error_size)
 {
-  struct timespec now;
   struct snapshot_label label = { 0 };
 
   while (label.id == 0)
@@ -26,9 +25,7 @@ new_snapshot (struct engine *engine, const char *name, char *error,
       snprintf (error, error_size, "cannot get random numbers: %m");
       return 0;
     }
-  clock_gettime (CLOCK_REALTIME, &now);
-  label.made_ms = (uint64_t) now.tv_sec * 1000 +
-    (uint64_t) now.tv_nsec / 1000000;
+  label.made_ms = engine_wall_ms ();
   memcpy (label.name, name, strlen (name) + 1);
   pthread_mutex_lock (&engine->lock);
   engine_note_label_locked (engine, &label);

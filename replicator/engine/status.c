@@ -133,6 +133,17 @@ engine_kind_name (enum engine_kind kind)
   return kind < ENGINE_KINDS ? names[kind] : "?";
 }
 
+static struct engine_stats
+stats_of (const struct latency_counts *counts)
+{
+  return (struct engine_stats){
+    .count = counts->count,
+    .p50_us = latency_counts_quantile (counts, 500),
+    .p99_us = latency_counts_quantile (counts, 990),
+    .max_us = counts->max_us,
+  };
+}
+
 static void
 fill_syncs (struct engine *engine, struct engine_status *status)
 {
@@ -140,18 +151,8 @@ fill_syncs (struct engine *engine, struct engine_status *status)
 
   store_sync_counts (engine->store, &status->fdatasyncs, &status->sync_callers);
   store_sync_histograms (engine->store, &duration, &group);
-  status->sync = (struct engine_stats){
-    .count = duration.count,
-    .p50_us = latency_counts_quantile (&duration, 500),
-    .p99_us = latency_counts_quantile (&duration, 990),
-    .max_us = duration.max_us,
-  };
-  status->sync_group = (struct engine_stats){
-    .count = group.count,
-    .p50_us = latency_counts_quantile (&group, 500),
-    .p99_us = latency_counts_quantile (&group, 990),
-    .max_us = group.max_us,
-  };
+  status->sync = stats_of (&duration);
+  status->sync_group = stats_of (&group);
 }
 
 static void

@@ -232,21 +232,6 @@ engine_step (struct engine *engine, struct core_event *event)
 
 /* --------------------------------------------------------------- timer */
 
-static struct timespec
-monotonic_after (uint64_t ms)
-{
-  struct timespec at;
-
-  clock_gettime (CLOCK_MONOTONIC, &at);
-  at.tv_sec += (time_t) (ms / 1000);
-  at.tv_nsec += (long) (ms % 1000) * 1000000;
-  if (at.tv_nsec >= 1000000000) {
-    at.tv_sec++;
-    at.tv_nsec -= 1000000000;
-  }
-  return at;
-}
-
 void *
 engine_timer (void *opaque)
 {
@@ -285,7 +270,7 @@ engine_timer (void *opaque)
     if (deadline > now + LONGEST_MS)
       deadline = now + LONGEST_MS;
     engine->timer_target = deadline;
-    at = monotonic_after (deadline - now);
+    at = engine_monotonic_after (deadline - now);
     pthread_cond_timedwait (&engine->timer_wake, &engine->lock, &at);
   }
   pthread_mutex_unlock (&engine->lock);
