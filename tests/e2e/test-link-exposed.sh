@@ -16,7 +16,7 @@ refused ()
   [ "$status" = 1 ] || fail "$*: status $status: $(cat "$dir/out")"
   grep -q 'is not a loopback address.*give tls-psk=.*or insecure=yes' \
     "$dir/out" || fail "$*: $(cat "$dir/out")"
-  grep -qF "$1 leads" "$dir/out" || fail "$1 is not named: $(cat "$dir/out")"
+  grep -qF "$1 is not" "$dir/out" || fail "$1 is not named: $(cat "$dir/out")"
   [ ! -e "$dir/x.img" ] || fail "$*: made the data file"
 }
 

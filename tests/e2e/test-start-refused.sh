@@ -33,7 +33,7 @@ kill_node a
 mv "$dir/a.img" "$dir/aside"
 refuses 'a.img does not exist, but its metadata does: restore it, or'
 truncate -s 1M "$dir/a.img"
-refuses 'a.img has 1048576 bytes, but its metadata says 67108864: it was'
+refuses 'a.img has 1048576 bytes, but its metadata says 67108864: another'
 mv "$dir/aside" "$dir/a.img"
 refuses 'leave out size=' size=32M
 refuses 'leave out region=' region=1M
