@@ -47,7 +47,7 @@ raise_descriptor_limit (void)
 }
 
 /* Makes this process an IO flusher.  If the client is the kernel of this
- * machine (nbd-client, nbdfuse) and has too many unwritten pages, it blocks
+ * machine (nbd-client, nbdfuse) and has too many dirty pages, the kernel blocks
  * processes that write files.  This process must not be blocked, because it
  * writes these pages.  An IO flusher is blocked only by pages of the disk that
  * it writes to itself, and it never has to write pages of other processes to
@@ -87,7 +87,7 @@ process_prepare_threads (void)
 
 /* Are at most RESERVED descriptors left? */
 static bool
-is_left (rlim_t reserved)
+only_reserved_left (rlim_t reserved)
 {
   int lowest_free = eventfd (0, EFD_CLOEXEC);
 
@@ -106,14 +106,14 @@ at_most (rlim_t share, rlim_t most)
 bool
 process_is_at_client_limit (void)
 {
-  return is_left (at_most (limit / 3, SERVER_DESCRIPTORS));
+  return only_reserved_left (at_most (limit / 3, SERVER_DESCRIPTORS));
 }
 
 bool
 process_is_at_plain_client_limit (void)
 {
-  return is_left (at_most (limit / 3, SERVER_DESCRIPTORS) +
-                  at_most (limit / 8, PROXY_DESCRIPTORS));
+  return only_reserved_left (at_most (limit / 3, SERVER_DESCRIPTORS) +
+                             at_most (limit / 8, PROXY_DESCRIPTORS));
 }
 
 uint64_t

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * limiter.c: counts the lines of each kind.  If there is no free entry for a
- * new kind, it replaces the one that was used least.
+ * new kind, the new kind replaces the least recently used one.
  */
 #include "limiter.h"
 
@@ -20,8 +20,8 @@ kind_of (const char *line)
 }
 
 bool
-limiter_may (struct limiter *limiter, const char *line, uint64_t now_ms,
-             uint32_t *left_out)
+limiter_admit (struct limiter *limiter, const char *line, uint64_t now_ms,
+               uint32_t *left_out)
 {
   uint64_t kind = kind_of (line), passed;
   uint32_t at = 0, i;

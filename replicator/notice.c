@@ -3,10 +3,10 @@
  * notice.c: writes lines to the log.  The functions block only as long as
  * writing a line takes.
  *
- * In a plugin, nbdkit writes errors and debug messages.  It has no level
- * between them, so other lines are written here.  The program duetproxy has no
- * nbdkit.  There, nbdkit's symbols are NULL, because they are weak, and all
- * lines are written here.
+ * In a plugin, nbdkit writes errors and debug messages.  nbdkit has no log
+ * level between these two, so notices are written here.  The program duetproxy
+ * has no nbdkit.  There, nbdkit's symbols are NULL, because they are weak, and
+ * all lines are written here.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -35,17 +35,17 @@ static bool is_verbose;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct limiter limiter; /* protected by LOCK */
 
-/* Returns false if LINE must be left out.  Otherwise, MORE is the text to write
- * behind it.
+/* Applies the rate limit.  Returns false if LINE must be left out.  Otherwise
+ * sets MORE to a suffix with the number of lines that were left out, or to "".
  */
 static bool
-is_allowed (const char *line, char more[MORE])
+apply_rate_limit (const char *line, char more[MORE])
 {
   uint32_t left_out;
   bool allowed;
 
   pthread_mutex_lock (&lock);
-  allowed = limiter_may (&limiter, line, clock_ms (), &left_out);
+  allowed = limiter_admit (&limiter, line, clock_ms (), &left_out);
   pthread_mutex_unlock (&lock);
   more[0] = '\0';
   if (left_out > 0)
@@ -95,7 +95,7 @@ notice (const char *who, const char *line)
   char more[MORE];
 
   notice_debug ("%s", line);
-  if (is_allowed (line, more))
+  if (apply_rate_limit (line, more))
     write_line (LOG_NOTICE, who, line, more);
 }
 
@@ -109,7 +109,7 @@ notice_error (const char *format, ...)
   va_start (arguments, format);
   vsnprintf (line, sizeof line, format, arguments);
   va_end (arguments);
-  if (!is_allowed (line, more))
+  if (!apply_rate_limit (line, more))
     ;
   else if (nbdkit_error != NULL)
     nbdkit_error ("%s%s", line, more);

@@ -15,7 +15,7 @@
 
 enum {
   REASON = 512,
-  RANGES = 10000, /* limit for one answer */
+  RANGES = 10000, /* most changed ranges in one answer */
 };
 
 static const char *
@@ -37,7 +37,7 @@ snapshot_json (const struct engine_snapshot *snapshot)
     info->label.name, "id", id_json (info->label.id), "time_ms",
     (json_int_t) info->label.made_ms, "size_bytes", (json_int_t) info->size,
     "state", state_word (info->state), "here", snapshot->here, "peer",
-    snapshot->there ? json_string (state_word (snapshot->there_state))
+    snapshot->there ? json_string (state_word (snapshot->peer_state))
                     : json_null (),
     "changed_bytes", (json_int_t) info->changed_bytes, "disk_bytes",
     (json_int_t) info->disk_bytes, "error",
@@ -112,7 +112,8 @@ answer_snapshot (struct engine *engine, json_t *request)
 
 struct ranges {
   json_t *list;
-  uint64_t next; /* 0: all ranges are in the list */
+  /* Offset of the first range that did not fit into the list, or 0. */
+  uint64_t next;
 };
 
 static int
@@ -135,11 +136,13 @@ why_no_changes (int error)
   switch (error) {
   case ENOENT:
     return "this node has no such snapshot: see duetctl snapshot list";
-  case EINVAL: return "the first snapshot is the younger one";
+  case EINVAL: return "the first snapshot is newer than the second";
   case ENOTUNIQ:
     return "the peer has another snapshot of that name: duetctl snapshot list "
            "shows the id of each, which can be used instead";
-  default: return "what was written since is lost: see duetctl snapshot list";
+  default:
+    return "the list of changes since that snapshot is lost: see "
+           "duetctl snapshot list";
   }
 }
 

@@ -8,7 +8,8 @@
  * connection.  A request counts as sent when libcurl has read its body, because
  * etcd cannot carry it out without the body.
  *
- * The size of each answer and the time of the call are limited (I9).
+ * The size of each answer and the time of the call are limited (invariant I9 in
+ * docs/architecture.md).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -157,7 +158,7 @@ check_header (const struct etcd *etcd, const struct etcd_header *header)
   if (header->cluster != etcd->newest.cluster)
     return "another etcd cluster answers there";
   if (header->revision < etcd->newest.revision)
-    return "etcd has lost what it had said before (restored from a backup?)";
+    return "etcd's revision has gone backwards (restored from a backup?)";
   return NULL;
 }
 
@@ -212,11 +213,12 @@ finish_request (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
 
 /* --------------------------------------------------------------- calls */
 
-/* Lets libcurl work once.  Returns true if there is a valid answer.  Sets
- * *FAILED if a request has failed.
+/* Advances the running requests without waiting.  Returns true if there is a
+ * valid answer.  Sets *FAILED if a request has failed.
  */
 static bool
-turn (struct etcd *etcd, struct call *call, unsigned *running, bool *failed)
+advance_requests (struct etcd *etcd, struct call *call, unsigned *running,
+                  bool *failed)
 {
   int unused;
   CURLMsg *message;
@@ -241,7 +243,7 @@ turn (struct etcd *etcd, struct call *call, unsigned *running, bool *failed)
 }
 
 bool
-etcd_ask (struct etcd *etcd, struct call *call)
+etcd_call (struct etcd *etcd, struct call *call)
 {
   unsigned begun = 0, running = 0;
   uint64_t now = clock_ms (), next_ms = now;
@@ -261,7 +263,7 @@ etcd_ask (struct etcd *etcd, struct call *call)
       running += !failed;
       next_ms = now + etcd->patience_ms;
     }
-    answered = turn (etcd, call, &running, &failed);
+    answered = advance_requests (etcd, call, &running, &failed);
     if (answered || (running == 0 && begun == etcd->count))
       break;
     if (failed)

@@ -18,7 +18,6 @@ static uint64_t
 new_snapshot (struct engine *engine, const char *name, char *error,
               size_t error_size)
 {
-  struct timespec now;
   struct snapshot_label label = { 0 };
 
   while (label.id == 0)
@@ -26,9 +25,7 @@ new_snapshot (struct engine *engine, const char *name, char *error,
       snprintf (error, error_size, "cannot get random numbers: %m");
       return 0;
     }
-  clock_gettime (CLOCK_REALTIME, &now);
-  label.made_ms = (uint64_t) now.tv_sec * 1000 +
-    (uint64_t) now.tv_nsec / 1000000;
+  label.made_ms = engine_wall_ms ();
   memcpy (label.name, name, strlen (name) + 1);
   pthread_mutex_lock (&engine->lock);
   engine_note_label_locked (engine, &label);
@@ -71,8 +68,8 @@ name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,
   return 0;
 }
 
-/* Delete or release the snapshot on both nodes, or on neither.  While the peer
- * is asked, no client can open it here.
+/* Delete or release the snapshot on both nodes, or on neither.  Until the peer
+ * has answered, no client can open the snapshot on this node.
  */
 static int
 end_snapshot (struct engine *engine, const struct core_command *command,
@@ -80,10 +77,10 @@ end_snapshot (struct engine *engine, const struct core_command *command,
 {
   struct snapshots *snapshots = store_snapshots (engine->store);
 
-  if (snapshots_close_one (snapshots, command->id,
-                           command->snapshot == WIRE_SNAPSHOT_DELETE
-                             ? SNAPSHOT_DELETED
-                             : SNAPSHOT_RELEASED) == -1 &&
+  if (snapshots_block_readers (snapshots, command->id,
+                               command->snapshot == WIRE_SNAPSHOT_DELETE
+                                 ? SNAPSHOT_DELETED
+                                 : SNAPSHOT_RELEASED) == -1 &&
       errno != ENOENT) {
     enum reason reason = errno == EBUSY ? REASON_SNAPSHOT_READ_HERE
       : errno == ETXTBSY                ? REASON_SNAPSHOT_ROLLBACK
@@ -94,7 +91,7 @@ end_snapshot (struct engine *engine, const struct core_command *command,
   }
   int r = engine_admin (engine, command, error, error_size), saved = errno;
 
-  snapshots_reopen_one (snapshots, command->id);
+  snapshots_unblock_readers (snapshots, command->id);
   errno = saved;
   return r;
 }
@@ -136,31 +133,33 @@ compare_ages (const void *a, const void *b)
 uint32_t
 engine_snapshots (struct engine *engine, struct engine_snapshot *list)
 {
-  struct snapshot_info *here = calloc (SNAPSHOTS_MAX, sizeof *here);
-  const struct engine_snapshot_list *there = &engine->snapshots.there;
+  struct snapshot_info *local = calloc (SNAPSHOTS_MAX, sizeof *local);
+  const struct engine_snapshot_list *peer = &engine->snapshots.peer;
   struct core_view view;
   uint32_t count, i, j;
 
-  if (here == NULL)
+  if (local == NULL)
     return 0;
-  count = snapshots_list (store_snapshots (engine->store), here);
+  count = snapshots_list (store_snapshots (engine->store), local);
   for (i = 0; i < count; i++)
-    list[i] = (struct engine_snapshot){ .info = here[i], .here = true };
-  free (here);
+    list[i] = (struct engine_snapshot){ .info = local[i], .here = true };
+  free (local);
   pthread_mutex_lock (&engine->lock);
   core_view (engine->core, &view);
-  for (i = 0; i < there->count; i++) {
-    /* A peer that is away deletes it when it returns. */
+  for (i = 0; i < peer->count; i++) {
+    /* Hide a snapshot that was deleted here.  The peer deletes it when it
+     * reconnects.
+     */
     if (!view.linked &&
-        engine_is_deleted_locked (engine, there->list[i].label.id))
+        engine_is_deleted_locked (engine, peer->list[i].label.id))
       continue;
     for (j = 0; j < count; j++)
-      if (list[j].info.label.id == there->list[i].label.id)
+      if (list[j].info.label.id == peer->list[i].label.id)
         break;
     if (j == count)
-      list[count++] = (struct engine_snapshot){ .info = there->list[i] };
+      list[count++] = (struct engine_snapshot){ .info = peer->list[i] };
     list[j].there = true;
-    list[j].there_state = there->list[i].state;
+    list[j].peer_state = peer->list[i].state;
   }
   pthread_mutex_unlock (&engine->lock);
   qsort (list, count, sizeof *list, compare_ages);

@@ -13,7 +13,9 @@
 
 /* -------------------------------------------------------------- reason */
 
-/* What has to happen before a node without its peer serves. */
+/* Returns a hint that says what would make this node serve without its peer, or
+ * "" if no hint applies.
+ */
 static const char *
 how_to_serve (const struct engine *engine, const struct core_view *view)
 {
@@ -131,6 +133,17 @@ engine_kind_name (enum engine_kind kind)
   return kind < ENGINE_KINDS ? names[kind] : "?";
 }
 
+static struct engine_stats
+stats_of (const struct latency_counts *counts)
+{
+  return (struct engine_stats){
+    .count = counts->count,
+    .p50_us = latency_counts_quantile (counts, 500),
+    .p99_us = latency_counts_quantile (counts, 990),
+    .max_us = counts->max_us,
+  };
+}
+
 static void
 fill_syncs (struct engine *engine, struct engine_status *status)
 {
@@ -138,28 +151,18 @@ fill_syncs (struct engine *engine, struct engine_status *status)
 
   store_sync_counts (engine->store, &status->fdatasyncs, &status->sync_callers);
   store_sync_histograms (engine->store, &duration, &group);
-  status->sync = (struct engine_figures){
-    .count = duration.count,
-    .p50_us = latency_counts_quantile (&duration, 500),
-    .p99_us = latency_counts_quantile (&duration, 990),
-    .max_us = duration.max_us,
-  };
-  status->sync_group = (struct engine_figures){
-    .count = group.count,
-    .p50_us = latency_counts_quantile (&group, 500),
-    .p99_us = latency_counts_quantile (&group, 990),
-    .max_us = group.max_us,
-  };
+  status->sync = stats_of (&duration);
+  status->sync_group = stats_of (&group);
 }
 
 static void
-fill_figures (struct engine *engine, struct engine_status *status)
+fill_stats (struct engine *engine, struct engine_status *status)
 {
   struct link_counts counts;
   unsigned i;
 
   for (i = 0; i < ENGINE_KINDS; i++) {
-    struct engine_figures *f = &status->requests[i];
+    struct engine_stats *f = &status->requests[i];
 
     f->count = atomic_load (&engine->count[i]);
     f->errors = atomic_load (&engine->errors[i]);
@@ -181,7 +184,9 @@ fill_figures (struct engine *engine, struct engine_status *status)
   status->link_receives = counts.receives;
 }
 
-/* A solo node counts as healthy.  Only its absent peer does not. */
+/* A node that serves without its peer counts as healthy: the peer is the node
+ * that needs attention.
+ */
 static bool
 is_healthy (const struct core_view *view)
 {
@@ -222,7 +227,9 @@ was_recent (uint64_t ms)
   return ms != 0 && engine_now_ms () < ms + RECENT_MS;
 }
 
-/* While there is a link, the reason does not mention refused connections. */
+/* Warns of a refused connection to the link's port.  The warning is needed only
+ * while the link is up; otherwise status->reason reports the refusal.
+ */
 static void
 warn_of_refused_locked (const struct engine *engine,
                         struct engine_status *status)
@@ -258,7 +265,9 @@ warn_of_clients (const struct engine *engine, struct engine_status *status)
     warn (status, REASON_CLIENTS_AT_LIMIT);
 }
 
-/* Names the first range; the status has all. */
+/* The warning names only the first unreadable range.  status->unreadable lists
+ * all of them.
+ */
 static void
 warn_of_unreadable (struct engine_status *status)
 {
@@ -305,7 +314,9 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
     warn (status, REASON_CLIENTS_NOT_ONE);
 }
 
-/* A client with several connections is named once. */
+/* Lists the connected clients in STATUS.  A client with several connections is
+ * listed once.
+ */
 static void
 name_clients_locked (const struct engine *engine, struct engine_status *status)
 {
@@ -313,7 +324,9 @@ name_clients_locked (const struct engine *engine, struct engine_status *status)
     const struct engine_conn *conn = &engine->conns[i];
     uint32_t known = 0;
 
-    /* The session of an idle proxy may have ended without its knowledge. */
+    /* Also count a connection that the node has ended: an idle proxy may not
+     * have noticed that yet.
+     */
     status->idle_connections += conn->idle;
     if (!atomic_load (&conn->open) || conn->client[0] == '\0')
       continue;
@@ -361,7 +374,7 @@ engine_status (struct engine *engine, struct engine_status *status)
   status->durability = engine->config.core.durability;
   snprintf (status->peer_address, sizeof status->peer_address, "%s",
             engine->config.peer != NULL ? engine->config.peer : "");
-  fill_figures (engine, status);
+  fill_stats (engine, status);
 }
 
 void

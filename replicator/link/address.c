@@ -54,7 +54,7 @@ split (const char *text, struct address *address)
     host++;
     length -= 2;
     if (length > 0 && memchr (host, ':', length) == NULL)
-      return "only an IPv6 address stands in brackets";
+      return "only an IPv6 address may be in brackets";
   }
   else if (memchr (text, ':', length) != NULL)
     return "write an IPv6 address and its port as [ADDRESS]:PORT";
@@ -142,7 +142,7 @@ address_resolve (const char *text, int listen, char *error, size_t error_size)
 }
 
 bool
-link_leads_out (const char *address)
+link_address_is_exposed (const char *address)
 {
   char error[ADDRESS_TEXT + 256];
   struct addrinfo *found = address_resolve (address, 1, error, sizeof error);

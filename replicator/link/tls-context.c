@@ -94,8 +94,8 @@ tls_check (const struct tls_config *config, char *error, size_t error_size)
 
   if (config->psk != NULL && x509)
     snprintf (error, error_size,
-              "tls-psk= stands alone: a link has either a key or "
-              "certificates (tls-ca=, tls-cert=, tls-key=)");
+              "tls-psk= cannot be combined with certificates: a link has "
+              "either a key or certificates (tls-ca=, tls-cert=, tls-key=)");
   else if (x509 && missing != NULL)
     snprintf (error, error_size,
               "%s= is missing: certificates need tls-ca=, tls-cert= and "
@@ -112,7 +112,9 @@ tls_check (const struct tls_config *config, char *error, size_t error_size)
 
 /* ----------------------------------------------------------------- files */
 
-/* Accepts the text as any editor saves it, see textfile.h. */
+/* Normalizes the encoding and the line ends of TEXT, see textfile.h.  Returns
+ * NULL, or what is wrong with the text.
+ */
 static const char *
 clean_text (struct text *text, size_t length)
 {
@@ -425,11 +427,11 @@ explain_certificate (const struct link_context *context, unsigned status)
   return NULL;
 }
 
-/* Is the other side a node without TLS?  Then it has sent the beginning of a
- * greeting.
+/* Returns a message if BYTES begin with the magic number of duet's link: then
+ * the other side is a node without TLS.  Otherwise returns NULL.
  */
 static const char *
-explain_foreign (const uint8_t *bytes, size_t count)
+explain_not_tls (const uint8_t *bytes, size_t count)
 {
   for (size_t i = 0; i < sizeof WIRE_MAGIC && i < count; i++)
     if (bytes[i] != (uint8_t) (WIRE_MAGIC >> (8 * i)))
@@ -448,9 +450,9 @@ explain (const struct tls_context *context, const struct tls_failure *failure)
   case TLS_CERTIFICATE:
     return explain_certificate ((const struct link_context *) context,
                                 (unsigned) failure->code);
-  case TLS_FOREIGN: break;
+  case TLS_NOT_TLS: break;
   }
-  return explain_foreign (failure->bytes, failure->count);
+  return explain_not_tls (failure->bytes, failure->count);
 }
 
 /* ------------------------------------------------------------- life cycle */

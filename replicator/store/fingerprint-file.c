@@ -2,10 +2,10 @@
 /*
  * fingerprint-file.c: reads and writes the fingerprint of the data.
  *
- * Earlier releases do not change these slots, but they write superblocks and
- * region maps.  So each fingerprint contains the number of the superblock and
- * of the region map that it belongs to.  It is ignored if it is older than
- * these.
+ * Earlier releases do not update the fingerprint, but they write superblocks
+ * and region maps.  So each fingerprint contains the number of the superblock
+ * and of the region map that it belongs to.  A fingerprint that is older than
+ * the superblock or the region map is ignored.
  */
 #include "fingerprint-file.h"
 
@@ -111,7 +111,8 @@ fingerprint_file_write (struct fingerprint_file *file,
 }
 
 void
-fingerprint_file_follow (struct fingerprint_file *file, uint64_t sequence)
+fingerprint_file_on_superblock (struct fingerprint_file *file,
+                                uint64_t sequence)
 {
   pthread_mutex_lock (&file->lock);
   file->sequence = sequence;
@@ -123,7 +124,7 @@ fingerprint_file_follow (struct fingerprint_file *file, uint64_t sequence)
 }
 
 void
-fingerprint_file_count (struct fingerprint_file *file, uint32_t counted)
+fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted)
 {
   pthread_mutex_lock (&file->lock);
   if (file->written && file->counted != counted) {

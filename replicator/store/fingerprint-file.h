@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * fingerprint-file.h: the two slots of the metadata file with the fingerprint
- * of the data.  Only metafile.c and outside.c use it.  outside.c explains the
- * fingerprint.
+ * of the data.  Only metafile.c and change-detector.c use it.
+ * change-detector.c explains the fingerprint.
  */
 #ifndef DUET_FINGERPRINT_FILE_H
 #define DUET_FINGERPRINT_FILE_H
@@ -30,9 +30,10 @@ void fingerprint_file_read (struct fingerprint_file *file, uint64_t sequence);
 const struct fingerprint *
 fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted);
 
-/* Writes FINGERPRINT, and sets its numbers.  It survives the end of the
- * process.  It survives a power failure only after the metadata file was
- * synced.  Returns 0, or -1 with errno.  Any thread may call it.
+/* Writes FINGERPRINT, with the numbers of the present superblock and region
+ * map.  The fingerprint survives the end of the process.  It survives a power
+ * failure only after the metadata file was synced.  Returns 0, or -1 with
+ * errno set.  Any thread may call it.
  */
 int fingerprint_file_write (struct fingerprint_file *file,
                             const struct fingerprint *fingerprint);
@@ -40,10 +41,11 @@ int fingerprint_file_write (struct fingerprint_file *file,
 /* Call this when a superblock with the number SEQUENCE is written.  Updates the
  * fingerprint, if there is one.  The caller syncs both.
  */
-void fingerprint_file_follow (struct fingerprint_file *file, uint64_t sequence);
+void fingerprint_file_on_superblock (struct fingerprint_file *file,
+                                     uint64_t sequence);
 /* Call this when a region map with the number COUNTED is written.  Updates the
  * fingerprint, if there is one.  The caller syncs both.
  */
-void fingerprint_file_count (struct fingerprint_file *file, uint32_t counted);
+void fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted);
 
 #endif /* DUET_FINGERPRINT_FILE_H */

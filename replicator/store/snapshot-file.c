@@ -68,7 +68,8 @@ struct snapshot_file {
   /* Only the thread that adds pieces uses the following fields. */
   uint32_t batch;
   int error;
-  uint8_t *journal; /* buffer for new records; NULL after snapshot_file_rest */
+  uint8_t *
+    journal; /* buffer for new records; NULL after snapshot_file_free_buffers */
   uint8_t *content; /* buffer for one piece */
 };
 
@@ -156,7 +157,7 @@ get_buffers (struct snapshot_file *file)
 }
 
 void
-snapshot_file_rest (struct snapshot_file *file)
+snapshot_file_free_buffers (struct snapshot_file *file)
 {
   free (file->journal);
   free (file->content);
@@ -200,9 +201,9 @@ snapshot_file_close (struct snapshot_file *file)
     return;
   if (file->fd != -1)
     close (file->fd);
-  snapshot_file_rest (file);
   if (file->has != MAP_FAILED)
     munmap (file->has, bitmap_bytes (file));
+  snapshot_file_free_buffers (file);
   free (file);
   errno = saved;
 }
@@ -224,7 +225,7 @@ snapshot_file_new (const char *path, uint64_t id, uint64_t size)
 
 /* Does the content have the checksum of its record? */
 static bool
-is_whole (struct snapshot_file *file, const struct record *record)
+has_valid_crc (struct snapshot_file *file, const struct record *record)
 {
   uint64_t length = piece_bytes (file, record->piece);
 
@@ -234,7 +235,7 @@ is_whole (struct snapshot_file *file, const struct record *record)
      wire_crc32c (file->content, length) == record->content_crc);
 }
 
-/* Clears what a crash has left behind the last valid record. */
+/* Clears what a crash has left after the last valid record. */
 static int
 clear_after (struct snapshot_file *file, uint64_t count)
 {
@@ -281,7 +282,8 @@ load (struct snapshot_file *file, bool content, struct record *batch)
       break;
     batch[in_batch++] = record;
   }
-  for (i = 0; i < in_batch && (!content || is_whole (file, &batch[i])); i++)
+  for (i = 0; i < in_batch && (!content || has_valid_crc (file, &batch[i]));
+       i++)
     set_has (file, batch[i].piece);
   return clear_after (file, snapshot_file_count (file));
 }
@@ -314,7 +316,9 @@ punch (const struct snapshot_file *file, uint64_t offset, uint64_t length)
   return r;
 }
 
-/* Makes a hole, because a crash may have left content there. */
+/* Stores a piece of zeros as a hole.  The range must be cleared, because a
+ * crash may have left content there.
+ */
 static int
 add_zeros (const struct snapshot_file *file, uint64_t offset, uint64_t length)
 {
@@ -398,7 +402,9 @@ seek (const struct snapshot_file *file, uint64_t offset, uint64_t end,
 {
   off_t at = lseek (file->fd, (off_t) (file->content_at + offset), whence);
 
-  /* With ENXIO, the rest of the file is a hole; otherwise it is unknown. */
+  /* ENXIO means that the rest of the file is a hole.  After another error, the
+   * range is treated as data.
+   */
   if (at == -1)
     return whence == SEEK_DATA && errno != ENXIO ? offset : end;
   uint64_t found = (uint64_t) at - file->content_at;

@@ -16,9 +16,11 @@
 #include "fileio.h"
 #include "snapshot-internal.h"
 
-/* Removes files that are not in the list, because of a crash. */
+/* Removes snapshot files that the index does not list.  A crash can leave such
+ * files behind.
+ */
 static void
-remove_strays (const struct snapshots *snapshots)
+remove_orphans (const struct snapshots *snapshots)
 {
   DIR *dir = opendir (snapshots->folder);
   const struct dirent *entry;
@@ -37,7 +39,9 @@ remove_strays (const struct snapshots *snapshots)
   closedir (dir);
 }
 
-/* Begins with the newest snapshot, because older ones need its file. */
+/* Opens the files of all snapshots, newest first.  If a file cannot be opened,
+ * all older snapshots are lost too, because they need that file.
+ */
 static void
 open_files (struct snapshots *snapshots, char *why, size_t why_size)
 {
@@ -67,7 +71,7 @@ open_files (struct snapshots *snapshots, char *why, size_t why_size)
       changed = true;
     }
     else if (i + 1 < snapshots->count)
-      snapshot_file_rest (snapshot->file);
+      snapshot_file_free_buffers (snapshot->file);
     free (path);
   }
   if (changed)
@@ -75,14 +79,14 @@ open_files (struct snapshots *snapshots, char *why, size_t why_size)
 }
 
 int
-snapshots_new_taken (struct snapshots *snapshots, uint64_t size)
+snapshots_new_claimed (struct snapshots *snapshots, uint64_t size)
 {
-  uint64_t *taken = calloc (size / SNAPSHOT_PIECE / 64 + 2, sizeof *taken);
+  uint64_t *claimed = calloc (size / SNAPSHOT_PIECE / 64 + 2, sizeof *claimed);
 
-  if (taken == NULL)
+  if (claimed == NULL)
     return -1;
-  free (snapshots->taken);
-  snapshots->taken = taken;
+  free (snapshots->claimed);
+  snapshots->claimed = claimed;
   return 0;
 }
 
@@ -133,7 +137,9 @@ snapshots_open (struct store *store, const char *folder, uint64_t node,
   snapshots->folder = strdup (folder);
   pthread_mutex_init (&snapshots->command, NULL);
   pthread_mutex_init (&snapshots->index_lock, NULL);
-  /* Otherwise a change of the list might wait forever while new writes come. */
+  /* Prefer the thread that changes the list.  Otherwise a steady stream of
+   * writes to the volume could starve it.
+   */
   pthread_rwlockattr_init (&attr);
   pthread_rwlockattr_setkind_np (&attr,
                                  PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
@@ -148,11 +154,11 @@ snapshots_open (struct store *store, const char *folder, uint64_t node,
     open_files (snapshots, why, why_size);
   else if (errno != ENOENT && errno != ENOTDIR)
     forget_index (snapshots, why, why_size);
-  remove_strays (snapshots);
-  snapshots_note_any (snapshots);
+  remove_orphans (snapshots);
+  snapshots_update_any (snapshots);
   if (snapshots->any &&
-      snapshots_new_taken (snapshots,
-                           snapshots->all[snapshots->count - 1]->size) == -1) {
+      snapshots_new_claimed (
+        snapshots, snapshots->all[snapshots->count - 1]->size) == -1) {
     snapshots_close (snapshots);
     return NULL;
   }
@@ -164,8 +170,8 @@ snapshots_close (struct snapshots *snapshots)
 {
   if (snapshots == NULL)
     return;
-  if (snapshots->spare != NULL)
-    snapshot_remove (snapshots, snapshots->spare);
+  if (snapshots->prepared != NULL)
+    snapshot_remove (snapshots, snapshots->prepared);
   while (snapshots->count > 0)
     snapshot_free (snapshots->all[--snapshots->count]);
   if (snapshots->index != -1)

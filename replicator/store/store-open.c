@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * store-open.c: opens the data and the metadata of a volume.  store-make.c
+ * store-open.c: opens the data and the metadata of a volume.  store-create.c
  * creates them if they are missing.
  *
  * No file is changed before it is certain that it belongs to the volume and
@@ -14,9 +14,9 @@
  * After a failed fdatasync, the page cache may differ from the disk, see
  * forget_doubtful.
  *
- * A disk that is not the volume's is refused (recognise.c), unless the user
- * allows it.  If another program has changed the volume's disk (outside.c), the
- * volume is opened and compared with the peer's copy.
+ * A disk that is not the volume's is refused (disk-identity.c), unless the user
+ * allows it.  If another program has changed the volume's disk
+ * (change-detector.c), the volume is opened and compared with the peer's copy.
  *
  * If the start is refused, the new files are deleted (store_undo).
  *
@@ -41,9 +41,9 @@
 #include "core/zeros.h"
 #include "diskname.h"
 #include "fileio.h"
-#include "outside.h"
-#include "place.h"
-#include "recognise.h"
+#include "change-detector.h"
+#include "filesystem.h"
+#include "disk-identity.h"
 #include "store-internal.h"
 
 #define LOCK_BYTE ((uint64_t) INT64_MAX - 1)
@@ -149,9 +149,9 @@ check_known (const struct store *store, const struct store_config *config,
 {
   if (store->fd == -1)
     return store_refuse (message, ENOENT,
-                         "%s is not there, but its metadata is: restore it, or "
-                         "remove the metadata to start this node blank and "
-                         "resync it from its peer",
+                         "%s does not exist, but its metadata does: restore "
+                         "it, or remove the metadata to start this node "
+                         "blank and resync it from its peer",
                          store->path);
   if (config->size > record->size)
     return store_refuse (
@@ -180,8 +180,8 @@ check_known (const struct store *store, const struct store_config *config,
     return store_refuse (message, EINVAL,
                          "%s has %" PRIu64
                          " bytes, but its metadata says %" PRIu64
-                         ": it was changed from outside; restore it, or remove "
-                         "the metadata to start this node blank",
+                         ": another program has changed its size; restore "
+                         "it, or remove the metadata to start this node blank",
                          store->path, store->file_size, record->size);
   if (metafile_pages (record->size, record->region_size) == 0)
     return store_refuse (message, EFBIG,
@@ -241,8 +241,7 @@ cut_back (struct store *store, struct gen_record *record,
   if (ftruncate (store->fd, (off_t) record->size) == -1 ||
       fsync (store->fd) == -1)
     return store_refuse (
-      message, errno, "%s: cannot take back a growth that was not finished: %m",
-      store->path);
+      message, errno, "%s: cannot undo an unfinished resize: %m", store->path);
   store->file_size = record->size;
   return 0;
 }
@@ -262,7 +261,7 @@ distrust (struct store *store, struct gen_record *record, bool changed,
   memset (store->map, 0xff, regions / 8);
   if (regions % 8 != 0)
     store->map[regions / 8] = (uint8_t) ((1U << regions % 8) - 1);
-  recognise_adopt (store, keep_samples);
+  identity_adopt (store, keep_samples);
   record->cached |= changed && record->data != DATA_BLANK;
   metafile_forget_count (store->meta);
   if (metafile_save_pages (store->meta, 0, store->pages, store->map,
@@ -274,20 +273,20 @@ distrust (struct store *store, struct gen_record *record, bool changed,
 }
 
 static int
-refuse_data (const struct store *store, enum recognised found, const char *text,
-             const struct store_message *message)
+refuse_data (const struct store *store, enum identity_result found,
+             const char *text, const struct store_message *message)
 {
   return store_refuse (
     message, EINVAL,
-    "%s %s (%s). If file= is wrong, correct it, best with a "
-    "name of /dev/disk/by-id; if it is a new and empty disk, "
-    "delete the metadata, %s, and the peer fills it; if the data "
-    "was moved, restored or changed, say moved=yes once: then "
-    "all of it is compared with the peer's",
+    "%s %s (%s). If file= is wrong, correct it, preferably with a name from "
+    "/dev/disk/by-id; if it is a new and empty disk, delete the metadata, "
+    "%s, and the peer fills it; if the data was moved, restored or changed, "
+    "set moved=yes for one start: then all data is compared with the peer's "
+    "copy",
     store->path,
-    found == RECOGNISED_OTHER
-      ? "leads to another disk than this node's data is on"
-      : "is not the data that this node has left",
+    found == IDENTITY_OTHER_DISK
+      ? "is not the disk that has this node's data"
+      : "does not have the data that this node last stored",
     text, store->meta_path);
 }
 
@@ -295,32 +294,32 @@ refuse_data (const struct store *store, enum recognised found, const char *text,
  * Also checks whether another program has changed it.
  */
 static int
-check_recognised (struct store *store, const struct store_config *config,
-                  struct gen_record *record,
-                  const struct store_message *message)
+check_identity (struct store *store, const struct store_config *config,
+                struct gen_record *record, const struct store_message *message)
 {
   char text[2 * META_DISK_NAME + 128], why[256];
-  enum recognised found = recognise (store, record, text, sizeof text);
-  enum outside_verdict outside = OUTSIDE_UNCHANGED;
+  enum identity_result found = identity_check (store, record, text,
+                                               sizeof text);
+  enum detector_result change = DETECTED_NOTHING;
 
-  if (found >= RECOGNISED_OTHER && !config->moved)
+  if (found >= IDENTITY_OTHER_DISK && !config->moved)
     return refuse_data (store, found, text, message);
   if (record->data != DATA_BLANK)
-    outside = outside_check (store, record->size, why, sizeof why);
-  if (outside != OUTSIDE_UNCHANGED || found == RECOGNISED_EDITED)
+    change = detector_check (store, record->size, why, sizeof why);
+  if (change != DETECTED_NOTHING || found == IDENTITY_EDITED)
     snprintf (store->changed_why, sizeof store->changed_why,
               "another program %s %s while this node was stopped (%s)",
-              outside == OUTSIDE_POSSIBLE && found == RECOGNISED
+              change == DETECTED_POSSIBLE_CHANGE && found == IDENTITY_MATCHES
                 ? "may have changed"
                 : "has changed",
-              store->path, found == RECOGNISED_EDITED ? text : why);
-  if (found == RECOGNISED && outside == OUTSIDE_UNCHANGED) {
-    recognise_adopt (store, true);
+              store->path, found == IDENTITY_EDITED ? text : why);
+  if (found == IDENTITY_MATCHES && change == DETECTED_NOTHING) {
+    identity_adopt (store, true);
     return 0;
   }
-  return distrust (store, record,
-                   found != RECOGNISED || outside == OUTSIDE_CHANGED,
-                   found == RECOGNISED || found == RECOGNISED_OTHER, message);
+  return distrust (
+    store, record, found != IDENTITY_MATCHES || change == DETECTED_CHANGE,
+    found == IDENTITY_MATCHES || found == IDENTITY_OTHER_DISK, message);
 }
 
 /* Opens an existing volume. */
@@ -332,7 +331,7 @@ load_volume (struct store *store, const struct store_config *config,
   if (check_known (store, config, record, message) == -1 ||
       store_lock_data (store, message) == -1 ||
       store_load_map (store, message) == -1 ||
-      check_recognised (store, config, record, message) == -1 ||
+      check_identity (store, config, record, message) == -1 ||
       cut_back (store, record, message) == -1)
     return -1;
 
@@ -374,8 +373,8 @@ forget_doubtful (const struct store *store, const struct gen_record *record)
     end = i * record->region_size;
     if (first >= store->size)
       return;
-    fileio_forget (store->fd, first,
-                   (end < store->size ? end : store->size) - first);
+    fileio_drop_cache (store->fd, first,
+                       (end < store->size ? end : store->size) - first);
   }
 }
 
@@ -429,7 +428,7 @@ probe_zeros (struct store *store)
   };
 
   if (store->is_device) {
-    store->unsupported[WAY_PUNCH] = !diskname_makes_zeros (store->fd);
+    store->unsupported[WAY_PUNCH] = !diskname_has_write_zeroes (store->fd);
     return;
   }
   int fd = fileio_open_folder (store->path, O_TMPFILE | O_RDWR);
@@ -452,8 +451,8 @@ open_volume (struct store *store, const struct store_config *config,
   if (store->is_device && config->meta == NULL)
     return store_refuse (
       message, EINVAL,
-      "%s is a block device: say with meta= where its metadata "
-      "goes, on a disk that stays",
+      "%s is a block device: set meta= to a file on persistent storage for "
+      "its metadata",
       store->path);
 
   store->meta = metafile_open (meta_path, false, message->text, message->size);
@@ -465,14 +464,14 @@ open_volume (struct store *store, const struct store_config *config,
                          "%s: file= and meta= must not be the same file",
                          store->path);
   int r = store->meta == NULL || metafile_is_new (store->meta)
-    ? store_make_volume (store, config, meta_path, record, message)
+    ? store_create_volume (store, config, meta_path, record, message)
     : load_volume (store, config, record, message);
   if (r == -1)
     return -1;
 
   probe_zeros (store);
-  store->is_nfs = !store->is_device && place_is_nfs (store->fd);
-  if (!store->is_device && place_is_memory (store->fd))
+  store->is_nfs = !store->is_device && filesystem_is_nfs (store->fd);
+  if (!store->is_device && filesystem_is_memory (store->fd))
     store->in_memory = store->path;
   else if (metafile_is_memory (store->meta))
     store->in_memory = store->meta_path;
@@ -484,9 +483,9 @@ open_volume (struct store *store, const struct store_config *config,
   forget_doubtful (store, record);
   if (open_snapshots (store, config, record, message) == -1)
     return -1;
-  store->outside = outside_start (store->fd, store->is_device, store->size,
+  store->detector = detector_new (store->fd, store->is_device, store->size,
                                   store->meta);
-  return store->outside != NULL
+  return store->detector != NULL
     ? 0
     : store_refuse (message, errno, "%s: cannot write the metadata: %m",
                     store->meta_path);

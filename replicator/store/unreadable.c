@@ -44,7 +44,7 @@ end_of (const struct meta_range *range)
 
 /* ------------------------------------------------------------- the list */
 
-/* Returns the index of the first range that ends behind OFFSET. */
+/* Returns the index of the first range that ends after OFFSET. */
 static uint32_t
 find (const struct meta_unreadable *list, uint64_t offset)
 {
@@ -75,9 +75,9 @@ append (struct meta_unreadable *list, struct meta_range range)
   return true;
 }
 
-/* Replaces the part of LIST in [OFFSET, OFFSET + LENGTH) by NEW, which has that
- * range or the length 0.  Returns false if there is no room; then LIST is
- * unchanged.
+/* Replaces the part of LIST in [OFFSET, OFFSET + LENGTH) by NEW.  NEW covers
+ * exactly that range, or has the length 0 to remove the range.  Returns false
+ * if there is no room; then LIST is unchanged.
  */
 static bool
 replace (struct meta_unreadable *list, uint64_t offset, uint64_t length,
@@ -110,10 +110,12 @@ replace (struct meta_unreadable *list, uint64_t offset, uint64_t length,
   return fits;
 }
 
-/* Does LIST have a part of the range?  INVALID: only an invalid one. */
+/* Returns true if a range in LIST overlaps the given range.  If INVALID is
+ * true, only invalid ranges count.
+ */
 static bool
-touches (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
-         bool invalid)
+overlaps (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
+          bool invalid)
 {
   for (uint32_t i = find (list, offset);
        i < list->count && list->ranges[i].offset < offset + length; i++)
@@ -122,10 +124,9 @@ touches (const struct meta_unreadable *list, uint64_t offset, uint64_t length,
   return false;
 }
 
-/* Updates what depends on the list, after each change of it.  The lock is held.
- */
+/* Must be called after each change of the list.  The lock is held. */
 static void
-changed (struct unreadable *unreadable)
+note_list_changed (struct unreadable *unreadable)
 {
   unreadable->unsaved = true;
   atomic_store (&unreadable->any, unreadable->list.count > 0);
@@ -173,7 +174,7 @@ unreadable_is_invalid (struct store *store, uint64_t offset, uint64_t length)
   if (!atomic_load (&unreadable->any))
     return false;
   pthread_mutex_lock (&unreadable->lock);
-  bool invalid = touches (&unreadable->list, offset, length, true);
+  bool invalid = overlaps (&unreadable->list, offset, length, true);
   pthread_mutex_unlock (&unreadable->lock);
   return invalid;
 }
@@ -186,10 +187,10 @@ unreadable_was_read (struct store *store, uint64_t offset, uint64_t length)
   if (!atomic_load (&unreadable->any))
     return;
   pthread_mutex_lock (&unreadable->lock);
-  if (touches (&unreadable->list, offset, length, false) &&
-      !touches (&unreadable->list, offset, length, true) &&
+  if (overlaps (&unreadable->list, offset, length, false) &&
+      !overlaps (&unreadable->list, offset, length, true) &&
       replace (&unreadable->list, offset, length, (struct meta_range){ 0 }))
-    changed (unreadable);
+    note_list_changed (unreadable);
   pthread_mutex_unlock (&unreadable->lock);
 }
 
@@ -201,7 +202,7 @@ count_blocks (const struct meta_unreadable *list, uint64_t offset,
   uint64_t blocks = 0, at = offset - offset % STORE_BLOCK;
 
   for (; at < offset + length; at += STORE_BLOCK)
-    blocks += touches (list, at, STORE_BLOCK, false);
+    blocks += overlaps (list, at, STORE_BLOCK, false);
   return blocks;
 }
 
@@ -214,8 +215,8 @@ unreadable_was_written (struct store *store, uint64_t offset, uint64_t length)
   if (!atomic_load (&unreadable->any))
     return 0;
   pthread_mutex_lock (&unreadable->lock);
-  if (touches (&unreadable->list, offset, length, false)) {
-    bool invalid = touches (&unreadable->list, offset, length, true);
+  if (overlaps (&unreadable->list, offset, length, false)) {
+    bool invalid = overlaps (&unreadable->list, offset, length, true);
     uint64_t blocks = count_blocks (&unreadable->list, offset, length);
 
     /* The new content must be durable before the range counts as valid. */
@@ -228,7 +229,7 @@ unreadable_was_written (struct store *store, uint64_t offset, uint64_t length)
     }
     if (r == 0) {
       unreadable->rewritten += blocks;
-      changed (unreadable);
+      note_list_changed (unreadable);
       r = invalid ? save_locked (store) : 0;
     }
   }
@@ -245,8 +246,8 @@ store_is_medium_error (int error)
     error == EBADMSG;
 }
 
-/* Records that the disk has returned an error.  Returns false if there are too
- * many.  The lock is held.
+/* Records that the disk has returned an error.  Returns false if there are so
+ * many errors that the disk counts as failed.  The lock is held.
  */
 static bool
 note_locked (struct unreadable *unreadable, uint64_t offset, uint64_t length)
@@ -274,7 +275,7 @@ note_locked (struct unreadable *unreadable, uint64_t offset, uint64_t length)
         list->count >= RANGES_MAX ||
         !replace (list, offset, range.length, range))
       return false;
-    changed (unreadable);
+    note_list_changed (unreadable);
     next = offset + range.length;
   }
   return true;
@@ -287,9 +288,9 @@ find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
 {
   struct unreadable *unreadable = &store->unreadable;
   uint64_t at, part;
-  bool few = true;
+  bool below_limit = true;
 
-  for (at = 0; at < length && few; at += part) {
+  for (at = 0; at < length && below_limit; at += part) {
     part = length - at < STORE_BLOCK ? length - at : STORE_BLOCK;
     if (store_read (store, buffer + at, offset + at, part) == 0)
       continue;
@@ -297,13 +298,13 @@ find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
       return -1;
     *bad |= UINT64_C (1) << at / STORE_BLOCK;
     if (unreadable_is_invalid (store, offset + at, part))
-      continue; /* it is invalid, although the disk can read it */
+      continue; /* the error came from the list, not from the disk */
     pthread_mutex_lock (&unreadable->lock);
-    few = note_locked (unreadable, offset + at, part);
+    below_limit = note_locked (unreadable, offset + at, part);
     pthread_mutex_unlock (&unreadable->lock);
   }
   errno = EIO;
-  return few ? 0 : -1;
+  return below_limit ? 0 : -1;
 }
 
 int
@@ -314,7 +315,7 @@ store_read_blocks (struct store *store, void *buffer, uint64_t offset,
   *bad = 0;
   if (store_read (store, buffer, offset, length) == 0)
     return 0;
-  /* Behind the end of a shortened file, an error is not a bad sector. */
+  /* Past the end of a shortened file, an error is not a bad sector. */
   if (!store_is_medium_error (errno) || !store_is_whole (store))
     return -1;
   return find_bad (store, buffer, offset, length, bad);
@@ -334,7 +335,7 @@ store_rewrite (struct store *store, const void *content, uint64_t offset,
       store_sync (store) == -1)
     return -1;
   /* Reads the content again from the disk, and not from the page cache. */
-  fileio_forget (store->fd, offset, length);
+  fileio_drop_cache (store->fd, offset, length);
   if (fileio_read (store->fd, found, length, offset) == -1)
     return -1;
   errno = EIO;
@@ -374,7 +375,7 @@ store_invalidate (struct store *store, uint64_t offset, uint64_t length)
   errno = EIO;
   if (unreadable->list.count < RANGES_MAX &&
       replace (&unreadable->list, offset, length, range)) {
-    changed (unreadable);
+    note_list_changed (unreadable);
     r = save_locked (store);
   }
   pthread_mutex_unlock (&unreadable->lock);

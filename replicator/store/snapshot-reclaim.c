@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-tidy.c: frees the space of deleted snapshots.
+ * snapshot-reclaim.c: frees the space of deleted snapshots.
  *
  * Reading a snapshot needs the files of all newer ones.  So a deleted snapshot
  * is only marked, until its content was moved to the next older one.  The
- * newest one receives the old content of writes, so this waits until there is a
- * newer one.
+ * newest snapshot still receives the old content of writes, so its content is
+ * moved only after a newer snapshot was made.
  */
 #include "snapshot-internal.h"
 
-enum { PIECES = 256 }; /* moved in one step */
+enum { PIECES = 256 }; /* pieces that are moved in one step */
 
 /* Removes snapshot number I, which is not needed any more.  "command" is held.
  */
@@ -30,7 +30,7 @@ drop (struct snapshots *snapshots, uint32_t i)
       snapshots->all[j] = snapshots->all[j - 1];
     snapshots->all[i] = snapshot;
   }
-  snapshots_note_any (snapshots);
+  snapshots_update_any (snapshots);
   pthread_rwlock_unlock (&snapshots->list);
   if (saved)
     snapshot_remove (snapshots, snapshot);
@@ -44,7 +44,7 @@ read_file (void *opaque, uint64_t offset, uint64_t length, void *buffer)
 }
 
 /* Moves content of snapshot number I to the next older one.  Returns true if
- * there may be more.  *FAILED: there was an error.  "command" is held.
+ * there may be more.  Sets *FAILED after an error.  "command" is held.
  */
 static bool
 merge (struct snapshots *snapshots, uint32_t i, bool *failed)
@@ -66,9 +66,11 @@ merge (struct snapshots *snapshots, uint32_t i, bool *failed)
   return !*failed;
 }
 
-/* Does one step for snapshot number I, if there is something to do. */
+/* Does one step to free the space of snapshot number I.  Returns true if it has
+ * made progress.
+ */
 static bool
-tidy_one (struct snapshots *snapshots, uint32_t i)
+reclaim_one (struct snapshots *snapshots, uint32_t i)
 {
   struct snapshot *snapshot = snapshots->all[i];
   bool failed = false;
@@ -81,7 +83,7 @@ tidy_one (struct snapshots *snapshots, uint32_t i)
       return false;
     if (merge (snapshots, i, &failed))
       return true;
-    snapshot_file_rest (snapshots->all[i - 1]->file);
+    snapshot_file_free_buffers (snapshots->all[i - 1]->file);
     return !failed && drop (snapshots, i);
   }
   if (snapshot->state == SNAPSHOT_RELEASED && !snapshot->emptied &&
@@ -94,13 +96,13 @@ tidy_one (struct snapshots *snapshots, uint32_t i)
 }
 
 bool
-snapshots_tidy (struct snapshots *snapshots)
+snapshots_reclaim (struct snapshots *snapshots)
 {
   bool more = false;
 
   pthread_mutex_lock (&snapshots->command);
   for (uint32_t i = 0; i < snapshots->count && !more; i++)
-    more = tidy_one (snapshots, i);
+    more = reclaim_one (snapshots, i);
   pthread_mutex_unlock (&snapshots->command);
   return more;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * now.c: the core's clock.
+ * core-clock.c: the core's clock.
  *
  * CLOCK_BOOTTIME continues while a machine is suspended, but not while the host
  * pauses a virtual machine, and it cannot be set.  After such a pause, the
@@ -21,8 +21,8 @@ enum { JUMP_MS = 50 }; /* smaller jumps are normal adjustments */
 
 static atomic_bool is_watching;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static int64_t ahead_ms;   /* wall clock minus boot time; LOCK */
-static uint64_t missed_ms; /* LOCK */
+static int64_t ahead_ms;   /* wall clock minus boot time; guarded by "lock" */
+static uint64_t paused_ms; /* sum of all jumps; guarded by "lock" */
 
 static int64_t
 read_ms (clockid_t clock)
@@ -41,12 +41,12 @@ engine_watch_pauses (void)
 }
 
 uint64_t
-engine_missed_ms (void)
+engine_paused_ms (void)
 {
   pthread_mutex_lock (&lock);
-  uint64_t missed = missed_ms;
+  uint64_t paused = paused_ms;
   pthread_mutex_unlock (&lock);
-  return missed;
+  return paused;
 }
 
 uint64_t
@@ -60,9 +60,30 @@ engine_now_ms (void)
   boot_ms = read_ms (CLOCK_BOOTTIME);
   ahead = read_ms (CLOCK_REALTIME) - boot_ms;
   if (ahead > ahead_ms + JUMP_MS)
-    missed_ms += (uint64_t) (ahead - ahead_ms);
+    paused_ms += (uint64_t) (ahead - ahead_ms);
   ahead_ms = ahead;
-  boot_ms += (int64_t) missed_ms;
+  boot_ms += (int64_t) paused_ms;
   pthread_mutex_unlock (&lock);
   return (uint64_t) boot_ms;
+}
+
+uint64_t
+engine_wall_ms (void)
+{
+  return (uint64_t) read_ms (CLOCK_REALTIME);
+}
+
+struct timespec
+engine_monotonic_after (uint64_t ms)
+{
+  struct timespec at;
+
+  clock_gettime (CLOCK_MONOTONIC, &at);
+  at.tv_sec += (time_t) (ms / 1000);
+  at.tv_nsec += (long) (ms % 1000) * 1000000;
+  if (at.tv_nsec >= 1000000000) {
+    at.tv_sec++;
+    at.tv_nsec -= 1000000000;
+  }
+  return at;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * store-make.c: creates a volume at its first start.
+ * store-create.c: creates a volume at its first start.
  *
  * The volume exists when its first superblock is durable.  The superblock is
  * written last, so after a crash, the creation starts again.  A disk that
@@ -14,8 +14,8 @@
 
 #include "contents.h"
 #include "fileio.h"
-#include "place.h"
-#include "recognise.h"
+#include "filesystem.h"
+#include "disk-identity.h"
 #include "store-internal.h"
 #include "store.h"
 
@@ -89,21 +89,21 @@ new_node_id (uint64_t *id)
   return 0;
 }
 
-/* Refuses to create a file in a folder of the system: the user has mistyped the
- * name of a device.
+/* Refuses to create a file in a system folder such as /dev, because the user
+ * has probably mistyped the name of a device.
  */
 static int
-check_place (const char *path, const char *parameter,
-             const struct store_message *message)
+check_folder (const char *path, const char *parameter,
+              const struct store_message *message)
 {
-  const char *root = place_of_system (path);
+  const char *root = filesystem_system_folder (path);
 
   if (root == NULL)
     return 0;
   return store_refuse (
     message, ENOENT,
-    "%s=%s is not there, and no file is made below %s, where it "
-    "would not stay: is the name right?",
+    "%s=%s does not exist, and duet creates no file below %s, because it "
+    "would not survive a reboot: check the name",
     parameter, path, root);
 }
 
@@ -117,30 +117,28 @@ check_contents (const struct store *store, const struct store_config *config,
   if (store->fd == -1 || store->file_size == 0 || config->existing)
     return 0;
   if (contents_look (store->fd, store->file_size, &contents) == -1)
-    return store_refuse (message, errno, "%s: cannot see what it holds: %m",
+    return store_refuse (message, errno, "%s: cannot probe its contents: %m",
                          store->path);
   if (contents.wrapped)
     return store_refuse (
       message, EINVAL,
-      "%s holds %s, and a volume begins with the bytes of its "
-      "file as they are: make a raw image of it (qemu-img "
-      "convert -O raw) and give that, or, if those bytes are "
-      "meant, say existing=yes",
+      "%s holds %s, but a volume needs a raw image: convert the file "
+      "(qemu-img convert -O raw), or set existing=yes to serve its bytes "
+      "unchanged",
       store->path, contents.what);
   if (store->is_device && contents.what[0] != '\0')
     return store_refuse (
       message, EEXIST,
-      "%s holds %s: is it the right disk? If the volume shall "
-      "begin with what is there, say existing=yes; if it may be "
-      "lost, empty the disk (wipefs --all)",
+      "%s holds %s: is it the right disk? To keep this data in the volume, "
+      "set existing=yes; to discard the data, erase the disk (wipefs --all)",
       store->path, contents.what);
   return 0;
 }
 
 int
-store_make_volume (struct store *store, const struct store_config *config,
-                   const char *meta_path, struct gen_record *record,
-                   const struct store_message *message)
+store_create_volume (struct store *store, const struct store_config *config,
+                     const char *meta_path, struct gen_record *record,
+                     const struct store_message *message)
 {
   uint64_t size;
 
@@ -162,8 +160,9 @@ store_make_volume (struct store *store, const struct store_config *config,
       message, EFBIG,
       "size=%" PRIu64 " needs too large a region map; choose a larger region=",
       size);
-  if ((store->fd == -1 && check_place (store->path, "file", message) == -1) ||
-      (store->meta == NULL && check_place (meta_path, "meta", message) == -1) ||
+  if ((store->fd == -1 && check_folder (store->path, "file", message) == -1) ||
+      (store->meta == NULL &&
+       check_folder (meta_path, "meta", message) == -1) ||
       check_contents (store, config, message) == -1)
     return -1;
 
@@ -192,7 +191,7 @@ store_make_volume (struct store *store, const struct store_config *config,
   record->has_data = found == 1;
   if (new_node_id (&record->node) == -1)
     return store_refuse (message, errno, "cannot get random numbers: %m");
-  recognise_adopt (store, false);
+  identity_adopt (store, false);
   if (metafile_format (store->meta, record) == -1)
     return store_refuse (message, errno, "%s: cannot create the metadata: %m",
                          meta_path);

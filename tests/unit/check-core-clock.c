@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-now.c: a machine that was paused has lost time, which its wall clock
- * learns of.  Both clocks are the test's.
+ * check-core-clock.c: a machine that was paused has lost time, which its wall
+ * clock learns of.  Both clocks are the test's.
  */
 #include <check.h>
 #include <time.h>
@@ -42,12 +42,12 @@ START_TEST (jumps_forward_are_time)
     pass (1000, 1010);
     ck_assert_uint_eq (engine_now_ms (), began + (i + 1) * 1000);
   }
-  ck_assert_uint_eq (engine_missed_ms (), 0);
+  ck_assert_uint_eq (engine_paused_ms (), 0);
 
   began = engine_now_ms ();
   pass (10, 60010);
   ck_assert_uint_eq (engine_now_ms (), began + 60010);
-  ck_assert_uint_eq (engine_missed_ms (), 60000);
+  ck_assert_uint_eq (engine_paused_ms (), 60000);
   pass (10, 10);
   ck_assert_uint_eq (engine_now_ms (), began + 60020);
 
@@ -62,7 +62,7 @@ END_TEST
 int
 main (void)
 {
-  Suite *suite = suite_create ("now");
+  Suite *suite = suite_create ("core-clock");
   TCase *tcase = tcase_create ("now");
 
   tcase_add_test (tcase, jumps_forward_are_time);

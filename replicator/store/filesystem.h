@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * filesystem.h: checks the file system of a data or metadata file: whether the
+ * file may be created there, and whether it survives a reboot.
+ */
+#ifndef DUET_FILESYSTEM_H
+#define DUET_FILESYSTEM_H
+
+#include <stdbool.h>
+
+/* If PATH, which does not exist, would be created below /dev, /proc, /sys or
+ * /run, returns that folder.  PATH is then probably a mistyped device name.
+ * Otherwise returns NULL.
+ */
+const char *filesystem_system_folder (const char *path);
+
+/* Is the file in memory, so that it is lost when the machine stops? */
+bool filesystem_is_memory (int fd);
+
+/* Is the file on NFS?  There, the error of a write can be reported to another
+ * write.
+ */
+bool filesystem_is_nfs (int fd);
+
+#endif /* DUET_FILESYSTEM_H */
