@@ -68,7 +68,7 @@ delete_file (const char *start, const char *end)
   return deleted;
 }
 
-static bool
+bool
 delete_proxy_state (const char *path)
 {
   static const char *const ends[] = { "", ".new", ".turn", ".turn.new",
@@ -86,7 +86,7 @@ delete_data (const char *name, const char *file)
   bool deleted = delete_file (file, "");
   char *state;
 
-  if (asprintf (&state, "/var/lib/duetproxy/%s.state", name) == -1)
+  if (asprintf (&state, PROXY_FOLDER "/%s.state", name) == -1)
     abort ();
   deleted &= delete_file (file, ".duet");
   deleted &= delete_proxy_state (state);

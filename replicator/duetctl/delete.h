@@ -15,6 +15,11 @@
  */
 int start_units (const char *name);
 void stop_units (const char *name);
+/* Deletes a proxy's state file PATH, and the files that the proxy has created
+ * beside it.  PATH may be NULL.  Returns false after a message.
+ */
+bool delete_proxy_state (const char *path);
+
 /* Deletes the data FILE of the volume, its metadata, and the state of its
  * proxy.  Returns false after a message.
  */

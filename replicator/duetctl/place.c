@@ -89,7 +89,7 @@ place_clear_leftovers (const struct creation *creation)
   if (meta != NULL)
     unlink (meta);
   for (size_t i = 0; i < 2; i++)
-    if (asprintf (&state, "/var/lib/duetproxy/%s.%s", creation->request->name,
+    if (asprintf (&state, PROXY_FOLDER "/%s.%s", creation->request->name,
                   states[i]) != -1) {
       unlink (state);
       free (state);

@@ -60,9 +60,32 @@ move_data (const struct volume_request *request, const struct volume_conf *conf)
     moved = moved && move (DATA_FOLDER, ".img", request);
   }
   if (moved && conf_find (conf, "proxy-state") == NULL)
-    moved = move ("/var/lib/duetproxy", ".state", request) &&
-      move ("/var/lib/duetproxy", ".state.turn", request);
+    moved = move (PROXY_FOLDER, ".state", request) &&
+      move (PROXY_FOLDER, ".state.turn", request);
   return moved;
+}
+
+/* Deletes the proxy's lock file and spare files of the old name.  The proxy
+ * creates new ones, so an error does not stop the rename.
+ */
+static void
+delete_proxy_leftovers (const char *name)
+{
+  char path[sizeof PROXY_FOLDER + CONF_VOLUME + sizeof ".state"];
+
+  snprintf (path, sizeof path, PROXY_FOLDER "/%s.state", name);
+  delete_proxy_state (path);
+}
+
+static bool
+move_volume (const struct volume_request *request,
+             const struct volume_conf *conf)
+{
+  if (!move_data (request, conf))
+    return false;
+  if (conf_find (conf, "proxy-state") == NULL)
+    delete_proxy_leftovers (request->name);
+  return move (conf_folder (), ".conf", request);
 }
 
 /* Returns the number of clients of the volume's proxy on this machine.  The
@@ -132,7 +155,7 @@ rename_here (const struct volume_request *request)
               request->new_name);
   else if (check_unused (request)) {
     stop_units (request->name);
-    if (move_data (request, conf) && move (conf_folder (), ".conf", request))
+    if (move_volume (request, conf))
       status = start_units (request->new_name);
     else
       start_units (request->name);

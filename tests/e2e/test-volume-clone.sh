@@ -70,6 +70,8 @@ give_power beta
 serve_ssh beta
 run_at alpha rename vm2 web --peer-via=ssh
 no_trace_of vm2
+! on_machine alpha ls /var/lib/duetproxy | grep '^vm2\.' ||
+  fail 'files of the proxy have the old name'
 use web 'read -P 3 1M 1M'
 run_at alpha wait insync web --timeout=60
 # Interrupted after one host: the same again, on the other one.
