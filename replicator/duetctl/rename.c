@@ -7,6 +7,7 @@
  * still have the old name.
  */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,24 +46,45 @@ move (const char *folder, const char *end, const struct volume_request *request)
   return moved;
 }
 
-/* Renames the files whose paths depend on the volume's name.  A path that is
- * set by file=, meta= or proxy-state= stays.
+/* Checks that "move" with these arguments would not find its target in use.
+ * Returns false after a message.
  */
 static bool
-move_data (const struct volume_request *request, const struct volume_conf *conf)
+check_target (const char *folder, const char *end,
+              const struct volume_request *request)
 {
-  bool moved = true;
+  char from[PATH_MAX], to[PATH_MAX];
+
+  snprintf (from, sizeof from, "%s/%s%s", folder, request->name, end);
+  snprintf (to, sizeof to, "%s/%s%s", folder, request->new_name, end);
+  if (access (from, F_OK) == -1 || access (to, F_OK) == -1)
+    return true;
+  complain ("%s already exists: remove it, or choose another name.", to);
+  return false;
+}
+
+/* Calls ACTION for each data or state file whose path depends on the volume's
+ * name, until ACTION fails.  A path that is set by file=, meta= or proxy-state=
+ * does not depend on the name.
+ */
+static bool
+for_each_file (const struct volume_request *request,
+               const struct volume_conf *conf,
+               bool (*action) (const char *folder, const char *end,
+                               const struct volume_request *request))
+{
+  bool ok = true;
 
   if (conf_find (conf, "file") == NULL) {
     if (conf_find (conf, "meta") == NULL)
-      moved = move (DATA_FOLDER, ".img.duet", request) &&
-        move (DATA_FOLDER, ".img.snapshots", request);
-    moved = moved && move (DATA_FOLDER, ".img", request);
+      ok = action (DATA_FOLDER, ".img.duet", request) &&
+        action (DATA_FOLDER, ".img.snapshots", request);
+    ok = ok && action (DATA_FOLDER, ".img", request);
   }
-  if (moved && conf_find (conf, "proxy-state") == NULL)
-    moved = move (PROXY_FOLDER, ".state", request) &&
-      move (PROXY_FOLDER, ".state.turn", request);
-  return moved;
+  if (ok && conf_find (conf, "proxy-state") == NULL)
+    ok = action (PROXY_FOLDER, ".state", request) &&
+      action (PROXY_FOLDER, ".state.turn", request);
+  return ok;
 }
 
 /* Deletes the proxy's lock file and spare files of the old name.  The proxy
@@ -81,7 +103,7 @@ static bool
 move_volume (const struct volume_request *request,
              const struct volume_conf *conf)
 {
-  if (!move_data (request, conf))
+  if (!for_each_file (request, conf, move))
     return false;
   if (conf_find (conf, "proxy-state") == NULL)
     delete_proxy_leftovers (request->name);
@@ -153,7 +175,8 @@ rename_here (const struct volume_request *request)
   else if (is_volume (request->new_name))
     complain ("%s: there is a volume of this name: choose another one.",
               request->new_name);
-  else if (check_unused (request)) {
+  else if (check_unused (request) &&
+           for_each_file (request, conf, check_target)) {
     stop_units (request->name);
     if (move_volume (request, conf))
       status = start_units (request->new_name);

@@ -55,6 +55,11 @@ rm -f "$lock"
 mkdir "$lock"
 refused_at 1 'vm2.lock' alpha rename vm2 web
 rmdir "$lock"
+# If one file of the new name exists, no file is renamed.
+on_machine alpha touch /var/lib/duetproxy/web.state
+refused_at 1 'web.state.* already exists' alpha rename vm2 web
+no_trace_of web
+on_machine alpha rm /var/lib/duetproxy/web.state
 on_machine alpha bash -c 'sleep 100 |
   qemu-io -f raw "nbd+unix:///?socket=/run/duetproxy/vm2.sock"' \
   > "$dir/out" 2>&1 &
