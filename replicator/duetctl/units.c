@@ -18,6 +18,30 @@ enum {
   CONNECT_MS = 60000 /* limit for both nodes to connect */
 };
 
+static bool
+is_enabled (const char *unit)
+{
+  const char *words[] = { "systemctl", "is-enabled", unit, NULL };
+
+  return run_quietly (words) == 0;
+}
+
+/* "systemctl enable" reloads systemd even if it changes nothing.  duetctl
+ * finish is repeated as long as the peer is away, so it does not enable units
+ * a second time.
+ */
+static int
+enable_and_start (const char *node, const char *socket)
+{
+  const char *start[] = { "systemctl", "start", "--quiet", node, socket, NULL };
+  const char *enable[] = { "systemctl", "enable", "--quiet", "--now",
+                           node,        socket,   NULL };
+
+  if (is_finishing () && is_enabled (node) && is_enabled (socket))
+    return run_program (start);
+  return run_program (enable);
+}
+
 int
 start_units (const char *name)
 {
@@ -27,10 +51,7 @@ start_units (const char *name)
   if (asprintf (&node, "duet@%s.service", name) == -1)
     return status;
   if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {
-    const char *words[] = { "systemctl", "enable", "--quiet", "--now",
-                            node,        socket,   NULL };
-
-    if (run_program (words) == 0)
+    if (enable_and_start (node, socket) == 0)
       status = EXIT_OK;
     else
       complain ("%s: its units do not start: journalctl -u duet@%s shows why.",

@@ -66,6 +66,17 @@ chmod +x "$home/qemu-img"
 on_machine alpha duetctl list | grep 'gone: not yet deleted on both' ||
   fail 'the list does not say what is left to do'
 
+# duetctl finish is repeated until beta is back.  It must not reload systemd
+# each time, but it enables a unit that is not enabled yet.
+reloads=$(root_of alpha)/run/stand-in-reloads
+rm "$reloads"
+refused_at 3 'beta cannot be reached' alpha finish new
+[ ! -e "$reloads" ] || fail "systemd was reloaded by: $(cat "$reloads")"
+on_machine alpha systemctl disable duetproxy@new.socket
+refused_at 3 'beta cannot be reached' alpha finish new
+on_machine alpha systemctl is-enabled duetproxy@new.socket ||
+  fail 'the socket was not enabled'
+
 # alpha has lost its power, too, and knows all the same.
 cut_power alpha
 give_power alpha

@@ -11,6 +11,7 @@
 #   systemctl start [--no-block] UNIT...
 #   systemctl disable [--now] UNIT...   also stop
 #   systemctl stop|restart UNIT...
+#   systemctl is-enabled UNIT
 #   systemctl boot                      start what is enabled
 import glob
 import grp
@@ -26,6 +27,7 @@ import time
 UNITS = "/lib/systemd/system"
 ENABLED = "/var/lib/stand-in"   # outlives a boot
 STARTED = "/run/stand-in"
+RELOADS = "/run/stand-in-reloads"  # commands that would reload systemd
 CAP_SYS_RESOURCE = 24           # linux/capability.h
 
 
@@ -263,6 +265,11 @@ def main():
     command, now = sys.argv[1], "--now" in sys.argv
     wait = command != "boot" and "--no-block" not in sys.argv
     names = [full(arg) for arg in sys.argv[2:] if arg[:2] != "--"]
+    if command == "is-enabled":
+        sys.exit(0 if os.path.exists(enabled(names[0])) else 1)
+    if command in ("enable", "disable"):
+        with open(RELOADS, "a") as file:
+            print(command, *names, file=file)
     if command == "boot":
         # Sockets first: .socket is after .service in the alphabet.
         names = sorted(os.listdir(ENABLED), reverse=True)
