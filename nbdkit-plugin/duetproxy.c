@@ -48,7 +48,7 @@ struct client {
   struct proxy_user user;
   struct export_info info;
   struct reader *reader; /* the open snapshot; NULL: the volume */
-  atomic_bool closed;    /* see connections.h */
+  atomic_bool closed;    /* the connection has ended (connections.h) */
 };
 
 /* -------------------------------------------------------------- options */
@@ -172,13 +172,13 @@ duetproxy_unload (void)
 
 /* -------------------------------------------------------------- waiting */
 
-/* A thread of nbdkit waits for this.  The proxy's loop runs both tasks: one
- * begins the request, the other one ends it early.
+/* An operation that a thread of nbdkit passes to the proxy's loop, and waits
+ * for.  The loop runs "begin" to start it, and "leave" to cancel it.
  */
 struct wait {
   struct proxy_task begin, leave;
   sem_t over; /* posted when the request has ended, and when "leave" was run */
-  bool done;  /* only the loop uses it */
+  bool done;  /* the operation has ended; used only by the loop */
   int error;
 };
 
@@ -319,7 +319,7 @@ close_reader (struct reader *reader)
 }
 
 /* Opens the snapshot of the export NAME, or the list if it is "".  Returns NULL
- * after a message.
+ * after printing an error.
  */
 static struct reader *
 open_reader (const char *name)

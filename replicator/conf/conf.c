@@ -174,8 +174,8 @@ port_of (const struct volume_conf *conf, const char *key)
                        : (unsigned) options_default (&file_table, key);
 }
 
-/* Does the volume use a filter of nbdkit?  The table does not contain the
- * parameters of filters.
+/* Does the volume use a filter of nbdkit?  Then unknown keys are accepted,
+ * because they may be parameters of the filter.
  */
 static bool
 has_filter (const struct volume_conf *conf)
@@ -267,7 +267,7 @@ take_text (struct volume_conf *conf, char error[CONF_ERROR])
   return check_keys (conf, error) == -1 ? -1 : check_together (conf, error);
 }
 
-/* Parses the text of FILE, which now belongs to this function. */
+/* Parses the text of FILE, and takes ownership of it. */
 static struct volume_conf *
 parse_text (const char *path, struct textfile *file, char error[CONF_ERROR])
 {

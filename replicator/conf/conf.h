@@ -35,14 +35,14 @@ struct conf_line {
   const char *key, *value; /* the key is in lower case */
   unsigned line;
   const struct option_table *table; /* which program reads the key */
-  /* NULL: the key may belong to a filter of nbdkit. */
+  /* NULL for an unknown key, which may belong to a filter of nbdkit. */
   const struct conf_option *option;
 };
 
 struct volume_conf {
   char *path;
   struct conf_node nodes[CONF_NODES];
-  int node_count; /* 1: the volume has one copy */
+  int node_count; /* 2, or 1 for a volume with one copy */
   unsigned link_port, nbd_port;
   struct conf_line *lines; /* all lines, in the order of the file */
   size_t count;
@@ -65,10 +65,10 @@ const struct conf_line *conf_find (const struct volume_conf *conf,
 /* Returns the value of KEY, or NULL if there is none. */
 const char *conf_value (const struct volume_conf *conf, const char *key);
 
-/* Returns the folder of the files: DUET_CONF_DIR or /etc/duet. */
+/* Returns the configuration folder: DUET_CONF_DIR or /etc/duet. */
 const char *conf_folder (void);
 /* Returns the path of the file of VOLUME, which the caller frees.  Returns NULL
- * if VOLUME is no valid name, or if there is no memory.
+ * if VOLUME is not a valid name, or if there is no memory.
  */
 char *conf_path (const char *volume);
 /* Finds the next volume that has a file in FOLDER.  Also finds pair.conf.
@@ -96,7 +96,7 @@ int conf_this_node (const struct volume_conf *conf, char host[CONF_HOST]);
 
 /* ------------------------------------------------------------------ keys */
 
-/* Finds the option of LINE, whose key is set. */
+/* Looks up line->key, and sets line->table and line->option. */
 void conf_identify (struct conf_line *line);
 /* Finds the key that is most similar to KEY.  Returns false if none is similar.
  */

@@ -35,7 +35,7 @@ keep (const struct textfile *file)
 }
 
 /* Returns URI with a clean copy of its key file, or an equal URI if the file is
- * clean.  The name of the file is at PATH in URI and has LENGTH letters.  The
+ * clean.  The name of the file is at PATH in URI and has LENGTH bytes.  The
  * caller frees the result.
  */
 static char *

@@ -57,7 +57,9 @@ is_text (const struct conf_option *option)
   return option->type <= TYPE_LIST;
 }
 
-/* Returns the member for a text.  A list has several of them. */
+/* Returns the address of the string member of OPTION in TARGET.  For TYPE_LIST,
+ * the member is an array.
+ */
 static char **
 texts_of (const struct conf_option *option, const void *target)
 {

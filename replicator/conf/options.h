@@ -25,11 +25,11 @@ enum option_type {
   TYPE_TEXT,    /* const char *, as for the next three */
   TYPE_PATH,    /* a path, which is made absolute */
   TYPE_ADDRESS, /* HOST:PORT */
-  TYPE_LISTEN,  /* the same; ":PORT" and "*:PORT" mean all addresses */
+  TYPE_LISTEN,  /* HOST:PORT; ":PORT" and "*:PORT" mean all addresses */
   TYPE_LIST,    /* const char *[]: the option may be repeated */
   TYPE_WORD,    /* an enum: the index in words; the first is the default */
   TYPE_YES_NO,  /* bool; the default is no */
-  TYPE_NUMBER,  /* uint32_t or uint64_t, as for the others */
+  TYPE_NUMBER,  /* uint32_t or uint64_t, as for all types below */
   TYPE_PORT,
   TYPE_SIZE,    /* bytes */
   TYPE_MS,      /* milliseconds */
@@ -43,16 +43,16 @@ struct conf_option {
   uint64_t min, max;    /* range of a number; max 0: no limit */
   bool power_of_two;
   const char *words[OPTION_WORDS];
-  const char *initial;     /* the default; NULL: 0, or no text */
-  const char *example;     /* a valid value; NULL: the default is valid */
-  const char *placeholder; /* word in the help; NULL: that of the type */
+  const char *initial;     /* the default; NULL: the member stays zero */
+  const char *example;     /* a value for messages; NULL: use the default */
+  const char *placeholder; /* value in --help; NULL: depends on the type */
   /* Another option that this one requires: "http" or "arbiter=etcd". */
   const char *needs;
   const char *help; /* one line, without the default */
 };
 
 struct option_table {
-  /* In VOLUME.conf, the names of the options begin with it. */
+  /* The prefix of these options in VOLUME.conf, such as "proxy-". */
   const char *prefix;
   size_t size; /* size of the struct that the options fill */
   const struct conf_option *options;
@@ -95,9 +95,9 @@ void option_join_words (const struct conf_option *option, const char *between,
 /* -------------------------------------------------------------- a table */
 
 /* Fill the struct TARGET, which the caller has set to zeros.  options_set sets
- * one option.  After the last one, call options_complete: it checks that no
- * required option is missing, and sets the defaults.  Both return 0, or -1 with
- * a message in ERROR.
+ * one option.  After the last one, call options_complete: it checks the
+ * dependencies between options ("needs"), and sets the defaults.  Both return
+ * 0, or -1 with a message in ERROR.
  */
 int options_set (const struct option_table *table, void *target,
                  const char *name, const char *value, char error[OPTION_ERROR]);

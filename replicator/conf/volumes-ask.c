@@ -233,7 +233,7 @@ receive (struct query *query)
 }
 
 /* Waits until all nodes have answered, UNTIL_MS has passed, or STOP is
- * readable.  POLLED has room for one more entry than there are questions.
+ * readable.  POLLED has room for one more entry than COUNT.
  */
 static void
 ask_all (struct query *queries, struct pollfd *polled, size_t count,

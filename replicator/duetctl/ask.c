@@ -40,8 +40,7 @@ complain (const char *format, ...)
 
 /* ------------------------------------------------------ asking the node */
 
-/* Describes PATH if it exists but is not a socket.  Returns false if it is one.
- */
+/* If PATH exists but is not a socket, prints an error and returns true. */
 static bool
 complain_file (const char *path)
 {
@@ -93,7 +92,7 @@ complain_connect (const char *path, int failed)
   }
 }
 
-/* Returns a file descriptor, or -1 after a message. */
+/* Returns a file descriptor, or -1 after printing an error. */
 static int
 connect_node (const char *path)
 {
@@ -145,8 +144,9 @@ send_request (int fd, json_t *request)
   return whole;
 }
 
-/* Reads one line into BUFFER, without its newline.  Returns false with errno
- * after an error; errno 0: the node has closed the connection within a line.
+/* Reads one line into BUFFER, without its newline.  Returns false and sets
+ * errno after an error.  errno is 0 if the node has closed the connection
+ * within a line.
  */
 static bool
 receive_line (int fd, char *buffer, size_t *length)
@@ -164,7 +164,7 @@ receive_line (int fd, char *buffer, size_t *length)
       errno = 0;
       return false;
     }
-    /* Other programs also listen on sockets, and some of them send a greeting.
+    /* The socket may belong to another kind of server, such as an NBD server.
      */
     if (buffer[0] != '{') {
       errno = EPROTO;

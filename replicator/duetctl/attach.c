@@ -23,7 +23,7 @@
 #include "duetctl.h"
 
 #define DEVICES        "/sys/block"
-/* This folder has the device that a user has selected. */
+/* A file in this folder tells the unit which /dev/nbdN the user has chosen. */
 #define DEVICE_FOLDER  "/run/duet-attach"
 #define SYSTEMD_FOLDER "/run/systemd/system"
 
@@ -35,7 +35,9 @@ enum {
   DEFAULT_IO_TIMEOUT_MS = 30000, /* the kernel's default */
 };
 
-/* Returns the number in /dev/nbdN or nbdN, or DEVICE_NONE after a message. */
+/* Returns the number in /dev/nbdN or nbdN, or DEVICE_NONE after printing an
+ * error.
+ */
 static int
 read_device (const char *text)
 {
@@ -50,7 +52,7 @@ read_device (const char *text)
   return DEVICE_NONE;
 }
 
-/* Returns false after a message. */
+/* Returns false after printing an error. */
 static bool
 open_driver (struct driver *driver)
 {
@@ -131,7 +133,9 @@ run_systemctl (const char *action, const char *option, const char *volume)
   return run_program (words);
 }
 
-/* Saves the device for the unit.  Returns false after a message. */
+/* Writes the environment file that tells the unit which device to use.  Returns
+ * false after printing an error.
+ */
 static bool
 save_device (const char *volume, int index)
 {
@@ -152,8 +156,8 @@ save_device (const char *volume, int index)
   return false;
 }
 
-/* Waits until VOLUME has a device, and returns it.  Returns DEVICE_NONE after a
- * message.
+/* Waits until VOLUME has a device, and returns it.  Returns DEVICE_NONE after
+ * printing an error.
  */
 static int
 await_device (const char *volume, const char *name)

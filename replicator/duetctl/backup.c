@@ -30,13 +30,13 @@
 #include "fileio.h"
 
 enum {
-  PIECE = 1024 * 1024,           /* bytes that are read and written at once */
-  NOTE_BYTES = 16 * 1024 * 1024, /* how often the progress is saved */
+  PIECE = 1024 * 1024,           /* size of one read or write */
+  NOTE_BYTES = 16 * 1024 * 1024, /* bytes between two checkpoints */
   /* Low priority, because clients of the volume may run on this machine. */
   NICE = 19,
   SHOW_MS = 500,
   AGAIN_MS = 500,     /* pause between searches for a node with the snapshot */
-  TIMEOUT_MS = 30000, /* time limit for such a search */
+  TIMEOUT_MS = 30000, /* time limit for finding a node */
   READ_TRIES = 3,     /* attempts to read one piece, for each node */
   LINE = 1024,
 };
@@ -178,7 +178,7 @@ read_state (const struct backup *backup)
   return offset;
 }
 
-/* Saves that all data before OFFSET is on the disk. */
+/* Flushes the image, and records that all data before OFFSET is durable. */
 static bool
 write_state (struct backup *backup, uint64_t offset)
 {
@@ -199,8 +199,8 @@ write_state (struct backup *backup, uint64_t offset)
   return written;
 }
 
-/* Makes the entry of PATH durable.  Ignores the error of network file systems
- * that cannot do that.
+/* Makes the directory entry of PATH durable.  Ignores the error of network file
+ * systems that cannot do that.
  */
 static bool
 sync_folder (const char *path)
@@ -309,8 +309,9 @@ piece_length (const struct extent *extent)
   return extent->zero || extent->length < PIECE ? extent->length : PIECE;
 }
 
-/* Copies again what an earlier run has written behind FROM.  A power failure
- * may have damaged it, and the plan of this run does not always contain it.
+/* Copies again what an interrupted run has written beyond its last checkpoint,
+ * FROM.  A power failure may have damaged these ranges, and the plan of this
+ * run does not always include them.
  */
 static bool
 copy_again (struct backup *backup, uint64_t from)
@@ -364,7 +365,7 @@ copy_all (struct backup *backup)
 }
 
 /* Copies the data from FROM on.  If FROM is not 0, an earlier run has copied
- * the rest.
+ * the data before FROM.
  */
 static bool
 copy_from (struct backup *backup, uint64_t from)
@@ -381,7 +382,9 @@ copy_from (struct backup *backup, uint64_t from)
 
 /* ----------------------------------------------------------- entry points */
 
-/* Converts "id=" in a description to the label of a file. */
+/* Makes the label of a backup file from the snapshot id that follows KEY in the
+ * export description IDENTITY.
+ */
 static void
 label_of (const char *identity, const char *key, char label[QCOW2_LABEL])
 {

@@ -128,7 +128,7 @@ const struct command_option command_options[] = {
   { OPTION_SOCKET, NULL, "socket", "=SOCKET", NULL },
   { OPTION_HELP, NULL, "help", "", NULL },
   { OPTION_VERSION, NULL, "version", "", NULL },
-  /* options for duetctl on the other node, which only duetctl uses */
+  /* Internal options, with which duetctl calls duetctl on the other node. */
   { OPTION_NUMBER, NULL, "number", "=N", NULL },
   { OPTION_SECOND, NULL, "second", "", NULL },
   { OPTION_ATTEMPT, NULL, "attempt", "", NULL },

@@ -46,14 +46,15 @@ enum option_id {
 
 struct command_option {
   enum option_id id;
-  const char *command; /* the text is only for this command; NULL: for all */
+  /* The command for which "text" is shown; NULL: every command. */
+  const char *command;
   const char *name;
   const char *value; /* "=BYTES", "[=TIMES]", or "" */
-  const char *text;  /* NULL: --help does not list it */
+  const char *text;  /* help text; NULL: --help omits the option */
 };
 
-/* The list ends with OPTION_NONE.  If several texts fit a command, the first
- * one counts.
+/* The list ends with OPTION_NONE.  An option can have several entries with
+ * different help texts.  --help shows the first entry that matches the command.
  */
 extern const struct command_option command_options[];
 
@@ -65,14 +66,14 @@ enum command_group {
   GROUP_DATA,
   GROUP_LOSS,
   GROUPS,
-  GROUP_NONE /* --help lists another command instead */
+  GROUP_NONE /* a variant or subcommand that --help does not list */
 };
 
 /* What a command needs before it runs. */
 enum command_scope {
-  SCOPE_NODE,           /* a control socket: that of -s or of VOLUME */
-  SCOPE_PRIMARY,        /* the same; only the primary accepts the command */
-  SCOPE_PRIMARY_VOLUME, /* the same; -s and VOLUME can be given together */
+  SCOPE_NODE,           /* a control socket, given by -s or VOLUME */
+  SCOPE_PRIMARY,        /* the control socket of the primary */
+  SCOPE_PRIMARY_VOLUME, /* like SCOPE_PRIMARY, but allows both -s and VOLUME */
   SCOPE_VOLUMES,        /* access to the configuration; -s is refused */
   SCOPE_ANY             /* nothing */
 };
@@ -108,8 +109,8 @@ struct command_line {
   const char *from[BACKUP_NODES]; /* values of each --from */
   unsigned from_count;
   uint64_t timeout_ms;
-  uint64_t rate;  /* bytes per second; 0: no limit */
-  uint64_t times; /* 0: until the user interrupts it */
+  uint64_t rate;  /* --rate in bytes per second; 0: no limit */
+  uint64_t times; /* count of --watch; 0: no limit */
 };
 
 static inline bool
@@ -134,8 +135,8 @@ void show_help (void);
  * does not exist.
  */
 bool show_command_help (const char *name);
-/* Call this after a message.  Prints how to get help on COMMAND, or on all
- * commands if it is NULL.  Returns the exit status.
+/* Follows an error message with a hint on how to get help for COMMAND, or for
+ * all commands if COMMAND is NULL.  Returns EXIT_USAGE.
  */
 int wrong_usage (const struct duetctl_command *command);
 /* Reports that the command TYPED does not exist.  NEXT is the word after it, or

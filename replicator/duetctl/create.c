@@ -4,16 +4,16 @@
  *
  * The host can lose its power after each of these steps:
  *
- *   write the record of this command (task.h)
- *   write the configuration, with a number, and copy the image
+ *   write the task file (task.h)
+ *   write the configuration, with free ports, and copy the image
  *   do the same on the other node, and start its units
  *   start the units here; the nodes connect, and the volume can be used
- *   delete the record
+ *   delete the task file
  *
  * Until the nodes are connected, a repeated command starts from the beginning.
  * After that a client may have written to the volume, and a repeated command
  * only does the missing steps.  If the other node cannot be reached, the volume
- * has one copy, and the record stays until the other node has its copy.
+ * has one copy, and the task file stays until the other node has its copy.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -66,7 +66,7 @@ check_request (const struct volume_request *request)
   return false;
 }
 
-/* Returns false after a message. */
+/* Returns false after printing an error. */
 static bool
 open_image (struct creation *creation)
 {
@@ -121,8 +121,8 @@ is_on_peer (const struct creation *creation)
     creation->pair->node_count == CONF_NODES;
 }
 
-/* Creates the volume with its present number on the other node.  With ATTEMPT,
- * the other node prints no message if the ports are in use.
+/* Creates the volume with the port offset creation->number on the other node.
+ * With ATTEMPT, the other node prints no message if the ports are in use.
  */
 static int
 create_on_peer (const struct creation *creation, bool attempt)
@@ -153,8 +153,8 @@ create_on_peer (const struct creation *creation, bool attempt)
   return status;
 }
 
-/* Finds a number whose ports are free on both nodes, and creates the volume on
- * the other node.  Returns the exit status, or PEER_LOST.
+/* Finds a port offset whose ports are free on both nodes, and creates the
+ * volume on the other node.  Returns the exit status, or PEER_LOST.
  */
 static int
 create_on_both (struct creation *creation)
@@ -199,8 +199,8 @@ show_second_step (const struct creation *creation)
 
 /* ----------------------------------------------------------- a new volume */
 
-/* Writes the record from which the command can be repeated (task.h).  Call this
- * before the first change.
+/* Writes the task file from which the command can be repeated (task.h).  Call
+ * this before the first change.
  */
 static bool
 write_task (const struct creation *creation)
@@ -372,8 +372,9 @@ finish_begun (struct creation *creation, const struct volume_conf *conf)
   return status;
 }
 
-/* The command may have been started on the other node.  Then it is completed
- * from there.  Returns false after a message.
+/* Runs "duetctl finish" on the other node, because the same create may have
+ * been started and interrupted there.  Returns false after printing an error if
+ * that node refuses the login.
  */
 static bool
 let_peer_finish (struct creation *creation)
@@ -386,7 +387,8 @@ let_peer_finish (struct creation *creation)
     return true;
   peer = peer_reach (request->peer_via, peer_of (creation));
   creation->peer_is_away = peer == PEER_AWAY;
-  /* In "duetctl finish", each node would wait for the other one. */
+  /* Skip this step in "duetctl finish", or each node would wait for the other.
+   */
   if (peer == PEER_READY && !is_finishing ())
     creation->peer_has_finished = peer_run_quietly (request->peer_via,
                                                     peer_of (creation),
@@ -429,7 +431,7 @@ create (struct creation *creation)
   struct found before = place_find_volume (creation);
   int status = EXIT_REFUSED, lock = -1;
 
-  /* Call this without the lock, because the other node may need it. */
+  /* The other node may call back and need the lock, so take it only later. */
   if (let_peer_finish (creation))
     lock = task_lock (request->name, !request->second);
   /* Meanwhile, another command may have completed or deleted the volume. */

@@ -19,10 +19,13 @@
 
 struct creation {
   const struct volume_request *request;
+  /* pair.conf: the nodes and settings that all volumes share. */
   struct volume_conf *pair;
   char *path, *file; /* paths of the configuration and of the data */
   struct image image;
+  /* Index of this machine in pair->nodes. */
   int me;
+  /* The volume's number: an offset that is added to each port of pair.conf. */
   long number;
   bool conf_written; /* this command has written the configuration */
   bool wrapped;      /* the raw data looks like an image file or an archive */
@@ -34,22 +37,22 @@ uint64_t creation_size (const struct creation *creation);
 
 /* --------------------------------------------------------- configuration */
 
-/* Checks that PAIR has no key that only one volume can have.  Returns false
- * after a message.
+/* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
+ * false after printing an error.
  */
 bool check_pair (const struct volume_conf *pair);
 /* Writes the configuration with the requested number, or with the lowest one
  * whose ports are free.  Returns the exit status.
  */
 int write_new_conf (struct creation *creation);
-/* Writes the configuration again.  Returns false after a message. */
+/* Writes the configuration again.  Returns false after printing an error. */
 bool rewrite_conf (struct creation *creation);
 void report_volume_exists (const struct creation *creation);
 
 /* --------------------------------------------------------- earlier files */
 
 /* Checks that the path of the data is free, and has no data of an earlier
- * volume.  Returns false after a message.
+ * volume.  Returns false after printing an error.
  */
 bool place_check_free (const struct creation *creation);
 /* Deletes the metadata and the state of the proxy that belonged to an earlier
@@ -61,7 +64,7 @@ void place_clear_leftovers (const struct creation *creation);
 enum place_use {
   PLACE_NEW,       /* no data was ever written */
   PLACE_CONNECTED, /* the nodes were connected, but no client has used it */
-  PLACE_FILLED, /* it has the data of an image, which no client has changed */
+  PLACE_FILLED,    /* an image was imported; no client has changed it */
   PLACE_USED,
 };
 
@@ -73,18 +76,19 @@ enum place_use place_use (const struct volume_conf *conf, const char *file);
 bool place_volume_id (const struct volume_conf *conf, const char *file,
                       char id[ID_TEXT]);
 
-/* The volume of this name on this node. */
+/* What this node already has under the name of the new volume. */
 struct found {
-  bool exists, begun; /* "begun": an interrupted create has left a record */
-  bool keep;          /* its data is older than the interrupted command */
+  /* "begun" is true if an interrupted create has left its task file. */
+  bool exists, begun;
+  bool keep; /* the interrupted command had --keep */
   struct volume_conf *conf;
   enum place_use use;
 };
 
 struct found place_find_volume (const struct creation *creation);
-/* Can the volume be created again without loss of data?  The first node may not
- * know what the second one has created, if one of them has lost its power or
- * the connection.
+/* Is FOUND the remainder of an interrupted create, which can be replaced
+ * without loss of data?  After a power failure or a lost connection, the second
+ * node may have such a volume without the first node's knowledge.
  */
 bool place_is_unfinished (const struct creation *creation,
                           const struct found *found);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * delete-task.c: the record of a deletion, and its steps on both nodes.
+ * delete-task.c: the task file (task.h) of a deletion, and its steps on both
+ * nodes.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,9 +21,8 @@ task_flag (const json_t *task, const char *key)
   return json_is_true (json_object_get (task, key));
 }
 
-/* Adds the ports and the id of the volume on this node to the record.  The
- * record may already have those of an older volume of this name, which the
- * other node still has.
+/* Adds the ports and the id of the local volume to TASK.  TASK may already list
+ * an older volume of this name, which the other node still has.
  */
 static void
 add_volume (json_t *task, const struct volume_conf *conf, const char *file)
@@ -39,7 +39,6 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
 }
 
-/* Creates the record, with the remaining steps of an earlier command. */
 json_t *
 delete_make_task (const struct volume_request *request,
                   const struct volume_conf *conf, const struct conf_node *peer)
@@ -131,6 +130,7 @@ delete_on_peer (const char *name, const json_t *task)
   if (task_flag (task, "unused"))
     words[count++] = "--unused";
   status = peer_run (via, &peer, words);
+  /* An older duetctl does not know --ids. */
   if (status == EXIT_USAGE && !task_flag (task, "unused")) {
     words[older] = NULL;
     status = peer_run (via, &peer, words);

@@ -3,10 +3,10 @@
  * delete.c: deletes the units and the configuration of a volume, and its data
  * if the user wants that.
  *
- * First, the command writes its record (task.h).  Then it deletes the volume on
- * this node, then on the other node, and then the record.  Each step can be
- * repeated.  If the other node cannot be reached, the record stays.  The name
- * can be used again at once on this node.
+ * First, the command writes its task file (task.h).  Then it deletes the volume
+ * on this node, then on the other node, and then the task file.  Each step can
+ * be repeated.  If the other node cannot be reached, the task file stays.  The
+ * name can be used again at once on this node.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -49,7 +49,7 @@ show_volume (const struct volume_request *request,
 }
 
 /* Deletes the file whose path is START followed by END, unless it is a device.
- * START may be NULL.  Returns false after a message.
+ * START may be NULL.  Returns false after printing an error.
  */
 static bool
 delete_file (const char *start, const char *end)
@@ -235,7 +235,7 @@ delete_first (const struct volume_request *request,
   return status == PEER_LOST ? EXIT_OK : status;
 }
 
-/* Returns the other node of CONF or of pair.conf, or NULL. */
+/* Returns the peer of this machine in CONF, or NULL if there is none. */
 static const struct conf_node *
 other_node (const struct volume_conf *conf)
 {

@@ -16,12 +16,12 @@
 int start_units (const char *name);
 void stop_units (const char *name);
 /* Deletes a proxy's state file PATH, and the files that the proxy has created
- * beside it.  PATH may be NULL.  Returns false after a message.
+ * beside it.  PATH may be NULL.  Returns false after printing an error.
  */
 bool delete_proxy_state (const char *path);
 
 /* Deletes the data FILE of the volume, its metadata, and the state of its
- * proxy.  Returns false after a message.
+ * proxy.  Returns false after printing an error.
  */
 bool delete_data (const char *name, const char *file);
 /* Can the data in FILE be deleted without loss?  This is true if no client has
@@ -29,28 +29,29 @@ bool delete_data (const char *name, const char *file);
  */
 bool delete_loses_nothing (const char *name, const struct volume_conf *conf,
                            const char *file);
-/* Deletes the units, the configuration and the record of the creation.  Also
- * deletes the data, if WITH_DATA is true or if delete_loses_nothing is true.
- * Returns the exit status.
+/* Deletes the units, the configuration and the task file of an unfinished
+ * create.  Also deletes the data, if WITH_DATA is true or if
+ * delete_loses_nothing is true.  Returns the exit status.
  */
 int delete_here (const char *name, const char *file, bool with_data);
 
-/* Creates the record of this deletion, with the remaining steps of an earlier
- * one.  It must be written before the first change.  PEER may be NULL.
+/* Builds the task (task.h) for this deletion, including the remaining steps of
+ * an earlier deletion.  The caller writes the task before the first change.
+ * PEER may be NULL.
  */
 json_t *delete_make_task (const struct volume_request *request,
                           const struct volume_conf *conf,
                           const struct conf_node *peer);
 /* Does the remaining steps of TASK.  Returns the exit status, or PEER_LOST
- * after a message.
+ * after printing an error.
  */
 int delete_carry_out (const char *name, json_t *task, bool peer_is_away);
 /* Completes an interrupted deletion of a volume of this name, on both nodes if
  * ON_PEER is true.
  */
 int delete_begun (const char *name, bool on_peer);
-/* After a failed creation, deletes the volume on the other node if it has this
- * ID.  If ID is NULL, only deletes a volume that was never used.
+/* After a failed creation, deletes the volume on the other node if the volume
+ * has this ID.  If ID is NULL, only deletes a volume that was never used.
  */
 void delete_made_on_peer (const struct volume_request *request,
                           const struct conf_node *peer, unsigned link_port,

@@ -52,7 +52,7 @@ read_rate (struct command_line *line, const char *text)
   return false;
 }
 
-/* Saves an option and its value.  Returns false after a message. */
+/* Saves an option and its value.  Returns false after printing an error. */
 static bool
 read_option (struct command_line *line, enum option_id option,
              const char *value)
@@ -89,7 +89,7 @@ list_options (struct option names[2 * OPTIONS])
 }
 
 /* Parses the options, and moves the other words to the end, from optind on.
- * Returns false after a message.
+ * Returns false after printing an error.
  */
 static bool
 read_options (struct command_line *line, int count, char **words)
@@ -112,7 +112,7 @@ read_options (struct command_line *line, int count, char **words)
 }
 
 /* Checks that the command accepts all options that are given.  Returns false
- * after a message.
+ * after printing an error.
  */
 static bool
 check_options (const struct command_line *line)
@@ -218,7 +218,8 @@ order_words (const char *arguments, int count, char **words)
   words[1] = first;
 }
 
-/* Sets the lowest and the highest number of words for ARGUMENTS of the table.
+/* Counts the minimum and maximum number of arguments in a usage string such as
+ * "NAME [VOLUME]".
  */
 static void
 count_arguments (const char *arguments, int *least, int *most)
@@ -244,7 +245,7 @@ is_group (const struct duetctl_command *command)
 }
 
 /* Parses the COUNT WORDS after the command's name.  Returns EXIT_OK, or another
- * exit status after a message.
+ * exit status after printing an error.
  */
 static int
 read_arguments (struct command_line *line, int count, char **words)

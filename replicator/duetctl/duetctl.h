@@ -45,7 +45,7 @@ enum { SIZE_TEXT = 32, HOLDER_TEXT = 128 };
 void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 
 /* Sends REQUEST to the node that listens on PATH, and frees REQUEST.  Returns
- * the answer, or NULL after a message.
+ * the answer, or NULL after printing an error.
  */
 json_t *ask (const char *path, json_t *request);
 /* Like ask, but prints no message. */
@@ -54,19 +54,20 @@ json_t *ask_quietly (const char *path, json_t *request);
  * the user which one.
  */
 void report_primary (const char *path);
-/* Like ask, but a refusal is an error, too.  STATUS is the exit status after an
- * error.
+/* Like ask, but a refusal is an error, too.  Sets *STATUS to the exit status.
  */
 json_t *ask_and_check (const char *path, json_t *request, int *status);
 
-/* Return the value of KEY.  If it is missing, they return 0 or "-", because
- * nodes of other versions may not send it.
+/* Returns the number at KEY, or 0 if KEY is missing.  Nodes of other versions
+ * do not send all keys.
  */
 uint64_t number (const json_t *object, const char *key);
 /* Returns the number of connections of clients in a node's status.  Does not
  * count proxies that have no client.
  */
 uint64_t client_connections (const json_t *status);
+
+/* Returns the string at KEY, or "-" if KEY is missing. */
 const char *text (const json_t *object, const char *key);
 /* Prints the strings of an array on one line. */
 void list_names (FILE *out, const json_t *names);
@@ -74,15 +75,17 @@ void list_names (FILE *out, const json_t *names);
  * unknown.
  */
 const char *node_name (const json_t *status, const char *id);
-/* Returns the progress of the resync, at its source or its target.  Returns
- * false if there is none, or if the progress is unknown.
+/* Reads the progress of the resync, in bytes, from the STATUS of either node.
+ * Returns false if no resync runs, or if its progress is unknown.
  */
 bool resync_of (const json_t *status, uint64_t *done, uint64_t *total);
-/* Returns a size in units of 1024.  A whole number has no fraction. */
+/* Format a value for people, and return BUFFER: a size in binary units, a
+ * duration such as "1.5 ms", and a remaining time such as "1:05:00".
+ */
 const char *size_text (uint64_t bytes, char buffer[SIZE_TEXT]);
 const char *duration_text (uint64_t us, char buffer[SIZE_TEXT]);
 const char *clock_text (uint64_t seconds, char buffer[SIZE_TEXT]);
-/* Returns the day and the minute of a time in seconds since 1970. */
+/* Formats a Unix time as local "YYYY-MM-DD HH:MM". */
 const char *date_text (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* For clients=one: returns the host that may write, since when, and the host
  * that is fenced.
@@ -91,19 +94,20 @@ const char *holder_text (const json_t *holder, char buffer[HOLDER_TEXT]);
 
 /* Returns the control socket of VOLUME's node on this machine.  If VOLUME is
  * NULL, finds the only node that runs here, and sets NAME.  The caller frees
- * the result.  Returns NULL after a message.
+ * the result.  Returns NULL after printing an error.
  */
 char *find_node (const char *volume, char name[CONF_VOLUME]);
-/* Returns the volume if exactly one has a configuration file here, else NULL.
- * The caller frees the result.
+/* If this machine has exactly one volume, returns its name, else NULL.  The
+ * caller frees the result.
  */
 char *only_volume (void);
 /* Does a volume of this name have a configuration file here? */
 bool is_volume (const char *name);
-/* Can this user read the folder of the volumes?  Returns false after a message.
+/* Can this user read the folder of the volumes?  Returns false after printing
+ * an error.
  */
 bool check_access (void);
-/* Reports that WORD is no volume, and suggests a similar name. */
+/* Reports that WORD is not a volume, and suggests a similar name. */
 void report_no_volume (const char *word);
 
 void show_status (FILE *out, const json_t *status);
@@ -119,7 +123,7 @@ void show_json (const json_t *answer);
 
 /* Returns what was written between two snapshots, or since FROM if TO is NULL.
  * The answer has "ranges" with pairs of offset and length, and "size_bytes".
- * Returns NULL after a message.
+ * Returns NULL after printing an error.
  */
 json_t *ask_changes (const char *path, const char *from, const char *to,
                      int *status);
@@ -143,8 +147,8 @@ int start_main (int count, char **words);
 /* Shows the progress in percent, rounded down, so that 100 % means complete. */
 void show_bar (FILE *out, const char *name, uint64_t done, uint64_t total);
 
-/* Shows the progress in one line of a terminal.  Prints nothing if the output
- * is a file.
+/* State of the progress line, which is shown only on a terminal.  The speed is
+ * measured from "since_ms", when "from_bytes" were done.
  */
 struct follow {
   uint64_t since_ms, from_bytes, speed;
@@ -157,7 +161,7 @@ void show_waiting (struct follow *follow, const json_t *status);
 void follow_resync (const char *path);
 
 /* After watch_interrupt, ctrl-C does not end the process at once.  The next
- * check_interrupt prints WHAT_GOES_ON and then ends it.
+ * check_interrupt prints WHAT_GOES_ON and then ends the process.
  */
 void watch_interrupt (void);
 void check_interrupt (const char *what_goes_on);

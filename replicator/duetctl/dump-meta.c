@@ -2,10 +2,10 @@
 /*
  * dump-meta.c: shows the content of a metadata file, for people or as JSON.
  *
- * It reads the file without a node, so it also works for a stopped node or a
- * copy of the file.  It never writes.  Invalid values are shown as such, and
- * are no reason to stop.  If a running node has locked the file, the output
- * says so, because the node may write at the same time.
+ * The command reads the file without a node, so it also works for a stopped
+ * node or a copy of the file.  It never writes.  Invalid values are shown as
+ * such, and are no reason to stop.  If a running node has locked the file, the
+ * output says so, because the node may write at the same time.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -26,8 +26,8 @@
 
 /* ------------------------------------------------------------ the file */
 
-/* Returns a file descriptor, or -1 after a message.  Never blocks, even if the
- * file is a pipe.
+/* Returns a file descriptor, or -1 after printing an error.  Never blocks, even
+ * if the file is a pipe.
  */
 static int
 open_file (const char *path)
@@ -226,7 +226,7 @@ map_json (int fd, const struct gen_record *record)
                     number_json (bytes < record->size ? bytes : record->size));
 }
 
-/* Reads the whole file.  Returns NULL after a message. */
+/* Reads the whole file.  Returns NULL after printing an error. */
 static json_t *
 read_meta (const char *path)
 {
@@ -447,8 +447,8 @@ show_meta (const json_t *dump)
   show_map (json_object_get (dump, "map"));
 }
 
-/* Reports it if PATH is a data file whose metadata is in another file.  Users
- * sometimes confuse them.
+/* If the user has named the data file instead of its metadata file, prints an
+ * error and returns true.
  */
 static bool
 complain_data_file (const char *path, const char *reason)

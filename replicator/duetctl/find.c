@@ -103,8 +103,8 @@ check_access (void)
   return false;
 }
 
-/* Returns a volume with a configuration file that is similar to WORD, or NULL.
- * The caller frees the result.
+/* Returns the name of a configured volume that resembles WORD, or NULL.  The
+ * caller frees the result.
  */
 static char *
 meant_volume (const char *word)
@@ -181,7 +181,7 @@ report_no_volume (const char *word)
   free (meant);
 }
 
-/* Reports that no node of VOLUME has a socket. */
+/* Explains why VOLUME has no control socket on this machine. */
 static void
 report_no_node (const char *volume)
 {

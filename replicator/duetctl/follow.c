@@ -13,8 +13,8 @@
 
 enum {
   FOLLOW_MS = 300,
-  SPEED_MS = 5000, /* the speed is the average of this time */
-  /* If the link is lost for this time, the resync has stopped. */
+  SPEED_MS = 5000, /* interval over which the speed is measured */
+  /* Stop showing the progress when the link has been down for this long. */
   TIMEOUT_MS = 5000
 };
 

@@ -124,7 +124,7 @@ needed_file (const json_t *info, const char *path)
 
 /* -------------------------------------------------------------- refusals */
 
-/* Checks that PATH is a raw disk.  Returns false after a message. */
+/* Checks that PATH is a raw disk.  Returns false after printing an error. */
 static bool
 check_raw_disk (const char *from, const char *path)
 {
@@ -150,7 +150,7 @@ check_raw_disk (const char *from, const char *path)
 }
 
 /* Checks the format that qemu-img has detected, because the user has not named
- * one.  Returns false after a message.
+ * one.  Returns false after printing an error.
  */
 static bool
 check_found_format (const char *from, const struct image *image,
@@ -209,7 +209,7 @@ is_fixed_vhd (const char *path)
   return image_is_wrapped (path, what) && strcmp (what, "a VHD image") == 0;
 }
 
-/* Returns false after a message. */
+/* Returns false after printing an error. */
 static bool
 ask_qemu (const char *from, const char *format, struct image *image)
 {
@@ -265,7 +265,8 @@ image_open (const char *from, const char *format, struct image *image)
     image_close (image);
     return false;
   }
-  /* If the path is absolute, qemu-img cannot take a part of it for a protocol.
+  /* Make the path absolute, so that qemu-img does not read "NAME:" as a
+   * protocol.
    */
   *image = (struct image){ .path = realpath (from, NULL) };
   if (image->path == NULL || access (image->path, R_OK) == -1)
@@ -293,7 +294,7 @@ image_close (struct image *image)
 
 /* ----------------------------------------------------------------- the copy */
 
-/* Copies the image, but no holes. */
+/* Copies the image to the sparse raw file TO. */
 static bool
 copy_image (const struct image *image, const char *to)
 {
@@ -321,7 +322,7 @@ copy_image (const struct image *image, const char *to)
 }
 
 /* Enlarges the data to the size of the volume.  The new part is zeros.  Returns
- * false after a message.
+ * false after printing an error.
  */
 static bool
 fit (const char *file, uint64_t size)

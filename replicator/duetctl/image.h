@@ -24,13 +24,13 @@ struct image {
 };
 
 /* Opens the image FROM and checks that it can be copied.  FORMAT is what the
- * user has named, or NULL.  Returns false after a message.
+ * user has named, or NULL.  Returns false after printing an error.
  */
 bool image_open (const char *from, const char *format, struct image *image);
 void image_close (struct image *image);
 
 /* Copies the disk to the data FILE of a volume of SIZE bytes.  After an error,
- * deletes FILE and returns false after a message.
+ * deletes FILE and returns false after printing an error.
  */
 bool image_import (const struct image *image, const char *file, uint64_t size);
 
@@ -39,7 +39,9 @@ bool image_is_remote (const char *from);
 bool image_is_snapshot (const char *from);
 /* Like image_open, for an NBD server or a snapshot. */
 bool image_connect (const char *from, struct image *image);
-/* Copies such an image to FILE.  Returns false after a message. */
+/* Copies an image that image_connect has opened to FILE.  Returns false after
+ * printing an error.
+ */
 bool image_copy_remote (const struct image *image, const char *file);
 
 /* Does the data at PATH look like an image or an archive?  Sets WHAT to its

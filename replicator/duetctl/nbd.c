@@ -17,7 +17,7 @@
 enum {
   ASKED = 1024 * 1024 * 1024, /* bytes per block status request */
   CONNECT_MS = 5000,
-  /* Limit for a node that has just returned to delete old snapshots. */
+  /* Time allowed for a reconnected node to delete obsolete snapshots. */
   RETURN_MS = 5000,
   AGAIN_MS = 200,
 };
@@ -77,7 +77,9 @@ connect_node (const char *uri)
 
 enum { ID = 16 }; /* digits of an id */
 
-/* Reads the id of the snapshot that is open, or "" if it is none. */
+/* Reads the id of the snapshot that is open, or "" if the export is not a
+ * snapshot.
+ */
 static void
 read_id (struct nbd_handle *nbd, char id[ID + 1])
 {
@@ -110,8 +112,8 @@ look_for_why (void *opaque, const char *name, const char *text)
   return 0;
 }
 
-/* Do all nodes that answer have the same snapshot under the name EXPORT?  WHY
- * is the message of a node that has two such snapshots.
+/* Do all nodes that answer have the same snapshot under the name EXPORT?  If a
+ * node refuses the name as ambiguous, WHY gets its message.
  */
 static bool
 is_one_snapshot (const struct backup_options *options, const char *export,

@@ -38,7 +38,7 @@ const char *connect_error (void);
 bool is_snapshot (struct nbd_handle *nbd, const char *id);
 
 /* Checks that all nodes that answer have the same snapshot under this name.
- * Returns false after a message.
+ * Returns false after printing an error.
  */
 bool check_snapshot (const struct backup_options *options);
 
@@ -48,23 +48,24 @@ enum plan_kind {
   PLAN_CHANGED, /* what the export "snapshot/NEW/OLD" reports as written */
   PLAN_FLAGGED, /* parts with status 1 in a metadata context of QEMU */
 };
-/* Sets PLAN to the parts of SOURCE, up to plan->size.  Returns false after a
- * message.
+/* Sets PLAN to the parts of SOURCE, up to plan->size.  Returns false after
+ * printing an error.
  */
 bool make_plan (struct plan *plan, struct nbd_handle *source,
                 enum plan_kind kind);
 /* Removes everything before FROM from the plan. */
 void clip_plan (struct plan *plan, uint64_t from);
 
-/* Returns the options for a snapshot in the command line.  Call find_nodes
- * next.
+/* Collects the options of backup or rollback from the command line.  Call
+ * find_nodes next.
  */
 struct command_line;
 struct backup_options backup_options (const struct command_line *line);
 
-/* Finds the nodes if there is no --from: those in the configuration of VOLUME,
- * or the address at which the node on SOCKET serves.  Both may be NULL.
- * Returns EXIT_OK, or another exit status after a message.
+/* Without --from, fills options->from with the URIs of the nodes.  They come
+ * from the configuration of VOLUME, or from the status of the node on SOCKET.
+ * SOCKET and VOLUME may be NULL.  Returns EXIT_OK, or another exit status after
+ * printing an error.
  */
 int find_nodes (struct backup_options *options, const char *socket,
                 const char *volume);

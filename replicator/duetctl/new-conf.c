@@ -49,7 +49,6 @@ read_pair (void)
   return pair;
 }
 
-/* Checks that PAIR has no key that only one volume can have. */
 bool
 check_pair (const struct volume_conf *pair)
 {
@@ -126,7 +125,7 @@ print_conf (FILE *out, const struct creation *creation)
 
 /* Writes the configuration, so that the group of the folder can read it.
  * Replaces an existing file only if this command has written it.  Returns false
- * after a message.
+ * after printing an error.
  */
 static bool
 write_conf (const struct creation *creation, int folder)
@@ -172,7 +171,8 @@ report_volume_exists (const struct creation *creation)
             name, creation->pair->nodes[creation->me].name, name);
 }
 
-/* Opens and locks the folder of the configuration.  Returns -1 after a message.
+/* Opens and locks the folder of the configuration.  Returns -1 after printing
+ * an error.
  */
 static int
 lock_folder (void)
@@ -187,8 +187,8 @@ lock_folder (void)
   return -1;
 }
 
-/* Finds the number of the volume.  Returns 0, or the port that is in use and
- * prevents the requested number.
+/* Advances creation->number until all its ports are free.  A number from
+ * --number is only checked.  Returns 0, or a port that is in use.
  */
 static unsigned
 find_number (struct creation *creation, const struct volumes *volumes)

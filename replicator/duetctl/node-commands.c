@@ -54,8 +54,8 @@ is_host (const char *a, const char *b)
   return length == strcspn (b, ".") && strncasecmp (a, b, length) == 0;
 }
 
-/* Returns the node for --to=, which is a word or the name of a host.  Returns
- * NULL after a message.
+/* Translates the value of --to=, which may be a host name, to "this", "peer" or
+ * "other".  Returns NULL after printing an error.
  */
 static const char *
 target_of (const struct command_line *line, int *status)

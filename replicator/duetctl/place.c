@@ -99,8 +99,8 @@ place_clear_leftovers (const struct creation *creation)
 
 /* -------------------------------------------------------------------- use */
 
-/* Reads the record in the metadata.  Returns false with errno; ENOENT: there is
- * no metadata.
+/* Reads the record in the metadata.  Returns false and sets errno after an
+ * error.  errno is ENOENT if there is no metadata.
  */
 static bool
 read_record (const char *path, struct gen_record *record)
@@ -155,7 +155,8 @@ use_of_record (const struct gen_record *record)
     : PLACE_USED;
 }
 
-/* Returns false with errno.  ENOENT: no node was ever started with this data.
+/* Like read_record, for the metadata that belongs to the data FILE.  errno is
+ * ENOENT if no node was ever started with FILE.
  */
 static bool
 read_metadata (const struct volume_conf *conf, const char *file,

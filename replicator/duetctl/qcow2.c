@@ -41,7 +41,8 @@ qcow2_path (const char *path)
 
 /* ------------------------------------------------------------------ in use */
 
-/* Has QEMU opened the image?  Then it has locked some of its first bytes. */
+/* Has QEMU opened the image?  QEMU locks some bytes of each file that it opens.
+ */
 static bool
 has_lock (int fd)
 {
@@ -203,7 +204,7 @@ qcow2_finish (const char *file, const char *label)
 
 /* -------------------------------------------------------------- checking */
 
-/* Is a bit set in the bitmap NAME of the file at PATH? */
+/* Returns QCOW2_CHANGED if a bit is set in the bitmap NAME of the file PATH. */
 static enum qcow2_state
 read_bitmap (const char *path, const char *name)
 {

@@ -19,23 +19,23 @@ enum { QCOW2_LABEL = 32 };
  */
 char *qcow2_path (const char *path);
 
-/* Has another process opened FILE?  If it is the qemu-nbd of a backup that was
- * just killed, waits for its end.
+/* Waits a few seconds until no process has FILE locked, because the qemu-nbd of
+ * a killed backup may still be exiting.  Returns false if FILE stays locked.
  */
 bool qcow2_stays_locked (const char *file);
 
 /* Creates FILE for SIZE bytes.  BASE is its backing file in the same folder, or
- * NULL.  Returns false after a message.
+ * NULL.  Returns false after printing an error.
  */
 bool qcow2_create (const char *file, const char *base, uint64_t size);
 
 /* Opens FILE for writing.  Its block status is 1 for data that is in FILE
- * itself, and not in its backing file.  Returns NULL after a message.
+ * itself, and not in its backing file.  Returns NULL after printing an error.
  */
 struct nbd_handle *qcow2_open (const char *file);
 
 /* Call this when all data is written.  From now on, QEMU records each write to
- * FILE in a bitmap with the name LABEL.  Returns false after a message.
+ * FILE in a bitmap with the name LABEL.  Returns false after printing an error.
  */
 bool qcow2_finish (const char *file, const char *label);
 

@@ -24,7 +24,9 @@ enum {
   CONNECTED = 3 /* SS_CONNECTED of linux/net.h */
 };
 
-/* Renames FOLDER/OLD.END to FOLDER/NEW.END.  Returns false after a message. */
+/* Renames FOLDER/OLD.END to FOLDER/NEW.END.  Returns false after printing an
+ * error.
+ */
 static bool
 move (const char *folder, const char *end, const struct volume_request *request)
 {
@@ -47,7 +49,7 @@ move (const char *folder, const char *end, const struct volume_request *request)
 }
 
 /* Checks that "move" with these arguments would not find its target in use.
- * Returns false after a message.
+ * Returns false after printing an error.
  */
 static bool
 check_target (const char *folder, const char *end,
@@ -136,8 +138,8 @@ clients_of_proxy (const char *volume)
   return clients;
 }
 
-/* Checks that no client is connected on this machine.  Returns false after a
- * message.
+/* Checks that no client is connected on this machine.  Returns false after
+ * printing an error.
  */
 static bool
 check_unused (const struct volume_request *request)

@@ -38,17 +38,20 @@ struct rollback {
   char id[SIZE_TEXT];      /* id of the snapshot at the node on SOCKET */
   struct nbd_handle *from; /* the snapshot */
   struct nbd_handle *to;   /* the volume */
-  char safety[NAME]; /* name of the snapshot of the present volume; "": none */
-  bool goes_on;      /* continues an interrupted rollback */
-  bool has_clients;  /* other clients are connected, because of --force */
-  uint64_t size;     /* size of the volume before the rollback */
+  /* Name of the safety snapshot, with which the rollback can be undone; "":
+   * none.
+   */
+  char safety[NAME];
+  bool goes_on;     /* continues an interrupted rollback */
+  bool has_clients; /* other clients are connected, because of --force */
+  uint64_t size;    /* size of the volume before the rollback */
   uint64_t written;
 };
 
 /* ------------------------------------------------------------- the nodes */
 
-/* Opens EXPORT at any node that has it.  If ID is not NULL, the export must be
- * the snapshot with this id.
+/* Opens the export whose name is START followed by NAME, at any node that has
+ * it.  If ID is not NULL, the export must be the snapshot with this id.
  */
 static struct nbd_handle *
 open_export (const struct backup_options *options, const char *start,
@@ -326,7 +329,7 @@ put_back (struct rollback *rollback, uint64_t offset, uint64_t length)
     : nbd_pwrite (rollback->to, old, length, offset, 0) == 0;
 }
 
-/* Copies the part of the range that the snapshot has. */
+/* Restores a range from the snapshot, up to the end of the snapshot. */
 static bool
 put_back_range (struct rollback *rollback, uint64_t offset, uint64_t length)
 {

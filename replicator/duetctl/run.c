@@ -2,7 +2,7 @@
 /*
  * run.c: runs other programs, on this node and by ssh on the other one.
  *
- * No program continues after the end of duetctl.  Otherwise, a copy or an ssh
+ * Child processes are killed when duetctl exits.  Otherwise, a qemu-img or ssh
  * could disturb the command when the user repeats it.  Each ssh has a time
  * limit, so that a host without power does not block this one.
  */
@@ -34,8 +34,8 @@ on_signal (int number)
   interrupted = number;
 }
 
-/* Sets the handler of the signals, except of those that are ignored, as with
- * nohup(1).
+/* Sets the handler of SIGINT, SIGTERM and SIGHUP.  A signal that is ignored, as
+ * under nohup(1), stays ignored.
  */
 static void
 handle_signals (void (*handler) (int))
@@ -225,7 +225,7 @@ enum {
 /* ---------------------------------------------------------------- command */
 
 /* Fills ALL with the arguments: PEER_VIA with its options, the address,
- * "duetctl" and WORDS.  Returns false after a message.
+ * "duetctl" and WORDS.  Returns false after printing an error.
  */
 static bool
 join_words (const char *peer_via, const struct conf_node *node,

@@ -19,7 +19,7 @@ enum {
 enum run_output { RUN_ALL, RUN_ERRORS, RUN_SILENT };
 
 /* Runs the program WORDS, a list that ends with NULL.  Returns its exit status,
- * or one of the values above after a message.
+ * or one of the values above after printing an error.
  */
 int run_program (const char *const *words);
 /* Like run_program, but discards the output. */
@@ -27,16 +27,16 @@ int run_quietly (const char *const *words);
 /* Like run_program, with a time limit and without standard input. */
 int run_limited (const char *const *words, enum run_output output,
                  uint64_t limit_ms);
-/* Returns the output of a program, or NULL after a message. */
+/* Run a program and parse its output as JSON.  Return NULL after an error. */
 json_t *run_for_json (const char *const *words);
 json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);
 
-/* From now on, ctrl-C, SIGTERM and SIGHUP end the program that is running, but
- * not duetctl.
+/* From now on, ctrl-C, SIGTERM and SIGHUP end the child process, but not
+ * duetctl.
  */
 void run_catch_signals (void);
 bool run_was_interrupted (void);
-/* From now on, these signals end duetctl at once. */
+/* From now on, SIGINT, SIGTERM and SIGHUP end duetctl at once. */
 void run_release_signals (void);
 
 /* ----------------------------------------------------------- the other node */
@@ -44,7 +44,7 @@ void run_release_signals (void);
 enum peer_answer {
   PEER_READY,
   PEER_AWAY,    /* the host has no power or no network */
-  PEER_REFUSES, /* ssh refuses the connection, and has printed a message */
+  PEER_REFUSES, /* ssh or duetctl has failed; a message was printed */
 };
 
 /* Can duetctl run on NODE?  PEER_VIA is the program that connects, like ssh. */
@@ -59,6 +59,7 @@ int peer_run (const char *peer_via, const struct conf_node *node,
 /* Like peer_run, but discards the output. */
 int peer_run_quietly (const char *peer_via, const struct conf_node *node,
                       const char *const *words);
+/* Like peer_run, but returns the output as JSON, or NULL after an error. */
 json_t *peer_ask (const char *peer_via, const struct conf_node *node,
                   const char *const *words);
 

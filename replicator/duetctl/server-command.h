@@ -19,8 +19,8 @@ struct command {
   char *error; /* message for the first error; NULL: no error */
 };
 
-/* Creates the command for the node of VOLUME on this machine.  PROXY: for the
- * proxy to the volume.
+/* Creates the command for the node of VOLUME on this machine.  If PROXY is
+ * true, creates the command for the volume's proxy instead.
  */
 struct command *new_command (const struct volume_conf *conf, const char *volume,
                              bool proxy);
@@ -37,8 +37,8 @@ void free_command (struct command *command);
 /* Prints the command with quotes, as a shell needs it. */
 void print_command (FILE *out, const struct command *command);
 
-/* Prints the values that the user has written in another unit, after their
- * conversion.
+/* Prints each value that was converted to canonical form, such as "1s" to
+ * "1000".
  */
 void print_converted (FILE *out, const char *prefix,
                       const struct volume_conf *conf, bool proxy);

@@ -22,8 +22,7 @@ when_text (uint64_t time_ms, char text[SIZE_TEXT])
   return text;
 }
 
-/* Returns the position of STATE among the states of a snapshot; 0 is the best.
- */
+/* Ranks the states of a snapshot: the lower, the more of it is available. */
 static unsigned
 rank (const char *state)
 {

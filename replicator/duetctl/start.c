@@ -83,7 +83,7 @@ start_main (int count, char **words)
 
 /* ------------------------------------------------------------ duetctl check */
 
-/* Returns false after a message. */
+/* Returns false after printing an error. */
 static bool
 show_command (const struct volume_conf *conf, const char *volume, bool proxy)
 {

@@ -87,9 +87,7 @@ show_space (FILE *out, const json_t *status)
              size_text (number (space, "free_bytes"), left));
 }
 
-/* Shows how much the outdated copy has missed.  Only the source of a resync
- * knows this.
- */
+/* Shows how much data the outdated copy has missed, if this node knows that. */
 static void
 show_dirty (FILE *out, const json_t *status)
 {

@@ -21,7 +21,9 @@ complain_of_nbd (const char *volume)
             volume, error != NULL ? error : "no answer", volume, volume);
 }
 
-/* Tells the proxy of VOLUME to request EXPORT.  Returns NULL after a message.
+/* Sends a command to the proxy of VOLUME, as NBD_OPT_INFO for the special name
+ * EXPORT.  Returns the export's description, which has the result, or NULL
+ * after printing an error.
  */
 static char *
 ask_proxy (const char *volume, const char *export)

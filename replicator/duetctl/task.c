@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * task.c: records of create and delete commands that are not complete,
- * VOLUME.creating and VOLUME.deleting beside VOLUME.conf, as JSON.  duetctl
- * finish completes these commands.  duet-finish.service runs it at each boot,
- * and again until nothing is left to do.
+ * task.c: the task files of incomplete create and delete commands.  They are
+ * called VOLUME.creating and VOLUME.deleting, lie beside VOLUME.conf, and
+ * contain JSON.  duetctl finish completes these commands.  duet-finish.service
+ * runs it at each boot, and again until nothing is left to do.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -96,7 +96,7 @@ task_end (const char *volume, enum task_kind kind)
 
   if (path != NULL && unlink (path) == 0)
     fileio_sync_folder (path);
-  /* If a command was killed while it wrote its record, this file is left. */
+  /* A command that was killed in task_write has left a temporary file. */
   if (path != NULL && asprintf (&new, "%s.new", path) != -1) {
     unlink (new);
     free (new);
@@ -213,8 +213,8 @@ finish_create (const char *name)
   };
   int status = EXIT_OK;
 
-  /* For a volume of two nodes, the first node repeats the command on the second
-   * one.
+  /* A task with --second is not repeated here: the node on which the user began
+   * the command repeats it on both nodes.
    */
   if (request.size != NULL && !json_is_true (json_object_get (task, "second")))
     status = create_volume (&request);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * task.h: records of create and delete commands that are not complete on both
- * nodes.  A record is durable before the first change, and is deleted after the
- * last one.  It has all that is needed to repeat the command.
+ * task.h: a task is a create or delete command that is not complete on both
+ * nodes.  Its task file has all that is needed to repeat the command.  The file
+ * is durable before the first change, and is deleted after the last change.
  */
 #ifndef DUET_DUETCTL_TASK_H
 #define DUET_DUETCTL_TASK_H
@@ -12,18 +12,18 @@
 
 #include "conf/conf.h"
 
-/* A volume can have both, if the other node has not deleted the old volume of
- * this name yet.  The deletion comes first.
+/* A volume can have a task of each kind, if the other node has not deleted the
+ * old volume of this name yet.  The deletion comes first.
  */
 enum task_kind { TASK_DELETE, TASK_CREATE, TASK_KINDS };
 
-/* Returns the record, or NULL if there is none.  An invalid record counts as an
- * empty one.
+/* Returns the task, or NULL if there is none.  An invalid file is returned as
+ * an empty object.
  */
 json_t *task_read (const char *volume, enum task_kind kind);
 bool task_exists (const char *volume, enum task_kind kind);
-/* Writes the record durably.  The caller keeps TASK.  Returns false after a
- * message.
+/* Writes the task file durably.  The caller keeps TASK.  Returns false after
+ * printing an error.
  */
 bool task_write (const char *volume, enum task_kind kind, const json_t *task);
 void task_end (const char *volume, enum task_kind kind);
@@ -31,15 +31,16 @@ void task_end (const char *volume, enum task_kind kind);
 /* Does a volume that the other node still has to delete use this PORT? */
 bool task_has_port (unsigned port);
 
-/* Finds the next volume in FOLDER with a record.  Returns false after the last
- * one.
+/* Finds the next volume in FOLDER with a task file.  Returns false after the
+ * last one.
  */
 bool task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind);
 
-/* Locks the volume, so that only one duetctl at a time works on it.  Waits for
- * the other one to end.  FIRST: the user has started the command on this node.
- * Otherwise the time limit is short, because the first node waits for this one.
- * Returns a file descriptor, which the caller closes, or -1 after a message.
+/* Locks the volume against other duetctl processes, and waits if it is locked.
+ * FIRST is true on the node where the user has typed the command.  On the
+ * second node the wait is short, because the first node waits for the result.
+ * Returns a file descriptor, which the caller closes, or -1 after printing an
+ * error.
  */
 int task_lock (const char *volume, bool first);
 

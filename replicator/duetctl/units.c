@@ -62,9 +62,9 @@ start_units (const char *name)
   return status;
 }
 
-/* Connects once through the proxy of this machine.  The proxy then knows a
- * generation, so either node serves it if the other one fails.  A proxy that
- * was never served needs both nodes (docs/architecture.md, "Who may serve").
+/* Connects once through the proxy of this machine.  The proxy then knows which
+ * copies are current, and can fail over to either node.  A proxy that was never
+ * served needs both nodes (docs/architecture.md, "Who may serve").
  */
 static void
 use_once (const char *name)

@@ -27,7 +27,7 @@ volume_request (const struct command_line *line)
   };
 }
 
-/* Returns false after a message if no volume can have this number. */
+/* Returns false after printing an error if no volume can have this number. */
 static bool
 read_number (const char *text, long *number)
 {

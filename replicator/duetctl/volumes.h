@@ -34,11 +34,11 @@ struct volume_request {
   long number;     /* added to the ports of pair.conf; -1: any that is free */
   const char *ids; /* "ID,ID": delete the volume only if it has one of these */
   bool unused;     /* delete the volume only if it was never used */
-  bool second;  /* this is the second node; the first one has called duetctl */
-  bool attempt; /* no message if a port is in use */
-  bool keep;    /* use the data of a deleted volume of this name */
-  bool data;    /* delete the data too */
-  bool sure;    /* do not ask for confirmation */
+  bool second;     /* the command was begun on the other node */
+  bool attempt;    /* fail silently if a port is in use */
+  bool keep;       /* use the data of a deleted volume of this name */
+  bool data;       /* delete the data too */
+  bool sure;       /* do not ask for confirmation */
 };
 
 /* Each returns the exit status. */
@@ -55,7 +55,9 @@ bool is_finishing (void);
  */
 void finish_later (void);
 int rename_volume (const struct volume_request *request);
-/* If PEER_VIA is NULL, the disk space of the other host is unknown. */
+/* Print the volumes, or the disk space of the hosts.  The other host is queried
+ * only if PEER_VIA is not NULL.  Return the exit status.
+ */
 int list_volumes (const char *peer_via, bool json);
 int list_hosts (const char *peer_via, bool json);
 /* Returns "host", "free_bytes" and "total_bytes" of this host, and then of the
@@ -66,10 +68,10 @@ json_t *hosts_json (const char *peer_via);
 /* Does this machine have more than one volume? */
 bool has_several_volumes (void);
 
-/* Returns the content of pair.conf, or NULL after a message. */
+/* Returns the content of pair.conf, or NULL after printing an error. */
 struct volume_conf *read_pair (void);
 
-/* Finds the volumes of this machine.  Returns false after a message. */
+/* Finds the volumes of this machine.  Returns false after printing an error. */
 bool read_volumes (struct volumes *volumes);
 
 /* Removes the block device of VOLUME from this machine, if there is one, even
@@ -81,13 +83,14 @@ void end_device (const char *volume);
 
 enum { NUMBER_MAX = 999 };
 
-/* Returns a port of volume NUMBER that is in use on this node, by another
- * volume than NAME or by a program, or 0.  PAIR is the content of pair.conf.
+/* Checks the ports that the volume NAME would get with the port offset NUMBER.
+ * Returns one that another volume or a program uses on this node, or 0 if all
+ * are free.  PAIR is the content of pair.conf.
  */
 unsigned port_taken (const struct volumes *volumes, const char *name,
                      const struct volume_conf *pair, long number);
-/* Returns the port KEY ("link-port", "nbd-port", "http" or "proxy-http") of a
- * volume with this NUMBER, or 0.
+/* Returns the port KEY ("link-port", "nbd-port", "http" or "proxy-http") of
+ * PAIR plus the offset NUMBER, or 0 if KEY is not set.
  */
 unsigned port_of_number (const struct volume_conf *pair, const char *key,
                          long number);

@@ -16,7 +16,7 @@
 #include "notice.h"
 
 enum {
-  SHOWN = 100, /* how much of a name that is too long is shown */
+  SHOWN = 100, /* characters of an overlong name in a message */
   REFUSAL = 256 + PROXY_WHY_MAX,
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client-handover.c: passes the clients to the next program during an upgrade
+ * client-handover.c: passes the clients to the new program in a live upgrade
  * (upgrade.c): their sockets, the data that they have sent, and the answers
  * that they have not received.  The clients stay connected.
  */
@@ -51,7 +51,7 @@ clients_are_idle (const struct clients *clients)
   return true;
 }
 
-/* Saves the in-flight requests as the client has sent them.  The next program
+/* Saves the in-flight requests as the client has sent them.  The new program
  * carries them out again, as after a lost session.
  */
 static void
@@ -186,7 +186,7 @@ clients_save (struct clients *clients, struct handover *handover)
   return !handover->failed;
 }
 
-/* Appends saved input from HANDOVER to the client's intake. */
+/* Appends saved input from HANDOVER to the client's receive buffer. */
 static bool
 load_input (struct client *client, struct handover *handover)
 {

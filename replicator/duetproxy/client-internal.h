@@ -6,7 +6,7 @@
  *   client-request.c   a request and its answer
  *   client-claim.c     commands that take the volume or release it
  *   client-export.c    information about the volume and snapshots
- *   client-handover.c  passes all clients to the next program
+ *   client-handover.c  passes all clients on in a live upgrade
  */
 #ifndef DUET_CLIENT_INTERNAL_H
 #define DUET_CLIENT_INTERNAL_H
@@ -40,7 +40,7 @@ TAILQ_HEAD (flight, task);
 enum client_stage {
   CLIENT_READS,
   CLIENT_WAITS,        /* waits for information about the export */
-  CLIENT_CLAIMS,       /* waits until the nodes have changed the holder */
+  CLIENT_CLAIMS,       /* waits for the result of a take or release */
   CLIENT_SECURES,      /* TLS begins when all earlier answers are sent */
   CLIENT_ENDS,         /* nothing more is read; the last answers are sent */
   CLIENT_DISCONNECTED, /* the socket is closed; requests may be in progress */
@@ -57,19 +57,20 @@ struct client {
   struct nbd_server nbd;
   bool knows_export;
   struct nbd_export export;
-  /* FUA is passed to the node.  Otherwise, a flush follows the write. */
+  /* True if FUA is passed to the node.  Otherwise, a flush follows the write.
+   */
   bool native_fua;
   struct proxy_wait wait;
   struct proxy_claim claim;
-  size_t claim_bytes; /* size of the message with the command */
+  size_t claim_bytes; /* size of the NBD option that has begun "claim" */
   struct proxy_user user;
   bool closes; /* the client has sent NBD_CMD_DISC */
-  /* The snapshot that it has requested last, or that it reads. */
+  /* The snapshot that the client reads or has last asked about, or NULL. */
   struct client_snapshot *snapshot;
   struct intake intake;
   size_t need;
   uint32_t tasks; /* number of requests in progress */
-  uint64_t bytes; /* size of their data */
+  uint64_t bytes; /* payload of the requests in progress */
   struct flight flight;
   struct task_list answers;
   size_t written; /* bytes of the first answer that were sent */
@@ -80,7 +81,7 @@ struct client {
  * memory.
  */
 struct client *client_new (struct clients *clients, int fd);
-/* Lets clients_flush process the client. */
+/* Queues the client for clients_flush, at the end of this round of the loop. */
 void client_make_busy (struct client *client);
 void client_watch (struct client *client, uint32_t events);
 /* Processes complete requests, until too many are in progress. */
@@ -90,15 +91,15 @@ void client_end_reading (struct client *client);
 /* Closes the socket.  The client is freed when its last request has ended. */
 void client_close (struct client *client);
 
-/* From client-claim.c: begins a command.  MESSAGE is at the beginning of the
- * intake.  Returns false if it is not such a command.
+/* If MESSAGE is a command of duetctl take or release, begins it and returns
+ * true.  MESSAGE is at the beginning of the receive buffer.
  */
 bool client_take_claim (struct client *client,
                         const struct nbd_message *message);
 
 /* From client-export.c.  If OPTION needs information from the nodes, requests
  * it and returns true: the option must wait.  OPTION is at the beginning of the
- * intake.
+ * receive buffer.
  */
 bool client_await_export (struct client *client,
                           const struct nbd_message *option);
@@ -109,8 +110,8 @@ const struct nbd_export *client_export (struct client *client,
                                         const struct nbd_message *option,
                                         const struct nbd_list **snapshots);
 void client_answered (struct client *client, const struct nbd_message *option);
-/* Cancels the queries of a disconnected client, and closes its snapshot.
- * WAITS: the client was in the stage CLIENT_WAITS.
+/* Cancels the queries of a disconnected client, and closes its snapshot.  WAITS
+ * is true if the client was in the stage CLIENT_WAITS.
  */
 void client_leave (struct client *client, bool waits);
 /* Returns the snapshot that the client reads, or NULL for the volume. */
@@ -127,7 +128,7 @@ bool client_load_snapshot (struct client *client, struct handover *handover);
  */
 bool client_is_full (const struct client *client,
                      const struct nbd_message *next);
-/* Processes a request.  MESSAGE is at the beginning of the intake. */
+/* Processes a request.  MESSAGE is at the beginning of the receive buffer. */
 void client_take_request (struct client *client,
                           const struct nbd_message *message);
 /* Sends a copy of a few bytes.  Returns false if there is no memory. */

@@ -18,7 +18,9 @@
 
 enum {
   TASKS_MAX = 256, /* limit for requests in progress, for each client */
-  /* Limit for their data; a single request may have more. */
+  /* Limit for the payload of a client's requests in progress.  A single request
+   * may exceed it.
+   */
   BYTES_MAX = 64 << 20,
 };
 

@@ -20,7 +20,7 @@
 
 enum {
   VECTORS = 128,
-  /* Shorter answers are copied, so that their chunk can be freed. */
+  /* Answers up to this size are copied if they must wait for a slow client. */
   SHARED_MAX = 32 << 10,
   SILENT_US = 5000000,
 };
@@ -202,7 +202,7 @@ note_device (struct client *client, const struct nbd_query *query)
     client->user.id = program_id_of_device ((uint32_t) number);
 }
 
-/* Processes an option.  MESSAGE is at the beginning of the intake. */
+/* Processes an option.  MESSAGE is at the beginning of the receive buffer. */
 static void
 take_option (struct client *client, const struct nbd_message *message)
 {

@@ -26,7 +26,7 @@ STAILQ_HEAD (task_list, task);
 
 /* What all clients share. */
 struct clients {
-  struct proxy *proxy; /* does not change, like the next three */
+  struct proxy *proxy; /* constant, like the next three fields */
   bool read_only;
   enum nbd_tls tls;
   const struct tls_context *keys; /* NULL: clients have no TLS */
@@ -43,7 +43,7 @@ struct clients {
 void clients_init (struct clients *clients, struct proxy *proxy,
                    bool read_only);
 
-/* Adds a client that has connected.  FD now belongs to it. */
+/* Adds a client that has connected.  Takes ownership of FD. */
 void clients_add (struct clients *clients, int fd);
 
 /* Makes room at the connection limit: closes connections that have not asked
@@ -59,9 +59,12 @@ void clients_end_silent (struct clients *clients);
 void clients_grow (struct clients *clients);
 
 /* Ends connections whose machine is dead, every few seconds.  Called at the end
- * of each round of the loop, and so is the next function.
+ * of each round of the loop.
  */
 void clients_end_dead (struct clients *clients);
+/* Sends queued answers, resumes clients that had to wait, and frees those that
+ * have ended.  Called at the end of each round of the loop.
+ */
 void clients_flush (struct clients *clients);
 
 /* Reads no more requests, answers those in progress, then closes all
@@ -71,15 +74,15 @@ void clients_hang_up (struct clients *clients);
 
 /* Stops reading from all clients, or continues.  They only notice a delay. */
 void clients_pause (struct clients *clients, bool paused);
-/* Can the clients be passed to another program?  Not if one has TLS, because a
- * TLS session cannot be passed on.
+/* Can the clients stay connected during a live upgrade?  Not if one has TLS,
+ * because a TLS session cannot be passed on.
  */
 bool clients_may_move (const struct clients *clients);
 /* Were all requests answered, and all answers sent? */
 bool clients_are_idle (const struct clients *clients);
 
 /* clients_save saves all clients with their in-flight requests and unsent
- * answers, for the next program.  Call it after clients_pause.  clients_load
+ * answers, for a live upgrade.  Call it after clients_pause.  clients_load
  * restores them, in the loop.  Both return false if there is no memory.
  */
 bool clients_save (struct clients *clients, struct handover *handover);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * handover.c: saves numbers, bytes and file descriptors for the next program in
- * this process.  An environment variable names the descriptor of the memfd.
+ * handover.c: saves numbers, bytes and file descriptors across the exec of a
+ * live upgrade.  An environment variable names the descriptor of the memfd.
  */
 #include <fcntl.h>
 #include <stdlib.h>

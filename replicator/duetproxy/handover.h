@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * handover.h: what a proxy passes to the next program of its process (exec):
- * its sockets, what clients know about the volume, and their in-flight
- * requests.  A number has 8 bytes, in host byte order.  A newer release can
- * read what an older one has written.
+ * handover.h: the state that a proxy passes across exec in a live upgrade: its
+ * sockets, what clients know about the volume, and their in-flight requests.  A
+ * number has 8 bytes, in host byte order.  A newer release can read what an
+ * older one has written.
  */
 #ifndef DUET_HANDOVER_H
 #define DUET_HANDOVER_H
@@ -22,7 +22,7 @@ struct handover {
   bool failed;
 };
 
-/* Has the previous program left a handover that was not read yet? */
+/* Has a predecessor left saved state that was not read yet? */
 bool handover_is_there (void);
 /* handover_new creates the file, and returns false if there is no memory.
  * handover_inherit opens the predecessor's file, and returns false if there is
@@ -44,12 +44,12 @@ void handover_get_bytes (struct handover *handover, void *bytes, size_t length);
 /* Returns a descriptor that the predecessor has saved, or -1 after an error. */
 int handover_get_file (struct handover *handover);
 
-/* Saves TEXT for the next program.  Older releases ignore it.  Call this after
- * all other data is written.
+/* Appends TEXT as a trailer, which older releases ignore.  Call this after all
+ * other data is written.
  */
 void handover_put_last (struct handover *handover, const char *text);
-/* Reads that text, at any time.  TEXT is empty if there is none, or if it does
- * not fit.
+/* Reads the trailer, without changing the read position.  TEXT is empty if
+ * there is none, or if it does not fit.
  */
 void handover_get_last (struct handover *handover, char *text, size_t size);
 

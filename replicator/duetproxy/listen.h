@@ -20,7 +20,7 @@ struct listeners {
     int fd;
   } sockets[LISTEN_MAX];
   size_t count;
-  bool pausing; /* there are no descriptors left */
+  bool pausing; /* out of descriptors: no accept before "until_us" */
   uint64_t until_us;
 };
 
@@ -31,8 +31,8 @@ int listen_tcp (struct listeners *listeners, const char *host,
 /* Adds the sockets that systemd has opened, see sd_listen_fds(3). */
 int listen_activated (struct listeners *listeners);
 
-/* Saves the sockets for the next program, and restores them there.  Return 0 or
- * -1.
+/* Save and restore the sockets in a live upgrade.  listen_load returns 0, or -1
+ * after an error.
  */
 void listen_save (struct listeners *listeners, struct handover *handover);
 int listen_load (struct listeners *listeners, struct handover *handover);
@@ -41,11 +41,13 @@ int listen_load (struct listeners *listeners, struct handover *handover);
  * -1.
  */
 int listen_start (struct listeners *listeners, struct clients *clients);
-/* Stops accepting clients, or continues.  In the loop. */
+/* Stops accepting clients, or continues.  Loop thread only. */
 void listen_pause (struct listeners *listeners, bool paused);
-/* Called at the end of each round of the loop. */
+/* Resumes accepting after a lack of descriptors.  Called at the end of each
+ * round of the loop.
+ */
 void listen_step (struct listeners *listeners);
-/* Closes the sockets.  In the loop, or when it has ended. */
+/* Closes the sockets.  Call this in the loop thread, or when it has ended. */
 void listen_stop (struct listeners *listeners);
 
 #endif /* DUET_LISTEN_H */

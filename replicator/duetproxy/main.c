@@ -33,7 +33,7 @@
 
 enum {
   MESSAGE = 1024,
-  DRAIN_MS = 300, /* time for requests in progress, and for their answers */
+  DRAIN_MS = 300, /* time to finish requests at shutdown */
   EXIT_USAGE = 2,
 };
 
@@ -72,7 +72,7 @@ static struct clients clients;
 static struct tls_context *keys;
 /* Why HTTP does not work after an upgrade. */
 static char without_http[MESSAGE];
-static bool ending; /* only the loop uses it */
+static bool ending; /* shutting down; used only by the loop */
 static sem_t ended; /* posted when all clients have disconnected */
 
 /* ------------------------------------------------------------ command line */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * reload.c: the command --reload listens on an abstract unix socket with the
- * proxy's process id in its name.  The proxy or the next program connects and
- * sends one message: it is empty, or says what went wrong.  The process id
- * stays the same after exec.
+ * proxy's process id in its name.  The proxy, before or after its exec,
+ * connects and sends one message: it is empty, or says what went wrong.  The
+ * process id stays the same after exec.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * upgrade.c: the loop stops reading from the clients, and has some time to
- * answer their requests.  Meanwhile, the main thread sleeps.  When the
- * remaining requests are saved in the handover, the main thread calls exec.  If
- * that fails, the loop continues.
+ * upgrade.c: live upgrade.  The loop stops reading from the clients, and has
+ * some time to answer their requests.  Meanwhile, the main thread sleeps.  When
+ * the remaining requests are saved in the handover, the main thread calls exec.
+ * If that fails, the loop continues.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -39,7 +39,7 @@ static struct {
   int home;             /* the folder in which the program was started */
   struct handover left; /* read at the start, written before exec */
   bool is_successor;
-  bool wanted; /* only the loop uses it */
+  bool wanted; /* an upgrade is pending; used only by the loop */
   uint64_t until_us;
   bool good;
   sem_t ready, failed;
@@ -197,7 +197,8 @@ read_errors (int fd, char text[TEXT_MAX])
     close (fd);
 }
 
-/* Runs WORDS, and appends the errors to WHY.  Returns the exit status, or -1.
+/* Runs WORDS, and writes its standard error to WHY.  Returns the wait status,
+ * or -1.
  */
 static int
 run (char **words, char why[TEXT_MAX])

@@ -11,8 +11,7 @@
 #include "handover.h"
 #include "listen.h"
 
-/* Remembers the arguments WORDS for the next program.  Call this first in main.
- */
+/* Remembers the arguments WORDS for the exec.  Call this first in main. */
 void upgrade_init (char **words);
 /* Returns the saved state of the predecessor, or NULL after a normal start. */
 struct handover *upgrade_inherited (void);
@@ -22,8 +21,8 @@ struct handover *upgrade_inherited (void);
  */
 void upgrade_ready (struct proxy *proxy, struct listeners *listeners,
                     struct clients *clients);
-/* Lets the loop restore the clients of the program before this one.  Call this
- * before the loop starts.
+/* Lets the loop restore the clients of the predecessor.  Call this before the
+ * loop starts.
  */
 void upgrade_take_clients (void);
 

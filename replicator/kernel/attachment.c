@@ -29,7 +29,9 @@ enum {
   RESIZE_S = 5,
 };
 
-/* Ten years.  The kernel multiplies it by up to 1000. */
+/* The timeout that stands for "forever": ten years.  It must not overflow when
+ * the kernel multiplies it by HZ.
+ */
 static const uint64_t forever_s = UINT64_C (10) * 365 * 24 * 3600;
 
 __attribute__ ((format (printf, 2, 3))) static void
@@ -269,7 +271,9 @@ refuse_swap (const struct attachment *attachment, int swaps)
             "machine would hang when its memory is full");
 }
 
-/* Waits until the device has lost its connection, or the watch has ended. */
+/* Waits until the device has lost its connection, or the proxy has closed WATCH
+ * to signal a new size.
+ */
 static void
 wait_for_change (const struct attachment *attachment, int *connection,
                  struct nbd_handle *watch)

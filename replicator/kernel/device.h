@@ -25,7 +25,7 @@ unsigned device_process (const char *folder, int index);
 /* Sets queue/io_timeout.  After a reconnect, the kernel resends a request of
  * the old connection when this time has passed.  Call this only while the
  * device is not connected, because some kernels first wait for all requests.
- * Returns false with errno after an error.
+ * Returns false and sets errno after an error.
  */
 bool device_set_timeout (const char *folder, int index, unsigned ms);
 /* Tells udev to read the device and its partitions again. */

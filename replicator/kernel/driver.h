@@ -27,23 +27,25 @@ struct driver_device {
   uint16_t flags;       /* NBD_FLAG_* that the server has sent */
 };
 
-/* Each function returns 0 or an errno.  ENOENT: the module nbd is not loaded.
+/* The commands return 0 or an errno.  driver_open returns ENOENT if the module
+ * nbd is not loaded.
  */
 int driver_open (struct driver *driver);
 void driver_close (struct driver *driver);
 
 /* Connects the device to SOCKET, an NBD connection after its handshake.  If the
  * connection is lost later, requests wait for a new one for WAIT_S seconds.
- * EBUSY: the device is in use.
+ * Returns EBUSY if the device is in use.
  */
 int driver_connect (struct driver *driver, const struct driver_device *device,
                     int socket, uint64_t wait_s);
 /* Gives the device a new connection, if it has lost the old one.  Otherwise, it
- * continues with the old one, which is no error.  EINVAL: the device does not
- * have this backend any more.
+ * continues with the old one, which is no error.  Returns EINVAL if the device
+ * does not have this backend any more.
  */
 int driver_reconnect (struct driver *driver, uint32_t index,
                       const char *backend, int socket);
+/* Sets how long requests wait for a new connection before they fail. */
 int driver_set_wait (struct driver *driver, uint32_t index, const char *backend,
                      uint64_t wait_s);
 /* Call this only while the device is connected.  Otherwise, Linux 6.12 waits

@@ -21,7 +21,7 @@ enum {
   BUFFER_SPARE_MAX = 16, /* free chunks that are not returned to the system */
 };
 
-/* The free chunks of BUFFER_CHUNK bytes.  Zero at first. */
+/* The free chunks of BUFFER_CHUNK bytes.  Initialize the struct with zeros. */
 struct pool {
   struct chunk *spare;
   unsigned count;
@@ -50,8 +50,8 @@ void pool_empty (struct pool *pool);
  */
 void pool_trim (struct pool *pool);
 
-/* The received data of a connection that was not processed yet: chunk->bytes
- * from BEGIN to END.
+/* The receive buffer of a connection.  The bytes of the chunk from "begin" to
+ * "end" are not processed yet.
  */
 struct intake {
   struct pool *pool;
@@ -76,7 +76,8 @@ intake_count (const struct intake *intake)
  */
 int intake_room (struct intake *intake, size_t need);
 
-/* Returns the room behind END.  After writing there, the caller increases END.
+/* Returns the free space after the buffered data.  The caller receives into it,
+ * and then increases intake->end.
  */
 static inline size_t
 intake_left (const struct intake *intake)

@@ -9,7 +9,7 @@
 #include "program-id.h"
 #include "internal.h"
 
-enum { CLAIM_MS = 15000 }; /* a node may need this time to find its peer */
+enum { CLAIM_MS = 15000 }; /* time for a node to find its peer */
 
 void
 proxy_leave_claim (struct proxy *proxy)
@@ -50,7 +50,7 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
   turns_claim (&proxy->turns, claim->claim);
 }
 
-/* Collects the last answer of each node. */
+/* Writes to WHY the reason for which each node does not serve. */
 static void
 explain (const struct proxy *proxy, char *why, size_t size)
 {

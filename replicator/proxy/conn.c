@@ -23,7 +23,7 @@ enum {
   VECTORS = 128,
   /* Limit for the payload of a reply, other than read data and extents. */
   CONTROL_MAX = 64 << 10,
-  LARGE = 64 << 10, /* larger requests count as large */
+  LARGE = 64 << 10, /* threshold for conn->large_ms */
   INDEX_MASK = (1 << PROXY_COOKIE_BITS) - 1,
 };
 
@@ -226,7 +226,7 @@ put_extents (struct sending *sending, const uint8_t *at, uint32_t length)
 {
   if (sending->call.kind != UPSTREAM_EXTENTS || length < 12 || length % 8 != 4)
     return EPROTO;
-  /* skips the number of the context, because only one was requested */
+  /* Skip the context id, because only one context was requested. */
   for (at += 4, length -= 4; length > 0; at += 8, length -= 8)
     if (upstream_add_extent (sending->call.extents, (uint32_t) nbd_get (at, 4),
                              (uint32_t) nbd_get (at + 4, 4)) == -1)
@@ -235,7 +235,7 @@ put_extents (struct sending *sending, const uint8_t *at, uint32_t length)
 }
 
 /* Processes one complete reply, or one complete chunk of a reply.  Returns 0,
- * or why the node counts as lost.
+ * or an errno if the connection must be closed.
  */
 static int
 take_reply (struct conn *conn, struct sending *sending,
@@ -274,8 +274,8 @@ take_reply (struct conn *conn, struct sending *sending,
   }
 }
 
-/* Processes the first reply in the intake.  Returns 0, EAGAIN if it is not
- * complete, or why the node counts as lost.
+/* Processes the first reply in the receive buffer.  Returns 0, EAGAIN if it is
+ * not complete, or another errno if the connection must be closed.
  */
 static int
 take_next (struct conn *conn)

@@ -7,7 +7,8 @@
 
 #include "internal.h"
 
-enum { HEARTBEAT_US = 400 * 1000 }; /* the next tick of the loop sends it */
+/* Idle time after which the next tick of the loop sends a heartbeat. */
+enum { HEARTBEAT_US = 400 * 1000 };
 
 static bool
 is_duet (const struct proxy *proxy)
@@ -132,8 +133,9 @@ note_change (struct proxy *proxy)
 }
 
 /* A node can report the end of a session only as the answer to a request.  So
- * without heartbeats, a primary that has lost its backup would stay a candidate
- * while clients are idle, and a kernel device would not grow with its volume.
+ * without heartbeats, a primary that has lost its backup would stay in the
+ * state "candidate", without serving, while clients are idle, and a kernel
+ * device would not grow with its volume.
  */
 static bool
 is_heartbeat_due (const struct proxy *proxy)

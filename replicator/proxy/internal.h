@@ -71,23 +71,24 @@ struct conn {
   struct proxy_source source;
   struct proxy *proxy;
   struct proxy_snapshot *snapshot;
-  struct channel channel;   /* CHANNEL_NONE: it is closed */
-  struct tls_context *keys; /* for the channel; NULL: without TLS */
+  struct channel channel;   /* CHANNEL_NONE after conn_close */
+  struct tls_context *keys; /* TLS credentials; NULL: no TLS */
   uint64_t session;
   struct sending_list sendings; /* requests in flight */
   uint32_t load;                /* length of "sendings" */
-  uint64_t bytes;               /* data of the requests in flight */
+  uint64_t bytes;               /* payload of the requests in flight */
   uint64_t used_ms;             /* when the last request was sent */
   uint64_t large_ms; /* when the last large request was sent; 0: never */
-  /* Gets no more requests, and is closed after the last answer. */
+  /* The connection gets no more requests, and is closed after the last answer.
+   */
   bool retiring;
   bool is_dead;              /* the node's machine does not answer */
   struct sending *unwritten; /* the next request to be sent */
-  size_t written;            /* bytes of it that were sent */
+  size_t written;            /* bytes of "unwritten" that were sent */
   struct intake intake;
   size_t need;     /* size of the answer that has begun to arrive */
   uint32_t events; /* events that the loop waits for */
-  bool is_writing; /* it is in the list "writing" */
+  bool is_writing; /* the connection is in proxy->writing */
   STAILQ_ENTRY (conn) writing;
   STAILQ_ENTRY (conn) closed;
 };
@@ -98,11 +99,11 @@ struct session {
   uint64_t number;
   uint32_t node;
   struct export_ask ask; /* sent as export name by each connection */
-  uint64_t version;      /* version of "ask", see turns.h */
+  uint64_t version;      /* turns.version when "ask" was filled */
   struct export_info info;
 };
 
-/* A task for a node's thread. */
+/* A task for a node's thread.  The fields are those of struct route_step. */
 struct node_task {
   enum route_ask ask;
   uint64_t attempt;
@@ -123,12 +124,14 @@ struct node {
   bool has_task;
   struct node_task task;
   bool joins; /* open more connections of the live session */
-  /* The node runs an older release, which refuses export names with a turn.
-   * Only the node's thread uses this field and the next one.
+  /* The node runs an older release, which refuses export names with a turn
+   * (turns.h).  Only the node's thread uses this field and the next one.
    */
   bool is_old;
   bool knows_idle; /* the node accepts the idle flag in export names */
-  /* The last message, so that it is not logged twice. */
+  /* Why the node does not serve, as last logged.  The same message is not
+   * repeated.
+   */
   char logged[UPSTREAM_MESSAGE_MAX];
 };
 
@@ -149,7 +152,7 @@ struct resend {
 
 struct proxy {
   struct proxy_config config; /* does not change */
-  int state_lock;             /* does not change; -1: there is no state file */
+  int state_lock;             /* lock of the state file, or -1; constant */
   /* Each thread, also the loop, takes "turnstile" before the mutex.  So the
    * loop cannot starve a thread that waits for the mutex.
    */
@@ -159,11 +162,11 @@ struct proxy {
   int epoll, kick, timer;
   struct proxy_source timer_source;
   uint64_t timer_ms; /* when the timer expires; UINT64_MAX: never */
-  /* Newest first; used without the mutex. */
+  /* Tasks from proxy_post, newest first.  Accessed without the mutex. */
   _Atomic (struct proxy_task *) tasks;
   void (*on_round) (void *opaque);
   void *round_opaque;
-  uint64_t now_us; /* start of this round */
+  uint64_t now_us; /* start of this round of the loop */
   uint64_t tick_ms;
   bool ended;
 
@@ -173,19 +176,23 @@ struct proxy {
   struct proxy_request *requests[PROXY_REQUESTS_MAX];
   /* Requests in flight, by the low bits of their cookie. */
   struct sending *sendings[PROXY_SENDINGS_MAX];
+  /* The requests in the stages REQUEST_ENTERS and REQUEST_UNSAVED. */
   struct request_list entering, unsaved;
   uint32_t waiting; /* requests that cannot be sent yet */
   bool may_send;    /* a waiting request can perhaps be sent now */
 
-  bool live; /* there is a live session */
+  bool live; /* "session" is open, and gets the requests */
   struct session session;
   struct conn *conns[PROXY_CONNECTIONS_MAX];
   uint32_t conn_count;
   uint32_t conn_max;      /* limit for conn_count */
   bool joining;           /* more connections are being opened */
-  uint32_t join_max;      /* conn_count if all of them succeed */
-  uint32_t join_failures; /* failed attempts to open more, in a row */
-  uint64_t join_ms;       /* start of this attempt or of the next */
+  uint32_t join_max;      /* conn_count that is to be reached */
+  uint32_t join_failures; /* consecutive failures to add connections */
+  /* Start of the current attempt to add connections, or earliest time of the
+   * next attempt.
+   */
+  uint64_t join_ms;
   /* Connections with data to be sent in this round. */
   struct conn_list writing;
   /* Connections that are freed at the end of the round. */
@@ -193,7 +200,9 @@ struct proxy {
   struct pool pool;
   uint64_t trim_ms; /* time of the next pool_trim */
 
-  /* The session that the route is about to accept. */
+  /* The session that a node has just accepted, while route_step decides whether
+   * to use it.
+   */
   const struct session *accepted;
   /* The accepted session's connection; NULL after session_adopt_locked. */
   struct conn *accepted_conn;
@@ -203,7 +212,9 @@ struct proxy {
   struct export_info info;
   /* The request "first" was answered, or is not needed.  See info.c. */
   bool has_answer;
-  /* A flush that makes the proxy save a generation. */
+  /* The proxy's first request, a flush.  Its answer makes the proxy save the
+   * node's generation.
+   */
   struct proxy_request first;
   uint64_t first_ms; /* earliest time to retry "first" */
   struct wait_list waits;
@@ -212,36 +223,40 @@ struct proxy {
   uint64_t checks_wanted, checks_begun, checks_done;
   char check_byte;
 
-  int state_error;         /* errno of the last write of the state file, or 0 */
-  struct proxystate state; /* its generation is outdated: use "memory" */
+  int state_error; /* errno of the last write of the state file, or 0 */
+  /* The content of the state file.  The current generation and volume are in
+   * "memory" instead.
+   */
+  struct proxystate state;
   struct memory memory;
   uint64_t next_session; /* see proxystate_session_after */
-  /* Held while the file is written; taken before the other locks. */
+  /* Held while the state file is written; taken before the other locks. */
   pthread_mutex_t save_mutex;
   sem_t writer_wake; /* posted when there is something to save or to log */
 
   char host[EXPORTNAME_HOST_MAX]; /* name of this machine; does not change */
   struct turns turns;
-  struct proxy_holder holder; /* as far as known */
+  struct proxy_holder holder; /* the last known writer of the volume */
   bool fences;      /* programs were fenced, so their requests must end */
   uint32_t users;   /* client connections that have asked for the volume */
   uint64_t idle_ms; /* when "users" became 0 */
   uint64_t advertised_bytes; /* largest size sent to a connected client */
   bool renaming; /* the session is being replaced to change its idle flag */
   uint64_t renewed_ms; /* when users.c began to replace the session, or 0 */
-  struct proxy_claim *claim; /* the command in progress, or NULL */
+  struct proxy_claim *claim; /* pending take or release, or NULL */
 
   bool stopping;
   struct unflushed *unflushed;
   bool by_flush; /* the node of the live session has durability=flush */
   struct resend resend[PROXY_RESEND_MAX];
   uint32_t resends_inflight; /* writes that are being sent again */
-  uint64_t resends_total;    /* makes their cookies unique */
+  uint64_t resends_total;    /* counter for the cookies of resent writes */
   /* When a write was last resent or answered; UINT64_MAX: none is in flight. */
   uint64_t resend_ms;
   int flush_error; /* error for the client's next flush */
   struct proxy_request unflushed_flush;
-  /* Time of the proxy's next flush.  It comes earlier if the ring is half full.
+  /* Time of the proxy's next flush.  It comes earlier if "unflushed" is half
+   * full.
    */
   uint64_t next_flush_ms;
   uint64_t retry_flush_ms; /* earliest retry after a failed flush */
@@ -261,7 +276,9 @@ struct proxy {
   } stats[UPSTREAM_KINDS];
 
   struct snapshot_list snapshots;
-  /* Searches in progress; the loop waits for them at its end. */
+  /* Number of running snapshot searches.  The loop does not exit before they
+   * have ended.
+   */
   uint32_t searches;
   uint64_t snapshot_sent;  /* requests to snapshots since the start */
   bool snapshots_may_send; /* a waiting snapshot request may be ready */
@@ -290,12 +307,14 @@ uint64_t proxy_take_session (struct proxy *proxy);
 
 /* ---------------------------------------------------------- loop.c */
 
-/* Reports an event to the route, and does what it decides. */
+/* Passes an event to the state machine that selects the node (route.h), and
+ * carries out its decision.
+ */
 void proxy_event_locked (struct proxy *proxy, enum route_event_type type,
                          uint64_t attempt);
 
 /* Creates the epoll, eventfd and timer descriptors.  Returns 0, or -1 with
- * errno.
+ * errno set.
  */
 int loop_init (struct proxy *proxy);
 
@@ -345,13 +364,14 @@ struct conn *session_pick_conn (struct proxy *proxy);
 
 /* ---------------------------------------------------------------- conn.c */
 
-/* Creates a connection of the session NUMBER from an opening that is ready, and
- * takes its channel.  Returns NULL if there is no memory; then OPENING keeps
- * the channel.  Any thread may call this, without the mutex.
+/* Creates a connection of the session NUMBER from OPENING, whose handshake is
+ * complete, and takes its channel.  Returns NULL if there is no memory; then
+ * OPENING keeps the channel.  Any thread may call this, without the mutex.
  */
 struct conn *conn_new (struct proxy *proxy, struct opening *opening,
                        uint64_t number);
-/* Begins to wait for data on the connection.  Returns 0, or -1 with errno. */
+/* Begins to wait for data on the connection.  Returns 0, or -1 with errno set.
+ */
 int conn_watch (struct conn *conn);
 
 /* Sends SENDING->call at the end of the round.  COOKIE is unique.  Its low bits
@@ -397,8 +417,7 @@ void request_note_generation (struct proxy *proxy);
 void waits_init (struct proxy *proxy);
 void waits_step (struct proxy *proxy);
 
-/* ---------------------------------------------------------- unflushed.c
- */
+/* ------------------------------------------------------ unflushed.c */
 
 /* Allocates memory for copies of unflushed writes.  Returns false if there is
  * none.
@@ -434,13 +453,15 @@ bool user_enter (struct proxy *proxy, struct proxy_user *user);
 /* May the request be sent to the live session? */
 bool user_may_send (const struct proxy *proxy, const struct proxy_user *user);
 /* Records that USER has written or read data.  From now on, its program is
- * fenced if the turn ends.
+ * fenced when another host takes the volume.
  */
 void user_begins (struct proxy_user *user);
 
 /* Records that SESSION has become the live one. */
 void users_adopted_locked (struct proxy *proxy, struct session *session);
-/* Processes a refusal of SESSION.  IS is the description of the node. */
+/* Processes a refusal of SESSION.  DESCRIPTION is the state that the node has
+ * reported.
+ */
 void users_refused_locked (struct proxy *proxy, const struct session *session,
                            const struct export_description *is);
 /* Records that the live session has carried out a write. */
@@ -458,7 +479,7 @@ bool users_are_unreported (const struct proxy *proxy);
 
 /* --------------------------------------------------------- claim.c */
 
-/* Checks whether the command is finished. */
+/* Completes a pending take or release, if it has succeeded or timed out. */
 void claim_step (struct proxy *proxy);
 
 /* ------------------------------------------------------ snapshot.c */

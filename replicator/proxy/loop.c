@@ -4,9 +4,9 @@
  *
  * In each round, the thread processes all input, and then sends the resulting
  * requests and answers, with one system call for each connection.  The thread
- * also has the clock and the timers of the route.  It never waits for a node, a
- * file, or a lock that is held during such a wait, so that nothing delays a
- * failover.
+ * also has the clock and the timers for the selection of the node (route.h).
+ * It never waits for a node, a file, or a lock that is held during such a wait,
+ * so that nothing delays a failover.
  */
 #include <assert.h>
 #include <errno.h>
@@ -22,7 +22,7 @@
 #include "internal.h"
 
 enum {
-  TICK_MS = 250, /* longest time between two events for the route */
+  TICK_MS = 250, /* longest time between two calls of route_step */
   EVENTS_MAX = 64,
   TRIM_MS = 5000, /* how often unused memory is returned */
 };
@@ -106,7 +106,7 @@ proxy_event_locked (struct proxy *proxy, enum route_event_type type,
     };
     node_ask_locked (&proxy->nodes[step.node], &task);
   }
-  /* The route may want the next event earlier. */
+  /* The deadline may have changed, so let set_timer calculate it again. */
   proxy->tick_ms = 0;
   if (type != ROUTE_TICK)
     proxy_kick (proxy->kick);
@@ -118,8 +118,8 @@ next_tick_ms (const struct proxy *proxy, uint64_t now_ms)
   uint64_t tick_ms = now_ms + TICK_MS;
   uint64_t deadline_ms;
 
-  /* A request may be sent after this, and the route must notice soon if it is
-   * not answered.
+  /* A request may be sent before the next tick.  Tick often enough to notice in
+   * time if its answer is late.
    */
   if (proxy->config.timeout_ms / 4 < TICK_MS)
     tick_ms = now_ms + proxy->config.timeout_ms / 4 + 1;
@@ -216,9 +216,9 @@ end_round (struct proxy *proxy)
   }
 }
 
-/* Sets the timer for the next event of the route, unless it expires earlier
- * anyway.  A time limit for epoll_wait would be slower, because the kernel
- * would set it for each request.
+/* Sets the timer for the next tick, unless the timer expires earlier anyway.  A
+ * time limit for epoll_wait would be slower, because the kernel would set it
+ * for each request.
  */
 static void
 set_timer (struct proxy *proxy)

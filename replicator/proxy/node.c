@@ -4,8 +4,8 @@
  *
  * Each node has its own thread, so that a slow name server, TLS handshake or
  * node delays nothing else.  The thread decides nothing: it reports to the
- * route.  If a session is not needed any more when it is ready, the thread
- * closes it.
+ * route, the state machine that selects the node (route.h).  If a session is
+ * not needed any more when it is ready, the thread closes it.
  */
 #include <assert.h>
 #include <errno.h>
@@ -137,8 +137,8 @@ wait_stage (struct node *node, struct opening *opening,
   }
 }
 
-/* Sets the export name, with a new session number.  Returns false if there is
- * no number.
+/* Fills SESSION with a new session number and the other values for its export
+ * name.  Returns false if the number cannot be reserved in the state file.
  */
 static bool
 name_session (struct node *node, const struct node_task *task,
@@ -366,8 +366,9 @@ report_refusal (struct node *node, const struct node_task *task,
   proxy_unlock (proxy);
 }
 
-/* Offers an open session to the route.  It becomes the live one if the route
- * still wants it.  Otherwise CONN is closed.
+/* Reports an accepted session to route_step.  If the attempt is still current,
+ * the session becomes the live one and the result is true.  Otherwise CONN is
+ * closed.
  */
 static bool
 offer_session (struct node *node, const struct node_task *task,
@@ -481,8 +482,8 @@ carry_out (struct node *node, const struct node_task *task)
   upstream_drop (&opening);
 }
 
-/* Waits for a task: either TASK, or to open more connections (JOINS).  Returns
- * false when the proxy ends.
+/* Waits for work.  Sets *JOINS if the work is to open more connections, and
+ * fills TASK otherwise.  Returns false when the proxy ends.
  */
 static bool
 next_task (struct node *node, struct node_task *task, bool *joins)

@@ -97,7 +97,7 @@ write_log (struct proxy *proxy)
   proxy_unlock (proxy);
 }
 
-/* ----------------------------------------------------------------- memory */
+/* ------------------------------------------------------------- state file */
 
 /* Are enough session numbers reserved, so that a failover does not wait for the
  * disk?
@@ -236,7 +236,7 @@ writer_main (void *argument)
 /* ------------------------------------------------------------- life cycle */
 
 /* Creates the descriptors of the loop and of the nodes' threads.  Returns 0, or
- * -1 with errno.
+ * -1 with errno set.
  */
 static int
 init_files (struct proxy *proxy)
@@ -331,7 +331,9 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
 _Static_assert((int) PROXY_NODES_MAX == (int) ROUTE_NODES_MAX,
                "route.c has a place for each node");
 
-/* Sets the name of this machine, which the nodes report as the holder. */
+/* Sets the name of this machine, which the nodes show as the writer of a volume
+ * with clients=one.
+ */
 static void
 init_host (struct proxy *proxy)
 {
@@ -435,7 +437,7 @@ proxy_save_state (const struct proxy *proxy, struct proxy_saved *saved)
   turnfile_format (&proxy->turns, proxy->state.client, saved->turns);
 }
 
-/* Starts a thread.  Returns 0, or -1 with errno. */
+/* Starts a thread.  Returns 0, or -1 with errno set. */
 static int
 start_thread (struct proxy *proxy, const char *name, void *(*run) (void *),
               void *argument)

@@ -9,8 +9,8 @@
  * requests are sent again in the next one.
  *
  * One mutex protects everything.  The loop releases it only while it waits.  So
- * functions marked "in the loop" may be called only by functions that the loop
- * has called.  Other threads use proxy_post.
+ * functions marked "Loop thread only" may be called only by functions that the
+ * loop has called.  Other threads use proxy_post.
  *
  * route.h decides where the proxy connects.  inflight.h decides which
  * requests may be sent.
@@ -39,7 +39,7 @@ struct proxy;
 /* The state that a proxy passes to the new program in a live upgrade. */
 struct proxy_saved {
   uint64_t client, session, volume;
-  char turns[TURNFILE_MAX]; /* "": not known */
+  char turns[TURNFILE_MAX]; /* content of the turn file; "": unknown */
   struct gen_id generation;
   bool advertised; /* clients know the size and features in "info" */
   struct export_info info;
@@ -59,15 +59,19 @@ bool proxy_write_state_file (struct proxy *proxy);
 /* Continues with the state of the predecessor.  Call this before proxy_start.
  */
 void proxy_load_state (struct proxy *proxy, const struct proxy_saved *saved);
-/* Returns the state for the successor.  In the loop. */
+/* Returns the state for the successor.  Loop thread only. */
 void proxy_save_state (const struct proxy *proxy, struct proxy_saved *saved);
-/* Sends a flush in the next round, if writes are unflushed.  In the loop. */
+/* Sends a flush in the next round, if writes are unflushed.  Loop thread only.
+ */
 void proxy_flush_soon (struct proxy *proxy);
 
-/* Are all writes flushed, so that a successor needs no copies?  In the loop. */
+/* Are all writes flushed, so that a successor needs no copies?  Loop thread
+ * only.
+ */
 bool proxy_is_flushed (const struct proxy *proxy);
 
-/* Starts the threads.  Call this after fork.  Returns 0, or -1 with errno. */
+/* Starts the threads.  Call this after fork.  Returns 0, or -1 with errno set.
+ */
 int proxy_start (struct proxy *proxy);
 
 /* Ends all requests, and refuses new ones.  Any thread may call this before
@@ -85,9 +89,9 @@ struct proxy_source {
   void (*ready) (struct proxy_source *source, uint32_t events);
 };
 
-/* Calls SOURCE->ready when one of EVENTS (EPOLL*) happens to FD.  BEFORE: FD is
- * watched already, and only EVENTS changes.  In the loop, or before
- * proxy_start.  Returns 0, or -1 with errno.
+/* Calls SOURCE->ready when one of EVENTS (EPOLL*) happens to FD.  MODIFY is
+ * true if FD is watched already, and only EVENTS changes.  Call this in the
+ * loop thread, or before proxy_start.  Returns 0, or -1 with errno set.
  */
 int proxy_watch (struct proxy *proxy, int fd, uint32_t events,
                  struct proxy_source *source, bool before);
@@ -105,7 +109,7 @@ uint64_t proxy_now_us (const struct proxy *proxy);
 struct pool *proxy_pool (struct proxy *proxy);
 
 /* Returns the size of the volume, which may have grown, or 0 if it is unknown.
- * In the loop.
+ * Loop thread only.
  */
 uint64_t proxy_size_bytes (const struct proxy *proxy);
 
@@ -121,12 +125,12 @@ void proxy_post (struct proxy *proxy, struct proxy_task *task);
 
 /* Which host has used the volume last, as far as is known. */
 struct proxy_holder {
-  uint64_t turn;                  /* 0: none */
+  uint64_t turn;                  /* the host's turn (turns.h); 0: none */
   uint64_t since;                 /* seconds since 1970 */
   char host[EXPORTNAME_HOST_MAX]; /* empty: the host has released the volume */
 };
 
-/* In the loop. */
+/* Returns the host that has last written to the volume.  Loop thread only. */
 struct proxy_holder proxy_holder (const struct proxy *proxy);
 
 /* A command to take the volume for this host, or to release it. */
@@ -136,41 +140,42 @@ struct proxy_claim {
    * succeeded.
    */
   void (*done) (struct proxy_claim *claim, const char *error);
-  uint64_t end_ms; /* used by the proxy */
+  uint64_t end_ms; /* deadline; set by the proxy */
 };
 
-/* Begins and cancels a command.  DONE may be called at once.  After
- * proxy_leave_claim, it is not called any more.  Both in the loop.
+/* Begin and cancel a take or release.  DONE may be called at once.  After
+ * proxy_leave_claim, DONE is not called any more.  Loop thread only.
  */
 void proxy_claim (struct proxy *proxy, struct proxy_claim *claim);
 void proxy_leave_claim (struct proxy *proxy);
 
-/* A connection of a client, whose requests may be refused (turns.h).  The
- * caller sets the first fields.  The others are zero.
+/* A client connection, which can be fenced (turns.h).  The caller sets "id" and
+ * zeroes the other fields.
  */
 struct proxy_user {
   struct program_id id;
-  /* Used by the proxy; NULL: there was no request yet. */
+  /* Set by the proxy at the first request; NULL until then. */
   struct program *program;
   bool counted; /* proxy_count_user was called */
 };
 
 /* Counts the connection as a client.  A proxy without clients reports to the
- * node that it is idle.  In the loop.
+ * node that it is idle.  Loop thread only.
  */
 void proxy_count_user (struct proxy *proxy, struct proxy_user *user);
 
-/* Removes a connection that has ended and has no request in progress.  CLOSED:
- * the client has sent NBD_CMD_DISC.  In the loop.
+/* Removes a connection that has ended and has no request in progress.  CLOSED
+ * is true if the client has sent NBD_CMD_DISC.  Loop thread only.
  */
 void proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed);
 
 /* ------------------------------------------------------------- requests */
 
-/* A request that is sent on one connection. */
+/* One transmission of a request, or of a part of it, on a connection to a node.
+ */
 struct sending {
   TAILQ_ENTRY (sending) next; /* in the order in which they were sent */
-  struct conn *conn;          /* NULL: it is not in flight */
+  struct conn *conn;          /* NULL unless in flight */
   struct upstream_call call;
   uint64_t cookie;
   uint8_t header[28];
@@ -191,8 +196,8 @@ enum request_stage {
   REQUEST_UNSAVED, /* was answered; the state file must be written first */
 };
 
-/* A request of any length.  It may need several sessions.  The caller sets the
- * first fields.  The others are zero.
+/* A request of any length, which survives failovers.  The caller sets the
+ * fields up to "done" and zeroes the others.
  */
 struct proxy_request {
   struct upstream_call call;
@@ -214,24 +219,24 @@ struct proxy_request {
   struct proxy *proxy;
   enum request_stage stage;
   TAILQ_ENTRY (proxy_request) queue; /* for the stages ENTERS and UNSAVED */
-  uint32_t slot;                     /* index in the table */
+  uint32_t slot;                     /* index in proxy->table */
   uint32_t length_done;
   struct sending sending;
   uint64_t began_us, end_ms;
   /* This change (memory.h) must be durable before the answer is passed on. */
   uint64_t noted;
   int error;
-  bool again;   /* it was sent before */
+  bool again;   /* the request was sent before */
   bool dropped; /* no client waits for the answer */
   bool fenced;  /* refused, because its client is fenced */
   /* For unflushed.c: */
   /* A copy of the write, until it is answered; or NULL. */
   struct unflushed_data *copy;
-  /* The writes that a flush makes durable, see unflushed_newest. */
+  /* For a flush: number of the newest unflushed write that it covers. */
   uint64_t flush_mark;
   uint64_t boot;    /* boot id of the node that answered the first part */
-  bool may_enter;   /* a copy exists, or is not needed */
-  bool begun;       /* a part was sent */
+  bool may_enter;   /* room for "copy" is reserved, or not needed */
+  bool begun;       /* a part was answered, so "boot" is valid */
   bool last;        /* the part in flight is the last one */
   bool torn;        /* nodes with different boot ids have answered its parts */
   bool has_no_copy; /* answered, but not durable and without a copy */
@@ -239,12 +244,12 @@ struct proxy_request {
 };
 
 /* Begins a request.  Until it has ended, the buffers of CALL belong to the
- * proxy.  In the loop.
+ * proxy.  Loop thread only.
  */
 void proxy_begin (struct proxy *proxy, struct proxy_request *request);
 
 /* Cancels the request of a client that has disconnected.  A request in flight
- * ends with its answer, any other one at the next tick.  In the loop.
+ * ends with its answer, any other one at the next tick.  Loop thread only.
  */
 void proxy_drop (struct proxy_request *request);
 
@@ -252,7 +257,7 @@ void proxy_drop (struct proxy_request *request);
 
 /* A new client waits for the size and features of the volume, until a session
  * has begun.  All clients see the same ones as long as the proxy runs.  Only
- * the size may grow.
+ * the size may change.
  */
 struct proxy_wait {
   void (*done) (struct proxy_wait *wait, int error); /* called in the loop */
@@ -264,7 +269,7 @@ struct proxy_wait {
 
 /* Begins and cancels a wait for the size and features of the volume.  The error
  * is EIO after the time limit, or ESHUTDOWN if the proxy ends.  After
- * proxy_cancel_wait, DONE is not called any more.  Both in the loop.
+ * proxy_cancel_wait, DONE is not called any more.  Loop thread only.
  */
 void proxy_await_info (struct proxy *proxy, struct proxy_wait *wait);
 void proxy_cancel_wait (struct proxy *proxy, struct proxy_wait *wait);
@@ -273,7 +278,7 @@ void proxy_cancel_wait (struct proxy *proxy, struct proxy_wait *wait);
 
 /* A snapshot that a client reads, from any node that has it.  If this node
  * fails, the requests are sent again to another one.  All functions are called
- * in the loop.  The caller sets the first fields.  The others are zero.
+ * in the loop.  The caller sets "name" and "done", and zeroes the other fields.
  */
 struct proxy_snapshot {
   /* Name of the export; "": only the list is wanted. */
@@ -297,7 +302,7 @@ struct proxy_snapshot {
   /* Only the proxy uses the following fields. */
   struct proxy *proxy;
   TAILQ_ENTRY (proxy_snapshot) next;
-  struct search *search; /* in progress; NULL: none */
+  struct search *search; /* the running search, or NULL */
   uint64_t search_ms;    /* time of the next search */
   uint64_t end_ms;       /* deadline for finding the snapshot */
   uint32_t node;         /* index of the node that has, or had, the snapshot */
@@ -306,7 +311,8 @@ struct proxy_snapshot {
 };
 
 void proxy_open_snapshot (struct proxy *proxy, struct proxy_snapshot *snapshot);
-/* Ends its requests with ESHUTDOWN.  DONE is not called any more. */
+/* Ends the requests to SNAPSHOT with ESHUTDOWN.  DONE is not called any more.
+ */
 void proxy_close_snapshot (struct proxy_snapshot *snapshot);
 
 #endif /* DUET_PROXY_H */

@@ -33,13 +33,13 @@ uint64_t proxystate_session_after (uint64_t session, uint32_t started_s);
 
 /* Takes the lock PATH.lock, so that only one proxy uses the file, and reads
  * PATH.  The lock lasts until the process ends, also after a fork.  Returns its
- * file descriptor, or -1 with errno and *WHY.  If the file does not exist,
- * STATE has the client id 0.
+ * file descriptor, or sets errno and *WHY and returns -1.  If the file does not
+ * exist, STATE has the client id 0.
  */
 int proxystate_load (const char *path, struct proxystate *state,
                      const char **why);
 
-/* Writes the file.  Returns 0, or -1 with errno. */
+/* Writes the file.  Returns 0, or -1 with errno set. */
 int proxystate_save (const char *path, const struct proxystate *state);
 
 #endif /* DUET_PROXYSTATE_H */

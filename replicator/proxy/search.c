@@ -15,7 +15,7 @@
 #include "thread.h"
 
 enum {
-  TARGETS_MAX = 16, /* limit of upstream_wait */
+  TARGETS_MAX = 16, /* most connections that upstream_wait accepts */
   ANSWER_MS = 2000, /* time for the answers of all nodes */
   REASON_MS = 500,  /* time for a node to explain a refusal */
   MOMENT_MS = 100,  /* time for the other nodes after one has answered */
@@ -179,7 +179,7 @@ ask_all (struct targets *targets)
 
 /* ----------------------------------------------------------------- result */
 
-/* Remembers why node I does not have the snapshot. */
+/* Remembers why the node of connection I does not have the snapshot. */
 static void
 note_reason (struct targets *targets, uint32_t i)
 {

@@ -21,9 +21,12 @@ struct search {
 
   /* What to search for.  The name "" means the list. */
   char name[NBD_HANDSHAKE_NAME_MAX];
-  /* Only a snapshot with this description; "": any. */
+  /* The export description that the snapshot must have; "": any. */
   char description[EXPORTNAME_DESCRIPTION_MAX];
-  uint32_t last; /* index of a node that is used only if no other one has it */
+  /* Index of the node to avoid: it is used only if no other node has the
+   * snapshot.
+   */
+  uint32_t last;
 
   /* The result: */
   struct conn *conn; /* NULL: no node has the snapshot */
@@ -32,15 +35,15 @@ struct search {
   struct nbd_list *list;
   uint32_t unreachable;    /* nodes that could not be asked */
   uint32_t refused;        /* nodes that do not have the snapshot */
-  char why[PROXY_WHY_MAX]; /* the reason of each of these nodes */
+  char why[PROXY_WHY_MAX]; /* why each node has failed or refused */
 };
 
-/* Begins a search.  Returns NULL if there is no memory or no thread.  In the
- * loop.
+/* Begins a search.  Returns NULL if there is no memory or no thread.  Loop
+ * thread only.
  */
 struct search *search_begin (const struct search *wanted);
-/* Cancels the search, because OWNER does not need the result any more.  In the
- * loop.
+/* Cancels the search, because OWNER does not need the result any more.  Loop
+ * thread only.
  */
 void search_cancel (struct search *search);
 

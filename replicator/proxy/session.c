@@ -14,13 +14,13 @@ enum {
   /* Requests in flight per connection: nbdkit's default number of threads. */
   SESSION_PACK = 16,
   SESSION_PACK_BYTES = 512 << 10,
-  SESSION_PACK_MIN = 4, /* requests at a time, even if they are large */
+  SESSION_PACK_MIN = 4, /* requests that may exceed CONN_BYTES */
   /* Time without a large request until a connection is closed. */
   LARGE_IDLE_MS = 10000,
   UNUSED_MS = 60000, /* time without a request until a connection is closed */
   /* Longest time that requests wait for more connections. */
   JOIN_WAIT_MS = 100,
-  JOIN_PAUSE_MS = 250, /* first pause after some could not be opened */
+  JOIN_PAUSE_MS = 250, /* first pause after a failed connection */
   JOIN_DOUBLINGS = 7,  /* how often the pause doubles, up to 32 s */
 };
 
@@ -71,7 +71,7 @@ session_missing_locked (const struct proxy *proxy)
     : 0;
 }
 
-/* Logs only the first problem, and its end. */
+/* Of consecutive failures only the first is logged, and then the recovery. */
 void
 session_joined_locked (struct proxy *proxy, const char *why)
 {
@@ -131,7 +131,9 @@ session_lost_locked (struct proxy *proxy, uint64_t number,
   proxy_event_locked (proxy, type, 0);
 }
 
-/* Will more connections be ready soon?  Not if some have failed. */
+/* Will more connections be ready soon?  After a failed attempt, they are not
+ * expected.
+ */
 static bool
 is_awaited (const struct proxy *proxy, uint64_t now_ms)
 {
@@ -139,7 +141,9 @@ is_awaited (const struct proxy *proxy, uint64_t now_ms)
     now_ms < proxy->join_ms + JOIN_WAIT_MS;
 }
 
-/* Lets the session open connections until there are COUNT, if it may. */
+/* Begins to open connections until there are COUNT, unless the limit is
+ * reached, an attempt is running, or the pause after a failure is not over.
+ */
 static void
 open_more (struct proxy *proxy, uint32_t count, uint64_t now_ms)
 {

@@ -10,18 +10,18 @@
 #include <sys/types.h>
 
 /* Reads PATH into TEXT and adds a zero byte.  Ignores what does not fit.
- * Returns the length, or -1 with errno.
+ * Returns the length, or -1 with errno set.
  */
 ssize_t smallfile_read (const char *path, char *text, size_t size);
 
-/* Writes PATH; the text is durable when this returns 0.  Returns -1 with errno
- * if it fails.
+/* Writes PATH; the text is durable when this returns 0.  Returns -1 and sets
+ * errno if it fails.
  */
 int smallfile_replace (const char *path, const char *text, size_t length);
 
 /* Syncs the folder of PATH, because an earlier process may have been killed
  * before its rename was durable.  Call this before the first smallfile_replace,
- * if PATH exists.  Returns 0, or -1 with errno.
+ * if PATH exists.  Returns 0, or -1 with errno set.
  */
 int smallfile_sync_folder (const char *path);
 

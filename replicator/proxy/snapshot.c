@@ -18,6 +18,7 @@
 #include "internal.h"
 #include "search.h"
 
+/* First index in proxy->sendings for requests to snapshots. */
 enum { FIRST = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX };
 
 static void on_found (struct search *search);
@@ -49,8 +50,8 @@ report_result (struct proxy_snapshot *snapshot, int error)
   snapshot->done (snapshot, error);
 }
 
-/* Ends the requests that are not in flight.  ONLY_DROPPED: only those whose
- * client has disconnected.
+/* Ends the requests that are not in flight.  If ONLY_DROPPED is true, ends only
+ * those whose client has disconnected.
  */
 static void
 end_requests (struct proxy_snapshot *snapshot, int error, bool only_dropped)

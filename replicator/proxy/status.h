@@ -18,7 +18,7 @@ struct proxy_status {
     char problem[UPSTREAM_MESSAGE_MAX];
   } nodes[ROUTE_NODES_MAX];
   uint32_t node_count;
-  int state_error; /* why the state file cannot be written; 0: it can */
+  int state_error; /* errno of the last write of the state file, or 0 */
   bool live;
   uint32_t node;        /* index of the live session's node */
   uint64_t session;     /* number of the newest session; 0: there was none */
@@ -27,7 +27,7 @@ struct proxy_status {
   uint64_t client;  /* id of this proxy */
   struct gen_id generation; /* generation that has answered last */
   uint64_t size_bytes;      /* size of the volume; 0: unknown */
-  uint64_t turn; /* turn of the programs that use the volume here; 0: none */
+  uint64_t turn;            /* this proxy's turn (turns.h); 0: none */
   struct proxy_holder holder;
   /* Process ids of the fenced programs; 0: connected over TCP. */
   uint64_t fenced[TURNS_PROGRAMS];

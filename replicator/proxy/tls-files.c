@@ -95,9 +95,7 @@ find_folder (char folder[FOLDER])
 
 /* -------------------------------------------------------- pre-shared keys */
 
-/* Returns the key in the first line of TEXT that begins with NAME and a colon,
- * or NULL.
- */
+/* Returns the first line of TEXT that begins with NAME and a colon, or NULL. */
 static char *
 find_key (char *text, const char *name)
 {

@@ -16,7 +16,7 @@ struct tls_files {
   /* A folder with ca-cert.pem, server-cert.pem, ... */
   const char *certificates;
   bool verify_peer; /* for a server: clients need a certificate, too */
-  const char *user; /* for a client: name of its key; NULL: see below */
+  const char *user; /* for a client: the PSK user name, or NULL */
   /* For a client: the name in the server's certificate, valid as long as the
    * context; NULL: any.
    */

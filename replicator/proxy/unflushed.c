@@ -2,12 +2,12 @@
 /*
  * unflushed.c: copies of unflushed writes, for nodes with durability=flush.  If
  * a session begins at another node, or at one that was restarted, they are sent
- * again.  unflushed.h has the rules.
+ * again.  core/unflushed.h has the rules.
  *
  * A copy is made before the write is sent.  It is added to the ring at the same
  * moment as the write counts as answered, so the next session finds it.  If
  * there is no copy, because the write is too long or there is no memory, the
- * same process must carry out a flush before the client gets its answer.
+ * same node process must carry out a flush before the client gets its answer.
  *
  * The writes are sent again on the first connection of the live session, while
  * all other requests wait.  The proxy also sends a flush by itself when half of
@@ -21,7 +21,7 @@
 enum {
   UNFLUSHED_WRITES = 32768,
   UNFLUSHED_BYTES = 64 << 20,
-  /* Bytes that each write counts in addition to its data. */
+  /* Overhead that is added to the size of each write. */
   UNFLUSHED_COST = 64,
   UNFLUSHED_FLUSH_MS = 5000, /* the longest time between two flushes */
 };
@@ -162,7 +162,7 @@ unflushed_answer (struct proxy *proxy, struct proxy_request *request)
   enum upstream_kind kind = request->sending.call.kind;
   struct unflushed_write write;
 
-  /* All parts of a write must be answered by the same process. */
+  /* All parts of a write must be answered by the same node process. */
   if (!request->begun)
     request->boot = node->boot;
   request->begun = true;

@@ -25,7 +25,7 @@ enum {
   UPSTREAM_REPLY_MAX = 64 << 20,   /* longest reply in one piece */
 };
 
-/* Features of a server, as a set. */
+/* Feature flags of a server. */
 enum {
   UPSTREAM_CAN_WRITE = 1 << 0,
   UPSTREAM_CAN_FLUSH = 1 << 1,
@@ -35,17 +35,17 @@ enum {
   UPSTREAM_CAN_FAST_ZERO = 1 << 5,
   UPSTREAM_CAN_CACHE = 1 << 6,
   UPSTREAM_CAN_EXTENTS = 1 << 7,
-  UPSTREAM_IS_DUET = 1 << 8, /* it is a duet node, and not another server */
+  UPSTREAM_IS_DUET = 1 << 8, /* the server is a duet node */
 };
 
 struct export_info {
   uint64_t size_bytes;
-  uint32_t can; /* the set of features */
+  uint32_t can; /* UPSTREAM_CAN_*, UPSTREAM_IS_DUET */
   bool is_rotational;
   bool is_multi_conn;
   uint32_t block_min_bytes;
   uint32_t payload_max_bytes;            /* limit for one read or write */
-  struct export_description description; /* only of a duet node */
+  struct export_description description; /* valid with UPSTREAM_IS_DUET */
 };
 
 enum upstream_stage {
@@ -60,17 +60,18 @@ enum upstream_stage {
   UPSTREAM_UNREACHABLE,
 };
 
+/* A connection to a node, from connect() to the end of the NBD handshake. */
 struct opening {
   enum upstream_stage stage;
   const struct uri *uri;
   struct dial dial;
   struct channel channel;   /* owned by the opening until conn_new */
-  struct tls_context *keys; /* the same */
+  struct tls_context *keys; /* owned like "channel" */
   struct nbd_handshake handshake;
   uint32_t received_bytes; /* total since the connection was opened */
   size_t count;            /* bytes that were not parsed yet */
   uint8_t bytes[NBD_HANDSHAKE_ANSWER_MAX];
-  /* Why it was refused or is unreachable. */
+  /* Why the node has refused or cannot be reached. */
   char message[UPSTREAM_MESSAGE_MAX];
 };
 
@@ -105,7 +106,8 @@ bool upstream_describe (struct opening *opening, int cancel_fd,
                         struct export_description *description);
 
 /* Sets the size and features of the export.  Only in the stage READY.  Returns
- * false if it is a snapshot, or if the description is of an unknown version.
+ * false if the export is a snapshot, or if the description is of an unknown
+ * version.
  */
 bool upstream_info (const struct opening *opening, struct export_info *info);
 

@@ -3,9 +3,10 @@
  * users.c: which programs may use the volume, if the nodes have
  * clients=one.  turns.h has the rules.
  *
- * The turn and the claim are part of the handshake.  They change when a program
- * connects and no other one is attached, when a node refuses the turn, and
- * after a command.  Then a new session is opened.
+ * The turn (a fencing token) and the claim (a request to take or release the
+ * volume) are part of the handshake.  They change when a program connects and
+ * no other one is attached, when a node refuses the turn, and after duetctl
+ * take or release.  Then a new session is opened.
  */
 #include <stdio.h>
 #include <string.h>
@@ -197,7 +198,9 @@ users_refused_locked (struct proxy *proxy, const struct session *session,
   proxy_kick (proxy->kick);
 }
 
-/* Leaves the session, so that the next one sends new values to the node. */
+/* Replaces the session, because only a new handshake can send changed values to
+ * the node.
+ */
 static void
 renew (struct proxy *proxy)
 {

@@ -27,8 +27,8 @@ enum state { FREE, NEW, SENT, REPLAY };
 
 struct slot {
   enum state state;
-  uint32_t before; /* neighbours in the order of arrival; NONE at the ends */
-  uint32_t after;  /* also the next free slot */
+  uint32_t before; /* previous slot in order of arrival, or NONE */
+  uint32_t after;  /* next slot in that order, or in the free list */
   uint64_t offset;
   uint64_t length;
   enum inflight_kind kind;

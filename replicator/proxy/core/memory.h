@@ -2,10 +2,11 @@
 /*
  * memory.h: remembers the generation that has served a proxy last.
  *
- * The proxy sends this generation in each handshake, so that a node with an
- * older copy refuses to serve (docs/architecture.md, "Who may serve").  This
- * must also hold after a restart of the proxy.  So an answer is passed on only
- * when its generation is in the state file.
+ * A generation is a period in which the primary and the set of current copies
+ * do not change.  The proxy sends the last generation in each handshake, so
+ * that a node with an older copy refuses to serve (docs/architecture.md, "Who
+ * may serve").  This must also hold after a restart of the proxy.  So an answer
+ * is passed on only when its generation is in the state file.
  *
  * The caller writes the file, and reports when that is done.  The simulator
  * runs the same code.
@@ -39,10 +40,11 @@ bool memory_is_old (const struct memory *memory, struct gen_id generation);
  */
 uint64_t memory_answered (struct memory *memory, struct gen_id generation,
                           uint64_t volume);
+/* Is the change NUMBER durable, so that the answer may be passed on? */
 bool memory_may_pass (const struct memory *memory, uint64_t number);
 
 /* If memory_is_due is true, write the state file.  When the file is durable,
- * call memory_saved with the value that "noted" had before.
+ * call memory_saved with the value that "noted" had when the write began.
  */
 bool memory_is_due (const struct memory *memory);
 void memory_saved (struct memory *memory, uint64_t number);

@@ -36,8 +36,8 @@ struct nbd_handshake {
   uint64_t size_bytes;
   uint16_t flags; /* NBD_FLAG_* of the transmission */
   bool has_extents;
-  uint32_t block_min, block_max; /* 0: the server has not reported them */
-  char description[EXPORTNAME_DESCRIPTION_MAX]; /* a longer one is cut off */
+  uint32_t block_min, block_max; /* block size limits; 0: not reported */
+  char description[EXPORTNAME_DESCRIPTION_MAX]; /* truncated to fit */
   /* Receives the exports that the server lists; may be NULL. */
   struct nbd_list *list;
 };

@@ -26,7 +26,7 @@ enum {
    * large as struct nbd_list, because each export gets a reply header.
    */
   NBD_ANSWER_MAX = 512 + NBD_NAME_MAX + 2 * NBD_LIST_MAX,
-  NBD_EXTENTS_CONTEXT = 1, /* this server's number for base:allocation */
+  NBD_EXTENTS_CONTEXT = 1, /* context id of base:allocation */
 };
 
 /* What a client learns about an export. */
@@ -45,7 +45,7 @@ enum nbd_phase { NBD_CLIENT_FLAGS, NBD_OPTIONS, NBD_SERVING };
 
 struct nbd_server {
   enum nbd_phase phase;
-  enum nbd_tls tls; /* does not change */
+  enum nbd_tls tls; /* the TLS policy; constant */
   bool secure;      /* the caller sets this after NBD_START_TLS */
   bool no_zeroes;
   bool structured;
@@ -56,8 +56,8 @@ struct nbd_server {
  * HEADER bytes.
  */
 struct nbd_message {
-  size_t header, size; /* "size": of the whole message */
-  uint16_t flags;      /* only of a request */
+  size_t header, size; /* bytes of the header, and of the whole message */
+  uint16_t flags;      /* NBD_CMD_FLAG_* of a request */
   uint16_t command;    /* enum nbd_command, or an unknown number */
   uint32_t option;     /* enum nbd_option_code, or an unknown number */
   uint64_t cookie, offset;

@@ -41,12 +41,12 @@
 enum {
   ROUTE_NODES_MAX = 16,
   ROUTE_OPEN_MS = 3000,      /* time limit for opening a session */
-  ROUTE_PING_MIN_MS = 250,   /* shortest time limit for a greeting */
+  ROUTE_PING_MIN_MS = 250,   /* shortest time limit for a ping */
   ROUTE_PAUSE_MIN_MS = 10,   /* pause after the first failed round */
-  ROUTE_PAUSE_MAX_MS = 1000, /* longest pause, before the random part */
-  /* Pause between the first probes, before the random part. */
+  ROUTE_PAUSE_MAX_MS = 1000, /* longest pause, without jitter */
+  /* Pause between the first probes, without jitter. */
   ROUTE_PROBE_PAUSE_MS = 100,
-  /* Number of these probes; the later pauses get longer. */
+  /* After this many probes, the pause between them begins to double. */
   ROUTE_PROBES_QUICK = 16,
   /* The delay before a probe doubles after a false alarm, at most this often.
    */
@@ -63,7 +63,7 @@ enum {
 
 struct route_config {
   uint32_t nodes;      /* 1 .. ROUTE_NODES_MAX */
-  uint64_t timeout_ms; /* longest time for an answer, and for a greeting */
+  uint64_t timeout_ms; /* limit for an answer and for the NBD greeting */
   uint64_t seed;
 };
 
@@ -99,13 +99,15 @@ struct route_step {
    * then new ones.
    */
   bool adopt;
-  /* Ask this node; ignore the result of an earlier attempt. */
+  /* Open a session at "node", or ping it.  Ignore the results of earlier
+   * attempts.
+   */
   enum route_ask ask;
   uint32_t node;
   uint64_t attempt;
   bool unreachable; /* for OPEN: report that the primary cannot be reached */
-  uint64_t greet_by_ms;  /* time limit for the greeting */
-  uint64_t answer_by_ms; /* time limit for the result */
+  uint64_t greet_by_ms;  /* deadline for the node's NBD greeting */
+  uint64_t answer_by_ms; /* deadline for the result */
 };
 
 enum route_result {
@@ -117,6 +119,7 @@ enum route_result {
 
 struct route {
   struct route_config config;
+  /* A node has accepted a session, and requests are sent to it. */
   bool live;
   /* The node that serves or has served last, or the first one. */
   uint32_t node;
@@ -124,6 +127,7 @@ struct route {
   uint32_t ask_node;
   uint64_t ask_until_ms;
   uint64_t attempt; /* number of the newest attempt */
+  /* A round asks each node once, in the order of "round". */
   bool in_round;
   uint32_t round[ROUTE_NODES_MAX];
   uint32_t round_count;
@@ -131,10 +135,10 @@ struct route {
   uint32_t failed_rounds;
   uint64_t round_at_ms; /* when the next round begins */
   enum route_result last[ROUTE_NODES_MAX];
-  bool fresh;              /* as in the last event */
+  bool fresh;              /* copy of route_event.fresh */
   uint32_t answer_backoff; /* consecutive timeouts of a first answer */
   uint32_t probe_backoff;  /* recent false alarms */
-  uint64_t false_alarm_ms; /* time of the last one */
+  uint64_t false_alarm_ms; /* time of the last false alarm */
   bool pinged; /* a ping was sent for this late answer, at ping_ms */
   uint64_t ping_ms;
   uint64_t random;
@@ -145,8 +149,8 @@ void route_init (struct route *route, const struct route_config *config);
 struct route_step route_step (struct route *route,
                               const struct route_event *event);
 
-/* Returns when ROUTE_TICK is due.  SENT_MS as in the event.  ROUTE_NEVER: not
- * before another event.
+/* Returns when ROUTE_TICK is due, or ROUTE_NEVER if no timer is needed.
+ * SENT_MS has the same meaning as in struct route_event.
  */
 uint64_t route_deadline (const struct route *route, uint64_t sent_ms);
 

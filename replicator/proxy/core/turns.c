@@ -172,8 +172,8 @@ turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
   turns->given = ++turns->noted;
 }
 
-/* A program without a request so far has neither read outdated data nor written
- * anything.  So it continues in the next turn.
+/* A program that has not read or written yet cannot have outdated data.  So it
+ * is not fenced, and continues in the next turn.
  */
 bool
 turns_fenced (struct turns *turns, uint64_t version)

@@ -2,17 +2,17 @@
 /*
  * turns.h: which programs may use a volume with clients=one through this proxy.
  *
- * A turn is a period in which programs use the proxy without a break.  The
- * nodes number the turns (include/exportname.h).  A program that connects while
- * others are attached shares their turn.  If no program is attached, the proxy
- * gets a new one.
+ * A turn is a period in which programs use the proxy without a break.  Its
+ * number works as a fencing token.  The nodes number the turns
+ * (include/exportname.h).  A program that connects while others are attached
+ * shares their turn.  If no program is attached, the proxy gets a new one.
  *
  * When a client with a newer turn writes, the nodes refuse this turn
  * permanently.  Then all programs that have used it are fenced: their requests
  * fail until they close the disk and open it again.  If a fenced program
  * connects again, it is recognized by its process, and stays fenced.  This must
  * also hold after a restart of the proxy.  So the first request of a program is
- * sent only when the program is in a file.
+ * sent only when the program is recorded in the turn file (turnfile.h).
  *
  * The caller writes the file, and reports when that is done.  The simulator
  * runs the same code.
@@ -28,7 +28,9 @@
 enum { TURNS_PROGRAMS = 64 }; /* programs that can be distinguished */
 
 struct program_id {
-  /* 0: unknown, as over TCP; all of these count as one program. */
+  /* The pid is 0 if it is unknown, as over TCP.  All such clients count as one
+   * program.
+   */
   uint64_t pid;
   /* Start of the process, in clock ticks since the boot; 0: unknown. */
   uint64_t started;
@@ -38,10 +40,10 @@ struct program {
   struct program_id id;
   uint32_t connections;
   uint32_t lost; /* connections that have ended without NBD_CMD_DISC */
-  bool fenced;   /* its turn has ended, so its requests fail */
-  bool began;    /* it has read data, or a write of it was sent to a node */
-  /* A change with this number must be in the file before the first request of
-   * the program is sent.
+  bool fenced;   /* the program's turn has ended: its requests fail */
+  bool began;    /* the program has read data or sent a write */
+  /* Sequence number of the change that has added this program.  The change must
+   * be durable before the program's first request is sent.
    */
   uint64_t noted;
 };
@@ -52,9 +54,13 @@ struct turns {
    * with an older version must be replaced.
    */
   uint64_t version;
+  /* Whether the next handshake takes or releases the volume. */
   enum export_claim claim;
-  bool one;       /* the nodes have clients=one */
-  uint64_t given; /* the change that must be durable before "turn" is used */
+  bool one; /* the nodes have clients=one */
+  /* Sequence number of the change that has set "turn".  The change must be
+   * durable before the turn is used.
+   */
+  uint64_t given;
   uint64_t noted; /* sequence number of the newest change */
   uint64_t saved; /* sequence number of the newest durable change */
   /* Programs that are connected, or that may connect again.  The first entry is
@@ -66,8 +72,8 @@ struct turns {
 
 /* Initializes TURNS.  Without a file, nothing has to be saved. */
 void turns_init (struct turns *turns, bool has_file);
-/* Adds a program from the file, before all other calls.  It may connect again.
- * Returns false if there is no free entry.
+/* Adds a program from the turn file, as one that may reconnect.  Call this
+ * directly after turns_init.  Returns false if there is no free entry.
  */
 bool turns_restore (struct turns *turns, struct program_id id, bool fenced);
 
@@ -79,8 +85,8 @@ program_is_known (const struct program *program)
 
 /* Registers a connection of the program ID at its first request. */
 struct program *turns_attach (struct turns *turns, struct program_id id);
-/* Records that a connection of the program has ended.  CLOSED: the program has
- * sent NBD_CMD_DISC.
+/* Records that a connection of the program has ended.  CLOSED is true if the
+ * program has sent NBD_CMD_DISC.
  */
 void turns_detach (struct turns *turns, struct program *program, bool closed);
 /* Forgets programs that have no connection and do not run any more.  Call this
@@ -97,16 +103,16 @@ const struct program *turns_user (const struct turns *turns);
  */
 bool turns_may_send (const struct turns *turns, const struct program *program);
 
-/* Requests a change of the holder with the next session.  With TAKE and FENCE,
- * the programs that are not fenced get a new turn.  A program without a process
- * id is not expected to connect again.
+/* Requests a change of the holder (the host that may write) with the next
+ * session.  With TAKE and FENCE, the programs that are not fenced get a new
+ * turn.  A program without a process id is not expected to connect again.
  */
 void turns_claim (struct turns *turns, enum export_claim claim);
 
 /* Fills ASK for the handshake of the next session.  Returns turns->version. */
 uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
-/* Records that a node has accepted a session with VERSION.  The node has given
- * it TURN; 0: the node has no turns.
+/* Records that a node has accepted a session with VERSION.  TURN is the turn
+ * that the node has assigned, or 0 if the node does not use clients=one.
  */
 void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
 /* Records that a node has refused VERSION permanently.  Returns false if a

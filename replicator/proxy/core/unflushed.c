@@ -3,11 +3,12 @@
  * unflushed.c: a ring with the unflushed writes, oldest first.  A write has one
  * of these states:
  *
- * SAFE    the process of the present session has it AGAIN   only an earlier
- * process had it, so it must be sent again SENT    it was sent again
+ *   SAFE   the node process of the current session has the write
+ *   AGAIN  only an earlier process had the write, so it must be sent again
+ *   SENT   the write was sent again, and is in flight
  *
- * add -> SAFE --a session at another process--> AGAIN --> SENT --> SAFE ^--
- * lost --'
+ *   add --> SAFE --new boot id--> AGAIN --sent--> SENT --answered--> SAFE
+ *                                   ^--session lost--'
  *
  * Writes are sent again in order.  A write that overlaps another one waits for
  * the answer to that one.  So each byte ends up with its newest data.
@@ -28,13 +29,13 @@ struct entry {
 struct unflushed {
   uint32_t capacity;
   uint64_t bytes_max;
-  uint32_t count, reserved; /* "reserved": writes in flight */
+  uint32_t count, reserved; /* writes in the ring; writes in flight */
   uint64_t bytes;           /* size of the writes in the ring and in flight */
   uint64_t first;           /* number of the oldest write */
   uint64_t next;            /* all older writes are SAFE or SENT */
   uint32_t again, sent;     /* number of writes in the states AGAIN and SENT */
   uint64_t sent_first;      /* no older write is SENT */
-  uint64_t boot;            /* process of the newest session; 0: none */
+  uint64_t boot;            /* boot id of the last session's node; 0: none */
   struct entry entries[];
 };
 

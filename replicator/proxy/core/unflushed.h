@@ -29,7 +29,7 @@ struct unflushed_write {
 };
 
 /* Creates the ring.  CAPACITY and BYTES limit the writes, as unflushed_reserve
- * counts them.  Both are above 0.  Returns NULL if there is no memory.
+ * counts them.  Both must be above 0.  Returns NULL if there is no memory.
  */
 struct unflushed *unflushed_new (uint32_t capacity, uint64_t bytes);
 void unflushed_free (struct unflushed *unflushed);
@@ -47,7 +47,8 @@ void unflushed_release (struct unflushed *unflushed, uint64_t bytes);
 uint64_t unflushed_add (struct unflushed *unflushed,
                         const struct unflushed_write *write, uint64_t bytes);
 
-/* Records that a session has begun at the process BOOT. */
+/* Records that a session has begun at the node process with the boot id BOOT.
+ */
 void unflushed_session (struct unflushed *unflushed, uint64_t boot);
 /* Records that the session is lost.  Writes that were sent again and not
  * answered must be sent once more.
@@ -58,8 +59,9 @@ void unflushed_lost (struct unflushed *unflushed);
  * wait until it has.
  */
 bool unflushed_all_sent (const struct unflushed *unflushed);
-/* Returns the next write to send again, if all older writes that it overlaps
- * were answered.  Then call unflushed_sent, and unflushed_answered after the
+/* Sets *NUMBER to the next write to send again.  Returns false if there is
+ * none, or if it overlaps an older write that is in flight.  Call
+ * unflushed_sent when the write is sent, and unflushed_answered after the
  * answer.
  */
 bool unflushed_next (const struct unflushed *unflushed, uint64_t *number);
