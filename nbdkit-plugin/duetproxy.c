@@ -608,7 +608,7 @@ leave_call (struct proxy_task *task)
 }
 
 static int
-finish (void *handle, const struct upstream_call *what)
+run_call (void *handle, const struct upstream_call *what)
 {
   struct client *client = handle;
   struct call call = {
@@ -652,7 +652,7 @@ duetproxy_pread (void *handle, void *buffer, uint32_t length, uint64_t offset,
   };
 
   (void) flags;
-  return finish (handle, &call);
+  return run_call (handle, &call);
 }
 
 static int
@@ -665,7 +665,7 @@ duetproxy_pwrite (void *handle, const void *buffer, uint32_t length,
                                 .out = buffer,
                                 .flags = fua (flags) };
 
-  return finish (handle, &call);
+  return run_call (handle, &call);
 }
 
 static int
@@ -674,7 +674,7 @@ duetproxy_flush (void *handle, uint32_t flags)
   struct upstream_call call = { .kind = UPSTREAM_FLUSH };
 
   (void) flags;
-  return finish (handle, &call);
+  return run_call (handle, &call);
 }
 
 static int
@@ -685,7 +685,7 @@ duetproxy_trim (void *handle, uint32_t length, uint64_t offset, uint32_t flags)
                                 .length = length,
                                 .flags = fua (flags) };
 
-  return finish (handle, &call);
+  return run_call (handle, &call);
 }
 
 static int
@@ -700,7 +700,7 @@ duetproxy_zero (void *handle, uint32_t length, uint64_t offset, uint32_t flags)
     call.flags |= NBD_CMD_FLAG_NO_HOLE;
   if (flags & NBDKIT_FLAG_FAST_ZERO)
     call.flags |= NBD_CMD_FLAG_FAST_ZERO;
-  return finish (handle, &call);
+  return run_call (handle, &call);
 }
 
 static int
@@ -711,7 +711,7 @@ duetproxy_cache (void *handle, uint32_t length, uint64_t offset, uint32_t flags)
                                 .length = length };
 
   (void) flags;
-  return finish (handle, &call);
+  return run_call (handle, &call);
 }
 
 static int
@@ -729,7 +729,7 @@ duetproxy_extents (void *handle, uint32_t length, uint64_t offset,
 
   if (flags & NBDKIT_FLAG_REQ_ONE)
     call.flags = NBD_CMD_FLAG_REQ_ONE;
-  result = finish (handle, &call);
+  result = run_call (handle, &call);
   /* The flags for holes and zeros are the same in libnbd, nbdkit and the
    * protocol.
    */

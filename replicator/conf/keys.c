@@ -41,7 +41,7 @@ conf_suggest (const char *key, char meant[OPTION_ERROR])
  * without the first "/" is valid, too.  No shell expands the path.
  */
 static bool
-is_whole_path (const char *path)
+is_full_path (const char *path)
 {
   return strchr (path, '/') != NULL && strchr ("~$.", path[0]) == NULL;
 }
@@ -55,7 +55,7 @@ conf_is_well_formed (const struct conf_line *line, char why[OPTION_ERROR])
     return true;
   if (!option_parse (line->option, line->value, &number, why))
     return false;
-  if (line->option->type != TYPE_PATH || is_whole_path (line->value))
+  if (line->option->type != TYPE_PATH || is_full_path (line->value))
     return true;
   snprintf (why, OPTION_ERROR, "not an absolute path, which begins with /");
   return false;

@@ -22,7 +22,7 @@
  * the process ends, or -1.
  */
 static int
-keep (const struct textfile *file)
+copy_to_memfd (const struct textfile *file)
 {
   int fd = memfd_create ("keys", MFD_CLOEXEC);
 
@@ -54,7 +54,7 @@ clean_keys (const char *uri, const char *path, size_t length,
               plain != NULL ? plain : "", wrong);
   else if (!file.changed)
     clean = strdup (uri);
-  else if ((fd = keep (&file)) == -1)
+  else if ((fd = copy_to_memfd (&file)) == -1)
     snprintf (error, NODE_URI_ERROR, "%s: cannot copy it: %s", plain,
               strerror (errno));
   else if (asprintf (&clean, "%.*s/proc/self/fd/%d%s", (int) (path - uri), uri,

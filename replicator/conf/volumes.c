@@ -98,21 +98,21 @@ volumes_free (struct volumes *volumes)
 }
 
 static char *
-place_of (const char *name, const struct volume_conf *conf, const char *key,
-          const char *usual)
+configured_path (const char *name, const struct volume_conf *conf,
+                 const char *key, const char *default_format)
 {
   const char *given = conf != NULL ? conf_value (conf, key) : NULL;
   char *path;
 
   if (given != NULL)
     return strdup (given);
-  return asprintf (&path, usual, name) != -1 ? path : NULL;
+  return asprintf (&path, default_format, name) != -1 ? path : NULL;
 }
 
 char *
 volume_file (const char *name, const struct volume_conf *conf)
 {
-  return place_of (name, conf, "file", DATA_FOLDER "/%s.img");
+  return configured_path (name, conf, "file", DATA_FOLDER "/%s.img");
 }
 
 char *
@@ -131,5 +131,5 @@ volume_snapshots (const char *name, const struct volume_conf *conf)
 char *
 volume_control (const char *name, const struct volume_conf *conf)
 {
-  return place_of (name, conf, "control", "/run/duet/%s/control");
+  return configured_path (name, conf, "control", "/run/duet/%s/control");
 }

@@ -3,8 +3,8 @@
  * volumes.h: the volumes of this machine, for duetctl and for the status page
  * of each node.
  *
- *   volumes.c      finds them by their configuration
- *   volumes-ask.c  asks their nodes for the status
+ *   volumes.c         finds them by their configuration
+ *   volumes-status.c  asks their nodes for the status
  */
 #ifndef DUET_VOLUMES_H
 #define DUET_VOLUMES_H

@@ -314,7 +314,7 @@ run_detach (const struct command_line *line)
 }
 
 void
-end_device (const char *volume)
+force_detach (const char *volume)
 {
   char name[ATTACHMENT_NAME];
   struct driver driver;

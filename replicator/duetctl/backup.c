@@ -30,12 +30,12 @@
 #include "fileio.h"
 
 enum {
-  PIECE = 1024 * 1024,           /* size of one read or write */
-  NOTE_BYTES = 16 * 1024 * 1024, /* bytes between two checkpoints */
+  PIECE = 1024 * 1024,                 /* size of one read or write */
+  CHECKPOINT_BYTES = 16 * 1024 * 1024, /* bytes between two checkpoints */
   /* Low priority, because clients of the volume may run on this machine. */
   NICE = 19,
   SHOW_MS = 500,
-  AGAIN_MS = 500,     /* pause between searches for a node with the snapshot */
+  RETRY_MS = 500,     /* pause between searches for a node with the snapshot */
   TIMEOUT_MS = 30000, /* time limit for finding a node */
   READ_TRIES = 3,     /* attempts to read one piece, for each node */
   LINE = 1024,
@@ -148,7 +148,7 @@ open_again (struct backup *backup)
   while (!open_from (backup, backup->node + 1, false)) {
     if (clock_ms () - began_ms > TIMEOUT_MS)
       return false;
-    sleep_ms (AGAIN_MS);
+    sleep_ms (RETRY_MS);
   }
   return true;
 }
@@ -242,7 +242,7 @@ backup_progress (struct backup *backup)
 }
 
 static void
-keep_rate (const struct backup *backup)
+limit_rate (const struct backup *backup)
 {
   uint64_t rate = backup->options->rate, due_ms, passed_ms;
 
@@ -294,7 +294,7 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
     }
   }
   backup->copied += length;
-  keep_rate (backup);
+  limit_rate (backup);
   if ((is_zeros (buffer, length)
          ? nbd_zero (backup->image, length, offset, 0)
          : nbd_pwrite (backup->image, buffer, length, offset, 0)) == 0)
@@ -337,7 +337,7 @@ copy_again (struct backup *backup, uint64_t from)
 static bool
 copy_all (struct backup *backup)
 {
-  uint64_t noted = backup->done, length;
+  uint64_t checkpoint = backup->done, length;
 
   for (size_t i = 0; i < backup->plan.count; i++) {
     struct extent extent = backup->plan.list[i];
@@ -349,9 +349,9 @@ copy_all (struct backup *backup)
         return false;
       backup->done += length;
       backup_progress (backup);
-      if (backup->done - noted < NOTE_BYTES)
+      if (backup->done - checkpoint < CHECKPOINT_BYTES)
         continue;
-      noted = backup->done;
+      checkpoint = backup->done;
       if (!write_state (backup, extent.offset + length)) {
         complain ("%s: cannot save the progress: %s", backup->state,
                   strerror (errno));
@@ -499,7 +499,7 @@ make_backup (struct backup *backup)
               options->file);
     return false;
   }
-  if (qcow2_stays_locked (backup->part)) {
+  if (!qcow2_await_unlock (backup->part)) {
     complain (
       "%s is in use: another duetctl backup is writing this file.  Wait until "
       "it has finished.",
@@ -561,6 +561,6 @@ run_backup (const struct command_line *line)
   free (backup.base);
   free (backup.export);
   free (backup.plan.list);
-  forget_nodes (&options);
+  free_nodes (&options);
   return made ? EXIT_OK : EXIT_REFUSED;
 }

@@ -72,7 +72,7 @@ open_snapshot (const char *from)
                 "list %s",
                 from, volume);
   }
-  forget_nodes (&nodes);
+  free_nodes (&nodes);
   free (export);
   return nbd;
 }

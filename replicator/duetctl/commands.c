@@ -80,12 +80,12 @@ const struct duetctl_command duetctl_commands[] = {
     "stop json", run_verify_stop },
 
   { "promote", "[VOLUME]", "make a node serve that has lost its peer: --force",
-    GROUP_LOSS, SCOPE_NODE, "force json", run_promote },
+    GROUP_RECOVERY, SCOPE_NODE, "force json", run_promote },
   { "discard", "[VOLUME]", "discard this copy after both have diverged",
-    GROUP_LOSS, SCOPE_NODE, "yes json", run_discard },
+    GROUP_RECOVERY, SCOPE_NODE, "yes json", run_discard },
   { "resync", "[VOLUME]", "compare all data, and send what differs: --full",
-    GROUP_LOSS, SCOPE_PRIMARY, "full yes json", run_resync },
-  { "dump-meta", "FILE", "show the content of a metadata file", GROUP_LOSS,
+    GROUP_RECOVERY, SCOPE_PRIMARY, "full yes json", run_resync },
+  { "dump-meta", "FILE", "show the content of a metadata file", GROUP_RECOVERY,
     SCOPE_ANY, "json", run_dump_meta },
   { 0 },
 };

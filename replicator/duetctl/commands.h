@@ -3,8 +3,8 @@
  * commands.h: the table of all commands and their options, and the parsed
  * command line.
  */
-#ifndef DUET_COMMANDS_H
-#define DUET_COMMANDS_H
+#ifndef DUET_DUETCTL_COMMANDS_H
+#define DUET_DUETCTL_COMMANDS_H
 
 #include <stdint.h>
 
@@ -64,7 +64,7 @@ enum command_group {
   GROUP_VOLUMES,
   GROUP_NODES,
   GROUP_DATA,
-  GROUP_LOSS,
+  GROUP_RECOVERY,
   GROUPS,
   GROUP_NONE /* a variant or subcommand that --help does not list */
 };
@@ -126,7 +126,7 @@ bool is_command_of (const struct duetctl_command *command, const char *name);
 bool takes_option (const struct duetctl_command *command, const char *name);
 
 /* Can `duetctl wait` wait for WORD? */
-bool is_awaited (const char *word);
+bool is_wait_condition (const char *word);
 
 /* ------------------------------------------------------------------ help */
 
@@ -180,4 +180,4 @@ int run_finish (const struct command_line *line);
 int run_attach (const struct command_line *line);
 int run_detach (const struct command_line *line);
 
-#endif /* DUET_COMMANDS_H */
+#endif /* DUET_DUETCTL_COMMANDS_H */

@@ -142,7 +142,7 @@ create_on_peer (const struct creation *creation, bool attempt)
   /* If the other node still has an old volume of this name, it deletes that
    * first.
    */
-  status = delete_begun (request->name, true);
+  status = delete_resume (request->name, true);
   if (status != EXIT_OK)
     return status;
   snprintf (number, sizeof number, "--number=%ld", creation->number);
@@ -251,7 +251,7 @@ import (struct creation *creation)
  * reached.  Returns the exit status.
  */
 static int
-make (struct creation *creation, bool *away)
+create_and_start (struct creation *creation, bool *away)
 {
   const struct volume_request *request = creation->request;
   bool made_there = false, known;
@@ -259,7 +259,7 @@ make (struct creation *creation, bool *away)
   int status = write_new_conf (creation);
 
   if (status == EXIT_OK) {
-    place_clear_leftovers (creation);
+    existing_clear_leftovers (creation);
     status = import (creation);
   }
   if (status == EXIT_OK && is_on_peer (creation) && !*away) {
@@ -281,7 +281,7 @@ make (struct creation *creation, bool *away)
    * id.
    */
   stop_units (request->name);
-  known = place_volume_id (NULL, creation->file, id);
+  known = existing_volume_id (NULL, creation->file, id);
   undo_creation (creation, request->keep);
   if (made_there)
     delete_made_on_peer (
@@ -298,11 +298,11 @@ create_from_scratch (struct creation *creation)
   bool away = creation->peer_is_away;
   int status;
 
-  if (!place_check_free (creation) || !open_image (creation) ||
+  if (!existing_check_free (creation) || !open_image (creation) ||
       !write_task (creation))
     return EXIT_REFUSED;
   run_catch_signals ();
-  status = make (creation, &away);
+  status = create_and_start (creation, &away);
   run_release_signals ();
   if (status != EXIT_OK)
     return status;
@@ -348,7 +348,7 @@ finish_on_peer (struct creation *creation)
  * the volume, so it is not deleted any more.
  */
 static int
-finish_begun (struct creation *creation, const struct volume_conf *conf)
+resume_creation (struct creation *creation, const struct volume_conf *conf)
 {
   const char *name = creation->request->name;
   int status;
@@ -397,19 +397,19 @@ let_peer_finish (struct creation *creation)
 }
 
 static int
-create_locked (struct creation *creation, const struct found *before)
+create_locked (struct creation *creation, const struct existing *before)
 {
   const char *name = creation->request->name;
-  struct found now;
+  struct existing now;
   /* Perhaps an old volume of this name was not deleted completely. */
-  int status = delete_begun (name, false);
+  int status = delete_resume (name, false);
 
   if (status != EXIT_OK)
     return status;
-  now = place_find_volume (creation);
-  if (place_is_repeated (creation, before, &now))
-    status = finish_begun (creation, now.conf);
-  else if (now.exists && !place_is_unfinished (creation, &now)) {
+  now = existing_find_volume (creation);
+  if (existing_is_repeated (creation, before, &now))
+    status = resume_creation (creation, now.conf);
+  else if (now.exists && !existing_is_unfinished (creation, &now)) {
     report_volume_exists (creation);
     status = EXIT_REFUSED;
   }
@@ -428,7 +428,7 @@ static int
 create (struct creation *creation)
 {
   const struct volume_request *request = creation->request;
-  struct found before = place_find_volume (creation);
+  struct existing before = existing_find_volume (creation);
   int status = EXIT_REFUSED, lock = -1;
 
   /* The other node may call back and need the lock, so take it only later. */

@@ -4,7 +4,7 @@
  *
  *   create.c    the steps on both hosts
  *   new-conf.c  its configuration, and a number for its ports
- *   place.c     files of an earlier volume in the same place
+ *   existing.c  files of an earlier volume in the same place
  *   units.c     its units, until it serves
  */
 #ifndef DUET_DUETCTL_CREATE_H
@@ -54,49 +54,50 @@ void report_volume_exists (const struct creation *creation);
 /* Checks that the path of the data is free, and has no data of an earlier
  * volume.  Returns false after printing an error.
  */
-bool place_check_free (const struct creation *creation);
+bool existing_check_free (const struct creation *creation);
 /* Deletes the metadata and the state of the proxy that belonged to an earlier
  * volume.
  */
-void place_clear_leftovers (const struct creation *creation);
+void existing_clear_leftovers (const struct creation *creation);
 
 /* How a volume was used.  The higher the value, the more a deletion loses. */
-enum place_use {
-  PLACE_NEW,       /* no data was ever written */
-  PLACE_CONNECTED, /* the nodes were connected, but no client has used it */
-  PLACE_FILLED,    /* an image was imported; no client has changed it */
-  PLACE_USED,
+enum data_use {
+  USE_NONE,      /* no data was ever written */
+  USE_CONNECTED, /* the nodes were connected, but no client has used it */
+  USE_IMPORTED,  /* an image was imported; no client has changed it */
+  USE_SERVED,
 };
 
 /* Returns how the volume with the data FILE was used.  CONF may be NULL. */
-enum place_use place_use (const struct volume_conf *conf, const char *file);
+enum data_use data_use (const struct volume_conf *conf, const char *file);
 
 /* Reads the id of the volume.  Returns false if the nodes were never connected.
  */
-bool place_volume_id (const struct volume_conf *conf, const char *file,
-                      char id[ID_TEXT]);
+bool existing_volume_id (const struct volume_conf *conf, const char *file,
+                         char id[ID_TEXT]);
 
 /* What this node already has under the name of the new volume. */
-struct found {
+struct existing {
   /* "begun" is true if an interrupted create has left its task file. */
   bool exists, begun;
   bool keep; /* the interrupted command had --keep */
   struct volume_conf *conf;
-  enum place_use use;
+  enum data_use use;
 };
 
-struct found place_find_volume (const struct creation *creation);
+struct existing existing_find_volume (const struct creation *creation);
 /* Is FOUND the remainder of an interrupted create, which can be replaced
  * without loss of data?  After a power failure or a lost connection, the second
  * node may have such a volume without the first node's knowledge.
  */
-bool place_is_unfinished (const struct creation *creation,
-                          const struct found *found);
+bool existing_is_unfinished (const struct creation *creation,
+                             const struct existing *found);
 /* Has an earlier call of this command, here or on the other node, already
  * created the volume?
  */
-bool place_is_repeated (const struct creation *creation,
-                        const struct found *before, const struct found *now);
+bool existing_is_repeated (const struct creation *creation,
+                           const struct existing *before,
+                           const struct existing *now);
 
 /* -------------------------------------------------------------------- units */
 

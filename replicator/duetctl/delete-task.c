@@ -35,7 +35,7 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
     if (port_of_number (conf, keys[i], 0) != 0)
       json_array_append_new (json_object_get (task, "ports"),
                              json_integer (port_of_number (conf, keys[i], 0)));
-  if (place_volume_id (conf, file, id))
+  if (existing_volume_id (conf, file, id))
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
 }
 
@@ -45,11 +45,11 @@ delete_make_task (const struct volume_request *request,
 {
   json_t *before = task_read (request->name, TASK_DELETE);
   char *file = volume_file (request->name, conf);
-  bool worthless = conf != NULL && file != NULL &&
+  bool disposable = conf != NULL && file != NULL &&
     delete_loses_nothing (request->name, conf, file);
   json_t *task = json_pack (
     "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", 1, "data",
-    request->data || worthless || (conf == NULL && task_flag (before, "data")),
+    request->data || disposable || (conf == NULL && task_flag (before, "data")),
     "unused", 0, "file", file, "peer_via", request->peer_via, "peer",
     peer != NULL ? peer->name : NULL, "address",
     peer != NULL ? peer->address : NULL, "ports", "ids");
@@ -182,7 +182,7 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
 }
 
 int
-delete_begun (const char *name, bool on_peer)
+delete_resume (const char *name, bool on_peer)
 {
   json_t *task = task_read (name, TASK_DELETE);
   int status = EXIT_OK;

@@ -135,10 +135,10 @@ delete_loses_nothing (const char *name, const struct volume_conf *conf,
 {
   json_t *begun = task_read (name, TASK_CREATE);
   bool fresh = begun != NULL && !json_is_true (json_object_get (begun, "keep"));
-  enum place_use use = place_use (conf, file);
+  enum data_use use = data_use (conf, file);
 
   json_decref (begun);
-  return use == PLACE_NEW || (use < PLACE_USED && fresh);
+  return use == USE_NONE || (use < USE_SERVED && fresh);
 }
 
 int
@@ -173,14 +173,14 @@ delete_here (const char *name, const char *file, bool with_data)
 
 /* Is this the volume to delete, and not a newer one of the same name? */
 static bool
-is_meant (const struct volume_request *request, const struct volume_conf *conf,
-          const char *file)
+is_requested_volume (const struct volume_request *request,
+                     const struct volume_conf *conf, const char *file)
 {
   char id[ID_TEXT];
 
-  if (request->unused && place_use (conf, file) == PLACE_USED)
+  if (request->unused && data_use (conf, file) == USE_SERVED)
     return false;
-  return request->ids == NULL || !place_volume_id (conf, file, id) ||
+  return request->ids == NULL || !existing_volume_id (conf, file, id) ||
     strstr (request->ids, id) != NULL;
 }
 
@@ -194,7 +194,7 @@ delete_second (const struct volume_request *request,
 
   if (file != NULL &&
       (is_volume (request->name) || task_exists (request->name, TASK_CREATE)) &&
-      is_meant (request, conf, file))
+      is_requested_volume (request, conf, file))
     status = delete_here (request->name, file, request->data);
   task_end (request->name, TASK_DELETE);
   free (file);
@@ -209,7 +209,7 @@ delete_first (const struct volume_request *request,
   json_t *task;
   int status = EXIT_REFUSED;
 
-  if (!request->sure) {
+  if (!request->confirmed) {
     char *file = volume_file (request->name, conf);
 
     show_volume (request, conf, file);
@@ -260,7 +260,7 @@ delete_there (const struct volume_request *request,
                           request->data ? "--data" : NULL,
                           NULL };
 
-  if (peer == NULL || request->peer_via == NULL || !request->sure ||
+  if (peer == NULL || request->peer_via == NULL || !request->confirmed ||
       peer_reach (request->peer_via, peer) != PEER_READY ||
       peer_run (request->peer_via, peer, words) != EXIT_OK) {
     report_no_volume (request->name);

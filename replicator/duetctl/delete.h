@@ -49,7 +49,7 @@ int delete_carry_out (const char *name, json_t *task, bool peer_is_away);
 /* Completes an interrupted deletion of a volume of this name, on both nodes if
  * ON_PEER is true.
  */
-int delete_begun (const char *name, bool on_peer);
+int delete_resume (const char *name, bool on_peer);
 /* After a failed creation, deletes the volume on the other node if the volume
  * has this ID.  If ID is NULL, only deletes a volume that was never used.
  */

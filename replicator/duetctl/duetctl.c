@@ -201,7 +201,7 @@ fits (const char *arguments, const char *word)
 {
   uint64_t bytes;
 
-  return (strncmp (arguments, "STATE ", 6) == 0 && is_awaited (word)) ||
+  return (strncmp (arguments, "STATE ", 6) == 0 && is_wait_condition (word)) ||
     (strncmp (arguments, "SIZE ", 5) == 0 &&
      values_size (word, &bytes) == NULL);
 }

@@ -2,17 +2,17 @@
 /*
  * duetctl.h: functions that most files of duetctl use.
  *
- *   duetctl.c        reads the command line
- *   commands.h       the table of all commands
- *   help.c           --help, and suggestions for misspelt commands
- *   ask.c            a request to a node
- *   find.c           the socket of a volume's node
- *   text.c           numbers as text
- *   follow.c         progress of the nodes while a command waits
- *   nbd.h            a node as an NBD server, for backup and rollback
- *   qcow2.h          the files of backups
- *   volumes.h        commands for whole volumes
- *   server-command.h the nbdkit that VOLUME.conf describes
+ *   duetctl.c         reads the command line
+ *   commands.h        the table of all commands
+ *   help.c            --help, and suggestions for misspelt commands
+ *   control-client.c  a request to a node
+ *   find-node.c       the socket of a volume's node
+ *   format.c          numbers as text
+ *   progress.c        progress of the nodes while a command waits
+ *   nbd.h             a node as an NBD server, for backup and rollback
+ *   qcow2.h           the files of backups
+ *   volumes.h         commands for whole volumes
+ *   server-command.h  the nbdkit that VOLUME.conf describes
  *
  * node-commands.c has the commands that are one request to a node.  Each other
  * command has a file of its name; start.c also has duet-start.
@@ -150,21 +150,21 @@ void show_bar (FILE *out, const char *name, uint64_t done, uint64_t total);
 /* State of the progress line, which is shown only on a terminal.  The speed is
  * measured from "since_ms", when "from_bytes" were done.
  */
-struct follow {
+struct progress {
   uint64_t since_ms, from_bytes, speed;
 };
 bool on_terminal (void);
 void clear_line (void);
-void show_waiting (struct follow *follow, const json_t *status);
+void show_waiting (struct progress *progress, const json_t *status);
 /* Shows the progress until both copies are in sync, or until the link is lost.
  */
 void follow_resync (const char *path);
 
 /* After watch_interrupt, ctrl-C does not end the process at once.  The next
- * check_interrupt prints WHAT_GOES_ON and then ends the process.
+ * check_interrupt prints MESSAGE and then ends the process.
  */
 void watch_interrupt (void);
-void check_interrupt (const char *what_goes_on);
+void check_interrupt (const char *message);
 
 /* Asks the user to confirm by typing "yes". */
 bool confirm (const char *question);

@@ -14,9 +14,9 @@
 enum { COMMANDS_MAX = 64, OPTION_WIDTH = 17 };
 
 static const char *const headings[GROUPS] = {
-  [GROUP_STATE] = "Status",  [GROUP_VOLUMES] = "Volumes",
-  [GROUP_NODES] = "Nodes",   [GROUP_DATA] = "Data",
-  [GROUP_LOSS] = "Recovery",
+  [GROUP_STATE] = "Status",      [GROUP_VOLUMES] = "Volumes",
+  [GROUP_NODES] = "Nodes",       [GROUP_DATA] = "Data",
+  [GROUP_RECOVERY] = "Recovery",
 };
 
 void

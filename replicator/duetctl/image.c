@@ -49,7 +49,7 @@ is_being_written (const char *path)
 {
   struct stat stat;
   int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  bool is = false;
+  bool in_use = false;
 
   if (fd == -1)
     return false;
@@ -60,16 +60,16 @@ is_being_written (const char *path)
   if (fstat (fd, &stat) == 0 && S_ISBLK (stat.st_mode)) {
     int alone = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
 
-    is = alone == -1 && errno == EBUSY;
+    in_use = alone == -1 && errno == EBUSY;
     if (alone != -1)
       close (alone);
   }
   else if (is_local (fd)) {
-    is = fcntl (fd, F_SETLEASE, F_RDLCK) == -1 && errno == EAGAIN;
+    in_use = fcntl (fd, F_SETLEASE, F_RDLCK) == -1 && errno == EAGAIN;
     fcntl (fd, F_SETLEASE, F_UNLCK);
   }
   close (fd);
-  return is;
+  return in_use;
 }
 
 /* --------------------------------------------------------------- format */
@@ -325,7 +325,7 @@ copy_image (const struct image *image, const char *to)
  * false after printing an error.
  */
 static bool
-fit (const char *file, uint64_t size)
+extend_file (const char *file, uint64_t size)
 {
   const struct passwd *user = getpwnam ("duet");
   int fd = open (file, O_RDWR | O_CLOEXEC);
@@ -350,7 +350,7 @@ image_import (const struct image *image, const char *file, uint64_t size)
   if (mkdir (DATA_FOLDER, 0750) == 0 && user != NULL &&
       chown (DATA_FOLDER, user->pw_uid, user->pw_gid) == -1)
     complain ("%s: %s", DATA_FOLDER, strerror (errno));
-  if (copy_image (image, file) && fit (file, size))
+  if (copy_image (image, file) && extend_file (file, size))
     return true;
   unlink (file);
   return false;

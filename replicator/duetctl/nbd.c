@@ -15,18 +15,18 @@
 #include "exportname.h"
 
 enum {
-  ASKED = 1024 * 1024 * 1024, /* bytes per block status request */
+  BLOCK_STATUS_BYTES = 1024 * 1024 * 1024, /* bytes per block status request */
   CONNECT_MS = 5000,
   /* Time allowed for a reconnected node to delete obsolete snapshots. */
-  RETURN_MS = 5000,
-  AGAIN_MS = 200,
+  CATCH_UP_MS = 5000,
+  RETRY_MS = 200,
 };
 
 /* Connects with a short time limit.  If a machine is off, TCP would wait for
  * minutes.
  */
 static bool
-connect_soon (struct nbd_handle *nbd, const char *uri)
+connect_with_timeout (struct nbd_handle *nbd, const char *uri)
 {
   uint64_t began_ms = clock_ms (), passed_ms;
 
@@ -65,7 +65,7 @@ connect_node (const char *uri)
        nbd_set_full_info (nbd, true) == -1 ||
        nbd_set_uri_allow_local_file (nbd, true) == -1 ||
        nbd_add_meta_context (nbd, LIBNBD_CONTEXT_BASE_ALLOCATION) == -1 ||
-       !connect_soon (nbd, clean != NULL ? clean : uri))) {
+       !connect_with_timeout (nbd, clean != NULL ? clean : uri))) {
     nbd_close (nbd);
     nbd = NULL;
   }
@@ -103,7 +103,7 @@ is_snapshot (struct nbd_handle *nbd, const char *id)
  * exports.
  */
 static int
-look_for_why (void *opaque, const char *name, const char *text)
+read_refusal (void *opaque, const char *name, const char *text)
 {
   struct export_description description;
 
@@ -119,7 +119,7 @@ static bool
 is_one_snapshot (const struct backup_options *options, const char *export,
                  char why[EXPORTNAME_WHY_MAX])
 {
-  nbd_list_callback look = { .callback = look_for_why, .user_data = why };
+  nbd_list_callback look = { .callback = read_refusal, .user_data = why };
   char id[ID + 1], first[ID + 1] = "";
   bool same = true;
 
@@ -154,8 +154,8 @@ check_snapshot (const struct backup_options *options)
    * while it was away.
    */
   while (!(same = is_one_snapshot (options, export, why)) &&
-         clock_ms () - began_ms < RETURN_MS)
-    sleep_ms (AGAIN_MS);
+         clock_ms () - began_ms < CATCH_UP_MS)
+    sleep_ms (RETRY_MS);
   free (export);
   if (!same)
     complain ("%s: %s.", options->name,
@@ -233,8 +233,9 @@ make_plan (struct plan *plan, struct nbd_handle *source, enum plan_kind kind)
   while (answer.next < plan->size) {
     uint64_t left = plan->size - answer.next, before = answer.next;
 
-    if (nbd_block_status (source, left < ASKED ? left : ASKED, before, add,
-                          0) == -1 ||
+    if (nbd_block_status (source,
+                          left < BLOCK_STATUS_BYTES ? left : BLOCK_STATUS_BYTES,
+                          before, add, 0) == -1 ||
         answer.next == before) {
       complain ("%s", nbd_get_error ());
       return false;
@@ -305,7 +306,7 @@ add_configured (struct backup_options *options, const char *volume)
 }
 
 static int
-add_asked (struct backup_options *options, const char *socket)
+add_reported (struct backup_options *options, const char *socket)
 {
   int status;
   json_t *uri,
@@ -355,7 +356,7 @@ find_nodes (struct backup_options *options, const char *socket,
   if (volume != NULL && (socket == NULL || is_volume (volume)))
     add_configured (options, volume);
   else if (socket != NULL)
-    status = add_asked (options, socket);
+    status = add_reported (options, socket);
   else
     complain (
       "the source is missing.  Name a volume that is configured here, or give\n"
@@ -366,7 +367,7 @@ find_nodes (struct backup_options *options, const char *socket,
 }
 
 void
-forget_nodes (struct backup_options *options)
+free_nodes (struct backup_options *options)
 {
   for (unsigned i = 0; i < options->from_count; i++)
     free (options->found[i]);

@@ -69,6 +69,6 @@ struct backup_options backup_options (const struct command_line *line);
  */
 int find_nodes (struct backup_options *options, const char *socket,
                 const char *volume);
-void forget_nodes (struct backup_options *options);
+void free_nodes (struct backup_options *options);
 
 #endif /* DUET_DUETCTL_NBD_H */

@@ -297,14 +297,16 @@ sleep_ms (uint64_t ms)
 /* The words for `duetctl wait`: all states of a node, and two more conditions.
  */
 #define STATE_WORD(name, word) word,
-static const char *const awaited_words[] = { CORE_STATES (STATE_WORD) "insync",
-                                             "serving" };
+static const char *const wait_conditions[] = {
+  CORE_STATES (STATE_WORD) "insync", "serving"
+};
 
 bool
-is_awaited (const char *word)
+is_wait_condition (const char *word)
 {
-  for (size_t i = 0; i < sizeof awaited_words / sizeof awaited_words[0]; i++)
-    if (strcmp (word, awaited_words[i]) == 0)
+  for (size_t i = 0; i < sizeof wait_conditions / sizeof wait_conditions[0];
+       i++)
+    if (strcmp (word, wait_conditions[i]) == 0)
       return true;
   return false;
 }
@@ -312,8 +314,8 @@ is_awaited (const char *word)
 static void
 report_unknown_state (const char *word)
 {
-  enum { COUNT = sizeof awaited_words / sizeof awaited_words[0] };
-  const char *meant = suggest (word, awaited_words, COUNT);
+  enum { COUNT = sizeof wait_conditions / sizeof wait_conditions[0] };
+  const char *meant = suggest (word, wait_conditions, COUNT);
 
   if (meant != NULL) {
     complain ("wait %s: there is no such state; do you mean \"%s\"?", word,
@@ -322,7 +324,7 @@ report_unknown_state (const char *word)
   }
   complain ("wait %s: there is no such state.  The states are:", word);
   for (size_t i = 0; i < COUNT; i++)
-    fprintf (stderr, " %s", awaited_words[i]);
+    fprintf (stderr, " %s", wait_conditions[i]);
   fprintf (stderr, "\n");
 }
 
@@ -345,9 +347,9 @@ int
 run_wait (const struct command_line *line)
 {
   uint64_t began_ms = clock_ms (), passed_ms;
-  struct follow follow = { .since_ms = 0 };
+  struct progress progress = { .since_ms = 0 };
 
-  if (!is_awaited (line->words[0])) {
+  if (!is_wait_condition (line->words[0])) {
     report_unknown_state (line->words[0]);
     return EXIT_USAGE;
   }
@@ -360,7 +362,7 @@ run_wait (const struct command_line *line)
     if (reached)
       clear_line ();
     else
-      show_waiting (&follow, status);
+      show_waiting (&progress, status);
     if (!reached && is_given (line, OPTION_TIMEOUT) &&
         passed_ms >= line->timeout_ms) {
       clear_line ();

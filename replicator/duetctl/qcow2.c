@@ -24,7 +24,7 @@ enum {
   NUMBER = 32,
   WORDS = 16,
   ENDING_MS = 5000, /* time for qemu-nbd to end after a signal */
-  AGAIN_MS = 50,
+  RETRY_MS = 50,
 };
 
 static const char label_start[] = "duet-";
@@ -52,18 +52,18 @@ has_lock (int fd)
 }
 
 bool
-qcow2_stays_locked (const char *file)
+qcow2_await_unlock (const char *file)
 {
   uint64_t began_ms = clock_ms ();
   int fd = open (file, O_RDONLY | O_CLOEXEC);
   bool locked;
 
   if (fd == -1)
-    return false;
+    return true;
   while ((locked = has_lock (fd)) && clock_ms () - began_ms < ENDING_MS)
-    sleep_ms (AGAIN_MS);
+    sleep_ms (RETRY_MS);
   close (fd);
-  return locked;
+  return !locked;
 }
 
 /* ----------------------------------------------------------------- reading */

@@ -22,7 +22,7 @@ char *qcow2_path (const char *path);
 /* Waits a few seconds until no process has FILE locked, because the qemu-nbd of
  * a killed backup may still be exiting.  Returns false if FILE stays locked.
  */
-bool qcow2_stays_locked (const char *file);
+bool qcow2_await_unlock (const char *file);
 
 /* Creates FILE for SIZE bytes.  BASE is its backing file in the same folder, or
  * NULL.  Returns false after printing an error.

@@ -38,7 +38,7 @@ wait_for_end (const char *path, json_t **node, int *status)
 }
 
 static void
-show_what_follows (const json_t *resize)
+show_next_steps (const json_t *resize)
 {
   char before[SIZE_TEXT], now[SIZE_TEXT];
 
@@ -77,7 +77,7 @@ run_resize (const struct command_line *line)
   if (resize != NULL && is_given (line, OPTION_JSON))
     show_json (resize);
   else if (resize != NULL && ended == NULL)
-    show_what_follows (resize);
+    show_next_steps (resize);
   if (ended != NULL) {
     complain ("the resize has failed: %s.", ended);
     status = EXIT_REFUSED;

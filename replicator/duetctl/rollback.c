@@ -42,7 +42,7 @@ struct rollback {
    * none.
    */
   char safety[NAME];
-  bool goes_on;     /* continues an interrupted rollback */
+  bool resumes;     /* continues an interrupted rollback */
   bool has_clients; /* other clients are connected, because of --force */
   uint64_t size;    /* size of the volume before the rollback */
   uint64_t written;
@@ -164,7 +164,7 @@ check_idle (struct rollback *rollback, int *status)
     return false;
   clients = client_connections (answer);
   rollback->has_clients |= clients > 0;
-  rollback->goes_on = json_is_string (
+  rollback->resumes = json_is_string (
     json_object_get (json_object_get (answer, "snapshots"), "rollback"));
   *status = EXIT_REFUSED;
   if (!serving)
@@ -294,7 +294,7 @@ begin (struct rollback *rollback, int *status)
 {
   const char *name = rollback->options->name;
 
-  if (rollback->goes_on)
+  if (rollback->resumes)
     return find_safety (rollback, status) &&
       send_rollback (rollback, name, larger_size (rollback), status);
   if (!make_safety (rollback, status))
@@ -314,7 +314,7 @@ begin (struct rollback *rollback, int *status)
 /* --------------------------------------------------------------- writing */
 
 static bool
-put_back (struct rollback *rollback, uint64_t offset, uint64_t length)
+restore_piece (struct rollback *rollback, uint64_t offset, uint64_t length)
 {
   static uint8_t old[PIECE], now[PIECE];
 
@@ -331,14 +331,14 @@ put_back (struct rollback *rollback, uint64_t offset, uint64_t length)
 
 /* Restores a range from the snapshot, up to the end of the snapshot. */
 static bool
-put_back_range (struct rollback *rollback, uint64_t offset, uint64_t length)
+restore_range (struct rollback *rollback, uint64_t offset, uint64_t length)
 {
   uint64_t size = (uint64_t) nbd_get_size (rollback->from);
   uint64_t end = offset + length < size ? offset + length : size, piece;
 
   for (; offset < end; offset += piece) {
     piece = end - offset < PIECE ? end - offset : PIECE;
-    if (!put_back (rollback, offset, piece))
+    if (!restore_piece (rollback, offset, piece))
       return false;
   }
   return true;
@@ -371,7 +371,7 @@ clear_growth (struct rollback *rollback)
  * the changes, compares the whole volume.
  */
 static bool
-put_back_all (struct rollback *rollback)
+restore_all (struct rollback *rollback)
 {
   int status;
   json_t *range,
@@ -382,14 +382,13 @@ put_back_all (struct rollback *rollback)
 
   if (changes == NULL) {
     complain ("so all of the volume is compared with the snapshot.");
-    done = put_back_range (rollback, 0, (uint64_t) nbd_get_size (rollback->to));
+    done = restore_range (rollback, 0, (uint64_t) nbd_get_size (rollback->to));
   }
   json_array_foreach (json_object_get (changes, "ranges"), i, range)
     done = done &&
-      put_back_range (
-             rollback,
-             (uint64_t) json_integer_value (json_array_get (range, 0)),
-             (uint64_t) json_integer_value (json_array_get (range, 1)));
+      restore_range (rollback,
+                     (uint64_t) json_integer_value (json_array_get (range, 0)),
+                     (uint64_t) json_integer_value (json_array_get (range, 1)));
   json_decref (changes);
   return done && clear_growth (rollback) && nbd_flush (rollback->to, 0) == 0;
 }
@@ -402,7 +401,7 @@ roll_back (struct rollback *rollback, int *status)
 
   rollback->to = open_export (rollback->options, EXPORTNAME_ROLLBACK, name,
                               NULL);
-  done = rollback->to != NULL && put_back_all (rollback);
+  done = rollback->to != NULL && restore_all (rollback);
   if (!done && rollback->to != NULL)
     complain ("%s", nbd_get_error ());
   if (rollback->to != NULL)
@@ -469,6 +468,6 @@ run_rollback (const struct command_line *line)
   }
   nbd_close (rollback.from);
   nbd_close (rollback.to);
-  forget_nodes (&options);
+  free_nodes (&options);
   return status;
 }

@@ -79,7 +79,7 @@ struct program {
 
 /* Runs in the child process: redirects its files and calls exec. */
 static void
-become (const struct program *program, pid_t parent)
+exec_child (const struct program *program, pid_t parent)
 {
   int null = open ("/dev/null", O_RDWR);
 
@@ -138,7 +138,7 @@ wait_for_program (const struct program *program, pid_t child)
     }
     sleep_ms (POLL_MS);
   }
-  return late            ? RUN_LATE
+  return late            ? RUN_TIMEOUT
     : WIFEXITED (status) ? WEXITSTATUS (status)
                          : RUN_FAILED;
 }
@@ -151,7 +151,7 @@ run (const struct program *program)
   fflush (stdout);
   child = fork ();
   if (child == 0)
-    become (program, parent);
+    exec_child (program, parent);
   if (child == -1) {
     complain ("%s: %s", program->words[0], strerror (errno));
     return RUN_FAILED;
@@ -263,7 +263,7 @@ run_there (const char *peer_via, const struct conf_node *node,
     return RUN_FAILED;
   status = run_limited (all, output, limit_ms);
   wordfree (&via);
-  return status == RUN_LATE ? PEER_LOST : status;
+  return status == RUN_TIMEOUT ? PEER_LOST : status;
 }
 
 int

@@ -12,8 +12,8 @@
 #include "conf/conf.h"
 
 enum {
-  RUN_FAILED = 254, /* the program did not start, or a signal has ended it */
-  RUN_LATE = 253,   /* the program was ended at its time limit */
+  RUN_FAILED = 254,  /* the program did not start, or a signal has ended it */
+  RUN_TIMEOUT = 253, /* the program was ended at its time limit */
 };
 
 enum run_output { RUN_ALL, RUN_ERRORS, RUN_SILENT };

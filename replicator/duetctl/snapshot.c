@@ -60,7 +60,7 @@ where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
  * while the nodes were not connected.
  */
 static bool
-has_twin (const json_t *all, const json_t *snapshot)
+has_duplicate_name (const json_t *all, const json_t *snapshot)
 {
   const json_t *other;
   size_t i;
@@ -77,15 +77,15 @@ show_snapshot (const json_t *all, const json_t *snapshot)
 {
   char when[SIZE_TEXT], changed[SIZE_TEXT], disk[SIZE_TEXT], beside[SIZE_TEXT];
   bool here = json_is_true (json_object_get (snapshot, "here"));
-  bool twin = has_twin (all, snapshot);
+  bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
 
   printf ("%-19s  %-10s  %-8s  %9s  %9s  %s%s%s%s\n",
           when_text (number (snapshot, "time_ms"), when), where, state,
           here ? size_text (number (snapshot, "changed_bytes"), changed) : "-",
           here ? size_text (number (snapshot, "disk_bytes"), disk) : "-",
-          text (snapshot, "name"), twin ? "  id " : "",
-          twin ? text (snapshot, "id") : "", beside);
+          text (snapshot, "name"), duplicate ? "  id " : "",
+          duplicate ? text (snapshot, "id") : "", beside);
 }
 
 int

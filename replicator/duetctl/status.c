@@ -57,7 +57,7 @@ static void
 show_compared (FILE *out, const json_t *status)
 {
   const json_t *compared = json_object_get (status, "compared");
-  uint64_t whole = number (compared, "time");
+  uint64_t compared_s = number (compared, "time");
   uint64_t blocks = number (compared, "different_blocks");
   char date[SIZE_TEXT], size[SIZE_TEXT];
 
@@ -68,9 +68,9 @@ show_compared (FILE *out, const json_t *status)
     fprintf (out, "%s differ, found %s, not repaired\n",
              size_text (number (compared, "different_bytes"), size),
              date_text (number (compared, "found"), date));
-  else if (whole > 0)
+  else if (compared_s > 0)
     fprintf (out, "%s, both copies were the same or were repaired\n",
-             date_text (whole, date));
+             date_text (compared_s, date));
   else
     fprintf (out, "never by this node\n");
 }
@@ -120,15 +120,17 @@ show_version (FILE *out, const json_t *status)
 {
   const char *version = text (status, "version");
   const json_t *peer = json_object_get (status, "peer");
-  const char *its = json_string_value (json_object_get (peer, "version"));
+  const char *peer_version = json_string_value (
+    json_object_get (peer, "version"));
 
   fprintf (out, "version     %s", version);
   if (json_is_true (json_object_get (status, "replaced")))
     fprintf (out, "; another version is installed: duetctl upgrade");
   else if (json_is_true (json_object_get (peer, "connected")) &&
            strcmp (version, "-") != 0 &&
-           (its == NULL || strcmp (version, its) != 0))
-    fprintf (out, "; the peer runs %s", its != NULL ? its : "an earlier one");
+           (peer_version == NULL || strcmp (version, peer_version) != 0))
+    fprintf (out, "; the peer runs %s",
+             peer_version != NULL ? peer_version : "an earlier one");
   fprintf (out, "\n");
 }
 

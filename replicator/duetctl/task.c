@@ -229,7 +229,7 @@ finish_delete (const char *name)
 
   if (lock == -1)
     return EXIT_REFUSED;
-  status = delete_begun (name, true);
+  status = delete_resume (name, true);
   close (lock);
   return status;
 }

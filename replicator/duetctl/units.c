@@ -109,29 +109,29 @@ wait_for_peer (const struct creation *creation)
   const char *name = creation->request->name;
   uint64_t until_ms = clock_ms () + CONNECT_MS;
   json_t *status = NULL;
-  bool met = false;
+  bool ready = false;
 
-  while (!met && clock_ms () < until_ms) {
+  while (!ready && clock_ms () < until_ms) {
     json_decref (status);
     status = ask_status (name);
-    met = status != NULL &&
+    ready = status != NULL &&
       (status_is (status, "insync") || status_is (status, "solo"));
-    if (!met)
+    if (!ready)
       sleep_ms (POLL_MS);
   }
-  if (met && creation->pair->node_count == CONF_NODES && !creation->alone) {
+  if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     use_once (name);
     json_decref (status);
     status = ask_status (name);
   }
-  if (met && !creation->alone)
+  if (ready && !creation->alone)
     printf ("%s: %s: %s\n", name, text (status, "state"),
             text (status, "reason"));
-  else if (!met)
+  else if (!ready)
     complain ("%s: its node was started and does not serve: %s.", name,
               text (status, "reason"));
   json_decref (status);
-  return met ? EXIT_OK : EXIT_TIMEOUT;
+  return ready ? EXIT_OK : EXIT_TIMEOUT;
 }
 
 bool
@@ -150,7 +150,7 @@ stop_units (const char *name)
 {
   char *units[4] = { NULL };
 
-  end_device (name);
+  force_detach (name);
   if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
       asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
       asprintf (&units[2], "duet@%s.service", name) != -1 &&

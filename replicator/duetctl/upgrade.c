@@ -13,8 +13,8 @@
 #include "volumes.h"
 #include "duetctl.h"
 
-#define PLACE  "/run/duet/"
-#define SOCKET "/control"
+#define RUN_FOLDER "/run/duet/"
+#define SOCKET     "/control"
 
 enum {
   POLL_MS = 100,
@@ -28,10 +28,10 @@ enum {
 static char *
 volume_of (const char *path)
 {
-  const char *name = path + strlen (PLACE);
+  const char *name = path + strlen (RUN_FOLDER);
   size_t length;
 
-  if (strncmp (path, PLACE, strlen (PLACE)) != 0)
+  if (strncmp (path, RUN_FOLDER, strlen (RUN_FOLDER)) != 0)
     return NULL;
   length = strcspn (name, "/");
   if (length == 0 || strcmp (name + length, SOCKET) != 0)
@@ -157,8 +157,9 @@ restart_nodes (const char *path, bool always)
 
   if (path == NULL && !check_access ())
     return EXIT_REFUSED;
-  if (glob (path != NULL ? path : PLACE "*" SOCKET, 0, NULL, &found) != 0) {
-    complain ("%s: no node runs here.", path != NULL ? path : PLACE);
+  if (glob (path != NULL ? path : RUN_FOLDER "*" SOCKET, 0, NULL, &found) !=
+      0) {
+    complain ("%s: no node runs here.", path != NULL ? path : RUN_FOLDER);
     return EXIT_UNREACHABLE;
   }
   for (size_t i = 0; i < found.gl_pathc; i++) {

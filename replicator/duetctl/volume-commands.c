@@ -23,7 +23,7 @@ volume_request (const struct command_line *line)
     .attempt = is_given (line, OPTION_ATTEMPT),
     .keep = is_given (line, OPTION_KEEP),
     .data = is_given (line, OPTION_DATA),
-    .sure = is_given (line, OPTION_YES),
+    .confirmed = is_given (line, OPTION_YES),
   };
 }
 

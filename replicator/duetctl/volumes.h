@@ -38,7 +38,7 @@ struct volume_request {
   bool attempt;    /* fail silently if a port is in use */
   bool keep;       /* use the data of a deleted volume of this name */
   bool data;       /* delete the data too */
-  bool sure;       /* do not ask for confirmation */
+  bool confirmed;  /* do not ask for confirmation */
 };
 
 /* Each returns the exit status. */
@@ -77,7 +77,7 @@ bool read_volumes (struct volumes *volumes);
 /* Removes the block device of VOLUME from this machine, if there is one, even
  * if it is in use.  Without a proxy, programs that use it would wait forever.
  */
-void end_device (const char *volume);
+void force_detach (const char *volume);
 
 /* ----------------------------------------------------------------- ports */
 

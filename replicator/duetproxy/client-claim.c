@@ -36,7 +36,7 @@ answer (struct client *client, const char *error)
   memcpy (description.holder, holder.host, sizeof holder.host);
   exportname_describe (&description, text);
   client->stage = CLIENT_READS;
-  client->intake.begin += client->claim_bytes;
+  client->input.begin += client->claim_bytes;
   if (!client_send (client, bytes, nbd_server_inform (text, bytes)))
     client_close (client);
 }
@@ -51,7 +51,7 @@ on_claimed (struct proxy_claim *claim, const char *error)
 bool
 client_take_claim (struct client *client, const struct nbd_message *message)
 {
-  const uint8_t *bytes = intake_bytes (&client->intake);
+  const uint8_t *bytes = input_bytes (&client->input);
 
   for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
     if (!nbd_server_informs (&client->nbd, message, bytes, names[i].name))

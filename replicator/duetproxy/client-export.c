@@ -82,7 +82,7 @@ on_info (struct proxy_wait *wait, int error)
   client->native_fua = (info->can & UPSTREAM_CAN_FUA) != 0 &&
     !info->description.cached;
   client->knows_export = true;
-  client_make_busy (client);
+  client_schedule (client);
 }
 
 /* --------------------------------------------------------------- snapshots */
@@ -132,7 +132,7 @@ on_snapshot (struct proxy_snapshot *snapshot, int error)
     describe (client, &snapshot->info, &asked->export);
     asked->export.description = snapshot->description;
   }
-  client_make_busy (client);
+  client_schedule (client);
 }
 
 /* Searches for the snapshot NAME of LENGTH bytes, or for the list if it is "".
@@ -177,7 +177,7 @@ ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)
 bool
 client_await_export (struct client *client, const struct nbd_message *option)
 {
-  const uint8_t *bytes = intake_bytes (&client->intake), *name;
+  const uint8_t *bytes = input_bytes (&client->input), *name;
   size_t length;
 
   if (nbd_server_needs_list (&client->nbd, option))
@@ -206,7 +206,7 @@ client_export (struct client *client, const struct nbd_message *option,
   if (nbd_server_needs_list (&client->nbd, option))
     *snapshots = client->snapshot->snapshot.list;
   else if (nbd_server_needs_export (&client->nbd, option) &&
-           nbd_server_snapshot (option, intake_bytes (&client->intake),
+           nbd_server_snapshot (option, input_bytes (&client->input),
                                 &length) != NULL)
     return &client->snapshot->export;
   return &client->export;
@@ -221,8 +221,7 @@ client_answered (struct client *client, const struct nbd_message *option)
   const struct client_snapshot *asked = client->snapshot;
   size_t length;
   bool is_chosen = client->nbd.phase == NBD_SERVING &&
-    nbd_server_snapshot (option, intake_bytes (&client->intake), &length) !=
-      NULL;
+    nbd_server_snapshot (option, input_bytes (&client->input), &length) != NULL;
 
   if (asked == NULL)
     return;
@@ -234,7 +233,7 @@ client_answered (struct client *client, const struct nbd_message *option)
 }
 
 void
-client_leave (struct client *client, bool waits)
+client_cancel_export (struct client *client, bool waits)
 {
   if (waits && (client->snapshot == NULL || client->snapshot->answered))
     proxy_cancel_wait (client->clients->proxy, &client->wait);
@@ -242,7 +241,7 @@ client_leave (struct client *client, bool waits)
 }
 
 struct proxy_snapshot *
-client_reads (const struct client *client)
+client_current_snapshot (const struct client *client)
 {
   return client->snapshot != NULL ? &client->snapshot->snapshot : NULL;
 }

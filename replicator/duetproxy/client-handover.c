@@ -25,17 +25,17 @@ clients_pause (struct clients *clients, bool paused)
     if (paused)
       continue;
     fcntl (client->channel.fd, F_SETFD, FD_CLOEXEC);
-    client_make_busy (client);
+    client_schedule (client);
   }
 }
 
 bool
-clients_may_move (const struct clients *clients)
+clients_can_upgrade (const struct clients *clients)
 {
   const struct client *client;
 
   TAILQ_FOREACH (client, &clients->all, all)
-    if (client->channel.tls != NULL || client->stage == CLIENT_SECURES)
+    if (client->channel.tls != NULL || client->stage == CLIENT_STARTS_TLS)
       return false;
   return true;
 }
@@ -55,16 +55,16 @@ clients_are_idle (const struct clients *clients)
  * carries them out again, as after a lost session.
  */
 static void
-save_flight (const struct client *client, struct handover *handover)
+save_inflight (const struct client *client, struct handover *handover)
 {
   uint8_t header[NBD_REQUEST_BYTES];
   const struct task *task;
   uint64_t length = 0;
 
-  TAILQ_FOREACH (task, &client->flight, flight)
+  TAILQ_FOREACH (task, &client->inflight, inflight)
     length += task->message.size;
   handover_put (handover, length);
-  TAILQ_FOREACH (task, &client->flight, flight) {
+  TAILQ_FOREACH (task, &client->inflight, inflight) {
     const struct nbd_message *message = &task->message;
 
     nbd_client_request (header,
@@ -102,19 +102,20 @@ save_answers (const struct client *client, struct handover *handover)
 static bool
 reads_snapshot (const struct client *client)
 {
-  return client->nbd.phase == NBD_SERVING && client_reads (client) != NULL;
+  return client->nbd.phase == NBD_SERVING &&
+    client_current_snapshot (client) != NULL;
 }
 
 /* Saves the in-flight requests, and then the input that was not parsed yet. */
 static void
 save_input (const struct client *client, struct handover *handover)
 {
-  size_t count = intake_count (&client->intake);
+  size_t count = input_count (&client->input);
 
-  save_flight (client, handover);
+  save_inflight (client, handover);
   handover_put (handover, count);
   if (count > 0)
-    handover_put_bytes (handover, intake_bytes (&client->intake), count);
+    handover_put_bytes (handover, input_bytes (&client->input), count);
 }
 
 /* Saves a client.  A program of an older release ignores the data after the
@@ -190,15 +191,15 @@ clients_save (struct clients *clients, struct handover *handover)
 static bool
 load_input (struct client *client, struct handover *handover)
 {
-  struct intake *intake = &client->intake;
+  struct input *input = &client->input;
   size_t length = handover_get (handover);
 
   if (handover->failed || length == 0)
     return !handover->failed;
-  if (intake_room (intake, intake_count (intake) + length) == -1)
+  if (input_reserve (input, input_count (input) + length) == -1)
     return false;
-  handover_get_bytes (handover, intake->chunk->bytes + intake->end, length);
-  intake->end += length;
+  handover_get_bytes (handover, input->chunk->bytes + input->end, length);
+  input->end += length;
   return !handover->failed;
 }
 
@@ -229,7 +230,7 @@ load_requests (struct client *client, struct handover *handover, bool ends)
   if (ends)
     client_end_reading (client);
   client_watch (client, client->events & EPOLLOUT);
-  client_make_busy (client);
+  client_schedule (client);
   return true;
 }
 

@@ -30,18 +30,18 @@ struct task {
   size_t head_length;
   const uint8_t *body;
   size_t body_length;
-  TAILQ_ENTRY (task) flight; /* in the list of in-flight requests */
+  TAILQ_ENTRY (task) inflight; /* in the list of in-flight requests */
   /* In the queue of answers, or in the list of free tasks. */
   STAILQ_ENTRY (task) next;
 };
 
-TAILQ_HEAD (flight, task);
+TAILQ_HEAD (inflight, task);
 
 enum client_stage {
   CLIENT_READS,
   CLIENT_WAITS,        /* waits for information about the export */
   CLIENT_CLAIMS,       /* waits for the result of a take or release */
-  CLIENT_SECURES,      /* TLS begins when all earlier answers are sent */
+  CLIENT_STARTS_TLS,   /* TLS begins when all earlier answers are sent */
   CLIENT_ENDS,         /* nothing more is read; the last answers are sent */
   CLIENT_DISCONNECTED, /* the socket is closed; requests may be in progress */
 };
@@ -53,7 +53,7 @@ struct client {
   uint32_t events;
   uint64_t connected_us;
   enum client_stage stage;
-  bool is_busy; /* in the list clients->busy */
+  bool is_scheduled; /* in the list clients->busy */
   struct nbd_server nbd;
   bool knows_export;
   struct nbd_export export;
@@ -67,14 +67,14 @@ struct client {
   bool closes; /* the client has sent NBD_CMD_DISC */
   /* The snapshot that the client reads or has last asked about, or NULL. */
   struct client_snapshot *snapshot;
-  struct intake intake;
+  struct input input;
   size_t need;
   uint32_t tasks; /* number of requests in progress */
   uint64_t bytes; /* payload of the requests in progress */
-  struct flight flight;
+  struct inflight inflight;
   struct task_list answers;
   size_t written; /* bytes of the first answer that were sent */
-  TAILQ_ENTRY (client) all, busy;
+  TAILQ_ENTRY (client) all, scheduled;
 };
 
 /* From client.c: creates a client.  Returns NULL and closes FD if there is no
@@ -82,7 +82,7 @@ struct client {
  */
 struct client *client_new (struct clients *clients, int fd);
 /* Queues the client for clients_flush, at the end of this round of the loop. */
-void client_make_busy (struct client *client);
+void client_schedule (struct client *client);
 void client_watch (struct client *client, uint32_t events);
 /* Processes complete requests, until too many are in progress. */
 void client_take_messages (struct client *client);
@@ -113,9 +113,9 @@ void client_answered (struct client *client, const struct nbd_message *option);
 /* Cancels the queries of a disconnected client, and closes its snapshot.  WAITS
  * is true if the client was in the stage CLIENT_WAITS.
  */
-void client_leave (struct client *client, bool waits);
+void client_cancel_export (struct client *client, bool waits);
 /* Returns the snapshot that the client reads, or NULL for the volume. */
-struct proxy_snapshot *client_reads (const struct client *client);
+struct proxy_snapshot *client_current_snapshot (const struct client *client);
 /* Save and restore, in a live upgrade, which snapshot the client reads.
  * Restoring fails if there is no memory or the data is invalid.
  */

@@ -27,7 +27,7 @@ enum {
 /* ------------------------------------------------------------------- tasks */
 
 static uint64_t
-cost (const struct nbd_message *message)
+payload_bytes (const struct nbd_message *message)
 {
   return message->command == NBD_CMD_READ || message->command == NBD_CMD_WRITE
     ? message->length
@@ -52,8 +52,8 @@ task_new (struct client *client, const struct nbd_message *message)
   task->message = *message;
   task->head = task->room;
   client->tasks++;
-  client->bytes += cost (message);
-  TAILQ_INSERT_TAIL (&client->flight, task, flight);
+  client->bytes += payload_bytes (message);
+  TAILQ_INSERT_TAIL (&client->inflight, task, inflight);
   return task;
 }
 
@@ -68,7 +68,7 @@ task_free (struct task *task)
   if (task->head != task->room)
     free (task->head);
   client->tasks--;
-  client->bytes -= cost (&task->message);
+  client->bytes -= payload_bytes (&task->message);
   STAILQ_INSERT_HEAD (&client->clients->spare, task, next);
 }
 
@@ -76,7 +76,7 @@ bool
 client_is_full (const struct client *client, const struct nbd_message *next)
 {
   return client->tasks == TASKS_MAX ||
-    (client->tasks > 0 && client->bytes + cost (next) > BYTES_MAX);
+    (client->tasks > 0 && client->bytes + payload_bytes (next) > BYTES_MAX);
 }
 
 /* ----------------------------------------------------------------- answers */
@@ -86,14 +86,14 @@ queue_answer (struct task *task)
 {
   struct client *client = task->client;
 
-  TAILQ_REMOVE (&client->flight, task, flight);
+  TAILQ_REMOVE (&client->inflight, task, inflight);
   chunk_unref (task->payload);
   task->payload = NULL;
   if (client->stage == CLIENT_DISCONNECTED)
     task_free (task);
   else
     STAILQ_INSERT_TAIL (&client->answers, task, next);
-  client_make_busy (client);
+  client_schedule (client);
 }
 
 bool
@@ -247,12 +247,12 @@ client_take_request (struct client *client, const struct nbd_message *message)
     return;
   }
   if (message->command == NBD_CMD_WRITE) {
-    task->payload = chunk_ref (client->intake.chunk);
-    task->data = intake_bytes (&client->intake) + message->header;
+    task->payload = chunk_ref (client->input.chunk);
+    task->data = input_bytes (&client->input) + message->header;
   }
   fill_call (client, task);
   task->request.done = on_done;
-  task->request.snapshot = client_reads (client);
+  task->request.snapshot = client_current_snapshot (client);
   if (task->request.snapshot == NULL)
     task->request.user = &client->user;
   proxy_begin (client->clients->proxy, &task->request);

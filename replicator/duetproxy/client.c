@@ -2,7 +2,7 @@
 /*
  * client.c: a connection of a client, from the greeting to the last answer.
  *
- *   data --> intake --> client-request.c --> queue of answers --> data
+ *   data --> input --> client-request.c --> queue of answers --> data
  *
  * If a client has too many requests in progress, nothing more is read from it.
  */
@@ -32,17 +32,17 @@ clients_init (struct clients *clients, struct proxy *proxy, bool read_only)
 {
   *clients = (struct clients){ .proxy = proxy, .read_only = read_only };
   TAILQ_INIT (&clients->all);
-  TAILQ_INIT (&clients->busy);
+  TAILQ_INIT (&clients->scheduled);
   STAILQ_INIT (&clients->spare);
 }
 
 void
-client_make_busy (struct client *client)
+client_schedule (struct client *client)
 {
-  if (client->is_busy)
+  if (client->is_scheduled)
     return;
-  client->is_busy = true;
-  TAILQ_INSERT_TAIL (&client->clients->busy, client, busy);
+  client->is_scheduled = true;
+  TAILQ_INSERT_TAIL (&client->clients->scheduled, client, scheduled);
 }
 
 void
@@ -67,17 +67,17 @@ client_close (struct client *client)
     return;
   waits = client->stage == CLIENT_WAITS;
   if (client->stage == CLIENT_CLAIMS)
-    proxy_leave_claim (client->clients->proxy);
+    proxy_cancel_claim (client->clients->proxy);
   client->stage = CLIENT_DISCONNECTED;
-  client_leave (client, waits);
+  client_cancel_export (client, waits);
   channel_close (&client->channel);
-  intake_end (&client->intake);
+  input_free (&client->input);
   while ((task = STAILQ_FIRST (&client->answers)) != NULL) {
     STAILQ_REMOVE_HEAD (&client->answers, next);
     task_free (task);
   }
   /* clients_flush frees the client when its last task has ended. */
-  client_make_busy (client);
+  client_schedule (client);
 }
 
 static void
@@ -188,7 +188,7 @@ write_answers (struct client *client)
  * The id is accepted only from a client on this machine.
  */
 static void
-note_device (struct client *client, const struct nbd_query *query)
+identify_device (struct client *client, const struct nbd_query *query)
 {
   char pid[16];
   unsigned long number;
@@ -208,12 +208,12 @@ take_option (struct client *client, const struct nbd_message *message)
 {
   static uint8_t bytes[NBD_ANSWER_MAX];
   struct nbd_query query = { .message = message,
-                             .bytes = intake_bytes (&client->intake) };
+                             .bytes = input_bytes (&client->input) };
   enum nbd_next next;
   size_t length;
 
   query.export = client_export (client, message, &query.snapshots);
-  note_device (client, &query);
+  identify_device (client, &query);
   next = nbd_server_answer (&client->nbd, &query, bytes, &length);
   client_answered (client, message);
   if (length > 0 && !client_send (client, bytes, length))
@@ -221,7 +221,7 @@ take_option (struct client *client, const struct nbd_message *message)
   if (next == NBD_HANG_UP)
     client->stage = CLIENT_ENDS;
   if (next == NBD_START_TLS)
-    client->stage = CLIENT_SECURES;
+    client->stage = CLIENT_STARTS_TLS;
 }
 
 /* ------------------------------------------------------------------ bytes */
@@ -229,15 +229,15 @@ take_option (struct client *client, const struct nbd_message *message)
 void
 client_take_messages (struct client *client)
 {
-  struct intake *intake = &client->intake;
+  struct input *input = &client->input;
   struct nbd_message message;
   enum nbd_parsed parsed;
 
   if (client->clients->paused)
     return;
-  while (client->stage == CLIENT_READS && intake->chunk != NULL) {
-    parsed = nbd_server_parse (&client->nbd, intake_bytes (intake),
-                               intake_count (intake), &message);
+  while (client->stage == CLIENT_READS && input->chunk != NULL) {
+    parsed = nbd_server_parse (&client->nbd, input_bytes (input),
+                               input_count (input), &message);
     client->need = message.size;
     if (parsed == NBD_BROKEN) {
       notice_error (
@@ -266,10 +266,10 @@ client_take_messages (struct client *client)
       client_take_request (client, &message);
     else
       take_option (client, &message);
-    intake->begin += message.size;
+    input->begin += message.size;
   }
   if (client->stage == CLIENT_ENDS)
-    client_make_busy (client);
+    client_schedule (client);
   client_watch (client,
                 (client->events & EPOLLOUT) |
                   (client->stage == CLIENT_READS ? EPOLLIN | EPOLLRDHUP : 0));
@@ -280,7 +280,7 @@ client_end_reading (struct client *client)
 {
   client->stage = CLIENT_ENDS;
   client_watch (client, client->events & EPOLLOUT);
-  client_make_busy (client);
+  client_schedule (client);
 }
 
 /* Handles end of file without NBD_CMD_DISC: cancels the client's requests. */
@@ -289,7 +289,7 @@ on_end (struct client *client)
 {
   struct task *task;
 
-  TAILQ_FOREACH (task, &client->flight, flight)
+  TAILQ_FOREACH (task, &client->inflight, inflight)
     proxy_drop (&task->request);
   client_end_reading (client);
 }
@@ -297,19 +297,19 @@ on_end (struct client *client)
 static void
 receive (struct client *client)
 {
-  struct intake *intake = &client->intake;
+  struct input *input = &client->input;
   const char *why;
   size_t room;
   ssize_t count;
 
   do {
-    if (intake_room (intake, client->need) == -1) {
+    if (input_reserve (input, client->need) == -1) {
       client_close (client);
       return;
     }
-    room = intake_left (intake);
-    count = channel_receive (&client->channel,
-                             intake->chunk->bytes + intake->end, room, &why);
+    room = input_space (input);
+    count = channel_receive (&client->channel, input->chunk->bytes + input->end,
+                             room, &why);
     if (count == 0)
       return;
     if (count == -1 && errno == 0) {
@@ -320,7 +320,7 @@ receive (struct client *client)
       client_close (client);
       return;
     }
-    intake->end += (size_t) count;
+    input->end += (size_t) count;
     client_take_messages (client);
     /* With TLS, data may already be in memory, and poll does not report it. */
   } while (((size_t) count == room || client->channel.tls != NULL) &&
@@ -353,7 +353,7 @@ secure (struct client *client)
   client->need = 1;
   /* Requests may have arrived with the end of the handshake. */
   receive (client);
-  intake_trim (&client->intake);
+  input_trim (&client->input);
 }
 
 static void
@@ -363,19 +363,19 @@ on_ready (struct proxy_source *source, uint32_t events)
 
   if (client->stage == CLIENT_DISCONNECTED)
     return;
-  if (client->stage == CLIENT_SECURES) {
+  if (client->stage == CLIENT_STARTS_TLS) {
     if (client->channel.tls != NULL)
       secure (client);
     else
-      client_make_busy (client);
+      client_schedule (client);
     return;
   }
   if (events & EPOLLOUT)
-    client_make_busy (client);
+    client_schedule (client);
   if (client->stage == CLIENT_READS && (client->events & EPOLLIN) &&
       (events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
     receive (client);
-    intake_trim (&client->intake);
+    input_trim (&client->input);
   }
   else if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
     client_close (client);
@@ -397,12 +397,12 @@ client_new (struct clients *clients, int fd)
   client->channel.fd = fd;
   client->nbd.tls = clients->tls;
   client->need = 1;
-  client->intake.pool = proxy_pool (clients->proxy);
+  client->input.pool = proxy_pool (clients->proxy);
   client->user.id = program_id_of_socket (fd);
   client->events = EPOLLIN | EPOLLRDHUP;
   client->connected_us = proxy_now_us (clients->proxy);
   keepalive_client (fd);
-  TAILQ_INIT (&client->flight);
+  TAILQ_INIT (&client->inflight);
   STAILQ_INIT (&client->answers);
   TAILQ_INSERT_TAIL (&clients->all, client, all);
   clients->count++;
@@ -480,13 +480,13 @@ clients_end_dead (struct clients *clients)
 void
 clients_flush (struct clients *clients)
 {
-  struct client_list busy = TAILQ_HEAD_INITIALIZER (busy);
+  struct client_list scheduled = TAILQ_HEAD_INITIALIZER (scheduled);
   struct client *client;
 
-  TAILQ_CONCAT (&busy, &clients->busy, busy);
-  while ((client = TAILQ_FIRST (&busy)) != NULL) {
-    TAILQ_REMOVE (&busy, client, busy);
-    client->is_busy = false;
+  TAILQ_CONCAT (&scheduled, &clients->scheduled, scheduled);
+  while ((client = TAILQ_FIRST (&scheduled)) != NULL) {
+    TAILQ_REMOVE (&scheduled, client, scheduled);
+    client->is_scheduled = false;
     if (client->stage != CLIENT_DISCONNECTED)
       write_answers (client);
     if (client->stage == CLIENT_READS && !(client->events & EPOLLIN) &&
@@ -496,12 +496,12 @@ clients_flush (struct clients *clients)
           (client->events & EPOLLIN))
         receive (client);
       /* Requests that need no node are answered already. */
-      if (client->is_busy && client->stage != CLIENT_DISCONNECTED)
+      if (client->is_scheduled && client->stage != CLIENT_DISCONNECTED)
         write_answers (client);
     }
-    if (client->stage == CLIENT_SECURES && client->tasks == 0 &&
+    if (client->stage == CLIENT_STARTS_TLS && client->tasks == 0 &&
         client->channel.tls == NULL) {
-      if (intake_count (&client->intake) > 0)
+      if (input_count (&client->input) > 0)
         /* The client has sent data before TLS has begun. */
         client_close (client);
       else
@@ -511,8 +511,8 @@ clients_flush (struct clients *clients)
         !channel_has_unsent (&client->channel))
       client_close (client);
     if (client->stage == CLIENT_DISCONNECTED && client->tasks == 0) {
-      if (client->is_busy)
-        TAILQ_REMOVE (&clients->busy, client, busy);
+      if (client->is_scheduled)
+        TAILQ_REMOVE (&clients->scheduled, client, scheduled);
       free_client (client);
     }
   }
@@ -525,7 +525,7 @@ clients_hang_up (struct clients *clients)
 
   TAILQ_FOREACH (client, &clients->all, all)
     if (client->stage == CLIENT_WAITS || client->stage == CLIENT_CLAIMS ||
-        client->stage == CLIENT_SECURES)
+        client->stage == CLIENT_STARTS_TLS)
       client_close (client);
     else if (client->stage == CLIENT_READS)
       client_end_reading (client);

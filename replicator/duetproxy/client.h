@@ -32,7 +32,7 @@ struct clients {
   const struct tls_context *keys; /* NULL: clients have no TLS */
   struct client_list all;
   /* Clients with answers to be sent, or with requests that had to wait. */
-  struct client_list busy;
+  struct client_list scheduled;
   struct task_list spare;
   uint32_t count;
   bool paused;           /* nothing is read from clients */
@@ -77,7 +77,7 @@ void clients_pause (struct clients *clients, bool paused);
 /* Can the clients stay connected during a live upgrade?  Not if one has TLS,
  * because a TLS session cannot be passed on.
  */
-bool clients_may_move (const struct clients *clients);
+bool clients_can_upgrade (const struct clients *clients);
 /* Were all requests answered, and all answers sent? */
 bool clients_are_idle (const struct clients *clients);
 

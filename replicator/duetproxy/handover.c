@@ -27,7 +27,7 @@ handover_new (struct handover *handover)
 }
 
 bool
-handover_is_there (void)
+handover_exists (void)
 {
   return getenv (variable) != NULL;
 }
@@ -112,20 +112,20 @@ handover_get_file (struct handover *handover)
   return (int) fd;
 }
 
-static const uint64_t last_mark = UINT64_C (0x7475726e66696c65);
+static const uint64_t trailer_magic = UINT64_C (0x7475726e66696c65);
 
 void
-handover_put_last (struct handover *handover, const char *text)
+handover_put_trailer (struct handover *handover, const char *text)
 {
   size_t length = strlen (text);
 
   handover_put_bytes (handover, text, length);
   handover_put (handover, length);
-  handover_put (handover, last_mark);
+  handover_put (handover, trailer_magic);
 }
 
 void
-handover_get_last (struct handover *handover, char *text, size_t size)
+handover_get_trailer (struct handover *handover, char *text, size_t size)
 {
   FILE *file = handover->file;
   long before = ftell (file);
@@ -133,7 +133,7 @@ handover_get_last (struct handover *handover, char *text, size_t size)
 
   text[0] = '\0';
   if (fseek (file, -(long) sizeof end, SEEK_END) == 0 &&
-      fread (end, sizeof end, 1, file) == 1 && end[1] == last_mark &&
+      fread (end, sizeof end, 1, file) == 1 && end[1] == trailer_magic &&
       end[0] > 0 && end[0] < size &&
       fseek (file, -(long) (sizeof end + end[0]), SEEK_END) == 0 &&
       fread (text, end[0], 1, file) == 1)

@@ -23,7 +23,7 @@ struct handover {
 };
 
 /* Has a predecessor left saved state that was not read yet? */
-bool handover_is_there (void);
+bool handover_exists (void);
 /* handover_new creates the file, and returns false if there is no memory.
  * handover_inherit opens the predecessor's file, and returns false if there is
  * none.
@@ -47,11 +47,11 @@ int handover_get_file (struct handover *handover);
 /* Appends TEXT as a trailer, which older releases ignore.  Call this after all
  * other data is written.
  */
-void handover_put_last (struct handover *handover, const char *text);
+void handover_put_trailer (struct handover *handover, const char *text);
 /* Reads the trailer, without changing the read position.  TEXT is empty if
  * there is none, or if it does not fit.
  */
-void handover_get_last (struct handover *handover, char *text, size_t size);
+void handover_get_trailer (struct handover *handover, char *text, size_t size);
 
 /* Flushes the file and puts its descriptor into the environment.  Call this
  * before exec.  Returns false after an error.

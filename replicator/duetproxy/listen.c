@@ -171,7 +171,7 @@ listen_load (struct listeners *listeners, struct handover *handover)
 /* ----------------------------------------------------------------- accept */
 
 static void
-look_for (struct listeners *listeners, uint32_t events)
+watch_all (struct listeners *listeners, uint32_t events)
 {
   size_t i;
 
@@ -212,7 +212,7 @@ on_ready (struct proxy_source *source, uint32_t events)
   clients_end_silent (all->clients);
   all->pausing = true;
   all->until_us = proxy_now_us (all->clients->proxy) + PAUSE_US;
-  look_for (all, 0);
+  watch_all (all, 0);
 }
 
 int
@@ -237,7 +237,7 @@ listen_pause (struct listeners *listeners, bool paused)
 
   for (i = 0; i < listeners->count && !paused; i++)
     fcntl (listeners->sockets[i].fd, F_SETFD, FD_CLOEXEC);
-  look_for (listeners, paused ? 0 : EPOLLIN);
+  watch_all (listeners, paused ? 0 : EPOLLIN);
 }
 
 void
@@ -247,7 +247,7 @@ listen_step (struct listeners *listeners)
       proxy_now_us (listeners->clients->proxy) < listeners->until_us)
     return;
   listeners->pausing = false;
-  look_for (listeners, EPOLLIN);
+  watch_all (listeners, EPOLLIN);
 }
 
 void

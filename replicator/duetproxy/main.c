@@ -19,7 +19,7 @@
 
 #include "admin/http.h"
 #include "client.h"
-#include "configuration.h"
+#include "reread-conf.h"
 #include "fileio.h"
 #include "listen.h"
 #include "notice.h"
@@ -374,7 +374,7 @@ main (int argc, char **argv)
   sigset_t signals;
   int signal_number;
 
-  configuration_refresh (argv);
+  reread_conf (argv);
   upgrade_init (argv);
   read_options (argc, argv);
   /* After an upgrade in the background, standard error is closed already. */

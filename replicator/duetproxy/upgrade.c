@@ -35,13 +35,13 @@ static struct clients *clients;
 static struct {
   /* Path of the binary.  A package upgrade may have replaced the file. */
   const char *program;
-  char **words;         /* the arguments */
-  int home;             /* the folder in which the program was started */
-  struct handover left; /* read at the start, written before exec */
+  char **words;             /* the arguments */
+  int home;                 /* the folder in which the program was started */
+  struct handover handover; /* read at the start, written before exec */
   bool is_successor;
   bool wanted; /* an upgrade is pending; used only by the loop */
   uint64_t until_us;
-  bool good;
+  bool is_saved;
   sem_t ready, failed;
 } upgrade;
 
@@ -100,7 +100,7 @@ load_state (struct handover *handover)
   saved.info.is_rotational = handover_get (handover) != 0;
   saved.info.payload_max_bytes = (uint32_t) handover_get (handover);
   saved.info.description.cached = handover_get (handover) != 0;
-  handover_get_last (handover, saved.turns, sizeof saved.turns);
+  handover_get_trailer (handover, saved.turns, sizeof saved.turns);
   if (!handover->failed)
     proxy_load_state (proxy, &saved);
 }
@@ -110,9 +110,9 @@ static void
 take_clients (struct proxy_task *task)
 {
   (void) task;
-  if (!clients_load (clients, &upgrade.left))
+  if (!clients_load (clients, &upgrade.handover))
     notice_error ("some clients were disconnected during the live upgrade");
-  handover_end (&upgrade.left);
+  handover_end (&upgrade.handover);
 }
 
 /* When all requests are answered or the time is up, saves the state and wakes
@@ -122,7 +122,7 @@ take_clients (struct proxy_task *task)
 void
 upgrade_step (void)
 {
-  struct handover *left = &upgrade.left;
+  struct handover *handover = &upgrade.handover;
   char turns[TURNFILE_MAX];
   bool flushed;
 
@@ -134,29 +134,29 @@ upgrade_step (void)
       proxy_now_us (proxy) < upgrade.until_us)
     return;
   upgrade.wanted = false;
-  upgrade.good = false;
-  if (!clients_may_move (clients))
+  upgrade.is_saved = false;
+  if (!clients_can_upgrade (clients))
     refuse (
       "a client uses TLS, and would be disconnected: the old program keeps "
       "running");
   else if (!flushed)
     refuse ("no node flushes what was written: the old program keeps running");
-  else if (handover_new (left)) {
-    handover_put (left, HANDOVER_VERSION);
-    listen_save (listeners, left);
-    save_state (left, turns);
-    upgrade.good = clients_save (clients, left);
-    handover_put_last (left, turns);
-    upgrade.good = upgrade.good && handover_ready (left);
+  else if (handover_new (handover)) {
+    handover_put (handover, HANDOVER_VERSION);
+    listen_save (listeners, handover);
+    save_state (handover, turns);
+    upgrade.is_saved = clients_save (clients, handover);
+    handover_put_trailer (handover, turns);
+    upgrade.is_saved = upgrade.is_saved && handover_ready (handover);
   }
-  if (clients_may_move (clients) && flushed && !upgrade.good)
+  if (clients_can_upgrade (clients) && flushed && !upgrade.is_saved)
     refuse (
       "there is no memory to save the state of the clients: the old program "
       "keeps running");
   sem_post (&upgrade.ready);
   while (sem_wait (&upgrade.failed) == -1)
     ;
-  handover_end (left);
+  handover_end (handover);
   listen_pause (listeners, false);
   clients_pause (clients, false);
 }
@@ -264,7 +264,7 @@ upgrade_run (void)
     proxy_post (proxy, &task);
     while (sem_wait (&upgrade.ready) == -1)
       ;
-    if (upgrade.good) {
+    if (upgrade.is_saved) {
       execv (upgrade.program, upgrade.words);
       refuse ("%s: %s: the old program keeps running", upgrade.program,
               strerror (errno));
@@ -283,14 +283,14 @@ upgrade_init (char **words)
   upgrade.home = open (".", O_PATH | O_DIRECTORY | O_CLOEXEC);
   sem_init (&upgrade.ready, 0, 0);
   sem_init (&upgrade.failed, 0, 0);
-  upgrade.is_successor = handover_inherit (&upgrade.left) &&
-    handover_get (&upgrade.left) == HANDOVER_VERSION;
+  upgrade.is_successor = handover_inherit (&upgrade.handover) &&
+    handover_get (&upgrade.handover) == HANDOVER_VERSION;
 }
 
 struct handover *
 upgrade_inherited (void)
 {
-  return upgrade.is_successor ? &upgrade.left : NULL;
+  return upgrade.is_successor ? &upgrade.handover : NULL;
 }
 
 void
@@ -301,7 +301,7 @@ upgrade_ready (struct proxy *ours, struct listeners *sockets,
   listeners = sockets;
   clients = all_clients;
   if (upgrade.is_successor)
-    load_state (&upgrade.left);
+    load_state (&upgrade.handover);
 }
 
 void

@@ -2,7 +2,7 @@
 /*
  * upgrade.h: live upgrade.  The proxy calls exec on the installed binary, so
  * the process id stays the same.  Its clients stay connected.  The arguments
- * stay the same, unless VOLUME.conf has changed (configuration.h).
+ * stay the same, unless VOLUME.conf has changed (reread-conf.h).
  */
 #ifndef DUET_UPGRADE_H
 #define DUET_UPGRADE_H

@@ -83,40 +83,40 @@ pool_trim (struct pool *pool)
 }
 
 int
-intake_room (struct intake *intake, size_t need)
+input_reserve (struct input *input, size_t need)
 {
-  size_t count = intake->end - intake->begin;
-  struct chunk *chunk = intake->chunk, *next;
+  size_t count = input->end - input->begin;
+  struct chunk *chunk = input->chunk, *next;
 
   if (chunk != NULL) {
     if (chunk->refs == 1 && count == 0)
-      intake->begin = intake->end = 0;
-    if (need <= chunk->size - intake->begin && chunk->size > intake->end &&
-        (count >= ROOM_MIN || chunk->size - intake->end >= ROOM_MIN))
+      input->begin = input->end = 0;
+    if (need <= chunk->size - input->begin && chunk->size > input->end &&
+        (count >= ROOM_MIN || chunk->size - input->end >= ROOM_MIN))
       return 0;
   }
-  next = chunk_new (intake->pool, need > BUFFER_CHUNK ? need : BUFFER_CHUNK);
+  next = chunk_new (input->pool, need > BUFFER_CHUNK ? need : BUFFER_CHUNK);
   if (next == NULL)
     return -1;
   if (count > 0)
-    memcpy (next->bytes, chunk->bytes + intake->begin, count);
+    memcpy (next->bytes, chunk->bytes + input->begin, count);
   chunk_unref (chunk);
-  *intake = (struct intake){ intake->pool, next, 0, count };
+  *input = (struct input){ input->pool, next, 0, count };
   return 0;
 }
 
 void
-intake_end (struct intake *intake)
+input_free (struct input *input)
 {
-  chunk_unref (intake->chunk);
-  intake->chunk = NULL;
-  intake->begin = intake->end = 0;
+  chunk_unref (input->chunk);
+  input->chunk = NULL;
+  input->begin = input->end = 0;
 }
 
 void
-intake_trim (struct intake *intake)
+input_trim (struct input *input)
 {
-  if (intake->chunk != NULL && intake->chunk->refs == 1 &&
-      intake->begin == intake->end)
-    intake_end (intake);
+  if (input->chunk != NULL && input->chunk->refs == 1 &&
+      input->begin == input->end)
+    input_free (input);
 }

@@ -53,40 +53,40 @@ void pool_trim (struct pool *pool);
 /* The receive buffer of a connection.  The bytes of the chunk from "begin" to
  * "end" are not processed yet.
  */
-struct intake {
+struct input {
   struct pool *pool;
   struct chunk *chunk;
   size_t begin, end;
 };
 
 static inline const uint8_t *
-intake_bytes (const struct intake *intake)
+input_bytes (const struct input *input)
 {
-  return intake->chunk->bytes + intake->begin;
+  return input->chunk->bytes + input->begin;
 }
 
 static inline size_t
-intake_count (const struct intake *intake)
+input_count (const struct input *input)
 {
-  return intake->end - intake->begin;
+  return input->end - input->begin;
 }
 
 /* Makes room for a message of NEED bytes, which begins with the buffered data,
  * and for at least one more byte.  Returns -1 if there is no memory.
  */
-int intake_room (struct intake *intake, size_t need);
+int input_reserve (struct input *input, size_t need);
 
 /* Returns the free space after the buffered data.  The caller receives into it,
  * and then increases intake->end.
  */
 static inline size_t
-intake_left (const struct intake *intake)
+input_space (const struct input *input)
 {
-  return intake->chunk->size - intake->end;
+  return input->chunk->size - input->end;
 }
 
-void intake_end (struct intake *intake);
+void input_free (struct input *input);
 /* Returns the chunk to the pool, if it has no data and no other reference. */
-void intake_trim (struct intake *intake);
+void input_trim (struct input *input);
 
 #endif /* DUET_BUFFER_H */

@@ -12,7 +12,7 @@
 enum { CLAIM_MS = 15000 }; /* time for a node to find its peer */
 
 void
-proxy_leave_claim (struct proxy *proxy)
+proxy_cancel_claim (struct proxy *proxy)
 {
   proxy->claim = NULL;
   if (proxy->turns.claim != EXPORT_CLAIM_WRITES)
@@ -24,7 +24,7 @@ finish (struct proxy *proxy, const char *error)
 {
   struct proxy_claim *claim = proxy->claim;
 
-  proxy_leave_claim (proxy);
+  proxy_cancel_claim (proxy);
   claim->done (claim, error);
 }
 
@@ -74,9 +74,9 @@ claim_step (struct proxy *proxy)
     return;
   if (proxy->live && proxy->session.version == turns->version)
     finish (proxy,
-            turns->one ? NULL
-                       : "it has no holder: clients=one is not set for "
-                         "it, or a node runs an older release");
+            turns->exclusive ? NULL
+                             : "it has no holder: clients=one is not set for "
+                               "it, or a node runs an older release");
   else if (proxy->stopping)
     finish (proxy, "the proxy is shutting down");
   else if (proxy->now_us / 1000 >= proxy->claim->end_ms) {

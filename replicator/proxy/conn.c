@@ -53,7 +53,7 @@ conn_new (struct proxy *proxy, struct opening *opening, uint64_t number)
   conn->source.ready = on_ready;
   conn->proxy = proxy;
   conn->session = number;
-  conn->intake.pool = &proxy->pool;
+  conn->input.pool = &proxy->pool;
   TAILQ_INIT (&conn->sendings);
   conn->channel = opening->channel;
   conn->keys = opening->keys;
@@ -122,7 +122,7 @@ conn_close (struct conn *conn)
   forget_sendings (conn);
   conn->unwritten = NULL;
   conn->load = 0;
-  intake_end (&conn->intake);
+  input_free (&conn->input);
   STAILQ_INSERT_TAIL (&conn->proxy->closed, conn, closed);
 }
 
@@ -134,7 +134,7 @@ conn_free (struct conn *conn)
 }
 
 static void
-lose (struct conn *conn, int error)
+fail_conn (struct conn *conn, int error)
 {
   /* If the machine is dead, another node is tried first. */
   enum route_event_type type = error == ESHUTDOWN ? ROUTE_LOST_SHUTDOWN
@@ -154,7 +154,7 @@ lose (struct conn *conn, int error)
 
 /* Returns how many bytes of data the request sends or receives. */
 static uint32_t
-cost (const struct sending *sending)
+payload_bytes (const struct sending *sending)
 {
   enum upstream_kind kind = sending->call.kind;
 
@@ -173,12 +173,12 @@ finish (struct conn *conn, struct sending *sending)
 
   /* The node is shutting down.  The request will be sent again. */
   if (error == ESHUTDOWN) {
-    lose (conn, error);
+    fail_conn (conn, error);
     return;
   }
   TAILQ_REMOVE (&conn->sendings, sending, next);
   conn->load--;
-  conn->bytes -= cost (sending);
+  conn->bytes -= payload_bytes (sending);
   conn->proxy->sendings[sending->cookie & INDEX_MASK] = NULL;
   sending->conn = NULL;
   if (error != 0) {
@@ -204,7 +204,7 @@ put_data (struct conn *conn, struct sending *sending, uint64_t offset,
   sending->got += length;
   if (to == NULL) {
     if (length == whole && bytes != NULL && sending->chunk == NULL) {
-      sending->chunk = chunk_ref (conn->intake.chunk);
+      sending->chunk = chunk_ref (conn->input.chunk);
       sending->data = bytes;
       return 0;
     }
@@ -280,14 +280,13 @@ take_reply (struct conn *conn, struct sending *sending,
 static int
 take_next (struct conn *conn)
 {
-  struct intake *intake = &conn->intake;
+  struct input *input = &conn->input;
   struct sending *sending;
   struct nbd_reply reply;
   size_t length;
   int parsed, error;
 
-  parsed = nbd_client_parse (intake_bytes (intake), intake_count (intake),
-                             &reply);
+  parsed = nbd_client_parse (input_bytes (input), input_count (input), &reply);
   conn->need = NBD_CHUNK_BYTES;
   if (parsed <= 0)
     return parsed == 0 ? EAGAIN : EPROTO;
@@ -307,13 +306,13 @@ take_next (struct conn *conn)
   if (length > UPSTREAM_REPLY_MAX)
     return EPROTO;
   conn->need = reply.header + length;
-  if (intake_count (intake) < conn->need)
+  if (input_count (input) < conn->need)
     return EAGAIN;
   error = take_reply (conn, sending, &reply,
-                      intake_bytes (intake) + reply.header);
+                      input_bytes (input) + reply.header);
   if (error != 0)
     return error;
-  intake->begin += conn->need;
+  input->begin += conn->need;
   if (!reply.done)
     return 0;
   if (sending->error == 0 && sending->call.kind == UPSTREAM_PREAD &&
@@ -326,34 +325,34 @@ take_next (struct conn *conn)
 static void
 receive (struct conn *conn)
 {
-  struct intake *intake = &conn->intake;
+  struct input *input = &conn->input;
   const char *why;
   size_t room;
   ssize_t count;
   int error;
 
   do {
-    if (intake_room (intake, conn->need) == -1) {
-      lose (conn, ENOMEM);
+    if (input_reserve (input, conn->need) == -1) {
+      fail_conn (conn, ENOMEM);
       return;
     }
-    room = intake_left (intake);
-    count = channel_receive (&conn->channel, intake->chunk->bytes + intake->end,
+    room = input_space (input);
+    count = channel_receive (&conn->channel, input->chunk->bytes + input->end,
                              room, &why);
     if (count == 0)
       return;
     if (count == -1) {
-      lose (conn, ECONNRESET);
+      fail_conn (conn, ECONNRESET);
       return;
     }
-    intake->end += (size_t) count;
+    input->end += (size_t) count;
     do
       error = take_next (conn);
     while (error == 0 && conn->channel.fd != -1);
     if (conn->channel.fd == -1)
       return;
     if (error != EAGAIN) {
-      lose (conn, error);
+      fail_conn (conn, error);
       return;
     }
     /* With TLS, data may already be in memory, and poll does not report it. */
@@ -433,7 +432,7 @@ write_requests (struct conn *conn)
       return;
     }
     if (count == -1) {
-      lose (conn, errno);
+      fail_conn (conn, errno);
       return;
     }
     advance (conn, (size_t) count);
@@ -460,9 +459,9 @@ conn_send (struct conn *conn, struct sending *sending, uint64_t cookie)
   conn->proxy->sendings[cookie & INDEX_MASK] = sending;
   TAILQ_INSERT_TAIL (&conn->sendings, sending, next);
   conn->load++;
-  conn->bytes += cost (sending);
+  conn->bytes += payload_bytes (sending);
   conn->used_ms = conn->proxy->now_us / 1000;
-  if (cost (sending) > LARGE)
+  if (payload_bytes (sending) > LARGE)
     conn->large_ms = conn->used_ms;
   nbd_client_request (sending->header,
                       &(struct nbd_request_header){
@@ -497,5 +496,5 @@ on_ready (struct proxy_source *source, uint32_t events)
     write_requests (conn);
   if (conn->channel.fd != -1 && (events & ~(uint32_t) EPOLLOUT))
     receive (conn);
-  intake_trim (&conn->intake);
+  input_trim (&conn->input);
 }

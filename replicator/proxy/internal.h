@@ -2,19 +2,19 @@
 /*
  * internal.h: shared by the files of the proxy.
  *
- *   proxy.c           start and stop, state file, log
- *   loop.c      the thread that processes requests
- *   session.c   the live session and its connections
- *   conn.c            a connection to a node
- *   node.c            a thread for each node, which opens sessions
- *   request.c   a request and its answer
- *   info.c      clients that wait for the size of the volume
- *   status.c    the status of the proxy
- *   unflushed.c copies of unflushed writes
- *   users.c     which programs may use the volume
- *   claim.c     commands that take the volume or release it
- *   snapshot.c  clients that read snapshots
- *   search.c          searches for a snapshot
+ *   proxy.c            start and stop, state file, log
+ *   loop.c             the thread that processes requests
+ *   session.c          the live session and its connections
+ *   conn.c             a connection to a node
+ *   node.c             a thread for each node, which opens sessions
+ *   request.c          a request and its answer
+ *   export-info.c      clients that wait for the size of the volume
+ *   status.c           the status of the proxy
+ *   unflushed.c        copies of unflushed writes
+ *   users.c            which programs may use the volume
+ *   claim.c            commands that take the volume or release it
+ *   snapshot.c         clients that read snapshots
+ *   snapshot-search.c  searches for a snapshot
  *
  * The mutex protects all fields, unless their comment says otherwise.  The loop
  * releases it only while it waits.  Other threads call proxy_lock, and never
@@ -49,9 +49,9 @@ enum {
   /* A connection is dead after this many keepalive probes have failed. */
   PROXY_PROBES = 9,
   /* A connection is dead if TCP gets no ACK for this multiple of timeout=. */
-  PROXY_PATH_LIMITS = 3,
+  PROXY_ACK_TIMEOUTS = 3,
   PROXY_RETRY_MS = 1000, /* pause after a failed attempt */
-  /* Longest time that each check in info.c delays a new client. */
+  /* Longest time that each check in export-info.c delays a new client. */
   PROXY_CHECK_MS = 500,
   PROXY_RESEND_MAX = 32, /* unflushed writes that are sent again at a time */
   PROXY_SNAPSHOT_MAX = 1024, /* requests to snapshots at a time */
@@ -85,7 +85,7 @@ struct conn {
   bool is_dead;              /* the node's machine does not answer */
   struct sending *unwritten; /* the next request to be sent */
   size_t written;            /* bytes of "unwritten" that were sent */
-  struct intake intake;
+  struct input input;
   size_t need;     /* size of the answer that has begun to arrive */
   uint32_t events; /* events that the loop waits for */
   bool is_writing; /* the connection is in proxy->writing */
@@ -127,7 +127,7 @@ struct node {
   /* The node runs an older release, which refuses export names with a turn
    * (turns.h).  Only the node's thread uses this field and the next one.
    */
-  bool is_old;
+  bool predates_turns;
   bool knows_idle; /* the node accepts the idle flag in export names */
   /* Why the node does not serve, as last logged.  The same message is not
    * repeated.
@@ -176,8 +176,8 @@ struct proxy {
   struct proxy_request *requests[PROXY_REQUESTS_MAX];
   /* Requests in flight, by the low bits of their cookie. */
   struct sending *sendings[PROXY_SENDINGS_MAX];
-  /* The requests in the stages REQUEST_ENTERS and REQUEST_UNSAVED. */
-  struct request_list entering, unsaved;
+  /* The requests in the stages REQUEST_QUEUED and REQUEST_UNSAVED. */
+  struct request_list queued, unsaved;
   uint32_t waiting; /* requests that cannot be sent yet */
   bool may_send;    /* a waiting request can perhaps be sent now */
 
@@ -210,7 +210,7 @@ struct proxy {
   bool info_known;
   /* The export info advertised to clients.  Later, only the size changes. */
   struct export_info info;
-  /* The request "first" was answered, or is not needed.  See info.c. */
+  /* The request "first" was answered, or is not needed.  See export-info.c. */
   bool has_answer;
   /* The proxy's first request, a flush.  Its answer makes the proxy save the
    * node's generation.
@@ -237,17 +237,18 @@ struct proxy {
   char host[EXPORTNAME_HOST_MAX]; /* name of this machine; does not change */
   struct turns turns;
   struct proxy_holder holder; /* the last known writer of the volume */
-  bool fences;      /* programs were fenced, so their requests must end */
-  uint32_t users;   /* client connections that have asked for the volume */
-  uint64_t idle_ms; /* when "users" became 0 */
+  bool fence_pending; /* programs were fenced, so their requests must end */
+  uint32_t users;     /* client connections that have asked for the volume */
+  uint64_t idle_ms;   /* when "users" became 0 */
   uint64_t advertised_bytes; /* largest size sent to a connected client */
-  bool renaming; /* the session is being replaced to change its idle flag */
+  bool
+    updating_idle; /* the session is being replaced to change its idle flag */
   uint64_t renewed_ms; /* when users.c began to replace the session, or 0 */
   struct proxy_claim *claim; /* pending take or release, or NULL */
 
   bool stopping;
   struct unflushed *unflushed;
-  bool by_flush; /* the node of the live session has durability=flush */
+  bool needs_flush; /* the node of the live session has durability=flush */
   struct resend resend[PROXY_RESEND_MAX];
   uint32_t resends_inflight; /* writes that are being sent again */
   uint64_t resends_total;    /* counter for the cookies of resent writes */
@@ -410,9 +411,9 @@ void requests_saved (struct proxy *proxy);
 void requests_enter (struct proxy *proxy);
 
 /* Saves the generation of the live session, because it has answered. */
-void request_note_generation (struct proxy *proxy);
+void request_record_generation (struct proxy *proxy);
 
-/* --------------------------------------------------------- info.c */
+/* --------------------------------------------------------- export-info.c */
 
 void waits_init (struct proxy *proxy);
 void waits_step (struct proxy *proxy);
@@ -455,7 +456,7 @@ bool user_may_send (const struct proxy *proxy, const struct proxy_user *user);
 /* Records that USER has written or read data.  From now on, its program is
  * fenced when another host takes the volume.
  */
-void user_begins (struct proxy_user *user);
+void user_record_io (struct proxy_user *user);
 
 /* Records that SESSION has become the live one. */
 void users_adopted_locked (struct proxy *proxy, struct session *session);
@@ -463,7 +464,7 @@ void users_adopted_locked (struct proxy *proxy, struct session *session);
  * reported.
  */
 void users_refused_locked (struct proxy *proxy, const struct session *session,
-                           const struct export_description *is);
+                           const struct export_description *description);
 /* Records that the live session has carried out a write. */
 void users_wrote (struct proxy *proxy);
 
@@ -473,7 +474,7 @@ void users_wrote (struct proxy *proxy);
 void users_step (struct proxy *proxy);
 
 /* Has the proxy had no client for at least a second? */
-bool users_are_none (const struct proxy *proxy);
+bool proxy_is_idle (const struct proxy *proxy);
 /* Does the proxy have clients, although the node still counts it as idle? */
 bool users_are_unreported (const struct proxy *proxy);
 

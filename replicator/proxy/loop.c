@@ -133,11 +133,11 @@ next_tick_ms (const struct proxy *proxy, uint64_t now_ms)
 
 int
 proxy_watch (struct proxy *proxy, int fd, uint32_t events,
-             struct proxy_source *source, bool before)
+             struct proxy_source *source, bool modify)
 {
   struct epoll_event event = { .events = events, .data.ptr = source };
 
-  return epoll_ctl (proxy->epoll, before ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd,
+  return epoll_ctl (proxy->epoll, modify ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd,
                     &event);
 }
 

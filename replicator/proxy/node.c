@@ -141,8 +141,8 @@ wait_stage (struct node *node, struct opening *opening,
  * name.  Returns false if the number cannot be reserved in the state file.
  */
 static bool
-name_session (struct node *node, const struct node_task *task,
-              struct session *session)
+prepare_session (struct node *node, const struct node_task *task,
+                 struct session *session)
 {
   struct proxy *proxy = node->proxy;
   struct export_ask ask = { .unreachable = task->unreachable };
@@ -153,9 +153,9 @@ name_session (struct node *node, const struct node_task *task,
   ask.shown = proxy->memory.generation;
   session->version = turns_ask (&proxy->turns, &ask);
   memcpy (ask.host, proxy->host, sizeof ask.host);
-  ask.idle = node->knows_idle && users_are_none (proxy);
+  ask.idle = node->knows_idle && proxy_is_idle (proxy);
   proxy_unlock (proxy);
-  if (node->is_old)
+  if (node->predates_turns)
     ask.has_turn = false;
   session->number = ask.session;
   session->node = node->index;
@@ -240,21 +240,21 @@ join (struct node *node, const struct session *session, uint32_t count)
   struct opening openings[PROXY_CONNECTIONS_MAX];
   uint64_t until_ms = clock_ms () + ROUTE_OPEN_MS;
   char name[EXPORTNAME_MAX];
-  uint32_t i, moving;
+  uint32_t i, pending;
 
   exportname_format (&session->ask, name);
   for (i = 0; i < count; i++)
     upstream_start (&openings[i], &node->parts, &node->addresses, until_ms);
   do {
-    moving = 0;
+    pending = 0;
     for (i = 0; i < count; i++) {
       if (openings[i].stage == UPSTREAM_NEGOTIATING)
         upstream_go (&openings[i], name);
       if (openings[i].stage == UPSTREAM_READY && openings[i].channel.fd != -1)
         add_joined (proxy, session, &openings[i]);
-      moving += openings[i].stage < UPSTREAM_READY;
+      pending += openings[i].stage < UPSTREAM_READY;
     }
-  } while (moving > 0 && is_session_live (proxy, session) &&
+  } while (pending > 0 && is_session_live (proxy, session) &&
            upstream_wait (openings, count, node->cancel, until_ms));
   proxy_lock (proxy);
   if (proxy->live && proxy->session.number == session->number)
@@ -311,11 +311,12 @@ report (struct node *node, const struct node_task *task,
 /* Explains why the node does not serve, from its description. */
 static void
 format_refusal (char message[UPSTREAM_MESSAGE_MAX],
-                const struct export_description *is, uint64_t volume)
+                const struct export_description *description, uint64_t volume)
 {
-  const char *primary = is->primary[0] != '\0' ? is->primary : "-";
+  const char *primary = description->primary[0] != '\0' ? description->primary
+                                                        : "-";
 
-  if (volume != 0 && is->volume != 0 && is->volume != volume)
+  if (volume != 0 && description->volume != 0 && description->volume != volume)
     snprintf (
       message, UPSTREAM_MESSAGE_MAX,
       "it has another volume than this proxy has used before: if the volume "
@@ -324,7 +325,8 @@ format_refusal (char message[UPSTREAM_MESSAGE_MAX],
   else
     snprintf (message, UPSTREAM_MESSAGE_MAX,
               "does not serve%s%s (state=%s primary=%.100s)",
-              is->why[0] != '\0' ? ": " : "", is->why, is->state, primary);
+              description->why[0] != '\0' ? ": " : "", description->why,
+              description->state, primary);
 }
 
 /* Reports to the route that the node has refused the export.  The route
@@ -335,7 +337,7 @@ report_refusal (struct node *node, const struct node_task *task,
                 const struct session *session, struct opening *opening)
 {
   struct proxy *proxy = node->proxy;
-  struct export_description is;
+  struct export_description description;
   bool wanted;
 
   proxy_lock (proxy);
@@ -345,23 +347,23 @@ report_refusal (struct node *node, const struct node_task *task,
   proxy_unlock (proxy);
   if (!wanted ||
       !upstream_describe (opening, node->cancel, clock_ms () + ROUTE_OPEN_MS,
-                          &is))
+                          &description))
     return;
-  node->is_old = !is.has_turn;
-  node->knows_idle = is.knows_idle;
+  node->predates_turns = !description.has_turn;
+  node->knows_idle = description.knows_idle;
   /* The node runs an older release, which cannot parse a name with a turn. */
-  if (session->ask.has_turn && !is.has_turn)
+  if (session->ask.has_turn && !description.has_turn)
     return;
   proxy_lock (proxy);
-  users_refused_locked (proxy, session, &is);
+  users_refused_locked (proxy, session, &description);
   /* Another proxy with the same state file has used a newer session: this one
    * was restored from a backup, or is a copy.
    */
-  if (is.newest >= proxy->next_session)
+  if (description.newest >= proxy->next_session)
     proxy->next_session = proxystate_session_after (
-      is.newest, (uint32_t) proxy->next_session);
-  format_refusal (opening->message, &is, proxy->memory.volume);
-  if (!proxy->stopping && !is.fenced)
+      description.newest, (uint32_t) proxy->next_session);
+  format_refusal (opening->message, &description, proxy->memory.volume);
+  if (!proxy->stopping && !description.fenced)
     node_log_locked (node, "refused", opening->message);
   proxy_unlock (proxy);
 }
@@ -413,7 +415,7 @@ open_session (struct node *node, const struct node_task *task,
   struct conn *conn;
 
   if (opening->stage == UPSTREAM_NEGOTIATING) {
-    if (name_session (node, task, &session)) {
+    if (prepare_session (node, task, &session)) {
       exportname_format (&session.ask, name);
       upstream_go (opening, name);
       wait_stage (node, opening, UPSTREAM_READY, task->answer_by_ms);
@@ -431,7 +433,7 @@ open_session (struct node *node, const struct node_task *task,
       snprintf (opening->message, sizeof opening->message,
                 "it speaks another version of the duet protocol");
     else if (is_upgraded (&session)) {
-      node->is_old = false;
+      node->predates_turns = false;
       snprintf (opening->message, sizeof opening->message, "it was upgraded");
     }
     else if ((conn = conn_new (node->proxy, opening, session.number)) == NULL)

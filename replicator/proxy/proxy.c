@@ -383,7 +383,7 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
   pthread_mutex_init (&proxy->mutex, NULL);
   pthread_mutex_init (&proxy->save_mutex, NULL);
   sem_init (&proxy->writer_wake, 0, 0);
-  TAILQ_INIT (&proxy->entering);
+  TAILQ_INIT (&proxy->queued);
   TAILQ_INIT (&proxy->unsaved);
   STAILQ_INIT (&proxy->writing);
   STAILQ_INIT (&proxy->closed);

@@ -94,7 +94,7 @@ struct proxy_source {
  * loop thread, or before proxy_start.  Returns 0, or -1 with errno set.
  */
 int proxy_watch (struct proxy *proxy, int fd, uint32_t events,
-                 struct proxy_source *source, bool before);
+                 struct proxy_source *source, bool modify);
 
 /* Sets a function that is called at the end of each round of the loop.  It can
  * send all answers of the round at once.  Call this before proxy_start.
@@ -144,10 +144,10 @@ struct proxy_claim {
 };
 
 /* Begin and cancel a take or release.  DONE may be called at once.  After
- * proxy_leave_claim, DONE is not called any more.  Loop thread only.
+ * proxy_cancel_claim, DONE is not called any more.  Loop thread only.
  */
 void proxy_claim (struct proxy *proxy, struct proxy_claim *claim);
-void proxy_leave_claim (struct proxy *proxy);
+void proxy_cancel_claim (struct proxy *proxy);
 
 /* A client connection, which can be fenced (turns.h).  The caller sets "id" and
  * zeroes the other fields.
@@ -190,7 +190,7 @@ struct sending {
 
 enum request_stage {
   REQUEST_NEW,
-  REQUEST_ENTERS,  /* waits for a free slot in the table */
+  REQUEST_QUEUED,  /* waits for a free slot in the table */
   REQUEST_WAITS,   /* is in the table, and may not be sent yet */
   REQUEST_SENT,    /* is in flight */
   REQUEST_UNSAVED, /* was answered; the state file must be written first */
@@ -201,7 +201,7 @@ enum request_stage {
  */
 struct proxy_request {
   struct upstream_call call;
-  bool own; /* internal request: not in the statistics, and queued first */
+  bool internal; /* internal request: not in the statistics, and queued first */
   /* The client's connection; NULL: the proxy's own request. */
   struct proxy_user *user;
   struct proxy_snapshot *snapshot; /* the snapshot to read; NULL: the volume */
@@ -218,7 +218,7 @@ struct proxy_request {
   /* Only the proxy uses the following fields. */
   struct proxy *proxy;
   enum request_stage stage;
-  TAILQ_ENTRY (proxy_request) queue; /* for the stages ENTERS and UNSAVED */
+  TAILQ_ENTRY (proxy_request) queue; /* for the stages QUEUED and UNSAVED */
   uint32_t slot;                     /* index in proxy->table */
   uint32_t length_done;
   struct sending sending;
@@ -233,14 +233,14 @@ struct proxy_request {
   /* A copy of the write, until it is answered; or NULL. */
   struct unflushed_data *copy;
   /* For a flush: number of the newest unflushed write that it covers. */
-  uint64_t flush_mark;
+  uint64_t flush_up_to;
   uint64_t boot;    /* boot id of the node that answered the first part */
   bool may_enter;   /* room for "copy" is reserved, or not needed */
   bool begun;       /* a part was answered, so "boot" is valid */
   bool last;        /* the part in flight is the last one */
   bool torn;        /* nodes with different boot ids have answered its parts */
   bool has_no_copy; /* answered, but not durable and without a copy */
-  bool closing;     /* a final flush is being sent, because there is no copy */
+  bool final_flush; /* a final flush is being sent, because there is no copy */
 };
 
 /* Begins a request.  Until it has ended, the buffers of CALL belong to the

@@ -25,7 +25,7 @@
 #include <unistd.h>
 
 #include "proxystate.h"
-#include "smallfile.h"
+#include "atomic-file.h"
 
 enum { TEXT_MAX = 256 };
 
@@ -120,14 +120,14 @@ proxystate_load (const char *path, struct proxystate *state, const char **why)
     return -1;
   }
   memset (state, 0, sizeof *state);
-  length = smallfile_read (path, text, sizeof text);
+  length = atomic_file_read (path, text, sizeof text);
   if (length == -1) {
     if (errno == ENOENT)
       return fd;
     *why = "cannot read it";
   }
   else if (parse (text, length, state) == 0) {
-    smallfile_sync_folder (path);
+    atomic_file_sync_folder (path);
     return fd;
   }
   else {
@@ -147,5 +147,5 @@ proxystate_save (const char *path, const struct proxystate *state)
   assert (state->client != 0);
   length = format (state, text);
   assert (length > 0 && length < TEXT_MAX);
-  return smallfile_replace (path, text, (size_t) length);
+  return atomic_file_replace (path, text, (size_t) length);
 }

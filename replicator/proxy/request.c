@@ -2,7 +2,7 @@
 /*
  * request.c: a request, from proxy_begin to its answer.
  *
- *   NEW ---> ENTERS --> WAITS --> SENT --> UNSAVED --> done
+ *   NEW ---> QUEUED --> WAITS --> SENT --> UNSAVED --> done
  *            the table  ^  |      |  |     the state file
  *            is full    |  |      |  '---- must be written
  *                       |  |      |
@@ -77,8 +77,8 @@ end (struct proxy_request *request, int error)
   struct proxy *proxy = request->proxy;
 
   assert (request->sending.conn == NULL);
-  if (request->stage == REQUEST_ENTERS)
-    TAILQ_REMOVE (&proxy->entering, request, queue);
+  if (request->stage == REQUEST_QUEUED)
+    TAILQ_REMOVE (&proxy->queued, request, queue);
   if (request->stage == REQUEST_UNSAVED)
     TAILQ_REMOVE (&proxy->unsaved, request, queue);
   proxy->waiting -= request->stage == REQUEST_WAITS;
@@ -90,7 +90,7 @@ end (struct proxy_request *request, int error)
     request->chunk = NULL;
   }
   request->stage = REQUEST_NEW;
-  if (!request->own) {
+  if (!request->internal) {
     if (error == 0 && request->call.kind == UPSTREAM_FLUSH)
       error = take_flush_error (proxy);
     count (proxy, request, error);
@@ -102,7 +102,7 @@ end (struct proxy_request *request, int error)
  * "Who may serve" in docs/architecture.md.
  */
 static void
-remember (struct proxy *proxy, struct proxy_request *request)
+end_when_saved (struct proxy *proxy, struct proxy_request *request)
 {
   if (memory_may_pass (&proxy->memory, request->noted)) {
     end (request, request->error);
@@ -140,8 +140,8 @@ static void
 set_first_part (struct proxy *proxy, struct proxy_request *request)
 {
   request->length_done = 0;
-  request->begun = request->torn = request->has_no_copy = request
-                                                            ->closing = false;
+  request->begun = request->torn = request->has_no_copy = request->final_flush =
+    false;
   set_part (proxy, request);
 }
 
@@ -151,14 +151,14 @@ set_first_part (struct proxy *proxy, struct proxy_request *request)
 static bool
 set_next_part (struct proxy *proxy, struct proxy_request *request)
 {
-  if (!request->closing) {
+  if (!request->final_flush) {
     request->length_done += request->sending.call.length;
     if (request->length_done < request->call.length) {
       set_part (proxy, request);
       return true;
     }
     if (request->has_no_copy) {
-      request->closing = true;
+      request->final_flush = true;
       request->sending.call = (struct upstream_call){ .kind = UPSTREAM_FLUSH };
       return true;
     }
@@ -191,7 +191,7 @@ send_part (struct proxy *proxy, struct proxy_request *request,
   request->again = true;
   request->stage = REQUEST_SENT;
   if (kinds[request->call.kind] != INFLIGHT_READ)
-    user_begins (request->user);
+    user_record_io (request->user);
   unflushed_sending (proxy, request);
   conn_send (conn, &request->sending, tag);
   if (replays && inflight_replays (proxy->table) == 0)
@@ -242,7 +242,7 @@ requests_send (struct proxy *proxy)
  * first answer, because until then a session at the other node may replace it.
  */
 static void
-note_size (struct proxy *proxy)
+adopt_size (struct proxy *proxy)
 {
   uint64_t bytes = proxy->session.info.size_bytes;
 
@@ -258,13 +258,13 @@ note_size (struct proxy *proxy)
 }
 
 void
-request_note_generation (struct proxy *proxy)
+request_record_generation (struct proxy *proxy)
 {
   const struct export_info *info = &proxy->session.info;
 
   if (!(info->can & UPSTREAM_IS_DUET))
     return;
-  note_size (proxy);
+  adopt_size (proxy);
   memory_answered (&proxy->memory, info->description.generation,
                    info->description.volume);
 }
@@ -296,7 +296,7 @@ on_answer (struct sending *sending, int error)
   assert (slot == request->slot);
   request->again = false;
   proxy->may_send = true; /* the connection has room again */
-  request_note_generation (proxy);
+  request_record_generation (proxy);
   request->noted = proxy->memory.noted;
   request->error = error;
   if (sending->chunk != NULL) {
@@ -308,14 +308,14 @@ on_answer (struct sending *sending, int error)
     if (kinds[request->call.kind] == INFLIGHT_WRITE)
       users_wrote (proxy);
     if (has_read_data (request))
-      user_begins (request->user);
+      user_record_io (request->user);
     unflushed_answer (proxy, request);
     if (set_next_part (proxy, request)) {
       send_or_wait (proxy, request);
       return;
     }
   }
-  remember (proxy, request);
+  end_when_saved (proxy, request);
 }
 
 /* ------------------------------------------------------------------ begin */
@@ -343,9 +343,9 @@ requests_enter (struct proxy *proxy)
 {
   struct proxy_request *request;
 
-  while ((request = TAILQ_FIRST (&proxy->entering)) != NULL &&
+  while ((request = TAILQ_FIRST (&proxy->queued)) != NULL &&
          enter (proxy, request))
-    TAILQ_REMOVE (&proxy->entering, request, queue);
+    TAILQ_REMOVE (&proxy->queued, request, queue);
 }
 
 /* Allocates memory for the data of a read in parts. */
@@ -369,9 +369,9 @@ static bool
 is_needless_flush (const struct proxy *proxy,
                    const struct proxy_request *request)
 {
-  return request->call.kind == UPSTREAM_FLUSH && !request->own && proxy->live &&
-    (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 && !proxy->by_flush &&
-    unflushed_count (proxy->unflushed) == 0;
+  return request->call.kind == UPSTREAM_FLUSH && !request->internal &&
+    proxy->live && (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 &&
+    !proxy->needs_flush && unflushed_count (proxy->unflushed) == 0;
 }
 
 void
@@ -408,14 +408,14 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
     end (request, 0);
     return;
   }
-  if ((request->own || TAILQ_EMPTY (&proxy->entering)) &&
+  if ((request->internal || TAILQ_EMPTY (&proxy->queued)) &&
       enter (proxy, request))
     return;
-  request->stage = REQUEST_ENTERS;
-  if (request->own)
-    TAILQ_INSERT_HEAD (&proxy->entering, request, queue);
+  request->stage = REQUEST_QUEUED;
+  if (request->internal)
+    TAILQ_INSERT_HEAD (&proxy->queued, request, queue);
   else
-    TAILQ_INSERT_TAIL (&proxy->entering, request, queue);
+    TAILQ_INSERT_TAIL (&proxy->queued, request, queue);
 }
 
 /* ------------------------------------------------ events for all requests */
@@ -434,7 +434,7 @@ for_all (struct proxy *proxy, void (*call) (struct proxy_request *request))
   struct proxy_request *request, *next;
   uint32_t slot;
 
-  for (request = TAILQ_FIRST (&proxy->entering); request != NULL;
+  for (request = TAILQ_FIRST (&proxy->queued); request != NULL;
        request = next) {
     next = TAILQ_NEXT (request, queue);
     call (request);
@@ -465,7 +465,7 @@ static void
 end_if_fenced (struct proxy_request *request)
 {
   if (request->user == NULL || !request->user->program->fenced ||
-      (request->stage != REQUEST_WAITS && request->stage != REQUEST_ENTERS))
+      (request->stage != REQUEST_WAITS && request->stage != REQUEST_QUEUED))
     return;
   request->fenced = true;
   end (request, EIO);
@@ -483,7 +483,7 @@ end_if_late (struct proxy_request *request)
   struct proxy *proxy = request->proxy;
 
   if (request->dropped &&
-      (request->stage == REQUEST_WAITS || request->stage == REQUEST_ENTERS))
+      (request->stage == REQUEST_WAITS || request->stage == REQUEST_QUEUED))
     end (request, ESHUTDOWN);
   else if (proxy->now_us / 1000 < request->end_ms)
     return;
@@ -499,7 +499,7 @@ end_if_late (struct proxy_request *request)
 void
 requests_tick (struct proxy *proxy)
 {
-  if (proxy->waiting > 0 || !TAILQ_EMPTY (&proxy->entering) ||
+  if (proxy->waiting > 0 || !TAILQ_EMPTY (&proxy->queued) ||
       proxy->config.give_up_ms > 0)
     for_all (proxy, end_if_late);
 }

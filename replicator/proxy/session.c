@@ -12,9 +12,9 @@
 
 enum {
   /* Requests in flight per connection: nbdkit's default number of threads. */
-  SESSION_PACK = 16,
-  SESSION_PACK_BYTES = 512 << 10,
-  SESSION_PACK_MIN = 4, /* requests that may exceed CONN_BYTES */
+  CONN_REQUESTS = 16,
+  CONN_BYTES = 512 << 10,
+  CONN_REQUESTS_MIN = 4, /* requests that may exceed CONN_BYTES */
   /* Time without a large request until a connection is closed. */
   LARGE_IDLE_MS = 10000,
   UNUSED_MS = 60000, /* time without a request until a connection is closed */
@@ -135,7 +135,7 @@ session_lost_locked (struct proxy *proxy, uint64_t number,
  * expected.
  */
 static bool
-is_awaited (const struct proxy *proxy, uint64_t now_ms)
+expects_more_conns (const struct proxy *proxy, uint64_t now_ms)
 {
   return proxy->joining && proxy->join_failures == 0 &&
     now_ms < proxy->join_ms + JOIN_WAIT_MS;
@@ -168,7 +168,7 @@ session_pick_conn (struct proxy *proxy)
 {
   bool parallel = proxy->session.info.description.parallel;
   uint64_t now_ms = proxy->now_us / 1000;
-  uint32_t full = parallel ? SESSION_PACK : 1;
+  uint32_t full = parallel ? CONN_REQUESTS : 1;
   struct conn *best = NULL, *conn;
   uint32_t i;
 
@@ -177,7 +177,7 @@ session_pick_conn (struct proxy *proxy)
     if (conn->retiring)
       continue;
     if (conn->load < full &&
-        (conn->bytes < SESSION_PACK_BYTES || conn->load < SESSION_PACK_MIN))
+        (conn->bytes < CONN_BYTES || conn->load < CONN_REQUESTS_MIN))
       return conn;
     if (best == NULL || conn->load < best->load)
       best = conn;
@@ -186,7 +186,7 @@ session_pick_conn (struct proxy *proxy)
     open_more (proxy, proxy->conn_max, now_ms);
   /* If more connections will be ready soon, wait instead of using a full one.
    */
-  return is_awaited (proxy, now_ms) ? NULL : best;
+  return expects_more_conns (proxy, now_ms) ? NULL : best;
 }
 
 static bool
@@ -239,7 +239,7 @@ retire_conns (struct proxy *proxy)
 void
 session_tick (struct proxy *proxy)
 {
-  uint64_t limit_ms = PROXY_PATH_LIMITS * proxy->config.timeout_ms +
+  uint64_t limit_ms = PROXY_ACK_TIMEOUTS * proxy->config.timeout_ms +
     PROXY_PROBE_S * 1000;
 
   /* An idle connection counts as dead after only two keepalive probes.  Giving

@@ -16,7 +16,7 @@
 
 #include "net/keepalive.h"
 #include "internal.h"
-#include "search.h"
+#include "snapshot-search.h"
 
 /* First index in proxy->sendings for requests to snapshots. */
 enum { FIRST = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX };
@@ -251,7 +251,7 @@ tick (struct proxy_snapshot *snapshot, uint64_t now_ms)
   end_late_requests (snapshot, now_ms);
   if (snapshot->conn != NULL)
     keepalive_end_dead (snapshot->conn->channel.fd,
-                        PROXY_PATH_LIMITS * proxy->config.timeout_ms +
+                        PROXY_ACK_TIMEOUTS * proxy->config.timeout_ms +
                           PROXY_PROBE_S * 1000);
   else if (snapshot->search == NULL && is_needed &&
            now_ms >= snapshot->search_ms)

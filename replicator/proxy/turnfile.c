@@ -22,7 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "smallfile.h"
+#include "atomic-file.h"
 #include "turnfile.h"
 
 enum { BOOT_MAX = 40, WORD_MAX = 16 };
@@ -147,9 +147,9 @@ turnfile_load (const char *state_path, uint64_t client, struct turns *turns)
 
   if (path == NULL)
     return -1;
-  length = smallfile_read (path, text, sizeof text);
+  length = atomic_file_read (path, text, sizeof text);
   if (length != -1)
-    smallfile_sync_folder (path);
+    atomic_file_sync_folder (path);
   free (path);
   if (length == -1)
     return errno == ENOENT ? 0 : -1;
@@ -169,7 +169,7 @@ turnfile_save (const char *state_path, uint64_t client,
   if (path == NULL)
     return -1;
   length = turnfile_format (turns, client, text);
-  result = smallfile_replace (path, text, (size_t) length);
+  result = atomic_file_replace (path, text, (size_t) length);
   free (path);
   return result;
 }

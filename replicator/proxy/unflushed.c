@@ -42,7 +42,7 @@ unflushed_init (struct proxy *proxy)
   proxy->resend_ms = UINT64_MAX;
   proxy->unflushed_flush = (struct proxy_request){
     .call.kind = UPSTREAM_FLUSH,
-    .own = true,
+    .internal = true,
     .done = on_flushed,
   };
   for (i = 0; i < PROXY_RESEND_MAX; i++)
@@ -127,7 +127,7 @@ unflushed_enter (struct proxy *proxy, struct proxy_request *request)
 
   if (request->may_enter)
     return true;
-  if (request->copy == NULL && proxy->by_flush && is_write (call->kind) &&
+  if (request->copy == NULL && proxy->needs_flush && is_write (call->kind) &&
       (call->kind != UPSTREAM_PWRITE ||
        call->length <= proxy->info.payload_max_bytes))
     request->copy = copy (call);
@@ -152,7 +152,7 @@ unflushed_discard (struct proxy *proxy, struct proxy_request *request)
 void
 unflushed_sending (struct proxy *proxy, struct proxy_request *request)
 {
-  request->flush_mark = unflushed_newest (proxy->unflushed);
+  request->flush_up_to = unflushed_newest (proxy->unflushed);
 }
 
 void
@@ -169,7 +169,7 @@ unflushed_answer (struct proxy *proxy, struct proxy_request *request)
   request->torn |= request->boot != node->boot;
   if (kind == UPSTREAM_FLUSH) {
     if (unflushed_count (proxy->unflushed) > 0)
-      drop (proxy, request->flush_mark);
+      drop (proxy, request->flush_up_to);
     return;
   }
   if (!is_write (kind) || !request->last || request->torn)
@@ -193,9 +193,9 @@ unflushed_adopted_locked (struct proxy *proxy)
 {
   const struct export_description *node = &proxy->session.info.description;
 
-  proxy->by_flush = (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 &&
+  proxy->needs_flush = (proxy->session.info.can & UPSTREAM_IS_DUET) != 0 &&
     node->cached;
-  unflushed_session (proxy->unflushed, proxy->by_flush ? node->boot : 0);
+  unflushed_session (proxy->unflushed, proxy->needs_flush ? node->boot : 0);
   if (!unflushed_all_sent (proxy->unflushed))
     proxy_log_locked (
       proxy, PROXY_NOTICE,
@@ -222,7 +222,7 @@ on_resent (struct sending *sending, int error)
                                              offsetof (struct resend, sending));
   struct proxy *proxy = resend->proxy;
 
-  request_note_generation (proxy);
+  request_record_generation (proxy);
   if (error != 0 && proxy->flush_error == 0) {
     proxy->flush_error = error;
     proxy_log_locked (

@@ -231,7 +231,7 @@ receive_step (struct opening *opening)
 }
 
 static bool
-is_moving (const struct opening *opening)
+is_in_progress (const struct opening *opening)
 {
   return opening->stage < UPSTREAM_READY &&
     opening->stage != UPSTREAM_NEGOTIATING;
@@ -245,7 +245,7 @@ step (struct opening *opening)
   else if (opening->stage == UPSTREAM_SECURING)
     secure_step (opening);
   else
-    while (is_moving (opening) && opening->stage != UPSTREAM_SECURING &&
+    while (is_in_progress (opening) && opening->stage != UPSTREAM_SECURING &&
            receive_step (opening))
       ;
 }
@@ -281,7 +281,7 @@ list_fds (const struct opening *opening, struct pollfd *fds, uint64_t *wake_ms)
 {
   uint64_t next_ms;
 
-  if (!is_moving (opening))
+  if (!is_in_progress (opening))
     return 0;
   if (opening->stage != UPSTREAM_CONNECTING) {
     fds[0] = (struct pollfd){ .fd = opening->channel.fd, .events = POLLIN };

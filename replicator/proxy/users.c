@@ -70,7 +70,7 @@ user_may_send (const struct proxy *proxy, const struct proxy_user *user)
 }
 
 void
-user_begins (struct proxy_user *user)
+user_record_io (struct proxy_user *user)
 {
   if (user != NULL)
     user->program->began = true;
@@ -79,13 +79,14 @@ user_begins (struct proxy_user *user)
 /* ---------------------------------------------------------------- holder */
 
 static void
-note_holder (struct proxy *proxy, const struct export_description *is)
+update_holder (struct proxy *proxy,
+               const struct export_description *description)
 {
-  if (!is->has_turn || is->held < proxy->holder.turn)
+  if (!description->has_turn || description->held < proxy->holder.turn)
     return;
-  proxy->holder.turn = is->held;
-  proxy->holder.since = is->since;
-  memcpy (proxy->holder.host, is->holder, sizeof is->holder);
+  proxy->holder.turn = description->held;
+  proxy->holder.since = description->since;
+  memcpy (proxy->holder.host, description->holder, sizeof description->holder);
 }
 
 struct proxy_holder
@@ -100,7 +101,8 @@ users_wrote (struct proxy *proxy)
   struct proxy_holder *holder = &proxy->holder;
   uint64_t turn = proxy->session.ask.turn;
 
-  if (!proxy->turns.one || (holder->turn == turn && holder->host[0] != '\0'))
+  if (!proxy->turns.exclusive ||
+      (holder->turn == turn && holder->host[0] != '\0'))
     return;
   holder->turn = turn;
   holder->since = (uint64_t) time (NULL);
@@ -111,7 +113,7 @@ users_wrote (struct proxy *proxy)
 
 /* The delay avoids a new session for each short-lived client. */
 bool
-users_are_none (const struct proxy *proxy)
+proxy_is_idle (const struct proxy *proxy)
 {
   return proxy->users == 0 && proxy->now_us / 1000 >= proxy->idle_ms + IDLE_MS;
 }
@@ -129,13 +131,14 @@ is_idle_flag_stale (const struct proxy *proxy)
     return false;
   if (session->ask.idle)
     return proxy->users > 0;
-  return session->info.description.knows_idle && users_are_none (proxy);
+  return session->info.description.knows_idle && proxy_is_idle (proxy);
 }
 
 bool
 users_are_unreported (const struct proxy *proxy)
 {
-  return proxy->users > 0 && (proxy->renaming || is_idle_flag_stale (proxy));
+  return proxy->users > 0 &&
+    (proxy->updating_idle || is_idle_flag_stale (proxy));
 }
 
 /* -------------------------------------------------------------- sessions */
@@ -143,13 +146,13 @@ users_are_unreported (const struct proxy *proxy)
 void
 users_adopted_locked (struct proxy *proxy, struct session *session)
 {
-  const struct export_description *is = &session->info.description;
+  const struct export_description *description = &session->info.description;
 
-  proxy->renaming = false;
-  turns_accepted (&proxy->turns, session->version, is->turn);
-  session->ask.turn = is->turn;
+  proxy->updating_idle = false;
+  turns_accepted (&proxy->turns, session->version, description->turn);
+  session->ask.turn = description->turn;
   session->ask.claim = EXPORT_CLAIM_WRITES;
-  note_holder (proxy, is);
+  update_holder (proxy, description);
   save_if_due (proxy);
 }
 
@@ -184,15 +187,15 @@ log_fenced (struct proxy *proxy)
 
 void
 users_refused_locked (struct proxy *proxy, const struct session *session,
-                      const struct export_description *is)
+                      const struct export_description *description)
 {
-  note_holder (proxy, is);
-  if (!is->fenced || !turns_fenced (&proxy->turns, session->version))
+  update_holder (proxy, description);
+  if (!description->fenced || !turns_fenced (&proxy->turns, session->version))
     return;
   if (proxy->live)
     proxy_event_locked (proxy, ROUTE_LOST_SHUTDOWN, 0);
   unflushed_forget (proxy);
-  proxy->fences = true;
+  proxy->fence_pending = true;
   log_fenced (proxy);
   save_if_due (proxy);
   proxy_kick (proxy->kick);
@@ -214,11 +217,11 @@ users_step (struct proxy *proxy)
   if (proxy->live && proxy->session.version != proxy->turns.version)
     renew (proxy);
   if (is_idle_flag_stale (proxy)) {
-    proxy->renaming = true;
+    proxy->updating_idle = true;
     renew (proxy);
   }
-  if (!proxy->fences)
+  if (!proxy->fence_pending)
     return;
-  proxy->fences = false;
+  proxy->fence_pending = false;
   requests_fence (proxy);
 }

@@ -39,13 +39,13 @@ node_socket (void)
 #define connect(fd, address, n) 0
 /* clang-format off: the macros are for what stands above */
 #include "duetctl/commands.c"
-#include "duetctl/ask.c"
+#include "duetctl/control-client.c"
 #include "duetctl/events.c"
-#include "duetctl/follow.c"
+#include "duetctl/progress.c"
 #include "duetctl/resize.c"
 #include "duetctl/snapshot.c"
 #include "duetctl/status.c"
-#include "duetctl/text.c"
+#include "duetctl/format.c"
 #include "duetctl/verify.c"
 #include "duetctl/duetctl.c"
 #include "duetctl/help.c"

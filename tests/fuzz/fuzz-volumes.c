@@ -35,7 +35,7 @@ answered (void)
 #define send(fd, bytes, length, flags) ((ssize_t) (length))
 #define conf_this_node(conf, host)     ((void) (host), 0)
 /* clang-format off: the macros are for what stands above */
-#include "conf/volumes-ask.c"
+#include "conf/volumes-status.c"
 /* clang-format on */
 
 int

@@ -117,7 +117,7 @@ nbd_server_greeting (uint8_t *at)
 }
 
 static bool
-is_locked (const struct nbd_server *server)
+needs_tls_first (const struct nbd_server *server)
 {
   return server->tls == NBD_TLS_REQUIRE && !server->secure;
 }
@@ -161,7 +161,7 @@ bool
 nbd_server_needs_list (const struct nbd_server *server,
                        const struct nbd_message *message)
 {
-  return server->phase == NBD_OPTIONS && !is_locked (server) &&
+  return server->phase == NBD_OPTIONS && !needs_tls_first (server) &&
     message->option == NBD_OPT_LIST && message->length == 0;
 }
 
@@ -169,7 +169,7 @@ bool
 nbd_server_needs_export (const struct nbd_server *server,
                          const struct nbd_message *message)
 {
-  return server->phase == NBD_OPTIONS && !is_locked (server) &&
+  return server->phase == NBD_OPTIONS && !needs_tls_first (server) &&
     (message->option == NBD_OPT_EXPORT_NAME || message->option == NBD_OPT_GO ||
      message->option == NBD_OPT_INFO ||
      message->option == NBD_OPT_LIST_META_CONTEXT ||
@@ -345,7 +345,8 @@ answer_option (struct nbd_server *server, const struct nbd_query *query,
   switch (message->option) {
   case NBD_OPT_ABORT: put_reply (answer, NBD_REP_ACK, 0); return NBD_HANG_UP;
   case NBD_OPT_EXPORT_NAME:
-    if (is_locked (server) || length > NBD_NAME_MAX || export->refusal != NULL)
+    if (needs_tls_first (server) || length > NBD_NAME_MAX ||
+        export->refusal != NULL)
       return NBD_HANG_UP;
     put_export (server, answer, export);
     server->phase = NBD_SERVING;
@@ -364,7 +365,7 @@ answer_option (struct nbd_server *server, const struct nbd_query *query,
     return NBD_GO_ON;
   default: break;
   }
-  if (is_locked (server)) {
+  if (needs_tls_first (server)) {
     put_reply (answer, NBD_REP_ERR_TLS_REQD, 0);
     return NBD_GO_ON;
   }
@@ -434,7 +435,7 @@ nbd_server_opens (const struct nbd_server *server,
   size_t length, begin = strlen (prefix);
   const uint8_t *name;
 
-  if (server->phase != NBD_OPTIONS || is_locked (server) ||
+  if (server->phase != NBD_OPTIONS || needs_tls_first (server) ||
       query->message->option != NBD_OPT_GO)
     return false;
   name = export_name (query->message, query->bytes, &length);
@@ -455,7 +456,7 @@ nbd_server_informs (const struct nbd_server *server,
   const uint8_t *data = bytes + message->header;
   size_t length = strlen (name);
 
-  return server->phase == NBD_OPTIONS && !is_locked (server) &&
+  return server->phase == NBD_OPTIONS && !needs_tls_first (server) &&
     message->option == NBD_OPT_INFO && message->length >= 4 + length &&
     nbd_get (data, 4) == length && memcmp (data + 4, name, length) == 0;
 }

@@ -114,7 +114,7 @@ is_stalled (const struct route *route, uint64_t now_ms, uint64_t sent_ms)
 
 /* Resets the results of all nodes and the pause between rounds. */
 static void
-forget (struct route *route, uint64_t now_ms)
+reset_rounds (struct route *route, uint64_t now_ms)
 {
   memset (route->last, 0, sizeof route->last);
   route->in_round = false;
@@ -180,7 +180,7 @@ on_lost (struct route *route, enum route_event_type type, uint64_t now_ms,
 {
   step->abandon = true;
   route->live = false;
-  forget (route, now_ms);
+  reset_rounds (route, now_ms);
   if (type == ROUTE_LOST_TIMEOUT)
     route->node = (route->node + 1) % route->config.nodes;
   /* An open that is in progress may succeed, so wait for it.  The result of a
@@ -199,7 +199,7 @@ on_accepted (struct route *route, uint64_t now_ms, struct route_step *step)
   route->probe_backoff = 0;
   route->node = route->ask_node;
   route->ask = ROUTE_ASK_NONE;
-  forget (route, now_ms);
+  reset_rounds (route, now_ms);
 }
 
 static void
@@ -217,7 +217,7 @@ on_event (struct route *route, const struct route_event *event,
     event->attempt == route->attempt;
 
   switch (event->type) {
-  case ROUTE_START: forget (route, event->now_ms); break;
+  case ROUTE_START: reset_rounds (route, event->now_ms); break;
   case ROUTE_TICK:
     if (route->ask != ROUTE_ASK_NONE && event->now_ms >= route->ask_until_ms)
       on_answer (route, ROUTE_WAS_UNREACHABLE);
@@ -260,7 +260,7 @@ end_probing (struct route *route, uint64_t now_ms)
   }
   else if (now_ms - route->false_alarm_ms >= ROUTE_BACKOFF_RESET_MS)
     route->probe_backoff = 0;
-  forget (route, now_ms);
+  reset_rounds (route, now_ms);
 }
 
 /* Asks the next node of the round.  Returns false if there is none left. */
@@ -285,8 +285,8 @@ ask_next (struct route *route, const struct route_event *event,
 
 /* Asks the next node, if none is being asked and it is time. */
 static void
-go_on (struct route *route, const struct route_event *event,
-       struct route_step *step)
+advance (struct route *route, const struct route_event *event,
+         struct route_step *step)
 {
   uint64_t now_ms = event->now_ms;
 
@@ -336,7 +336,7 @@ route_step (struct route *route, const struct route_event *event)
    * new one.
    */
   if (route->ask == ROUTE_ASK_NONE && !step.adopt)
-    go_on (route, event, &step);
+    advance (route, event, &step);
   route_check (route);
   return step;
 }

@@ -29,17 +29,17 @@ is_same (struct program_id a, struct program_id b)
 static struct program *
 find (struct turns *turns, struct program_id id)
 {
-  struct program *first = &turns->programs[0], *place = first, *program;
+  struct program *first = &turns->programs[0], *unused = first, *program;
 
   if (id.pid == 0)
     return first;
   for (program = first + 1; program < first + TURNS_PROGRAMS; program++) {
     if (program_is_known (program) && is_same (program->id, id))
       return program;
-    if (place == first && !program_is_known (program))
-      place = program;
+    if (unused == first && !program_is_known (program))
+      unused = program;
   }
-  return place;
+  return unused;
 }
 
 bool
@@ -131,8 +131,8 @@ bool
 turns_may_send (const struct turns *turns, const struct program *program)
 {
   return !program->fenced &&
-    (!turns->one ||
-     (turns->saved >= turns->given && turns->saved >= program->noted));
+    (!turns->exclusive ||
+     (turns->saved >= turns->turn_seq && turns->saved >= program->noted));
 }
 
 /* --------------------------------------------------------------- sessions */
@@ -165,11 +165,11 @@ turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
   if (version != turns->version)
     return;
   turns->claim = EXPORT_CLAIM_WRITES;
-  turns->one = turn != 0;
+  turns->exclusive = turn != 0;
   if (turn == 0 || turn == turns->turn)
     return;
   turns->turn = turn;
-  turns->given = ++turns->noted;
+  turns->turn_seq = ++turns->noted;
 }
 
 /* A program that has not read or written yet cannot have outdated data.  So it
@@ -193,7 +193,7 @@ turns_fenced (struct turns *turns, uint64_t version)
 bool
 turns_is_due (const struct turns *turns)
 {
-  return turns->one && turns->saved < turns->noted;
+  return turns->exclusive && turns->saved < turns->noted;
 }
 
 void

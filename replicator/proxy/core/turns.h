@@ -56,11 +56,11 @@ struct turns {
   uint64_t version;
   /* Whether the next handshake takes or releases the volume. */
   enum export_claim claim;
-  bool one; /* the nodes have clients=one */
+  bool exclusive; /* the nodes have clients=one */
   /* Sequence number of the change that has set "turn".  The change must be
    * durable before the turn is used.
    */
-  uint64_t given;
+  uint64_t turn_seq;
   uint64_t noted; /* sequence number of the newest change */
   uint64_t saved; /* sequence number of the newest durable change */
   /* Programs that are connected, or that may connect again.  The first entry is

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * place.c: looks for files of an earlier volume, or of an interrupted command,
- * at the path where a new volume gets its data.
+ * existing.c: looks for files of an earlier volume, or of an interrupted
+ * command, at the path where a new volume gets its data.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -29,11 +29,11 @@ owner_of (const char *file)
   if (!read_volumes (&volumes))
     return NULL;
   for (size_t i = 0; i < volumes.count && owner == NULL; i++) {
-    char *its = volume_file (volumes.list[i].name, volumes.list[i].conf);
+    char *data_file = volume_file (volumes.list[i].name, volumes.list[i].conf);
 
-    if (its != NULL && strcmp (its, file) == 0)
+    if (data_file != NULL && strcmp (data_file, file) == 0)
       owner = strdup (volumes.list[i].name);
-    free (its);
+    free (data_file);
   }
   volumes_free (&volumes);
   return owner;
@@ -51,7 +51,7 @@ metadata_of (const struct creation *creation)
 }
 
 bool
-place_check_free (const struct creation *creation)
+existing_check_free (const struct creation *creation)
 {
   const char *host = creation->pair->nodes[creation->me].name;
   char *owner = owner_of (creation->file), *meta = metadata_of (creation);
@@ -79,7 +79,7 @@ place_check_free (const struct creation *creation)
 }
 
 void
-place_clear_leftovers (const struct creation *creation)
+existing_clear_leftovers (const struct creation *creation)
 {
   static const char *const states[] = { "state", "state.turn" };
   char *meta = metadata_of (creation), *state;
@@ -144,15 +144,15 @@ has_data (const char *file)
 /* Returns how the volume was used.  With two nodes, the first client causes a
  * second generation.  A single node continues with the first one.
  */
-static enum place_use
+static enum data_use
 use_of_record (const struct gen_record *record)
 {
   if (record->history_count == 0)
-    return PLACE_NEW;
+    return USE_NONE;
   return record->history_count == 1 && record->history[0].kind == GEN_CREATE &&
       record->both
-    ? PLACE_CONNECTED
-    : PLACE_USED;
+    ? USE_CONNECTED
+    : USE_SERVED;
 }
 
 /* Like read_record, for the metadata that belongs to the data FILE.  errno is
@@ -175,24 +175,24 @@ read_metadata (const struct volume_conf *conf, const char *file,
   return read;
 }
 
-enum place_use
-place_use (const struct volume_conf *conf, const char *file)
+enum data_use
+data_use (const struct volume_conf *conf, const char *file)
 {
-  enum place_use use = PLACE_NEW;
+  enum data_use use = USE_NONE;
   struct gen_record record;
 
   if (read_metadata (conf, file, &record))
     use = use_of_record (&record);
   else if (errno != ENOENT)
-    use = PLACE_USED;
-  if (use == PLACE_USED || !has_data (file))
+    use = USE_SERVED;
+  if (use == USE_SERVED || !has_data (file))
     return use;
-  return use == PLACE_NEW ? PLACE_FILLED : PLACE_USED;
+  return use == USE_NONE ? USE_IMPORTED : USE_SERVED;
 }
 
 bool
-place_volume_id (const struct volume_conf *conf, const char *file,
-                 char id[ID_TEXT])
+existing_volume_id (const struct volume_conf *conf, const char *file,
+                    char id[ID_TEXT])
 {
   struct gen_record record;
 
@@ -204,17 +204,17 @@ place_volume_id (const struct volume_conf *conf, const char *file,
 
 /* --------------------------------------------------------------- the volume */
 
-struct found
-place_find_volume (const struct creation *creation)
+struct existing
+existing_find_volume (const struct creation *creation)
 {
   const char *name = creation->request->name;
   char error[CONF_ERROR];
   json_t *task = task_read (name, TASK_CREATE);
-  struct found found = {
+  struct existing found = {
     .exists = is_volume (name),
     .begun = task != NULL,
     .keep = json_is_true (json_object_get (task, "keep")),
-    .use = PLACE_USED,
+    .use = USE_SERVED,
   };
   char *file;
 
@@ -222,19 +222,20 @@ place_find_volume (const struct creation *creation)
     found.conf = conf_read (creation->path, error);
   file = volume_file (name, found.conf);
   if (file != NULL)
-    found.use = place_use (found.conf, file);
+    found.use = data_use (found.conf, file);
   json_decref (task);
   free (file);
   return found;
 }
 
 bool
-place_is_unfinished (const struct creation *creation, const struct found *found)
+existing_is_unfinished (const struct creation *creation,
+                        const struct existing *found)
 {
   const struct volume_request *request = creation->request;
-  enum place_use worthless = found->begun ? PLACE_FILLED
-    : request->second                     ? PLACE_CONNECTED
-                                          : PLACE_NEW;
+  enum data_use disposable = found->begun ? USE_IMPORTED
+    : request->second                     ? USE_CONNECTED
+                                          : USE_NONE;
 
   if (!found->exists)
     return found->begun;
@@ -248,21 +249,21 @@ place_is_unfinished (const struct creation *creation, const struct found *found)
   /* If a command of the other node arrives late, it must not delete a volume
    * that works.
    */
-  if (found->use == PLACE_CONNECTED && !found->begun &&
+  if (found->use == USE_CONNECTED && !found->begun &&
       is_connected (request->name))
     return false;
-  return found->use <= worthless;
+  return found->use <= disposable;
 }
 
 bool
-place_is_repeated (const struct creation *creation, const struct found *before,
-                   const struct found *now)
+existing_is_repeated (const struct creation *creation,
+                      const struct existing *before, const struct existing *now)
 {
   const char *size = now->conf != NULL ? conf_value (now->conf, "size") : NULL;
   bool by_peer = creation->peer_has_finished &&
-    (!before->exists || before->use < PLACE_USED);
+    (!before->exists || before->use < USE_SERVED);
 
-  return !creation->request->second && now->exists && now->use == PLACE_USED &&
+  return !creation->request->second && now->exists && now->use == USE_SERVED &&
     (before->begun || now->begun || by_peer) && size != NULL &&
     strcmp (size, creation->request->size) == 0;
 }

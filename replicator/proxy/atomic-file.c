@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * smallfile.c: replaces a small text file as a whole.
+ * atomic-file.c: replaces a small text file as a whole.
  *
  * The new text is written to PATH.new and synced.  Then both files exchange
  * their names, and the folder is synced.  So there is room for the next text
@@ -14,10 +14,10 @@
 #include <unistd.h>
 
 #include "fileio.h"
-#include "smallfile.h"
+#include "atomic-file.h"
 
 ssize_t
-smallfile_read (const char *path, char *text, size_t size)
+atomic_file_read (const char *path, char *text, size_t size)
 {
   int fd = open (path, O_RDONLY | O_CLOEXEC);
   ssize_t length;
@@ -35,7 +35,7 @@ smallfile_read (const char *path, char *text, size_t size)
  * It must not be overwritten, so it is unlinked.
  */
 int
-smallfile_sync_folder (const char *path)
+atomic_file_sync_folder (const char *path)
 {
   char *name;
   int error;
@@ -87,7 +87,7 @@ exchange (const char *name, const char *path, const char *text, size_t length)
 }
 
 int
-smallfile_replace (const char *path, const char *text, size_t length)
+atomic_file_replace (const char *path, const char *text, size_t length)
 {
   int result = -1;
   char *name;
@@ -96,7 +96,7 @@ smallfile_replace (const char *path, const char *text, size_t length)
     return -1;
   if (write_synced (name, text, length) == 0 &&
       exchange (name, path, text, length) == 0)
-    result = smallfile_sync_folder (path);
+    result = atomic_file_sync_folder (path);
   free (name);
   return result;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * text.c: converts the numbers in an answer to text for people.
+ * format.c: converts the numbers in an answer to text for people.
  */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * find.c: finds the control socket of a volume's node on this machine.  If the
- * user has not named a volume, there must be only one.  The socket is where
+ * find-node.c: finds the control socket of a volume's node on this machine.  If
+ * the user has not named a volume, there must be only one.  The socket is where
  * VOLUME.conf says, or in /run/duet/VOLUME.
  */
 #include <dirent.h>
@@ -107,7 +107,7 @@ check_access (void)
  * caller frees the result.
  */
 static char *
-meant_volume (const char *word)
+similar_volume (const char *word)
 {
   enum { MOST = 256 };
   const char *name = strrchr (word, '/') != NULL ? strrchr (word, '/') + 1
@@ -166,7 +166,7 @@ is_node (const char *word)
 void
 report_no_volume (const char *word)
 {
-  char *meant = meant_volume (word);
+  char *meant = similar_volume (word);
 
   if (meant == NULL && is_node (word))
     complain (

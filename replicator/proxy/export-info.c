@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * info.c: keeps the export info and the session up to date, by requests of the
- * proxy itself.  New clients wait until the export info is known.
+ * export-info.c: keeps the export info and the session up to date, by requests
+ * of the proxy itself.  New clients wait until the export info is known.
  */
 #include <errno.h>
 
@@ -40,12 +40,12 @@ waits_init (struct proxy *proxy)
   TAILQ_INIT (&proxy->waits);
   proxy->first = (struct proxy_request){
     .call.kind = UPSTREAM_FLUSH,
-    .own = true,
+    .internal = true,
     .done = on_first,
   };
   proxy->check = (struct proxy_request){
     .call = { .kind = UPSTREAM_PREAD, .length = 1, .in = &proxy->check_byte },
-    .own = true,
+    .internal = true,
     .done = on_check,
   };
 }
@@ -126,7 +126,7 @@ is_resized (const struct proxy *proxy)
  * could serve it.  Clients may also be waiting for the new size.
  */
 static void
-note_change (struct proxy *proxy)
+check_if_changed (struct proxy *proxy)
 {
   if (proxy_is_fresh (proxy) || is_resized (proxy))
     check_session (proxy);
@@ -153,7 +153,7 @@ waits_step (struct proxy *proxy)
   int error;
 
   ask_first (proxy);
-  note_change (proxy);
+  check_if_changed (proxy);
   if (is_heartbeat_due (proxy))
     check_session (proxy);
   for (wait = TAILQ_FIRST (&proxy->waits); wait != NULL; wait = next) {

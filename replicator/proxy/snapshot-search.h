@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * search.h: asks all nodes at the same time for a snapshot, which only some of
- * them may have, or for the list of snapshots.  Each search has its own thread,
- * because name servers and nodes may be slow.  The thread reads only constant
- * fields, and passes its result to the loop with proxy_post.
+ * snapshot-search.h: asks all nodes at the same time for a snapshot, which only
+ * some of them may have, or for the list of snapshots.  Each search has its own
+ * thread, because name servers and nodes may be slow.  The thread reads only
+ * constant fields, and passes its result to the loop with proxy_post.
  */
-#ifndef DUET_SEARCH_H
-#define DUET_SEARCH_H
+#ifndef DUET_SNAPSHOT_SEARCH_H
+#define DUET_SNAPSHOT_SEARCH_H
 
 #include "proxy.h"
 
@@ -47,4 +47,4 @@ struct search *search_begin (const struct search *wanted);
  */
 void search_cancel (struct search *search);
 
-#endif /* DUET_SEARCH_H */
+#endif /* DUET_SNAPSHOT_SEARCH_H */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * volumes-ask.c: asks the nodes of this machine for their status, each on its
- * control socket.  All are asked at the same time, so that a node that hangs
- * does not delay the others.
+ * volumes-status.c: asks the nodes of this machine for their status, each on
+ * its control socket.  All are asked at the same time, so that a node that
+ * hangs does not delay the others.
  */
 #include <errno.h>
 #include <poll.h>
@@ -103,14 +103,14 @@ server_of (const struct query *query, const json_t *status)
 {
   const json_t *peer = json_object_get (status, "peer");
   const struct volume_conf *conf = query->volume->conf;
-  const char *its = text_of (peer, "state");
+  const char *peer_state = text_of (peer, "state");
 
   if (status == NULL)
     return NULL;
   if (is_true (status, "serving"))
     return conf->nodes[query->me].name;
   if (is_true (peer, "connected") && conf->node_count == CONF_NODES &&
-      (strcmp (its, "primary") == 0 || strcmp (its, "solo") == 0))
+      (strcmp (peer_state, "primary") == 0 || strcmp (peer_state, "solo") == 0))
     return conf->nodes[1 - query->me].name;
   return NULL;
 }

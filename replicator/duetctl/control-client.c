@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * ask.c: sends a request to a node on its control socket.  If there is no
- * answer, explains why.
+ * control-client.c: sends a request to a node on its control socket.  If there
+ * is no answer, explains why.
  */
 #include <errno.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * follow.c: shows the progress of the nodes in one line of a terminal, while a
- * command waits for them.  Ctrl-C ends the command, and the nodes continue.
+ * progress.c: shows the progress of the nodes in one line of a terminal, while
+ * a command waits for them.  Ctrl-C ends the command, and the nodes continue.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -43,12 +43,12 @@ watch_interrupt (void)
 }
 
 void
-check_interrupt (const char *what_goes_on)
+check_interrupt (const char *message)
 {
   if (!interrupted)
     return;
   clear_line ();
-  complain ("%s", what_goes_on);
+  complain ("%s", message);
   signal (SIGINT, SIG_DFL);
   raise (SIGINT);
 }
@@ -63,7 +63,7 @@ clear_line (void)
 }
 
 void
-show_waiting (struct follow *follow, const json_t *status)
+show_waiting (struct progress *progress, const json_t *status)
 {
   uint64_t done, total, now_ms = clock_ms ();
   char rest[SIZE_TEXT], size[SIZE_TEXT];
@@ -73,21 +73,21 @@ show_waiting (struct follow *follow, const json_t *status)
     return;
   if (!resync_of (status, &done, &total)) {
     printf ("%s: %.60s", text (status, "state"), text (status, "reason"));
-    *follow = (struct follow){ .since_ms = 0 };
+    *progress = (struct progress){ .since_ms = 0 };
   }
   else {
-    if (follow->since_ms == 0 || done < follow->from_bytes)
-      *follow = (struct follow){ now_ms, done, 0 };
-    if (now_ms >= follow->since_ms + SPEED_MS) {
-      follow->speed = (done - follow->from_bytes) * 1000 /
-        (now_ms - follow->since_ms);
-      follow->since_ms = now_ms;
-      follow->from_bytes = done;
+    if (progress->since_ms == 0 || done < progress->from_bytes)
+      *progress = (struct progress){ now_ms, done, 0 };
+    if (now_ms >= progress->since_ms + SPEED_MS) {
+      progress->speed = (done - progress->from_bytes) * 1000 /
+        (now_ms - progress->since_ms);
+      progress->since_ms = now_ms;
+      progress->from_bytes = done;
     }
     show_bar (stdout, "resync", done, total);
     printf ("of %s", size_text (total, size));
-    if (follow->speed > 0)
-      printf (", %s left", clock_text ((total - done) / follow->speed, rest));
+    if (progress->speed > 0)
+      printf (", %s left", clock_text ((total - done) / progress->speed, rest));
   }
   fflush (stdout);
 }
@@ -104,7 +104,7 @@ is_in_sync (const json_t *status)
 void
 follow_resync (const char *path)
 {
-  struct follow follow = { .since_ms = 0 };
+  struct progress progress = { .since_ms = 0 };
   uint64_t linked_ms = clock_ms ();
   bool over = !on_terminal ();
 
@@ -113,7 +113,7 @@ follow_resync (const char *path)
     json_t *status = ask_quietly (path,
                                   json_pack ("{s:s}", "command", "status"));
 
-    show_waiting (&follow, status);
+    show_waiting (&progress, status);
     if (json_is_true (
           json_object_get (json_object_get (status, "peer"), "connected")))
       linked_ms = clock_ms ();

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * configuration.c: reads VOLUME.conf again when the proxy is reloaded.  The new
+ * reread-conf.c: reads VOLUME.conf again when the proxy is reloaded.  The new
  * program does this, and not the old one.  So it also works after an upgrade
  * from an older release.
  */
@@ -14,7 +14,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "configuration.h"
+#include "reread-conf.h"
 #include "duetctl/server-command.h"
 #include "handover.h"
 #include "notice.h"
@@ -91,7 +91,7 @@ check_state (char *const *words)
 }
 
 void
-configuration_refresh (char **words)
+reread_conf (char **words)
 {
   const char *path = getenv ("DUET_CONF");
   bool checks = words[1] != NULL && strcmp (words[1], check_option) == 0;
@@ -100,7 +100,7 @@ configuration_refresh (char **words)
   char error[CONF_ERROR] = "out of memory";
   struct command *command;
 
-  if (path == NULL || (!checks && !handover_is_there ()))
+  if (path == NULL || (!checks && !handover_exists ()))
     return;
   command = read_command (path, error);
   if (command == NULL) {

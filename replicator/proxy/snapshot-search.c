@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * search.c: connects to all addresses of all nodes at the same time.
+ * snapshot-search.c: connects to all addresses of all nodes at the same time.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,14 +11,14 @@
 
 #include "clock.h"
 #include "internal.h"
-#include "search.h"
+#include "snapshot-search.h"
 #include "thread.h"
 
 enum {
   TARGETS_MAX = 16, /* most connections that upstream_wait accepts */
   ANSWER_MS = 2000, /* time for the answers of all nodes */
   REASON_MS = 500,  /* time for a node to explain a refusal */
-  MOMENT_MS = 100,  /* time for the other nodes after one has answered */
+  GRACE_MS = 100,   /* time for the other nodes after one has answered */
   NONE = TARGETS_MAX,
 };
 
@@ -145,14 +145,14 @@ advance (struct targets *targets, uint32_t i)
   return opening->stage < UPSTREAM_READY;
 }
 
-/* After one node has answered, waits at most MOMENT_MS for the others.  The
+/* After one node has answered, waits at most GRACE_MS for the others.  The
  * wait is not skipped, because a node would log an error if the connection
  * ended during the handshake.
  */
 static void
 limit_wait (struct targets *targets)
 {
-  uint64_t end_ms = clock_ms () + MOMENT_MS;
+  uint64_t end_ms = clock_ms () + GRACE_MS;
   bool has_answer = targets->found != NONE;
 
   for (uint32_t i = 0; i < targets->count; i++)
@@ -165,14 +165,14 @@ limit_wait (struct targets *targets)
 static void
 ask_all (struct targets *targets)
 {
-  uint32_t moving;
+  uint32_t pending;
 
   do {
-    moving = 0;
+    pending = 0;
     for (uint32_t i = 0; i < targets->count; i++)
-      moving += advance (targets, i);
+      pending += advance (targets, i);
     limit_wait (targets);
-  } while (moving > 0 && clock_ms () < targets->until_ms &&
+  } while (pending > 0 && clock_ms () < targets->until_ms &&
            upstream_wait (targets->openings, targets->count,
                           targets->search->cancel, targets->until_ms));
 }
@@ -181,11 +181,11 @@ ask_all (struct targets *targets)
 
 /* Remembers why the node of connection I does not have the snapshot. */
 static void
-note_reason (struct targets *targets, uint32_t i)
+record_reason (struct targets *targets, uint32_t i)
 {
   struct search *search = targets->search;
   struct opening *opening = &targets->openings[i];
-  struct export_description is = { .why = "" };
+  struct export_description description = { .why = "" };
 
   if (opening->stage != UPSTREAM_REFUSED) {
     search->unreachable++;
@@ -199,9 +199,9 @@ note_reason (struct targets *targets, uint32_t i)
     add_reason (search, targets->nodes[i], "%s", opening->message);
   else if (opening->handshake.error == NBD_REP_ERR_UNKNOWN &&
            upstream_describe (opening, search->cancel, clock_ms () + REASON_MS,
-                              &is) &&
-           is.why[0] != '\0')
-    add_reason (search, targets->nodes[i], "refuses it: %s", is.why);
+                              &description) &&
+           description.why[0] != '\0')
+    add_reason (search, targets->nodes[i], "refuses it: %s", description.why);
   else
     add_reason (search, targets->nodes[i], "does not have it");
 }
@@ -231,7 +231,7 @@ search_main (void *argument)
     }
     else if (search->list == NULL)
       for (uint32_t i = 0; i < targets->count; i++)
-        note_reason (targets, i);
+        record_reason (targets, i);
     disconnect_all (targets);
   }
   free (targets);
