@@ -76,7 +76,7 @@ static const struct conf_option node_options[] = {
     .help = "When acknowledged writes are durable" },
   { "flush-after", TYPE_SIZE, NODE (config.core.flush_bytes), .min = 1,
     .initial = "32M", .needs = "durability=flush",
-    .help = "Most bytes that are not durable yet" },
+    .help = "Limit for bytes that are not durable yet" },
   { "flush-every", TYPE_SECONDS, NODE (config.core.flush_ms), .min = 1000,
     .max = HOUR_MS, .initial = "5s", .needs = "durability=flush",
     .help = "Longest time until a write is durable" },
@@ -108,7 +108,7 @@ static const struct conf_option node_options[] = {
     .help = "How long a primary serves without a backup" },
   { "grace", TYPE_MS, NODE (config.core.grace_ms), .min = 1, .max = 700000,
     .example = "1052ms", .needs = "arbiter=etcd",
-    .help = "How long a backup waits (default: lease, 5 %, 2 ms)" },
+    .help = "How long a backup waits (default: lease + 5 % + 2 ms)" },
 };
 
 static const struct conf_option proxy_options[] = {

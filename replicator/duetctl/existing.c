@@ -68,7 +68,7 @@ existing_check_free (const struct creation *creation)
     is_free = true;
   else
     complain (
-      "%s is there, from a volume that had this name on %s and was deleted.\n"
+      "%s is left from a deleted volume of this name on %s.\n"
       "Use --keep to continue with that volume, on both nodes.  If its data "
       "is not\n"
       "needed, delete it, or move it away, on both nodes.",

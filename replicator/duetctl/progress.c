@@ -123,7 +123,7 @@ follow_resync (const char *path)
       printf ("%s\n",
               is_in_sync (status)
                 ? "both copies are the same"
-                : "waits for the peer; duetctl status shows the progress");
+                : "the resync waits for the peer: see duetctl status");
     }
     json_decref (status);
     check_interrupt (

@@ -381,7 +381,7 @@ restore_all (struct rollback *rollback)
   size_t i;
 
   if (changes == NULL) {
-    complain ("so all of the volume is compared with the snapshot.");
+    complain ("the changes are unknown: comparing the whole volume.");
     done = restore_range (rollback, 0, (uint64_t) nbd_get_size (rollback->to));
   }
   json_array_foreach (json_object_get (changes, "ranges"), i, range)

@@ -84,7 +84,7 @@ use_once (const char *name)
   if (nbd_aio_is_ready (nbd) > 0)
     nbd_shutdown (nbd, 0);
   else
-    complain ("%s: not used yet: journalctl -u duetproxy@%s shows why.", path,
+    complain ("%s: cannot connect: journalctl -u duetproxy@%s shows why.", path,
               name);
   nbd_close (nbd);
   free (path);

@@ -51,12 +51,13 @@ show_result (const json_t *verify)
   printf ("%s compared: ", size_text (number (verify, "checked_bytes"), size));
   if (blocks == 0)
     printf ("both copies are the same\n");
+  else if (json_is_true (json_object_get (verify, "repair")))
+    printf ("%" PRIu64 " %s sent again\n", blocks,
+            blocks == 1 ? "block differed and was"
+                        : "blocks differed and were");
   else
-    printf ("%" PRIu64 " %s%s\n", blocks,
-            blocks == 1 ? "block differ" : "blocks differ",
-            json_is_true (json_object_get (verify, "repair"))
-              ? "ed and were sent again"
-              : "; --repair sends them from the primary");
+    printf ("%" PRIu64 " %s; --repair sends the primary's data\n", blocks,
+            blocks == 1 ? "block differs" : "blocks differ");
   if (ended != NULL) {
     complain ("the comparison was not completed: %s.", ended);
     return EXIT_REFUSED;

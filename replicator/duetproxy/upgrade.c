@@ -140,7 +140,7 @@ upgrade_step (void)
       "a client uses TLS, and would be disconnected: the old program keeps "
       "running");
   else if (!flushed)
-    refuse ("no node flushes what was written: the old program keeps running");
+    refuse ("no node has answered a flush: the old program keeps running");
   else if (handover_new (handover)) {
     handover_put (handover, HANDOVER_VERSION);
     listen_save (listeners, handover);

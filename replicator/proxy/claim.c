@@ -39,7 +39,8 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
     return;
   }
   if (claim->claim == EXPORT_CLAIM_RELEASE && user != NULL) {
-    snprintf (error, sizeof error, "%s still uses it on this host: %s first",
+    snprintf (error, sizeof error,
+              "%s still uses the volume on this host: %s first",
               program_id_text (user->id, text),
               program_id_device (user->id) != 0 ? "detach it" : "end it");
     claim->done (claim, error);

@@ -118,7 +118,7 @@ fits_locked (const struct proxy *proxy, const struct export_info *info,
    */
   missing = advertised->can & ~info->can & ~(uint32_t) UPSTREAM_CAN_FAST_ZERO;
   if (missing != 0)
-    snprintf (message, UPSTREAM_MESSAGE_MAX, "it lacks %s",
+    snprintf (message, UPSTREAM_MESSAGE_MAX, "it does not support %s",
               missing_capability (missing));
   return missing == 0;
 }
@@ -434,7 +434,8 @@ open_session (struct node *node, const struct node_task *task,
                 "it speaks another version of the duet protocol");
     else if (is_upgraded (&session)) {
       node->predates_turns = false;
-      snprintf (opening->message, sizeof opening->message, "it was upgraded");
+      snprintf (opening->message, sizeof opening->message,
+                "it was upgraded; reconnecting");
     }
     else if ((conn = conn_new (node->proxy, opening, session.number)) == NULL)
       snprintf (opening->message, sizeof opening->message, "%s",

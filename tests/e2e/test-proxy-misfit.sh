@@ -30,8 +30,8 @@ try_second ()
 }
 
 try_second 'are needed' memory 1M
-try_second 'it lacks writing' -r file "$dir/disk"
-try_second 'it lacks trim' eval get_size='echo 64M' pread='exit 1' \
+try_second 'not support writing' -r file "$dir/disk"
+try_second 'not support trim' eval get_size='echo 64M' pread='exit 1' \
   pwrite='exit 1' can_write='exit 0' can_flush='exit 0' \
   can_multi_conn='exit 0' flush='exit 0' can_fua='echo native' \
   can_zero='exit 0' zero='exit 1' can_cache='echo native' cache='exit 0'
