@@ -53,7 +53,7 @@ struct client {
   uint32_t events;
   uint64_t connected_us;
   enum client_stage stage;
-  bool is_scheduled; /* in the list clients->busy */
+  bool is_scheduled; /* in the list clients->scheduled */
   struct nbd_server nbd;
   bool knows_export;
   struct nbd_export export;

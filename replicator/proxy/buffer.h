@@ -77,7 +77,7 @@ input_count (const struct input *input)
 int input_reserve (struct input *input, size_t need);
 
 /* Returns the free space after the buffered data.  The caller receives into it,
- * and then increases intake->end.
+ * and then increases input->end.
  */
 static inline size_t
 input_space (const struct input *input)
