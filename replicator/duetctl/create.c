@@ -4,16 +4,16 @@
  *
  * The host can lose its power after each of these steps:
  *
- *   write the record of this command (task.h)
- *   write the configuration, with a number, and copy the image
+ *   write the task file (task.h)
+ *   write the configuration, with free ports, and copy the image
  *   do the same on the other node, and start its units
  *   start the units here; the nodes connect, and the volume can be used
- *   delete the record
+ *   delete the task file
  *
  * Until the nodes are connected, a repeated command starts from the beginning.
  * After that a client may have written to the volume, and a repeated command
  * only does the missing steps.  If the other node cannot be reached, the volume
- * has one copy, and the record stays until the other node has its copy.
+ * has one copy, and the task file stays until the other node has its copy.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -66,7 +66,7 @@ check_request (const struct volume_request *request)
   return false;
 }
 
-/* Returns false after a message. */
+/* Returns false after printing an error. */
 static bool
 open_image (struct creation *creation)
 {
@@ -121,8 +121,8 @@ is_on_peer (const struct creation *creation)
     creation->pair->node_count == CONF_NODES;
 }
 
-/* Creates the volume with its present number on the other node.  With ATTEMPT,
- * the other node prints no message if the ports are in use.
+/* Creates the volume with the port offset creation->number on the other node.
+ * With ATTEMPT, the other node prints no message if the ports are in use.
  */
 static int
 create_on_peer (const struct creation *creation, bool attempt)
@@ -142,7 +142,7 @@ create_on_peer (const struct creation *creation, bool attempt)
   /* If the other node still has an old volume of this name, it deletes that
    * first.
    */
-  status = delete_begun (request->name, true);
+  status = delete_resume (request->name, true);
   if (status != EXIT_OK)
     return status;
   snprintf (number, sizeof number, "--number=%ld", creation->number);
@@ -153,8 +153,8 @@ create_on_peer (const struct creation *creation, bool attempt)
   return status;
 }
 
-/* Finds a number whose ports are free on both nodes, and creates the volume on
- * the other node.  Returns the exit status, or PEER_LOST.
+/* Finds a port offset whose ports are free on both nodes, and creates the
+ * volume on the other node.  Returns the exit status, or PEER_LOST.
  */
 static int
 create_on_both (struct creation *creation)
@@ -199,8 +199,8 @@ show_second_step (const struct creation *creation)
 
 /* ----------------------------------------------------------- a new volume */
 
-/* Writes the record from which the command can be repeated (task.h).  Call this
- * before the first change.
+/* Writes the task file from which the command can be repeated (task.h).  Call
+ * this before the first change.
  */
 static bool
 write_task (const struct creation *creation)
@@ -251,7 +251,7 @@ import (struct creation *creation)
  * reached.  Returns the exit status.
  */
 static int
-make (struct creation *creation, bool *away)
+create_and_start (struct creation *creation, bool *away)
 {
   const struct volume_request *request = creation->request;
   bool made_there = false, known;
@@ -259,7 +259,7 @@ make (struct creation *creation, bool *away)
   int status = write_new_conf (creation);
 
   if (status == EXIT_OK) {
-    place_clear_leftovers (creation);
+    existing_clear_leftovers (creation);
     status = import (creation);
   }
   if (status == EXIT_OK && is_on_peer (creation) && !*away) {
@@ -281,7 +281,7 @@ make (struct creation *creation, bool *away)
    * id.
    */
   stop_units (request->name);
-  known = place_volume_id (NULL, creation->file, id);
+  known = existing_volume_id (NULL, creation->file, id);
   undo_creation (creation, request->keep);
   if (made_there)
     delete_made_on_peer (
@@ -298,11 +298,11 @@ create_from_scratch (struct creation *creation)
   bool away = creation->peer_is_away;
   int status;
 
-  if (!place_check_free (creation) || !open_image (creation) ||
+  if (!existing_check_free (creation) || !open_image (creation) ||
       !write_task (creation))
     return EXIT_REFUSED;
   run_catch_signals ();
-  status = make (creation, &away);
+  status = create_and_start (creation, &away);
   run_release_signals ();
   if (status != EXIT_OK)
     return status;
@@ -348,7 +348,7 @@ finish_on_peer (struct creation *creation)
  * the volume, so it is not deleted any more.
  */
 static int
-finish_begun (struct creation *creation, const struct volume_conf *conf)
+resume_creation (struct creation *creation, const struct volume_conf *conf)
 {
   const char *name = creation->request->name;
   int status;
@@ -372,8 +372,9 @@ finish_begun (struct creation *creation, const struct volume_conf *conf)
   return status;
 }
 
-/* The command may have been started on the other node.  Then it is completed
- * from there.  Returns false after a message.
+/* Runs "duetctl finish" on the other node, because the same create may have
+ * been started and interrupted there.  Returns false after printing an error if
+ * that node refuses the login.
  */
 static bool
 let_peer_finish (struct creation *creation)
@@ -386,7 +387,8 @@ let_peer_finish (struct creation *creation)
     return true;
   peer = peer_reach (request->peer_via, peer_of (creation));
   creation->peer_is_away = peer == PEER_AWAY;
-  /* In "duetctl finish", each node would wait for the other one. */
+  /* Skip this step in "duetctl finish", or each node would wait for the other.
+   */
   if (peer == PEER_READY && !is_finishing ())
     creation->peer_has_finished = peer_run_quietly (request->peer_via,
                                                     peer_of (creation),
@@ -395,19 +397,19 @@ let_peer_finish (struct creation *creation)
 }
 
 static int
-create_locked (struct creation *creation, const struct found *before)
+create_locked (struct creation *creation, const struct existing *before)
 {
   const char *name = creation->request->name;
-  struct found now;
+  struct existing now;
   /* Perhaps an old volume of this name was not deleted completely. */
-  int status = delete_begun (name, false);
+  int status = delete_resume (name, false);
 
   if (status != EXIT_OK)
     return status;
-  now = place_find_volume (creation);
-  if (place_is_repeated (creation, before, &now))
-    status = finish_begun (creation, now.conf);
-  else if (now.exists && !place_is_unfinished (creation, &now)) {
+  now = existing_find_volume (creation);
+  if (existing_is_repeated (creation, before, &now))
+    status = resume_creation (creation, now.conf);
+  else if (now.exists && !existing_is_unfinished (creation, &now)) {
     report_volume_exists (creation);
     status = EXIT_REFUSED;
   }
@@ -426,10 +428,10 @@ static int
 create (struct creation *creation)
 {
   const struct volume_request *request = creation->request;
-  struct found before = place_find_volume (creation);
+  struct existing before = existing_find_volume (creation);
   int status = EXIT_REFUSED, lock = -1;
 
-  /* Call this without the lock, because the other node may need it. */
+  /* The other node may call back and need the lock, so take it only later. */
   if (let_peer_finish (creation))
     lock = task_lock (request->name, !request->second);
   /* Meanwhile, another command may have completed or deleted the volume. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * delete-task.c: the record of a deletion, and its steps on both nodes.
+ * delete-task.c: the task file (task.h) of a deletion, and its steps on both
+ * nodes.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,9 +21,8 @@ task_flag (const json_t *task, const char *key)
   return json_is_true (json_object_get (task, key));
 }
 
-/* Adds the ports and the id of the volume on this node to the record.  The
- * record may already have those of an older volume of this name, which the
- * other node still has.
+/* Adds the ports and the id of the local volume to TASK.  TASK may already list
+ * an older volume of this name, which the other node still has.
  */
 static void
 add_volume (json_t *task, const struct volume_conf *conf, const char *file)
@@ -35,22 +35,21 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
     if (port_of_number (conf, keys[i], 0) != 0)
       json_array_append_new (json_object_get (task, "ports"),
                              json_integer (port_of_number (conf, keys[i], 0)));
-  if (place_volume_id (conf, file, id))
+  if (existing_volume_id (conf, file, id))
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
 }
 
-/* Creates the record, with the remaining steps of an earlier command. */
 json_t *
 delete_make_task (const struct volume_request *request,
                   const struct volume_conf *conf, const struct conf_node *peer)
 {
   json_t *before = task_read (request->name, TASK_DELETE);
   char *file = volume_file (request->name, conf);
-  bool worthless = conf != NULL && file != NULL &&
+  bool disposable = conf != NULL && file != NULL &&
     delete_loses_nothing (request->name, conf, file);
   json_t *task = json_pack (
     "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", 1, "data",
-    request->data || worthless || (conf == NULL && task_flag (before, "data")),
+    request->data || disposable || (conf == NULL && task_flag (before, "data")),
     "unused", 0, "file", file, "peer_via", request->peer_via, "peer",
     peer != NULL ? peer->name : NULL, "address",
     peer != NULL ? peer->address : NULL, "ports", "ids");
@@ -131,6 +130,7 @@ delete_on_peer (const char *name, const json_t *task)
   if (task_flag (task, "unused"))
     words[count++] = "--unused";
   status = peer_run (via, &peer, words);
+  /* An older duetctl does not know --ids. */
   if (status == EXIT_USAGE && !task_flag (task, "unused")) {
     words[older] = NULL;
     status = peer_run (via, &peer, words);
@@ -182,7 +182,7 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
 }
 
 int
-delete_begun (const char *name, bool on_peer)
+delete_resume (const char *name, bool on_peer)
 {
   json_t *task = task_read (name, TASK_DELETE);
   int status = EXIT_OK;

@@ -49,7 +49,7 @@ is_being_written (const char *path)
 {
   struct stat stat;
   int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  bool is = false;
+  bool in_use = false;
 
   if (fd == -1)
     return false;
@@ -60,16 +60,16 @@ is_being_written (const char *path)
   if (fstat (fd, &stat) == 0 && S_ISBLK (stat.st_mode)) {
     int alone = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
 
-    is = alone == -1 && errno == EBUSY;
+    in_use = alone == -1 && errno == EBUSY;
     if (alone != -1)
       close (alone);
   }
   else if (is_local (fd)) {
-    is = fcntl (fd, F_SETLEASE, F_RDLCK) == -1 && errno == EAGAIN;
+    in_use = fcntl (fd, F_SETLEASE, F_RDLCK) == -1 && errno == EAGAIN;
     fcntl (fd, F_SETLEASE, F_UNLCK);
   }
   close (fd);
-  return is;
+  return in_use;
 }
 
 /* --------------------------------------------------------------- format */
@@ -124,7 +124,7 @@ needed_file (const json_t *info, const char *path)
 
 /* -------------------------------------------------------------- refusals */
 
-/* Checks that PATH is a raw disk.  Returns false after a message. */
+/* Checks that PATH is a raw disk.  Returns false after printing an error. */
 static bool
 check_raw_disk (const char *from, const char *path)
 {
@@ -150,7 +150,7 @@ check_raw_disk (const char *from, const char *path)
 }
 
 /* Checks the format that qemu-img has detected, because the user has not named
- * one.  Returns false after a message.
+ * one.  Returns false after printing an error.
  */
 static bool
 check_found_format (const char *from, const struct image *image,
@@ -209,7 +209,7 @@ is_fixed_vhd (const char *path)
   return image_is_wrapped (path, what) && strcmp (what, "a VHD image") == 0;
 }
 
-/* Returns false after a message. */
+/* Returns false after printing an error. */
 static bool
 ask_qemu (const char *from, const char *format, struct image *image)
 {
@@ -265,7 +265,8 @@ image_open (const char *from, const char *format, struct image *image)
     image_close (image);
     return false;
   }
-  /* If the path is absolute, qemu-img cannot take a part of it for a protocol.
+  /* Make the path absolute, so that qemu-img does not read "NAME:" as a
+   * protocol.
    */
   *image = (struct image){ .path = realpath (from, NULL) };
   if (image->path == NULL || access (image->path, R_OK) == -1)
@@ -293,7 +294,7 @@ image_close (struct image *image)
 
 /* ----------------------------------------------------------------- the copy */
 
-/* Copies the image, but no holes. */
+/* Copies the image to the sparse raw file TO. */
 static bool
 copy_image (const struct image *image, const char *to)
 {
@@ -321,10 +322,10 @@ copy_image (const struct image *image, const char *to)
 }
 
 /* Enlarges the data to the size of the volume.  The new part is zeros.  Returns
- * false after a message.
+ * false after printing an error.
  */
 static bool
-fit (const char *file, uint64_t size)
+extend_file (const char *file, uint64_t size)
 {
   const struct passwd *user = getpwnam ("duet");
   int fd = open (file, O_RDWR | O_CLOEXEC);
@@ -349,7 +350,7 @@ image_import (const struct image *image, const char *file, uint64_t size)
   if (mkdir (DATA_FOLDER, 0750) == 0 && user != NULL &&
       chown (DATA_FOLDER, user->pw_uid, user->pw_gid) == -1)
     complain ("%s: %s", DATA_FOLDER, strerror (errno));
-  if (copy_image (image, file) && fit (file, size))
+  if (copy_image (image, file) && extend_file (file, size))
     return true;
   unlink (file);
   return false;

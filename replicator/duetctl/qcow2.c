@@ -24,7 +24,7 @@ enum {
   NUMBER = 32,
   WORDS = 16,
   ENDING_MS = 5000, /* time for qemu-nbd to end after a signal */
-  AGAIN_MS = 50,
+  RETRY_MS = 50,
 };
 
 static const char label_start[] = "duet-";
@@ -41,7 +41,8 @@ qcow2_path (const char *path)
 
 /* ------------------------------------------------------------------ in use */
 
-/* Has QEMU opened the image?  Then it has locked some of its first bytes. */
+/* Has QEMU opened the image?  QEMU locks some bytes of each file that it opens.
+ */
 static bool
 has_lock (int fd)
 {
@@ -51,18 +52,18 @@ has_lock (int fd)
 }
 
 bool
-qcow2_stays_locked (const char *file)
+qcow2_await_unlock (const char *file)
 {
   uint64_t began_ms = clock_ms ();
   int fd = open (file, O_RDONLY | O_CLOEXEC);
   bool locked;
 
   if (fd == -1)
-    return false;
+    return true;
   while ((locked = has_lock (fd)) && clock_ms () - began_ms < ENDING_MS)
-    sleep_ms (AGAIN_MS);
+    sleep_ms (RETRY_MS);
   close (fd);
-  return locked;
+  return !locked;
 }
 
 /* ----------------------------------------------------------------- reading */
@@ -203,7 +204,7 @@ qcow2_finish (const char *file, const char *label)
 
 /* -------------------------------------------------------------- checking */
 
-/* Is a bit set in the bitmap NAME of the file at PATH? */
+/* Returns QCOW2_CHANGED if a bit is set in the bitmap NAME of the file PATH. */
 static enum qcow2_state
 read_bitmap (const char *path, const char *name)
 {

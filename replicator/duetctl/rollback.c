@@ -38,17 +38,20 @@ struct rollback {
   char id[SIZE_TEXT];      /* id of the snapshot at the node on SOCKET */
   struct nbd_handle *from; /* the snapshot */
   struct nbd_handle *to;   /* the volume */
-  char safety[NAME]; /* name of the snapshot of the present volume; "": none */
-  bool goes_on;      /* continues an interrupted rollback */
-  bool has_clients;  /* other clients are connected, because of --force */
-  uint64_t size;     /* size of the volume before the rollback */
+  /* Name of the safety snapshot, with which the rollback can be undone; "":
+   * none.
+   */
+  char safety[NAME];
+  bool resumes;     /* continues an interrupted rollback */
+  bool has_clients; /* other clients are connected, because of --force */
+  uint64_t size;    /* size of the volume before the rollback */
   uint64_t written;
 };
 
 /* ------------------------------------------------------------- the nodes */
 
-/* Opens EXPORT at any node that has it.  If ID is not NULL, the export must be
- * the snapshot with this id.
+/* Opens the export whose name is START followed by NAME, at any node that has
+ * it.  If ID is not NULL, the export must be the snapshot with this id.
  */
 static struct nbd_handle *
 open_export (const struct backup_options *options, const char *start,
@@ -161,7 +164,7 @@ check_idle (struct rollback *rollback, int *status)
     return false;
   clients = client_connections (answer);
   rollback->has_clients |= clients > 0;
-  rollback->goes_on = json_is_string (
+  rollback->resumes = json_is_string (
     json_object_get (json_object_get (answer, "snapshots"), "rollback"));
   *status = EXIT_REFUSED;
   if (!serving)
@@ -291,7 +294,7 @@ begin (struct rollback *rollback, int *status)
 {
   const char *name = rollback->options->name;
 
-  if (rollback->goes_on)
+  if (rollback->resumes)
     return find_safety (rollback, status) &&
       send_rollback (rollback, name, larger_size (rollback), status);
   if (!make_safety (rollback, status))
@@ -311,7 +314,7 @@ begin (struct rollback *rollback, int *status)
 /* --------------------------------------------------------------- writing */
 
 static bool
-put_back (struct rollback *rollback, uint64_t offset, uint64_t length)
+restore_piece (struct rollback *rollback, uint64_t offset, uint64_t length)
 {
   static uint8_t old[PIECE], now[PIECE];
 
@@ -326,16 +329,16 @@ put_back (struct rollback *rollback, uint64_t offset, uint64_t length)
     : nbd_pwrite (rollback->to, old, length, offset, 0) == 0;
 }
 
-/* Copies the part of the range that the snapshot has. */
+/* Restores a range from the snapshot, up to the end of the snapshot. */
 static bool
-put_back_range (struct rollback *rollback, uint64_t offset, uint64_t length)
+restore_range (struct rollback *rollback, uint64_t offset, uint64_t length)
 {
   uint64_t size = (uint64_t) nbd_get_size (rollback->from);
   uint64_t end = offset + length < size ? offset + length : size, piece;
 
   for (; offset < end; offset += piece) {
     piece = end - offset < PIECE ? end - offset : PIECE;
-    if (!put_back (rollback, offset, piece))
+    if (!restore_piece (rollback, offset, piece))
       return false;
   }
   return true;
@@ -368,7 +371,7 @@ clear_growth (struct rollback *rollback)
  * the changes, compares the whole volume.
  */
 static bool
-put_back_all (struct rollback *rollback)
+restore_all (struct rollback *rollback)
 {
   int status;
   json_t *range,
@@ -378,15 +381,14 @@ put_back_all (struct rollback *rollback)
   size_t i;
 
   if (changes == NULL) {
-    complain ("so all of the volume is compared with the snapshot.");
-    done = put_back_range (rollback, 0, (uint64_t) nbd_get_size (rollback->to));
+    complain ("the changes are unknown: comparing the whole volume.");
+    done = restore_range (rollback, 0, (uint64_t) nbd_get_size (rollback->to));
   }
   json_array_foreach (json_object_get (changes, "ranges"), i, range)
     done = done &&
-      put_back_range (
-             rollback,
-             (uint64_t) json_integer_value (json_array_get (range, 0)),
-             (uint64_t) json_integer_value (json_array_get (range, 1)));
+      restore_range (rollback,
+                     (uint64_t) json_integer_value (json_array_get (range, 0)),
+                     (uint64_t) json_integer_value (json_array_get (range, 1)));
   json_decref (changes);
   return done && clear_growth (rollback) && nbd_flush (rollback->to, 0) == 0;
 }
@@ -399,7 +401,7 @@ roll_back (struct rollback *rollback, int *status)
 
   rollback->to = open_export (rollback->options, EXPORTNAME_ROLLBACK, name,
                               NULL);
-  done = rollback->to != NULL && put_back_all (rollback);
+  done = rollback->to != NULL && restore_all (rollback);
   if (!done && rollback->to != NULL)
     complain ("%s", nbd_get_error ());
   if (rollback->to != NULL)
@@ -466,6 +468,6 @@ run_rollback (const struct command_line *line)
   }
   nbd_close (rollback.from);
   nbd_close (rollback.to);
-  forget_nodes (&options);
+  free_nodes (&options);
   return status;
 }

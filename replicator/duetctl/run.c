@@ -2,7 +2,7 @@
 /*
  * run.c: runs other programs, on this node and by ssh on the other one.
  *
- * No program continues after the end of duetctl.  Otherwise, a copy or an ssh
+ * Child processes are killed when duetctl exits.  Otherwise, a qemu-img or ssh
  * could disturb the command when the user repeats it.  Each ssh has a time
  * limit, so that a host without power does not block this one.
  */
@@ -34,8 +34,8 @@ on_signal (int number)
   interrupted = number;
 }
 
-/* Sets the handler of the signals, except of those that are ignored, as with
- * nohup(1).
+/* Sets the handler of SIGINT, SIGTERM and SIGHUP.  A signal that is ignored, as
+ * under nohup(1), stays ignored.
  */
 static void
 handle_signals (void (*handler) (int))
@@ -79,7 +79,7 @@ struct program {
 
 /* Runs in the child process: redirects its files and calls exec. */
 static void
-become (const struct program *program, pid_t parent)
+exec_child (const struct program *program, pid_t parent)
 {
   int null = open ("/dev/null", O_RDWR);
 
@@ -138,7 +138,7 @@ wait_for_program (const struct program *program, pid_t child)
     }
     sleep_ms (POLL_MS);
   }
-  return late            ? RUN_LATE
+  return late            ? RUN_TIMEOUT
     : WIFEXITED (status) ? WEXITSTATUS (status)
                          : RUN_FAILED;
 }
@@ -151,7 +151,7 @@ run (const struct program *program)
   fflush (stdout);
   child = fork ();
   if (child == 0)
-    become (program, parent);
+    exec_child (program, parent);
   if (child == -1) {
     complain ("%s: %s", program->words[0], strerror (errno));
     return RUN_FAILED;
@@ -225,7 +225,7 @@ enum {
 /* ---------------------------------------------------------------- command */
 
 /* Fills ALL with the arguments: PEER_VIA with its options, the address,
- * "duetctl" and WORDS.  Returns false after a message.
+ * "duetctl" and WORDS.  Returns false after printing an error.
  */
 static bool
 join_words (const char *peer_via, const struct conf_node *node,
@@ -263,7 +263,7 @@ run_there (const char *peer_via, const struct conf_node *node,
     return RUN_FAILED;
   status = run_limited (all, output, limit_ms);
   wordfree (&via);
-  return status == RUN_LATE ? PEER_LOST : status;
+  return status == RUN_TIMEOUT ? PEER_LOST : status;
 }
 
 int

@@ -18,6 +18,30 @@ enum {
   CONNECT_MS = 60000 /* limit for both nodes to connect */
 };
 
+static bool
+is_enabled (const char *unit)
+{
+  const char *words[] = { "systemctl", "is-enabled", unit, NULL };
+
+  return run_quietly (words) == 0;
+}
+
+/* "systemctl enable" reloads systemd even if it changes nothing.  duetctl
+ * finish is repeated as long as the peer is away, so it does not enable units
+ * a second time.
+ */
+static int
+enable_and_start (const char *node, const char *socket)
+{
+  const char *start[] = { "systemctl", "start", "--quiet", node, socket, NULL };
+  const char *enable[] = { "systemctl", "enable", "--quiet", "--now",
+                           node,        socket,   NULL };
+
+  if (is_finishing () && is_enabled (node) && is_enabled (socket))
+    return run_program (start);
+  return run_program (enable);
+}
+
 int
 start_units (const char *name)
 {
@@ -27,10 +51,7 @@ start_units (const char *name)
   if (asprintf (&node, "duet@%s.service", name) == -1)
     return status;
   if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {
-    const char *words[] = { "systemctl", "enable", "--quiet", "--now",
-                            node,        socket,   NULL };
-
-    if (run_program (words) == 0)
+    if (enable_and_start (node, socket) == 0)
       status = EXIT_OK;
     else
       complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
@@ -41,9 +62,9 @@ start_units (const char *name)
   return status;
 }
 
-/* Connects once through the proxy of this machine.  The proxy then knows a
- * generation, so either node serves it if the other one fails.  A proxy that
- * was never served needs both nodes (docs/architecture.md, "Who may serve").
+/* Connects once through the proxy of this machine.  The proxy then knows which
+ * copies are current, and can fail over to either node.  A proxy that was never
+ * served needs both nodes (docs/architecture.md, "Who may serve").
  */
 static void
 use_once (const char *name)
@@ -63,7 +84,7 @@ use_once (const char *name)
   if (nbd_aio_is_ready (nbd) > 0)
     nbd_shutdown (nbd, 0);
   else
-    complain ("%s: not used yet: journalctl -u duetproxy@%s shows why.", path,
+    complain ("%s: cannot connect: journalctl -u duetproxy@%s shows why.", path,
               name);
   nbd_close (nbd);
   free (path);
@@ -88,29 +109,29 @@ wait_for_peer (const struct creation *creation)
   const char *name = creation->request->name;
   uint64_t until_ms = clock_ms () + CONNECT_MS;
   json_t *status = NULL;
-  bool met = false;
+  bool ready = false;
 
-  while (!met && clock_ms () < until_ms) {
+  while (!ready && clock_ms () < until_ms) {
     json_decref (status);
     status = ask_status (name);
-    met = status != NULL &&
+    ready = status != NULL &&
       (status_is (status, "insync") || status_is (status, "solo"));
-    if (!met)
+    if (!ready)
       sleep_ms (POLL_MS);
   }
-  if (met && creation->pair->node_count == CONF_NODES && !creation->alone) {
+  if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     use_once (name);
     json_decref (status);
     status = ask_status (name);
   }
-  if (met && !creation->alone)
+  if (ready && !creation->alone)
     printf ("%s: %s: %s\n", name, text (status, "state"),
             text (status, "reason"));
-  else if (!met)
+  else if (!ready)
     complain ("%s: its node was started and does not serve: %s.", name,
               text (status, "reason"));
   json_decref (status);
-  return met ? EXIT_OK : EXIT_TIMEOUT;
+  return ready ? EXIT_OK : EXIT_TIMEOUT;
 }
 
 bool
@@ -129,7 +150,7 @@ stop_units (const char *name)
 {
   char *units[4] = { NULL };
 
-  end_device (name);
+  force_detach (name);
   if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
       asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
       asprintf (&units[2], "duet@%s.service", name) != -1 &&

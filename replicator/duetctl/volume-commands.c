@@ -23,11 +23,11 @@ volume_request (const struct command_line *line)
     .attempt = is_given (line, OPTION_ATTEMPT),
     .keep = is_given (line, OPTION_KEEP),
     .data = is_given (line, OPTION_DATA),
-    .sure = is_given (line, OPTION_YES),
+    .confirmed = is_given (line, OPTION_YES),
   };
 }
 
-/* Returns false after a message if no volume can have this number. */
+/* Returns false after printing an error if no volume can have this number. */
 static bool
 read_number (const char *text, long *number)
 {

@@ -19,7 +19,7 @@
 
 #include "admin/http.h"
 #include "client.h"
-#include "configuration.h"
+#include "reread-conf.h"
 #include "fileio.h"
 #include "listen.h"
 #include "notice.h"
@@ -33,7 +33,7 @@
 
 enum {
   MESSAGE = 1024,
-  DRAIN_MS = 300, /* time for requests in progress, and for their answers */
+  DRAIN_MS = 300, /* time to finish requests at shutdown */
   EXIT_USAGE = 2,
 };
 
@@ -72,7 +72,7 @@ static struct clients clients;
 static struct tls_context *keys;
 /* Why HTTP does not work after an upgrade. */
 static char without_http[MESSAGE];
-static bool ending; /* only the loop uses it */
+static bool ending; /* shutting down; used only by the loop */
 static sem_t ended; /* posted when all clients have disconnected */
 
 /* ------------------------------------------------------------ command line */
@@ -374,7 +374,7 @@ main (int argc, char **argv)
   sigset_t signals;
   int signal_number;
 
-  configuration_refresh (argv);
+  reread_conf (argv);
   upgrade_init (argv);
   read_options (argc, argv);
   /* After an upgrade in the background, standard error is closed already. */

@@ -9,10 +9,10 @@
 #include "program-id.h"
 #include "internal.h"
 
-enum { CLAIM_MS = 15000 }; /* a node may need this time to find its peer */
+enum { CLAIM_MS = 15000 }; /* time for a node to find its peer */
 
 void
-proxy_leave_claim (struct proxy *proxy)
+proxy_cancel_claim (struct proxy *proxy)
 {
   proxy->claim = NULL;
   if (proxy->turns.claim != EXPORT_CLAIM_WRITES)
@@ -24,7 +24,7 @@ finish (struct proxy *proxy, const char *error)
 {
   struct proxy_claim *claim = proxy->claim;
 
-  proxy_leave_claim (proxy);
+  proxy_cancel_claim (proxy);
   claim->done (claim, error);
 }
 
@@ -39,7 +39,8 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
     return;
   }
   if (claim->claim == EXPORT_CLAIM_RELEASE && user != NULL) {
-    snprintf (error, sizeof error, "%s still uses it on this host: %s first",
+    snprintf (error, sizeof error,
+              "%s still uses the volume on this host: %s first",
               program_id_text (user->id, text),
               program_id_device (user->id) != 0 ? "detach it" : "end it");
     claim->done (claim, error);
@@ -50,7 +51,7 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
   turns_claim (&proxy->turns, claim->claim);
 }
 
-/* Collects the last answer of each node. */
+/* Writes to WHY the reason for which each node does not serve. */
 static void
 explain (const struct proxy *proxy, char *why, size_t size)
 {
@@ -74,9 +75,9 @@ claim_step (struct proxy *proxy)
     return;
   if (proxy->live && proxy->session.version == turns->version)
     finish (proxy,
-            turns->one ? NULL
-                       : "it has no holder: clients=one is not set for "
-                         "it, or a node runs an older release");
+            turns->exclusive ? NULL
+                             : "it has no holder: clients=one is not set for "
+                               "it, or a node runs an older release");
   else if (proxy->stopping)
     finish (proxy, "the proxy is shutting down");
   else if (proxy->now_us / 1000 >= proxy->claim->end_ms) {

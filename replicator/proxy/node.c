@@ -4,8 +4,8 @@
  *
  * Each node has its own thread, so that a slow name server, TLS handshake or
  * node delays nothing else.  The thread decides nothing: it reports to the
- * route.  If a session is not needed any more when it is ready, the thread
- * closes it.
+ * route, the state machine that selects the node (route.h).  If a session is
+ * not needed any more when it is ready, the thread closes it.
  */
 #include <assert.h>
 #include <errno.h>
@@ -118,7 +118,7 @@ fits_locked (const struct proxy *proxy, const struct export_info *info,
    */
   missing = advertised->can & ~info->can & ~(uint32_t) UPSTREAM_CAN_FAST_ZERO;
   if (missing != 0)
-    snprintf (message, UPSTREAM_MESSAGE_MAX, "it lacks %s",
+    snprintf (message, UPSTREAM_MESSAGE_MAX, "it does not support %s",
               missing_capability (missing));
   return missing == 0;
 }
@@ -137,12 +137,12 @@ wait_stage (struct node *node, struct opening *opening,
   }
 }
 
-/* Sets the export name, with a new session number.  Returns false if there is
- * no number.
+/* Fills SESSION with a new session number and the other values for its export
+ * name.  Returns false if the number cannot be reserved in the state file.
  */
 static bool
-name_session (struct node *node, const struct node_task *task,
-              struct session *session)
+prepare_session (struct node *node, const struct node_task *task,
+                 struct session *session)
 {
   struct proxy *proxy = node->proxy;
   struct export_ask ask = { .unreachable = task->unreachable };
@@ -153,9 +153,9 @@ name_session (struct node *node, const struct node_task *task,
   ask.shown = proxy->memory.generation;
   session->version = turns_ask (&proxy->turns, &ask);
   memcpy (ask.host, proxy->host, sizeof ask.host);
-  ask.idle = node->knows_idle && users_are_none (proxy);
+  ask.idle = node->knows_idle && proxy_is_idle (proxy);
   proxy_unlock (proxy);
-  if (node->is_old)
+  if (node->predates_turns)
     ask.has_turn = false;
   session->number = ask.session;
   session->node = node->index;
@@ -240,21 +240,21 @@ join (struct node *node, const struct session *session, uint32_t count)
   struct opening openings[PROXY_CONNECTIONS_MAX];
   uint64_t until_ms = clock_ms () + ROUTE_OPEN_MS;
   char name[EXPORTNAME_MAX];
-  uint32_t i, moving;
+  uint32_t i, pending;
 
   exportname_format (&session->ask, name);
   for (i = 0; i < count; i++)
     upstream_start (&openings[i], &node->parts, &node->addresses, until_ms);
   do {
-    moving = 0;
+    pending = 0;
     for (i = 0; i < count; i++) {
       if (openings[i].stage == UPSTREAM_NEGOTIATING)
         upstream_go (&openings[i], name);
       if (openings[i].stage == UPSTREAM_READY && openings[i].channel.fd != -1)
         add_joined (proxy, session, &openings[i]);
-      moving += openings[i].stage < UPSTREAM_READY;
+      pending += openings[i].stage < UPSTREAM_READY;
     }
-  } while (moving > 0 && is_session_live (proxy, session) &&
+  } while (pending > 0 && is_session_live (proxy, session) &&
            upstream_wait (openings, count, node->cancel, until_ms));
   proxy_lock (proxy);
   if (proxy->live && proxy->session.number == session->number)
@@ -311,11 +311,12 @@ report (struct node *node, const struct node_task *task,
 /* Explains why the node does not serve, from its description. */
 static void
 format_refusal (char message[UPSTREAM_MESSAGE_MAX],
-                const struct export_description *is, uint64_t volume)
+                const struct export_description *description, uint64_t volume)
 {
-  const char *primary = is->primary[0] != '\0' ? is->primary : "-";
+  const char *primary = description->primary[0] != '\0' ? description->primary
+                                                        : "-";
 
-  if (volume != 0 && is->volume != 0 && is->volume != volume)
+  if (volume != 0 && description->volume != 0 && description->volume != volume)
     snprintf (
       message, UPSTREAM_MESSAGE_MAX,
       "it has another volume than this proxy has used before: if the volume "
@@ -324,7 +325,8 @@ format_refusal (char message[UPSTREAM_MESSAGE_MAX],
   else
     snprintf (message, UPSTREAM_MESSAGE_MAX,
               "does not serve%s%s (state=%s primary=%.100s)",
-              is->why[0] != '\0' ? ": " : "", is->why, is->state, primary);
+              description->why[0] != '\0' ? ": " : "", description->why,
+              description->state, primary);
 }
 
 /* Reports to the route that the node has refused the export.  The route
@@ -335,7 +337,7 @@ report_refusal (struct node *node, const struct node_task *task,
                 const struct session *session, struct opening *opening)
 {
   struct proxy *proxy = node->proxy;
-  struct export_description is;
+  struct export_description description;
   bool wanted;
 
   proxy_lock (proxy);
@@ -345,29 +347,30 @@ report_refusal (struct node *node, const struct node_task *task,
   proxy_unlock (proxy);
   if (!wanted ||
       !upstream_describe (opening, node->cancel, clock_ms () + ROUTE_OPEN_MS,
-                          &is))
+                          &description))
     return;
-  node->is_old = !is.has_turn;
-  node->knows_idle = is.knows_idle;
+  node->predates_turns = !description.has_turn;
+  node->knows_idle = description.knows_idle;
   /* The node runs an older release, which cannot parse a name with a turn. */
-  if (session->ask.has_turn && !is.has_turn)
+  if (session->ask.has_turn && !description.has_turn)
     return;
   proxy_lock (proxy);
-  users_refused_locked (proxy, session, &is);
+  users_refused_locked (proxy, session, &description);
   /* Another proxy with the same state file has used a newer session: this one
    * was restored from a backup, or is a copy.
    */
-  if (is.newest >= proxy->next_session)
+  if (description.newest >= proxy->next_session)
     proxy->next_session = proxystate_session_after (
-      is.newest, (uint32_t) proxy->next_session);
-  format_refusal (opening->message, &is, proxy->memory.volume);
-  if (!proxy->stopping && !is.fenced)
+      description.newest, (uint32_t) proxy->next_session);
+  format_refusal (opening->message, &description, proxy->memory.volume);
+  if (!proxy->stopping && !description.fenced)
     node_log_locked (node, "refused", opening->message);
   proxy_unlock (proxy);
 }
 
-/* Offers an open session to the route.  It becomes the live one if the route
- * still wants it.  Otherwise CONN is closed.
+/* Reports an accepted session to route_step.  If the attempt is still current,
+ * the session becomes the live one and the result is true.  Otherwise CONN is
+ * closed.
  */
 static bool
 offer_session (struct node *node, const struct node_task *task,
@@ -412,7 +415,7 @@ open_session (struct node *node, const struct node_task *task,
   struct conn *conn;
 
   if (opening->stage == UPSTREAM_NEGOTIATING) {
-    if (name_session (node, task, &session)) {
+    if (prepare_session (node, task, &session)) {
       exportname_format (&session.ask, name);
       upstream_go (opening, name);
       wait_stage (node, opening, UPSTREAM_READY, task->answer_by_ms);
@@ -430,8 +433,9 @@ open_session (struct node *node, const struct node_task *task,
       snprintf (opening->message, sizeof opening->message,
                 "it speaks another version of the duet protocol");
     else if (is_upgraded (&session)) {
-      node->is_old = false;
-      snprintf (opening->message, sizeof opening->message, "it was upgraded");
+      node->predates_turns = false;
+      snprintf (opening->message, sizeof opening->message,
+                "it was upgraded; reconnecting");
     }
     else if ((conn = conn_new (node->proxy, opening, session.number)) == NULL)
       snprintf (opening->message, sizeof opening->message, "%s",
@@ -481,8 +485,8 @@ carry_out (struct node *node, const struct node_task *task)
   upstream_drop (&opening);
 }
 
-/* Waits for a task: either TASK, or to open more connections (JOINS).  Returns
- * false when the proxy ends.
+/* Waits for work.  Sets *JOINS if the work is to open more connections, and
+ * fills TASK otherwise.  Returns false when the proxy ends.
  */
 static bool
 next_task (struct node *node, struct node_task *task, bool *joins)

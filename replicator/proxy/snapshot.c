@@ -16,8 +16,9 @@
 
 #include "net/keepalive.h"
 #include "internal.h"
-#include "search.h"
+#include "snapshot-search.h"
 
+/* First index in proxy->sendings for requests to snapshots. */
 enum { FIRST = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX };
 
 static void on_found (struct search *search);
@@ -49,8 +50,8 @@ report_result (struct proxy_snapshot *snapshot, int error)
   snapshot->done (snapshot, error);
 }
 
-/* Ends the requests that are not in flight.  ONLY_DROPPED: only those whose
- * client has disconnected.
+/* Ends the requests that are not in flight.  If ONLY_DROPPED is true, ends only
+ * those whose client has disconnected.
  */
 static void
 end_requests (struct proxy_snapshot *snapshot, int error, bool only_dropped)
@@ -250,7 +251,7 @@ tick (struct proxy_snapshot *snapshot, uint64_t now_ms)
   end_late_requests (snapshot, now_ms);
   if (snapshot->conn != NULL)
     keepalive_end_dead (snapshot->conn->channel.fd,
-                        PROXY_PATH_LIMITS * proxy->config.timeout_ms +
+                        PROXY_ACK_TIMEOUTS * proxy->config.timeout_ms +
                           PROXY_PROBE_S * 1000);
   else if (snapshot->search == NULL && is_needed &&
            now_ms >= snapshot->search_ms)

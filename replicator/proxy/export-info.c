@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * info.c: keeps the export info and the session up to date, by requests of the
- * proxy itself.  New clients wait until the export info is known.
+ * export-info.c: keeps the export info and the session up to date, by requests
+ * of the proxy itself.  New clients wait until the export info is known.
  */
 #include <errno.h>
 
 #include "internal.h"
 
-enum { HEARTBEAT_US = 400 * 1000 }; /* the next tick of the loop sends it */
+/* Idle time after which the next tick of the loop sends a heartbeat. */
+enum { HEARTBEAT_US = 400 * 1000 };
 
 static bool
 is_duet (const struct proxy *proxy)
@@ -39,12 +40,12 @@ waits_init (struct proxy *proxy)
   TAILQ_INIT (&proxy->waits);
   proxy->first = (struct proxy_request){
     .call.kind = UPSTREAM_FLUSH,
-    .own = true,
+    .internal = true,
     .done = on_first,
   };
   proxy->check = (struct proxy_request){
     .call = { .kind = UPSTREAM_PREAD, .length = 1, .in = &proxy->check_byte },
-    .own = true,
+    .internal = true,
     .done = on_check,
   };
 }
@@ -125,15 +126,16 @@ is_resized (const struct proxy *proxy)
  * could serve it.  Clients may also be waiting for the new size.
  */
 static void
-note_change (struct proxy *proxy)
+check_if_changed (struct proxy *proxy)
 {
   if (proxy_is_fresh (proxy) || is_resized (proxy))
     check_session (proxy);
 }
 
 /* A node can report the end of a session only as the answer to a request.  So
- * without heartbeats, a primary that has lost its backup would stay a candidate
- * while clients are idle, and a kernel device would not grow with its volume.
+ * without heartbeats, a primary that has lost its backup would stay in the
+ * state "candidate", without serving, while clients are idle, and a kernel
+ * device would not grow with its volume.
  */
 static bool
 is_heartbeat_due (const struct proxy *proxy)
@@ -151,7 +153,7 @@ waits_step (struct proxy *proxy)
   int error;
 
   ask_first (proxy);
-  note_change (proxy);
+  check_if_changed (proxy);
   if (is_heartbeat_due (proxy))
     check_session (proxy);
   for (wait = TAILQ_FIRST (&proxy->waits); wait != NULL; wait = next) {

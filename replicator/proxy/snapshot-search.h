@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * search.h: asks all nodes at the same time for a snapshot, which only some of
- * them may have, or for the list of snapshots.  Each search has its own thread,
- * because name servers and nodes may be slow.  The thread reads only constant
- * fields, and passes its result to the loop with proxy_post.
+ * snapshot-search.h: asks all nodes at the same time for a snapshot, which only
+ * some of them may have, or for the list of snapshots.  Each search has its own
+ * thread, because name servers and nodes may be slow.  The thread reads only
+ * constant fields, and passes its result to the loop with proxy_post.
  */
-#ifndef DUET_SEARCH_H
-#define DUET_SEARCH_H
+#ifndef DUET_SNAPSHOT_SEARCH_H
+#define DUET_SNAPSHOT_SEARCH_H
 
 #include "proxy.h"
 
@@ -21,9 +21,12 @@ struct search {
 
   /* What to search for.  The name "" means the list. */
   char name[NBD_HANDSHAKE_NAME_MAX];
-  /* Only a snapshot with this description; "": any. */
+  /* The export description that the snapshot must have; "": any. */
   char description[EXPORTNAME_DESCRIPTION_MAX];
-  uint32_t last; /* index of a node that is used only if no other one has it */
+  /* Index of the node to avoid: it is used only if no other node has the
+   * snapshot.
+   */
+  uint32_t last;
 
   /* The result: */
   struct conn *conn; /* NULL: no node has the snapshot */
@@ -32,16 +35,16 @@ struct search {
   struct nbd_list *list;
   uint32_t unreachable;    /* nodes that could not be asked */
   uint32_t refused;        /* nodes that do not have the snapshot */
-  char why[PROXY_WHY_MAX]; /* the reason of each of these nodes */
+  char why[PROXY_WHY_MAX]; /* why each node has failed or refused */
 };
 
-/* Begins a search.  Returns NULL if there is no memory or no thread.  In the
- * loop.
+/* Begins a search.  Returns NULL if there is no memory or no thread.  Loop
+ * thread only.
  */
 struct search *search_begin (const struct search *wanted);
-/* Cancels the search, because OWNER does not need the result any more.  In the
- * loop.
+/* Cancels the search, because OWNER does not need the result any more.  Loop
+ * thread only.
  */
 void search_cancel (struct search *search);
 
-#endif /* DUET_SEARCH_H */
+#endif /* DUET_SNAPSHOT_SEARCH_H */
