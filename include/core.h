@@ -26,7 +26,7 @@
 #include "core/reasons.h"
 #include "wire.h"
 
-struct marks;
+struct bitmaps;
 
 enum {
   CORE_REQUESTS_MAX = 1024, /* concurrent client requests */
@@ -105,15 +105,15 @@ enum core_clients {
 };
 
 struct core_config {
-  uint64_t beat_ms;     /* heartbeat interval, >= 1 */
-  uint64_t dead_ms;     /* a silent link ends after this time, > beat_ms */
+  uint64_t heartbeat_ms; /* heartbeat interval, >= 1 */
+  uint64_t dead_ms;     /* a silent link ends after this time, > heartbeat_ms */
   uint64_t resync_rate; /* bytes per second, 0: no limit */
   enum core_takeover takeover;
   enum core_arbiter arbiter;
   /* Only with ARBITER_ETCD, else 0.  A primary with a backup serves for
    * lease_ms after each ping that the backup has answered.  A backup waits for
    * grace_ms before it takes over.  core_grace_min (lease_ms) <= grace_ms,
-   * beat_ms < lease_ms.
+   * heartbeat_ms < lease_ms.
    */
   uint32_t lease_ms, grace_ms;
   uint64_t boot;    /* random number, new at each start */
@@ -379,7 +379,7 @@ struct core_event {
    */
   bool again;
   uint64_t took_us; /* LOCAL_DONE: duration of a write; 0: unknown */
-  struct marks *room;
+  struct bitmaps *room;
   /* LINK_DOWN: the peer's end was closed, by its process or its kernel.  False
    * after any other error, for example a timeout of TCP.
    */
@@ -427,7 +427,7 @@ enum core_action_type {
   ACT_CONN_ENDED,
   /* link, frame: add the frame to the queue.  Its payload:
    * WRITE: of the request "slot", from frame.offset - request.offset on; with
-   *   WIRE_RESYNC of the chunk "slot", from frame.offset % MARKS_CHUNK on
+   *   WIRE_RESYNC of the chunk "slot", from frame.offset % BITMAPS_CHUNK on
    * HELLO, ADOPT: core_hello
    * MARKS: core_map_page (frame.offset)
    * CLEAR: core_clear
@@ -538,7 +538,7 @@ struct core_actions {
 struct core;
 
 /* Creates a core.  RECORD and MAP are what the metadata has.  MAP has MAP_BYTES
- * bytes in the layout of marks_map; NULL: no bit is set.  For a new node, set
+ * bytes in the layout of bitmaps_map; NULL: no bit is set.  For a new node, set
  * node, size, region_size, has_data, and data = DATA_BLANK.  Returns NULL if
  * there is no memory.
  */
@@ -604,13 +604,13 @@ bool core_waits_for_ack (const struct core *core, uint32_t slot);
  * ones.  That requires other frames in flight.  Call this again when those are
  * acknowledged.
  */
-bool core_gathers (const struct core *core, uint32_t queued);
+bool core_may_batch (const struct core *core, uint32_t queued);
 /* May reads of open connections be answered without the core?  This stays true
  * until the next step.  It is true only if this node serves and no write is in
  * progress: then a read sees only what is durable on all members (I3).  Never
  * with arbiter=etcd, because there the right to serve can end without an event.
  */
-bool core_reads_freely (const struct core *core);
+bool core_reads_bypass (const struct core *core);
 
 /* The comparison in progress, or the last one. */
 struct core_verify {

@@ -157,7 +157,7 @@ duet_get_ready (void)
 {
   char error[MESSAGE];
 
-  notice_ready ();
+  notice_before_fork ();
   process_prepare ();
   options.config.log = log_line;
   options.config.client_disconnected = connection_check_closed;

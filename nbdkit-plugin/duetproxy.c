@@ -111,7 +111,7 @@ duetproxy_get_ready (void)
 {
   char error[MESSAGE];
 
-  notice_ready ();
+  notice_before_fork ();
   process_prepare ();
   proxy = proxy_new (&options.config, error, sizeof error);
   if (proxy == NULL) {

@@ -7,6 +7,9 @@
  * bytes after the start of a page.  AMD Zen 3 processors copy from the page
  * cache to such an address six times as slowly as to others.  So the buffers
  * come from malloc's heap, which must be trimmed after they were freed.
+ *
+ * The cost: after a resize, bitmaps below 32 MiB take their full size in memory
+ * until the node is restarted, because calloc clears them.
  */
 #include "heap.h"
 

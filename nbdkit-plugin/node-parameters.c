@@ -116,15 +116,15 @@ check_times (struct core_config *core, char error[OPTION_ERROR])
 {
   uint32_t least = core_grace_min (core->lease_ms);
 
-  if (core->dead_ms < 2 * core->beat_ms)
+  if (core->dead_ms < 2 * core->heartbeat_ms)
     snprintf (error, OPTION_ERROR, "dead=%llu must be at least twice beat=%llu",
               (unsigned long long) core->dead_ms,
-              (unsigned long long) core->beat_ms);
+              (unsigned long long) core->heartbeat_ms);
   else if (core->arbiter != ARBITER_ETCD)
     return 0;
-  else if (core->lease_ms <= core->beat_ms)
+  else if (core->lease_ms <= core->heartbeat_ms)
     snprintf (error, OPTION_ERROR, "lease=%u must be above beat=%llu",
-              core->lease_ms, (unsigned long long) core->beat_ms);
+              core->lease_ms, (unsigned long long) core->heartbeat_ms);
   else if (core->grace_ms != 0 && core->grace_ms < least)
     snprintf (error, OPTION_ERROR, "grace=%u must be at least %u for lease=%u",
               core->grace_ms, least, core->lease_ms);

@@ -68,7 +68,7 @@ server_address_remove_old (void)
 
   /* If the socket cannot be deleted, nbdkit reports the error. */
   if (path != NULL && strcmp (path, "-") != 0)
-    socketfile_free (path, "-U", error, sizeof error);
+    socketfile_remove_stale (path, "-U", error, sizeof error);
   free (path);
 }
 

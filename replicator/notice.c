@@ -78,7 +78,7 @@ write_line (int priority, const char *who, const char *line, const char *more)
 }
 
 void
-notice_ready (void)
+notice_before_fork (void)
 {
   before_fork = getpid ();
 }

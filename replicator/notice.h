@@ -10,7 +10,7 @@
 #define DUET_NOTICE_H
 
 /* Call this before the process can go into the background. */
-void notice_ready (void);
+void notice_before_fork (void);
 
 /* Reports a status change that is not an error.  The line begins with WHO. */
 void notice (const char *who, const char *line);

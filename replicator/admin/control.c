@@ -209,7 +209,7 @@ bind_socket (struct control *control, char *error, size_t error_size)
     goto fail;
   failed = bind (control->listener, address, sizeof control->address);
   if (failed == -1 && errno == EADDRINUSE) {
-    if (!socketfile_free (path, "control=", error, error_size))
+    if (!socketfile_remove_stale (path, "control=", error, error_size))
       return -1;
     failed = bind (control->listener, address, sizeof control->address);
   }

@@ -95,7 +95,7 @@ diverged_json (const struct engine_status *status)
     "{s:o, s:o, s:o, s:o}", "generations", number_json (view->fork), "since",
     made_s != 0 ? number_json (made_s) : json_null (), "dirty_bytes",
     number_json (view->dirty_bytes), "dirty_blocks",
-    number_json (view->dirty_bytes / MARKS_BLOCK));
+    number_json (view->dirty_bytes / BITMAPS_BLOCK));
 }
 
 static json_t *

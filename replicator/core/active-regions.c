@@ -27,7 +27,7 @@ own (struct core *core)
 void
 clear_switched (struct core *core)
 {
-  marks_forget (core->marks);
+  bitmaps_forget (core->bitmaps);
   if (!core->this_link.map_sent)
     own (core)->demoted_ms = core->now_ms;
 }
@@ -51,8 +51,8 @@ clear_after_demotion (struct core *core)
       counter_covered_ms (core) < clearing->demoted_ms)
     return;
   while (!core_is_primary (core) &&
-         marks_clear_idle (core->marks, clearing->demoted_ms, clearing->regions,
-                           WIRE_REGIONS_MAX) > 0)
+         bitmaps_clear_idle (core->bitmaps, clearing->demoted_ms,
+                             clearing->regions, WIRE_REGIONS_MAX) > 0)
     continue;
   clearing->demoted_ms = 0;
 }
@@ -76,8 +76,8 @@ clear_tick (struct core *core)
   idle_before = flush_clear_before (core, core->now_ms - CORE_REGION_IDLE_MS);
   if (counter_covered_ms (core) < idle_before)
     idle_before = counter_covered_ms (core);
-  count = marks_clear_idle (core->marks, idle_before, own (core)->regions,
-                            WIRE_REGIONS_MAX);
+  count = bitmaps_clear_idle (core->bitmaps, idle_before, own (core)->regions,
+                              WIRE_REGIONS_MAX);
   if (count == 0)
     return;
   action = link_send (core, WIRE_CLEAR);
@@ -109,7 +109,7 @@ on_clear (struct core *core, const struct wire_frame *frame,
 
     for (j = 0; j < 8; j++)
       region |= (uint64_t) payload[i + j] << (8 * j);
-    if (region < marks_regions (core->marks))
-      marks_clear_region (core->marks, region);
+    if (region < bitmaps_regions (core->bitmaps))
+      bitmaps_clear_region (core->bitmaps, region);
   }
 }

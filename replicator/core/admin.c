@@ -431,7 +431,7 @@ admin_backup_resigned (struct core *core)
   if (admin->command.kind == ADMIN_PAUSE)
     pause_begin (core);
   if (admin->command.kind == ADMIN_RESYNC) {
-    marks_compare_all (core->marks);
+    bitmaps_compare_all (core->bitmaps);
     admin->marked = true;
   }
 }
@@ -546,14 +546,14 @@ advance_resync (struct core *core)
   if (core->admin.asked) {
     advance_resigning (core,
                        core->admin.marked && alone && !in_transition (core) &&
-                         !marks_pages_urgent (core->marks) &&
+                         !bitmaps_pages_urgent (core->bitmaps) &&
                          !core->disk.map_writing);
     return;
   }
   if (prepare_disconnect (core, resync_refusal (core), !record->both)) {
     own (core)->asked = own (core)->marked = true;
     link_drop_now (core, REASON_RESYNC_FULL);
-    marks_compare_all (core->marks);
+    bitmaps_compare_all (core->bitmaps);
   }
 }
 

@@ -8,10 +8,10 @@
 #include "bitmaps.h"
 
 enum {
-  PAGE_REGIONS = MARKS_PAGE_BYTES * 8,
+  PAGE_REGIONS = BITMAPS_PAGE_BYTES * 8,
 };
 
-struct marks {
+struct bitmaps {
   uint64_t size;        /* bytes */
   uint32_t region_size; /* bytes */
   uint64_t blocks;      /* size in blocks, rounded up */
@@ -42,7 +42,7 @@ struct marks {
 
   uint32_t *users;       /* per region: writes in flight */
   uint64_t *last_use_ms; /* per region */
-  uint64_t cursor;       /* region where marks_clear_idle goes on */
+  uint64_t cursor;       /* region where bitmaps_clear_idle goes on */
 };
 
 /* A half-open range of blocks, chunks or regions. */
@@ -66,21 +66,21 @@ get_region (const uint8_t *map, uint64_t region)
 /* ------------------------------------------------------------- bitmaps.c */
 
 /* The units of UNIT bytes that the range touches. */
-struct span marks_touched (const struct marks *marks, uint64_t offset,
-                           uint64_t length, uint64_t unit);
+struct span bitmaps_touched (const struct bitmaps *bitmaps, uint64_t offset,
+                             uint64_t length, uint64_t unit);
 
 /* Does the region have a marked chunk? */
-bool marks_region_marked (const struct marks *marks, uint64_t region);
+bool bitmaps_region_marked (const struct bitmaps *bitmaps, uint64_t region);
 
 /* ----------------------------------------------------- bitmaps-regions.c */
 
 /* Sets a region's bit.  Returns true if the bit is already durable. */
-bool marks_set_region (struct marks *marks, uint64_t region);
+bool bitmaps_set_region (struct bitmaps *bitmaps, uint64_t region);
 
-/* For marks_grow: copies the state of the region map to ROOM. */
-void marks_grow_regions (const struct marks *marks, struct marks *room);
+/* For bitmaps_grow: copies the state of the region map to ROOM. */
+void bitmaps_grow_regions (const struct bitmaps *bitmaps, struct bitmaps *room);
 
-/* The region map's part of marks_check. */
-void marks_check_regions (const struct marks *marks);
+/* The region map's part of bitmaps_check. */
+void bitmaps_check_regions (const struct bitmaps *bitmaps);
 
 #endif /* DUET_CORE_BITMAPS_INTERNAL_H */

@@ -13,7 +13,7 @@
  * Clearing a bit takes it out of all three at once, whether the clear
  * has been written or not: a later set must be persisted again.
  *
- * Invariants (marks_check_regions): durable and taken lie within map and
+ * Invariants (bitmaps_check_regions): durable and taken lie within map and
  * do not overlap.
  *
  * Pure: no I/O, no threads, no allocation.
@@ -35,251 +35,260 @@ put_region (uint8_t *map, uint64_t region, bool value)
 }
 
 static void
-want_page (struct marks *marks, uint32_t page)
+want_page (struct bitmaps *bitmaps, uint32_t page)
 {
-  if (!marks->wanted || page < marks->wanted_first)
-    marks->wanted_first = page;
-  if (!marks->wanted || page > marks->wanted_last)
-    marks->wanted_last = page;
-  marks->wanted = true;
+  if (!bitmaps->wanted || page < bitmaps->wanted_first)
+    bitmaps->wanted_first = page;
+  if (!bitmaps->wanted || page > bitmaps->wanted_last)
+    bitmaps->wanted_last = page;
+  bitmaps->wanted = true;
 }
 
 void
-marks_want_first (struct marks *marks)
+bitmaps_want_first (struct bitmaps *bitmaps)
 {
-  want_page (marks, 0);
+  want_page (bitmaps, 0);
 }
 
 bool
-marks_set_region (struct marks *marks, uint64_t region)
+bitmaps_set_region (struct bitmaps *bitmaps, uint64_t region)
 {
-  if (!get_region (marks->map, region)) {
-    put_region (marks->map, region, true);
-    marks->set_regions++;
-    marks->urgent_regions++;
-    want_page (marks, (uint32_t) (region / PAGE_REGIONS));
+  if (!get_region (bitmaps->map, region)) {
+    put_region (bitmaps->map, region, true);
+    bitmaps->set_regions++;
+    bitmaps->urgent_regions++;
+    want_page (bitmaps, (uint32_t) (region / PAGE_REGIONS));
   }
-  return get_region (marks->durable, region);
+  return get_region (bitmaps->durable, region);
 }
 
 static void
-clear_region (struct marks *marks, uint64_t region)
+clear_region (struct bitmaps *bitmaps, uint64_t region)
 {
-  assert (get_region (marks->map, region));
-  if (get_region (marks->durable, region))
-    put_region (marks->durable, region, false);
-  else if (get_region (marks->taken, region))
-    put_region (marks->taken, region, false);
+  assert (get_region (bitmaps->map, region));
+  if (get_region (bitmaps->durable, region))
+    put_region (bitmaps->durable, region, false);
+  else if (get_region (bitmaps->taken, region))
+    put_region (bitmaps->taken, region, false);
   else
-    marks->urgent_regions--;
-  put_region (marks->map, region, false);
-  marks->set_regions--;
-  want_page (marks, (uint32_t) (region / PAGE_REGIONS));
+    bitmaps->urgent_regions--;
+  put_region (bitmaps->map, region, false);
+  bitmaps->set_regions--;
+  want_page (bitmaps, (uint32_t) (region / PAGE_REGIONS));
 }
 
 /* Is the region free of writes in flight and of marked chunks? */
 static bool
-may_clear (const struct marks *marks, uint64_t region)
+may_clear (const struct bitmaps *bitmaps, uint64_t region)
 {
-  return marks->users[region] == 0 && !marks_region_marked (marks, region);
+  return bitmaps->users[region] == 0 &&
+    !bitmaps_region_marked (bitmaps, region);
 }
 
 void
-marks_loaded (struct marks *marks)
+bitmaps_loaded (struct bitmaps *bitmaps)
 {
-  uint64_t bytes = marks_map_bytes (marks), region;
+  uint64_t bytes = bitmaps_map_bytes (bitmaps), region;
 
   /* A damaged page was loaded as all ones, so clear the padding. */
-  for (region = marks->regions; region < bytes * 8 && region % 8; ++region)
-    put_region (marks->map, region, false);
-  memset (marks->map + region / 8, 0, bytes - region / 8);
+  for (region = bitmaps->regions; region < bytes * 8 && region % 8; ++region)
+    put_region (bitmaps->map, region, false);
+  memset (bitmaps->map + region / 8, 0, bytes - region / 8);
 
-  memcpy (marks->durable, marks->map, bytes);
-  memset (marks->taken, 0, bytes);
-  marks->urgent_regions = 0;
-  marks->wanted = false;
-  marks->taking = false;
-  marks->set_regions = 0;
-  for (region = 0; region < marks->regions; ++region)
-    if (get_region (marks->map, region))
-      marks->set_regions++;
-  marks_compare_active (marks);
+  memcpy (bitmaps->durable, bitmaps->map, bytes);
+  memset (bitmaps->taken, 0, bytes);
+  bitmaps->urgent_regions = 0;
+  bitmaps->wanted = false;
+  bitmaps->taking = false;
+  bitmaps->set_regions = 0;
+  for (region = 0; region < bitmaps->regions; ++region)
+    if (get_region (bitmaps->map, region))
+      bitmaps->set_regions++;
+  bitmaps_compare_active (bitmaps);
 }
 
 void
-marks_use (struct marks *marks, uint64_t offset, uint64_t length,
-           uint64_t now_ms)
-{
-  struct span span = marks_touched (marks, offset, length, marks->region_size);
-  uint64_t i;
-
-  for (i = span.first; i < span.end; ++i) {
-    assert (marks->users[i] < UINT32_MAX);
-    marks->users[i]++;
-    marks->last_use_ms[i] = now_ms;
-  }
-}
-
-void
-marks_unuse (struct marks *marks, uint64_t offset, uint64_t length,
+bitmaps_use (struct bitmaps *bitmaps, uint64_t offset, uint64_t length,
              uint64_t now_ms)
 {
-  struct span span = marks_touched (marks, offset, length, marks->region_size);
+  struct span span = bitmaps_touched (bitmaps, offset, length,
+                                      bitmaps->region_size);
   uint64_t i;
 
   for (i = span.first; i < span.end; ++i) {
-    assert (marks->users[i] > 0);
-    marks->users[i]--;
-    marks->last_use_ms[i] = now_ms;
+    assert (bitmaps->users[i] < UINT32_MAX);
+    bitmaps->users[i]++;
+    bitmaps->last_use_ms[i] = now_ms;
   }
 }
 
 void
-marks_note_write (struct marks *marks, uint64_t offset, uint64_t length,
-                  uint64_t now_ms)
+bitmaps_unuse (struct bitmaps *bitmaps, uint64_t offset, uint64_t length,
+               uint64_t now_ms)
 {
-  struct span span = marks_touched (marks, offset, length, marks->region_size);
+  struct span span = bitmaps_touched (bitmaps, offset, length,
+                                      bitmaps->region_size);
+  uint64_t i;
+
+  for (i = span.first; i < span.end; ++i) {
+    assert (bitmaps->users[i] > 0);
+    bitmaps->users[i]--;
+    bitmaps->last_use_ms[i] = now_ms;
+  }
+}
+
+void
+bitmaps_note_write (struct bitmaps *bitmaps, uint64_t offset, uint64_t length,
+                    uint64_t now_ms)
+{
+  struct span span = bitmaps_touched (bitmaps, offset, length,
+                                      bitmaps->region_size);
   uint64_t i;
 
   for (i = span.first; i < span.end; ++i)
-    marks->last_use_ms[i] = now_ms;
+    bitmaps->last_use_ms[i] = now_ms;
 }
 
 bool
-marks_set_regions (struct marks *marks, uint64_t offset, uint64_t length)
+bitmaps_set_regions (struct bitmaps *bitmaps, uint64_t offset, uint64_t length)
 {
-  struct span span = marks_touched (marks, offset, length, marks->region_size);
+  struct span span = bitmaps_touched (bitmaps, offset, length,
+                                      bitmaps->region_size);
   bool durable = true;
   uint64_t i;
 
   for (i = span.first; i < span.end; ++i)
-    if (!marks_set_region (marks, i))
+    if (!bitmaps_set_region (bitmaps, i))
       durable = false;
   return durable;
 }
 
 bool
-marks_durable (const struct marks *marks, uint64_t offset, uint64_t length)
+bitmaps_durable (const struct bitmaps *bitmaps, uint64_t offset,
+                 uint64_t length)
 {
-  struct span span = marks_touched (marks, offset, length, marks->region_size);
+  struct span span = bitmaps_touched (bitmaps, offset, length,
+                                      bitmaps->region_size);
   uint64_t i;
 
   for (i = span.first; i < span.end; ++i)
-    if (!get_region (marks->durable, i))
+    if (!get_region (bitmaps->durable, i))
       return false;
   return true;
 }
 
 uint32_t
-marks_clear_idle (struct marks *marks, uint64_t idle_before_ms,
-                  uint64_t *regions, uint32_t count)
+bitmaps_clear_idle (struct bitmaps *bitmaps, uint64_t idle_before_ms,
+                    uint64_t *regions, uint32_t count)
 {
-  uint64_t seen = 0, i = marks->cursor, step;
+  uint64_t seen = 0, i = bitmaps->cursor, step;
   uint32_t cleared = 0;
 
-  while (seen < marks->regions && cleared < count && marks->set_regions > 0) {
+  while (seen < bitmaps->regions && cleared < count &&
+         bitmaps->set_regions > 0) {
     step = 1;
-    if (i % 8 == 0 && marks->map[i / 8] == 0)
-      step = marks->regions - i < 8 ? marks->regions - i : 8;
-    else if (get_region (marks->map, i) &&
-             marks->last_use_ms[i] < idle_before_ms && may_clear (marks, i)) {
-      clear_region (marks, i);
+    if (i % 8 == 0 && bitmaps->map[i / 8] == 0)
+      step = bitmaps->regions - i < 8 ? bitmaps->regions - i : 8;
+    else if (get_region (bitmaps->map, i) &&
+             bitmaps->last_use_ms[i] < idle_before_ms &&
+             may_clear (bitmaps, i)) {
+      clear_region (bitmaps, i);
       regions[cleared++] = i;
     }
     seen += step;
     i += step;
-    if (i == marks->regions)
+    if (i == bitmaps->regions)
       i = 0;
   }
-  marks->cursor = i;
+  bitmaps->cursor = i;
   return cleared;
 }
 
 void
-marks_clear_region (struct marks *marks, uint64_t region)
+bitmaps_clear_region (struct bitmaps *bitmaps, uint64_t region)
 {
-  assert (region < marks->regions);
-  if (get_region (marks->map, region) && may_clear (marks, region))
-    clear_region (marks, region);
+  assert (region < bitmaps->regions);
+  if (get_region (bitmaps->map, region) && may_clear (bitmaps, region))
+    clear_region (bitmaps, region);
 }
 
 bool
-marks_take_pages (struct marks *marks, uint32_t *first, uint32_t *last)
+bitmaps_take_pages (struct bitmaps *bitmaps, uint32_t *first, uint32_t *last)
 {
   uint64_t i, end;
 
-  if (marks->taking || !marks->wanted)
+  if (bitmaps->taking || !bitmaps->wanted)
     return false;
-  *first = marks->taken_first = marks->wanted_first;
-  *last = marks->taken_last = marks->wanted_last;
-  marks->taking = true;
-  marks->wanted = false;
+  *first = bitmaps->taken_first = bitmaps->wanted_first;
+  *last = bitmaps->taken_last = bitmaps->wanted_last;
+  bitmaps->taking = true;
+  bitmaps->wanted = false;
 
-  i = (uint64_t) marks->taken_first * MARKS_PAGE_BYTES;
-  end = ((uint64_t) marks->taken_last + 1) * MARKS_PAGE_BYTES;
+  i = (uint64_t) bitmaps->taken_first * BITMAPS_PAGE_BYTES;
+  end = ((uint64_t) bitmaps->taken_last + 1) * BITMAPS_PAGE_BYTES;
   for (; i < end; ++i)
-    marks->taken[i] = (uint8_t) (marks->map[i] & ~marks->durable[i]);
+    bitmaps->taken[i] = (uint8_t) (bitmaps->map[i] & ~bitmaps->durable[i]);
   /* All urgent bits are in the pages that are now being written. */
-  marks->urgent_regions = 0;
+  bitmaps->urgent_regions = 0;
   return true;
 }
 
 void
-marks_pages_durable (struct marks *marks)
+bitmaps_pages_durable (struct bitmaps *bitmaps)
 {
   uint64_t i, end;
 
-  assert (marks->taking);
-  marks->taking = false;
-  i = (uint64_t) marks->taken_first * MARKS_PAGE_BYTES;
-  end = ((uint64_t) marks->taken_last + 1) * MARKS_PAGE_BYTES;
+  assert (bitmaps->taking);
+  bitmaps->taking = false;
+  i = (uint64_t) bitmaps->taken_first * BITMAPS_PAGE_BYTES;
+  end = ((uint64_t) bitmaps->taken_last + 1) * BITMAPS_PAGE_BYTES;
   for (; i < end; ++i) {
-    marks->durable[i] |= marks->taken[i];
-    marks->taken[i] = 0;
+    bitmaps->durable[i] |= bitmaps->taken[i];
+    bitmaps->taken[i] = 0;
   }
 }
 
 bool
-marks_pages_taken (const struct marks *marks)
+bitmaps_pages_taken (const struct bitmaps *bitmaps)
 {
-  return marks->taking;
+  return bitmaps->taking;
 }
 
 bool
-marks_pages_wanted (const struct marks *marks)
+bitmaps_pages_wanted (const struct bitmaps *bitmaps)
 {
-  return marks->wanted;
+  return bitmaps->wanted;
 }
 
 bool
-marks_pages_urgent (const struct marks *marks)
+bitmaps_pages_urgent (const struct bitmaps *bitmaps)
 {
-  return marks->urgent_regions > 0;
+  return bitmaps->urgent_regions > 0;
 }
 
 void
-marks_grow_regions (const struct marks *marks, struct marks *room)
+bitmaps_grow_regions (const struct bitmaps *bitmaps, struct bitmaps *room)
 {
-  uint64_t bytes = marks_map_bytes (marks), i;
+  uint64_t bytes = bitmaps_map_bytes (bitmaps), i;
 
-  memcpy (room->map, marks->map, bytes);
-  memcpy (room->durable, marks->durable, bytes);
-  memcpy (room->taken, marks->taken, bytes);
-  for (i = 0; i < marks->regions; ++i) {
-    if (marks->users[i] != 0)
-      room->users[i] = marks->users[i];
-    if (marks->last_use_ms[i] != 0)
-      room->last_use_ms[i] = marks->last_use_ms[i];
+  memcpy (room->map, bitmaps->map, bytes);
+  memcpy (room->durable, bitmaps->durable, bytes);
+  memcpy (room->taken, bitmaps->taken, bytes);
+  for (i = 0; i < bitmaps->regions; ++i) {
+    if (bitmaps->users[i] != 0)
+      room->users[i] = bitmaps->users[i];
+    if (bitmaps->last_use_ms[i] != 0)
+      room->last_use_ms[i] = bitmaps->last_use_ms[i];
   }
-  room->set_regions = marks->set_regions;
-  room->urgent_regions = marks->urgent_regions;
-  room->wanted = marks->wanted;
-  room->wanted_first = marks->wanted_first;
-  room->wanted_last = marks->wanted_last;
-  room->taking = marks->taking;
-  room->taken_first = marks->taken_first;
-  room->taken_last = marks->taken_last;
-  room->cursor = marks->cursor;
+  room->set_regions = bitmaps->set_regions;
+  room->urgent_regions = bitmaps->urgent_regions;
+  room->wanted = bitmaps->wanted;
+  room->wanted_first = bitmaps->wanted_first;
+  room->wanted_last = bitmaps->wanted_last;
+  room->taking = bitmaps->taking;
+  room->taken_first = bitmaps->taken_first;
+  room->taken_last = bitmaps->taken_last;
+  room->cursor = bitmaps->cursor;
 }
 
 static bool
@@ -292,38 +301,38 @@ is_word_clear (const uint8_t *bytes)
 }
 
 void
-marks_check_regions (const struct marks *marks)
+bitmaps_check_regions (const struct bitmaps *bitmaps)
 {
   uint64_t set_regions = 0, urgent_regions = 0, page, i;
-  uint64_t end = marks_map_bytes (marks) * 8;
+  uint64_t end = bitmaps_map_bytes (bitmaps) * 8;
   bool set, durable, taken;
 
   for (i = 0; i < end; ++i) {
-    if (i % 64 == 0 && is_word_clear (marks->map + i / 8) &&
-        is_word_clear (marks->durable + i / 8) &&
-        is_word_clear (marks->taken + i / 8)) {
+    if (i % 64 == 0 && is_word_clear (bitmaps->map + i / 8) &&
+        is_word_clear (bitmaps->durable + i / 8) &&
+        is_word_clear (bitmaps->taken + i / 8)) {
       i += 63;
       continue;
     }
     page = i / PAGE_REGIONS;
-    set = get_region (marks->map, i);
-    durable = get_region (marks->durable, i);
-    taken = get_region (marks->taken, i);
+    set = get_region (bitmaps->map, i);
+    durable = get_region (bitmaps->durable, i);
+    taken = get_region (bitmaps->taken, i);
     set_regions += set;
-    assert (!set || i < marks->regions);
+    assert (!set || i < bitmaps->regions);
     assert (!durable || set);
     assert (!taken || (set && !durable));
-    assert (!taken || marks->taking);
-    assert (!taken || page >= marks->taken_first);
-    assert (!taken || page <= marks->taken_last);
+    assert (!taken || bitmaps->taking);
+    assert (!taken || page >= bitmaps->taken_first);
+    assert (!taken || page <= bitmaps->taken_last);
     if (set && !durable && !taken) {
       urgent_regions++;
-      assert (marks->wanted);
-      assert (page >= marks->wanted_first);
-      assert (page <= marks->wanted_last);
+      assert (bitmaps->wanted);
+      assert (page >= bitmaps->wanted_first);
+      assert (page <= bitmaps->wanted_last);
     }
   }
-  assert (set_regions == marks->set_regions);
-  assert (urgent_regions == marks->urgent_regions);
-  assert (marks->cursor < marks->regions);
+  assert (set_regions == bitmaps->set_regions);
+  assert (urgent_regions == bitmaps->urgent_regions);
+  assert (bitmaps->cursor < bitmaps->regions);
 }

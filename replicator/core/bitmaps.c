@@ -11,11 +11,11 @@
  * One more bit per chunk ("marked": a compare bit or a dirty bit) makes
  * searches short.
  *
- * Invariant (marks_check): a marked chunk lies in a region whose bit is set
+ * Invariant (bitmaps_check): a marked chunk lies in a region whose bit is set
  * (I5).
  *
- * Pure: no I/O, no threads, no allocation after marks_new.  For marks_grow, the
- * caller allocates larger arrays.
+ * Pure: no I/O, no threads, no allocation after bitmaps_new.  For bitmaps_grow,
+ * the caller allocates larger arrays.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -23,111 +23,112 @@
 #include "bitmaps-internal.h"
 
 enum {
-  WORD = 64,                                /* bits */
-  CHUNK_BLOCKS = MARKS_CHUNK / MARKS_BLOCK, /* one word */
+  WORD = 64,                                    /* bits */
+  CHUNK_BLOCKS = BITMAPS_CHUNK / BITMAPS_BLOCK, /* one word */
 };
 
-struct marks *
-marks_new (uint64_t size, uint32_t region_size)
+struct bitmaps *
+bitmaps_new (uint64_t size, uint32_t region_size)
 {
-  struct marks *marks;
+  struct bitmaps *bitmaps;
   uint64_t words, pages;
 
   assert (size > 0);
-  assert (region_size >= MARKS_CHUNK);
+  assert (region_size >= BITMAPS_CHUNK);
   assert ((region_size & (region_size - 1)) == 0);
-  marks = calloc (1, sizeof *marks);
-  if (marks == NULL)
+  bitmaps = calloc (1, sizeof *bitmaps);
+  if (bitmaps == NULL)
     return NULL;
 
-  marks->size = size;
-  marks->region_size = region_size;
-  marks->blocks = divide_up (size, MARKS_BLOCK);
-  marks->chunks = divide_up (size, MARKS_CHUNK);
-  marks->regions = divide_up (size, region_size);
-  pages = divide_up (marks->regions, PAGE_REGIONS);
+  bitmaps->size = size;
+  bitmaps->region_size = region_size;
+  bitmaps->blocks = divide_up (size, BITMAPS_BLOCK);
+  bitmaps->chunks = divide_up (size, BITMAPS_CHUNK);
+  bitmaps->regions = divide_up (size, region_size);
+  pages = divide_up (bitmaps->regions, PAGE_REGIONS);
   assert (pages < UINT32_MAX);
-  marks->pages = (uint32_t) pages;
+  bitmaps->pages = (uint32_t) pages;
 
-  words = divide_up (marks->chunks, WORD);
-  marks->block_map = calloc (marks->chunks, sizeof *marks->block_map);
-  marks->compare_map = calloc (words, sizeof *marks->compare_map);
-  marks->marked_map = calloc (words, sizeof *marks->marked_map);
-  marks->map = calloc (pages, MARKS_PAGE_BYTES);
-  marks->durable = calloc (pages, MARKS_PAGE_BYTES);
-  marks->taken = calloc (pages, MARKS_PAGE_BYTES);
-  marks->users = calloc (marks->regions, sizeof *marks->users);
-  marks->last_use_ms = calloc (marks->regions, sizeof *marks->last_use_ms);
-  if (marks->block_map == NULL || marks->compare_map == NULL ||
-      marks->marked_map == NULL || marks->map == NULL ||
-      marks->durable == NULL || marks->taken == NULL || marks->users == NULL ||
-      marks->last_use_ms == NULL) {
-    marks_free (marks);
+  words = divide_up (bitmaps->chunks, WORD);
+  bitmaps->block_map = calloc (bitmaps->chunks, sizeof *bitmaps->block_map);
+  bitmaps->compare_map = calloc (words, sizeof *bitmaps->compare_map);
+  bitmaps->marked_map = calloc (words, sizeof *bitmaps->marked_map);
+  bitmaps->map = calloc (pages, BITMAPS_PAGE_BYTES);
+  bitmaps->durable = calloc (pages, BITMAPS_PAGE_BYTES);
+  bitmaps->taken = calloc (pages, BITMAPS_PAGE_BYTES);
+  bitmaps->users = calloc (bitmaps->regions, sizeof *bitmaps->users);
+  bitmaps->last_use_ms = calloc (bitmaps->regions,
+                                 sizeof *bitmaps->last_use_ms);
+  if (bitmaps->block_map == NULL || bitmaps->compare_map == NULL ||
+      bitmaps->marked_map == NULL || bitmaps->map == NULL ||
+      bitmaps->durable == NULL || bitmaps->taken == NULL ||
+      bitmaps->users == NULL || bitmaps->last_use_ms == NULL) {
+    bitmaps_free (bitmaps);
     return NULL;
   }
-  return marks;
+  return bitmaps;
 }
 
 void
-marks_free (struct marks *marks)
+bitmaps_free (struct bitmaps *bitmaps)
 {
-  if (marks == NULL)
+  if (bitmaps == NULL)
     return;
-  free (marks->block_map);
-  free (marks->compare_map);
-  free (marks->marked_map);
-  free (marks->map);
-  free (marks->durable);
-  free (marks->taken);
-  free (marks->users);
-  free (marks->last_use_ms);
-  free (marks);
+  free (bitmaps->block_map);
+  free (bitmaps->compare_map);
+  free (bitmaps->marked_map);
+  free (bitmaps->map);
+  free (bitmaps->durable);
+  free (bitmaps->taken);
+  free (bitmaps->users);
+  free (bitmaps->last_use_ms);
+  free (bitmaps);
 }
 
 uint64_t
-marks_size (const struct marks *marks)
+bitmaps_size (const struct bitmaps *bitmaps)
 {
-  return marks->size;
+  return bitmaps->size;
 }
 
 uint8_t *
-marks_map (struct marks *marks)
+bitmaps_map (struct bitmaps *bitmaps)
 {
-  return marks->map;
+  return bitmaps->map;
 }
 
 uint64_t
-marks_map_bytes (const struct marks *marks)
+bitmaps_map_bytes (const struct bitmaps *bitmaps)
 {
-  return (uint64_t) marks->pages * MARKS_PAGE_BYTES;
+  return (uint64_t) bitmaps->pages * BITMAPS_PAGE_BYTES;
 }
 
 uint64_t
-marks_regions (const struct marks *marks)
+bitmaps_regions (const struct bitmaps *bitmaps)
 {
-  return marks->regions;
+  return bitmaps->regions;
 }
 
 uint64_t
-marks_chunks (const struct marks *marks)
+bitmaps_chunks (const struct bitmaps *bitmaps)
 {
-  return marks->chunks;
+  return bitmaps->chunks;
 }
 
 uint32_t
-marks_pages (const struct marks *marks)
+bitmaps_pages (const struct bitmaps *bitmaps)
 {
-  return marks->pages;
+  return bitmaps->pages;
 }
 
 struct span
-marks_touched (const struct marks *marks, uint64_t offset, uint64_t length,
-               uint64_t unit)
+bitmaps_touched (const struct bitmaps *bitmaps, uint64_t offset,
+                 uint64_t length, uint64_t unit)
 {
   struct span span = { 0, 0 };
 
-  assert (offset <= marks->size);
-  assert (length <= marks->size - offset);
+  assert (offset <= bitmaps->size);
+  assert (length <= bitmaps->size - offset);
   if (length > 0) {
     span.first = offset / unit;
     span.end = (offset + length - 1) / unit + 1;
@@ -137,16 +138,16 @@ marks_touched (const struct marks *marks, uint64_t offset, uint64_t length,
 
 /* The chunks of a region. */
 static struct span
-region_chunks (const struct marks *marks, uint64_t region)
+region_chunks (const struct bitmaps *bitmaps, uint64_t region)
 {
-  uint64_t per_region = marks->region_size / MARKS_CHUNK;
+  uint64_t per_region = bitmaps->region_size / BITMAPS_CHUNK;
   struct span span;
 
-  assert (region < marks->regions);
+  assert (region < bitmaps->regions);
   span.first = region * per_region;
   span.end = span.first + per_region;
-  if (span.end > marks->chunks)
-    span.end = marks->chunks;
+  if (span.end > bitmaps->chunks)
+    span.end = bitmaps->chunks;
   return span;
 }
 
@@ -168,9 +169,9 @@ chunk_bits (uint64_t chunk, struct span blocks)
 
 /* Returns the mask of all blocks of CHUNK.  The last chunk may be short. */
 static uint64_t
-whole_chunk (const struct marks *marks, uint64_t chunk)
+whole_chunk (const struct bitmaps *bitmaps, uint64_t chunk)
 {
-  return chunk_bits (chunk, (struct span){ 0, marks->blocks });
+  return chunk_bits (chunk, (struct span){ 0, bitmaps->blocks });
 }
 
 static bool
@@ -200,37 +201,38 @@ count_bits (uint64_t word)
  * this function, which keeps the counters correct.
  */
 static void
-put_chunk (struct marks *marks, uint64_t chunk, uint64_t blocks, bool compare)
+put_chunk (struct bitmaps *bitmaps, uint64_t chunk, uint64_t blocks,
+           bool compare)
 {
-  uint64_t old_blocks = marks->block_map[chunk];
-  bool old_compare = get_bit (marks->compare_map, chunk);
+  uint64_t old_blocks = bitmaps->block_map[chunk];
+  bool old_compare = get_bit (bitmaps->compare_map, chunk);
   bool marked = compare || blocks != 0;
 
   if (old_compare)
-    marks->compare_chunks--;
+    bitmaps->compare_chunks--;
   else
-    marks->dirty_blocks -= count_bits (old_blocks);
+    bitmaps->dirty_blocks -= count_bits (old_blocks);
   if (compare)
-    marks->compare_chunks++;
+    bitmaps->compare_chunks++;
   else
-    marks->dirty_blocks += count_bits (blocks);
+    bitmaps->dirty_blocks += count_bits (blocks);
 
   if (blocks != old_blocks)
-    marks->block_map[chunk] = blocks;
+    bitmaps->block_map[chunk] = blocks;
   if (compare != old_compare)
-    put_bit (marks->compare_map, chunk, compare);
-  if (marked != get_bit (marks->marked_map, chunk))
-    put_bit (marks->marked_map, chunk, marked);
+    put_bit (bitmaps->compare_map, chunk, compare);
+  if (marked != get_bit (bitmaps->marked_map, chunk))
+    put_bit (bitmaps->marked_map, chunk, marked);
 }
 
 /* Returns the first marked chunk in CHUNKS, or chunks.end if there is none. */
 static uint64_t
-find_marked (const struct marks *marks, struct span chunks)
+find_marked (const struct bitmaps *bitmaps, struct span chunks)
 {
   uint64_t i = chunks.first, word;
 
   while (i < chunks.end) {
-    word = marks->marked_map[i / WORD] >> (i % WORD);
+    word = bitmaps->marked_map[i / WORD] >> (i % WORD);
     if (word != 0) {
       i += (uint64_t) __builtin_ctzll (word);
       return i < chunks.end ? i : chunks.end;
@@ -241,140 +243,142 @@ find_marked (const struct marks *marks, struct span chunks)
 }
 
 bool
-marks_region_marked (const struct marks *marks, uint64_t region)
+bitmaps_region_marked (const struct bitmaps *bitmaps, uint64_t region)
 {
-  struct span chunks = region_chunks (marks, region);
+  struct span chunks = region_chunks (bitmaps, region);
 
-  return find_marked (marks, chunks) != chunks.end;
+  return find_marked (bitmaps, chunks) != chunks.end;
 }
 
 static void
-mark_for_compare (struct marks *marks, uint64_t region)
+mark_for_compare (struct bitmaps *bitmaps, uint64_t region)
 {
-  struct span chunks = region_chunks (marks, region);
+  struct span chunks = region_chunks (bitmaps, region);
   uint64_t i;
 
   for (i = chunks.first; i < chunks.end; ++i)
-    if (!get_bit (marks->compare_map, i))
-      put_chunk (marks, i, marks->block_map[i], true);
+    if (!get_bit (bitmaps->compare_map, i))
+      put_chunk (bitmaps, i, bitmaps->block_map[i], true);
 }
 
 void
-marks_compare_active (struct marks *marks)
+bitmaps_compare_active (struct bitmaps *bitmaps)
 {
   uint64_t region;
 
-  for (region = 0; region < marks->regions; ++region)
-    if (get_region (marks->map, region))
-      mark_for_compare (marks, region);
+  for (region = 0; region < bitmaps->regions; ++region)
+    if (get_region (bitmaps->map, region))
+      mark_for_compare (bitmaps, region);
 }
 
 void
-marks_dirty (struct marks *marks, uint64_t offset, uint64_t length)
+bitmaps_dirty (struct bitmaps *bitmaps, uint64_t offset, uint64_t length)
 {
-  struct span blocks = marks_touched (marks, offset, length, MARKS_BLOCK);
-  struct span chunks = marks_touched (marks, offset, length, MARKS_CHUNK);
+  struct span blocks = bitmaps_touched (bitmaps, offset, length, BITMAPS_BLOCK);
+  struct span chunks = bitmaps_touched (bitmaps, offset, length, BITMAPS_CHUNK);
   uint64_t i, old, new;
 
-  marks_set_regions (marks, offset, length);
+  bitmaps_set_regions (bitmaps, offset, length);
   for (i = chunks.first; i < chunks.end; ++i) {
-    old = marks->block_map[i];
+    old = bitmaps->block_map[i];
     new = old | chunk_bits (i, blocks);
     if (new != old)
-      put_chunk (marks, i, new, get_bit (marks->compare_map, i));
+      put_chunk (bitmaps, i, new, get_bit (bitmaps->compare_map, i));
   }
 }
 
 void
-marks_compare_range (struct marks *marks, uint64_t offset, uint64_t length)
+bitmaps_compare_range (struct bitmaps *bitmaps, uint64_t offset,
+                       uint64_t length)
 {
-  struct span chunks = marks_touched (marks, offset, length, MARKS_CHUNK);
+  struct span chunks = bitmaps_touched (bitmaps, offset, length, BITMAPS_CHUNK);
   uint64_t i;
 
-  marks_set_regions (marks, offset, length);
+  bitmaps_set_regions (bitmaps, offset, length);
   for (i = chunks.first; i < chunks.end; ++i)
-    if (!get_bit (marks->compare_map, i) &&
-        marks->block_map[i] != whole_chunk (marks, i))
-      put_chunk (marks, i, marks->block_map[i], true);
+    if (!get_bit (bitmaps->compare_map, i) &&
+        bitmaps->block_map[i] != whole_chunk (bitmaps, i))
+      put_chunk (bitmaps, i, bitmaps->block_map[i], true);
 }
 
 void
-marks_clean (struct marks *marks, uint64_t offset, uint64_t length)
+bitmaps_clean (struct bitmaps *bitmaps, uint64_t offset, uint64_t length)
 {
   struct span blocks, chunks;
   uint64_t i, bits;
   bool compare;
 
-  assert (offset <= marks->size);
-  assert (length <= marks->size - offset);
-  blocks.first = divide_up (offset, MARKS_BLOCK);
-  blocks.end = (offset + length) / MARKS_BLOCK;
-  if (offset + length == marks->size)
-    blocks.end = marks->blocks;
+  assert (offset <= bitmaps->size);
+  assert (length <= bitmaps->size - offset);
+  blocks.first = divide_up (offset, BITMAPS_BLOCK);
+  blocks.end = (offset + length) / BITMAPS_BLOCK;
+  if (offset + length == bitmaps->size)
+    blocks.end = bitmaps->blocks;
   if (blocks.first >= blocks.end)
     return;
 
   chunks.first = blocks.first / CHUNK_BLOCKS;
   chunks.end = divide_up (blocks.end, CHUNK_BLOCKS);
-  while ((i = find_marked (marks, chunks)) < chunks.end) {
+  while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
     bits = chunk_bits (i, blocks);
-    compare = get_bit (marks->compare_map, i);
-    if (bits == whole_chunk (marks, i))
+    compare = get_bit (bitmaps->compare_map, i);
+    if (bits == whole_chunk (bitmaps, i))
       compare = false;
-    put_chunk (marks, i, marks->block_map[i] & ~bits, compare);
+    put_chunk (bitmaps, i, bitmaps->block_map[i] & ~bits, compare);
     chunks.first = i + 1;
   }
 }
 
 static void
-set_page (struct marks *marks, uint32_t page, const uint8_t *bits, bool compare)
+set_page (struct bitmaps *bitmaps, uint32_t page, const uint8_t *bits,
+          bool compare)
 {
   uint64_t first = (uint64_t) page * PAGE_REGIONS, i;
 
-  assert (page < marks->pages);
-  for (i = 0; i < PAGE_REGIONS && first + i < marks->regions; ++i) {
+  assert (page < bitmaps->pages);
+  for (i = 0; i < PAGE_REGIONS && first + i < bitmaps->regions; ++i) {
     if (!get_region (bits, i))
       continue;
-    marks_set_region (marks, first + i);
+    bitmaps_set_region (bitmaps, first + i);
     if (compare)
-      mark_for_compare (marks, first + i);
+      mark_for_compare (bitmaps, first + i);
   }
 }
 
 void
-marks_merge_page (struct marks *marks, uint32_t page, const uint8_t *bits)
+bitmaps_merge_page (struct bitmaps *bitmaps, uint32_t page, const uint8_t *bits)
 {
-  set_page (marks, page, bits, true);
+  set_page (bitmaps, page, bits, true);
 }
 
 void
-marks_join_page (struct marks *marks, uint32_t page, const uint8_t *bits)
+bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page, const uint8_t *bits)
 {
-  set_page (marks, page, bits, false);
+  set_page (bitmaps, page, bits, false);
 }
 
 /* The regions of PAGE. */
 static struct span
-page_regions (const struct marks *marks, uint32_t page)
+page_regions (const struct bitmaps *bitmaps, uint32_t page)
 {
   struct span span = { (uint64_t) page * PAGE_REGIONS,
                        ((uint64_t) page + 1) * PAGE_REGIONS };
 
-  if (span.end > marks->regions)
-    span.end = marks->regions;
+  if (span.end > bitmaps->regions)
+    span.end = bitmaps->regions;
   return span;
 }
 
 bool
-marks_page_to_compare (const struct marks *marks, uint32_t page)
+bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page)
 {
-  struct span regions = page_regions (marks, page);
-  struct span chunks = { region_chunks (marks, regions.first).first,
-                         region_chunks (marks, regions.end - 1).end };
+  struct span regions = page_regions (bitmaps, page);
+  struct span chunks = { region_chunks (bitmaps, regions.first).first,
+                         region_chunks (bitmaps, regions.end - 1).end };
   uint64_t i;
 
-  while ((i = find_marked (marks, chunks)) < chunks.end) {
-    if (get_bit (marks->compare_map, i))
+  while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
+    if (get_bit (bitmaps->compare_map, i))
       return true;
     chunks.first = i + 1;
   }
@@ -382,10 +386,10 @@ marks_page_to_compare (const struct marks *marks, uint32_t page)
 }
 
 void
-marks_holes (struct marks *marks, uint32_t page, const uint8_t *own,
-             const uint8_t *peer, uint64_t since_ms)
+bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
+               const uint8_t *peer, uint64_t since_ms)
 {
-  struct span regions = page_regions (marks, page), chunks;
+  struct span regions = page_regions (bitmaps, page), chunks;
   uint64_t region, i;
   bool equal;
 
@@ -393,69 +397,70 @@ marks_holes (struct marks *marks, uint32_t page, const uint8_t *own,
     if (!get_region (peer, region - regions.first))
       continue;
     equal = get_region (own, region - regions.first) &&
-      marks->users[region] == 0 && marks->last_use_ms[region] < since_ms;
-    chunks = region_chunks (marks, region);
-    while ((i = find_marked (marks, chunks)) < chunks.end) {
-      if (get_bit (marks->compare_map, i))
-        put_chunk (marks, i, equal ? 0 : whole_chunk (marks, i), false);
+      bitmaps->users[region] == 0 && bitmaps->last_use_ms[region] < since_ms;
+    chunks = region_chunks (bitmaps, region);
+    while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
+      if (get_bit (bitmaps->compare_map, i))
+        put_chunk (bitmaps, i, equal ? 0 : whole_chunk (bitmaps, i), false);
       chunks.first = i + 1;
     }
   }
 }
 
 void
-marks_compare_all (struct marks *marks)
+bitmaps_compare_all (struct bitmaps *bitmaps)
 {
   uint64_t i;
 
-  for (i = 0; i < marks->regions; ++i) {
-    marks_set_region (marks, i);
-    mark_for_compare (marks, i);
+  for (i = 0; i < bitmaps->regions; ++i) {
+    bitmaps_set_region (bitmaps, i);
+    mark_for_compare (bitmaps, i);
   }
 }
 
 void
-marks_forget (struct marks *marks)
+bitmaps_forget (struct bitmaps *bitmaps)
 {
-  struct span chunks = { 0, marks->chunks };
+  struct span chunks = { 0, bitmaps->chunks };
 
-  while ((chunks.first = find_marked (marks, chunks)) < chunks.end) {
-    put_chunk (marks, chunks.first, 0, false);
+  while ((chunks.first = find_marked (bitmaps, chunks)) < chunks.end) {
+    put_chunk (bitmaps, chunks.first, 0, false);
     chunks.first++;
   }
 }
 
 void
-marks_grow (struct marks *marks, struct marks *room)
+bitmaps_grow (struct bitmaps *bitmaps, struct bitmaps *room)
 {
-  struct span chunks = { 0, marks->chunks };
-  struct marks old = *marks;
+  struct span chunks = { 0, bitmaps->chunks };
+  struct bitmaps old = *bitmaps;
 
-  assert (room->size >= marks->size);
-  assert (room->region_size == marks->region_size);
+  assert (room->size >= bitmaps->size);
+  assert (room->region_size == bitmaps->region_size);
   /* Copy only marked chunks, so that the rest still takes no memory. */
-  while ((chunks.first = find_marked (marks, chunks)) < chunks.end) {
-    put_chunk (room, chunks.first, marks->block_map[chunks.first],
-               get_bit (marks->compare_map, chunks.first));
+  while ((chunks.first = find_marked (bitmaps, chunks)) < chunks.end) {
+    put_chunk (room, chunks.first, bitmaps->block_map[chunks.first],
+               get_bit (bitmaps->compare_map, chunks.first));
     chunks.first++;
   }
-  marks_grow_regions (marks, room);
-  *marks = *room;
+  bitmaps_grow_regions (bitmaps, room);
+  *bitmaps = *room;
   *room = old;
-  marks_free (room);
+  bitmaps_free (room);
 }
 
 bool
-marks_overlap (const struct marks *marks, uint64_t offset, uint64_t length)
+bitmaps_overlap (const struct bitmaps *bitmaps, uint64_t offset,
+                 uint64_t length)
 {
-  struct span blocks = marks_touched (marks, offset, length, MARKS_BLOCK);
-  struct span chunks = marks_touched (marks, offset, length, MARKS_CHUNK);
+  struct span blocks = bitmaps_touched (bitmaps, offset, length, BITMAPS_BLOCK);
+  struct span chunks = bitmaps_touched (bitmaps, offset, length, BITMAPS_CHUNK);
   uint64_t i;
 
-  while ((i = find_marked (marks, chunks)) < chunks.end) {
-    if (get_bit (marks->compare_map, i))
+  while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
+    if (get_bit (bitmaps->compare_map, i))
       return true;
-    if (marks->block_map[i] & chunk_bits (i, blocks))
+    if (bitmaps->block_map[i] & chunk_bits (i, blocks))
       return true;
     chunks.first = i + 1;
   }
@@ -463,88 +468,92 @@ marks_overlap (const struct marks *marks, uint64_t offset, uint64_t length)
 }
 
 bool
-marks_next_chunk (const struct marks *marks, uint64_t chunk, uint64_t *found)
+bitmaps_next_chunk (const struct bitmaps *bitmaps, uint64_t chunk,
+                    uint64_t *found)
 {
   uint64_t i;
 
-  if (marks->compare_chunks == 0 && marks->dirty_blocks == 0)
+  if (bitmaps->compare_chunks == 0 && bitmaps->dirty_blocks == 0)
     return false;
-  if (chunk >= marks->chunks)
+  if (chunk >= bitmaps->chunks)
     chunk = 0;
-  i = find_marked (marks, (struct span){ chunk, marks->chunks });
-  if (i == marks->chunks)
-    i = find_marked (marks, (struct span){ 0, chunk });
-  assert (get_bit (marks->marked_map, i));
+  i = find_marked (bitmaps, (struct span){ chunk, bitmaps->chunks });
+  if (i == bitmaps->chunks)
+    i = find_marked (bitmaps, (struct span){ 0, chunk });
+  assert (get_bit (bitmaps->marked_map, i));
   *found = i;
   return true;
 }
 
 uint64_t
-marks_chunk_blocks (const struct marks *marks, uint64_t chunk)
+bitmaps_chunk_blocks (const struct bitmaps *bitmaps, uint64_t chunk)
 {
-  assert (chunk < marks->chunks);
-  return marks->block_map[chunk];
+  assert (chunk < bitmaps->chunks);
+  return bitmaps->block_map[chunk];
 }
 
 bool
-marks_chunk_to_compare (const struct marks *marks, uint64_t chunk)
+bitmaps_chunk_to_compare (const struct bitmaps *bitmaps, uint64_t chunk)
 {
-  assert (chunk < marks->chunks);
-  return get_bit (marks->compare_map, chunk);
+  assert (chunk < bitmaps->chunks);
+  return get_bit (bitmaps->compare_map, chunk);
 }
 
 void
-marks_chunk_compared (struct marks *marks, uint64_t chunk, uint64_t blocks)
+bitmaps_chunk_compared (struct bitmaps *bitmaps, uint64_t chunk,
+                        uint64_t blocks)
 {
-  assert (chunk < marks->chunks);
-  blocks &= whole_chunk (marks, chunk);
+  assert (chunk < bitmaps->chunks);
+  blocks &= whole_chunk (bitmaps, chunk);
   if (blocks != 0)
-    marks_set_region (marks, chunk / (marks->region_size / MARKS_CHUNK));
-  put_chunk (marks, chunk, blocks, false);
+    bitmaps_set_region (bitmaps,
+                        chunk / (bitmaps->region_size / BITMAPS_CHUNK));
+  put_chunk (bitmaps, chunk, blocks, false);
 }
 
 uint64_t
-marks_dirty_bytes (const struct marks *marks)
+bitmaps_dirty_bytes (const struct bitmaps *bitmaps)
 {
-  uint64_t bytes = marks->compare_chunks * MARKS_CHUNK +
-    marks->dirty_blocks * MARKS_BLOCK;
+  uint64_t bytes = bitmaps->compare_chunks * BITMAPS_CHUNK +
+    bitmaps->dirty_blocks * BITMAPS_BLOCK;
 
-  return bytes < marks->size ? bytes : marks->size;
+  return bytes < bitmaps->size ? bytes : bitmaps->size;
 }
 
 /* --- invariants ------------------------------------------------------- */
 
 static void
-check_chunks (const struct marks *marks)
+check_chunks (const struct bitmaps *bitmaps)
 {
   uint64_t compare_chunks = 0, dirty_blocks = 0, words, i;
   bool compare, marked;
 
-  for (i = 0; i < marks->chunks; ++i) {
-    compare = get_bit (marks->compare_map, i);
-    marked = compare || marks->block_map[i] != 0;
-    assert (get_bit (marks->marked_map, i) == marked);
-    assert ((marks->block_map[i] & ~whole_chunk (marks, i)) == 0);
+  for (i = 0; i < bitmaps->chunks; ++i) {
+    compare = get_bit (bitmaps->compare_map, i);
+    marked = compare || bitmaps->block_map[i] != 0;
+    assert (get_bit (bitmaps->marked_map, i) == marked);
+    assert ((bitmaps->block_map[i] & ~whole_chunk (bitmaps, i)) == 0);
     if (compare)
       compare_chunks++;
     else
-      dirty_blocks += count_bits (marks->block_map[i]);
+      dirty_blocks += count_bits (bitmaps->block_map[i]);
     if (marked)
-      assert (get_region (marks->map, i / (marks->region_size / MARKS_CHUNK)));
+      assert (
+        get_region (bitmaps->map, i / (bitmaps->region_size / BITMAPS_CHUNK)));
   }
-  assert (compare_chunks == marks->compare_chunks);
-  assert (dirty_blocks == marks->dirty_blocks);
+  assert (compare_chunks == bitmaps->compare_chunks);
+  assert (dirty_blocks == bitmaps->dirty_blocks);
 
-  words = divide_up (marks->chunks, WORD);
+  words = divide_up (bitmaps->chunks, WORD);
   for (; i < words * WORD; ++i) {
-    assert (!get_bit (marks->compare_map, i));
-    assert (!get_bit (marks->marked_map, i));
+    assert (!get_bit (bitmaps->compare_map, i));
+    assert (!get_bit (bitmaps->marked_map, i));
   }
 }
 
 void
-marks_check (const struct marks *marks)
+bitmaps_check (const struct bitmaps *bitmaps)
 {
-  check_chunks (marks);
-  marks_check_regions (marks);
+  check_chunks (bitmaps);
+  bitmaps_check_regions (bitmaps);
 }

@@ -16,15 +16,15 @@ void
 chunk_begin (struct core *core, uint32_t slot, uint64_t number, bool verify)
 {
   struct chunk *chunk = own (core, slot);
-  uint64_t offset = number * MARKS_CHUNK;
+  uint64_t offset = number * BITMAPS_CHUNK;
   uint64_t left = core->record.size - offset;
 
   assert (chunk->state == CHUNK_FREE && !chunk->buffer_busy);
   *chunk = (struct chunk){
     .number = number,
     .offset = offset,
-    .length = left < MARKS_CHUNK ? left : MARKS_CHUNK,
-    .compare = verify || marks_chunk_to_compare (core->marks, number),
+    .length = left < BITMAPS_CHUNK ? left : BITMAPS_CHUNK,
+    .compare = verify || bitmaps_chunk_to_compare (core->bitmaps, number),
     .verify = verify,
   };
 }
@@ -96,10 +96,10 @@ blocks_of (const struct chunk *chunk, uint64_t offset, uint64_t length)
 {
   uint64_t blocks = 0, i;
 
-  for (i = 0; i * MARKS_BLOCK < chunk->length; i++) {
-    uint64_t begin = chunk->offset + i * MARKS_BLOCK;
+  for (i = 0; i * BITMAPS_BLOCK < chunk->length; i++) {
+    uint64_t begin = chunk->offset + i * BITMAPS_BLOCK;
 
-    if (offset < begin + MARKS_BLOCK && begin < offset + length)
+    if (offset < begin + BITMAPS_BLOCK && begin < offset + length)
       blocks |= UINT64_C (1) << i;
   }
   return blocks;

@@ -95,11 +95,12 @@ client_locked (struct core *core, uint32_t slot)
     move_to (core, slot, R_READY);
     return;
   }
-  marks_use (core->marks, r->offset, r->length, core->now_ms);
+  bitmaps_use (core->bitmaps, r->offset, r->length, core->now_ms);
   r->used = true;
   move_to (core, slot,
-           marks_set_regions (core->marks, r->offset, r->length) ? R_READY
-                                                                 : R_MARKING);
+           bitmaps_set_regions (core->bitmaps, r->offset, r->length)
+             ? R_READY
+             : R_MARKING);
 }
 
 /* Releases the range lock of TAG (a request or a chunk), if it holds or waits
@@ -125,7 +126,7 @@ release_range (struct core *core, uint32_t slot)
   struct request *r = &own (core)->list[slot];
 
   if (r->used) {
-    marks_unuse (core->marks, r->offset, r->length, core->now_ms);
+    bitmaps_unuse (core->bitmaps, r->offset, r->length, core->now_ms);
     r->used = false;
   }
   client_unlock (core, slot);
@@ -246,7 +247,7 @@ replicate (struct core *core, uint32_t slot)
   if (flush_holds_back (core) || snapshot_holds (core))
     return false;
   if (!writes_go_to_peer (core))
-    marks_dirty (core->marks, r->offset, r->length);
+    bitmaps_dirty (core->bitmaps, r->offset, r->length);
   else if (writes_are_deferred (core))
     writes_defer (core, r->offset, r->length);
   else if (!frames_room_for_write (core, r->kind == REQ_WRITE ? r->length : 0))
@@ -382,7 +383,7 @@ core_waits_for_ack (const struct core *core, uint32_t slot)
 }
 
 bool
-core_reads_freely (const struct core *core)
+core_reads_bypass (const struct core *core)
 {
   return core->config.arbiter == ARBITER_CLIENT && core->requests.writes == 0 &&
     core->record.answered && core->record.idle == 0 &&
@@ -623,7 +624,7 @@ advance_marking (struct core *core)
     const struct request *r = &core->requests.list[slot];
 
     next = r->next;
-    if (marks_durable (core->marks, r->offset, r->length))
+    if (bitmaps_durable (core->bitmaps, r->offset, r->length))
       move_to (core, slot, R_READY);
   }
 }

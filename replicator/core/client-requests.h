@@ -42,7 +42,7 @@ struct request {
   bool local_busy;  /* the local I/O (ACT_LOCAL) is in progress */
   bool peer_needed; /* reply waits for the peer's ack */
   bool redo;        /* repeat the request, because the link was lost */
-  bool used;        /* counted as a write in flight by marks_use */
+  bool used;        /* counted as a write in flight by bitmaps_use */
   bool aborted;     /* ends with abort_error when its I/O has finished */
   int abort_error;
   int error;         /* result of the local I/O */

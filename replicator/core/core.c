@@ -58,9 +58,9 @@ core_new (const struct core_config *config, const struct gen_record *record,
 
   if (core == NULL)
     return NULL;
-  assert (config->beat_ms > 0 && config->dead_ms > config->beat_ms);
+  assert (config->heartbeat_ms > 0 && config->dead_ms > config->heartbeat_ms);
   if (config->arbiter == ARBITER_ETCD) {
-    assert (config->lease_ms > config->beat_ms);
+    assert (config->lease_ms > config->heartbeat_ms);
     assert (config->grace_ms >= core_grace_min (config->lease_ms));
   }
   if (config->durability == DURABILITY_FLUSH)
@@ -72,16 +72,16 @@ core_new (const struct core_config *config, const struct gen_record *record,
   resize_publish (core);
   rollback_note (core, config->rollback, config->limit);
   core->random = config->boot;
-  core->marks = marks_new (record->size, record->region_size);
+  core->bitmaps = bitmaps_new (record->size, record->region_size);
   core->ranges = ranges_new (CORE_REQUESTS_MAX + CORE_CHUNKS_MAX);
-  if (core->marks == NULL || core->ranges == NULL || !counter_init (core)) {
+  if (core->bitmaps == NULL || core->ranges == NULL || !counter_init (core)) {
     core_free (core);
     return NULL;
   }
   if (map != NULL) {
-    assert (map_bytes == marks_map_bytes (core->marks));
-    memcpy (marks_map (core->marks), map, map_bytes);
-    marks_loaded (core->marks);
+    assert (map_bytes == bitmaps_map_bytes (core->bitmaps));
+    memcpy (bitmaps_map (core->bitmaps), map, map_bytes);
+    bitmaps_loaded (core->bitmaps);
   }
   etcd_init (core);
   client_init (core);
@@ -94,8 +94,8 @@ core_free (struct core *core)
 {
   if (core == NULL)
     return;
-  marks_free (core->marks);
-  marks_free (core->grow.room);
+  bitmaps_free (core->bitmaps);
+  bitmaps_free (core->grow.room);
   ranges_free (core->ranges);
   free (core->counters.recent);
   free (core);
@@ -116,7 +116,7 @@ core_hello (const struct core *core)
 const uint8_t *
 core_map_page (const struct core *core, uint32_t page)
 {
-  return marks_map (core->marks) + (size_t) page * MARKS_PAGE_BYTES;
+  return bitmaps_map (core->bitmaps) + (size_t) page * BITMAPS_PAGE_BYTES;
 }
 
 const uint64_t *

@@ -107,7 +107,8 @@ on_data (struct core *core, const struct wire_frame *frame)
   target->rx_seq = frame->seq;
   if ((frame->flags & WIRE_RESYNC) != 0)
     target_set_missing (core, frame->arg);
-  marks_note_write (core->marks, frame->offset, frame->length, core->now_ms);
+  bitmaps_note_write (core->bitmaps, frame->offset, frame->length,
+                      core->now_ms);
   at = (uint32_t) (frame->seq % CORE_SENT_MAX);
   target->frames[at].offset = frame->offset;
   target->frames[at].length = frame->length;
@@ -145,7 +146,7 @@ advance_target_state (struct core *core)
 {
   if (core->record.data != DATA_SYNCING && core->change.kind == GEN_NONE &&
       !core->this_link.map_sent) {
-    if (marks_pages_urgent (core->marks) || core->disk.map_writing)
+    if (bitmaps_pages_urgent (core->bitmaps) || core->disk.map_writing)
       return;
     record_overwrite (core);
   }
@@ -185,8 +186,8 @@ apply_frames (struct core *core)
   while (target->issued_seq < target->rx_seq && core_has_room (core)) {
     uint32_t at = (uint32_t) ((target->issued_seq + 1) % CORE_SENT_MAX);
 
-    if (!marks_set_regions (core->marks, target->frames[at].offset,
-                            target->frames[at].length))
+    if (!bitmaps_set_regions (core->bitmaps, target->frames[at].offset,
+                              target->frames[at].length))
       break;
     if (target->issued_seq == target->applied_seq)
       target->since_ms = core->now_ms;

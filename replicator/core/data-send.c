@@ -36,7 +36,7 @@ frames_room_for_write (const struct core *core, uint64_t cost)
  * more frames are in flight, the less the delay of a new one matters.
  */
 bool
-core_gathers (const struct core *core, uint32_t queued)
+core_may_batch (const struct core *core, uint32_t queued)
 {
   enum { PART = 4 };
   uint32_t in_flight = core->unacked.count - core->unacked.seen;
@@ -75,7 +75,7 @@ frames_send (struct core *core, const struct wire_frame *frame, uint32_t slot,
   action->frame.payload_length = frame->type == WIRE_WRITE ? frame->length : 0;
   action->frame.seq = ++core->stream.tx_seq;
   if (resync)
-    action->frame.arg = marks_dirty_bytes (core->marks);
+    action->frame.arg = bitmaps_dirty_bytes (core->bitmaps);
   sent = &core->unacked.frames[(core->unacked.head + core->unacked.count++) %
                                CORE_SENT_MAX];
   *sent = (struct sent){
@@ -133,7 +133,7 @@ frames_lost (struct core *core)
   for (i = 0; i < unacked->count; i++) {
     const struct sent *sent = &unacked
                                  ->frames[(unacked->head + i) % CORE_SENT_MAX];
-    marks_dirty (core->marks, sent->offset, sent->length);
+    bitmaps_dirty (core->bitmaps, sent->offset, sent->length);
   }
   unacked->count = unacked->seen = 0;
   unacked->bytes = unacked->chunk_bytes = 0;

@@ -66,7 +66,8 @@ disk_save_map (struct core *core)
   struct core_action *action;
   uint32_t first, last;
 
-  if (core->disk.map_writing || !marks_take_pages (core->marks, &first, &last))
+  if (core->disk.map_writing ||
+      !bitmaps_take_pages (core->bitmaps, &first, &last))
     return;
   own (core)->map_writing = true;
   own (core)->map_ms = core->now_ms;
@@ -85,7 +86,7 @@ on_map_durable (struct core *core, const struct core_event *event)
     core_fail (core, event->error, REASON_METADATA_ERROR);
     return;
   }
-  marks_pages_durable (core->marks);
+  bitmaps_pages_durable (core->bitmaps);
   counter_durable (core);
 }
 
@@ -97,7 +98,7 @@ disk_save (struct core *core)
 {
   if (!counter_forgets_peer (core))
     record_write (core);
-  if (marks_pages_urgent (core->marks) || counter_forgets_peer (core))
+  if (bitmaps_pages_urgent (core->bitmaps) || counter_forgets_peer (core))
     disk_save_map (core);
 }
 

@@ -33,7 +33,7 @@ void
 change_enter (struct core *core, enum gen_kind kind)
 {
   if (kind == GEN_TAKEOVER || kind == GEN_FORCE)
-    marks_compare_active (core->marks);
+    bitmaps_compare_active (core->bitmaps);
   if (kind != GEN_JOIN) {
     client_end (core, false, ESHUTDOWN);
     own (core)->proxied = false;

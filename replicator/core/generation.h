@@ -143,7 +143,7 @@ struct gen_record {
   X (GEN_TARGET, "the peer's copy is newer")                         \
   X (GEN_CREATE_MINE, "both are blank, I create the volume")         \
   X (GEN_CREATE_PEER, "both are blank, the peer creates the volume") \
-  X (GEN_DIVERGED, "both copies were written apart from each other") \
+  X (GEN_DIVERGED, "both copies were written independently")         \
   X (GEN_REFUSE_VOLUME, "the peer belongs to another volume")        \
   X (GEN_REFUSE_SIZE, "the peer's volume has another size")          \
   X (GEN_REFUSE_REGION, "the peer uses another region size")         \

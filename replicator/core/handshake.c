@@ -42,7 +42,7 @@ create_volume (struct core *core)
   if (core->record.data == DATA_BLANK) {
     record_create (core);
     if (!core->record.both)
-      marks_compare_all (core->marks);
+      bitmaps_compare_all (core->bitmaps);
   }
   peering_decided (core, REL_CREATE);
   change_await (core, GEN_CREATE, false);
@@ -72,15 +72,15 @@ become_target (struct core *core)
    * map are set, so that the full comparison survives a crash of either node.
    */
   if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
-    marks_compare_all (core->marks);
+    bitmaps_compare_all (core->bitmaps);
   /* This copy is discarded because it has answered no client.  It may have been
    * in sync with a third node.  Region bits were cleared then, although these
    * regions differ from this peer's copy.
    */
   if (core->record.idle > 0 &&
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
-    marks_compare_all (core->marks);
-  marks_forget (core->marks);
+    bitmaps_compare_all (core->bitmaps);
+  bitmaps_forget (core->bitmaps);
   /* Blocks that are equal are not sent, so they have to be durable here. */
   if (core_uses_flush (core))
     core_want_sync (core);
@@ -95,7 +95,7 @@ become_member (struct core *core)
     source_start (core);
   else {
     client_end (core, true, ESHUTDOWN);
-    marks_forget (core->marks);
+    bitmaps_forget (core->bitmaps);
     resync_end (core);
     if (core->record.primary != 0)
       target_defer_map (core);

@@ -182,7 +182,7 @@ ping_due_ms (const struct core *core)
 {
   return core_add_time (core_uses_etcd (core) ? core->heartbeat.ping_ms
                                               : core->heartbeat.sent_ms,
-                        core->config.beat_ms);
+                        core->config.heartbeat_ms);
 }
 
 void

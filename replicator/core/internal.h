@@ -72,7 +72,7 @@ struct core {
   OWNED struct disk disk;                   /* disk.c */
   OWNED struct counters counters;           /* write-counter.c */
   OWNED uint64_t size; /* resize.c; durable size of the copies */
-  struct marks *marks;
+  struct bitmaps *bitmaps;
 
   /* The peer, and whether this node may serve without it. */
   OWNED enum link_phase phase;        /* link.c */

@@ -14,7 +14,7 @@
 #include "snapshot.h"
 
 /* Checking larger bitmaps would delay heartbeats. */
-enum { MARKS_CHECKED_MAX = 1024 }; /* regions: 4 GiB of 4 MiB each */
+enum { BITMAPS_CHECKED_MAX = 1024 }; /* regions: 4 GiB of 4 MiB each */
 
 static void
 check_lists (const struct core *core)
@@ -54,7 +54,7 @@ check_request (const struct core *core, uint32_t slot)
   assert (r->used == (holds && write));
   /* I5: the region bit is durable before the data. */
   if (write && (r->state == R_READY || r->state == R_RUNNING))
-    assert (marks_durable (core->marks, r->offset, r->length));
+    assert (bitmaps_durable (core->bitmaps, r->offset, r->length));
   if (r->local_busy || r->peer_needed)
     assert (r->state == R_RUNNING);
   /* A request from an earlier role may still wait for the local disk, but not
@@ -172,6 +172,6 @@ core_check (const struct core *core)
   lease_check (core);
   etcd_check (core);
   ranges_check (core->ranges);
-  if (marks_regions (core->marks) <= MARKS_CHECKED_MAX)
-    marks_check (core->marks);
+  if (bitmaps_regions (core->bitmaps) <= BITMAPS_CHECKED_MAX)
+    bitmaps_check (core->bitmaps);
 }

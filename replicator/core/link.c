@@ -250,7 +250,7 @@ on_blocks_wanted (struct core *core, const struct wire_frame *frame)
     link_error (core, REASON_BAD_HASH_REQUEST);
     return;
   }
-  if (frame->length > (content ? MARKS_BLOCK : MARKS_CHUNK) ||
+  if (frame->length > (content ? BITMAPS_BLOCK : BITMAPS_CHUNK) ||
       frame->offset + frame->length > core->record.size) {
     link_error (core, REASON_BAD_HASH_RANGE);
     return;

@@ -171,7 +171,7 @@ enum {
   FEATURE_HOLDER = 256,
   FEATURE_ALL = 511,
 
-  PAGE_MAGIC = MARKS_PAGE_BYTES,
+  PAGE_MAGIC = BITMAPS_PAGE_BYTES,
   PAGE_NUMBER = PAGE_MAGIC + 4,
   PAGE_RESERVED = PAGE_MAGIC + 8,
   PAGE_OWN = PAGE_MAGIC + 4,
@@ -478,7 +478,7 @@ history_is_valid (uint32_t data, uint32_t count)
 bool
 meta_is_region_size (uint32_t size)
 {
-  return size >= MARKS_CHUNK && size <= UINT32_C (1) << 30 &&
+  return size >= BITMAPS_CHUNK && size <= UINT32_C (1) << 30 &&
     (size & (size - 1)) == 0;
 }
 
@@ -648,7 +648,7 @@ meta_newest (const uint8_t slots[META_SLOTS * META_SLOT],
 void
 meta_encode_page (uint32_t page, const uint8_t *bits, uint8_t out[META_PAGE])
 {
-  memcpy (out, bits, MARKS_PAGE_BYTES);
+  memcpy (out, bits, BITMAPS_PAGE_BYTES);
   put_u32 (out + PAGE_MAGIC, page_magic);
   put_u32 (out + PAGE_NUMBER, page);
   put_u32 (out + PAGE_RESERVED, 0);
@@ -659,16 +659,16 @@ bool
 meta_decode_page (uint32_t page, const uint8_t in[META_PAGE], uint8_t *bits)
 {
   if (all_bytes (in, META_PAGE, 0)) {
-    memset (bits, 0, MARKS_PAGE_BYTES);
+    memset (bits, 0, BITMAPS_PAGE_BYTES);
     return true;
   }
   if (get_u32 (in + PAGE_MAGIC) != page_magic ||
       get_u32 (in + PAGE_NUMBER) != page ||
       get_u32 (in + PAGE_CRC) != wire_crc32c (in, PAGE_CRC)) {
-    memset (bits, 0xff, MARKS_PAGE_BYTES);
+    memset (bits, 0xff, BITMAPS_PAGE_BYTES);
     return false;
   }
-  memcpy (bits, in, MARKS_PAGE_BYTES);
+  memcpy (bits, in, BITMAPS_PAGE_BYTES);
   return true;
 }
 

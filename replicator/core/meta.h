@@ -60,7 +60,7 @@ enum meta_reason { META_REASONS (META_REASON_ENUM) META_REASON_COUNT };
 
 const char *meta_reason_text (enum meta_reason reason);
 
-/* Is SIZE a power of two from MARKS_CHUNK to 1 GiB? */
+/* Is SIZE a power of two from BITMAPS_CHUNK to 1 GiB? */
 bool meta_is_region_size (uint32_t size);
 
 /* Encodes RECORD as a superblock slot.  SEQUENCE increases by one at each
@@ -93,7 +93,7 @@ enum meta_reason meta_newest (const uint8_t slots[META_SLOTS * META_SLOT],
                               struct gen_record *record, uint64_t *sequence,
                               unsigned *slot);
 
-/* One page of the region map: BITS is MARKS_PAGE_BYTES long. */
+/* One page of the region map: BITS is BITMAPS_PAGE_BYTES long. */
 void meta_encode_page (uint32_t page, const uint8_t *bits,
                        uint8_t out[META_PAGE]);
 /* For a damaged page, sets all BITS and returns false.  For a page that was

@@ -7,7 +7,7 @@
  * definition of REASON.
  */
 
-/* --- Two copies written apart: diverged */
+/* --- Both copies were written independently: diverged */
 ADVICE (
   DIVERGED_SERVES_HERE,
   "both copies were written independently, and only this node serves clients",
@@ -238,17 +238,17 @@ ADVICE (BLANK_BOTH_HAVE_DATA,
         "both nodes are blank and neither data file is empty",
         "choose the node that may be overwritten, stop it, delete its data "
         "file and its metadata, and start it")
-REASON (GREETING_OWN_ID,
+REASON (HANDSHAKE_OWN_ID,
         "it has this node's own id: does peer= point to this node, or was the "
         "metadata (.duet) copied from one node to the other?")
 REASON (
-  GREETING_LINKED,
+  HANDSHAKE_LINKED,
   "it is linked to another node: check peer=, and whether this node is a clone")
-REASON (GREETING_CLONE,
+REASON (HANDSHAKE_CLONE,
         "it has the id of this node's peer, which is linked: was the peer's "
         "machine cloned, or its metadata copied? Stop the clone, and delete "
         "its metadata (.duet) and data")
-REASON (GREETING_OTHER_NODE,
+REASON (HANDSHAKE_OTHER_NODE,
         "it is another node than the one this node is linked to")
 REASON (NAME_LEADS_OUT,
         "the name now resolves to another machine, and the link has no TLS")
@@ -320,7 +320,7 @@ ADVICE (PEER_LOOPBACK,
         "look for the name in /etc/hosts")
 REASON (OTHER_PROGRAM, "another program answers there")
 REASON (NO_GREETING, "it accepts connections but sends nothing")
-REASON (GREETING_LATE, "it did not finish the handshake in time")
+REASON (HANDSHAKE_LATE, "it did not finish the handshake in time")
 REASON (HANGS_UP, "it closes the connection")
 REASON (NAMES_NEED_TLS, "none of its addresses may be used without TLS")
 REASON (BAD_HELLO, "the peer sent a second hello")

@@ -101,7 +101,7 @@ undo (struct core *core)
 {
   struct grow *grow = own (core);
 
-  marks_free (grow->room);
+  bitmaps_free (grow->room);
   grow->room = NULL;
   if (core->disk.failed)
     grow->phase = GROW_OFF; /* the next start shortens the file */
@@ -131,7 +131,7 @@ save (struct core *core)
 {
   struct grow *grow = own (core);
 
-  marks_grow (core->marks, grow->room);
+  bitmaps_grow (core->bitmaps, grow->room);
   grow->room = NULL;
   record_grown (core, grow->to);
   grow->version = core->saving.version;
@@ -431,7 +431,7 @@ on_grown (struct core *core, const struct core_event *event)
   assert (grow->phase == GROW_EXTENDING || grow->phase == GROW_UNDOING);
   assert (grow->room == NULL);
   if (grow->phase == GROW_UNDOING) {
-    marks_free (event->room);
+    bitmaps_free (event->room);
     grow->phase = GROW_OFF;
     if (event->error == 0)
       record_grow_undone (core);
@@ -510,7 +510,7 @@ resize_check (const struct core *core)
   uint64_t there = core->peer.hello.record.size;
 
   assert (core->size <= record->size);
-  assert (marks_size (core->marks) == record->size);
+  assert (bitmaps_size (core->bitmaps) == record->size);
   assert (record->grow_to == 0 || record->grow_to > record->size);
   if (record->size > core->size)
     assert (grow->phase == GROW_SAVING || core->disk.failed);

@@ -28,11 +28,11 @@ enum grow_cause {
 struct grow {
   enum grow_phase phase;
   enum grow_cause cause;
-  uint64_t to;        /* new size in bytes */
-  uint64_t version;   /* superblock version that must become durable */
-  uint64_t begun_ms;  /* start of ACT_GROW */
-  uint32_t link;      /* the link on which the resize began */
-  struct marks *room; /* bitmaps for the new size, until marks_grow */
+  uint64_t to;          /* new size in bytes */
+  uint64_t version;     /* superblock version that must become durable */
+  uint64_t begun_ms;    /* start of ACT_GROW */
+  uint32_t link;        /* the link on which the resize began */
+  struct bitmaps *room; /* bitmaps for the new size, until bitmaps_grow */
   struct core_resize view;
   bool raised;     /* the change of core->limit to the new size has begun */
   uint64_t wanted; /* size that the primary has requested; 0: none */

@@ -53,7 +53,7 @@ bool
 writes_wait_for_reconcile (const struct core *core, const struct request *r)
 {
   return core->peering.relation == REL_SYNC &&
-    marks_overlap (core->marks, r->offset, r->length);
+    bitmaps_overlap (core->bitmaps, r->offset, r->length);
 }
 
 static bool
@@ -83,7 +83,7 @@ writes_are_deferred (const struct core *core)
   if (!writes_may_be_deferred (core))
     return false;
   if (core->resync.done_bytes < core->resync.total_bytes &&
-      marks_dirty_bytes (core->marks) >
+      bitmaps_dirty_bytes (core->bitmaps) >
         core->resync.total_bytes / DEFER_DIVISOR)
     return true;
   return frames_oldest_ms (core) > long_queue_ms (core);
@@ -120,7 +120,7 @@ writes_queue_max (const struct core *core)
 void
 writes_defer (struct core *core, uint64_t offset, uint64_t length)
 {
-  marks_dirty (core->marks, offset, length);
+  bitmaps_dirty (core->bitmaps, offset, length);
   core->stream.deferred_seq = core->stream.tx_seq;
   chunks_note_deferred (core, offset, length);
 }
@@ -142,7 +142,7 @@ writes_allow_compare (const struct core *core, uint64_t offset)
 
     if (s->seq > core->stream.deferred_seq)
       return true;
-    if (s->offset < offset + MARKS_CHUNK && offset < s->offset + s->length)
+    if (s->offset < offset + BITMAPS_CHUNK && offset < s->offset + s->length)
       return false;
   }
   return true;
@@ -159,12 +159,12 @@ writes_clear_acked (struct core *core, const struct sent *sent)
     return;
   deferred = sent->chunk == NO_SLOT ? 0 : core->chunks[sent->chunk].deferred;
   if (deferred == 0) {
-    marks_clean (core->marks, sent->offset, sent->length);
+    bitmaps_clean (core->bitmaps, sent->offset, sent->length);
     return;
   }
   for (at = sent->offset; at < end; at = next) {
-    next = end - at < MARKS_BLOCK ? end : at + MARKS_BLOCK;
-    if ((deferred >> at % MARKS_CHUNK / MARKS_BLOCK & 1) == 0)
-      marks_clean (core->marks, at, next - at);
+    next = end - at < BITMAPS_BLOCK ? end : at + BITMAPS_BLOCK;
+    if ((deferred >> at % BITMAPS_CHUNK / BITMAPS_BLOCK & 1) == 0)
+      bitmaps_clean (core->bitmaps, at, next - at);
   }
 }

@@ -20,7 +20,7 @@
 #include "resync-holes.h"
 
 /* A smaller resync is faster without the search for holes. */
-enum { RESYNC_MIN_BYTES = 4 * MARKS_CHUNK };
+enum { RESYNC_MIN_BYTES = 4 * BITMAPS_CHUNK };
 
 static struct holes *
 own (struct core *core)
@@ -35,7 +35,7 @@ holes_start (struct core *core)
 
   holes->phase = HOLES_OFF;
   if (!link_can (core, WIRE_CAN_HOLES) ||
-      marks_dirty_bytes (core->marks) < RESYNC_MIN_BYTES)
+      bitmaps_dirty_bytes (core->bitmaps) < RESYNC_MIN_BYTES)
     return;
   holes->phase = HOLES_NEXT;
   holes->page = 0;
@@ -71,10 +71,10 @@ holes_advance (struct core *core)
 
   if (holes->phase != HOLES_NEXT || core->resync.phase != SYNC_COPY)
     return;
-  while (holes->page < marks_pages (core->marks) &&
-         !marks_page_to_compare (core->marks, holes->page))
+  while (holes->page < bitmaps_pages (core->bitmaps) &&
+         !bitmaps_page_to_compare (core->bitmaps, holes->page))
     holes->page++;
-  if (holes->page == marks_pages (core->marks)) {
+  if (holes->page == bitmaps_pages (core->bitmaps)) {
     holes->phase = HOLES_OFF;
     resync_measure (core);
     return;
@@ -93,7 +93,7 @@ on_holes_request (struct core *core, const struct wire_frame *frame)
     link_error (core, REASON_BAD_HOLES_REQUEST);
     return;
   }
-  if (frame->offset >= marks_pages (core->marks) || core->holes.asked) {
+  if (frame->offset >= bitmaps_pages (core->bitmaps) || core->holes.asked) {
     link_error (core, REASON_BAD_HOLES_RANGE);
     return;
   }
@@ -118,7 +118,7 @@ on_holes (struct core *core, const struct core_event *event)
     memcpy (holes->bits, event->payload, sizeof holes->bits);
     action = link_send (core, WIRE_HOLES);
     action->frame.offset = holes->page;
-    action->frame.payload_length = MARKS_PAGE_BYTES;
+    action->frame.payload_length = BITMAPS_PAGE_BYTES;
   }
   else if (holes->phase == HOLES_HERE) {
     memcpy (holes->bits, event->payload, sizeof holes->bits);
@@ -137,7 +137,8 @@ on_holes_reply (struct core *core, const struct wire_frame *frame,
     link_error (core, REASON_BAD_HOLES);
     return;
   }
-  marks_holes (core->marks, holes->page, holes->bits, payload, holes->since_ms);
+  bitmaps_holes (core->bitmaps, holes->page, holes->bits, payload,
+                 holes->since_ms);
   holes->page++;
   holes->phase = HOLES_NEXT;
 }

@@ -19,7 +19,7 @@ struct holes {
   uint32_t page;
   uint64_t ticket; /* number of the newest ACT_HOLES */
   uint64_t since_ms;
-  uint8_t bits[MARKS_PAGE_BYTES];
+  uint8_t bits[BITMAPS_PAGE_BYTES];
 };
 
 void holes_start (struct core *core);

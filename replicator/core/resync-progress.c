@@ -38,7 +38,7 @@ void
 resync_page (struct core *core)
 {
   assert (core->resync.phase == SYNC_MARKS);
-  own (core)->marks_page++;
+  own (core)->bitmaps_page++;
 }
 
 void
@@ -52,7 +52,7 @@ void
 resync_measure (struct core *core)
 {
   assert (core->resync.phase == SYNC_COPY);
-  own (core)->total_bytes = marks_dirty_bytes (core->marks);
+  own (core)->total_bytes = bitmaps_dirty_bytes (core->bitmaps);
 }
 
 void

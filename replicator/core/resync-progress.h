@@ -21,9 +21,9 @@ enum resync_phase {
 
 struct resync {
   enum resync_phase phase;
-  uint32_t marks_page; /* pages of the peer's region map received */
-  uint64_t cursor;     /* the next chunk is searched from this number on */
-  uint64_t drain_seq;  /* the last frame that was sent before DRAIN */
+  uint32_t bitmaps_page; /* pages of the peer's region map received */
+  uint64_t cursor;       /* the next chunk is searched from this number on */
+  uint64_t drain_seq;    /* the last frame that was sent before DRAIN */
   uint64_t done_bytes, total_bytes, started_ms;
 };
 

@@ -62,14 +62,14 @@ source_reset (struct core *core)
 void
 send_region_map (struct core *core)
 {
-  uint32_t page, pages = marks_pages (core->marks);
+  uint32_t page, pages = bitmaps_pages (core->bitmaps);
 
   for (page = 0; page < pages; page++) {
     struct core_action *action = link_send (core, WIRE_MARKS);
 
     action->frame.offset = page;
     action->frame.arg = pages;
-    action->frame.payload_length = MARKS_PAGE_BYTES;
+    action->frame.payload_length = BITMAPS_PAGE_BYTES;
     if (page == 0 && link_can (core, WIRE_CAN_COUNT)) {
       action->frame.seq = core->counters.durable;
       action->frame.length = core->counters.count.peer;
@@ -81,20 +81,21 @@ void
 on_marks (struct core *core, const struct wire_frame *frame,
           const uint8_t *payload)
 {
-  uint32_t page = core->resync.marks_page, pages = marks_pages (core->marks);
+  uint32_t page = core->resync.bitmaps_page,
+           pages = bitmaps_pages (core->bitmaps);
 
   if (!core_is_source (core) || core->resync.phase != SYNC_MARKS ||
       frame->offset != page || frame->arg != pages ||
-      frame->payload_length != MARKS_PAGE_BYTES) {
+      frame->payload_length != BITMAPS_PAGE_BYTES) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_MARKS);
     return;
   }
   if (page == 0)
     counter_compare (core, frame);
   if (core->counters.known)
-    marks_join_page (core->marks, page, payload);
+    bitmaps_join_page (core->bitmaps, page, payload);
   else
-    marks_merge_page (core->marks, page, payload);
+    bitmaps_merge_page (core->bitmaps, page, payload);
   resync_page (core);
   if (page + 1 < pages || !counter_map_received (core))
     return;
@@ -165,19 +166,19 @@ next_chunk (struct core *core, uint64_t *number)
 
   for (tries = 0; slot != NO_SLOT && tries < CORE_CHUNKS_MAX; tries++) {
     const struct request *r = &core->requests.list[slot];
-    uint64_t end = (r->offset + r->length - 1) / MARKS_CHUNK;
+    uint64_t end = (r->offset + r->length - 1) / BITMAPS_CHUNK;
 
-    if (marks_next_chunk (core->marks, r->offset / MARKS_CHUNK, number) &&
-        *number >= r->offset / MARKS_CHUNK && *number <= end &&
+    if (bitmaps_next_chunk (core->bitmaps, r->offset / BITMAPS_CHUNK, number) &&
+        *number >= r->offset / BITMAPS_CHUNK && *number <= end &&
         !chunk_busy (core, *number))
       return true;
     slot = r->next;
   }
   for (tries = 0; tries <= CORE_CHUNKS_MAX; tries++) {
-    if (!marks_next_chunk (core->marks, core->resync.cursor, number))
+    if (!bitmaps_next_chunk (core->bitmaps, core->resync.cursor, number))
       return false;
-    resync_seek (core,
-                 *number + 1 < marks_chunks (core->marks) ? *number + 1 : 0);
+    resync_seek (
+      core, *number + 1 < bitmaps_chunks (core->bitmaps) ? *number + 1 : 0);
     if (!chunk_busy (core, *number))
       return true;
   }
@@ -216,7 +217,7 @@ void
 source_chunk_locked (struct core *core, uint32_t slot)
 {
   const struct chunk *chunk = &core->chunks[slot];
-  uint64_t blocks = marks_chunk_blocks (core->marks, chunk->number);
+  uint64_t blocks = bitmaps_chunk_blocks (core->bitmaps, chunk->number);
 
   assert (chunk->state == CHUNK_LOCKING);
   if (chunk->verify) {
@@ -249,7 +250,7 @@ start_chunk (struct core *core, uint32_t slot, uint64_t number)
   action->frame.offset = chunk->offset;
   action->frame.length = (uint32_t) chunk->length;
   action->frame.arg = slot;
-  action->frame.seq = marks_dirty_bytes (core->marks);
+  action->frame.seq = bitmaps_dirty_bytes (core->bitmaps);
 }
 
 bool
@@ -261,7 +262,7 @@ core_hash_wanted (const struct core *core, const struct wire_frame *frame)
   if (core->phase != LINK_DECIDED || frame->arg >= CORE_CHUNKS_MAX)
     return false;
   chunk = &core->chunks[frame->arg];
-  blocks = (chunk->length + MARKS_BLOCK - 1) / MARKS_BLOCK;
+  blocks = (chunk->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
   return chunk->state == CHUNK_HASHING && chunk->offset == frame->offset &&
     frame->payload_length == blocks * WIRE_HASH;
 }
@@ -305,11 +306,11 @@ send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
           (!lost && ((zeros & bit) != 0) != zero))
         break;
     }
-    end = last * (uint64_t) MARKS_BLOCK;
+    end = last * (uint64_t) BITMAPS_BLOCK;
     if (end > chunk->length)
       end = chunk->length;
-    frame.offset = chunk->offset + first * (uint64_t) MARKS_BLOCK;
-    frame.length = (uint32_t) (end - first * (uint64_t) MARKS_BLOCK);
+    frame.offset = chunk->offset + first * (uint64_t) BITMAPS_BLOCK;
+    frame.length = (uint32_t) (end - first * (uint64_t) BITMAPS_BLOCK);
     frame.flags = WIRE_RESYNC |
       (lost     ? WIRE_UNREADABLE
          : zero ? WIRE_PUNCH
@@ -350,7 +351,7 @@ on_chunk_done (struct core *core, const struct core_event *event)
   assert (event->slot < CORE_CHUNKS_MAX);
   chunk = &core->chunks[event->slot];
   assert (chunk->state == CHUNK_READING);
-  blocks = (chunk->length + MARKS_BLOCK - 1) / MARKS_BLOCK;
+  blocks = (chunk->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
   valid = blocks == 64 ? UINT64_MAX : (UINT64_C (1) << blocks) - 1;
   blocks = event->blocks & valid;
   if (error == 0 && event->unreadable != 0 && !link_can (core, WIRE_CAN_READ))
@@ -365,7 +366,7 @@ on_chunk_done (struct core *core, const struct core_event *event)
   else {
     blocks |= chunk_take_deferred (core, event->slot);
     if (chunk->compare)
-      marks_chunk_compared (core->marks, chunk->number, blocks);
+      bitmaps_chunk_compared (core->bitmaps, chunk->number, blocks);
     send_chunk (core, event->slot, blocks, event->zeros, event->unreadable);
   }
   client_unlock (core, CORE_REQUESTS_MAX + event->slot);
@@ -464,12 +465,12 @@ pump_chunks (struct core *core)
          core->requests.lists[R_RECONCILE].head == NO_SLOT) ||
         !core_has_room (core) || !next_chunk (core, &number))
       return;
-    if (marks_chunk_to_compare (core->marks, number) &&
-        !writes_allow_compare (core, number * MARKS_CHUNK)) {
+    if (bitmaps_chunk_to_compare (core->bitmaps, number) &&
+        !writes_allow_compare (core, number * BITMAPS_CHUNK)) {
       resync_seek (core, number); /* retry after the next ack */
       return;
     }
-    if (marks_chunk_to_compare (core->marks, number))
+    if (bitmaps_chunk_to_compare (core->bitmaps, number))
       hashing++;
     else if (moving < most)
       moving++;
@@ -505,7 +506,7 @@ source_advance (struct core *core)
         core->requests.lists[R_RECONCILE].head != NO_SLOT)
       pump_chunks (core);
     if (holes_wanted (core) || any_chunk (core) ||
-        marks_next_chunk (core->marks, 0, &number))
+        bitmaps_next_chunk (core->bitmaps, 0, &number))
       return;
     if (core->peering.relation == REL_SYNC) {
       resync_end (core);

@@ -29,7 +29,7 @@ link_window_acked (struct link_window *window, uint64_t now_ms,
 {
   uint64_t baseline_ms = baseline_update (&window->baseline_ms, now_ms,
                                           took_ms);
-  uint64_t share = client_bytes / 2 / MARKS_CHUNK, most = CORE_CHUNKS_MAX;
+  uint64_t share = client_bytes / 2 / BITMAPS_CHUNK, most = CORE_CHUNKS_MAX;
   uint64_t allowed_ms = LINK_WINDOW_SLOW_MS;
 
   assert (window->chunks >= 1 && window->chunks <= CORE_CHUNKS_MAX);

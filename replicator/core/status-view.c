@@ -253,7 +253,7 @@ core_view (const struct core *core, struct core_view *view)
     .peer_serving = peer_serves (core),
     .peer_version = core->phase == LINK_DECIDED ? core->peering.version : 0,
     .record = core->record,
-    .dirty_bytes = marks_dirty_bytes (core->marks),
+    .dirty_bytes = bitmaps_dirty_bytes (core->bitmaps),
     .missing_max_bytes = core->this_link.missing_max_bytes,
     .missing_bytes = core->this_link.missing_bytes,
     .resync_total_bytes = core->resync.total_bytes,

@@ -145,7 +145,7 @@ verify_advance (struct core *core)
     end (core, REASON_VERIFY_FAILED);
   else if (verify->stop)
     end (core, REASON_VERIFY_STOPPED);
-  else if (verify->next == marks_chunks (core->marks))
+  else if (verify->next == bitmaps_chunks (core->bitmaps))
     end (core, REASON_NONE);
   else if (core_may_serve (core) && core->peering.switching == SWITCH_NONE &&
            core->now_ms >= verify->wait_ms && core_has_room (core))
@@ -211,16 +211,16 @@ verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
     return;
   verify->view.checked_bytes += chunk->length;
   for (i = 0; i < 64; i++) {
-    uint64_t offset = chunk->offset + i * (uint64_t) MARKS_BLOCK;
+    uint64_t offset = chunk->offset + i * (uint64_t) BITMAPS_BLOCK;
     uint64_t left = chunk->offset + chunk->length - offset;
-    uint64_t length = left < MARKS_BLOCK ? left : MARKS_BLOCK;
+    uint64_t length = left < BITMAPS_BLOCK ? left : BITMAPS_BLOCK;
 
     if ((blocks >> i & 1) == 0)
       continue;
     if ((peer_unreadable >> i & 1) == 0)
       add_difference (core, offset, length);
     if (verify->view.repair || (peer_unreadable >> i & 1) != 0)
-      marks_dirty (core->marks, offset, length);
+      bitmaps_dirty (core->bitmaps, offset, length);
   }
   if ((blocks & (verify->view.repair ? UINT64_MAX : peer_unreadable)) != 0)
     repair (core);

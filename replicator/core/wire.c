@@ -53,7 +53,7 @@ _Static_assert(WIRE_HELLO == HELLO_HISTORY + GEN_HISTORY * HELLO_ENTRY,
 _Static_assert(WIRE_GREETING == 4 * sizeof (uint64_t),
                "the greeting is four numbers");
 _Static_assert(WIRE_TYPE_COUNT <= UINT8_MAX, "a type fits its byte");
-_Static_assert((size_t) MARKS_PAGE_BYTES <= WIRE_PAYLOAD_MAX,
+_Static_assert((size_t) BITMAPS_PAGE_BYTES <= WIRE_PAYLOAD_MAX,
                "a page of the map fits a frame");
 
 /* ------------------------------------------------------------- names */
@@ -134,7 +134,7 @@ allowed_flags (uint8_t type)
 static uint64_t
 hash_bytes (uint32_t length)
 {
-  uint64_t blocks = ((uint64_t) length + MARKS_BLOCK - 1) / MARKS_BLOCK;
+  uint64_t blocks = ((uint64_t) length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
 
   return blocks * WIRE_HASH;
 }
@@ -161,7 +161,7 @@ lengths_fit (const struct wire_frame *frame)
   case WIRE_HASH_REPLY:
     return frame->length > 0 && payload == hash_bytes (frame->length);
   case WIRE_MARKS:
-  case WIRE_HOLES: return payload == MARKS_PAGE_BYTES;
+  case WIRE_HOLES: return payload == BITMAPS_PAGE_BYTES;
   case WIRE_CLEAR:
     return payload > 0 && payload % sizeof (uint64_t) == 0 &&
       payload / sizeof (uint64_t) <= WIRE_REGIONS_MAX;

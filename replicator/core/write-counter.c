@@ -96,7 +96,7 @@ count_up (struct core *core)
     counters->counting_ms = counters->wrote_ms;
   counters->wrote_ms = 0;
   counters->counted_seq = core->target.applied_seq;
-  marks_want_first (core->marks);
+  bitmaps_want_first (core->bitmaps);
 }
 
 /* Both nodes have checked each other's counter.  From now on, they increase
@@ -240,7 +240,7 @@ on_count (struct core *core, const struct wire_frame *frame)
   }
   own (core)->count.peer = (uint32_t) frame->arg;
   own (core)->peer_counts = true;
-  marks_want_first (core->marks);
+  bitmaps_want_first (core->bitmaps);
   forget_recent (own (core), frame->seq);
 }
 
@@ -318,10 +318,10 @@ peer_is_unchanged (const struct core *core)
 static void
 resync_recent (struct core *core, const struct recent *recent)
 {
-  if (recent->length < MARKS_CHUNK / 8)
-    marks_dirty (core->marks, recent->offset, recent->length);
+  if (recent->length < BITMAPS_CHUNK / 8)
+    bitmaps_dirty (core->bitmaps, recent->offset, recent->length);
   else
-    marks_compare_range (core->marks, recent->offset, recent->length);
+    bitmaps_compare_range (core->bitmaps, recent->offset, recent->length);
 }
 
 /* The handshake has ended with VERDICT.  Determines which part of the peer's
@@ -346,7 +346,7 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
   if (core->record.peer != counters->node && counters->count.peer != 0) {
     counters->count.peer = 0;
     counters->forgets = FORGETS_PEER;
-    marks_want_first (core->marks);
+    bitmaps_want_first (core->bitmaps);
   }
   /* Keep "recent", because this node may be the source on the next link. */
   if (!source)
@@ -358,7 +358,7 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
    */
   if (!core_is_primary (core) ||
       (restarted && (!counted || counters->missed_seq != 0)))
-    marks_compare_active (core->marks);
+    bitmaps_compare_active (core->bitmaps);
   for (i = 0; restarted && i < counters->recent_count; i++)
     resync_recent (core,
                    &counters->recent[(counters->recent_head + i) % RECENT]);
@@ -393,7 +393,7 @@ counter_compare (struct core *core, const struct wire_frame *frame)
    */
   if (core->peering.relation != REL_SYNC || !core->this_link.peer_behind)
     counters->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
-  marks_want_first (core->marks);
+  bitmaps_want_first (core->bitmaps);
   if (counters->count.own < known || counters->count.own == META_UNKNOWN)
     counters->count.own = (uint32_t) known;
 }
@@ -409,7 +409,7 @@ void
 counter_demote (struct core *core)
 {
   client_end (core, true, ESHUTDOWN);
-  marks_compare_all (core->marks);
+  bitmaps_compare_all (core->bitmaps);
   record_overwrite (core);
   counter_set_behind (core);
 }
@@ -455,7 +455,7 @@ counter_map_received (struct core *core)
        peer_behind = core->this_link.peer_behind;
 
   if (behind || peer_behind)
-    marks_compare_all (core->marks);
+    bitmaps_compare_all (core->bitmaps);
   if (core->peering.relation == REL_SYNC && peer_behind) {
     link_bye (core, WIRE_BYE_BEHIND, REASON_RESTORED_THERE_FULL);
     return false;

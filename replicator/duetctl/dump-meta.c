@@ -183,8 +183,8 @@ slot_json (const uint8_t *bytes, bool newest)
 static uint64_t
 count_regions (int fd, uint32_t page, uint64_t regions, bool *bad)
 {
-  const uint64_t page_regions = (uint64_t) MARKS_PAGE_BYTES * 8;
-  uint8_t bytes[META_PAGE] = { 0 }, bits[MARKS_PAGE_BYTES];
+  const uint64_t page_regions = (uint64_t) BITMAPS_PAGE_BYTES * 8;
+  uint8_t bytes[META_PAGE] = { 0 }, bits[BITMAPS_PAGE_BYTES];
   uint64_t first = page * page_regions, set = 0;
   uint64_t offset = META_MAP_OFFSET + (uint64_t) page * META_PAGE;
   uint64_t count = regions - first < page_regions ? regions - first

@@ -69,7 +69,7 @@ list_names (FILE *out, const json_t *names)
 const char *
 size_text (uint64_t bytes, char buffer[SIZE_TEXT])
 {
-  return values_people (bytes, false, buffer);
+  return values_human_size (bytes, false, buffer);
 }
 
 const char *

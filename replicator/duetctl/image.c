@@ -89,7 +89,7 @@ image_is_wrapped (const char *path, char what[IMAGE_CONTENTS])
   int fd = open (path, O_RDONLY | O_CLOEXEC);
   off_t size = fd != -1 ? lseek (fd, 0, SEEK_END) : -1;
   bool wrapped = size > 0 &&
-    contents_look (fd, (uint64_t) size, &contents) == 0 && contents.wrapped;
+    contents_probe (fd, (uint64_t) size, &contents) == 0 && contents.wrapped;
 
   if (wrapped)
     snprintf (what, IMAGE_CONTENTS, "%s", contents.what);

@@ -331,13 +331,13 @@ receive (struct client *client)
 static void
 secure (struct client *client)
 {
-  enum channel_progress progress = CHANNEL_OVER;
+  enum channel_progress progress = CHANNEL_ENDED;
   const char *why = "out of memory";
 
   if (client->channel.tls != NULL ||
       channel_start_tls (&client->channel, client->clients->keys, false))
     progress = channel_handshake (&client->channel, &why);
-  if (progress == CHANNEL_OVER) {
+  if (progress == CHANNEL_ENDED) {
     notice_error ("a client's TLS handshake has failed: %s",
                   why != NULL ? why : "the connection ended");
     client_close (client);
@@ -346,7 +346,7 @@ secure (struct client *client)
   client_watch (client,
                 EPOLLIN | EPOLLRDHUP |
                   (channel_has_unsent (&client->channel) ? EPOLLOUT : 0));
-  if (progress == CHANNEL_PART)
+  if (progress == CHANNEL_AGAIN)
     return;
   client->nbd.secure = true;
   client->stage = CLIENT_READS;

@@ -57,7 +57,7 @@ listen_unix (struct listeners *listeners, const char *path)
   fd = socket (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   bound = fd != -1 ? bind (fd, any, sizeof address) : -1;
   if (bound == -1 && errno == EADDRINUSE) {
-    if (!socketfile_free (path, "-U", error, sizeof error)) {
+    if (!socketfile_remove_stale (path, "-U", error, sizeof error)) {
       notice_error ("-U %s", error);
       close (fd);
       return -1;

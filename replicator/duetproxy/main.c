@@ -379,7 +379,7 @@ main (int argc, char **argv)
   read_options (argc, argv);
   /* After an upgrade in the background, standard error is closed already. */
   if (command.foreground || upgrade_inherited () == NULL)
-    notice_ready ();
+    notice_before_fork ();
   if (command.verbose)
     notice_set_verbose ();
   if (command.with_parent)

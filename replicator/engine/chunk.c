@@ -27,7 +27,7 @@ read_run (struct engine *engine, const struct core_action *action,
           uint64_t first, uint64_t count, uint64_t *bad)
 {
   uint8_t *data = engine->chunks[action->slot].data;
-  uint64_t begin = first * MARKS_BLOCK, end = begin + count * MARKS_BLOCK;
+  uint64_t begin = first * BITMAPS_BLOCK, end = begin + count * BITMAPS_BLOCK;
   uint64_t found;
 
   if (end > action->length)
@@ -56,7 +56,7 @@ read_blocks (struct engine *engine, const struct core_action *action,
              uint64_t *bad)
 {
   uint64_t first = 0, last,
-           blocks = (action->length + MARKS_BLOCK - 1) / MARKS_BLOCK;
+           blocks = (action->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
 
   for (; first < blocks; first = last + 1) {
     last = first;
@@ -78,10 +78,10 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
 
   if (read_blocks (engine, action, &event.unreadable) == -1)
     event.error = errno;
-  for (i = 0; event.error == 0 && i * MARKS_BLOCK < action->length; i++) {
-    const uint8_t *data = chunk->data + i * MARKS_BLOCK;
-    uint64_t left = action->length - i * MARKS_BLOCK;
-    size_t length = left < MARKS_BLOCK ? (size_t) left : MARKS_BLOCK;
+  for (i = 0; event.error == 0 && i * BITMAPS_BLOCK < action->length; i++) {
+    const uint8_t *data = chunk->data + i * BITMAPS_BLOCK;
+    uint64_t left = action->length - i * BITMAPS_BLOCK;
+    size_t length = left < BITMAPS_BLOCK ? (size_t) left : BITMAPS_BLOCK;
     uint8_t hash[WIRE_HASH];
 
     if ((action->blocks >> i & 1) == 0)
@@ -116,8 +116,8 @@ log_bad (struct engine *engine, const struct wire_frame *request, uint64_t bad)
     while (last < 64 && (bad >> last & 1) != 0)
       last++;
     if (last > first)
-      engine_log_range (engine, request->offset + first * MARKS_BLOCK,
-                        (last - first) * MARKS_BLOCK,
+      engine_log_range (engine, request->offset + first * BITMAPS_BLOCK,
+                        (last - first) * BITMAPS_BLOCK,
                         "cannot be read here: the peer is asked for them");
   }
 }
@@ -126,7 +126,7 @@ int
 engine_answer_hash (struct engine *engine, uint32_t link,
                     const struct wire_frame *request)
 {
-  uint32_t blocks = (request->length + MARKS_BLOCK - 1) / MARKS_BLOCK, i;
+  uint32_t blocks = (request->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK, i;
   struct core_action action = { .link = link, .frame = *request };
   struct out_frame *frame;
   uint64_t bad;
@@ -140,12 +140,12 @@ engine_answer_hash (struct engine *engine, uint32_t link,
   memset (frame + 1, 0, (size_t) blocks * WIRE_HASH);
   log_bad (engine, request, bad);
   for (i = 0; i < blocks; i++) {
-    uint32_t left = request->length - i * MARKS_BLOCK;
+    uint32_t left = request->length - i * BITMAPS_BLOCK;
 
     if ((bad >> i & 1) != 0)
       continue;
-    hash_block (engine->hash_buffer + (size_t) i * MARKS_BLOCK,
-                left < MARKS_BLOCK ? left : MARKS_BLOCK,
+    hash_block (engine->hash_buffer + (size_t) i * BITMAPS_BLOCK,
+                left < BITMAPS_BLOCK ? left : BITMAPS_BLOCK,
                 (uint8_t *) (frame + 1) + (size_t) i * WIRE_HASH);
   }
   pthread_mutex_lock (&engine->lock);

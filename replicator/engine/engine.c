@@ -19,7 +19,7 @@
 static void *
 allocate_chunk (void)
 {
-  return aligned_alloc (64, MARKS_CHUNK);
+  return aligned_alloc (64, BITMAPS_CHUNK);
 }
 
 static bool
@@ -136,7 +136,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_condattr_destroy (&attr);
   pthread_cond_init (&engine->slot_free, NULL);
   pthread_cond_init (&engine->applied, NULL);
-  pthread_mutex_init (&engine->repair.one, NULL);
+  pthread_mutex_init (&engine->repair.lock, NULL);
   pthread_mutex_init (&engine->snapshots.polling, NULL);
   pthread_cond_init (&engine->command.wake, NULL);
   if (getrandom (&engine->random, sizeof engine->random, 0) !=
@@ -293,7 +293,7 @@ engine_free (struct engine *engine)
     sem_destroy (&engine->conns[i].wake);
   pthread_cond_destroy (&engine->applied);
   pthread_mutex_destroy (&engine->snapshots.polling);
-  pthread_mutex_destroy (&engine->repair.one);
+  pthread_mutex_destroy (&engine->repair.lock);
   pthread_cond_destroy (&engine->command.wake);
   pthread_cond_destroy (&engine->slot_free);
   pthread_cond_destroy (&engine->timer_wake);

@@ -78,7 +78,7 @@ report_resync_locked (struct engine *engine, const struct core_view *view)
 
   if (view->resyncing)
     snprintf (event->text, ENGINE_REASON, "begun: at most %s differ",
-              values_people (view->dirty_bytes, false, size));
+              values_human_size (view->dirty_bytes, false, size));
   else if (!view->linked)
     snprintf (event->text, ENGINE_REASON, "interrupted");
   else
@@ -106,7 +106,8 @@ report_size_locked (struct engine *engine, uint64_t before, uint64_t size)
 
   snprintf (event->text, ENGINE_REASON, "the volume has %s from %s to %s",
             size > before ? "grown" : "shrunk",
-            values_people (before, true, from), values_people (size, true, to));
+            values_human_size (before, true, from),
+            values_human_size (size, true, to));
   engine_log (engine, "%s", event->text);
 }
 

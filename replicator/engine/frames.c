@@ -103,10 +103,10 @@ control_frame (struct engine *engine, const struct core_action *action)
   case WIRE_MARKS:
     memcpy (payload,
             core_map_page (engine->core, (uint32_t) action->frame.offset),
-            MARKS_PAGE_BYTES);
+            BITMAPS_PAGE_BYTES);
     break;
   case WIRE_HOLES:
-    memcpy (payload, core_holes (engine->core), MARKS_PAGE_BYTES);
+    memcpy (payload, core_holes (engine->core), BITMAPS_PAGE_BYTES);
     break;
   case WIRE_HOLDER_FRAME:
     wire_encode_holder (core_holder (engine->core), payload);
@@ -167,7 +167,7 @@ engine_queue_locked (struct engine *engine, const struct core_action *action)
       struct engine_chunk *chunk = &engine->chunks[action->slot];
 
       frame->chunk = action->slot;
-      frame->link.payload = chunk->data + action->frame.offset % MARKS_CHUNK;
+      frame->link.payload = chunk->data + action->frame.offset % BITMAPS_CHUNK;
       atomic_fetch_add (&chunk->frames_out, 1);
     }
   }

@@ -231,14 +231,14 @@ struct engine_snapshots {
 
 /* A resync chunk's buffers. */
 struct engine_chunk {
-  uint8_t *data;                             /* MARKS_CHUNK bytes */
+  uint8_t *data;                             /* BITMAPS_CHUNK bytes */
   uint8_t hashes[ENGINE_HASHES * WIRE_HASH]; /* the peer's hash of each block */
   atomic_uint frames_out;
 };
 
 /* The request to the peer for a block that this node cannot read. */
 struct engine_repair {
-  pthread_mutex_t one; /* serializes repairs; taken before engine->lock */
+  pthread_mutex_t lock; /* serializes repairs; taken before engine->lock */
   /* LOCK guards the following fields. */
   /* The link on which the request was sent; 0 if that link is lost or no
    * request is pending.
@@ -294,7 +294,7 @@ struct engine {
   pthread_mutex_t lock;
   /* LOCK guards the following fields. */
   struct core *core;
-  /* Not 0 while reads may bypass the core (core_reads_freely).  Each such
+  /* Not 0 while reads may bypass the core (core_reads_bypass).  Each such
    * period has a new number.  Written under LOCK, and reset to 0 before any
    * action of the step begins.
    */
@@ -363,7 +363,7 @@ struct engine {
   uint64_t depth_one_ack_us;
   struct engine_batch batch;
   struct held_frames held;
-  uint8_t *hash_buffer; /* MARKS_CHUNK bytes */
+  uint8_t *hash_buffer; /* BITMAPS_CHUNK bytes */
 
   /* Number of frames from engine_new_frame that are still queued, without the
    * pages of the region map (WIRE_MARKS).

@@ -89,7 +89,7 @@ engine_end_repair_locked (struct engine *engine)
   pthread_cond_broadcast (&engine->applied);
 }
 
-/* Repair one block that cannot be read.  repair->one is held. */
+/* Repair one block that cannot be read.  repair->lock is held. */
 static enum engine_repair_result
 repair_block (struct engine *engine, uint64_t offset, uint32_t length,
               bool is_partial, bool for_write)
@@ -160,7 +160,7 @@ engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
   uint8_t block[STORE_BLOCK];
   struct run run = { .length = 0 };
 
-  pthread_mutex_lock (&engine->repair.one);
+  pthread_mutex_lock (&engine->repair.lock);
   for (; at < end && result != REPAIR_FAILED; at += part) {
     part = size - at < STORE_BLOCK ? size - at : STORE_BLOCK;
     bool is_partial = at < offset || at + part > end;
@@ -184,7 +184,7 @@ engine_repair (struct engine *engine, uint64_t offset, uint64_t length,
       result = one;
   }
   log_run (engine, &run);
-  pthread_mutex_unlock (&engine->repair.one);
+  pthread_mutex_unlock (&engine->repair.lock);
   return result;
 }
 

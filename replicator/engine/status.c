@@ -51,8 +51,8 @@ engine_reason_locked (const struct engine *engine, const struct core_view *view,
 
   if (view->refused && view->peer_size_bytes != view->record.size)
     snprintf (text, ENGINE_REASON, "%s (%s here, %s there)", reason,
-              values_people (view->record.size, true, here),
-              values_people (view->peer_size_bytes, true, there));
+              values_human_size (view->record.size, true, here),
+              values_human_size (view->peer_size_bytes, true, there));
   else if (view->rolling_back && snapshot != NULL)
     snprintf (text, ENGINE_REASON, "%s (to %s)", reason, snapshot->name);
   else if (view->queue_ms >= ENGINE_SLOW_MS)
@@ -216,7 +216,7 @@ fill_resize (struct engine_status *status)
   else
     snprintf (status->resize_ended, ENGINE_REASON, "%s (it has %s)",
               reason_text (resize->ended),
-              values_people (resize->disk_bytes, true, size));
+              values_human_size (resize->disk_bytes, true, size));
 }
 
 static bool
@@ -279,7 +279,7 @@ warn_of_unreadable (struct engine_status *status)
       status->warnings[status->warning_count++], ENGINE_REASON,
       "%s of this copy cannot be read, the first %llu bytes at %llu: duetctl "
       "verify repairs what the other copy has; restore the rest from a backup",
-      values_people (unreadable->bytes, true, size),
+      values_human_size (unreadable->bytes, true, size),
       (unsigned long long) unreadable->list.ranges[0].length,
       (unsigned long long) unreadable->list.ranges[0].offset);
 }

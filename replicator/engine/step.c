@@ -43,7 +43,7 @@ wake_request_locked (struct engine *engine, uint32_t slot)
 static void
 publish_locked (struct engine *engine)
 {
-  bool may_bypass = core_reads_freely (engine->core);
+  bool may_bypass = core_reads_bypass (engine->core);
 
   atomic_store (&engine->deadline_ms, core_deadline (engine->core));
   if (atomic_load (&engine->size) != core_size (engine->core))
@@ -202,7 +202,8 @@ engine_unlock_and_send (struct engine *engine)
 {
   struct engine_deferred *deferred = &engine->deferred;
   bool flush = deferred->flush ||
-    (deferred->batched > 0 && !core_gathers (engine->core, deferred->batched));
+    (deferred->batched > 0 &&
+     !core_may_batch (engine->core, deferred->batched));
   uint32_t drop = deferred->drop_link;
   uint32_t woken[CORE_REQUESTS_MAX], woken_count = deferred->woken_count, i;
 

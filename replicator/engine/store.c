@@ -24,7 +24,7 @@ struct map_job {
 struct holes_job {
   uint64_t version;
   uint64_t region_size, offset; /* bytes */
-  uint8_t bits[MARKS_PAGE_BYTES];
+  uint8_t bits[BITMAPS_PAGE_BYTES];
 };
 
 static void
@@ -57,7 +57,7 @@ static void
 persist_map_locked (struct engine *engine, const struct core_action *action)
 {
   uint32_t count = action->last - action->first + 1;
-  size_t bytes = (size_t) count * MARKS_PAGE_BYTES;
+  size_t bytes = (size_t) count * BITMAPS_PAGE_BYTES;
   struct map_job *job = job_new (sizeof *job + bytes);
 
   job->first = action->first;
@@ -88,7 +88,7 @@ look_for_holes_locked (struct engine *engine, const struct core_action *action)
 
   job->version = action->version;
   job->region_size = core_record (engine->core)->region_size;
-  job->offset = action->first * (uint64_t) MARKS_PAGE_BYTES * 8 *
+  job->offset = action->first * (uint64_t) BITMAPS_PAGE_BYTES * 8 *
     job->region_size;
   jobs_add (engine->jobs, run_holes, job);
 }
@@ -119,7 +119,7 @@ run_grow (void *opaque, void *data)
   if (store_grow (engine->store, size, &event.bytes) == -1)
     event.error = errno;
   else if (size > job->record.size) {
-    event.room = marks_new (size, job->record.region_size);
+    event.room = bitmaps_new (size, job->record.region_size);
     if (event.room == NULL)
       event.error = ENOMEM;
   }

@@ -278,7 +278,7 @@ look_up (struct connector *connector)
     begin_dial (connector);
     connector_on_dial (connector);
   }
-  else if (!lookup_is_open (connector->lookup)) {
+  else if (!lookup_first_is_pending (connector->lookup)) {
     error = lookup_error (connector->lookup);
     attempt_failed (connector, connector->peer,
                     error != NULL ? error : reason_text (REASON_NAME_LOOKUP));
@@ -343,7 +343,7 @@ void
 connector_on_dial (struct connector *connector)
 {
   struct handshake *outgoing = &connector->outgoing;
-  int fd = dial_turn (&connector->dial);
+  int fd = dial_advance (&connector->dial);
 
   if (fd == -1) {
     if (errno != EINPROGRESS)
@@ -373,12 +373,12 @@ on_answer (struct connector *connector, const struct wire_greeting *greeting)
   if (greeting->node == connector->node)
     /* peer= leads to this node, or the other node has a copy of its metadata.
      */
-    refuse_outgoing (connector, reason_text (REASON_GREETING_OWN_ID));
+    refuse_outgoing (connector, reason_text (REASON_HANDSHAKE_OWN_ID));
   else if (is_clone (connector, greeting))
-    refuse_outgoing (connector, reason_text (REASON_GREETING_CLONE));
+    refuse_outgoing (connector, reason_text (REASON_HANDSHAKE_CLONE));
   else if (greeting->answer == WIRE_REFUSED) {
     connector->peer_is_linked = true;
-    refuse_outgoing (connector, reason_text (REASON_GREETING_LINKED));
+    refuse_outgoing (connector, reason_text (REASON_HANDSHAKE_LINKED));
   }
   else if (greeting->answer == WIRE_CROSSING) {
     handshake_close (outgoing);
@@ -458,7 +458,7 @@ connector_on_probe (struct connector *connector)
                 lookup_addresses (connector->lookup, addresses),
                 now_ms + PROBE_EACH_MS);
   }
-  fd = dial_turn (&connector->probe);
+  fd = dial_advance (&connector->probe);
   if (fd == -1)
     return;
   close (fd);
@@ -491,13 +491,13 @@ static const char *
 why_refused (struct connector *connector, const struct wire_greeting *greeting)
 {
   if (greeting->node == connector->node)
-    return reason_text (REASON_GREETING_OWN_ID);
+    return reason_text (REASON_HANDSHAKE_OWN_ID);
   /* A third node with a wrong configuration must not replace the peer. */
   if (greeting->node != connector->last.node &&
       connector->callbacks.connected (connector->opaque))
-    return reason_text (REASON_GREETING_OTHER_NODE);
+    return reason_text (REASON_HANDSHAKE_OTHER_NODE);
   if (is_clone (connector, greeting))
-    return reason_text (REASON_GREETING_CLONE);
+    return reason_text (REASON_HANDSHAKE_CLONE);
   return NULL;
 }
 
@@ -654,7 +654,7 @@ connector_on_time (struct connector *connector, uint64_t now)
   case DIAL_CROSSING:
     if (connector->deadline_ns <= now)
       attempt_failed (connector, connector->peer,
-                      reason_text (REASON_GREETING_LATE));
+                      reason_text (REASON_HANDSHAKE_LATE));
     break;
   }
 }

@@ -62,7 +62,7 @@ handshake_secure (struct handshake *handshake, const char **why)
   *why = NULL;
   if (handshake->channel.tls != NULL)
     progress = channel_handshake (&handshake->channel, why);
-  if (progress == CHANNEL_OVER)
+  if (progress == CHANNEL_ENDED)
     return HANDSHAKE_BAD;
   return progress == CHANNEL_READY ? HANDSHAKE_WHOLE : HANDSHAKE_PART;
 }

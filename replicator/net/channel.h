@@ -29,8 +29,8 @@ struct channel {
 
 enum channel_progress {
   CHANNEL_READY,
-  CHANNEL_PART, /* wait for the socket, then call again */
-  CHANNEL_OVER,
+  CHANNEL_AGAIN, /* wait for the socket, then call again */
+  CHANNEL_ENDED,
 };
 
 /* Begins to use TLS with the keys in CONTEXT, which must exist as long as the
@@ -41,7 +41,7 @@ bool channel_start_tls (struct channel *channel,
                         const struct tls_context *context, bool is_client);
 
 /* Continues the TLS handshake on a non-blocking socket, with at most one recv.
- * If the result is CHANNEL_OVER, *WHY is the reason, or NULL if the other side
+ * If the result is CHANNEL_ENDED, *WHY is the reason, or NULL if the other side
  * has closed the connection.  The text is valid as long as the context.  If the
  * result is CHANNEL_READY, data may already be buffered, so call
  * channel_receive before you wait for the socket.

@@ -138,7 +138,7 @@ find_connected (struct dial *dial)
 }
 
 int
-dial_turn (struct dial *dial)
+dial_advance (struct dial *dial)
 {
   uint64_t now_ms = clock_ms ();
   struct dial_try *connected;

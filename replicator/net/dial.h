@@ -49,7 +49,7 @@ void dial_begin (struct dial *dial, const struct lookup_address *addresses,
  * connection, it calls dial_reject, and then this function for the next
  * address.
  */
-int dial_turn (struct dial *dial);
+int dial_advance (struct dial *dial);
 
 /* Records that the caller has rejected the last connection.  WHY is static
  * text.

@@ -169,7 +169,7 @@ lookup_is_fixed (const struct lookup *lookup)
 }
 
 bool
-lookup_is_open (const struct lookup *lookup)
+lookup_first_is_pending (const struct lookup *lookup)
 {
   return lookup->pending && !lookup->answered;
 }

@@ -42,7 +42,7 @@ void lookup_refresh (struct lookup *lookup);
 bool lookup_is_fixed (const struct lookup *lookup);
 
 /* Is the first request still in progress? */
-bool lookup_is_open (const struct lookup *lookup);
+bool lookup_first_is_pending (const struct lookup *lookup);
 
 /* Copies the addresses and returns their number.  The preferred one is first.
  * Then IPv4 and IPv6 alternate (RFC 8305); otherwise the order is that of the

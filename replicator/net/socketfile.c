@@ -36,8 +36,8 @@ socketfile_connect (const char *path)
 }
 
 bool
-socketfile_free (const char *path, const char *option, char *error,
-                 size_t error_size)
+socketfile_remove_stale (const char *path, const char *option, char *error,
+                         size_t error_size)
 {
   struct stat found;
   int fd, failed;

@@ -13,8 +13,8 @@
  * file stays; then ERROR says why, and that another path can be set with
  * OPTION.
  */
-bool socketfile_free (const char *path, const char *option, char *error,
-                      size_t error_size);
+bool socketfile_remove_stale (const char *path, const char *option, char *error,
+                              size_t error_size);
 
 /* Returns a non-blocking connection to the socket PATH, or -1 with errno set.
  */

@@ -221,7 +221,7 @@ explain_certificate (unsigned status)
     return "its certificate is not valid yet";
   if ((status & GNUTLS_CERT_UNEXPECTED_OWNER) != 0)
     return "its certificate is for another name";
-  return "its certificate is not good (signature, algorithm or use)";
+  return "its certificate is invalid (signature, algorithm or use)";
 }
 
 static const char *
@@ -285,9 +285,9 @@ receive_part (struct channel *channel, const char **why)
   assert (received->start == received->end);
   count = recv (channel->fd, received->bytes, RECEIVED_MAX, MSG_DONTWAIT);
   if (count == -1 && (errno == EAGAIN || errno == EINTR))
-    return CHANNEL_PART;
+    return CHANNEL_AGAIN;
   if (count <= 0)
-    return CHANNEL_OVER;
+    return CHANNEL_ENDED;
   received->start = 0;
   received->end = (size_t) count;
   if (!is_first || is_record (received))
@@ -297,7 +297,7 @@ receive_part (struct channel *channel, const char **why)
                                          .bytes = received->bytes,
                                          .count = received->end });
   send_alert (channel, GNUTLS_A_UNEXPECTED_MESSAGE);
-  return CHANNEL_OVER;
+  return CHANNEL_ENDED;
 }
 
 static gnutls_alert_description_t
@@ -367,7 +367,7 @@ finish_handshake (struct channel *channel, int result, const char **why)
   }
   if (result != GNUTLS_E_FATAL_ALERT_RECEIVED)
     send_alert (channel, alert);
-  return CHANNEL_OVER;
+  return CHANNEL_ENDED;
 }
 
 /* Sends encrypted data.  Returns false if the connection has ended. */
@@ -390,10 +390,10 @@ tls_handshake (struct channel *channel, const char **why)
     int result = gnutls_handshake (tls->session);
 
     if (result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED) {
-      enum channel_progress progress = CHANNEL_PART;
+      enum channel_progress progress = CHANNEL_AGAIN;
 
       if (!flush (channel))
-        return CHANNEL_OVER;
+        return CHANNEL_ENDED;
       if (!has_received)
         progress = receive_part (channel, why);
       if (progress != CHANNEL_READY)
@@ -401,12 +401,12 @@ tls_handshake (struct channel *channel, const char **why)
       has_received = true;
     }
     else if ((result == 0 || gnutls_error_is_fatal (result)) &&
-             finish_handshake (channel, result, why) == CHANNEL_OVER)
-      return CHANNEL_OVER;
+             finish_handshake (channel, result, why) == CHANNEL_ENDED)
+      return CHANNEL_ENDED;
   }
   if (!flush (channel))
-    return CHANNEL_OVER;
-  return tls_has_unsent (tls) ? CHANNEL_PART : CHANNEL_READY;
+    return CHANNEL_ENDED;
+  return tls_has_unsent (tls) ? CHANNEL_AGAIN : CHANNEL_READY;
 }
 
 /* -------------------------------------------------------------- sending */

@@ -33,7 +33,7 @@
 #include "latency.h"
 #include "proxy.h"
 #include "proxy/core/unflushed.h"
-#include "proxy/core/memory.h"
+#include "proxy/core/last-served.h"
 #include "proxy/core/inflight.h"
 #include "proxystate.h"
 #include "upstream.h"
@@ -108,7 +108,7 @@ struct node_task {
   enum route_ask ask;
   uint64_t attempt;
   bool unreachable;
-  uint64_t greet_by_ms;
+  uint64_t handshake_deadline_ms;
   uint64_t answer_by_ms;
 };
 
@@ -228,7 +228,7 @@ struct proxy {
    * "memory" instead.
    */
   struct proxystate state;
-  struct memory memory;
+  struct last_served last_served;
   uint64_t next_session; /* see proxystate_session_after */
   /* Held while the state file is written; taken before the other locks. */
   pthread_mutex_t save_mutex;

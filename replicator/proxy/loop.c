@@ -44,7 +44,7 @@ proxy_is_fresh (const struct proxy *proxy)
   const struct export_info *info = &proxy->session.info;
 
   return proxy->live && (info->can & UPSTREAM_IS_DUET) != 0 &&
-    memory_is_old (&proxy->memory, info->description.generation);
+    last_served_differs (&proxy->last_served, info->description.generation);
 }
 
 /* Returns when the oldest request in flight was sent. */
@@ -101,7 +101,7 @@ proxy_event_locked (struct proxy *proxy, enum route_event_type type,
       .ask = step.ask,
       .attempt = step.attempt,
       .unreachable = step.unreachable,
-      .greet_by_ms = step.greet_by_ms,
+      .handshake_deadline_ms = step.handshake_deadline_ms,
       .answer_by_ms = step.answer_by_ms,
     };
     node_ask_locked (&proxy->nodes[step.node], &task);

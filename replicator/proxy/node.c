@@ -150,7 +150,7 @@ prepare_session (struct node *node, const struct node_task *task,
   ask.session = proxy_take_session (proxy);
   proxy_lock (proxy);
   ask.client = proxy->state.client;
-  ask.shown = proxy->memory.generation;
+  ask.shown = proxy->last_served.generation;
   session->version = turns_ask (&proxy->turns, &ask);
   memcpy (ask.host, proxy->host, sizeof ask.host);
   ask.idle = node->knows_idle && proxy_is_idle (proxy);
@@ -362,7 +362,7 @@ report_refusal (struct node *node, const struct node_task *task,
   if (description.newest >= proxy->next_session)
     proxy->next_session = proxystate_session_after (
       description.newest, (uint32_t) proxy->next_session);
-  format_refusal (opening->message, &description, proxy->memory.volume);
+  format_refusal (opening->message, &description, proxy->last_served.volume);
   if (!proxy->stopping && !description.fenced)
     node_log_locked (node, "refused", opening->message);
   proxy_unlock (proxy);
@@ -459,14 +459,16 @@ carry_out (struct node *node, const struct node_task *task)
   const char *why = "out of memory";
 
   if (node->resolver != NULL)
-    why = resolver_find (node->resolver, node->cancel, task->greet_by_ms,
-                         &node->addresses);
+    why = resolver_find (node->resolver, node->cancel,
+                         task->handshake_deadline_ms, &node->addresses);
   if (why != NULL) {
     report (node, task, UPSTREAM_UNREACHABLE, why);
     return;
   }
-  upstream_start (&opening, &node->parts, &node->addresses, task->greet_by_ms);
-  wait_stage (node, &opening, UPSTREAM_NEGOTIATING, task->greet_by_ms);
+  upstream_start (&opening, &node->parts, &node->addresses,
+                  task->handshake_deadline_ms);
+  wait_stage (node, &opening, UPSTREAM_NEGOTIATING,
+              task->handshake_deadline_ms);
   if (opening.stage == UPSTREAM_NEGOTIATING) {
     /* All connections of the session must be to the same node. */
     node->addresses.addresses[0] = dial_best (&opening.dial)->address;

@@ -112,8 +112,8 @@ has_sessions_locked (const struct proxy *proxy)
 static bool
 is_state_due_locked (const struct proxy *proxy)
 {
-  return memory_is_due (&proxy->memory) || !has_sessions_locked (proxy) ||
-    proxy->state_error != 0;
+  return last_served_needs_save (&proxy->last_served) ||
+    !has_sessions_locked (proxy) || proxy->state_error != 0;
 }
 
 static bool
@@ -130,7 +130,7 @@ save (struct proxy *proxy, bool always)
 {
   struct proxystate state;
   struct turns turns;
-  uint64_t noted;
+  uint64_t change;
   int error = 0;
   bool due;
 
@@ -139,10 +139,10 @@ save (struct proxy *proxy, bool always)
   due = always || is_state_due_locked (proxy);
   turns = proxy->turns;
   state = proxy->state;
-  state.generation = proxy->memory.generation;
-  state.volume = proxy->memory.volume;
+  state.generation = proxy->last_served.generation;
+  state.volume = proxy->last_served.volume;
   state.session = proxy->next_session + PROXY_SESSIONS_AHEAD;
-  noted = proxy->memory.noted;
+  change = proxy->last_served.change;
   proxy_unlock (proxy);
   if (due && proxystate_save (proxy->config.state_path, &state) == -1)
     error = errno;
@@ -158,10 +158,10 @@ save (struct proxy *proxy, bool always)
                       fileio_error (error, proxy->config.state_path));
   else if (due) {
     proxy->state.session = state.session;
-    memory_saved (&proxy->memory, noted);
+    last_served_saved (&proxy->last_served, change);
   }
   if (error == 0) {
-    turns_saved (&proxy->turns, turns.noted);
+    turns_saved (&proxy->turns, turns.change);
     proxy->may_send = true;
     proxy_kick (proxy->kick);
   }
@@ -306,8 +306,8 @@ init_state (struct proxy *proxy, char *error, size_t error_size)
       return false;
     }
   }
-  memory_init (&proxy->memory, proxy->state.generation, proxy->state.volume,
-               path != NULL);
+  last_served_init (&proxy->last_served, proxy->state.generation,
+                    proxy->state.volume, path != NULL);
   turns_init (&proxy->turns, path != NULL);
   if (path != NULL &&
       turnfile_load (path, proxy->state.client, &proxy->turns) == -1) {
@@ -406,7 +406,8 @@ proxy_load_state (struct proxy *proxy, const struct proxy_saved *saved)
   /* With a state file, the proxy has read its state already. */
   if (proxy->config.state_path == NULL) {
     proxy->state.client = saved->client;
-    memory_init (&proxy->memory, saved->generation, saved->volume, false);
+    last_served_init (&proxy->last_served, saved->generation, saved->volume,
+                      false);
     proxy->next_session = saved->session;
     turnfile_parse (saved->turns, strlen (saved->turns), saved->client,
                     &proxy->turns);
@@ -429,8 +430,8 @@ proxy_save_state (const struct proxy *proxy, struct proxy_saved *saved)
   *saved = (struct proxy_saved){
     .client = proxy->state.client,
     .session = proxy->next_session,
-    .generation = proxy->memory.generation,
-    .volume = proxy->memory.volume,
+    .generation = proxy->last_served.generation,
+    .volume = proxy->last_served.volume,
     .advertised = proxy->has_answer,
     .info = proxy->info,
   };

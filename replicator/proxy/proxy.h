@@ -223,8 +223,9 @@ struct proxy_request {
   uint32_t length_done;
   struct sending sending;
   uint64_t began_us, end_ms;
-  /* This change (memory.h) must be durable before the answer is passed on. */
-  uint64_t noted;
+  /* This change (last-served.h) must be durable before the answer is passed on.
+   */
+  uint64_t change;
   int error;
   bool again;   /* the request was sent before */
   bool dropped; /* no client waits for the answer */

@@ -104,7 +104,7 @@ end (struct proxy_request *request, int error)
 static void
 end_when_saved (struct proxy *proxy, struct proxy_request *request)
 {
-  if (memory_may_pass (&proxy->memory, request->noted)) {
+  if (last_served_is_durable (&proxy->last_served, request->change)) {
     end (request, request->error);
     return;
   }
@@ -265,8 +265,8 @@ request_record_generation (struct proxy *proxy)
   if (!(info->can & UPSTREAM_IS_DUET))
     return;
   adopt_size (proxy);
-  memory_answered (&proxy->memory, info->description.generation,
-                   info->description.volume);
+  last_served_update (&proxy->last_served, info->description.generation,
+                      info->description.volume);
 }
 
 /* Has the program received data?  Then it must be fenced when another host
@@ -297,7 +297,7 @@ on_answer (struct sending *sending, int error)
   request->again = false;
   proxy->may_send = true; /* the connection has room again */
   request_record_generation (proxy);
-  request->noted = proxy->memory.noted;
+  request->change = proxy->last_served.change;
   request->error = error;
   if (sending->chunk != NULL) {
     request->chunk = sending->chunk;
@@ -387,7 +387,7 @@ proxy_begin (struct proxy *proxy, struct proxy_request *request)
   request->began_us = proxy->now_us;
   request->end_ms = give_up_ms > 0 ? proxy->now_us / 1000 + give_up_ms
                                    : UINT64_MAX;
-  request->noted = 0;
+  request->change = 0;
   request->copy = NULL;
   request->again = request->dropped = request->may_enter = false;
   request->chunk = NULL;
@@ -524,7 +524,7 @@ requests_saved (struct proxy *proxy)
   for (request = TAILQ_FIRST (&proxy->unsaved); request != NULL;
        request = next) {
     next = TAILQ_NEXT (request, queue);
-    if (memory_may_pass (&proxy->memory, request->noted))
+    if (last_served_is_durable (&proxy->last_served, request->change))
       end (request, request->error);
   }
 }

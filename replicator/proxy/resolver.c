@@ -65,7 +65,7 @@ wait_for_answer (struct lookup *lookup, int cancel_fd, uint64_t until_ms)
   struct pollfd cancel = { .fd = cancel_fd, .events = POLLIN };
 
   lookup_refresh (lookup);
-  while (lookup_is_open (lookup) && clock_ms () < until_ms &&
+  while (lookup_first_is_pending (lookup) && clock_ms () < until_ms &&
          poll (&cancel, 1, POLL_MS) == 0)
     lookup_refresh (lookup);
 }

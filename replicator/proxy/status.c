@@ -55,7 +55,7 @@ proxy_status (struct proxy *proxy, struct proxy_status *status)
   status->connections = proxy->live ? proxy->conn_count : 0;
   status->missing = session_missing_locked (proxy);
   status->client = proxy->state.client;
-  status->generation = proxy->memory.generation;
+  status->generation = proxy->last_served.generation;
   status->size_bytes = proxy->info_known ? proxy->info.size_bytes : 0;
   status->turn = proxy->turns.turn;
   status->holder = proxy->holder;

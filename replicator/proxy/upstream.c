@@ -97,7 +97,7 @@ connect_step (struct opening *opening)
 {
   const struct dial_try *best;
 
-  opening->channel.fd = dial_turn (&opening->dial);
+  opening->channel.fd = dial_advance (&opening->dial);
   if (opening->channel.fd != -1)
     opening->stage = UPSTREAM_GREETING;
   else if (errno != EINPROGRESS) {
@@ -114,8 +114,8 @@ secure_step (struct opening *opening)
 
   switch (channel_handshake (&opening->channel, &why)) {
   case CHANNEL_READY: opening->stage = UPSTREAM_NEGOTIATING; break;
-  case CHANNEL_PART: break;
-  case CHANNEL_OVER:
+  case CHANNEL_AGAIN: break;
+  case CHANNEL_ENDED:
     fail (opening, "%s",
           why != NULL ? why : "it hung up during the TLS handshake");
   }

@@ -86,7 +86,7 @@ has_vhd_footer (int fd, uint64_t size)
 }
 
 int
-contents_look (int fd, uint64_t size, struct contents *contents)
+contents_probe (int fd, uint64_t size, struct contents *contents)
 {
   uint8_t head[HEAD] = { 0 };
   blkid_probe probe;

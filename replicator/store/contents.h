@@ -17,6 +17,6 @@ struct contents {
 /* Finds out what FD, of SIZE bytes, contains.  Only reads.  Returns -1 with
  * errno set if it cannot be read.
  */
-int contents_look (int fd, uint64_t size, struct contents *contents);
+int contents_probe (int fd, uint64_t size, struct contents *contents);
 
 #endif /* DUET_CONTENTS_H */

@@ -249,8 +249,8 @@ identity_before_map_write (struct store *store, uint32_t first, uint32_t count,
                            const uint8_t *bits)
 {
   struct disk_identity *known = &store->known;
-  const uint64_t begin = (uint64_t) first * MARKS_PAGE_BYTES;
-  const uint64_t end = begin + (uint64_t) count * MARKS_PAGE_BYTES;
+  const uint64_t begin = (uint64_t) first * BITMAPS_PAGE_BYTES;
+  const uint64_t end = begin + (uint64_t) count * BITMAPS_PAGE_BYTES;
   bool forget[META_SAMPLES] = { false };
   int r = 0;
 

@@ -252,7 +252,7 @@ regions (uint64_t size, uint32_t region_size)
 uint32_t
 metafile_pages (uint64_t size, uint32_t region_size)
 {
-  const uint64_t page_regions = (uint64_t) MARKS_PAGE_BYTES * 8;
+  const uint64_t page_regions = (uint64_t) BITMAPS_PAGE_BYTES * 8;
   uint64_t count = regions (size, region_size);
   uint64_t pages = count / page_regions + (count % page_regions != 0);
 
@@ -282,7 +282,7 @@ metafile_may_format (const struct metafile *meta, uint64_t size,
 static int
 write_empty_pages (struct metafile *meta, uint32_t first, uint32_t pages)
 {
-  static const uint8_t no_bits[MARKS_PAGE_BYTES];
+  static const uint8_t no_bits[BITMAPS_PAGE_BYTES];
 
   if (fallocate (meta->fd, 0, 0, (off_t) page_offset (pages)) == -1 &&
       errno != EOPNOTSUPP && errno != ENOSYS)
@@ -340,7 +340,7 @@ metafile_load_map (struct metafile *meta, uint8_t **map, uint64_t *map_bytes,
   uint32_t pages = metafile_pages (record->size, record->region_size);
 
   assert (pages > 0);
-  *map_bytes = (uint64_t) pages * MARKS_PAGE_BYTES;
+  *map_bytes = (uint64_t) pages * BITMAPS_PAGE_BYTES;
   *bad_pages = 0;
   *map = malloc (*map_bytes);
   if (*map == NULL)
@@ -348,7 +348,7 @@ metafile_load_map (struct metafile *meta, uint8_t **map, uint64_t *map_bytes,
 
   for (uint32_t i = 0; i < pages; i++) {
     uint8_t page[META_PAGE] = { 0 };
-    uint8_t *bits = *map + (size_t) i * MARKS_PAGE_BYTES;
+    uint8_t *bits = *map + (size_t) i * BITMAPS_PAGE_BYTES;
     bool was_read = fileio_read (meta->fd, page, META_PAGE, page_offset (i)) ==
       0;
 
@@ -356,7 +356,7 @@ metafile_load_map (struct metafile *meta, uint8_t **map, uint64_t *map_bytes,
       meta_decode_count (page, &meta->count);
     if (!was_read || !meta_decode_page (i, page, bits) ||
         is_zeros (page, META_PAGE)) {
-      memset (bits, 0xff, MARKS_PAGE_BYTES);
+      memset (bits, 0xff, BITMAPS_PAGE_BYTES);
       if (i == 0)
         meta->count = (struct meta_count){ .own = META_UNKNOWN };
       ++*bad_pages;
@@ -520,7 +520,7 @@ save_pages_locked (struct metafile *meta, uint32_t first, uint32_t count,
   if (first == 0)
     fingerprint_file_on_map (meta->fingerprints, counts.own);
   for (uint32_t i = 0; i < count; i++) {
-    meta_encode_page (first + i, bits + (size_t) i * MARKS_PAGE_BYTES,
+    meta_encode_page (first + i, bits + (size_t) i * BITMAPS_PAGE_BYTES,
                       meta->buffer);
     if (first + i == 0)
       meta_encode_count (counts, meta->buffer);

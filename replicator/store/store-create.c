@@ -116,7 +116,7 @@ check_contents (const struct store *store, const struct store_config *config,
 
   if (store->fd == -1 || store->file_size == 0 || config->existing)
     return 0;
-  if (contents_look (store->fd, store->file_size, &contents) == -1)
+  if (contents_probe (store->fd, store->file_size, &contents) == -1)
     return store_refuse (message, errno, "%s: cannot probe its contents: %m",
                          store->path);
   if (contents.wrapped)

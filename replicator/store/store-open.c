@@ -224,7 +224,7 @@ store_load_map (struct store *store, const struct store_message *message)
   if (metafile_load_map (store->meta, &store->map, &store->map_bytes,
                          &store->bad_pages) == -1)
     return store_refuse (message, errno, "%s: %m", store->path);
-  store->pages = (uint32_t) (store->map_bytes / MARKS_PAGE_BYTES);
+  store->pages = (uint32_t) (store->map_bytes / BITMAPS_PAGE_BYTES);
   return 0;
 }
 

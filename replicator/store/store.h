@@ -72,7 +72,7 @@ void store_undo (struct store *store);
  */
 uint64_t store_size (const struct store *store);
 /* Returns the region map as it was read by store_open, in the layout of
- * marks_map.  *BYTES is its size.
+ * bitmaps_map.  *BYTES is its size.
  */
 const uint8_t *store_map (const struct store *store, uint64_t *bytes);
 /* The counts that were saved with the region map, see core/meta.h. */

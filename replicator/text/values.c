@@ -176,7 +176,7 @@ values_size_text (uint64_t bytes, char text[VALUES_TEXT])
 }
 
 const char *
-values_people (uint64_t bytes, bool exact, char text[VALUES_TEXT])
+values_human_size (uint64_t bytes, bool exact, char text[VALUES_TEXT])
 {
   static const char *const units[] = { "B",   "KiB", "MiB", "GiB",
                                        "TiB", "PiB", "EiB" };

@@ -30,6 +30,7 @@ const char *values_size_text (uint64_t bytes, char text[VALUES_TEXT]);
 /* Writes BYTES for people, for example "64 MiB" or "1.4 GiB".  With EXACT, a
  * size that is not a multiple of its unit is written as "67108865 bytes".
  */
-const char *values_people (uint64_t bytes, bool exact, char text[VALUES_TEXT]);
+const char *values_human_size (uint64_t bytes, bool exact,
+                               char text[VALUES_TEXT]);
 
 #endif /* DUET_VALUES_H */

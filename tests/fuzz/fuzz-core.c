@@ -94,7 +94,7 @@ give_frame (const struct wire_frame *frame, const uint8_t *payload)
   }
   if (frame->type == WIRE_HASH_REPLY && core_hash_wanted (world.core, frame)) {
     assert (frame->arg < CORE_CHUNKS_MAX);
-    assert (frame->payload_length <= MARKS_CHUNK / MARKS_BLOCK * WIRE_HASH);
+    assert (frame->payload_length <= BITMAPS_CHUNK / BITMAPS_BLOCK * WIRE_HASH);
   }
   if (frame->type == WIRE_MARKS)
     world.marks_in++;
@@ -246,13 +246,13 @@ fit_fields (struct wire_frame *frame, uint8_t *payload, unsigned shape,
   case WIRE_MARKS:
     frame->offset = world.marks_in;
     frame->arg = world.pages;
-    frame->payload_length = MARKS_PAGE_BYTES;
+    frame->payload_length = BITMAPS_PAGE_BYTES;
     for (i = 0; i < 4; i++)
       payload[i] = (uint8_t) (value >> (8 * i));
     break;
   case WIRE_HASH_REQUEST:
     frame->offset = (uint64_t) value * BLOCK % world.size;
-    frame->length = shape & 1 ? MARKS_CHUNK : BLOCK;
+    frame->length = shape & 1 ? BITMAPS_CHUNK : BLOCK;
     break;
   case WIRE_HASH_REPLY:
     *frame = world.hash_request;
@@ -281,7 +281,7 @@ on_fit_item (struct fuzz_input *input)
   uint32_t value = (uint32_t) fuzz_take (input, 4);
   uint8_t header[WIRE_HEADER];
 
-  memset (payload, 0, 2 * MARKS_PAGE_BYTES);
+  memset (payload, 0, 2 * BITMAPS_PAGE_BYTES);
   frame.gen = gen_current (variant & 1 ? core_record (world.core)
                                        : &world.peer.record);
   fit_fields (&frame, payload, variant >> 2, value);
@@ -416,7 +416,7 @@ on_admin_item (struct fuzz_input *input)
   event.command.to = wanted / 3 % 3;
   event.command.end_plain = event.command.repair = wanted >= 128;
   event.command.size = core_size (world.core) +
-    (wanted & 64) * MARKS_CHUNK / 16;
+    (wanted & 64) * BITMAPS_CHUNK / 16;
   world.commands++;
   world_step (&world, event);
 }
@@ -500,7 +500,7 @@ sign_frame (uint8_t *item, size_t size)
     [WIRE_GREETING_FRAME] = WIRE_GREETING,
     [WIRE_HOLDER_FRAME] = WIRE_HOLDER,
     [WIRE_HELLO_FRAME] = WIRE_HELLO,
-    [WIRE_MARKS] = MARKS_PAGE_BYTES,
+    [WIRE_MARKS] = BITMAPS_PAGE_BYTES,
     [WIRE_ADOPT] = WIRE_HELLO,
     [WIRE_CLEAR] = sizeof (uint64_t),
   };
@@ -524,7 +524,7 @@ sign_frame (uint8_t *item, size_t size)
   if (frame.type == WIRE_WRITE)
     frame.payload_length = frame.length %= WIRE_PAYLOAD_MAX + 1;
   if (frame.type == WIRE_HASH_REPLY)
-    frame.payload_length = (frame.length % MARKS_CHUNK + BLOCK - 1) / BLOCK *
+    frame.payload_length = (frame.length % BITMAPS_CHUNK + BLOCK - 1) / BLOCK *
       WIRE_HASH;
   if (has_payload_here (frame.type)) {
     if (stored > frame.payload_length)
@@ -628,7 +628,7 @@ begin (struct fuzz_input *input)
 {
   unsigned flags = (unsigned) fuzz_take (input, 1);
   struct core_config config = {
-    .beat_ms = WORLD_BEAT_MS,
+    .heartbeat_ms = WORLD_BEAT_MS,
     .dead_ms = WORLD_DEAD_MS,
     .takeover = (enum core_takeover) (flags % 3),
     .resync_rate = flags & 0x80 ? 1 << 20 : 0,
@@ -636,7 +636,7 @@ begin (struct fuzz_input *input)
     .clients = flags & 0x20 ? CLIENTS_ONE : CLIENTS_ANY,
   };
   size_t length = fuzz_take (input, 2);
-  uint8_t payload[WIRE_HELLO], map[2 * MARKS_PAGE_BYTES];
+  uint8_t payload[WIRE_HELLO], map[2 * BITMAPS_PAGE_BYTES];
   struct wire_hello own;
   uint64_t regions;
 
@@ -655,7 +655,7 @@ begin (struct fuzz_input *input)
   memset (map, 0, sizeof map);
   for (uint64_t i = 0; i < regions && (flags & 0x40) != 0; i++)
     map[i / 8] |= (uint8_t) (1 << i % 8);
-  world.core = core_new (&config, &own.record, map, MARKS_PAGE_BYTES);
+  world.core = core_new (&config, &own.record, map, BITMAPS_PAGE_BYTES);
   assert (world.core != NULL);
   return true;
 }

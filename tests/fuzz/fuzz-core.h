@@ -201,9 +201,9 @@ world_grown (struct world *world, struct core_event *event)
   event->bytes = event->error == ENOSPC ? record->size : 0;
   if (event->error != 0 || size == record->size)
     return;
-  event->room = marks_new (size, record->region_size);
+  event->room = bitmaps_new (size, record->region_size);
   world->size = size;
-  world->pages = marks_pages (event->room);
+  world->pages = bitmaps_pages (event->room);
 }
 
 static inline void
@@ -213,7 +213,7 @@ world_chunk (struct world *world, const struct core_action *action,
   assert (action->slot < CORE_CHUNKS_MAX);
   assert (!world->chunk_busy[action->slot]);
   assert (!world->chunk_queued[action->slot]);
-  assert (action->length > 0 && action->length <= MARKS_CHUNK);
+  assert (action->length > 0 && action->length <= BITMAPS_CHUNK);
   assert (action->offset + action->length <= world->size);
   world->chunk_busy[action->slot] = true;
   report->blocks = action->blocks & world->random;
@@ -247,7 +247,7 @@ static inline void
 world_begin (struct world *world, const struct core_action *action,
              struct core_event *report)
 {
-  static uint8_t every_other[MARKS_PAGE_BYTES];
+  static uint8_t every_other[BITMAPS_PAGE_BYTES];
 
   switch (action->type) {
   case ACT_LOCAL:
@@ -268,7 +268,7 @@ world_begin (struct world *world, const struct core_action *action,
   case ACT_SEND: world_send (world, action); break;
   case ACT_APPLY: world_apply (world, action); break;
   case ACT_HASH:
-    assert (action->frame.length <= MARKS_CHUNK);
+    assert (action->frame.length <= BITMAPS_CHUNK);
     assert (action->frame.offset + action->frame.length <= world->size);
     break;
   case ACT_PERSIST_SB: world_persist_record (world); break;

@@ -116,16 +116,16 @@ try_slots (const uint8_t *file)
 static void
 try_pages (const uint8_t *file)
 {
-  uint8_t bits[MARKS_PAGE_BYTES];
+  uint8_t bits[BITMAPS_PAGE_BYTES];
   unsigned i, j;
 
   for (i = 0; i < PAGES; i++) {
     const uint8_t *page = file + META_MAP_OFFSET + i * META_PAGE;
 
     if (meta_decode_page (i, page, bits))
-      assert (memcmp (bits, page, MARKS_PAGE_BYTES) == 0);
+      assert (memcmp (bits, page, BITMAPS_PAGE_BYTES) == 0);
     else
-      for (j = 0; j < MARKS_PAGE_BYTES; j++)
+      for (j = 0; j < BITMAPS_PAGE_BYTES; j++)
         assert (bits[j] == 0xff);
   }
 }
@@ -148,7 +148,7 @@ write_file (const char *path, const uint8_t *bytes, size_t length,
 static void
 try_core (const struct gen_record *record, const struct store *store)
 {
-  const struct core_config config = { .beat_ms = 100,
+  const struct core_config config = { .heartbeat_ms = 100,
                                       .dead_ms = 1000,
                                       .boot = 1 };
   const struct core_event start = { .type = EV_START, .now_ms = 1 };

@@ -186,7 +186,7 @@ check_readable (unsigned node, unsigned block)
   if (c->node != node || c->server != S_OPEN ||
       core->conns.list[c->slot].state != CONN_OPEN || !core_may_serve (core) ||
       (core->peering.relation == REL_SYNC &&
-       marks_overlap (core->marks, block_offset (block), MARKS_BLOCK)))
+       bitmaps_overlap (core->bitmaps, block_offset (block), BITMAPS_BLOCK)))
     return;
   if (tag != client->value[block] &&
       !(client->unknown[block] && tag == client->maybe[block]))
@@ -207,7 +207,7 @@ differs (unsigned block)
 static void
 check_region (unsigned block)
 {
-  uint8_t bit = (uint8_t) (1u << block_offset (block) / MARKS_CHUNK);
+  uint8_t bit = (uint8_t) (1u << block_offset (block) / BITMAPS_CHUNK);
 
   if (differs (block) && ((world.nodes[0].map | world.nodes[1].map) & bit) == 0)
     violation ("I5: block %u differs and no durable region bit says so", block);

@@ -301,7 +301,7 @@ take_request (unsigned number)
   event.request.kind = message.read ? REQ_READ : REQ_WRITE;
   event.request.conn = c->slot;
   event.request.offset = block_offset (message.block);
-  event.request.length = MARKS_BLOCK;
+  event.request.length = BITMAPS_BLOCK;
   node_step (c->node, &event);
 }
 

@@ -32,7 +32,7 @@ enum {
 /* What core_new allocates, in this order. */
 enum allocation {
   ALLOC_CORE,
-  ALLOC_MARKS,
+  ALLOC_BITMAPS,
   ALLOC_BLOCK_MAP,
   ALLOC_COARSE,
   ALLOC_MARKED,
@@ -140,9 +140,10 @@ list_parts (void)
   KEEP_BETWEEN (sessions.clone_ms, requests.list);
   KEEP_FIRST (requests.list, SLOTS);
   KEEP_BETWEEN (requests.lists, out);
-  for (i = ALLOC_MARKS; i <= ALLOC_LAST_USE; i++)
+  for (i = ALLOC_BITMAPS; i <= ALLOC_LAST_USE; i++)
     keep_part (arena->start[i],
-               arena->size[i] == MARKS_PAGE_BYTES ? MAP_KEPT : arena->size[i]);
+               arena->size[i] == BITMAPS_PAGE_BYTES ? MAP_KEPT
+                                                    : arena->size[i]);
   keep_part (ranges, header + SLOTS * entry);
   keep_part (ranges + header + CORE_REQUESTS_MAX * entry, CHUNKS * entry);
 }
@@ -194,7 +195,7 @@ void
 core_place_start (unsigned node, const struct core_config *config)
 {
   struct arena *arena = &arenas[node];
-  static uint8_t map[MARKS_PAGE_BYTES];
+  static uint8_t map[BITMAPS_PAGE_BYTES];
   uint32_t i;
 
   arena->used = 0;
@@ -212,7 +213,7 @@ core_place_start (unsigned node, const struct core_config *config)
 void
 core_place_init (void)
 {
-  const struct core_config config = { .beat_ms = 1,
+  const struct core_config config = { .heartbeat_ms = 1,
                                       .dead_ms = 2,
                                       .disabled = UINT64_MAX };
 

@@ -268,7 +268,7 @@ plain_sync (struct core *c)
   struct resync *resync = &c->resync;
 
   if (resync->phase == SYNC_OFF) {
-    resync->marks_page = 0;
+    resync->bitmaps_page = 0;
     resync->cursor = 0;
   }
   resync->done_bytes = resync->total_bytes = resync->started_ms = 0;
@@ -434,7 +434,7 @@ plain_core (unsigned node)
   c->disk.reason = REASON_NONE;
   c->disk.late = c->heartbeat.late = false;
   c->ranges = NULL;
-  c->marks = NULL;
+  c->bitmaps = NULL;
   rename_gen (&c->target.gen);
   c->switchover.session = session_rank (c->switchover.session);
 }

@@ -136,7 +136,7 @@ fill_payload (const struct frame_in_flight *in, uint8_t *payload)
 {
   uint32_t i, count = 0;
 
-  memset (payload, 0, MARKS_PAGE_BYTES);
+  memset (payload, 0, BITMAPS_PAGE_BYTES);
   if (in->frame.type == WIRE_MARKS)
     payload[0] = in->map;
   else if (in->frame.type == WIRE_CLEAR)
@@ -148,7 +148,7 @@ fill_payload (const struct frame_in_flight *in, uint8_t *payload)
 static void
 take_frame (unsigned node)
 {
-  static uint8_t payload[MARKS_PAGE_BYTES];
+  static uint8_t payload[BITMAPS_PAGE_BYTES];
   static struct wire_hello hello;
   struct end *end = &world.ends[node];
   struct node_model *n = &world.nodes[node];

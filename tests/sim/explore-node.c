@@ -383,8 +383,8 @@ job_done (unsigned node, bool fails)
     reply.frame.offset = job.in.frame.offset;
     reply.frame.length = job.in.frame.length;
     reply.frame.arg = job.in.frame.arg;
-    reply.frame.payload_length = (job.in.frame.length + MARKS_BLOCK - 1) /
-      MARKS_BLOCK * WIRE_HASH;
+    reply.frame.payload_length = (job.in.frame.length + BITMAPS_BLOCK - 1) /
+      BITMAPS_BLOCK * WIRE_HASH;
     if (world.ends[node].id == job.link && world.ends[node].state == END_UP)
       link_queue_frame (node, &reply, n->cache);
     return;
@@ -445,9 +445,9 @@ chunk_done (unsigned node, unsigned number)
   event.blocks = event.zeros;
   for (b = 0; b < BLOCKS; b++) {
     at = block_offset (b);
-    if (at < chunk->offset || at >= chunk->offset + MARKS_CHUNK)
+    if (at < chunk->offset || at >= chunk->offset + BITMAPS_CHUNK)
       continue;
-    bit = UINT64_C (1) << (at - chunk->offset) / MARKS_BLOCK;
+    bit = UINT64_C (1) << (at - chunk->offset) / BITMAPS_BLOCK;
     chunk->tags[b] = n->cache[b];
     if (chunk->compare && chunk->tags[b] != chunk->hashes[b])
       event.blocks |= bit;
@@ -472,7 +472,7 @@ node_blank (unsigned node)
   n->now_ms = 1000 * 1000;
   n->record.node = 1 + node;
   n->record.size = volume_size ();
-  n->record.region_size = MARKS_CHUNK;
+  n->record.region_size = BITMAPS_CHUNK;
   n->record.data = DATA_BLANK;
   memset (n->connections, NONE, sizeof n->connections);
 }
@@ -482,7 +482,7 @@ start (unsigned node)
 {
   struct node_model *n = &world.nodes[node];
   struct core_config config = {
-    .beat_ms = DEAD_MS / 2,
+    .heartbeat_ms = DEAD_MS / 2,
     .dead_ms = DEAD_MS,
     .takeover = TAKEOVER_PROXY,
     .disabled = UINT64_MAX, /* time does not pass there */
@@ -616,7 +616,7 @@ time_matters (unsigned node)
   if (core->now_ms < core->switchover.next_ms)
     return true;
   return !node_owes (n, EV_MAP_DURABLE) &&
-    (marks_pages_wanted (core->marks) ||
+    (bitmaps_pages_wanted (core->bitmaps) ||
      (core->peering.relation == REL_SYNC && core_may_serve (core) &&
       core->resync.phase == SYNC_OFF && core_map_page (core, 0)[0] != 0));
 }

@@ -314,13 +314,13 @@ letter (unsigned node)
 static inline uint64_t
 block_offset (unsigned block)
 {
-  return block * (bounds.apart ? (uint64_t) MARKS_CHUNK : MARKS_BLOCK);
+  return block * (bounds.apart ? (uint64_t) BITMAPS_CHUNK : BITMAPS_BLOCK);
 }
 
 static inline uint64_t
 volume_size (void)
 {
-  return block_offset (BLOCKS - 1) + MARKS_BLOCK;
+  return block_offset (BLOCKS - 1) + BITMAPS_BLOCK;
 }
 
 /* explore-core.c */

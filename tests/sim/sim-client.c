@@ -2,7 +2,7 @@
 /*
  * sim-client.c: the failover proxy with one client behind it.  Where it
  * turns next is decided by the real route.c, what may be sent by the real
- * inflight.c, when an answer may be passed on by the real memory.c; this
+ * inflight.c, when an answer may be passed on by the real last-served.c; this
  * file is their shell: it takes session numbers from the state file, writes
  * it, opens and sends.
  */
@@ -101,13 +101,13 @@ ask (struct sim *sim, struct client *client, const struct route_step *step)
   /* Durable before it is used; the lower half stays. */
   client->session += UINT64_C (1) << 32;
   open.session = client->session;
-  open.shown = client->memory.generation;
+  open.shown = client->last_served.generation;
   open.unreachable = step->unreachable;
   if (sim->model->hosts)
     hosts_ask (sim, client, &open);
   client->asking = nbd_connect (sim, client, (int) step->node, &open);
   event.run = not_greeted;
-  sim_after (sim, (step->greet_by_ms - now_ms) * SIM_MS, event);
+  sim_after (sim, (step->handshake_deadline_ms - now_ms) * SIM_MS, event);
 }
 
 /* --- the live session --------------------------------------------------- */
@@ -347,7 +347,8 @@ feed (struct sim *sim, struct client *client, enum route_event_type type,
     .now_ms = sim->now_us / SIM_MS,
     .attempt = attempt,
     .sent_ms = oldest_sent_ms (client),
-    .fresh = client->live && memory_is_old (&client->memory, client->served),
+    .fresh = client->live &&
+      last_served_differs (&client->last_served, client->served),
   };
   struct route_step step = route_step (&client->route, &event);
 
@@ -382,10 +383,10 @@ pass_on (struct sim *sim, struct client *client, const struct late *late)
 static void
 save (struct sim *sim, struct client *client)
 {
-  struct memory *now = sim_alloc (sim, sizeof *now);
+  struct last_served *now = sim_alloc (sim, sizeof *now);
   struct sim_event event = client_event (client, on_saved);
 
-  *now = client->memory;
+  *now = client->last_served;
   event.data = now;
   client->saving = true;
   sim_after (sim, sim_delay (sim, 300), event);
@@ -395,19 +396,19 @@ static void
 on_saved (struct sim *sim, const struct sim_event *event)
 {
   struct client *client = client_of (sim, event);
-  const struct memory *then = event->data;
+  const struct last_served *then = event->data;
 
   if (client == NULL)
     return;
   client->saved = then->generation;
   client->saving = false;
-  memory_saved (&client->memory, then->noted);
+  last_served_saved (&client->last_served, then->change);
   while (client->late != NULL &&
-         memory_may_pass (&client->memory, client->late->noted)) {
+         last_served_is_durable (&client->last_served, client->late->change)) {
     pass_on (sim, client, client->late);
     client->late = client->late->next;
   }
-  if (memory_is_due (&client->memory))
+  if (last_served_needs_save (&client->last_served))
     save (sim, client);
   proxy_pump (sim, client);
   schedule (sim, client);
@@ -494,9 +495,9 @@ answered (struct sim *sim, struct client *client, struct nbd *nbd,
   late->gen = message->gen;
   late->error = message->error;
   late->tags = message->tags;
-  late->noted = memory_answered (&client->memory, client->served, 0);
+  late->change = last_served_update (&client->last_served, client->served, 0);
   resize_counts (client);
-  if (memory_may_pass (&client->memory, late->noted)) {
+  if (last_served_is_durable (&client->last_served, late->change)) {
     pass_on (sim, client, late);
     proxy_pump (sim, client);
     schedule (sim, client);
@@ -649,12 +650,12 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
   /* Proxies tell when they were started: core/client-sessions.c. */
   client->session = client->session >> 32 << 32 |
     (uint32_t) (sim->now_us / SIM_MS / 1000 + 1);
-  if (memory_is_old (&client->memory, client->saved))
+  if (last_served_differs (&client->last_served, client->saved))
     client->bound = false;
   /* What it was shown may have been given up, with the size. */
   if (amnesia && sim->model->force)
     client->cells = 0;
-  memory_init (&client->memory, client->saved, 0, true);
+  last_served_init (&client->last_served, client->saved, 0, true);
   client->tick_us = SIM_NEVER;
   client->ask = ROUTE_ASK_NONE;
   client->asking = client->accepted = NULL;

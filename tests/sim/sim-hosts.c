@@ -52,7 +52,7 @@ on_saved (struct sim *sim, const struct sim_event *event)
     return;
   client->host.saving = false;
   client->host.files[client->host.file_count++ % SIM_TURN_FILES] = *then;
-  turns_saved (&client->host.turns, then->noted);
+  turns_saved (&client->host.turns, then->change);
   hosts_step (sim, client);
   proxy_pump (sim, client);
 }
@@ -469,7 +469,7 @@ note_others (struct sim *sim, const struct node *node, const struct nbd *nbd)
   for (i = 0; i < sim->client_count; i++)
     if (sim->clients[i].id == record->holder.client &&
         gen_knows (&sim->nodes[1 - node->index].disk.record,
-                   sim->clients[i].memory.generation))
+                   sim->clients[i].last_served.generation))
       sim->may_split = true;
 }
 

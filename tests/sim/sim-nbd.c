@@ -143,7 +143,7 @@ reads_freely (struct sim *sim, const struct node *node, const struct nbd *nbd,
 {
   return op->kind == OP_READ && nbd->server == NBD_OPEN && !nbd->ended &&
     !store_read_fails (node) && sim->options.script == NULL &&
-    core_reads_freely (node->core) &&
+    core_reads_bypass (node->core) &&
     !sectors_are_bad (&node->disk, op->first, op->count) &&
     node_clock_ms (sim, node) < core_deadline (node->core) &&
     sim_chance (sim, 2);

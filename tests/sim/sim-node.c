@@ -504,7 +504,7 @@ node_start (struct sim *sim, struct node *node)
 {
   struct core_event event = { .type = EV_START };
   struct core_config config = {
-    .beat_ms = sim->beat_ms,
+    .heartbeat_ms = sim->heartbeat_ms,
     .dead_ms = sim->dead_ms,
     .resync_rate = sim->resync_rate,
     .takeover = sim->takeover,

@@ -40,8 +40,8 @@ grown (struct sim *sim, const struct sim_event *event)
   else {
     node->disk.cells = cells;
     if (cell_offset (cells) > node->disk.record.size)
-      done.room = marks_new (cell_offset (cells),
-                             node->disk.record.region_size);
+      done.room = bitmaps_new (cell_offset (cells),
+                               node->disk.record.region_size);
   }
   node_step (sim, node, &done);
 }

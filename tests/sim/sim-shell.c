@@ -230,7 +230,7 @@ holes_seen (struct sim *sim, const struct sim_event *event)
 {
   struct node *node = &sim->nodes[event->node];
   struct core_event done = { .type = EV_HOLES, .version = event->c };
-  uint8_t bits[MARKS_PAGE_BYTES] = { 0 };
+  uint8_t bits[BITMAPS_PAGE_BYTES] = { 0 };
   uint32_t cell = 0, end, region;
 
   for (region = 0; cell < node->disk.cells; region++) {
@@ -395,7 +395,7 @@ act_chunk (struct sim *sim, struct node *node, const struct core_action *action)
 
   if (chunk->queued > 0 || (chunk->count > 0 && !chunk->done))
     sim_fail (sim, "chunk buffer %u is used twice", action->slot);
-  if (action->offset % MARKS_CHUNK != 0)
+  if (action->offset % BITMAPS_CHUNK != 0)
     sim_fail (sim, "a chunk begins inside a chunk");
   chunk->done = false;
   chunk->first = cell_at (action->offset);
@@ -514,14 +514,14 @@ act_send (struct sim *sim, struct node *node, const struct core_action *action)
     *packet->hello = *core_hello (node->core);
     break;
   case WIRE_MARKS:
-    packet->payload = sim_alloc (sim, MARKS_PAGE_BYTES);
+    packet->payload = sim_alloc (sim, BITMAPS_PAGE_BYTES);
     memcpy (packet->payload,
             core_map_page (node->core, (uint32_t) action->frame.offset),
-            MARKS_PAGE_BYTES);
+            BITMAPS_PAGE_BYTES);
     break;
   case WIRE_HOLES:
-    packet->payload = sim_alloc (sim, MARKS_PAGE_BYTES);
-    memcpy (packet->payload, core_holes (node->core), MARKS_PAGE_BYTES);
+    packet->payload = sim_alloc (sim, BITMAPS_PAGE_BYTES);
+    memcpy (packet->payload, core_holes (node->core), BITMAPS_PAGE_BYTES);
     break;
   case WIRE_HOLDER_FRAME:
     packet->payload = sim_alloc (sim, WIRE_HOLDER);

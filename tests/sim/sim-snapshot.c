@@ -80,7 +80,7 @@ apply_to_store (struct sim *sim, struct node *node, uint64_t id, uint32_t what,
                 bool for_peer)
 {
   uint64_t op = what % (1 << OP_BITS);
-  uint64_t limit = (uint64_t) (what >> OP_BITS) * MARKS_BLOCK;
+  uint64_t limit = (uint64_t) (what >> OP_BITS) * BITMAPS_BLOCK;
   struct core_event noted = { .type = EV_SNAPSHOTS, .seq = id, .bytes = limit };
 
   if (op == WIRE_SNAPSHOT_ROLLBACK) {
@@ -154,7 +154,7 @@ done_for_peer (struct sim *sim, const struct sim_event *event)
 static uint32_t
 event_of (uint64_t op, uint64_t limit)
 {
-  return (uint32_t) (op | limit / MARKS_BLOCK << OP_BITS);
+  return (uint32_t) (op | limit / BITMAPS_BLOCK << OP_BITS);
 }
 
 void
@@ -281,7 +281,7 @@ note_rollback (struct sim *sim, uint64_t id)
      * be connected: they would notice the smaller size.
      */
     wanted.size = id != 0 && sim->model->plain_max == 0
-      ? MARKS_BLOCK * (1 + id % 7)
+      ? BITMAPS_BLOCK * (1 + id % 7)
       : INT64_MAX;
     admin_ask (sim, node, &wanted);
     return;

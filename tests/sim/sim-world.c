@@ -431,8 +431,8 @@ set_up (struct sim *sim, const struct sim_options *options)
   sim->first_cells = sim->cells;
   sim->region_cells = sim_chance (sim, 2) ? 1024 : 2048;
   sim->regions = SIM_CELLS / sim->region_cells;
-  sim->beat_ms = 20 + sim_below (sim, 200);
-  sim->dead_ms = sim->beat_ms * (2 + sim_below (sim, 4)) + 10;
+  sim->heartbeat_ms = 20 + sim_below (sim, 200);
+  sim->dead_ms = sim->heartbeat_ms * (2 + sim_below (sim, 4)) + 10;
   sim->resync_rate = sim_chance (sim, 4) ? 2 * 1024 * 1024 : 0;
   for (i = 0; i < sizeof sim->hot / sizeof sim->hot[0]; i++)
     sim->hot[i] = (uint32_t) sim_below (sim, sim->cells);
@@ -457,8 +457,8 @@ set_up (struct sim *sim, const struct sim_options *options)
       sim_chance (sim, 6))
     sim->cut_for_good = (int) sim_below (sim, SIM_NODES);
   if (sim->model->arbiter == ARBITER_ETCD) {
-    sim->lease_ms = (uint32_t) (sim->beat_ms + 1 +
-                                sim_below (sim, 4 * sim->beat_ms));
+    sim->lease_ms = (uint32_t) (sim->heartbeat_ms + 1 +
+                                sim_below (sim, 4 * sim->heartbeat_ms));
     sim->grace_ms = core_grace_min (sim->lease_ms) +
       (uint32_t) (sim_chance (sim, 2) ? 0 : sim_below (sim, sim->lease_ms));
   }

@@ -43,7 +43,7 @@
 
 #include "core.h"
 #include "core/bitmaps.h"
-#include "proxy/core/memory.h"
+#include "proxy/core/last-served.h"
 #include "proxy/core/route.h"
 #include "proxy/core/turns.h"
 #include "sim-cell.h"
@@ -107,7 +107,7 @@ struct disk {
   uint32_t kept[SIM_CELLS];    /* which of them is durable */
   uint64_t dirty[SIM_CELLS / 64];
   struct gen_record record; /* the superblock */
-  uint8_t map[MARKS_PAGE_BYTES];
+  uint8_t map[BITMAPS_PAGE_BYTES];
   struct meta_count count;      /* written with the map */
   uint64_t bad[SIM_CELLS / 64]; /* cells that cannot be read */
   bool fail_read, fail_write, fail_space, fail_sync, fail_meta;
@@ -124,7 +124,7 @@ struct disk {
 struct image {
   bool taken;
   struct gen_record record;
-  uint8_t map[MARKS_PAGE_BYTES];
+  uint8_t map[BITMAPS_PAGE_BYTES];
   struct meta_count count;
   uint32_t tags[SIM_CELLS];
 };
@@ -267,7 +267,7 @@ struct node {
   bool record_busy, map_busy, grow_busy;
   uint32_t grow_cells;
   struct gen_record record_next;
-  uint8_t map_next[MARKS_PAGE_BYTES];
+  uint8_t map_next[BITMAPS_PAGE_BYTES];
   struct meta_count count_next;
 
   /* link */
@@ -381,7 +381,7 @@ struct late {
   struct gen_id gen;
   int error;
   uint32_t *tags;
-  uint64_t noted; /* see memory.h */
+  uint64_t change; /* see last-served.h */
 };
 
 /* A host that may run the machine, sim-hosts.c. */
@@ -421,7 +421,7 @@ struct client {
   struct gen_id saved;
 
   /* proxy */
-  struct memory memory; /* perhaps not yet in the file */
+  struct last_served last_served; /* perhaps not yet in the file */
   struct route route;
   uint64_t tick_us;
   struct inflight *table; /* slots are those of ops */
@@ -597,7 +597,7 @@ struct sim {
 
   uint32_t cells; /* of the volume, at most */
   uint32_t first_cells, region_cells, regions;
-  uint64_t beat_ms, dead_ms, resync_rate;
+  uint64_t heartbeat_ms, dead_ms, resync_rate;
   enum core_takeover takeover;
   uint64_t past_client; /* the pair has a past, made for it; 0: it has none */
   uint32_t lease_ms, grace_ms;
@@ -799,7 +799,7 @@ void node_wait_sync (struct sim *sim, struct node *node, struct waiter waiter);
 struct sim_event node_event (const struct node *node, sim_handler *run);
 
 /* sim-shell.c */
-/* The read of slot NUMBER goes past the core (core_reads_freely). */
+/* The read of slot NUMBER goes past the core (core_reads_bypass). */
 void shell_read_freely (struct sim *sim, struct node *node, uint32_t number);
 void shell_act (struct sim *sim, struct node *node,
                 const struct core_action *action);

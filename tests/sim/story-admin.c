@@ -76,7 +76,7 @@ step_ask_verify_repair (struct sim *sim, const struct step_arguments *arguments)
 static uint64_t
 bytes_of (const struct step_arguments *arguments)
 {
-  return arguments->number[0] * UINT64_C (1) * MARKS_BLOCK;
+  return arguments->number[0] * UINT64_C (1) * BITMAPS_BLOCK;
 }
 
 void
@@ -112,5 +112,5 @@ step_expect_size (struct sim *sim, const struct step_arguments *arguments)
   if (core_size (node->core) != bytes_of (arguments) ||
       node->disk.record.size != bytes_of (arguments))
     sim_fail (sim, "it has %llu blocks",
-              (unsigned long long) node->disk.record.size / MARKS_BLOCK);
+              (unsigned long long) node->disk.record.size / BITMAPS_BLOCK);
 }

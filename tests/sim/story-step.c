@@ -778,7 +778,7 @@ step_begin (struct sim *sim)
   int n, c;
 
   sim->model = &models[0];
-  sim->beat_ms = 100;
+  sim->heartbeat_ms = 100;
   sim->dead_ms = 500;
   for (n = 0; n < SIM_NODES; n++) {
     node_init (sim, n);

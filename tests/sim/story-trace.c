@@ -302,8 +302,8 @@ block_range (uint64_t first, uint64_t count, char *name, size_t size)
 static void
 frame_blocks (const struct wire_frame *frame, char *name, size_t size)
 {
-  block_range (frame->offset / MARKS_BLOCK, frame->length / MARKS_BLOCK, name,
-               size);
+  block_range (frame->offset / BITMAPS_BLOCK, frame->length / BITMAPS_BLOCK,
+               name, size);
 }
 
 /* The how manieth of its sort is it in the story? */
@@ -358,7 +358,7 @@ record_durable (struct node *node)
          gen_data_name ((enum data_state) record->data));
   if (record->size != told->size && told->size != 0)
     say ("%c: has %llu blocks, durably", letter (node),
-         (unsigned long long) record->size / MARKS_BLOCK);
+         (unsigned long long) record->size / BITMAPS_BLOCK);
   told->gen = gen;
   told->data = record->data;
   told->size = record->size;
@@ -593,7 +593,7 @@ trace_action (struct sim *sim, struct node *node,
     break;
   case ACT_GROW:
     say ("%c: makes its files fit for %llu blocks", letter (node),
-         (unsigned long long) action->length / MARKS_BLOCK);
+         (unsigned long long) action->length / BITMAPS_BLOCK);
     break;
   case ACT_SNAPSHOT: say ("%c: makes a snapshot", letter (node)); break;
   case ACT_OPEN_DONE: open_done (node, action); break;

@@ -133,7 +133,7 @@ note_frame (struct side *sender, struct side *other,
       (uint8_t[]){ ITEM_REQUEST, 0,
                    frame->type == WIRE_WRITE ? REQUEST_WRITE : REQUEST_ZERO },
       3);
-    put_number (&sender->items, frame->offset / MARKS_BLOCK, 2);
+    put_number (&sender->items, frame->offset / BITMAPS_BLOCK, 2);
     put_number (&sender->items, frame->length / SECTOR, 2);
   }
   if (INPUT_MAX - other->items.length < 3 + WIRE_HEADER + stored)

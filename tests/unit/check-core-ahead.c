@@ -21,12 +21,12 @@ setup (void)
 {
   core = calloc (1, sizeof *core);
   ck_assert_ptr_nonnull (core);
-  record_load (core,
-               &(struct gen_record){ .size = (uint64_t) CHUNKS * MARKS_CHUNK });
-  core->marks = marks_new (core->record.size, MARKS_CHUNK);
-  ck_assert_ptr_nonnull (core->marks);
-  marks_set_regions (core->marks, 0, core->record.size);
-  marks_compare_active (core->marks);
+  record_load (
+    core, &(struct gen_record){ .size = (uint64_t) CHUNKS * BITMAPS_CHUNK });
+  core->bitmaps = bitmaps_new (core->record.size, BITMAPS_CHUNK);
+  ck_assert_ptr_nonnull (core->bitmaps);
+  bitmaps_set_regions (core->bitmaps, 0, core->record.size);
+  bitmaps_compare_active (core->bitmaps);
   link_enter (core, LINK_DRAINING);
   link_enter (core, LINK_HELLO);
   link_enter (core, LINK_DECIDED);
@@ -35,13 +35,13 @@ setup (void)
   resync_copy (core);
   speed_begin (core);
   core->requests.lists[R_RECONCILE].head = NO_SLOT;
-  core->config.resync_rate = 1024 * MARKS_CHUNK;
+  core->config.resync_rate = 1024 * BITMAPS_CHUNK;
   core->now_ms = 100;
   core->speed.link.chunks = CHUNKS;
   core->stream.tx_seq = SEQ;
   core->unacked.frames[0] = (struct sent){ .seq = SEQ,
-                                           .offset = OURS * MARKS_CHUNK,
-                                           .length = MARKS_BLOCK,
+                                           .offset = OURS * BITMAPS_CHUNK,
+                                           .length = BITMAPS_BLOCK,
                                            .request = NO_SLOT,
                                            .chunk = NO_SLOT };
   core->unacked.count = 1;
@@ -50,7 +50,7 @@ setup (void)
 static void
 teardown (void)
 {
-  marks_free (core->marks);
+  bitmaps_free (core->bitmaps);
   free (core);
 }
 
@@ -67,7 +67,7 @@ compared (void)
     const struct core_action *action = &core->out.list[i];
 
     if (action->type == ACT_SEND && action->frame.type == WIRE_HASH_REQUEST)
-      chunks |= 1U << action->frame.offset / MARKS_CHUNK;
+      chunks |= 1U << action->frame.offset / BITMAPS_CHUNK;
   }
   return chunks;
 }
@@ -90,7 +90,7 @@ END_TEST
  */
 START_TEST (no_chunk_is_compared_before_an_outdated_write)
 {
-  writes_defer (core, OURS * MARKS_CHUNK, MARKS_BLOCK);
+  writes_defer (core, OURS * BITMAPS_CHUNK, BITMAPS_BLOCK);
   ck_assert_uint_eq (compared () & 1U << OURS, 0);
   acknowledge ();
   ck_assert_uint_ne (compared () & 1U << OURS, 0);
@@ -101,10 +101,10 @@ START_TEST (an_outdated_write_cleans_nothing)
 {
   const struct sent sent = core->unacked.frames[0];
 
-  marks_forget (core->marks);
+  bitmaps_forget (core->bitmaps);
   writes_defer (core, sent.offset, sent.length);
   writes_clear_acked (core, &sent);
-  ck_assert (marks_overlap (core->marks, sent.offset, sent.length));
+  ck_assert (bitmaps_overlap (core->bitmaps, sent.offset, sent.length));
 }
 END_TEST
 

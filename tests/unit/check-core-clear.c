@@ -21,10 +21,10 @@ setup (void)
 {
   core = calloc (1, sizeof *core);
   ck_assert_ptr_nonnull (core);
-  core->marks = marks_new (MARKS_CHUNK, MARKS_CHUNK);
-  ck_assert_ptr_nonnull (core->marks);
-  marks_set_regions (core->marks, 0, MARKS_BLOCK);
-  marks_note_write (core->marks, 0, MARKS_BLOCK, WROTE_MS);
+  core->bitmaps = bitmaps_new (BITMAPS_CHUNK, BITMAPS_CHUNK);
+  ck_assert_ptr_nonnull (core->bitmaps);
+  bitmaps_set_regions (core->bitmaps, 0, BITMAPS_BLOCK);
+  bitmaps_note_write (core->bitmaps, 0, BITMAPS_BLOCK, WROTE_MS);
   record_load (core, &(struct gen_record){ .node = ME, .primary = PEER });
   core->now_ms = HANDED_MS;
   clear_switched (core);
@@ -35,7 +35,7 @@ setup (void)
 static void
 teardown (void)
 {
-  marks_free (core->marks);
+  bitmaps_free (core->bitmaps);
   free (core);
 }
 
@@ -44,7 +44,7 @@ is_marked_at (uint64_t ms)
 {
   core->now_ms = ms;
   clear_tick (core);
-  return (marks_map (core->marks)[0] & 1) != 0;
+  return (bitmaps_map (core->bitmaps)[0] & 1) != 0;
 }
 
 /* Until then the new primary may be restored to a moment before the write, and

@@ -10,11 +10,11 @@
 static void
 connect_peer (struct wire_hello hello, uint64_t can, uint8_t regions)
 {
-  uint8_t page[MARKS_PAGE_BYTES] = { regions };
+  uint8_t page[BITMAPS_PAGE_BYTES] = { regions };
   struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = can };
   struct wire_frame marks = { .type = WIRE_MARKS,
                               .arg = 1,
-                              .payload_length = MARKS_PAGE_BYTES };
+                              .payload_length = BITMAPS_PAGE_BYTES };
 
   link_up ();
   step ((struct core_event){
@@ -62,7 +62,7 @@ START_TEST (a_repeated_read_waits_for_the_reconcile)
   step ((struct core_event){ .type = EV_OPEN });
   step ((struct core_event){
     .type = EV_REQUEST,
-    .request = { .kind = REQ_READ, .length = MARKS_BLOCK } });
+    .request = { .kind = REQ_READ, .length = BITMAPS_BLOCK } });
   ck_assert_uint_ne (w.local, 0);
   link_down (false);
   step (

@@ -120,9 +120,9 @@ END_TEST
  */
 START_TEST (a_member_that_is_behind_is_told_until_it_knows)
 {
-  static const uint8_t page[MARKS_PAGE_BYTES];
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
   struct wire_frame marks = {
-    .type = WIRE_MARKS, .arg = 1, .seq = 5, .payload_length = MARKS_PAGE_BYTES
+    .type = WIRE_MARKS, .arg = 1, .seq = 5, .payload_length = BITMAPS_PAGE_BYTES
   };
   struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
   struct wire_hello hello;

@@ -12,10 +12,10 @@ enum { SNAPSHOT = 7 };
 static void
 pair_with_snapshots (void)
 {
-  static const uint8_t page[MARKS_PAGE_BYTES];
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
   struct wire_frame marks = { .type = WIRE_MARKS,
                               .arg = 1,
-                              .payload_length = MARKS_PAGE_BYTES };
+                              .payload_length = BITMAPS_PAGE_BYTES };
   struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_SNAPSHOT };
   struct arbiter_value value;
   struct wire_hello hello;

@@ -51,7 +51,7 @@ dial_on (struct dial *dial)
   struct pollfd polls[LOOKUP_ADDRESSES];
   int fd;
 
-  while ((fd = dial_turn (dial)) == -1 && errno == EINPROGRESS) {
+  while ((fd = dial_advance (dial)) == -1 && errno == EINPROGRESS) {
     uint64_t now_ms = clock_ms (), wake_ms = dial_wake_ms (dial);
 
     dial_polls (dial, polls);

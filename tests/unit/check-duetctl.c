@@ -390,7 +390,7 @@ static void
 put_meta (FILE *file)
 {
   struct gen_record older = meta_record;
-  uint8_t bytes[META_PAGE], bits[MARKS_PAGE_BYTES] = { 0x81 };
+  uint8_t bytes[META_PAGE], bits[BITMAPS_PAGE_BYTES] = { 0x81 };
 
   meta_encode (&meta_record, 12, bytes);
   put_bytes (file, META_SLOT, bytes, META_SLOT);

@@ -24,7 +24,7 @@ enum {
   ME = 11,
   PEER = 22,
   VOLUME = 7,
-  MAP = MARKS_PAGE_BYTES,
+  MAP = BITMAPS_PAGE_BYTES,
 };
 
 static struct {
@@ -55,7 +55,7 @@ member (uint64_t primary)
     .node = ME,
     .peer = PEER,
     .size = 1 << 20,
-    .region_size = MARKS_CHUNK,
+    .region_size = BITMAPS_CHUNK,
     .data = DATA_CURRENT,
     .primary = primary,
     .both = true,
@@ -186,7 +186,7 @@ static inline void
 boot (const struct gen_record *record, enum core_takeover takeover)
 {
   struct core_config config = {
-    .beat_ms = BEAT,
+    .heartbeat_ms = BEAT,
     .dead_ms = DEAD,
     .takeover = takeover,
     .arbiter = ARBITER_ETCD,
@@ -279,17 +279,17 @@ link_down (bool closed)
 static inline void
 join_up (void)
 {
-  static const uint8_t page[MARKS_PAGE_BYTES];
-  struct wire_frame marks = { .type = WIRE_MARKS,
-                              .arg = 1,
-                              .payload_length = MARKS_PAGE_BYTES };
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_frame bitmaps = { .type = WIRE_MARKS,
+                                .arg = 1,
+                                .payload_length = BITMAPS_PAGE_BYTES };
 
   link_up ();
   ck_assert (w.hello);
   say_hello (peer_hello ());
   if (core_record (w.core)->primary == ME)
     step ((struct core_event){
-      .type = EV_FRAME, .link = w.link, .frame = &marks, .payload = page });
+      .type = EV_FRAME, .link = w.link, .frame = &bitmaps, .payload = page });
 }
 
 static inline struct arbiter_value

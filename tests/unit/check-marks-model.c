@@ -57,7 +57,7 @@ model_marked (const struct model *model, uint64_t offset, uint64_t length)
   uint64_t i;
 
   for (i = 0; i < model->blocks; ++i)
-    if (touches (offset, length, i, MARKS_BLOCK) &&
+    if (touches (offset, length, i, BITMAPS_BLOCK) &&
         (model->block[i] || model->compare[i / 64]))
       return true;
   return false;
@@ -80,9 +80,9 @@ model_dirty (struct model *model, uint64_t offset, uint64_t length)
   uint64_t i;
 
   for (i = 0; i < model->blocks; ++i)
-    if (touches (offset, length, i, MARKS_BLOCK)) {
+    if (touches (offset, length, i, BITMAPS_BLOCK)) {
       model->block[i] = true;
-      model->set[i * MARKS_BLOCK / model->region_size] = true;
+      model->set[i * BITMAPS_BLOCK / model->region_size] = true;
     }
 }
 
@@ -101,10 +101,10 @@ model_clean (struct model *model, uint64_t offset, uint64_t length)
   uint64_t i;
 
   for (i = 0; i < model->blocks; ++i)
-    if (model_within (model, offset, length, i, MARKS_BLOCK))
+    if (model_within (model, offset, length, i, BITMAPS_BLOCK))
       model->block[i] = false;
   for (i = 0; i < model->chunks; ++i)
-    if (model_within (model, offset, length, i, MARKS_CHUNK))
+    if (model_within (model, offset, length, i, BITMAPS_CHUNK))
       model->compare[i] = false;
 }
 
@@ -114,9 +114,9 @@ model_dirty_bytes (const struct model *model)
   uint64_t i, bytes = 0;
 
   for (i = 0; i < model->chunks; ++i)
-    bytes += model->compare[i] ? MARKS_CHUNK : 0;
+    bytes += model->compare[i] ? BITMAPS_CHUNK : 0;
   for (i = 0; i < model->blocks; ++i)
-    bytes += model->block[i] && !model->compare[i / 64] ? MARKS_BLOCK : 0;
+    bytes += model->block[i] && !model->compare[i / 64] ? BITMAPS_BLOCK : 0;
   return bytes < model->size ? bytes : model->size;
 }
 
@@ -124,37 +124,38 @@ model_dirty_bytes (const struct model *model)
  * way has reached the disk or not.
  */
 static bool
-disk_keeps (const struct model *model, const struct marks *marks,
+disk_keeps (const struct model *model, const struct bitmaps *bitmaps,
             uint64_t region)
 {
-  if (!marks_durable (marks, region * model->region_size, 1))
+  if (!bitmaps_durable (bitmaps, region * model->region_size, 1))
     return true;
   return model->set[region] && model->disk[region] &&
     (!model->copied || model->writing[region]);
 }
 
 static void
-compare (const struct model *model, struct marks *marks)
+compare (const struct model *model, struct bitmaps *bitmaps)
 {
-  const uint8_t *map = marks_map (marks);
+  const uint8_t *map = bitmaps_map (bitmaps);
   bool same = true;
   uint64_t i;
 
-  marks_check (marks);
+  bitmaps_check (bitmaps);
   for (i = 0; i < model->blocks; ++i)
     same = same &&
-      model->block[i] == (marks_chunk_blocks (marks, i / 64) >> (i % 64) & 1);
+      model->block[i] ==
+        (bitmaps_chunk_blocks (bitmaps, i / 64) >> (i % 64) & 1);
   ck_assert_msg (same, "blocks");
   for (i = 0; i < model->chunks; ++i)
-    same = same && model->compare[i] == marks_chunk_to_compare (marks, i);
+    same = same && model->compare[i] == bitmaps_chunk_to_compare (bitmaps, i);
   ck_assert_msg (same, "chunks");
   for (i = 0; i < model->regions; ++i)
     same = same && model->set[i] == get_bit (map, i);
   ck_assert_msg (same, "regions");
   for (i = 0; i < model->regions; ++i)
-    same = same && disk_keeps (model, marks, i);
+    same = same && disk_keeps (model, bitmaps, i);
   ck_assert_msg (same, "durable regions");
-  ck_assert_uint_eq (marks_dirty_bytes (marks), model_dirty_bytes (model));
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), model_dirty_bytes (model));
 }
 
 static uint64_t
@@ -167,12 +168,12 @@ below (uint64_t n)
 static void
 pick_range (const struct model *model, uint64_t *offset, uint64_t *length)
 {
-  uint64_t unit = below (2) ? 1 : below (2) ? MARKS_BLOCK : MARKS_CHUNK;
+  uint64_t unit = below (2) ? 1 : below (2) ? BITMAPS_BLOCK : BITMAPS_CHUNK;
 
   *offset = below (model->size + 1) / unit * unit;
   *length = below (model->size - *offset + 1);
   if (below (2))
-    *length %= 5 * MARKS_BLOCK;
+    *length %= 5 * BITMAPS_BLOCK;
   if (below (2))
     *length = *length / unit * unit;
   if (below (8) == 0)
@@ -180,7 +181,7 @@ pick_range (const struct model *model, uint64_t *offset, uint64_t *length)
 }
 
 static void
-step_use (struct model *model, struct marks *marks)
+step_use (struct model *model, struct bitmaps *bitmaps)
 {
   uint64_t offset, length, i;
   bool begin = model->uses < 8 && below (2);
@@ -191,14 +192,14 @@ step_use (struct model *model, struct marks *marks)
     pick_range (model, &offset, &length);
     model->use[model->uses].offset = offset;
     model->use[model->uses++].length = length;
-    marks_use (marks, offset, length, model->now_ms);
+    bitmaps_use (bitmaps, offset, length, model->now_ms);
   }
   else {
     i = below (model->uses);
     offset = model->use[i].offset;
     length = model->use[i].length;
     model->use[i] = model->use[--model->uses];
-    marks_unuse (marks, offset, length, model->now_ms);
+    bitmaps_unuse (bitmaps, offset, length, model->now_ms);
   }
   for (i = 0; i < model->regions; ++i)
     if (length > 0 && touches (offset, length, i, model->region_size)) {
@@ -208,30 +209,30 @@ step_use (struct model *model, struct marks *marks)
 }
 
 static void
-step_set (struct model *model, struct marks *marks)
+step_set (struct model *model, struct bitmaps *bitmaps)
 {
   uint64_t offset, length, i;
   bool durable;
 
   pick_range (model, &offset, &length);
-  durable = marks_durable (marks, offset, length);
-  ck_assert (marks_set_regions (marks, offset, length) == durable);
+  durable = bitmaps_durable (bitmaps, offset, length);
+  ck_assert (bitmaps_set_regions (bitmaps, offset, length) == durable);
   for (i = 0; i < model->regions; ++i)
     if (length > 0 && touches (offset, length, i, model->region_size))
       model->set[i] = true;
-  ck_assert (durable || marks_pages_urgent (marks) ||
-             marks_pages_taken (marks));
+  ck_assert (durable || bitmaps_pages_urgent (bitmaps) ||
+             bitmaps_pages_taken (bitmaps));
 }
 
 static void
-step_clear (struct model *model, struct marks *marks)
+step_clear (struct model *model, struct bitmaps *bitmaps)
 {
   uint64_t regions[MAX_CHUNKS], before_ms, i;
   uint32_t count, cleared, able = 0;
 
   if (below (2)) {
     i = below (model->regions);
-    marks_clear_region (marks, i);
+    bitmaps_clear_region (bitmaps, i);
     if (model_may_clear (model, i))
       model->set[i] = false;
     return;
@@ -240,7 +241,7 @@ step_clear (struct model *model, struct marks *marks)
   before_ms = model->now_ms < 50 ? 0 : model->now_ms - below (50);
   for (i = 0; i < model->regions; ++i)
     able += model_may_clear (model, i) && model->last_use_ms[i] < before_ms;
-  cleared = marks_clear_idle (marks, before_ms, regions, count);
+  cleared = bitmaps_clear_idle (bitmaps, before_ms, regions, count);
   ck_assert_uint_eq (cleared, able < count ? able : count);
   for (i = 0; i < cleared; ++i) {
     ck_assert (model_may_clear (model, regions[i]));
@@ -251,27 +252,27 @@ step_clear (struct model *model, struct marks *marks)
 
 /* The disk is slow: take, copy the map, finish are three steps. */
 static void
-step_disk (struct model *model, struct marks *marks)
+step_disk (struct model *model, struct bitmaps *bitmaps)
 {
   uint32_t first, last;
   uint64_t i;
 
-  if (!marks_pages_taken (marks)) {
-    if (marks_take_pages (marks, &first, &last)) {
+  if (!bitmaps_pages_taken (bitmaps)) {
+    if (bitmaps_take_pages (bitmaps, &first, &last)) {
       ck_assert_uint_eq (first, 0);
       ck_assert_uint_eq (last, 0);
-      ck_assert (!marks_pages_urgent (marks));
+      ck_assert (!bitmaps_pages_urgent (bitmaps));
     }
   }
   else if (!model->copied) {
     model->copied = true;
     for (i = 0; i < model->regions; ++i)
-      model->writing[i] = get_bit (marks_map (marks), i);
+      model->writing[i] = get_bit (bitmaps_map (bitmaps), i);
   }
   else {
     model->copied = false;
     memcpy (model->disk, model->writing, sizeof model->disk);
-    marks_pages_durable (marks);
+    bitmaps_pages_durable (bitmaps);
   }
 }
 
@@ -282,32 +283,32 @@ mark_for_compare (struct model *model, uint64_t region)
 
   model->set[region] = true;
   for (i = 0; i < model->chunks; ++i)
-    if (i * MARKS_CHUNK / model->region_size == region)
+    if (i * BITMAPS_CHUNK / model->region_size == region)
       model->compare[i] = true;
 }
 
 static void
-step_bulk (struct model *model, struct marks *marks)
+step_bulk (struct model *model, struct bitmaps *bitmaps)
 {
-  uint8_t bits[MARKS_PAGE_BYTES] = { 0 };
+  uint8_t bits[BITMAPS_PAGE_BYTES] = { 0 };
   uint64_t i;
 
   switch (below (3)) {
   case 0:
     bits[0] = (uint8_t) (below (256) & below (256));
     bits[sizeof bits - 1] = 0xff;
-    marks_merge_page (marks, 0, bits);
+    bitmaps_merge_page (bitmaps, 0, bits);
     for (i = 0; i < model->regions; ++i)
       if (get_bit (bits, i))
         mark_for_compare (model, i);
     break;
   case 1:
-    marks_compare_all (marks);
+    bitmaps_compare_all (bitmaps);
     for (i = 0; i < model->regions; ++i)
       mark_for_compare (model, i);
     break;
   case 2:
-    marks_forget (marks);
+    bitmaps_forget (bitmaps);
     memset (model->block, 0, sizeof model->block);
     memset (model->compare, 0, sizeof model->compare);
     break;
@@ -316,7 +317,7 @@ step_bulk (struct model *model, struct marks *marks)
 
 /* A crash: the disk's map, as old or as new as it may be, is all there is. */
 static void
-step_restart (struct model *model, struct marks **marks)
+step_restart (struct model *model, struct bitmaps **bitmaps)
 {
   uint8_t *map;
   uint64_t i;
@@ -331,104 +332,105 @@ step_restart (struct model *model, struct marks **marks)
   memset (model->users, 0, sizeof model->users);
   memset (model->last_use_ms, 0, sizeof model->last_use_ms);
 
-  marks_free (*marks);
-  *marks = marks_new (model->size, (uint32_t) model->region_size);
-  map = marks_map (*marks);
+  bitmaps_free (*bitmaps);
+  *bitmaps = bitmaps_new (model->size, (uint32_t) model->region_size);
+  map = bitmaps_map (*bitmaps);
   for (i = 0; i < model->regions; ++i)
     if (model->disk[i]) {
       map[i / 8] |= (uint8_t) (1 << (i % 8));
       mark_for_compare (model, i);
     }
-  marks_loaded (*marks);
-  ck_assert (!marks_pages_wanted (*marks));
+  bitmaps_loaded (*bitmaps);
+  ck_assert (!bitmaps_pages_wanted (*bitmaps));
   for (i = 0; i < model->regions; ++i)
-    ck_assert (marks_durable (*marks, i * model->region_size, 1) ==
+    ck_assert (bitmaps_durable (*bitmaps, i * model->region_size, 1) ==
                model->disk[i]);
 }
 
 /* By a little, most often; the smallest volume's last chunk is one of many. */
 static void
-step_grow (struct model *model, struct marks *marks)
+step_grow (struct model *model, struct bitmaps *bitmaps)
 {
-  uint64_t room = (uint64_t) MAX_BLOCKS * MARKS_BLOCK - model->size;
-  uint64_t more = below (below (2) ? 3 * MARKS_BLOCK : MARKS_CHUNK);
+  uint64_t room = (uint64_t) MAX_BLOCKS * BITMAPS_BLOCK - model->size;
+  uint64_t more = below (below (2) ? 3 * BITMAPS_BLOCK : BITMAPS_CHUNK);
 
   model->size += more < room ? more : room;
-  model->blocks = (model->size + MARKS_BLOCK - 1) / MARKS_BLOCK;
-  model->chunks = (model->size + MARKS_CHUNK - 1) / MARKS_CHUNK;
+  model->blocks = (model->size + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
+  model->chunks = (model->size + BITMAPS_CHUNK - 1) / BITMAPS_CHUNK;
   model->regions = (model->size + model->region_size - 1) / model->region_size;
-  marks_grow (marks, marks_new (model->size, (uint32_t) model->region_size));
+  bitmaps_grow (bitmaps,
+                bitmaps_new (model->size, (uint32_t) model->region_size));
 }
 
 static void
-step_look (const struct model *model, const struct marks *marks)
+step_look (const struct model *model, const struct bitmaps *bitmaps)
 {
   uint64_t offset, length, chunk, found, i;
 
   pick_range (model, &offset, &length);
-  ck_assert (marks_overlap (marks, offset, length) ==
+  ck_assert (bitmaps_overlap (bitmaps, offset, length) ==
              (length > 0 && model_marked (model, offset, length)));
 
   chunk = below (model->chunks + 1);
-  if (!marks_next_chunk (marks, chunk, &found)) {
+  if (!bitmaps_next_chunk (bitmaps, chunk, &found)) {
     ck_assert (!model_marked (model, 0, model->size));
     return;
   }
   for (i = chunk % model->chunks; i != found; i = (i + 1) % model->chunks)
-    ck_assert (!model_marked (model, i * MARKS_CHUNK, 1) &&
-               marks_chunk_blocks (marks, i) == 0);
-  ck_assert (marks_chunk_blocks (marks, found) != 0 ||
-             marks_chunk_to_compare (marks, found));
+    ck_assert (!model_marked (model, i * BITMAPS_CHUNK, 1) &&
+               bitmaps_chunk_blocks (bitmaps, i) == 0);
+  ck_assert (bitmaps_chunk_blocks (bitmaps, found) != 0 ||
+             bitmaps_chunk_to_compare (bitmaps, found));
 }
 
 static void
-step_compared (struct model *model, struct marks *marks)
+step_compared (struct model *model, struct bitmaps *bitmaps)
 {
   uint64_t chunk = below (model->chunks), blocks, i;
 
   blocks = below (4) ? below (1 << 20) & below (1 << 20) : 0;
-  marks_chunk_compared (marks, chunk, blocks);
+  bitmaps_chunk_compared (bitmaps, chunk, blocks);
   model->compare[chunk] = false;
   for (i = 0; i < 64 && chunk * 64 + i < model->blocks; ++i) {
     model->block[chunk * 64 + i] = blocks >> i & 1;
     if (blocks >> i & 1)
-      model->set[chunk * MARKS_CHUNK / model->region_size] = true;
+      model->set[chunk * BITMAPS_CHUNK / model->region_size] = true;
   }
 }
 
 /* One random step, weighted. */
 static void
-random_step (struct model *model, struct marks **marks)
+random_step (struct model *model, struct bitmaps **bitmaps)
 {
   uint64_t n = below (64), offset, length;
 
   if (n == 63 && below (16) == 0)
-    step_grow (model, *marks);
+    step_grow (model, *bitmaps);
   else if (n < 1)
-    step_bulk (model, *marks);
+    step_bulk (model, *bitmaps);
   else if (n < 2)
-    step_restart (model, marks);
+    step_restart (model, bitmaps);
   else if (n < 12)
-    step_use (model, *marks);
+    step_use (model, *bitmaps);
   else if (n < 20)
-    step_set (model, *marks);
+    step_set (model, *bitmaps);
   else if (n < 32)
-    step_clear (model, *marks);
+    step_clear (model, *bitmaps);
   else if (n < 44)
-    step_disk (model, *marks);
+    step_disk (model, *bitmaps);
   else if (n < 48)
-    step_compared (model, *marks);
+    step_compared (model, *bitmaps);
   else if (n < 52)
-    step_look (model, *marks);
+    step_look (model, *bitmaps);
   else {
     pick_range (model, &offset, &length);
     if (n < 56) {
-      marks_dirty (*marks, offset, length);
+      bitmaps_dirty (*bitmaps, offset, length);
       if (length > 0)
         model_dirty (model, offset, length);
     }
     else {
-      marks_clean (*marks, offset, length);
+      bitmaps_clean (*bitmaps, offset, length);
       model_clean (model, offset, length);
     }
   }
@@ -437,33 +439,33 @@ random_step (struct model *model, struct marks **marks)
 static void
 random_steps (uint64_t size, uint64_t region_size)
 {
-  struct marks *marks = marks_new (size, (uint32_t) region_size);
+  struct bitmaps *bitmaps = bitmaps_new (size, (uint32_t) region_size);
   struct model model = { .size = size, .region_size = region_size };
   unsigned step;
 
-  ck_assert_ptr_nonnull (marks);
-  model.blocks = (size + MARKS_BLOCK - 1) / MARKS_BLOCK;
-  model.chunks = (size + MARKS_CHUNK - 1) / MARKS_CHUNK;
+  ck_assert_ptr_nonnull (bitmaps);
+  model.blocks = (size + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
+  model.chunks = (size + BITMAPS_CHUNK - 1) / BITMAPS_CHUNK;
   model.regions = (size + region_size - 1) / region_size;
   ck_assert_uint_le (model.blocks, MAX_BLOCKS);
   srandom (SEED);
   for (step = 0; step < STEPS; ++step) {
     model.now_ms += below (4);
-    random_step (&model, &marks);
-    compare (&model, marks);
+    random_step (&model, &bitmaps);
+    compare (&model, bitmaps);
   }
-  marks_free (marks);
+  bitmaps_free (bitmaps);
 }
 
 START_TEST (random_whole)
 {
-  random_steps (4 * MIB, MARKS_CHUNK);
+  random_steps (4 * MIB, BITMAPS_CHUNK);
 }
 END_TEST
 
 START_TEST (random_in_part)
 {
-  random_steps (3 * MIB + 8192 + 17, MARKS_CHUNK);
+  random_steps (3 * MIB + 8192 + 17, BITMAPS_CHUNK);
 }
 END_TEST
 
@@ -475,7 +477,7 @@ END_TEST
 
 START_TEST (random_tiny)
 {
-  random_steps (5000, MARKS_CHUNK);
+  random_steps (5000, BITMAPS_CHUNK);
 }
 END_TEST
 

@@ -38,25 +38,25 @@ get_bit (const uint8_t *map, uint64_t i)
 
 START_TEST (sizes)
 {
-  struct marks *marks = marks_new (256 * GIB, 4 * MIB);
+  struct bitmaps *bitmaps = bitmaps_new (256 * GIB, 4 * MIB);
 
-  ck_assert_uint_eq (marks_regions (marks), 65536);
-  ck_assert_uint_eq (marks_chunks (marks), 1 << 20);
-  ck_assert_uint_eq (marks_pages (marks), 3);
-  ck_assert_uint_eq (marks_map_bytes (marks), 3 * MARKS_PAGE_BYTES);
-  marks_free (marks);
+  ck_assert_uint_eq (bitmaps_regions (bitmaps), 65536);
+  ck_assert_uint_eq (bitmaps_chunks (bitmaps), 1 << 20);
+  ck_assert_uint_eq (bitmaps_pages (bitmaps), 3);
+  ck_assert_uint_eq (bitmaps_map_bytes (bitmaps), 3 * BITMAPS_PAGE_BYTES);
+  bitmaps_free (bitmaps);
 
-  marks = marks_new (1, MARKS_CHUNK);
-  ck_assert_uint_eq (marks_regions (marks), 1);
-  ck_assert_uint_eq (marks_chunks (marks), 1);
-  ck_assert_uint_eq (marks_pages (marks), 1);
-  marks_compare_all (marks);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 1);
-  marks_clean (marks, 0, 1);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 0);
-  marks_check (marks);
-  marks_free (marks);
-  marks_free (NULL);
+  bitmaps = bitmaps_new (1, BITMAPS_CHUNK);
+  ck_assert_uint_eq (bitmaps_regions (bitmaps), 1);
+  ck_assert_uint_eq (bitmaps_chunks (bitmaps), 1);
+  ck_assert_uint_eq (bitmaps_pages (bitmaps), 1);
+  bitmaps_compare_all (bitmaps);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 1);
+  bitmaps_clean (bitmaps, 0, 1);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 0);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
+  bitmaps_free (NULL);
 }
 END_TEST
 
@@ -77,362 +77,362 @@ resident_pages (void)
 START_TEST (memory_is_lazy)
 {
   long before = resident_pages (), page = sysconf (_SC_PAGESIZE);
-  struct marks *marks = marks_new (256 * GIB, 4 * MIB);
+  struct bitmaps *bitmaps = bitmaps_new (256 * GIB, 4 * MIB);
   uint64_t chunk;
 
-  ck_assert_ptr_nonnull (marks);
-  marks_loaded (marks);
-  ck_assert (!marks_overlap (marks, 0, 256 * GIB));
-  ck_assert (!marks_next_chunk (marks, 0, &chunk));
-  marks_clean (marks, 0, 256 * GIB);
-  marks_forget (marks);
+  ck_assert_ptr_nonnull (bitmaps);
+  bitmaps_loaded (bitmaps);
+  ck_assert (!bitmaps_overlap (bitmaps, 0, 256 * GIB));
+  ck_assert (!bitmaps_next_chunk (bitmaps, 0, &chunk));
+  bitmaps_clean (bitmaps, 0, 256 * GIB);
+  bitmaps_forget (bitmaps);
   ck_assert_int_lt ((resident_pages () - before) * page, MIB);
 
   /* All coarse costs its bits, not the block map. */
-  marks_compare_all (marks);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 256 * GIB);
+  bitmaps_compare_all (bitmaps);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 256 * GIB);
   ck_assert_int_lt ((resident_pages () - before) * page, 2 * MIB);
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 #endif
 
 START_TEST (set_once_then_durable)
 {
-  struct marks *marks = marks_new (64 * MIB, 4 * MIB);
+  struct bitmaps *bitmaps = bitmaps_new (64 * MIB, 4 * MIB);
   uint32_t first, last;
 
-  ck_assert (!marks_take_pages (marks, &first, &last));
-  ck_assert (!marks_set_regions (marks, 4 * MIB - 1, 2));
-  ck_assert (get_bit (marks_map (marks), 0));
-  ck_assert (get_bit (marks_map (marks), 1));
-  ck_assert (!get_bit (marks_map (marks), 2));
-  ck_assert (marks_pages_wanted (marks));
-  ck_assert (marks_pages_urgent (marks));
-  ck_assert (!marks_durable (marks, 0, 1));
+  ck_assert (!bitmaps_take_pages (bitmaps, &first, &last));
+  ck_assert (!bitmaps_set_regions (bitmaps, 4 * MIB - 1, 2));
+  ck_assert (get_bit (bitmaps_map (bitmaps), 0));
+  ck_assert (get_bit (bitmaps_map (bitmaps), 1));
+  ck_assert (!get_bit (bitmaps_map (bitmaps), 2));
+  ck_assert (bitmaps_pages_wanted (bitmaps));
+  ck_assert (bitmaps_pages_urgent (bitmaps));
+  ck_assert (!bitmaps_durable (bitmaps, 0, 1));
 
-  ck_assert (marks_take_pages (marks, &first, &last));
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
   ck_assert_uint_eq (first, 0);
   ck_assert_uint_eq (last, 0);
-  ck_assert (marks_pages_taken (marks));
-  ck_assert (!marks_pages_wanted (marks));
-  ck_assert (!marks_pages_urgent (marks));
-  ck_assert (!marks_set_regions (marks, 0, 1));
-  ck_assert (!marks_pages_wanted (marks)); /* it is under way */
+  ck_assert (bitmaps_pages_taken (bitmaps));
+  ck_assert (!bitmaps_pages_wanted (bitmaps));
+  ck_assert (!bitmaps_pages_urgent (bitmaps));
+  ck_assert (!bitmaps_set_regions (bitmaps, 0, 1));
+  ck_assert (!bitmaps_pages_wanted (bitmaps)); /* it is under way */
 
   /* Another one meanwhile has to wait for the next write. */
-  ck_assert (!marks_set_regions (marks, 8 * MIB, 1));
-  ck_assert (marks_pages_urgent (marks));
-  ck_assert (!marks_take_pages (marks, &first, &last));
-  marks_pages_durable (marks);
-  ck_assert (!marks_pages_taken (marks));
-  ck_assert (marks_durable (marks, 0, 8 * MIB));
-  ck_assert (!marks_durable (marks, 0, 8 * MIB + 1));
-  ck_assert (marks_set_regions (marks, 0, 8 * MIB));
-  ck_assert (marks_take_pages (marks, &first, &last));
-  marks_pages_durable (marks);
-  ck_assert (marks_durable (marks, 8 * MIB, 1));
-  ck_assert (marks_set_regions (marks, 0, 12 * MIB));
-  ck_assert (!marks_pages_wanted (marks));
+  ck_assert (!bitmaps_set_regions (bitmaps, 8 * MIB, 1));
+  ck_assert (bitmaps_pages_urgent (bitmaps));
+  ck_assert (!bitmaps_take_pages (bitmaps, &first, &last));
+  bitmaps_pages_durable (bitmaps);
+  ck_assert (!bitmaps_pages_taken (bitmaps));
+  ck_assert (bitmaps_durable (bitmaps, 0, 8 * MIB));
+  ck_assert (!bitmaps_durable (bitmaps, 0, 8 * MIB + 1));
+  ck_assert (bitmaps_set_regions (bitmaps, 0, 8 * MIB));
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
+  bitmaps_pages_durable (bitmaps);
+  ck_assert (bitmaps_durable (bitmaps, 8 * MIB, 1));
+  ck_assert (bitmaps_set_regions (bitmaps, 0, 12 * MIB));
+  ck_assert (!bitmaps_pages_wanted (bitmaps));
 
   /* An empty range asks for nothing. */
-  ck_assert (marks_set_regions (marks, 20 * MIB, 0));
-  ck_assert (marks_durable (marks, 64 * MIB, 0));
-  marks_check (marks);
-  marks_free (marks);
+  ck_assert (bitmaps_set_regions (bitmaps, 20 * MIB, 0));
+  ck_assert (bitmaps_durable (bitmaps, 64 * MIB, 0));
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 /* The clear may be on disk or not: the bit must be written again. */
 START_TEST (cleared_and_set_again)
 {
-  struct marks *marks = marks_new (64 * MIB, 4 * MIB);
+  struct bitmaps *bitmaps = bitmaps_new (64 * MIB, 4 * MIB);
   uint32_t first, last;
 
-  marks_set_regions (marks, 0, 1);
-  ck_assert (marks_take_pages (marks, &first, &last));
-  marks_pages_durable (marks);
-  marks_clear_region (marks, 0);
-  ck_assert (marks_pages_wanted (marks));
-  ck_assert (!marks_pages_urgent (marks));
-  ck_assert (!marks_durable (marks, 0, 1));
-  ck_assert (!marks_set_regions (marks, 0, 1));
-  ck_assert (marks_pages_urgent (marks));
-  marks_check (marks);
+  bitmaps_set_regions (bitmaps, 0, 1);
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
+  bitmaps_pages_durable (bitmaps);
+  bitmaps_clear_region (bitmaps, 0);
+  ck_assert (bitmaps_pages_wanted (bitmaps));
+  ck_assert (!bitmaps_pages_urgent (bitmaps));
+  ck_assert (!bitmaps_durable (bitmaps, 0, 1));
+  ck_assert (!bitmaps_set_regions (bitmaps, 0, 1));
+  ck_assert (bitmaps_pages_urgent (bitmaps));
+  bitmaps_check (bitmaps);
 
   /* The same while the page is under way: the write may have seen the
    * clear, so its end does not make the bit durable.
    */
-  ck_assert (marks_take_pages (marks, &first, &last));
-  marks_clear_region (marks, 0);
-  ck_assert (!marks_set_regions (marks, 0, 1));
-  marks_check (marks);
-  marks_pages_durable (marks);
-  ck_assert (!marks_durable (marks, 0, 1));
-  ck_assert (marks_pages_urgent (marks));
-  ck_assert (marks_take_pages (marks, &first, &last));
-  marks_pages_durable (marks);
-  ck_assert (marks_durable (marks, 0, 1));
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
+  bitmaps_clear_region (bitmaps, 0);
+  ck_assert (!bitmaps_set_regions (bitmaps, 0, 1));
+  bitmaps_check (bitmaps);
+  bitmaps_pages_durable (bitmaps);
+  ck_assert (!bitmaps_durable (bitmaps, 0, 1));
+  ck_assert (bitmaps_pages_urgent (bitmaps));
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
+  bitmaps_pages_durable (bitmaps);
+  ck_assert (bitmaps_durable (bitmaps, 0, 1));
 
   /* Set and cleared before anything was written. */
-  marks_set_regions (marks, 8 * MIB, 1);
-  marks_clear_region (marks, 2);
-  ck_assert (!marks_pages_urgent (marks));
-  ck_assert (marks_pages_wanted (marks));
-  marks_clear_region (marks, 2);
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_set_regions (bitmaps, 8 * MIB, 1);
+  bitmaps_clear_region (bitmaps, 2);
+  ck_assert (!bitmaps_pages_urgent (bitmaps));
+  ck_assert (bitmaps_pages_wanted (bitmaps));
+  bitmaps_clear_region (bitmaps, 2);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (several_map_pages)
 {
-  uint64_t per_page = MARKS_PAGE_BYTES * 8;
-  uint64_t size = (3 * per_page + 1) * MARKS_CHUNK;
-  struct marks *marks = marks_new (size, MARKS_CHUNK);
-  uint8_t bits[MARKS_PAGE_BYTES];
+  uint64_t per_page = BITMAPS_PAGE_BYTES * 8;
+  uint64_t size = (3 * per_page + 1) * BITMAPS_CHUNK;
+  struct bitmaps *bitmaps = bitmaps_new (size, BITMAPS_CHUNK);
+  uint8_t bits[BITMAPS_PAGE_BYTES];
   uint32_t first, last;
   uint64_t chunk;
 
-  ck_assert_uint_eq (marks_pages (marks), 4);
-  marks_set_regions (marks, per_page * MARKS_CHUNK - 1, 2);
-  ck_assert (marks_take_pages (marks, &first, &last));
+  ck_assert_uint_eq (bitmaps_pages (bitmaps), 4);
+  bitmaps_set_regions (bitmaps, per_page * BITMAPS_CHUNK - 1, 2);
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
   ck_assert_uint_eq (first, 0);
   ck_assert_uint_eq (last, 1);
-  marks_set_regions (marks, 2 * per_page * MARKS_CHUNK, 1);
-  marks_pages_durable (marks);
-  ck_assert (marks_take_pages (marks, &first, &last));
+  bitmaps_set_regions (bitmaps, 2 * per_page * BITMAPS_CHUNK, 1);
+  bitmaps_pages_durable (bitmaps);
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
   ck_assert_uint_eq (first, 2);
   ck_assert_uint_eq (last, 2);
-  marks_pages_durable (marks);
+  bitmaps_pages_durable (bitmaps);
 
   /* The peer's last page: what lies past the end is not believed. */
   memset (bits, 0xff, sizeof bits);
-  marks_merge_page (marks, 3, bits);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), MARKS_CHUNK);
-  ck_assert (marks_next_chunk (marks, 0, &chunk));
+  bitmaps_merge_page (bitmaps, 3, bits);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), BITMAPS_CHUNK);
+  ck_assert (bitmaps_next_chunk (bitmaps, 0, &chunk));
   ck_assert_uint_eq (chunk, 3 * per_page);
-  ck_assert (marks_take_pages (marks, &first, &last));
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
   ck_assert_uint_eq (first, 3);
   ck_assert_uint_eq (last, 3);
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (loaded_map_is_durable_and_coarse)
 {
-  struct marks *marks = marks_new (10 * MIB + 1, MIB);
+  struct bitmaps *bitmaps = bitmaps_new (10 * MIB + 1, MIB);
   uint64_t chunk;
 
-  memset (marks_map (marks), 0xff, marks_map_bytes (marks));
-  marks_loaded (marks);
-  marks_check (marks);
-  ck_assert_uint_eq (marks_map (marks)[0], 0xff);
-  ck_assert_uint_eq (marks_map (marks)[1], 0x07);
-  ck_assert_uint_eq (marks_map (marks)[2], 0x00);
-  ck_assert (marks_durable (marks, 0, 10 * MIB + 1));
-  ck_assert (!marks_pages_wanted (marks));
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 10 * MIB + 1);
+  memset (bitmaps_map (bitmaps), 0xff, bitmaps_map_bytes (bitmaps));
+  bitmaps_loaded (bitmaps);
+  bitmaps_check (bitmaps);
+  ck_assert_uint_eq (bitmaps_map (bitmaps)[0], 0xff);
+  ck_assert_uint_eq (bitmaps_map (bitmaps)[1], 0x07);
+  ck_assert_uint_eq (bitmaps_map (bitmaps)[2], 0x00);
+  ck_assert (bitmaps_durable (bitmaps, 0, 10 * MIB + 1));
+  ck_assert (!bitmaps_pages_wanted (bitmaps));
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 10 * MIB + 1);
 
-  memset (marks_map (marks), 0, marks_map_bytes (marks));
-  marks_forget (marks);
-  marks_map (marks)[0] = 0x10;
-  marks_loaded (marks);
-  marks_check (marks);
-  ck_assert (marks_next_chunk (marks, 0, &chunk));
+  memset (bitmaps_map (bitmaps), 0, bitmaps_map_bytes (bitmaps));
+  bitmaps_forget (bitmaps);
+  bitmaps_map (bitmaps)[0] = 0x10;
+  bitmaps_loaded (bitmaps);
+  bitmaps_check (bitmaps);
+  ck_assert (bitmaps_next_chunk (bitmaps, 0, &chunk));
   ck_assert_uint_eq (chunk, 16);
-  ck_assert (marks_chunk_to_compare (marks, chunk));
-  ck_assert_uint_eq (marks_dirty_bytes (marks), MIB);
-  ck_assert (marks_overlap (marks, 4 * MIB, 1));
-  ck_assert (!marks_overlap (marks, 5 * MIB, 1));
-  marks_free (marks);
+  ck_assert (bitmaps_chunk_to_compare (bitmaps, chunk));
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), MIB);
+  ck_assert (bitmaps_overlap (bitmaps, 4 * MIB, 1));
+  ck_assert (!bitmaps_overlap (bitmaps, 5 * MIB, 1));
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (clear_only_what_is_idle_and_clean)
 {
-  struct marks *marks = marks_new (40 * MIB, 4 * MIB);
+  struct bitmaps *bitmaps = bitmaps_new (40 * MIB, 4 * MIB);
   uint64_t regions[10];
 
-  marks_use (marks, 0, 20 * MIB, 100);
-  marks_set_regions (marks, 0, 20 * MIB);
-  ck_assert_uint_eq (marks_clear_idle (marks, 1000, regions, 10), 0);
-  marks_clear_region (marks, 0);
-  ck_assert (get_bit (marks_map (marks), 0)); /* in use */
-  marks_unuse (marks, 0, 20 * MIB, 200);
-  ck_assert_uint_eq (marks_clear_idle (marks, 200, regions, 10), 0);
-  marks_use (marks, 4 * MIB, 1, 200);
-  marks_dirty (marks, 12 * MIB - 1, 1); /* region 2 */
-  ck_assert_uint_eq (marks_clear_idle (marks, 201, regions, 2), 2);
+  bitmaps_use (bitmaps, 0, 20 * MIB, 100);
+  bitmaps_set_regions (bitmaps, 0, 20 * MIB);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 1000, regions, 10), 0);
+  bitmaps_clear_region (bitmaps, 0);
+  ck_assert (get_bit (bitmaps_map (bitmaps), 0)); /* in use */
+  bitmaps_unuse (bitmaps, 0, 20 * MIB, 200);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 200, regions, 10), 0);
+  bitmaps_use (bitmaps, 4 * MIB, 1, 200);
+  bitmaps_dirty (bitmaps, 12 * MIB - 1, 1); /* region 2 */
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 201, regions, 2), 2);
   ck_assert_uint_eq (regions[0], 0);
   ck_assert_uint_eq (regions[1], 3);
-  ck_assert_uint_eq (marks_clear_idle (marks, 201, regions, 2), 1);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 201, regions, 2), 1);
   ck_assert_uint_eq (regions[0], 4);
-  marks_clear_region (marks, 2);
-  ck_assert (get_bit (marks_map (marks), 2)); /* marked */
-  marks_unuse (marks, 4 * MIB, 1, 300);
-  marks_clear_region (marks, 1); /* at any age */
-  ck_assert (!get_bit (marks_map (marks), 1));
-  marks_clean (marks, 8 * MIB, 4 * MIB);
-  ck_assert_uint_eq (marks_clear_idle (marks, 201, regions, 0), 0);
-  ck_assert_uint_eq (marks_clear_idle (marks, 201, regions, 2), 1);
+  bitmaps_clear_region (bitmaps, 2);
+  ck_assert (get_bit (bitmaps_map (bitmaps), 2)); /* marked */
+  bitmaps_unuse (bitmaps, 4 * MIB, 1, 300);
+  bitmaps_clear_region (bitmaps, 1); /* at any age */
+  ck_assert (!get_bit (bitmaps_map (bitmaps), 1));
+  bitmaps_clean (bitmaps, 8 * MIB, 4 * MIB);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 201, regions, 0), 0);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 201, regions, 2), 1);
   ck_assert_uint_eq (regions[0], 2);
-  ck_assert_uint_eq (marks_clear_idle (marks, 201, regions, 2), 0);
-  marks_check (marks);
-  marks_free (marks);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 201, regions, 2), 0);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 /* Where one call ended the next begins: none is passed over for ever. */
 START_TEST (clear_goes_round)
 {
-  struct marks *marks = marks_new (10 * MIB, MIB);
+  struct bitmaps *bitmaps = bitmaps_new (10 * MIB, MIB);
   uint64_t region, i;
 
   for (i = 0; i < 10; ++i) {
-    marks_set_regions (marks, 0, 10 * MIB);
-    ck_assert_uint_eq (marks_clear_idle (marks, 1, &region, 1), 1);
+    bitmaps_set_regions (bitmaps, 0, 10 * MIB);
+    ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 1, &region, 1), 1);
     ck_assert_uint_eq (region, i);
   }
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (dirty_outward_clean_inward)
 {
-  struct marks *marks = marks_new (MIB, MARKS_CHUNK);
+  struct bitmaps *bitmaps = bitmaps_new (MIB, BITMAPS_CHUNK);
 
-  marks_dirty (marks, 4095, 2);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 0), 3);
-  ck_assert (get_bit (marks_map (marks), 0));
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 8192);
-  marks_clean (marks, 1, 8191);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 0), 1);
-  marks_clean (marks, 0, 4095);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 0), 1);
-  ck_assert (marks_overlap (marks, 4095, 1));
-  ck_assert (!marks_overlap (marks, 4096, MIB - 4096));
-  ck_assert (!marks_overlap (marks, 4095, 0));
-  marks_clean (marks, 0, 4096);
-  ck_assert (!marks_overlap (marks, 0, MIB));
+  bitmaps_dirty (bitmaps, 4095, 2);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 0), 3);
+  ck_assert (get_bit (bitmaps_map (bitmaps), 0));
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 8192);
+  bitmaps_clean (bitmaps, 1, 8191);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 0), 1);
+  bitmaps_clean (bitmaps, 0, 4095);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 0), 1);
+  ck_assert (bitmaps_overlap (bitmaps, 4095, 1));
+  ck_assert (!bitmaps_overlap (bitmaps, 4096, MIB - 4096));
+  ck_assert (!bitmaps_overlap (bitmaps, 4095, 0));
+  bitmaps_clean (bitmaps, 0, 4096);
+  ck_assert (!bitmaps_overlap (bitmaps, 0, MIB));
 
   /* Across a chunk's border. */
-  marks_dirty (marks, MARKS_CHUNK - 1, 2);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 0), UINT64_C (1) << 63);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 1), 1);
-  marks_clean (marks, 0, MIB);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 0);
-  marks_dirty (marks, 0, 0);
-  marks_clean (marks, 0, 0);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 0);
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_dirty (bitmaps, BITMAPS_CHUNK - 1, 2);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 0), UINT64_C (1) << 63);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 1), 1);
+  bitmaps_clean (bitmaps, 0, MIB);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 0);
+  bitmaps_dirty (bitmaps, 0, 0);
+  bitmaps_clean (bitmaps, 0, 0);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 0);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (last_block_in_part)
 {
-  uint64_t size = MARKS_CHUNK + 5000;
-  struct marks *marks = marks_new (size, MARKS_CHUNK);
+  uint64_t size = BITMAPS_CHUNK + 5000;
+  struct bitmaps *bitmaps = bitmaps_new (size, BITMAPS_CHUNK);
 
-  marks_dirty (marks, size - 1, 1);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 1), 2);
-  marks_clean (marks, MARKS_CHUNK + 4096, 903);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 1), 2);
-  marks_clean (marks, MARKS_CHUNK + 4097, 903);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 1), 2);
-  marks_clean (marks, MARKS_CHUNK + 4096, 904);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 1), 0);
+  bitmaps_dirty (bitmaps, size - 1, 1);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 1), 2);
+  bitmaps_clean (bitmaps, BITMAPS_CHUNK + 4096, 903);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 1), 2);
+  bitmaps_clean (bitmaps, BITMAPS_CHUNK + 4097, 903);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 1), 2);
+  bitmaps_clean (bitmaps, BITMAPS_CHUNK + 4096, 904);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 1), 0);
 
   /* A coarse chunk in part is clean when all of it is. */
-  marks_compare_all (marks);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), size);
-  marks_clean (marks, MARKS_CHUNK, 4999);
-  ck_assert (marks_chunk_to_compare (marks, 1));
-  marks_clean (marks, MARKS_CHUNK, 5000);
-  ck_assert (!marks_chunk_to_compare (marks, 1));
-  ck_assert (marks_chunk_to_compare (marks, 0));
+  bitmaps_compare_all (bitmaps);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), size);
+  bitmaps_clean (bitmaps, BITMAPS_CHUNK, 4999);
+  ck_assert (bitmaps_chunk_to_compare (bitmaps, 1));
+  bitmaps_clean (bitmaps, BITMAPS_CHUNK, 5000);
+  ck_assert (!bitmaps_chunk_to_compare (bitmaps, 1));
+  ck_assert (bitmaps_chunk_to_compare (bitmaps, 0));
 
   /* Blocks past the end are never marked. */
-  marks_chunk_compared (marks, 1, UINT64_MAX);
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 1), 3);
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_chunk_compared (bitmaps, 1, UINT64_MAX);
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 1), 3);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (coarse_until_compared)
 {
-  struct marks *marks = marks_new (4 * MIB, MIB);
-  uint8_t bits[MARKS_PAGE_BYTES] = { 0x02 };
+  struct bitmaps *bitmaps = bitmaps_new (4 * MIB, MIB);
+  uint8_t bits[BITMAPS_PAGE_BYTES] = { 0x02 };
   uint64_t chunk;
 
-  marks_merge_page (marks, 0, bits);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), MIB);
-  ck_assert (marks_pages_urgent (marks));
-  marks_dirty (marks, MIB, 4096);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), MIB);
-  marks_clean (marks, MIB, 128 * KIB);
-  marks_clean (marks, MIB + 128 * KIB, 128 * KIB);
-  ck_assert (marks_chunk_to_compare (marks, 4)); /* nobody saw it whole */
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 4), 0);
-  marks_chunk_compared (marks, 4, 0x8001);
-  ck_assert (!marks_chunk_to_compare (marks, 4));
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 3 * MARKS_CHUNK + 8192);
-  marks_chunk_compared (marks, 5, 0);
-  ck_assert (marks_next_chunk (marks, 5, &chunk));
+  bitmaps_merge_page (bitmaps, 0, bits);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), MIB);
+  ck_assert (bitmaps_pages_urgent (bitmaps));
+  bitmaps_dirty (bitmaps, MIB, 4096);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), MIB);
+  bitmaps_clean (bitmaps, MIB, 128 * KIB);
+  bitmaps_clean (bitmaps, MIB + 128 * KIB, 128 * KIB);
+  ck_assert (bitmaps_chunk_to_compare (bitmaps, 4)); /* nobody saw it whole */
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 4), 0);
+  bitmaps_chunk_compared (bitmaps, 4, 0x8001);
+  ck_assert (!bitmaps_chunk_to_compare (bitmaps, 4));
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 3 * BITMAPS_CHUNK + 8192);
+  bitmaps_chunk_compared (bitmaps, 5, 0);
+  ck_assert (bitmaps_next_chunk (bitmaps, 5, &chunk));
   ck_assert_uint_eq (chunk, 6);
-  marks_clean (marks, MIB, MIB);
-  ck_assert (!marks_next_chunk (marks, 5, &chunk));
-  ck_assert (get_bit (marks_map (marks), 1));
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_clean (bitmaps, MIB, MIB);
+  ck_assert (!bitmaps_next_chunk (bitmaps, 5, &chunk));
+  ck_assert (get_bit (bitmaps_map (bitmaps), 1));
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 /* Where all blocks are sent anyway a comparison tells nothing. */
 START_TEST (doubt_does_not_matter_where_all_is_marked)
 {
-  struct marks *marks = marks_new (4 * MARKS_CHUNK, 4 * MARKS_CHUNK);
+  struct bitmaps *bitmaps = bitmaps_new (4 * BITMAPS_CHUNK, 4 * BITMAPS_CHUNK);
 
-  marks_dirty (marks, 0, MARKS_CHUNK);
-  marks_dirty (marks, MARKS_CHUNK, MARKS_CHUNK - MARKS_BLOCK);
-  marks_compare_range (marks, 0, 3 * MARKS_CHUNK);
-  ck_assert (!marks_chunk_to_compare (marks, 0));
-  ck_assert_uint_eq (marks_chunk_blocks (marks, 0), UINT64_MAX);
-  ck_assert (marks_chunk_to_compare (marks, 1));
-  ck_assert (marks_chunk_to_compare (marks, 2));
-  ck_assert (!marks_chunk_to_compare (marks, 3));
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_dirty (bitmaps, 0, BITMAPS_CHUNK);
+  bitmaps_dirty (bitmaps, BITMAPS_CHUNK, BITMAPS_CHUNK - BITMAPS_BLOCK);
+  bitmaps_compare_range (bitmaps, 0, 3 * BITMAPS_CHUNK);
+  ck_assert (!bitmaps_chunk_to_compare (bitmaps, 0));
+  ck_assert_uint_eq (bitmaps_chunk_blocks (bitmaps, 0), UINT64_MAX);
+  ck_assert (bitmaps_chunk_to_compare (bitmaps, 1));
+  ck_assert (bitmaps_chunk_to_compare (bitmaps, 2));
+  ck_assert (!bitmaps_chunk_to_compare (bitmaps, 3));
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (next_chunk_wraps)
 {
-  struct marks *marks = marks_new (GIB, MIB);
+  struct bitmaps *bitmaps = bitmaps_new (GIB, MIB);
   uint64_t chunk;
 
-  marks_dirty (marks, 70 * (uint64_t) MARKS_CHUNK, 1);
-  marks_dirty (marks, 4000 * (uint64_t) MARKS_CHUNK, 1);
-  ck_assert (marks_next_chunk (marks, 0, &chunk));
+  bitmaps_dirty (bitmaps, 70 * (uint64_t) BITMAPS_CHUNK, 1);
+  bitmaps_dirty (bitmaps, 4000 * (uint64_t) BITMAPS_CHUNK, 1);
+  ck_assert (bitmaps_next_chunk (bitmaps, 0, &chunk));
   ck_assert_uint_eq (chunk, 70);
-  ck_assert (marks_next_chunk (marks, 70, &chunk));
+  ck_assert (bitmaps_next_chunk (bitmaps, 70, &chunk));
   ck_assert_uint_eq (chunk, 70);
-  ck_assert (marks_next_chunk (marks, 71, &chunk));
+  ck_assert (bitmaps_next_chunk (bitmaps, 71, &chunk));
   ck_assert_uint_eq (chunk, 4000);
-  ck_assert (marks_next_chunk (marks, 4001, &chunk));
+  ck_assert (bitmaps_next_chunk (bitmaps, 4001, &chunk));
   ck_assert_uint_eq (chunk, 70);
-  ck_assert (marks_next_chunk (marks, 4096, &chunk));
+  ck_assert (bitmaps_next_chunk (bitmaps, 4096, &chunk));
   ck_assert_uint_eq (chunk, 70);
-  marks_forget (marks);
-  ck_assert (!marks_next_chunk (marks, 0, &chunk));
-  ck_assert (get_bit (marks_map (marks), 17));
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_forget (bitmaps);
+  ck_assert (!bitmaps_next_chunk (bitmaps, 0, &chunk));
+  ck_assert (get_bit (bitmaps_map (bitmaps), 17));
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
@@ -440,60 +440,60 @@ END_TEST
 START_TEST (grown_marks_keep_what_they_know)
 {
   const uint64_t size = 10 * MIB + 100, more = 200 * GIB + 7;
-  struct marks *marks = marks_new (size, 4 * MIB);
+  struct bitmaps *bitmaps = bitmaps_new (size, 4 * MIB);
   uint64_t regions[4], chunk;
   uint32_t first, last;
 
-  marks_use (marks, 8 * MIB, 2 * MIB, 50);
-  marks_set_regions (marks, 8 * MIB, 2 * MIB);
-  ck_assert (marks_take_pages (marks, &first, &last));
-  marks_set_regions (marks, 0, 1);
-  marks_dirty (marks, size - 1, 1);
-  marks_grow (marks, marks_new (more, 4 * MIB));
-  marks_check (marks);
-  ck_assert_uint_eq (marks_size (marks), more);
-  ck_assert_uint_eq (marks_regions (marks), 50 * KIB + 1);
-  ck_assert_uint_eq (marks_pages (marks), 2);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), MARKS_BLOCK);
-  ck_assert (!marks_overlap (marks, 11 * MIB, more - 11 * MIB));
-  ck_assert (!marks_durable (marks, 8 * MIB, 1));
-  marks_pages_durable (marks);
-  ck_assert (marks_durable (marks, 8 * MIB, 1));
-  ck_assert (!marks_durable (marks, 0, 1));
-  ck_assert (marks_pages_urgent (marks));
+  bitmaps_use (bitmaps, 8 * MIB, 2 * MIB, 50);
+  bitmaps_set_regions (bitmaps, 8 * MIB, 2 * MIB);
+  ck_assert (bitmaps_take_pages (bitmaps, &first, &last));
+  bitmaps_set_regions (bitmaps, 0, 1);
+  bitmaps_dirty (bitmaps, size - 1, 1);
+  bitmaps_grow (bitmaps, bitmaps_new (more, 4 * MIB));
+  bitmaps_check (bitmaps);
+  ck_assert_uint_eq (bitmaps_size (bitmaps), more);
+  ck_assert_uint_eq (bitmaps_regions (bitmaps), 50 * KIB + 1);
+  ck_assert_uint_eq (bitmaps_pages (bitmaps), 2);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), BITMAPS_BLOCK);
+  ck_assert (!bitmaps_overlap (bitmaps, 11 * MIB, more - 11 * MIB));
+  ck_assert (!bitmaps_durable (bitmaps, 8 * MIB, 1));
+  bitmaps_pages_durable (bitmaps);
+  ck_assert (bitmaps_durable (bitmaps, 8 * MIB, 1));
+  ck_assert (!bitmaps_durable (bitmaps, 0, 1));
+  ck_assert (bitmaps_pages_urgent (bitmaps));
 
   /* A write in the last block of old, and one in the last byte of all. */
-  marks_clean (marks, 10 * MIB, 4096);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 0);
-  marks_dirty (marks, more - 1, 1);
-  ck_assert (marks_next_chunk (marks, 0, &chunk));
-  ck_assert_uint_eq (chunk, marks_chunks (marks) - 1);
-  ck_assert (get_bit (marks_map (marks), 50 * KIB));
-  marks_clean (marks, more - 7, 7);
+  bitmaps_clean (bitmaps, 10 * MIB, 4096);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 0);
+  bitmaps_dirty (bitmaps, more - 1, 1);
+  ck_assert (bitmaps_next_chunk (bitmaps, 0, &chunk));
+  ck_assert_uint_eq (chunk, bitmaps_chunks (bitmaps) - 1);
+  ck_assert (get_bit (bitmaps_map (bitmaps), 50 * KIB));
+  bitmaps_clean (bitmaps, more - 7, 7);
 
   /* The region that is in use is not cleared, nor the one used last. */
-  ck_assert_uint_eq (marks_clear_idle (marks, 100, regions, 4), 2);
-  marks_unuse (marks, 8 * MIB, 2 * MIB, 120);
-  ck_assert_uint_eq (marks_clear_idle (marks, 100, regions, 4), 0);
-  ck_assert_uint_eq (marks_clear_idle (marks, 121, regions, 4), 1);
-  marks_check (marks);
-  marks_free (marks);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 100, regions, 4), 2);
+  bitmaps_unuse (bitmaps, 8 * MIB, 2 * MIB, 120);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 100, regions, 4), 0);
+  ck_assert_uint_eq (bitmaps_clear_idle (bitmaps, 121, regions, 4), 1);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 
 START_TEST (four_gib_at_once)
 {
-  struct marks *marks = marks_new (16 * GIB, 4 * MIB);
+  struct bitmaps *bitmaps = bitmaps_new (16 * GIB, 4 * MIB);
 
-  marks_use (marks, GIB - 1, 4 * GIB, 5);
-  marks_set_regions (marks, GIB - 1, 4 * GIB);
-  marks_dirty (marks, GIB - 1, 4 * GIB);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 4 * GIB + 4096);
-  marks_clean (marks, GIB - 1, 4 * GIB);
-  ck_assert_uint_eq (marks_dirty_bytes (marks), 8192);
-  marks_unuse (marks, GIB - 1, 4 * GIB, 6);
-  marks_check (marks);
-  marks_free (marks);
+  bitmaps_use (bitmaps, GIB - 1, 4 * GIB, 5);
+  bitmaps_set_regions (bitmaps, GIB - 1, 4 * GIB);
+  bitmaps_dirty (bitmaps, GIB - 1, 4 * GIB);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 4 * GIB + 4096);
+  bitmaps_clean (bitmaps, GIB - 1, 4 * GIB);
+  ck_assert_uint_eq (bitmaps_dirty_bytes (bitmaps), 8192);
+  bitmaps_unuse (bitmaps, GIB - 1, 4 * GIB, 6);
+  bitmaps_check (bitmaps);
+  bitmaps_free (bitmaps);
 }
 END_TEST
 

@@ -46,7 +46,7 @@ blank_record (void)
   return (struct gen_record){
     .node = 7,
     .size = 1,
-    .region_size = MARKS_CHUNK,
+    .region_size = BITMAPS_CHUNK,
     .data = DATA_BLANK,
     .has_data = true,
   };
@@ -162,7 +162,7 @@ START_TEST (layout_is_as_documented)
     3,    0,    0,    0,    0,    0,    0,    0,    /* primary */
     5,    0,    0,    0,    32,   0,    0,    0,    /* flags, count */
   };
-  uint8_t slot[META_SLOT], page[META_PAGE], bits[MARKS_PAGE_BYTES] = { 5 };
+  uint8_t slot[META_SLOT], page[META_PAGE], bits[BITMAPS_PAGE_BYTES] = { 5 };
   struct gen_record record = full_record ();
 
   meta_encode (&record, 9, slot);
@@ -553,8 +553,8 @@ END_TEST
 
 START_TEST (map_pages)
 {
-  uint8_t bits[MARKS_PAGE_BYTES], read[MARKS_PAGE_BYTES];
-  uint8_t ones[MARKS_PAGE_BYTES], none[MARKS_PAGE_BYTES] = { 0 };
+  uint8_t bits[BITMAPS_PAGE_BYTES], read[BITMAPS_PAGE_BYTES];
+  uint8_t ones[BITMAPS_PAGE_BYTES], none[BITMAPS_PAGE_BYTES] = { 0 };
   uint8_t page[META_PAGE];
 
   memset (ones, 0xff, sizeof ones);
@@ -587,7 +587,7 @@ END_TEST
 START_TEST (first_page_has_the_counts)
 {
   const struct meta_count counts = { .own = 7, .peer = 4000000000 };
-  uint8_t bits[MARKS_PAGE_BYTES], read[MARKS_PAGE_BYTES], page[META_PAGE];
+  uint8_t bits[BITMAPS_PAGE_BYTES], read[BITMAPS_PAGE_BYTES], page[META_PAGE];
   uint8_t plain[META_PAGE];
   struct meta_count found;
 

@@ -246,7 +246,7 @@ START_TEST (values_are_stored_with_defaults)
   ck_assert_ptr_nonnull (strstr (options.config.listen, ":7100"));
   ck_assert_int_ne (options.config.listen[0], '*');
   ck_assert_uint_eq (options.config.region_size, 1 << 20);
-  ck_assert_uint_eq (options.config.core.beat_ms, 100);
+  ck_assert_uint_eq (options.config.core.heartbeat_ms, 100);
   ck_assert_uint_eq (options.config.core.dead_ms, 1000);
   ck_assert (options.config.moved);
   ck_assert (!options.config.existing);

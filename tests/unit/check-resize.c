@@ -36,7 +36,7 @@ grown (uint64_t size)
   forget_actions ();
   step ((struct core_event){ .type = EV_GROWN,
                              .room = size > core_record (w.core)->size
-                               ? marks_new (size, MARKS_CHUNK)
+                               ? bitmaps_new (size, BITMAPS_CHUNK)
                                : NULL });
 }
 

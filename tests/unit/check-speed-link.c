@@ -27,7 +27,7 @@ static uint64_t
 took (const struct path *path, uint64_t chunks)
 {
   return path->base_ms +
-    (path->client_bytes + chunks * MARKS_CHUNK) / path->bytes_per_ms;
+    (path->client_bytes + chunks * BITMAPS_CHUNK) / path->bytes_per_ms;
 }
 
 /* One whole window after the other, COUNT times. */
@@ -99,7 +99,7 @@ START_TEST (busy_clients_leave_a_share)
   rounds (&busy, 10);
   for (i = 0; i < 20; i++) {
     rounds (&busy, 1);
-    ck_assert_uint_ge (window.chunks, 4 * MIB / 2 / MARKS_CHUNK);
+    ck_assert_uint_ge (window.chunks, 4 * MIB / 2 / BITMAPS_CHUNK);
   }
 }
 END_TEST
@@ -144,7 +144,7 @@ START_TEST (the_share_is_kept)
       now_ms = 1000; /* so that the baseline stays */
       rounds (&path, 1);
     }
-    chunks = window.chunks * (uint64_t) MARKS_CHUNK;
+    chunks = window.chunks * (uint64_t) BITMAPS_CHUNK;
     ck_assert_uint_ge (chunks * 5, client + chunks);
     if (window.chunks > 1)
       ck_assert_uint_le (chunks * 2, client);

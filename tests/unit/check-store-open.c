@@ -27,7 +27,7 @@ START_TEST (new_volume_is_256_gib_and_sparse)
   ck_assert_uint_lt (allocated_bytes (), MIB);
   ck_assert_uint_eq (file_bytes (meta), META_MAP_OFFSET + 3 * META_PAGE);
   ck_assert_ptr_nonnull (store_map (store, &bytes));
-  ck_assert_uint_eq (bytes, 3 * MARKS_PAGE_BYTES);
+  ck_assert_uint_eq (bytes, 3 * BITMAPS_PAGE_BYTES);
   ck_assert (all (store_map (store, &bytes), bytes, 0));
   ck_assert_uint_eq (store_bad_pages (store), 0);
 
@@ -116,7 +116,7 @@ START_TEST (interrupted_creation_is_begun_again)
   write_file (meta, 0, zeros, sizeof zeros);
   must_open (0);
   ck_assert_uint_eq (record.data, DATA_BLANK);
-  ck_assert (all (store_map (store, &bytes), MARKS_PAGE_BYTES, 0));
+  ck_assert (all (store_map (store, &bytes), BITMAPS_PAGE_BYTES, 0));
 }
 END_TEST
 
@@ -175,7 +175,7 @@ length_of (const char *path)
 static uint32_t
 whole_pages (void)
 {
-  uint8_t page[META_PAGE], bits[MARKS_PAGE_BYTES];
+  uint8_t page[META_PAGE], bits[BITMAPS_PAGE_BYTES];
   int fd = open (meta, O_RDONLY);
   uint32_t n = 0;
 
@@ -211,14 +211,14 @@ START_TEST (volume_grows)
   record.grow_to = 0;
   save ();
   ck_assert_int_eq (store_save_pages (store, 8, 1,
-                                      (const uint8_t[MARKS_PAGE_BYTES]){ 1 },
+                                      (const uint8_t[BITMAPS_PAGE_BYTES]){ 1 },
                                       (struct meta_count){ 0 }),
                     0);
   reopen ();
   ck_assert_uint_eq (record.size, more);
   ck_assert_uint_eq (store_bad_pages (store), 0);
-  ck_assert_uint_eq (store_map (store, &bytes)[8 * MARKS_PAGE_BYTES], 1);
-  ck_assert_uint_eq (bytes, 9 * MARKS_PAGE_BYTES);
+  ck_assert_uint_eq (store_map (store, &bytes)[8 * BITMAPS_PAGE_BYTES], 1);
+  ck_assert_uint_eq (bytes, 9 * BITMAPS_PAGE_BYTES);
 
   /* What size= was before will do, and what lies between; nothing else. */
   store_close (store);
@@ -428,20 +428,20 @@ END_TEST
 
 START_TEST (map_is_kept)
 {
-  uint8_t bits[2 * MARKS_PAGE_BYTES] = { 0 };
+  uint8_t bits[2 * BITMAPS_PAGE_BYTES] = { 0 };
   uint64_t bytes;
 
   store = try_open (UINT64_C (32640) * 256 * KIB * 3, 256 * KIB);
   ck_assert_msg (store != NULL, "%s", message);
   bits[17] = 0x81;
-  bits[MARKS_PAGE_BYTES + 5] = 0x42;
+  bits[BITMAPS_PAGE_BYTES + 5] = 0x42;
   ck_assert_int_eq (
     store_save_pages (store, 1, 2, bits, (struct meta_count){ 0 }), 0);
   reopen ();
   const uint8_t *map = store_map (store, &bytes);
-  ck_assert_uint_eq (bytes, 3 * MARKS_PAGE_BYTES);
-  ck_assert (all (map, MARKS_PAGE_BYTES, 0));
-  ck_assert_mem_eq (map + MARKS_PAGE_BYTES, bits, sizeof bits);
+  ck_assert_uint_eq (bytes, 3 * BITMAPS_PAGE_BYTES);
+  ck_assert (all (map, BITMAPS_PAGE_BYTES, 0));
+  ck_assert_mem_eq (map + BITMAPS_PAGE_BYTES, bits, sizeof bits);
   ck_assert_uint_eq (store_bad_pages (store), 0);
 }
 END_TEST
@@ -472,7 +472,7 @@ START_TEST (damaged_map_page_counts_as_all_ones)
     ck_assert (all (map + 2, bytes - 2, 0));
   }
 
-  uint8_t bits[MARKS_PAGE_BYTES] = { 0 };
+  uint8_t bits[BITMAPS_PAGE_BYTES] = { 0 };
   ck_assert_int_eq (
     store_save_pages (store, 0, 1, bits, (struct meta_count){ 0 }), 0);
   reopen ();
@@ -506,7 +506,7 @@ cached_pages (const char *path, uint64_t offset, uint64_t length)
  */
 START_TEST (doubtful_cache_is_forgotten)
 {
-  static const uint8_t page[MARKS_PAGE_BYTES] = { 0x0a };
+  static const uint8_t page[BITMAPS_PAGE_BYTES] = { 0x0a };
   const uint64_t region = 4 * MIB, pages = region / 4096;
   struct statfs fs;
 
@@ -530,10 +530,10 @@ START_TEST (doubtful_cache_is_forgotten)
   assert_bytes (region, region, 1);
 
   /* Up to the ragged end, where the start looks for signatures. */
-  ck_assert_int_eq (store_save_pages (store, 0, 1,
-                                      (const uint8_t[MARKS_PAGE_BYTES]){ 0x3f },
-                                      (struct meta_count){ 0 }),
-                    0);
+  ck_assert_int_eq (
+    store_save_pages (store, 0, 1, (const uint8_t[BITMAPS_PAGE_BYTES]){ 0x3f },
+                      (struct meta_count){ 0 }),
+    0);
   reopen ();
   ck_assert_uint_eq (cached_pages (file, 4 * region, region), 0);
   ck_assert_uint_eq (cached_pages (file, 5 * region, region - 16384), 0);

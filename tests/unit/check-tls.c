@@ -173,14 +173,14 @@ struct outcome {
 static struct outcome
 shake (struct two *two, size_t step, long spoiled)
 {
-  struct outcome o = { CHANNEL_PART, CHANNEL_PART, NULL, NULL, 0 };
+  struct outcome o = { CHANNEL_AGAIN, CHANNEL_AGAIN, NULL, NULL, 0 };
   size_t moved;
 
   do {
-    if (o.a == CHANNEL_PART)
+    if (o.a == CHANNEL_AGAIN)
       o.a = channel_handshake (&two->a, &o.why_a);
     moved = carry (two->wire_a, two->wire_b, step, &spoiled);
-    if (o.b == CHANNEL_PART)
+    if (o.b == CHANNEL_AGAIN)
       o.b = channel_handshake (&two->b, &o.why_b);
     moved += carry (two->wire_b, two->wire_a, step, &spoiled);
     o.bytes += moved;
@@ -219,8 +219,8 @@ START_TEST (spoiled_handshakes_fail)
     struct outcome o = shake (&two, 4096, (long) at);
     if (o.a == CHANNEL_READY && o.b == CHANNEL_READY)
       harmless++;
-    ck_assert (o.a != CHANNEL_OVER || o.why_a != NULL);
-    ck_assert (o.b != CHANNEL_OVER || o.why_b != NULL);
+    ck_assert (o.a != CHANNEL_ENDED || o.why_a != NULL);
+    ck_assert (o.b != CHANNEL_ENDED || o.why_b != NULL);
     two_close (&two);
   }
   ck_assert_int_lt (harmless, 32);
@@ -240,8 +240,8 @@ START_TEST (wrong_keys_are_refused_by_name)
   for (size_t i = 0; i < 2; i++) {
     two_open (&two, cases[i].a, cases[i].b);
     struct outcome o = shake (&two, 4096, -1);
-    ck_assert_int_eq (o.a, CHANNEL_OVER);
-    ck_assert_int_eq (o.b, CHANNEL_OVER);
+    ck_assert_int_eq (o.a, CHANNEL_ENDED);
+    ck_assert_int_eq (o.b, CHANNEL_ENDED);
     ck_assert_msg (strstr (o.why_b, "it has another key") != NULL, "%s",
                    o.why_b);
     ck_assert_msg (strstr (o.why_a, "it refuses this node's key") != NULL, "%s",
@@ -261,7 +261,7 @@ expect_words (const void *sent, size_t length, const char *why)
 
   two_open (&two, KEY, KEY);
   raw_send (two.wire_b, sent, length);
-  ck_assert_int_eq (channel_handshake (&two.b, &said), CHANNEL_OVER);
+  ck_assert_int_eq (channel_handshake (&two.b, &said), CHANNEL_ENDED);
   ck_assert_str_eq (said, why);
   /* in TLS's words: an alert, fatal */
   ck_assert_int_eq (recv (two.wire_b, answer, sizeof answer, 0), 7);
@@ -446,7 +446,7 @@ START_TEST (data_after_a_key_update_is_received)
   do {
     ck_assert (!gnutls_error_is_fatal (gnutls_handshake (session)));
     progress = channel_handshake (&channel, &why);
-  } while (progress == CHANNEL_PART);
+  } while (progress == CHANNEL_AGAIN);
   ck_assert_int_eq (progress, CHANNEL_READY);
 
   ck_assert_int_eq (gnutls_record_send (session, "a", 1), 1);
@@ -557,7 +557,7 @@ START_TEST (two_threads_and_key_updates)
   ck_assert (channel_start_tls (&channel, context, false));
   raw.fd = ends[1];
   pthread_create (&echo, NULL, echo_main, &raw);
-  while ((progress = channel_handshake (&channel, &why)) == CHANNEL_PART)
+  while ((progress = channel_handshake (&channel, &why)) == CHANNEL_AGAIN)
     raw_wait (ends[0]);
   ck_assert_msg (progress == CHANNEL_READY, "%s", why);
   fcntl (ends[0], F_SETFL, 0);

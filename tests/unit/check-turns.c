@@ -24,7 +24,7 @@ serve (struct turns *turns, uint64_t turn)
   turns_accepted (turns, turns_ask (turns, &ask), turn);
   ck_assert (ask.has_turn);
   ck_assert_uint_eq (ask.turn, 0);
-  turns_saved (turns, turns->noted);
+  turns_saved (turns, turns->change);
   program->began = true;
   return program;
 }
@@ -40,7 +40,7 @@ START_TEST (first_request_waits_for_the_file)
   turns_accepted (&turns, turns_ask (&turns, &ask), 7);
   ck_assert (turns_is_due (&turns));
   ck_assert (!turns_may_send (&turns, program));
-  turns_saved (&turns, turns.noted);
+  turns_saved (&turns, turns.change);
   ck_assert (turns_may_send (&turns, program));
   ck_assert (!turns_is_due (&turns));
 
@@ -59,7 +59,7 @@ START_TEST (others_wait_for_the_file_alone)
   ck_assert_uint_eq (turns.turn, 7);
   ck_assert (turns_may_send (&turns, first));
   ck_assert (!turns_may_send (&turns, second));
-  turns_saved (&turns, turns.noted);
+  turns_saved (&turns, turns.change);
   ck_assert (turns_may_send (&turns, second));
 }
 END_TEST
@@ -119,7 +119,7 @@ START_TEST (fenced_until_it_attaches_anew)
   /* Another program is not concerned, and does not free the first one. */
   next = turns_attach (&turns, backup);
   turns_accepted (&turns, turns.version, 9);
-  turns_saved (&turns, turns.noted);
+  turns_saved (&turns, turns.change);
   ck_assert (turns_may_send (&turns, next));
   ck_assert (!turns_may_send (&turns, program));
   ck_assert_ptr_eq (turns_user (&turns), next);
@@ -155,7 +155,7 @@ START_TEST (who_has_not_begun_goes_on)
   ck_assert (turns_fenced (&turns, turns.version));
   ck_assert (!next->fenced);
   turns_accepted (&turns, turns.version, 9);
-  turns_saved (&turns, turns.noted);
+  turns_saved (&turns, turns.change);
   ck_assert (turns_may_send (&turns, next));
 }
 END_TEST

@@ -113,10 +113,10 @@ START_TEST (sizes_become_text)
   ck_assert_str_eq (values_size_text (1536 * G, text), "1536G");
   ck_assert_str_eq (values_size_text (1000, text), "1000");
   ck_assert_str_eq (values_size_text (0, text), "0");
-  ck_assert_str_eq (values_people (256 * G, true, text), "256 GiB");
-  ck_assert_str_eq (values_people (256 * G + 1, true, text),
+  ck_assert_str_eq (values_human_size (256 * G, true, text), "256 GiB");
+  ck_assert_str_eq (values_human_size (256 * G + 1, true, text),
                     "274877906945 bytes");
-  ck_assert_str_eq (values_people (1536 << 20, false, text), "1.5 GiB");
+  ck_assert_str_eq (values_human_size (1536 << 20, false, text), "1.5 GiB");
 }
 END_TEST
 

@@ -48,14 +48,14 @@ sample (uint8_t type)
     frame.flags = WIRE_RESYNC | WIRE_PUNCH;
     break;
   case WIRE_MARKS:
-  case WIRE_HOLES: frame.payload_length = MARKS_PAGE_BYTES; break;
-  case WIRE_HASH_REQUEST: frame.length = MARKS_CHUNK; break;
-  case WIRE_READ_REQUEST: frame.length = MARKS_BLOCK; break;
+  case WIRE_HOLES: frame.payload_length = BITMAPS_PAGE_BYTES; break;
+  case WIRE_HASH_REQUEST: frame.length = BITMAPS_CHUNK; break;
+  case WIRE_READ_REQUEST: frame.length = BITMAPS_BLOCK; break;
   case WIRE_READ_REPLY:
-    frame.length = frame.payload_length = MARKS_BLOCK;
+    frame.length = frame.payload_length = BITMAPS_BLOCK;
     break;
   case WIRE_HASH_REPLY:
-    frame.length = 2 * MARKS_BLOCK + 1;
+    frame.length = 2 * BITMAPS_BLOCK + 1;
     frame.payload_length = 3 * WIRE_HASH;
     break;
   case WIRE_CLEAR: frame.payload_length = WIRE_REGIONS_MAX * 8; break;

@@ -249,13 +249,13 @@ send (uint32_t from, const struct core_action *action)
     break;
   case WIRE_MARKS:
     put (from, frame, core_map_page (core, (uint32_t) frame->offset),
-         MARKS_PAGE_BYTES);
+         BITMAPS_PAGE_BYTES);
     break;
   case WIRE_CLEAR:
     put (from, frame, core_clear (core), frame->payload_length);
     break;
   case WIRE_HOLES:
-    put (from, frame, core_holes (core), MARKS_PAGE_BYTES);
+    put (from, frame, core_holes (core), BITMAPS_PAGE_BYTES);
     break;
   default: put (from, frame, NULL, 0); break;
   }
@@ -339,17 +339,17 @@ act (uint32_t number, const struct core_action *action)
         ? 0
         : action->blocks;
     blocks = (uint64_t) __builtin_popcountll (action->blocks);
-    later (transfer (node->drive, blocks * MARKS_BLOCK), number, done);
+    later (transfer (node->drive, blocks * BITMAPS_BLOCK), number, done);
     break;
   case ACT_HASH:
     reply = action->frame;
     reply.type = WIRE_HASH_REPLY;
-    reply.payload_length = reply.length / MARKS_BLOCK * WIRE_HASH;
+    reply.payload_length = reply.length / BITMAPS_BLOCK * WIRE_HASH;
     transfer (node->drive, reply.length);
     put (number, &reply, NULL, 0);
     break;
   case ACT_HOLES: {
-    static const uint8_t none[MARKS_PAGE_BYTES];
+    static const uint8_t none[BITMAPS_PAGE_BYTES];
 
     done.type = EV_HOLES;
     later (world->now_us, number, done)->data = copy_of (none, sizeof none);
@@ -494,7 +494,7 @@ start_nodes (struct gen_record records[NODES], const uint8_t *map,
              uint64_t map_bytes)
 {
   const struct model_pair *pair = world->pair;
-  struct core_config config = { .beat_ms = 1000,
+  struct core_config config = { .heartbeat_ms = 1000,
                                 .dead_ms = 60000,
                                 .takeover = TAKEOVER_ANY,
                                 .resync_rate = pair->rate };
@@ -575,7 +575,7 @@ miss_all (void)
   run_for (SECOND_US / 2);
   times ();
   run_for (2 * SECOND_US);
-  marks_dirty (world->nodes[0].core->marks, 0, world->pair->missed_bytes);
+  bitmaps_dirty (world->nodes[0].core->bitmaps, 0, world->pair->missed_bytes);
   world->cut = false;
 }
 
@@ -583,7 +583,7 @@ miss_all (void)
 static void
 restart (void)
 {
-  static uint8_t map[MARKS_PAGE_BYTES];
+  static uint8_t map[BITMAPS_PAGE_BYTES];
   struct gen_record records[NODES];
   uint32_t i;
 

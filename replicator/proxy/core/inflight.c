@@ -8,7 +8,7 @@
  *                              v                |
  *                            REPLAY ---sent---> SENT
  *
- * A request may end in any state.  It holds or awaits its range lock (ranges.h)
+ * A request may end in any state.  It holds or awaits its range lock
  * from begin to end, so also after its session is lost.  A request that was
  * sent once holds its range until it ends.  So requests that are sent again
  * never wait for each other.

@@ -167,9 +167,9 @@ ask (struct route *route, uint32_t node, uint64_t now_ms,
     (route->config.nodes == 1 ||
      another_was (route, node, ROUTE_WAS_UNREACHABLE));
   step->answer_by_ms = route->ask_until_ms;
-  step->greet_by_ms = now_ms + route->config.timeout_ms;
-  if (step->greet_by_ms > step->answer_by_ms)
-    step->greet_by_ms = step->answer_by_ms;
+  step->handshake_deadline_ms = now_ms + route->config.timeout_ms;
+  if (step->handshake_deadline_ms > step->answer_by_ms)
+    step->handshake_deadline_ms = step->answer_by_ms;
 }
 
 /* ---------------------------------------------------------------- events */

@@ -106,8 +106,8 @@ struct route_step {
   uint32_t node;
   uint64_t attempt;
   bool unreachable; /* for OPEN: report that the primary cannot be reached */
-  uint64_t greet_by_ms;  /* deadline for the node's NBD greeting */
-  uint64_t answer_by_ms; /* deadline for the result */
+  uint64_t handshake_deadline_ms; /* deadline for the node's NBD greeting */
+  uint64_t answer_by_ms;          /* deadline for the result */
 };
 
 enum route_result {

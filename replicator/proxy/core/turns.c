@@ -85,7 +85,7 @@ turns_attach (struct turns *turns, struct program_id id)
   if (!program_is_known (program)) {
     if (!is_used (turns))
       want_turn (turns);
-    *program = (struct program){ .id = id, .noted = ++turns->noted };
+    *program = (struct program){ .id = id, .change = ++turns->change };
     if (program == &turns->programs[0])
       program->id = (struct program_id){ 0 };
   }
@@ -102,7 +102,7 @@ turns_detach (struct turns *turns, struct program *program, bool closed)
   program->connections--;
   program->lost += !closed;
   if (!program_is_known (program))
-    turns->noted++;
+    turns->change++;
 }
 
 void
@@ -114,7 +114,7 @@ turns_forget_ended (struct turns *turns, bool (*is_alive) (struct program_id))
     if (program->connections == 0 && program->lost > 0 &&
         !is_alive (program->id)) {
       program->lost = 0;
-      turns->noted++;
+      turns->change++;
     }
 }
 
@@ -132,7 +132,7 @@ turns_may_send (const struct turns *turns, const struct program *program)
 {
   return !program->fenced &&
     (!turns->exclusive ||
-     (turns->saved >= turns->turn_seq && turns->saved >= program->noted));
+     (turns->saved >= turns->turn_seq && turns->saved >= program->change));
 }
 
 /* --------------------------------------------------------------- sessions */
@@ -144,7 +144,7 @@ turns_claim (struct turns *turns, enum export_claim claim)
 
   if (remote->connections == 0 && remote->lost > 0) {
     remote->lost = 0;
-    turns->noted++;
+    turns->change++;
   }
   turns->claim = claim;
   turns->version++;
@@ -169,7 +169,7 @@ turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
   if (turn == 0 || turn == turns->turn)
     return;
   turns->turn = turn;
-  turns->turn_seq = ++turns->noted;
+  turns->turn_seq = ++turns->change;
 }
 
 /* A program that has not read or written yet cannot have outdated data.  So it
@@ -183,7 +183,7 @@ turns_fenced (struct turns *turns, uint64_t version)
   for (uint32_t i = 0; i < TURNS_PROGRAMS; i++)
     if (program_is_known (&turns->programs[i]) && turns->programs[i].began)
       turns->programs[i].fenced = true;
-  turns->noted++;
+  turns->change++;
   want_turn (turns);
   return true;
 }
@@ -193,7 +193,7 @@ turns_fenced (struct turns *turns, uint64_t version)
 bool
 turns_is_due (const struct turns *turns)
 {
-  return turns->exclusive && turns->saved < turns->noted;
+  return turns->exclusive && turns->saved < turns->change;
 }
 
 void

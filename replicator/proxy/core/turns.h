@@ -45,7 +45,7 @@ struct program {
   /* Sequence number of the change that has added this program.  The change must
    * be durable before the program's first request is sent.
    */
-  uint64_t noted;
+  uint64_t change;
 };
 
 struct turns {
@@ -61,8 +61,8 @@ struct turns {
    * durable before the turn is used.
    */
   uint64_t turn_seq;
-  uint64_t noted; /* sequence number of the newest change */
-  uint64_t saved; /* sequence number of the newest durable change */
+  uint64_t change; /* sequence number of the newest change */
+  uint64_t saved;  /* sequence number of the newest durable change */
   /* Programs that are connected, or that may connect again.  The first entry is
    * for programs without a process id, and for all others if there are too
    * many.

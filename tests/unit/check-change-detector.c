@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-outside.c: a node notices that its data was changed while it was
- * stopped, and takes none of its own writes for that.
+ * check-change-detector.c: a node notices that its data was changed while it
+ * was stopped, and takes none of its own writes for that.
  */
 #include <sys/wait.h>
 #include <time.h>
@@ -34,7 +34,7 @@ make_volume (void)
   record.history_count = 1;
   record.history[0].gen.epoch = 1;
   ck_assert_int_eq (
-    store_save_pages (store, 0, 1, (uint8_t[MARKS_PAGE_BYTES]){ 0 }, counts),
+    store_save_pages (store, 0, 1, (uint8_t[BITMAPS_PAGE_BYTES]){ 0 }, counts),
     0);
   ck_assert_int_eq (store_save_record (store, &record), 0);
 }
@@ -55,7 +55,7 @@ unchanged (void)
   must_open (0);
   ck_assert_str_eq (store_changed_why (store), "");
   ck_assert (!record.cached);
-  ck_assert (all (store_map (store, &bytes), MARKS_PAGE_BYTES, 0));
+  ck_assert (all (store_map (store, &bytes), BITMAPS_PAGE_BYTES, 0));
   ck_assert_uint_eq (store_count (store).own, counts.own);
 }
 
@@ -156,8 +156,8 @@ END_TEST
  */
 START_TEST (own_writes_after_a_crash_are_no_change)
 {
-  static const uint8_t none[MARKS_PAGE_BYTES];
-  static const uint8_t marked[MARKS_PAGE_BYTES] = { [2] = 1 };
+  static const uint8_t none[BITMAPS_PAGE_BYTES];
+  static const uint8_t marked[BITMAPS_PAGE_BYTES] = { [2] = 1 };
 
   make_volume ();
   stop ();
@@ -214,7 +214,7 @@ END_TEST
  */
 START_TEST (the_same_change_is_noticed_again)
 {
-  static const uint8_t none[MARKS_PAGE_BYTES];
+  static const uint8_t none[BITMAPS_PAGE_BYTES];
   int status;
 
   make_volume ();
@@ -309,7 +309,7 @@ START_TEST (an_old_fingerprint_is_ignored)
       ck_assert_int_eq (store_save_record (store, &record), 0);
     else
       ck_assert_int_eq (
-        store_save_pages (store, 0, 1, (uint8_t[MARKS_PAGE_BYTES]){ 0 },
+        store_save_pages (store, 0, 1, (uint8_t[BITMAPS_PAGE_BYTES]){ 0 },
                           (struct meta_count){ counts.own + 1, counts.peer }),
         0);
     stop ();

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-recognise.c: what a node takes for its data: not another disk, nor
+ * check-disk-identity.c: what a node takes for its data: not another disk, nor
  * one that holds something, nor a file that was to be a device.
  */
 #include <linux/loop.h>
@@ -63,7 +63,7 @@ refuses (const char *word, const char *other_word)
 static void
 mark (unsigned first, unsigned last)
 {
-  uint8_t bits[MARKS_PAGE_BYTES] = { 0 };
+  uint8_t bits[BITMAPS_PAGE_BYTES] = { 0 };
 
   for (unsigned i = first; i <= last; i++)
     bits[i / 8] |= (uint8_t) (1 << i % 8);
@@ -74,7 +74,7 @@ static void
 mark_none (void)
 {
   ck_assert_int_eq (store_save_pages (store, 0, 1,
-                                      (const uint8_t[MARKS_PAGE_BYTES]){ 0 },
+                                      (const uint8_t[BITMAPS_PAGE_BYTES]){ 0 },
                                       no_counts),
                     0);
 }
@@ -192,7 +192,7 @@ START_TEST (other_data_is_refused)
   config.moved = false;
   ck_assert (record.cached); /* it may lack what was answered */
   ck_assert (all (store_map (store, &bytes), 2, 0xff));
-  ck_assert (all (store_map (store, &bytes) + 2, MARKS_PAGE_BYTES - 2, 0));
+  ck_assert (all (store_map (store, &bytes) + 2, BITMAPS_PAGE_BYTES - 2, 0));
   opens ();
   ck_assert (record.cached);
   ck_assert (all (store_map (store, &bytes), 2, 0xff));
