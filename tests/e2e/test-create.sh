@@ -99,7 +99,7 @@ duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
 for name in alpha beta; do
   refused_at 1 'there is a volume of this name' "$name" create vm1 16M \
     --peer-via=ssh
-  ! grep 'move it away\|had this name' "$dir/says" || fail 'data of a volume'
+  ! grep 'move it away\|a deleted volume' "$dir/says" || fail 'data of a volume'
 done
 [ -s "$(root_of alpha)/var/lib/duetproxy/vm1.state" ] ||
   fail 'the proxy has lost its memory'
@@ -110,9 +110,9 @@ sed -i '$ d' "$(root_of alpha)/etc/duet/vm1.conf"
 
 # Deleted, and its data left; then that goes, and its metadata stays.
 duetctl_at beta delete vm1 --yes --peer-via=ssh
-refused_at 1 'vm1.img is there.*was deleted' alpha create vm1 16M --peer-via=ssh
+refused_at 1 'vm1.img is left.*deleted' alpha create vm1 16M --peer-via=ssh
 rm "$(root_of alpha)/var/lib/duet/vm1.img"
-refused_at 1 'vm1.img is there.*on beta' alpha create vm1 16M --peer-via=ssh
+refused_at 1 'vm1.img is left.*on beta' alpha create vm1 16M --peer-via=ssh
 rm "$(root_of beta)/var/lib/duet/vm1.img"
 duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
 

@@ -107,5 +107,5 @@ cmp -n 8M "$hosts_dir/beta/upper/var/lib/duet/new.img" "$dir/disk.raw" ||
 on_machine beta touch /var/lib/duet/old.img
 ! on_machine alpha duetctl create old 16M --peer-via=ssh > "$dir/out" 2>&1 ||
   fail 'over old data'
-grep 'old.img is there' "$dir/out" > /dev/null || fail "$(cat "$dir/out")"
+grep 'old.img is left' "$dir/out" > /dev/null || fail "$(cat "$dir/out")"
 [ ! -e "/proc/${init[alpha]}/root/etc/duet/old.conf" ] || fail 'a half volume'
