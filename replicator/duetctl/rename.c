@@ -154,6 +154,38 @@ check_unused (const struct volume_request *request)
   return clients == 0;
 }
 
+/* Checks that no create or delete command for NAME is unfinished.  duetctl
+ * finish would repeat that command after the rename.  Returns false after
+ * printing an error.
+ */
+static bool
+check_no_task (const char *name)
+{
+  bool creating = task_exists (name, TASK_CREATE);
+
+  if (!creating && !task_exists (name, TASK_DELETE))
+    return true;
+  complain ("%s is not yet %s on both nodes: run duetctl finish %s first.",
+            name, creating ? "created" : "deleted", name);
+  return false;
+}
+
+/* Checks that the volume can be renamed on this node.  Returns false after
+ * printing an error.
+ */
+static bool
+check_here (const struct volume_request *request,
+            const struct volume_conf *conf)
+{
+  if (is_volume (request->new_name)) {
+    complain ("%s: there is a volume of this name: choose another one.",
+              request->new_name);
+    return false;
+  }
+  return check_no_task (request->name) && check_no_task (request->new_name) &&
+    check_unused (request) && for_each_file (request, conf, check_target);
+}
+
 /* Renames the volume on this node.  Returns EXIT_NO_VOLUME if the old name does
  * not exist.  If an interrupted command has renamed it already, starts the
  * units of the new name.
@@ -174,16 +206,16 @@ rename_here (const struct volume_request *request)
   conf = conf_read (path, error);
   if (conf == NULL)
     complain ("%s", error);
-  else if (is_volume (request->new_name))
-    complain ("%s: there is a volume of this name: choose another one.",
-              request->new_name);
-  else if (check_unused (request) &&
-           for_each_file (request, conf, check_target)) {
+  else if (check_here (request, conf)) {
     stop_units (request->name);
     if (move_volume (request, conf))
       status = start_units (request->new_name);
     else
-      start_units (request->name);
+      /* A node of the old name would create new, empty files. */
+      complain ("%s stays stopped on this node, because some of its files may "
+                "have the new name: fix the error, and run the same command "
+                "again.",
+                request->name);
   }
   conf_free (conf);
   free (path);
@@ -242,7 +274,7 @@ rename_volume (const struct volume_request *request)
     report_no_volume (request->name);
     status = EXIT_NO_VOLUME;
   }
-  else if (has_old && !check_unused (request))
+  else if (has_old && !check_here (request, conf))
     status = EXIT_REFUSED;
   else if (both && !request->second && request->peer_via != NULL)
     status = rename_on_peer (request, &conf->nodes[1 - me], &renamed_there);

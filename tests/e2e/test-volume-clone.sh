@@ -55,9 +55,9 @@ rm -f "$lock"
 mkdir "$lock"
 refused_at 1 'vm2.lock' alpha rename vm2 web
 rmdir "$lock"
-# If one file of the new name exists, no file is renamed.
+# If one file of the new name exists, no file is renamed on either host.
 on_machine alpha touch /var/lib/duetproxy/web.state
-refused_at 1 'web.state.* already exists' alpha rename vm2 web
+refused_at 1 'web.state.* already exists' alpha rename vm2 web --peer-via=ssh
 no_trace_of web
 on_machine alpha rm /var/lib/duetproxy/web.state
 on_machine alpha bash -c 'sleep 100 |
@@ -79,6 +79,12 @@ no_trace_of vm2
   fail 'files of the proxy have the old name'
 use web 'read -P 3 1M 1M'
 run_at alpha wait insync web --timeout=60
+# After an error between two files, the same command completes the rename.
+on_machine alpha mount --bind /etc/duet/web.conf /etc/duet/web.conf
+refused_at 1 'run the same command again' alpha rename web www
+on_machine alpha test ! -e /var/lib/duet/web.img ||
+  fail 'the node was started without its data'
+on_machine alpha umount /etc/duet/web.conf
 # Interrupted after one host: the same again, on the other one.
 run_at alpha rename web www
 run_at beta rename web www --peer-via=ssh

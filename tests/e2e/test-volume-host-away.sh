@@ -66,6 +66,10 @@ chmod +x "$home/qemu-img"
 on_machine alpha duetctl list | grep 'gone: not yet deleted on both' ||
   fail 'the list does not say what is left to do'
 
+# duetctl finish would repeat these commands for the wrong volume.
+refused_at 1 'new is not yet created on both' alpha rename new newer
+refused_at 1 'gone is not yet deleted on both' alpha rename kept gone
+
 # duetctl finish is repeated until beta is back.  It must not reload systemd
 # each time, but it enables a unit that is not enabled yet.
 reloads=$(root_of alpha)/run/stand-in-reloads
