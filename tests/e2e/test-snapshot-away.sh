@@ -106,7 +106,7 @@ tracked+=("$reader")
 wait_for 10 "[ -e '$dir/reading' ]" || fail 'nobody reads'
 for what in delete release; do
   ctl_refused 'is being read at the peer' a snapshot "$what" monday
-  ctl_refused 'is being read: end that' b snapshot "$what" monday
+  ctl_refused 'is being read: stop the' b snapshot "$what" monday
 done
 lists a 'monday kept kept'
 make a tuesday

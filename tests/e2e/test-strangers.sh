@@ -67,7 +67,7 @@ peer_of () { if [ "$1" = a ]; then echo b; else echo a; fi; }
 start_node c
 wait_for 20 "grep -q \"it has the id of this node's peer\" '$dir/a.log'" ||
   fail 'a does not name the clone'
-wait_for 20 "node_status c .reason | grep -q 'this node a copy of its peer'" ||
+wait_for 20 "node_status c .reason | grep -q 'whether this node is a clone'" ||
   fail "c: $(node_status c .reason)"
 wait_insync
 lost=$(grep -c 'closed' "$dir/a.log")
@@ -83,7 +83,7 @@ stop_node a
 start_node a
 wait_for 30 'is_insync a' || fail 'a does not take the clone for its peer'
 start_node b takeover=any
-wait_for 20 "node_status b .reason | grep -q 'this node a copy of its peer'" ||
+wait_for 20 "node_status b .reason | grep -q 'whether this node is a clone'" ||
   fail "b: $(node_status b .reason)"
 nbdsh "$(node_uri a)" 'h.pwrite(b"new" * 1000, 0)'
 stop_node c
