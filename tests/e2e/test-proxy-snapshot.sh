@@ -114,13 +114,20 @@ fi
 PROXY=program
 start_proxy give-up=3
 nbdsh "$(snapshot_uri "$name")" "
-import signal
-for node in ${pid[a]}, ${pid[b]}:
-    os.kill(node, signal.SIGSTOP)
+open('$dir/connected', 'w').close()
+while not os.path.exists('$dir/stopped'):
+    time.sleep(0.01)
 for _ in range(2):
     try:
         h.pread(512, 0)
         sys.exit('a stopped node has answered')
     except nbd.Error as error:
-        assert error.errno == 'EIO', error" || fail 'give-up= is ignored'
+        assert error.errno == 'EIO', error" &
+reader=$!
+tracked+=("$reader")
+wait_for 20 '[ -e "$dir/connected" ]' || fail 'the client does not connect'
+kill_nbdkit a STOP
+kill_nbdkit b STOP
+touch "$dir/stopped"
+wait "$reader" || fail 'give-up= is ignored'
 kill -CONT "${pid[a]}" "${pid[b]}"
