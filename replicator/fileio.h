@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/*
- * fileio.h: complete reads and writes, locks and folders.
+/* fileio.h: helpers for reads and writes without short transfers, for file
+ * locks, and for folders.
  */
 #ifndef DUET_FILEIO_H
 #define DUET_FILEIO_H

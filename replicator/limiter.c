@@ -5,8 +5,8 @@
  */
 #include "limiter.h"
 
-/* Returns a hash (FNV-1a) of the line without its numbers.  Hexadecimal numbers
- * may contain letters up to f.
+/* Returns a hash (FNV-1a) of LINE that ignores numbers.  The letters a to f are
+ * skipped too, because numbers may be hexadecimal.
  */
 static uint64_t
 kind_of (const char *line)

@@ -15,8 +15,9 @@
 
 enum {
   LIMITER_KINDS = 64,
-  LIMITER_BURST = 20,       /* lines of a kind that may be written at once */
-  LIMITER_PAUSE_MS = 30000, /* pause until one more line may be written */
+  LIMITER_BURST = 20, /* lines of a kind that may be written at once */
+  /* After a burst, one line is allowed per interval. */
+  LIMITER_PAUSE_MS = 30000,
 };
 
 struct limiter {

@@ -13,8 +13,8 @@
 #include "thread.h"
 #include "version.h"
 
-/* Some processors read slowly into the addresses that malloc returns for this
- * size (nbdkit-plugin/heap.c), so the buffer is aligned.
+/* On some processors, read() is slow into buffers with malloc's default
+ * alignment (see nbdkit-plugin/heap.c), so this buffer is aligned to 64.
  */
 static void *
 allocate_chunk (void)

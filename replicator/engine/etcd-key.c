@@ -10,7 +10,7 @@
 /* A request to etcd, with a copy of the core's value. */
 struct key_job {
   struct core_action action;
-  struct arbiter_value value; /* ACT_KEY_READ: only its volume */
+  struct arbiter_value value; /* for ACT_KEY_READ, only value.volume is set */
 };
 
 /* Log once when etcd stops answering, and once when it answers again. */

@@ -157,7 +157,9 @@ report_view_locked (struct engine *engine)
 void
 engine_report_changes_locked (struct engine *engine)
 {
-  /* This runs after every step of the core, and a view is large to copy. */
+  /* Compare the change counter first: this runs after every step of the core,
+   * and copying a struct core_view each time would be expensive.
+   */
   if (core_changes (engine->core) != engine->events.changes)
     report_view_locked (engine);
 }

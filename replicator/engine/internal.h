@@ -50,7 +50,9 @@
 #define ENGINE_CHANGED "all data will be compared with the peer's copy"
 
 enum {
-  /* Most frames and bytes from the peer in one batch (struct engine_batch). */
+  /* Limits on the number and total size of the peer's frames in one batch
+   * (struct engine_batch).
+   */
   ENGINE_SYNC_FRAMES = 512,
   ENGINE_SYNC_BYTES = 8 * 1024 * 1024,
   /* If a write of at least this size must be durable, its writeback starts at
@@ -64,7 +66,9 @@ enum {
   ENGINE_LINE = 768,    /* longest line for the log */
   ENGINE_REFUSED = 320, /* longest message about a refused link */
   ENGINE_SLOW_MS = 500, /* the status reports writes that wait this long */
-  /* Failed connection attempts in a row before they are logged: 1 to 2 s. */
+  /* A failure to connect is logged after it has occurred this many times in a
+   * row, which takes 1 to 2 s.
+   */
   ENGINE_FAILURES = 8,
   ENGINE_LOGGED = 8,  /* log lines remembered to avoid repeats */
   ENGINE_HASHES = 64, /* blocks in a chunk */
@@ -72,18 +76,20 @@ enum {
    * disconnected.
    */
   ENGINE_WAIT_MS = 500,
-  /* Longest gap between acks that counts as a steady load at queue depth 1. */
+  /* If single requests are acknowledged within this time of each other, the
+   * client is taken to be writing steadily at queue depth 1.
+   */
   ENGINE_DEPTH_ONE_US = 4000,
   ENGINE_SAMPLES = 10, /* samples for the speed of a resync */
   ENGINE_SAMPLE_MS = 500,
   ENGINE_RANGES = 512, /* changed ranges in one reply */
-  /* Labels that are remembered for snapshots that are about to be made. */
+  /* How many labels (id, name, time) of pending snapshots are remembered. */
   ENGINE_LABELS = 8,
   ENGINE_FRAMES_AWAITED = 1 << 16, /* flag in frames_out: the worker sleeps */
   /* Longer frames are sent without batching. */
   ENGINE_BATCHED_BYTES = 16 * 1024,
-  /* Limit for queued frames that the peer has not read.  A working peer stays
-   * below a hundredth of this.
+  /* The link is closed if more frames than this are queued because the peer
+   * does not read them.  A healthy peer stays below 1 % of the limit.
    */
   ENGINE_UNREAD_MAX = 8192,
 };
@@ -187,9 +193,9 @@ struct engine_conn {
   struct snapshot_label label;
 };
 
-/* Frames of the peer that wait until the old data is copied to the snapshots,
- * and all frames after them.  They are collected, so that one copy operation
- * serves them all.
+/* Frames from the peer that cannot be written until the data they overwrite has
+ * been copied to the snapshots.  Later frames queue up behind them, so that one
+ * copy operation covers them all.
  */
 struct held_frames {
   uint32_t count;
@@ -206,7 +212,7 @@ struct engine_snapshot_list {
  */
 struct engine_missed {
   uint64_t id;
-  uint64_t sent_ms; /* when it was last sent to the peer; 0: never */
+  uint64_t sent_ms; /* when the change was last sent to the peer; 0: never */
 };
 
 struct engine_snapshots {
@@ -359,14 +365,14 @@ struct engine {
   struct engine_deferred deferred;
 
   /* Only the thread that receives frames uses the next four fields. */
-  /* When an ack last woke the worker of the only request. */
+  /* When an ack last woke a worker while only one request was in progress. */
   uint64_t depth_one_ack_us;
   struct engine_batch batch;
   struct held_frames held;
   uint8_t *hash_buffer; /* BITMAPS_CHUNK bytes */
 
-  /* Number of frames from engine_new_frame that are still queued, without the
-   * pages of the region map (WIRE_MARKS).
+  /* Number of frames from engine_new_frame that are still in the send queue.
+   * Frames with pages of the region map (WIRE_MARKS) are not counted.
    */
   atomic_uint unread;
 
@@ -441,8 +447,8 @@ void engine_log_state_locked (struct engine *engine);
 void engine_on_synced (void *engine, struct commit_waiter *list, int error);
 
 /* status.c */
-/* Writes the reason of VIEW, with details that only the engine has; LOCK is
- * held.
+/* Writes to TEXT why the node is in the state shown in VIEW, adding details
+ * that only the engine knows.  LOCK is held.
  */
 void engine_reason_locked (const struct engine *engine,
                            const struct core_view *view,
@@ -623,9 +629,9 @@ enum engine_repair_result {
  */
 enum engine_repair_result engine_repair (struct engine *engine, uint64_t offset,
                                          uint64_t length, bool for_write);
-/* Marks the unreadable blocks that the range covers only partially as invalid.
- * The backup calls this after a write has failed; the primary still has the
- * data of those blocks.  Returns true if the write may be retried.
+/* If the first or last block of the range is unreadable and only partly
+ * covered, marks it as invalid.  The backup calls this after a failed write;
+ * the primary still has the data.  Returns true if the write may be retried.
  */
 bool engine_invalidate_edges (struct engine *engine, uint64_t offset,
                               uint64_t length);

@@ -63,7 +63,7 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
   core_view (engine->core, &view);
   if (engine->dropped_link == link)
     why = reason_text (engine->drop_reason);
-  if (!view.refused) /* a refusal was logged with the state */
+  if (!view.refused) /* a refusal has already been logged */
     engine_log_once_locked (engine, "link to %s closed: %s",
                             engine->config.peer, why);
   engine_step_locked (engine, &event);
@@ -240,8 +240,8 @@ is_due (const struct engine_batch *batch, bool last)
 }
 
 /* Detects a client that writes steadily at queue depth 1.  WOKEN is true if
- * this ack has woken the worker of the only request.  Returns true if the
- * worker should receive its next ack itself.
+ * only one request is in progress and this ack has woken its worker.  Returns
+ * true if that worker should read its next ack from the link itself.
  */
 static bool
 track_depth_one (struct engine *engine, bool woken)

@@ -30,15 +30,15 @@ new_snapshot (struct engine *engine, const char *name, char *error,
   pthread_mutex_lock (&engine->lock);
   engine_note_label_locked (engine, &label);
   pthread_mutex_unlock (&engine->lock);
-  /* Writes continue meanwhile.  An error is ignored here, because
-   * snapshots_make repeats this step.
+  /* Prepare the snapshot's files in advance, while clients can still write.  An
+   * error is ignored here, because snapshots_make repeats this step.
    */
   snapshots_prepare (store_snapshots (engine->store), label.id);
   return label.id;
 }
 
-/* Returns the id of the snapshot, which is new for WIRE_SNAPSHOT_MAKE, or 0
- * with a message in ERROR.
+/* Returns the id of the snapshot NAME; for WIRE_SNAPSHOT_MAKE, creates a new
+ * id.  On failure, returns 0 with a message in ERROR.
  */
 static uint64_t
 name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,

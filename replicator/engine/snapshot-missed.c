@@ -71,8 +71,8 @@ engine_send_missed (struct engine *engine, bool send)
   uint32_t count = 0;
 
   pthread_mutex_lock (&engine->lock);
-  /* If this copy is outdated, the peer keeps the snapshots that were deleted
-   * here.
+  /* If this node's copy is outdated, its pending deletions and releases are
+   * dropped, so the peer keeps those snapshots.
    */
   bool outdated = core_record (engine->core)->outdated;
   bool known = all->peer_list_known && core_may_send_missed (engine->core);

@@ -59,7 +59,7 @@ engine_snapshot_by_id_locked (const struct engine *engine, uint64_t id)
                        : find_in (engine, &engine->snapshots.peer, id, "");
 }
 
-/* Returns 0 if NAME is not an id. */
+/* Parses NAME as a snapshot id (16 hex digits).  Returns 0 if it is not one. */
 static uint64_t
 read_id (const char *name)
 {
@@ -134,7 +134,8 @@ engine_rollback_id_locked (const struct engine *engine, const char *name)
     engine, engine->snapshots.rollback);
   char error[ENGINE_REASON];
 
-  /* If two snapshots have this name, use the one of the rollback in progress.
+  /* Two snapshots may have this name.  Prefer the one that the volume is being
+   * rolled back to.
    */
   if (label == NULL || strcmp (label->name, name) != 0)
     label = engine_find_snapshot_locked (engine, name, error, sizeof error);

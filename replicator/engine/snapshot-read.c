@@ -103,7 +103,7 @@ engine_conn_size (const struct engine_conn *conn)
   return conn->snapshot != 0 ? conn->size : engine_size (conn->engine);
 }
 
-/* Returns the length of TEXT. */
+/* Writes a snapshot's export description to TEXT, and returns its length. */
 static int
 describe_label (const struct snapshot_label *label, char *text)
 {
@@ -162,7 +162,7 @@ struct changed_ranges {
   uint64_t first, end;
   uint32_t count;
   struct snapshot_range list[ENGINE_RANGES];
-  bool stopped; /* gather_range has ended the iteration; no error */
+  bool stopped; /* gather_range ended the iteration on purpose */
 };
 
 static int

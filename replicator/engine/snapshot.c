@@ -137,8 +137,9 @@ log_lost (struct engine *engine, const struct engine_snapshot_list *now)
       newest->label.name, fileio_error (newest->error, engine->config.file));
 }
 
-/* Read the list, without the byte counts, which change all the time.  Returns
- * the bytes that the snapshots take.
+/* Reads this node's snapshots into LIST, and returns their total disk usage.
+ * The byte counts in LIST are zeroed, because they vary constantly and would
+ * make the list look changed.
  */
 static uint64_t
 read_list (const struct engine *engine, struct engine_snapshot_list *list)
@@ -239,8 +240,8 @@ queue_reclaim (struct engine *engine)
   jobs_add (engine->snapshot_jobs, run_reclaim, job_new (0));
 }
 
-/* A snapshot that this node does not have may exist on the peer, and the peer
- * may be away.  So the deletion is remembered in any case.
+/* Deletes a snapshot.  A deletion requested on this node is recorded even if
+ * the snapshot does not exist here, because a disconnected peer may have it.
  */
 static int
 delete_one (struct engine *engine, const struct core_action *action)
@@ -261,7 +262,9 @@ delete_one (struct engine *engine, const struct core_action *action)
   return snapshots_delete_at_peer (snapshots, &label);
 }
 
-/* The peer may release a snapshot that is lost here. */
+/* Releases a snapshot's data.  If the request comes from the peer, it succeeds
+ * even if this node has already lost the snapshot.
+ */
 static int
 release_one (struct engine *engine, const struct core_action *action)
 {

@@ -22,7 +22,7 @@ how_to_serve (const struct engine *engine, const struct core_view *view)
   const struct gen_record *record = &view->record;
   bool alone = view->state == STATE_CANDIDATE || view->state == STATE_WAITING;
 
-  /* With arbiter=etcd, the core's reason is complete. */
+  /* With arbiter=etcd, the core's message needs no additional hint. */
   if (engine->arbiter != NULL)
     return "";
   if (!alone || view->linked || view->refused || view->peer_paused ||

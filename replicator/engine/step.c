@@ -194,7 +194,7 @@ engine_step_locked (struct engine *engine, struct core_event *event)
   struct core_action own;
   bool has_own = engine_step_frame_locked (engine, event, &own);
 
-  assert (!has_own); /* only a frame leads to such an action */
+  assert (!has_own); /* only frames from the peer cause an action in "own" */
 }
 
 void
@@ -218,7 +218,7 @@ engine_unlock_and_send (struct engine *engine)
     link_flush (engine->link);
   for (i = 0; i < woken_count; i++)
     sem_post (&engine->requests[woken[i]].wake);
-  /* A BYE frame must be sent before the link is closed. */
+  /* Close the link last, so that a queued BYE frame is sent first. */
   if (drop != 0)
     link_drop (engine->link, drop);
 }

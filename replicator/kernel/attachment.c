@@ -81,7 +81,7 @@ try_proxy (const struct attachment *attachment,
   return NULL;
 }
 
-/* Waits until the proxy is there, and a node serves. */
+/* Retries try_proxy until the proxy is running and a node serves the volume. */
 static struct nbd_handle *
 reach_proxy (const struct attachment *attachment,
              int (*ask) (struct nbd_handle *nbd))
@@ -158,7 +158,7 @@ connect_new (struct attachment *attachment, const char *name,
   bool any = attachment->index == DEVICE_NONE;
   int status;
 
-  /* Another program may take a free device first. */
+  /* Retry if another program takes the free device before this one does. */
   do {
     if (any)
       attachment->index = device_find_free (attachment->devices);
@@ -194,7 +194,9 @@ explain (const struct attachment *attachment, int status,
               attachment->index, strerror (status));
 }
 
-/* Returns false with a message in ERROR if it fails. */
+/* Connects an NBD device to the proxy.  On failure, returns false with a
+ * message in ERROR.
+ */
 static bool
 attach (struct attachment *attachment, const char *name, int *connection,
         char error[ATTACHMENT_ERROR])

@@ -53,7 +53,9 @@ new_message (const struct driver *driver, uint8_t command, uint32_t index)
   return NULL;
 }
 
-/* The kernel continues to use the socket after this process has closed it. */
+/* Adds SOCKET to MESSAGE.  The kernel takes its own reference, so it can still
+ * use the socket after this process has closed it.
+ */
 static int
 put_socket (struct nl_msg *message, int socket)
 {
@@ -69,7 +71,9 @@ put_socket (struct nl_msg *message, int socket)
   return 0;
 }
 
-/* Sends MESSAGE if STATUS is 0, and frees it.  Returns an errno. */
+/* Sends MESSAGE, waits for the result, and frees the message.  A nonzero STATUS
+ * means that building it failed, so nothing is sent.  Returns 0 or an errno.
+ */
 static int
 send_message (struct driver *driver, struct nl_msg *message, int status)
 {

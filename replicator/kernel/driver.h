@@ -39,21 +39,21 @@ void driver_close (struct driver *driver);
  */
 int driver_connect (struct driver *driver, const struct driver_device *device,
                     int socket, uint64_t wait_s);
-/* Gives the device a new connection, if it has lost the old one.  Otherwise, it
- * continues with the old one, which is no error.  Returns EINVAL if the device
- * does not have this backend any more.
+/* Gives the device a new connection.  If the old one still works, the device
+ * keeps using it, and the call succeeds.  Returns EINVAL if the device's
+ * backend identifier is no longer BACKEND.
  */
 int driver_reconnect (struct driver *driver, uint32_t index,
                       const char *backend, int socket);
 /* Sets how long requests wait for a new connection before they fail. */
 int driver_set_wait (struct driver *driver, uint32_t index, const char *backend,
                      uint64_t wait_s);
-/* Call this only while the device is connected.  Otherwise, Linux 6.12 waits
- * for all requests first, and blocks all other commands meanwhile.
+/* Resizes the device, which must be connected.  Otherwise, Linux 6.12 waits for
+ * all requests first, and blocks all other commands meanwhile.
  */
 int driver_resize (struct driver *driver, uint32_t index, const char *backend,
                    uint64_t size_bytes);
-/* Disconnects the device.  Requests that wait fail. */
+/* Disconnects the device.  Any pending requests fail. */
 int driver_disconnect (struct driver *driver, uint32_t index);
 
 /* Returns a file descriptor that becomes readable when a device has lost its

@@ -19,7 +19,8 @@ swap_open (void)
   return open ("/proc/swaps", O_RDONLY | O_CLOEXEC);
 }
 
-/* swapoff can take long.  After a double fork, no process has to wait for it.
+/* Runs swapoff in the background, because it can take a long time.  The double
+ * fork means that this process does not have to reap it.
  */
 static void
 end_swap (const char *path)

@@ -10,11 +10,13 @@
 #include "path.h"
 
 enum {
-  /* More unacknowledged bytes than heartbeats and acks alone can cause. */
+  /* This many unacknowledged bytes indicate a backlog of data: heartbeats and
+   * acks alone never add up to this much.
+   */
   BACKLOG_BYTES = 32 * 1024,
   SILENT_MS = 250,
-  /* More than the first frame of a connection (the greeting), but less than the
-   * HELLO frame that follows.
+  /* A byte count that is larger than the first frame of a connection, but
+   * smaller than the HELLO frame that follows it.
    */
   FIRST_FRAME_BYTES = 1024,
 };

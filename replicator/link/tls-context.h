@@ -32,8 +32,8 @@ struct tls_config {
 int tls_check (const struct tls_config *config, char *error, size_t error_size);
 bool tls_is_wanted (const struct tls_config *config);
 
-/* Reads the files.  PEER is HOST:PORT.  Returns NULL with a message in ERROR if
- * that fails.
+/* Creates a TLS context from the files named in CONFIG.  PEER is HOST:PORT.  On
+ * failure, returns NULL with a message in ERROR.
  */
 struct tls_context *tls_context_new (const struct tls_config *config,
                                      const char *peer, char *error,

@@ -95,8 +95,8 @@ start_next (struct dial *dial, uint64_t now_ms)
   return true;
 }
 
-/* Returns the socket to the caller.  Closes the others; they are tried again if
- * the caller rejects this connection.
+/* Returns the socket of WINNER, and cancels the other attempts.  Their
+ * addresses are tried again if the caller rejects this connection.
  */
 static int
 take_socket (struct dial *dial, struct dial_try *winner)

@@ -56,7 +56,7 @@ int dial_advance (struct dial *dial);
  */
 void dial_reject (struct dial *dial, const char *why);
 
-/* Sets the sockets to wait for. */
+/* Fills POLLS with the sockets that the caller must wait for. */
 void dial_polls (const struct dial *dial,
                  struct pollfd polls[LOOKUP_ADDRESSES]);
 /* Returns when the attempts must be advanced even if no socket is ready. */

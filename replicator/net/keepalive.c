@@ -10,8 +10,8 @@
 #include "keepalive.h"
 
 enum {
-  /* Retransmissions or probes without an answer that indicate a dead machine.
-   * A single packet may just be lost.
+  /* The other machine may count as dead only after this many unanswered
+   * retransmissions or probes, because a single packet may just be lost.
    */
   REPEATED = 2,
   CLIENT_IDLE_S = 30,

@@ -28,8 +28,8 @@ void keepalive_start (int fd, int idle_s, int interval_s, int probes);
  */
 bool keepalive_end_dead (int fd, uint64_t limit_ms);
 
-/* Finds dead machines at the other end of a client's connection, within 60 to
- * 80 seconds.  Call this every KEEPALIVE_CHECK_S.
+/* Ends a client's connection 60 to 80 seconds after the client's machine has
+ * died.  Call this every KEEPALIVE_CHECK_S seconds.
  */
 enum { KEEPALIVE_CHECK_S = 10 };
 

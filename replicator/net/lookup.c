@@ -15,7 +15,7 @@
 #include "clock.h"
 #include "lookup.h"
 
-enum { PAUSE_MS = 2000 /* between two requests */ };
+enum { PAUSE_MS = 2000 /* minimum interval between two lookups */ };
 
 struct lookup {
   char host[LOOKUP_HOST_MAX + 1];
@@ -33,8 +33,8 @@ struct lookup {
   size_t count;
 };
 
-/* Returns the first address of FOUND that is not in TAKEN.  If possible, its
- * family is not LAST.
+/* Returns the next address in FOUND whose bit is not set in the mask TAKEN,
+ * preferring an address family other than LAST.
  */
 static const struct addrinfo *
 next_address (const struct addrinfo *found, uint64_t taken, int last)

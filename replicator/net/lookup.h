@@ -16,7 +16,7 @@
 enum {
   LOOKUP_HOST_MAX = 255, /* length of a host name */
   LOOKUP_PORT_MAX = 5,   /* digits of a port */
-  LOOKUP_ADDRESSES = 8,  /* more addresses of a host are ignored */
+  LOOKUP_ADDRESSES = 8,  /* any further addresses are ignored */
 };
 
 struct lookup_address {

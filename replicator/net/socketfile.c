@@ -42,8 +42,8 @@ socketfile_remove_stale (const char *path, const char *option, char *error,
   struct stat found;
   int fd, failed;
 
-  /* Connecting to a regular file gives the same error as a socket without a
-   * process.
+  /* Check the file type first: connect() fails with the same error for a
+   * regular file as for a stale socket.
    */
   if (lstat (path, &found) == 0 && !S_ISSOCK (found.st_mode)) {
     snprintf (error, error_size,

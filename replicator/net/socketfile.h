@@ -9,9 +9,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Deletes the socket PATH if no process listens on it.  Returns false if the
- * file stays; then ERROR says why, and that another path can be set with
- * OPTION.
+/* Deletes the socket PATH if no process listens on it.  If the file remains,
+ * returns false with a message in ERROR.  OPTION is the name of the option that
+ * sets the path, for use in that message.
  */
 bool socketfile_remove_stale (const char *path, const char *option, char *error,
                               size_t error_size);

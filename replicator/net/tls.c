@@ -32,7 +32,7 @@
 
 enum {
   RECORD_MAX = 16384, /* most bytes of data in a record */
-  /* The size of an encrypted record, perhaps after a key update. */
+  /* Room for one encrypted record, plus a key update that may precede it. */
   RECORD_ROOM = RECORD_MAX + 512,
   ENCRYPTED_MAX = 8 * RECORD_ROOM,
   RECEIVED_MAX = 128 * 1024,
@@ -458,7 +458,8 @@ next_record (struct position position, uint8_t *record, size_t *length)
   return record;
 }
 
-/* Encrypts as much as fits.  Returns the number of bytes, or -1 with errno set.
+/* Encrypts as much of IOV as fits into tls->encrypted.  Returns the number of
+ * plaintext bytes consumed, or -1 with errno set.
  */
 static ssize_t
 encrypt (struct tls *tls, const struct iovec *iov, int count)

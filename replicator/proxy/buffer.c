@@ -9,7 +9,8 @@
 
 #include "buffer.h"
 
-/* With less room than this, a new chunk is used, and the data is copied to it.
+/* If a chunk has less free space than this, a new chunk is started, and a short
+ * incomplete message is copied to it.
  */
 enum { ROOM_MIN = 16 << 10 };
 

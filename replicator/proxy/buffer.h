@@ -18,7 +18,7 @@
 
 enum {
   BUFFER_CHUNK = 512 << 10, /* size of a chunk for received data */
-  BUFFER_SPARE_MAX = 16, /* free chunks that are not returned to the system */
+  BUFFER_SPARE_MAX = 16,    /* maximum number of free chunks in the pool */
 };
 
 /* The free chunks of BUFFER_CHUNK bytes.  Initialize the struct with zeros. */
@@ -44,9 +44,9 @@ struct chunk *chunk_new (struct pool *pool, size_t size);
 struct chunk *chunk_ref (struct chunk *chunk);
 void chunk_unref (struct chunk *chunk); /* Does nothing for NULL. */
 void pool_empty (struct pool *pool);
-/* Returns freed memory to the system if nothing was freed since the last call.
- * Call this every few seconds.  While much data is in flight, the memory is
- * needed again soon.
+/* Returns freed memory to the system; call this every few seconds.  It waits
+ * until no chunk was freed between two calls, because under heavy load the
+ * memory would soon be needed again.
  */
 void pool_trim (struct pool *pool);
 

@@ -9,7 +9,8 @@
 #include "program-id.h"
 #include "internal.h"
 
-enum { CLAIM_MS = 15000 }; /* time for a node to find its peer */
+/* Timeout; long enough for a node to find its peer. */
+enum { CLAIM_MS = 15000 };
 
 void
 proxy_cancel_claim (struct proxy *proxy)

@@ -23,7 +23,7 @@ enum {
   VECTORS = 128,
   /* Limit for the payload of a reply, other than read data and extents. */
   CONTROL_MAX = 64 << 10,
-  LARGE = 64 << 10, /* threshold for conn->large_ms */
+  LARGE = 64 << 10, /* a larger payload updates conn->large_ms */
   INDEX_MASK = (1 << PROXY_COOKIE_BITS) - 1,
 };
 
@@ -82,7 +82,7 @@ conn_watch (struct conn *conn)
                       &conn->source, false);
 }
 
-/* Tells the node that the connection ends.  No request is in flight. */
+/* Sends NBD_CMD_DISC to the node.  Call this only with no request in flight. */
 static void
 disconnect (struct conn *conn)
 {
@@ -188,8 +188,8 @@ finish (struct conn *conn, struct sending *sending)
   sending->answered (sending, error);
 }
 
-/* Copies LENGTH bytes of the received data, or zeros, to OFFSET of the data
- * that was requested.
+/* Stores part of a read reply: copies LENGTH bytes to OFFSET in the read's
+ * buffer, or writes zeros there if BYTES is NULL.  Returns 0 or an errno.
  */
 static int
 put_data (struct conn *conn, struct sending *sending, uint64_t offset,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/*
- * export-info.c: keeps the export info and the session up to date, by requests
- * of the proxy itself.  New clients wait until the export info is known.
+/* export-info.c: the requests that the proxy sends on its own behalf, to keep
+ * the export info and the session up to date.  New clients wait until the
+ * export info is known.
  */
 #include <errno.h>
 
@@ -69,7 +69,9 @@ ask_first (struct proxy *proxy)
     proxy->has_answer = true;
 }
 
-/* Reads one byte.  If the node has ended the session, a new one is opened. */
+/* Tests the session with a one-byte read.  If the node has ended the session,
+ * the read causes a new one to be opened.
+ */
 static void
 check_session (struct proxy *proxy)
 {
@@ -132,10 +134,10 @@ check_if_changed (struct proxy *proxy)
     check_session (proxy);
 }
 
-/* A node can report the end of a session only as the answer to a request.  So
- * without heartbeats, a primary that has lost its backup would stay in the
- * state "candidate", without serving, while clients are idle, and a kernel
- * device would not grow with its volume.
+/* Is it time to send a heartbeat request?  A node can report the end of a
+ * session only in reply to a request.  Without heartbeats, while clients are
+ * idle, a primary that has lost its backup would stay in the state "candidate"
+ * and not serve, and a kernel device would not grow with its volume.
  */
 static bool
 is_heartbeat_due (const struct proxy *proxy)

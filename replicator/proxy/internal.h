@@ -38,7 +38,8 @@
 #include "proxystate.h"
 #include "upstream.h"
 
-/* Session numbers that one write of the state file reserves. */
+/* Each write of the state file reserves this many session numbers in advance.
+ */
 #define PROXY_SESSIONS_AHEAD (1000 * PROXYSTATE_STEP)
 
 enum {
@@ -53,9 +54,11 @@ enum {
   PROXY_RETRY_MS = 1000, /* pause after a failed attempt */
   /* Longest time that each check in export-info.c delays a new client. */
   PROXY_CHECK_MS = 500,
-  PROXY_RESEND_MAX = 32, /* unflushed writes that are sent again at a time */
-  PROXY_SNAPSHOT_MAX = 1024, /* requests to snapshots at a time */
-  /* The low bits of a cookie are an index of "sendings". */
+  PROXY_RESEND_MAX = 32,     /* maximum number of resent writes in flight */
+  PROXY_SNAPSHOT_MAX = 1024, /* maximum number of snapshot requests in flight */
+  /* Size of proxy->sendings, which is indexed by the low PROXY_COOKIE_BITS bits
+   * of a request's NBD cookie.
+   */
   PROXY_SENDINGS_MAX = PROXY_REQUESTS_MAX + PROXY_RESEND_MAX +
     PROXY_SNAPSHOT_MAX,
   PROXY_COOKIE_BITS = 16,
@@ -120,10 +123,10 @@ struct node {
   /* Only the node's thread uses "resolver" and "addresses". */
   struct resolver *resolver;
   struct resolver_result addresses;
-  int cancel; /* eventfd: wakes up the thread, and cancels what it does */
+  int cancel; /* eventfd that wakes the thread and cancels its task */
   bool has_task;
   struct node_task task;
-  bool joins; /* open more connections of the live session */
+  bool joins; /* the thread must add connections to the live session */
   /* The node runs an older release, which refuses export names with a turn
    * (turns.h).  Only the node's thread uses this field and the next one.
    */
@@ -179,15 +182,16 @@ struct proxy {
   /* The requests in the stages REQUEST_QUEUED and REQUEST_UNSAVED. */
   struct request_list queued, unsaved;
   uint32_t waiting; /* requests that cannot be sent yet */
-  bool may_send;    /* a waiting request can perhaps be sent now */
+  bool may_send;    /* check again whether waiting requests can be sent */
 
   bool live; /* "session" is open, and gets the requests */
   struct session session;
   struct conn *conns[PROXY_CONNECTIONS_MAX];
   uint32_t conn_count;
-  uint32_t conn_max;      /* limit for conn_count */
-  bool joining;           /* more connections are being opened */
-  uint32_t join_max;      /* conn_count that is to be reached */
+  uint32_t conn_max; /* limit for conn_count */
+  bool joining;      /* more connections are being opened */
+  /* Target for conn_count while connections are added. */
+  uint32_t join_max;
   uint32_t join_failures; /* consecutive failures to add connections */
   /* Start of the current attempt to add connections, or earliest time of the
    * next attempt.
@@ -225,7 +229,7 @@ struct proxy {
 
   int state_error; /* errno of the last write of the state file, or 0 */
   /* The content of the state file.  The current generation and volume are in
-   * "memory" instead.
+   * "last_served" instead.
    */
   struct proxystate state;
   struct last_served last_served;
@@ -355,7 +359,9 @@ void session_abandon_locked (struct proxy *proxy);
  */
 void session_tick (struct proxy *proxy);
 
-/* Leaves the live session because of WHY, if its number is NUMBER. */
+/* Abandons the live session, with WHY as the reason.  Does nothing unless
+ * NUMBER is the number of the live session.
+ */
 void session_lost_locked (struct proxy *proxy, uint64_t number,
                           enum route_event_type type, const char *why);
 
@@ -396,9 +402,9 @@ request_of (struct sending *sending)
 
 /* Sends all requests that may be sent. */
 void requests_send (struct proxy *proxy);
-/* requests_lost queues the requests of a lost session again.  The others fail
- * requests: those of fenced programs, those that were dropped or have reached
- * give-up=, and all at shutdown.
+/* requests_lost requeues the requests of a lost session.  requests_fence fails
+ * the requests of fenced programs.  requests_tick fails those that were dropped
+ * or have reached the give-up= timeout.  requests_end fails all at shutdown.
  */
 void requests_lost (struct proxy *proxy);
 void requests_fence (struct proxy *proxy);
@@ -420,17 +426,18 @@ void waits_step (struct proxy *proxy);
 
 /* ------------------------------------------------------ unflushed.c */
 
-/* Allocates memory for copies of unflushed writes.  Returns false if there is
- * none.
- */
+/* Allocates the ring of unflushed writes.  Returns false if out of memory. */
 bool unflushed_init (struct proxy *proxy);
 void unflushed_end (struct proxy *proxy);
 
-/* Makes a copy of REQUEST before it is added to the table, and reserves room
- * for it, if this is needed.  Returns false if there is no room yet.
+/* Call this before REQUEST enters the in-flight table.  If it is a write that
+ * must be retained until a flush, copies it and reserves room in the ring of
+ * unflushed writes.  Returns false if there is no room yet.
  */
 bool unflushed_enter (struct proxy *proxy, struct proxy_request *request);
-/* Frees the copy of a request that has ended, unless the ring has taken it. */
+/* Frees the copy of a finished request, unless the copy now belongs to the ring
+ * of unflushed writes.
+ */
 void unflushed_discard (struct proxy *proxy, struct proxy_request *request);
 
 /* Call these when a part of a request is sent, and when it has succeeded. */
@@ -444,7 +451,7 @@ void unflushed_abandoned_locked (struct proxy *proxy);
 /* Sends unflushed writes again, and flushes if it is time. */
 void unflushed_step (struct proxy *proxy);
 
-/* Drops all copies: they are not sent again. */
+/* Drops the copies of all unflushed writes, so they will never be resent. */
 void unflushed_forget (struct proxy *proxy);
 
 /* --------------------------------------------------------- users.c */
@@ -489,22 +496,25 @@ void claim_step (struct proxy *proxy);
 void snapshot_begin (struct proxy *proxy, struct proxy_request *request);
 /* Closes the connection to the snapshot's node, and begins a new search. */
 void snapshot_lost (struct proxy_snapshot *snapshot, const char *why);
-/* The loop calls these at each tick, in each round, and at shutdown. */
+/* The loop calls snapshots_tick at each timer tick, snapshots_send in each
+ * iteration, and snapshots_end at shutdown.
+ */
 void snapshots_tick (struct proxy *proxy);
 void snapshots_send (struct proxy *proxy);
 void snapshots_end (struct proxy *proxy);
 
 /* ---------------------------------------------------------------- node.c */
 
-/* Runs the thread of a node, which is the argument. */
+/* Main function of a node's thread.  ARGUMENT is its struct node. */
 void *node_main (void *argument);
 
-/* Logs why the node does not serve, unless this was the last message. */
+/* Logs why the node does not serve, unless that repeats the previous message.
+ */
 void node_log_locked (struct node *node, const char *verb, const char *message);
 
 /* Gives the node's thread a new task, and cancels the last one. */
 void node_ask_locked (struct node *node, const struct node_task *task);
-/* Lets the node's thread open more connections of the live session. */
+/* Asks the node's thread to add connections to the live session. */
 void node_join_locked (struct node *node);
 
 #endif /* DUET_PROXY_INTERNAL_H */

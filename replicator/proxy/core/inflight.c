@@ -183,7 +183,9 @@ inflight_end (struct inflight *table, uint32_t slot)
   assert (old->state != FREE);
   set_state (table, slot, FREE);
   ranges_leave (table->ranges, slot);
-  /* Drain the list of granted locks: inflight_may_send uses ranges_held. */
+  /* Discard the list of newly granted range locks.  It is not needed, because
+   * inflight_may_send checks each lock with ranges_held.
+   */
   while (ranges_next (table->ranges, &ready))
     ;
   if (old->before != NONE)

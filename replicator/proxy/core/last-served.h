@@ -36,8 +36,9 @@ void last_served_init (struct last_served *last, struct gen_id generation,
 bool last_served_differs (const struct last_served *last,
                           struct gen_id generation);
 
-/* Records that a session of GENERATION has answered.  Returns the sequence
- * number of the change that must be in the file before the answer is passed on.
+/* Records that a node has answered in GENERATION.  Returns a sequence number:
+ * the answer may be passed to the client only once last_served_is_durable is
+ * true for that number.
  */
 uint64_t last_served_update (struct last_served *last, struct gen_id generation,
                              uint64_t volume);

@@ -19,7 +19,9 @@ struct nbd_request_header {
   uint32_t length;
 };
 
-/* Write REQUEST, or NBD_CMD_DISC, to AT, which has NBD_REQUEST_BYTES. */
+/* These encode REQUEST, or an NBD_CMD_DISC request, into the buffer AT, which
+ * must have room for NBD_REQUEST_BYTES.
+ */
 void nbd_client_request (uint8_t *at, const struct nbd_request_header *request);
 void nbd_client_disconnect (uint8_t *at);
 

@@ -8,7 +8,7 @@
 #include "nbd-handshake.h"
 
 enum {
-  ANSWER_BYTES = 20, /* size of an answer without its data */
+  ANSWER_BYTES = 20, /* size of the header of an option reply */
   EXTENTS_NAME = sizeof NBD_EXTENTS_NAME - 1,
 };
 
@@ -121,8 +121,8 @@ take_info (struct nbd_handshake *handshake, const uint8_t *data, size_t length)
   return true;
 }
 
-/* Parses an export of a list: the length of its name, the name, the
- * description.
+/* Parses one entry of the reply to NBD_OPT_LIST.  DATA contains the length of
+ * the export's name, followed by the name and the description.
  */
 static bool
 take_export (struct nbd_handshake *handshake, const uint8_t *data,
@@ -168,7 +168,7 @@ nbd_handshake_parse (struct nbd_handshake *handshake, const uint8_t *bytes,
   case NBD_REP_ACK:
     if (option != handshake->option)
       return NBD_HANDSHAKE_NEXT;
-    /* Without NBD_INFO_EXPORT, the answer is invalid. */
+    /* The server must send NBD_INFO_EXPORT before it acknowledges GO. */
     return option == NBD_OPT_GO && !(handshake->flags & NBD_FLAG_HAS_FLAGS)
       ? NBD_HANDSHAKE_BROKEN
       : NBD_HANDSHAKE_DONE;

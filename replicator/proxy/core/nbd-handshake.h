@@ -22,7 +22,8 @@
 
 enum {
   NBD_HANDSHAKE_ANSWER_MAX = 2 * NBD_NAME_MAX + 64, /* longest answer */
-  NBD_HANDSHAKE_SENT_MAX = 512, /* longest data that nbd_handshake_go writes */
+  /* nbd_handshake_go writes at most this many bytes. */
+  NBD_HANDSHAKE_SENT_MAX = 512,
   NBD_HANDSHAKE_NAME_MAX = 192, /* longest export name, with its zero byte */
 };
 
@@ -57,9 +58,10 @@ enum nbd_handshake_progress {
 enum nbd_handshake_progress nbd_handshake_greeting (const uint8_t *bytes,
                                                     size_t count);
 
-/* These write a message to AT, which has room for NBD_HANDSHAKE_SENT_MAX, and
- * return its length.  The client's flags must be sent first.  OPTION has no
- * data.  nbd_handshake_go writes all three options that open the export NAME.
+/* Each of these writes a message to AT, which must have room for
+ * NBD_HANDSHAKE_SENT_MAX bytes, and returns its length.  Send the flags first.
+ * nbd_handshake_option writes an option that carries no data.  nbd_handshake_go
+ * writes the three options that open the export NAME.
  */
 size_t nbd_handshake_flags (uint8_t *at);
 size_t nbd_handshake_option (struct nbd_handshake *handshake, uint32_t option,

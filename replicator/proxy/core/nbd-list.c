@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/*
- * nbd-list.c: the exports of several servers.  Each is stored after its length,
- * which has 4 bytes.
+/* nbd-list.c: a merged list of the exports of several servers.  Each entry is
+ * preceded by its 4-byte length.
  */
 #include <string.h>
 

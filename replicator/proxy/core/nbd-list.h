@@ -24,7 +24,9 @@ struct nbd_list {
  */
 bool nbd_list_add (struct nbd_list *list, const uint8_t *data, size_t length);
 
-/* Returns the next export, or NULL.  *AT is 0 at first, and is updated. */
+/* Returns the next export and sets *LENGTH, or returns NULL at the end.  *AT is
+ * the iteration cursor; set it to 0 before the first call.
+ */
 const uint8_t *nbd_list_next (const struct nbd_list *list, size_t *at,
                               size_t *length);
 

@@ -131,7 +131,8 @@ is_snapshot (const uint8_t *name, size_t length)
     memcmp (name, begin, sizeof begin - 1) == 0;
 }
 
-/* Returns the name in an option that has one, or NULL if the option is invalid.
+/* Returns the export name that the option MESSAGE carries, and sets *LENGTH.
+ * Returns NULL if the option is malformed.
  */
 static const uint8_t *
 export_name (const struct nbd_message *message, const uint8_t *bytes,
@@ -299,8 +300,8 @@ put_contexts (struct nbd_server *server, struct answer *answer,
   return true;
 }
 
-/* Answers EXPORT_NAME, whose answer has its own format, and cannot be a
- * refusal.
+/* Answers NBD_OPT_EXPORT_NAME.  This reply has a format of its own, with no way
+ * to report an error.
  */
 static void
 put_export (const struct nbd_server *server, struct answer *answer,
@@ -358,7 +359,7 @@ answer_option (struct nbd_server *server, const struct nbd_query *query,
       put_reply (answer, NBD_REP_ERR_INVALID, 0);
     else {
       put_reply (answer, NBD_REP_ACK, 0);
-      /* An attacker could have sent the options before TLS has begun. */
+      /* Forget the options negotiated before TLS: they could be forged. */
       server->structured = server->extents = false;
       return NBD_START_TLS;
     }
@@ -547,8 +548,8 @@ nbd_server_check (const struct nbd_server *server,
     : 0;
 }
 
-/* Converts an errno to an error of the protocol, which has only a few.  ENOTSUP
- * is used only for fast zeros: the client writes the zeros then.
+/* Maps an errno to one of the few error codes of NBD.  ENOTSUP is returned only
+ * for a fast zero request, where it tells the client to write the zeros itself.
  */
 static uint32_t
 error_number (const struct nbd_message *request, int error)

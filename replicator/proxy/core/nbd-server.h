@@ -97,7 +97,7 @@ enum nbd_next {
   NBD_HANG_UP,   /* close the connection after the answer was sent */
 };
 
-/* A complete message of the handshake, and what its answer may contain. */
+/* A complete handshake message, and the information needed to answer it. */
 struct nbd_query {
   const struct nbd_message *message;
   const uint8_t *bytes; /* the message as it was received */
@@ -106,8 +106,8 @@ struct nbd_query {
   const struct nbd_list *snapshots; /* the exports of the nodes, or NULL */
 };
 
-/* Answers QUERY, before the phase SERVING.  ANSWER has room for NBD_ANSWER_MAX;
- * send *LENGTH bytes of it.
+/* Writes the reply to the handshake message QUERY into ANSWER, which must have
+ * room for NBD_ANSWER_MAX bytes.  Sets *LENGTH to the number of bytes to send.
  */
 enum nbd_next nbd_server_answer (struct nbd_server *server,
                                  const struct nbd_query *query, uint8_t *answer,

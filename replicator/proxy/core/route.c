@@ -55,9 +55,9 @@ at_least_1 (uint64_t ms)
   return ms > 0 ? ms : 1;
 }
 
-/* Returns how long an answer may take.  The time for the first answer of a
- * session becomes longer after each session that was lost without one.
- * Otherwise, a slow disk could end sessions forever.
+/* Returns how long a request may wait before its answer counts as late.  The
+ * limit for a session's first answer doubles each time it expires.  Otherwise a
+ * slow disk could make every new session time out.
  */
 static uint64_t
 stall_ms (const struct route *route)
@@ -247,8 +247,8 @@ on_event (struct route *route, const struct route_event *event,
   }
 }
 
-/* Stops probing, because the live session answers in time.  If probes had
- * begun, they count as a false alarm.
+/* Stops probing the other nodes, because the live session answers in time.  If
+ * probing had begun, it was a false alarm, so the next one starts later.
  */
 static void
 end_probing (struct route *route, uint64_t now_ms)
@@ -283,7 +283,9 @@ ask_next (struct route *route, const struct route_event *event,
   return false;
 }
 
-/* Asks the next node, if none is being asked and it is time. */
+/* Starts an attempt at the next node, if one is due.  Called only while no
+ * attempt is in progress.
+ */
 static void
 advance (struct route *route, const struct route_event *event,
          struct route_step *step)
@@ -364,7 +366,8 @@ route_check (const struct route *route)
   assert (route->round_next <= route->round_count);
   if (route->ask != ROUTE_ASK_NONE)
     assert (route->ask_node < route->config.nodes);
-  /* Pings are only for the node of the live session, while others are probed.
+  /* Only the node of the live session is ever pinged, and only other nodes are
+   * asked for a new session while it lasts.
    */
   if (route->ask == ROUTE_ASK_PING)
     assert (route->live && route->ask_node == route->node);

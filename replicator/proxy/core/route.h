@@ -48,13 +48,14 @@ enum {
   ROUTE_PROBE_PAUSE_MS = 100,
   /* After this many probes, the pause between them begins to double. */
   ROUTE_PROBES_QUICK = 16,
-  /* The delay before a probe doubles after a false alarm, at most this often.
+  /* Maximum number of times that the delay before a probe is doubled.  It
+   * doubles whenever a probe turns out to be unnecessary (a false alarm).
    */
   ROUTE_PROBE_BACKOFF_MAX = 2,
   /* After this time without a false alarm, the delay is reset. */
   ROUTE_BACKOFF_RESET_MS = 60000,
-  /* The time limit for a first answer doubles each time it expires, at most
-   * this often.
+  /* Maximum number of times that the timeout for a session's first answer is
+   * doubled.  It doubles whenever it expires.
    */
   ROUTE_ANSWER_BACKOFF_MAX = 6,
 };
@@ -121,7 +122,7 @@ struct route {
   struct route_config config;
   /* A node has accepted a session, and requests are sent to it. */
   bool live;
-  /* The node that serves or has served last, or the first one. */
+  /* The node that serves this proxy, or else the one to try first. */
   uint32_t node;
   enum route_ask ask; /* the attempt in progress */
   uint32_t ask_node;
@@ -139,7 +140,7 @@ struct route {
   uint32_t answer_backoff; /* consecutive timeouts of a first answer */
   uint32_t probe_backoff;  /* recent false alarms */
   uint64_t false_alarm_ms; /* time of the last false alarm */
-  bool pinged; /* a ping was sent for this late answer, at ping_ms */
+  bool pinged; /* the node was pinged during this stall, at ping_ms */
   uint64_t ping_ms;
   uint64_t random;
 };

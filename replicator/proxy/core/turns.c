@@ -23,8 +23,8 @@ is_same (struct program_id a, struct program_id b)
     (a.started == b.started || a.started == 0 || b.started == 0);
 }
 
-/* Returns the entry of the program, or a free one.  If all are used, returns
- * the first entry, which is shared.
+/* Returns the entry of the program ID, or a free entry if it has none.  If the
+ * pid is unknown or the table is full, returns the shared entry 0.
  */
 static struct program *
 find (struct turns *turns, struct program_id id)
@@ -58,7 +58,9 @@ turns_restore (struct turns *turns, struct program_id id, bool fenced)
   return true;
 }
 
-/* Is a program attached in this turn, or can one connect again? */
+/* Is the current turn still in use?  It is if any program that is not fenced is
+ * connected or may reconnect.
+ */
 static bool
 is_used (const struct turns *turns)
 {

@@ -25,7 +25,7 @@
 
 #include "exportname.h"
 
-enum { TURNS_PROGRAMS = 64 }; /* programs that can be distinguished */
+enum { TURNS_PROGRAMS = 64 }; /* maximum number of programs tracked */
 
 struct program_id {
   /* The pid is 0 if it is unknown, as over TCP.  All such clients count as one
@@ -63,9 +63,9 @@ struct turns {
   uint64_t turn_seq;
   uint64_t change; /* sequence number of the newest change */
   uint64_t saved;  /* sequence number of the newest durable change */
-  /* Programs that are connected, or that may connect again.  The first entry is
-   * for programs without a process id, and for all others if there are too
-   * many.
+  /* Programs that are connected, or that may reconnect.  Entry 0 is shared by
+   * programs whose process id is unknown, and by those that arrive when the
+   * table is full.
    */
   struct program programs[TURNS_PROGRAMS];
 };
@@ -115,8 +115,9 @@ uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
  * that the node has assigned, or 0 if the node does not use clients=one.
  */
 void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
-/* Records that a node has refused VERSION permanently.  Returns false if a
- * newer version is in use.  Otherwise, programs may have been fenced.
+/* Records that a node has permanently refused the turn sent with VERSION, and
+ * fences the programs that have read or written.  Returns false and does
+ * nothing if VERSION is outdated or the proxy has no turn.
  */
 bool turns_fenced (struct turns *turns, uint64_t version);
 

@@ -32,10 +32,11 @@ struct unflushed {
   uint32_t count, reserved; /* writes in the ring; writes in flight */
   uint64_t bytes;           /* size of the writes in the ring and in flight */
   uint64_t first;           /* number of the oldest write */
-  uint64_t next;            /* all older writes are SAFE or SENT */
-  uint32_t again, sent;     /* number of writes in the states AGAIN and SENT */
-  uint64_t sent_first;      /* no older write is SENT */
-  uint64_t boot;            /* boot id of the last session's node; 0: none */
+  /* Next write to resend; all older ones are SAFE or SENT. */
+  uint64_t next;
+  uint32_t again, sent; /* number of writes in the states AGAIN and SENT */
+  uint64_t sent_first;  /* all SENT writes have at least this number */
+  uint64_t boot;        /* boot id of the last session's node; 0: none */
   struct entry entries[];
 };
 

@@ -28,8 +28,9 @@ struct unflushed_write {
   void *data; /* belongs to the caller */
 };
 
-/* Creates the ring.  CAPACITY and BYTES limit the writes, as unflushed_reserve
- * counts them.  Both must be above 0.  Returns NULL if there is no memory.
+/* Creates a ring for at most CAPACITY writes with BYTES of data in total (see
+ * unflushed_reserve).  Both must be above 0.  Returns NULL if there is no
+ * memory.
  */
 struct unflushed *unflushed_new (uint32_t capacity, uint64_t bytes);
 void unflushed_free (struct unflushed *unflushed);
