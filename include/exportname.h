@@ -64,13 +64,17 @@ enum {
   EXPORTNAME_DESCRIPTION_MAX = 1280,
 };
 
-/* With clients=one: who holds the volume from now on. */
+/* With clients=one: whether and when the connecting client becomes the holder,
+ * which is the only client that may write.
+ */
 enum export_claim {
-  EXPORT_CLAIM_WRITES, /* this client, after its first write */
-  EXPORT_CLAIM_TAKE,   /* this client, at once */
-  /* This client, at once, because the other host is switched off. */
+  EXPORT_CLAIM_WRITES, /* becomes the holder with its first write */
+  EXPORT_CLAIM_TAKE,   /* becomes the holder at once */
+  /* Becomes the holder at once, and declares that the host of the previous
+   * holder is switched off.
+   */
   EXPORT_CLAIM_FENCE,
-  /* no client; clients with older turns are still refused */
+  /* Gives up the volume. Clients with older turns are still refused. */
   EXPORT_CLAIM_RELEASE,
 };
 
@@ -82,8 +86,11 @@ struct export_ask {
   struct gen_id shown;
   bool unreachable; /* the proxy cannot reach the primary */
   bool idle;        /* the proxy has no client */
-  bool has_turn;    /* false: an older release without the following fields */
-  uint64_t turn;    /* 0: the proxy needs a new turn */
+  /* False if the proxy is of an older release, which does not send the
+   * following fields.
+   */
+  bool has_turn;
+  uint64_t turn; /* 0: the proxy needs a new turn */
   enum export_claim claim;
   char host[EXPORTNAME_HOST_MAX]; /* host of the proxy; empty: unknown */
 };
@@ -109,7 +116,9 @@ struct export_description {
   bool parallel;
   bool knows_idle; /* a proxy may report that it has no client */
   uint64_t volume; /* 0: unknown */
-  /* Newer session that was the reason of a refusal; 0: none. */
+  /* If the client was refused because it has a newer session, the number of
+   * that session. Otherwise 0.
+   */
   uint64_t newest;
   bool has_turn; /* false: the node's release has no turns */
   uint64_t turn; /* turn of this connection; 0: none */
@@ -124,15 +133,17 @@ struct export_description {
   char why[EXPORTNAME_WHY_MAX]; /* reason of a refusal, or empty */
 };
 
-/* Writes the name for ASK to TEXT, which has at least EXPORTNAME_MAX bytes. */
+/* Writes the export name for ASK to TEXT, which must have room for
+ * EXPORTNAME_MAX bytes.
+ */
 void exportname_format (const struct export_ask *ask, char *text);
 
 /* Parses a name.  Sets ASK only for EXPORTNAME_PROXY. */
 enum exportname_kind exportname_parse (const char *name,
                                        struct export_ask *ask);
 
-/* Converts NAME to a host name that is allowed in the formats above: cuts it
- * off, and replaces other characters by hyphens.
+/* Converts NAME to a host name that is valid in an export name. A long name is
+ * truncated, and invalid characters are replaced by hyphens.
  */
 void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 
@@ -153,7 +164,9 @@ bool exportname_is_claim (const char *name);
 #define EXPORTNAME_SNAPSHOT "snapshot/"
 #define EXPORTNAME_ROLLBACK "rollback/"
 
-/* Returns the name of the snapshot, or NULL if the export is no snapshot. */
+/* Returns the snapshot name within the export name NAME, or NULL if the export
+ * is not a snapshot.
+ */
 const char *exportname_snapshot (const char *name);
 /* Returns the name of the snapshot in the export name of a rollback, or NULL if
  * it is another export.
@@ -163,8 +176,9 @@ const char *exportname_rollback (const char *name);
 /* Is DESCRIPTION that of a snapshot? */
 bool exportname_describes_snapshot (const char *description);
 
-/* Writes the description to TEXT, which has at least EXPORTNAME_DESCRIPTION_MAX
- * bytes.  State and primary must have no spaces.
+/* Writes the description to TEXT, which must have room for
+ * EXPORTNAME_DESCRIPTION_MAX bytes. The fields "state" and "primary" must not
+ * contain spaces.
  */
 void exportname_describe (const struct export_description *description,
                           char *text);

@@ -19,8 +19,9 @@ enum key_state {
    */
   KEY_OWN_CHILD,
   KEY_PEER_SWITCH, /* a switchover that was granted, but not adopted here */
-  KEY_AHEAD,       /* an unknown generation: the peer has continued */
-  KEY_FOREIGN,     /* not a valid value for this volume */
+  /* The peer has created a generation that this node does not know. */
+  KEY_AHEAD,
+  KEY_FOREIGN, /* not a valid value for this volume */
 };
 
 /* The purpose of the compare-and-swap in flight. */
@@ -37,8 +38,8 @@ struct etcd {
   bool in_flight;    /* that request is in flight */
   enum etcd_swap swap;
   bool reached; /* etcd has answered the last request */
-  /* Earliest time of the next request, present retry delay, and time of the
-   * next health check.
+  /* next_ms is the earliest time of the next request, wait_ms is the current
+   * retry delay, and probe_ms is the time of the next health check.
    */
   uint64_t next_ms, wait_ms, probe_ms;
   uint64_t read_done; /* ticket of the newest read that ended */
@@ -47,11 +48,14 @@ struct etcd {
   struct gen_id granted; /* generation of the last granted switchover */
   /* The kind of generation that this node wants to create, or GEN_NONE. */
   enum gen_kind wanted;
-  bool queried;     /* a read for "wanted" has succeeded or failed */
-  bool allowed;     /* the key permits "wanted" */
-  uint64_t attempt; /* connection attempt that must fail first */
-  uint64_t version; /* superblock version that records the attempt */
-  bool sent;        /* the attempt may have reached etcd */
+  bool queried; /* a read for "wanted" has succeeded or failed */
+  bool allowed; /* the key permits "wanted" */
+  /* Number of the attempt to reach the peer that must fail before this node may
+   * create the wanted generation.
+   */
+  uint64_t attempt;
+  uint64_t version; /* superblock version that records the new generation */
+  bool sent;        /* the request for that generation may have reached etcd */
   bool agreed;      /* the peer was linked, or reported that it cannot serve */
   struct arbiter_value value; /* scratch for ACT_KEY_CAS */
 };

@@ -31,9 +31,9 @@ struct file_times {
   uint32_t born_ns, changed_ns;
 };
 
-/* A block that holds a superblock, label or partition table, and the contents
- * that it may have, newest first: after a crash the last write need not be on
- * the disk.  The contents are stored as XXH3 hashes; 0 is an unused entry.
+/* A block that holds a superblock, label or partition table. The XXH3 hashes of
+ * its most recent contents are stored, newest first, because after a crash the
+ * last write may not have reached the disk. Unused hashes are 0.
  */
 struct signature_block {
   uint64_t offset;

@@ -75,9 +75,9 @@ flush_link_lost (struct core *core)
     f->sync_due = true;
 }
 
-/* Is everything durable that this node had when it lost its peer?  Before that,
- * the node must not go on alone: after a power cut, its copy could miss writes
- * that the peer's outdated copy still has.
+/* Have all writes from before the loss of the peer become durable here? Until
+ * then, this node must not serve alone: after a power cut, its copy could miss
+ * writes that the peer's outdated copy still has.
  */
 bool
 flush_is_synced (const struct core *core)
@@ -112,8 +112,8 @@ flush_sends (struct core *core)
   own (core)->sent_data = true;
 }
 
-/* A flush has ended.  It began at BEGAN_MS, when BYTES had been written.
- * MUTUAL is true if both members have flushed.
+/* Records a completed flush. It began at BEGAN_MS, when a total of BYTES had
+ * been written. MUTUAL is true if both members have flushed.
  */
 static void
 flushed (struct flush *f, uint64_t bytes, uint64_t began_ms, bool mutual)
@@ -228,8 +228,8 @@ flush_wrote (struct core *core, uint64_t bytes)
     f->oldest_ms = core->now_ms;
 }
 
-/* Do writes have to wait for the flush that runs?  Otherwise the amount of data
- * that is not durable would have no limit.
+/* Must new writes wait for the running flush? Making them wait limits the
+ * amount of unflushed data.
  */
 bool
 flush_holds_back (const struct core *core)

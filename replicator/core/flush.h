@@ -13,7 +13,7 @@ struct request;
  * acknowledged.
  */
 struct flush {
-  /* As primary or alone. */
+  /* Used while this node is the primary or serves alone: */
   uint64_t wrote;     /* bytes written */
   uint64_t durable;   /* bytes that are durable on all members */
   uint64_t oldest_ms; /* time of the oldest unflushed write; 0: none */
@@ -36,7 +36,8 @@ struct flush {
    * and the newest WIRE_FLUSH that was started.
    */
   uint64_t wanted, wanted_seq, begun;
-  /* Number and start time of the backup's ACT_FLUSH_STORE; number 0: none runs.
+  /* Number and start time of the backup's running ACT_FLUSH_STORE. The number
+   * is 0 if no flush is running.
    */
   uint64_t target_version, target_ms;
   /* In both roles. */

@@ -170,8 +170,9 @@ decide_both_blank (const struct gen_record *me, const struct gen_record *peer)
   return mine ? GEN_CREATE_MINE : GEN_CREATE_PEER;
 }
 
-/* May the creation of RECORD's volume be repeated with BLANK?  Only if the
- * first generation has never served, so that BLANK cannot have had newer data.
+/* May RECORD's volume be created again, with the blank node BLANK as the peer?
+ * Only if its first generation has never served a client, because then BLANK
+ * cannot have had newer data.
  */
 static bool
 is_just_created (const struct gen_record *record,
@@ -188,8 +189,9 @@ is_just_created (const struct gen_record *record,
   return record->peer == 0 || record->peer == blank->node;
 }
 
-/* One node is blank.  It replaces the other node's previous peer, unless that
- * peer may have taken over meanwhile.
+/* Decides the case in which exactly one node is blank. The blank node replaces
+ * the other node's previous peer, unless that peer may have taken over
+ * meanwhile.
  */
 static enum gen_verdict
 decide_one_blank (bool mine, const struct gen_record *holder,
@@ -270,9 +272,9 @@ newest_session (const struct branch *branch, uint64_t client)
   return session;
 }
 
-/* Was all of BRANCH created for one client, which then moved to OTHER without
- * having got an answer?  It does not matter which other clients OTHER has
- * served.
+/* Were all generations of BRANCH created for one client, which then moved to
+ * the branch OTHER before it got an answer? It does not matter which other
+ * clients OTHER has served.
  */
 static bool
 is_abandoned (const struct branch *branch, const struct branch *other)
@@ -306,8 +308,9 @@ is_forced (const struct gen_record *record, uint32_t count)
   return false;
 }
 
-/* Can ME be discarded without losing an acknowledged write?  Since the fork, ME
- * has MINE generations, and PEER has THEIRS.
+/* Can the copy ME be discarded without losing an acknowledged write? MINE and
+ * THEIRS are the numbers of generations that ME and PEER have added since their
+ * histories forked.
  */
 static bool
 is_discardable (const struct gen_record *me, uint32_t mine,
@@ -371,7 +374,8 @@ only_switched (const struct gen_record *newer, const struct gen_record *older)
   return true;
 }
 
-/* Has no client been answered in the generations that NEWER has after OLDER's?
+/* True if no client was answered in any generation that NEWER has and OLDER has
+ * missed.
  */
 static bool
 only_idle (const struct gen_record *newer, const struct gen_record *older)
@@ -412,8 +416,9 @@ decide_descendant (bool mine, const struct gen_record *newer,
                                               : GEN_REFUSE_STALE;
 }
 
-/* Both are members of one generation.  With durability=flush, a restarted node
- * may have lost unflushed writes, so a node that stayed up is the source.
+/* Decides between two members of the same generation. With durability=flush, a
+ * restarted node may have lost unflushed writes, so a node that stayed up
+ * becomes the source of the resync.
  */
 static enum gen_verdict
 decide_members (const struct gen_record *me, const struct gen_record *peer)

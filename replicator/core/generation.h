@@ -223,9 +223,9 @@ gen_keeps_both (uint32_t kind)
 /* How many of ME's newest generations PEER does not know. */
 uint32_t gen_fork (const struct gen_record *me, const struct gen_record *peer);
 
-/* Two copies have diverged (GEN_DIVERGED).  Has this node answered no client
- * since, so that ME can be discarded in favour of PEER?  Never true for both
- * nodes.
+/* For two copies that have diverged (GEN_DIVERGED): returns true if ME can be
+ * discarded in favour of PEER, because this node has answered no client since
+ * the fork. Never true for both nodes.
  */
 bool gen_can_discard (const struct gen_record *me,
                       const struct gen_record *peer);

@@ -81,7 +81,9 @@ become_target (struct core *core)
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
     bitmaps_compare_all (core->bitmaps);
   bitmaps_forget (core->bitmaps);
-  /* Blocks that are equal are not sent, so they have to be durable here. */
+  /* The resync does not rewrite blocks that are already equal, so sync the
+   * store to make those blocks durable too.
+   */
   if (core_uses_flush (core))
     core_want_sync (core);
 }
@@ -132,9 +134,10 @@ refuse (struct core *core, enum gen_verdict verdict)
   link_bye (core, verdict, core->peer.refused);
 }
 
-/* Both copies have generations that the other one does not have.  If this node
- * has answered no client in its own, nothing is lost with them: the node marks
- * its copy as outdated, and the next handshake makes it the target.
+/* Handles a split brain, in which each copy has generations that the other does
+ * not know. If this node has answered no client since the fork, its copy can be
+ * discarded safely. The node then marks the copy as outdated, and the next
+ * handshake makes it the target of a resync.
  */
 static void
 diverge (struct core *core)

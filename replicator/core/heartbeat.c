@@ -176,7 +176,10 @@ stalled_at (const struct core *core, uint64_t factor)
                         core->config.dead_ms * factor);
 }
 
-/* A lease needs regular pings.  Without one, any frame is a sign of life. */
+/* Returns when the next ping is due. With arbiter=etcd, pings are sent
+ * regularly to renew the lease. Otherwise any frame serves as a heartbeat, so a
+ * ping is sent only if the link is idle.
+ */
 static uint64_t
 ping_due_ms (const struct core *core)
 {

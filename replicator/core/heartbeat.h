@@ -26,7 +26,7 @@ void heartbeat_received (struct core *core);
  * a frame is sent while none is in flight.
  */
 void heartbeat_progress (struct core *core);
-/* The peer has to answer within dead_ms from now. */
+/* Sets the deadline for the peer's answer to dead_ms from now. */
 void heartbeat_await_answer (struct core *core);
 bool heartbeat_misses_answer (const struct core *core);
 void heartbeat_note_path (struct core *core, const struct core_path *path);

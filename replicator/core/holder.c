@@ -247,7 +247,9 @@ holder_awaits (const struct core *core)
     core->holder.known < core->holder.binding;
 }
 
-/* Does the peer have change NUMBER, if it is a member that supports holders? */
+/* Has the peer stored the holder change with this NUMBER? That is required only
+ * if the peer is a member and supports holders.
+ */
 static bool
 is_known (const struct core *core, uint64_t number)
 {

@@ -17,7 +17,10 @@ struct holder {
   uint64_t binding; /* the newest change that requests must wait for */
   uint64_t version; /* superblock version with the newest change */
   /* On this link, as primary or source: */
-  uint64_t sent, known; /* newest change sent; newest durable on the peer */
+  /* The newest change that was sent, and the newest that the peer has made
+   * durable.
+   */
+  uint64_t sent, known;
   /* As backup or target: */
   bool reply_due;  /* send WIRE_HELD when the holder is durable */
   uint64_t answer; /* the number for WIRE_HELD */

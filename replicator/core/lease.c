@@ -49,7 +49,7 @@ lease_pinged (struct core *core)
   own (core)->pinged_ms[core->heartbeat.ping_token % CORE_PINGS] = core->now_ms;
 }
 
-/* The answer to ping TOKEN of this link has come. */
+/* Extends this node's lease when the peer answers the ping numbered TOKEN. */
 void
 lease_answered (struct core *core, uint64_t token)
 {
@@ -79,7 +79,7 @@ on_link_closing (struct core *core, const struct core_event *event)
 
 /* ------------------------------------------------------ the backup's side */
 
-/* This node answers a ping, which extends the peer's lease. */
+/* Called when this node answers a ping. The answer extends the peer's lease. */
 void
 lease_grant (struct core *core)
 {
@@ -87,7 +87,7 @@ lease_grant (struct core *core)
   own (core)->peer_resigned = false;
 }
 
-/* The peer has given up its lease early. */
+/* Records that the peer has given up its lease before it expired. */
 void
 lease_resigned (struct core *core)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * lease.h: arbiter=etcd: how long a primary may serve, a backup must wait.
+ * lease.h: arbiter=etcd: the lease that limits how long a primary may serve.
  */
 #ifndef DUET_CORE_LEASE_H
 #define DUET_CORE_LEASE_H

@@ -36,7 +36,9 @@ own (struct core *core)
 
 /* --------------------------------------------------------------- resigning */
 
-/* The administrator of either node wants this backup to resign. */
+/* Makes this backup begin to resign, that is, to give up its right to take
+ * over. The administrator of either node can request this.
+ */
 void
 pause_resign (struct core *core)
 {
@@ -107,7 +109,7 @@ pause_is_safe (const struct core *core)
     core->record.outdated;
 }
 
-/* The administrator of this node has paused the link. */
+/* Records that the administrator of this node has paused the link. */
 void
 pause_begin (struct core *core)
 {
@@ -156,7 +158,8 @@ pause_handshake (struct core *core, enum gen_verdict verdict)
   return true;
 }
 
-/* Returns which node has paused the link, as a reason; NONE: it is not paused.
+/* Returns a reason that says which node has paused the link, or REASON_NONE if
+ * the link is not paused.
  */
 enum reason
 pause_reason (const struct core *core)

@@ -73,8 +73,9 @@ link_fill_hello (struct core *core)
 
 /* ----------------------------------------------------- loss of the link */
 
-/* The link counts as lost.  Only operations on the data file that it caused
- * may still run, until EV_LINK_DOWN (I8).
+/* Resets all state that depends on the lost link. Operations on the data file
+ * that were started for the link may still run until EV_LINK_DOWN (invariant
+ * I8).
  */
 static void
 link_lose (struct core *core, enum reason reason)
@@ -114,7 +115,7 @@ link_bye (struct core *core, uint64_t why, enum reason reason)
   link_drop_now (core, reason);
 }
 
-/* The peer has violated the protocol. */
+/* Drops the link because the peer has violated the protocol. */
 void
 link_error (struct core *core, enum reason reason)
 {
@@ -148,8 +149,8 @@ on_link_down (struct core *core, const struct core_event *event)
     return;
   if (lost)
     link_lose (core, REASON_LINK_LOST);
-  /* A node gives up its lease before it closes a link, and a dead node has
-   * none.
+  /* If the peer closed the connection, it holds no lease: either it gave up the
+   * lease before closing, or its process has died.
    */
   if (event->peer_closed)
     lease_resigned (core);
@@ -239,7 +240,7 @@ on_peer_failed (struct core *core)
   link_drop_now (core, REASON_PEER_FAILED);
 }
 
-/* The source requests blocks of this node, or their hashes. */
+/* Handles the peer's request for the contents or hashes of local blocks. */
 static void
 on_blocks_wanted (struct core *core, const struct wire_frame *frame)
 {

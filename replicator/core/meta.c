@@ -516,8 +516,8 @@ meta_decode (const uint8_t slot[META_SLOT], struct gen_record *record,
   };
   uint64_t number = get_u64 (slot + SLOT_SEQUENCE);
 
-  /* No disk is written so often that the number exceeds INT64_MAX: such a slot
-   * is damaged.
+  /* The sequence number cannot exceed INT64_MAX in real use, so a higher value
+   * means that the slot is damaged.
    */
   if (get_u32 (slot + SLOT_VERSION) != META_VERSION || number == 0 ||
       number > INT64_MAX || found.node == 0 || found.size == 0 ||

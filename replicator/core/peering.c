@@ -29,7 +29,7 @@ peer_of (struct core *core)
 
 /* --------------------------------------------------------------- the peer */
 
-/* A link is up, but the handshake has not finished. */
+/* Called when a new link is up. Forgets the result of the last handshake. */
 void
 peer_connected (struct core *core)
 {
@@ -37,7 +37,7 @@ peer_connected (struct core *core)
   peer_of (core)->refused = REASON_NONE;
 }
 
-/* Both nodes have exchanged their hellos. */
+/* Records that the handshake has finished, so the peer's identity is known. */
 void
 peer_identified (struct core *core)
 {
@@ -76,7 +76,7 @@ peer_grown (struct core *core, uint64_t size)
 
 /* --------------------------------------------------- what was agreed on */
 
-/* FRAME is the header of HELLO. */
+/* Stores the peer's handshake message HELLO. FRAME is its frame header. */
 void
 peering_hello (struct core *core, const struct wire_hello *hello,
                const struct wire_frame *frame)
@@ -98,7 +98,7 @@ peering_decided (struct core *core, enum relation relation)
   own (core)->relation = relation;
 }
 
-/* The peer gets a generation that it has to adopt. */
+/* Records that the peer has yet to adopt this node's new generation. */
 void
 peering_await_adoption (struct core *core)
 {
@@ -114,7 +114,7 @@ peering_joined (struct core *core)
   own (core)->peer_joined = true;
 }
 
-/* The next step of a switchover, which has to end by DEADLINE_MS. */
+/* Moves the switchover to phase NEXT, which must end by DEADLINE_MS. */
 void
 peering_switch (struct core *core, enum switch_phase next, uint64_t deadline_ms)
 {
@@ -127,8 +127,8 @@ peering_switch (struct core *core, enum switch_phase next, uint64_t deadline_ms)
   peering->switch_deadline_ms = deadline_ms;
 }
 
-/* The peer has agreed to a switchover.  With arbiter=etcd, etcd has to agree
- * too.
+/* Records whether the peer has granted a switchover that etcd still has to
+ * approve (arbiter=etcd).
  */
 void
 peering_switch_granted (struct core *core, bool granted)

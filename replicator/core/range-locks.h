@@ -36,8 +36,8 @@ bool ranges_enter (struct ranges *ranges, uint32_t tag, uint64_t offset,
  */
 void ranges_leave (struct ranges *ranges, uint32_t tag);
 
-/* Sets *TAG to the next entry that has got its range by ranges_leave.  Returns
- * false if there is none.
+/* Sets *TAG to the next waiting entry that was granted its lock as a result of
+ * ranges_leave. Returns false if there is none.
  */
 bool ranges_next (struct ranges *ranges, uint32_t *tag);
 

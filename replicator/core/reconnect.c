@@ -79,15 +79,16 @@ reconnect_succeeded (struct core *core)
   own (core)->running = false;
 }
 
-/* The attempt has ended without a handshake. */
+/* Records that the current connection attempt has ended without a handshake. */
 void
 reconnect_failed (struct core *core)
 {
   own (core)->failed = core->reconnect.number;
 }
 
-/* The peer was reached, but there is no link.  IS_NEWER is true if the peer's
- * copy is newer.
+/* Records that the peer was reached, but the link was dropped after the
+ * handshake. IS_NEWER is true if the peer's copy may be newer. If it is false,
+ * the attempt counts as failed, as if the peer were unreachable.
  */
 void
 reconnect_refused (struct core *core, bool is_newer)
@@ -114,7 +115,7 @@ reconnect_later (struct core *core)
 
 /* ------------------------------------------------------ in the background */
 
-/* The link has ended: the next attempt follows after DELAY_MS. */
+/* Schedules the next connection attempt for DELAY_MS from now. */
 void
 reconnect_in (struct core *core, uint64_t delay_ms)
 {

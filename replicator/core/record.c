@@ -149,8 +149,8 @@ record_reinstate (struct core *core)
   save (core, true);
 }
 
-/* Marks this copy as possibly outdated, because the peer is linked to another
- * node.
+/* Marks this copy as possibly outdated. Called if the peer is linked to a third
+ * node, such as a clone of this one, and so may have newer writes.
  */
 void
 record_suspect (struct core *core)
@@ -305,7 +305,8 @@ record_adopt (struct core *core, const struct gen_record *peer)
   save (core, true);
 }
 
-/* The key in etcd shows that the peer has created a generation by a switchover.
+/* Adopts the generation MADE, and makes the peer the primary. Called when the
+ * key in etcd shows that the peer has created MADE by a switchover.
  */
 void
 record_adopt_switch (struct core *core, struct gen_id made)
@@ -334,7 +335,9 @@ record_attempt (struct core *core, enum gen_kind kind)
   save (core, false);
 }
 
-/* Etcd has accepted the attempt. */
+/* Called when etcd has accepted the requested generation. Adds it to the
+ * history, with this node as the primary.
+ */
 void
 record_attempt_done (struct core *core)
 {
@@ -348,7 +351,9 @@ record_attempt_done (struct core *core)
   become_primary (core, (enum gen_kind) made.kind);
 }
 
-/* Etcd has not accepted the attempt, and never will. */
+/* Forgets the requested generation, once it is certain that etcd will never
+ * accept it.
+ */
 void
 record_attempt_failed (struct core *core)
 {
@@ -460,7 +465,9 @@ record_grown (struct core *core, uint64_t size)
   save (core, false);
 }
 
-/* The data file has its old length again. */
+/* Removes an aborted resize from the record, after the data file has been
+ * restored to its old length.
+ */
 void
 record_grow_undone (struct core *core)
 {

@@ -42,7 +42,7 @@
 #include "rollback.h"
 #include "snapshot.h"
 
-enum { RETRY_MS = 10000 }; /* after a failed GROW_TO_MATCH */
+enum { RETRY_MS = 10000 }; /* delay before GROW_TO_MATCH is retried */
 
 uint64_t
 core_size (const struct core *core)
@@ -279,8 +279,8 @@ resize_begin (struct core *core, const struct core_command *command)
 
 /* --------------------------------------------------- frames of the peer */
 
-/* The files of the primary are ready, and it waits for this copy.  This copy
- * may still be undoing a failed attempt.
+/* Handles the primary's request to grow this copy to TO bytes. The request is
+ * only noted here, because this node may still be undoing a failed resize.
  */
 void
 on_resize (struct core *core, uint64_t to)
@@ -294,7 +294,7 @@ on_resize (struct core *core, uint64_t to)
   own (core)->wanted = to;
 }
 
-/* The new size is durable on the primary too. */
+/* Handles the primary's report that it has made the new size durable too. */
 static void
 primary_has_grown (struct core *core, uint64_t result, uint64_t bytes)
 {
@@ -383,8 +383,9 @@ resize_is_long (const struct core *core)
     core->now_ms - core->grow.begun_ms >= core->config.dead_ms / 2;
 }
 
-/* The primary aborts a resize, because it needs the backup.  A copy that grows
- * to match its peer continues.
+/* Called when the link is lost. The primary aborts its resize, which cannot
+ * finish without the backup. A copy that is growing to match its peer's size
+ * continues to grow.
  */
 void
 resize_link_lost (struct core *core)
@@ -450,7 +451,7 @@ on_grown (struct core *core, const struct core_event *event)
     save (core);
 }
 
-/* The new size is durable on all copies that need it. */
+/* Completes the resize, once the new size is durable on all copies involved. */
 static void
 finish (struct core *core)
 {
@@ -468,7 +469,7 @@ finish (struct core *core)
   }
   if (core->limit == 0)
     report_result (core, REASON_NONE);
-  /* A proxy reconnects at once, and gets the new size. */
+  /* Disconnect the proxies. They reconnect at once and see the new size. */
   client_end (core, false, ESHUTDOWN);
 }
 

@@ -89,9 +89,10 @@ writes_are_deferred (const struct core *core)
   return frames_oldest_ms (core) > long_queue_ms (core);
 }
 
-/* The queue is kept short in two cases.  A target can join only after it has
- * received the whole queue.  And a lease ends if heartbeats wait in the queue
- * for too long.
+/* The send queue is kept short during a resync, because the target can become a
+ * member only after it has received the whole queue. It is also kept short with
+ * arbiter=etcd, because the lease expires if heartbeats are queued for too
+ * long.
  */
 uint64_t
 writes_queue_max (const struct core *core)
@@ -148,7 +149,8 @@ writes_allow_compare (const struct core *core, uint64_t offset)
   return true;
 }
 
-/* SENT is acknowledged.  Clears its dirty bits, except those of later writes.
+/* Clears the dirty bits of the acknowledged frame SENT, except for blocks that
+ * have been written again since.
  */
 void
 writes_clear_acked (struct core *core, const struct sent *sent)

@@ -19,7 +19,8 @@
 #include "link.h"
 #include "resync-holes.h"
 
-/* A smaller resync is faster without the search for holes. */
+/* For a resync below this size, searching for holes costs more than it saves.
+ */
 enum { RESYNC_MIN_BYTES = 4 * BITMAPS_CHUNK };
 
 static struct holes *
@@ -63,7 +64,9 @@ find_holes (struct core *core, uint32_t page)
   action->version = ++own (core)->ticket;
 }
 
-/* The source goes on to the next page with something to compare. */
+/* On the source: starts the search for holes in the next page of the region map
+ * that has regions to compare.
+ */
 void
 holes_advance (struct core *core)
 {
@@ -84,7 +87,8 @@ holes_advance (struct core *core)
   find_holes (core, holes->page);
 }
 
-/* The peer requests the holes of a map page. */
+/* Handles the peer's request to report which regions of a map page are holes.
+ */
 void
 on_holes_request (struct core *core, const struct wire_frame *frame)
 {

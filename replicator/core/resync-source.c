@@ -210,8 +210,8 @@ read_chunk (struct core *core, uint32_t slot, uint64_t blocks)
   action->blocks = chunk->compare ? UINT64_MAX : blocks;
 }
 
-/* The chunk has got its range lock.  No write runs there until its frames are
- * queued.
+/* Called when the chunk in SLOT has acquired its range lock. The lock blocks
+ * writes to the chunk until its frames are queued for sending.
  */
 void
 source_chunk_locked (struct core *core, uint32_t slot)

@@ -62,8 +62,8 @@ void disk_window_new (struct disk_window *window, uint64_t now_ms);
 /* Resets the window for a new resync. */
 void disk_window_start (struct disk_window *window);
 
-/* A client's write has become durable on this node after TOOK_US (0: unknown).
- * WITH_CHUNKS is true if chunks were in flight.
+/* Records that a client's write took TOOK_US (0: unknown) to become durable on
+ * this node. WITH_CHUNKS is true if resync chunks were in flight.
  */
 void disk_window_wrote (struct disk_window *window, uint64_t now_ms,
                         uint64_t took_us, bool with_chunks);

@@ -46,8 +46,8 @@ void link_window_start (struct link_window *window, uint64_t now_ms);
 /* Called when a client's write is sent. */
 void link_window_client (struct link_window *window, uint64_t now_ms);
 
-/* A chunk was acknowledged after TOOK_MS.  When the chunk was sent, clients had
- * CLIENT_BYTES in the queue.
+/* Adjusts the window for a chunk whose acknowledgement took TOOK_MS.
+ * CLIENT_BYTES is how much client data was queued when the chunk was sent.
  */
 void link_window_acked (struct link_window *window, uint64_t now_ms,
                         uint64_t took_ms, uint64_t client_bytes);

@@ -53,7 +53,10 @@ is_alone (const struct core *core)
   return record->data == DATA_CURRENT && !record->both && !record->outdated;
 }
 
-/* The search time allows for two requests to etcd. */
+/* If this node was solo when it stopped, starts the period in which it looks
+ * for its peer before serving. With arbiter=etcd, the period is extended by the
+ * time for two requests to etcd.
+ */
 void
 alone_start (struct core *core)
 {
@@ -94,29 +97,37 @@ alone_deadline (const struct core *core)
 
 /* ------------------------------------------ a member that loses its peer */
 
-/* The peer has reported that it cannot serve. */
+/* Records that the peer has declared itself unable to serve, which allows this
+ * node to serve alone.
+ */
 void
 alone_peer_resigned (struct core *core)
 {
   own (core)->consent = true;
 }
 
-/* The peer is back, or this node has made a generation of its own. */
+/* Clears the reasons to go solo. Called when the peer is back, or when this
+ * node has created a generation of its own.
+ */
 void
 alone_reset (struct core *core)
 {
   own (core)->consent = own (core)->for_plain = false;
 }
 
-/* "consent" stays set, because the peer's report is still valid. */
+/* With a new link, clients without a proxy are no longer a reason to go solo.
+ * "consent" stays set, because the peer's report that it cannot serve is still
+ * valid.
+ */
 void
 alone_link_up (struct core *core)
 {
   own (core)->for_plain = false;
 }
 
-/* A connection without a proxy that is still open was served by this primary in
- * the present generation.  Any other role would have ended it.
+/* Decides whether this primary should go solo for clients without a proxy. If
+ * such a client is still connected, this node has served it in the present
+ * generation, because a change of role would have disconnected it.
  */
 void
 alone_link_lost (struct core *core)
@@ -128,7 +139,9 @@ alone_link_lost (struct core *core)
     holder_may_promote (core, &(struct core_open){ .proxied = false });
 }
 
-/* All operations of the lost link have ended. */
+/* Called when all operations of the lost link have ended. Before this node goes
+ * solo for clients without a proxy, it tries once more to reach the peer.
+ */
 void
 alone_link_down (struct core *core)
 {

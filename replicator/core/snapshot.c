@@ -394,7 +394,9 @@ advance_waiting (struct core *core)
   if (snapshot->op == WIRE_SNAPSHOT_MAKE && asks_peer (core) &&
       !snapshot->for_peer) {
     snapshot->phase = SNAPSHOT_ASKED;
-    /* The primary waits, and creates the snapshot, before it answers. */
+    /* Allow extra time, because the primary answers only after it has waited
+     * for in-flight writes and created the snapshot.
+     */
     snapshot->deadline_ms += core->config.dead_ms + CORE_RETRY_MS / 4;
     send_to_peer (core, WIRE_SNAPSHOT_ASK);
     return;
@@ -478,7 +480,9 @@ on_snapshot (struct core *core, const struct wire_frame *frame)
 
 /* --------------------------------------------------------------- answers */
 
-/* The peer has carried out a command, or has answered this node's request. */
+/* Handles the peer's answer to a snapshot command that this node has sent or
+ * forwarded.
+ */
 void
 on_snapshot_done (struct core *core, const struct wire_frame *frame)
 {
@@ -555,7 +559,7 @@ on_snapshots (struct core *core, const struct core_event *event)
 
   rollback_note (core, event->seq, event->bytes);
   core->this_link.listed = false;
-  /* Proxies connect again at once, and get the new size. */
+  /* Disconnect the proxies. They reconnect at once and see the new size. */
   if (is_resized)
     client_end (core, false, ESHUTDOWN);
 }
@@ -593,7 +597,8 @@ snapshot_deadline (const struct core *core)
 
 /* ----------------------------------------------- what the peer has missed */
 
-/* This copy must be current.  Otherwise the operator may have discarded it,
+/* May this node send the peer the snapshot commands that it has missed? Only if
+ * this copy is current. Otherwise the operator may have discarded the copy,
  * including the changes to its snapshots.
  */
 bool

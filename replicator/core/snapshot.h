@@ -28,7 +28,9 @@ struct snapshot {
   bool local_due;       /* this node waits for the peer to go first */
   uint32_t link;        /* the link on which the command was sent or received */
   uint64_t here, there; /* each node's enum wire_snapshot_result */
-  /* The error because of which the new snapshot is deleted again, or OK. */
+  /* If creation failed on one node and is being undone, the error that caused
+   * the failure. Otherwise OK.
+   */
   uint64_t undo_error;
   bool undo_is_local; /* that error came from this node's store */
   uint64_t deadline_ms, hold_ms, local_ms;
@@ -40,7 +42,9 @@ bool snapshot_runs (const struct core *core);
 bool snapshot_holds (const struct core *core);
 bool snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
                      bool for_peer);
-/* The rollback that has just begun also sets the size of the volume. */
+/* Makes the rollback command that has just begun also set the volume's size to
+ * SIZE.
+ */
 void snapshot_set_size (struct core *core, uint64_t size);
 void on_snapshot (struct core *core, const struct wire_frame *frame);
 void on_snapshot_done (struct core *core, const struct wire_frame *frame);

@@ -198,7 +198,8 @@ core_state_of (const struct core *core, enum reason *reason)
   return state;
 }
 
-/* A slow disk on either node overrides the usual reason. */
+/* If either node's disk is slow, replaces *REASON with one that reports this.
+ */
 static void
 late_reason (const struct core *core, enum core_state state,
              enum reason *reason)

@@ -152,7 +152,9 @@ verify_advance (struct core *core)
     start_next (core);
 }
 
-/* The range is locked, so no write is in progress there on either node. */
+/* Requests the chunk's hashes from the peer. The chunk's range is now locked,
+ * so neither node is writing to it.
+ */
 void
 verify_locked (struct core *core, uint32_t slot)
 {

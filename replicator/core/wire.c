@@ -83,8 +83,9 @@ wire_reason_text (enum wire_reason reason)
 uint32_t
 wire_crc32c (const void *data, size_t length)
 {
-  /* The library leaves both inversions to the caller, does not change the data,
-   * and takes the length as int.
+  /* The CRC library expects the caller to invert the initial and final values,
+   * and takes the length as an int. It does not modify the data, so casting
+   * away const is safe.
    */
   uint8_t *at = (uint8_t *) (uintptr_t) data;
   uint32_t crc = UINT32_MAX;
@@ -130,7 +131,7 @@ allowed_flags (uint8_t type)
   }
 }
 
-/* Bytes of hashes that cover LENGTH bytes of volume. */
+/* Returns the size in bytes of the hashes for LENGTH bytes of the volume. */
 static uint64_t
 hash_bytes (uint32_t length)
 {
