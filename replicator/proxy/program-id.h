@@ -17,9 +17,9 @@ struct program_id program_id_of_process (int64_t pid);
  */
 struct program_id program_id_of_socket (int fd);
 
-/* Returns the id of a device of the kernel that the process PID has attached.
- * Its requests continue as long as it is attached, also after the end of the
- * process.
+/* Returns the id of the kernel block device that process PID has attached.  The
+ * device can send requests until it is detached, even after that process has
+ * exited.
  */
 struct program_id program_id_of_device (uint32_t pid);
 /* Returns the process that has attached the device, or 0. */
@@ -31,7 +31,7 @@ uint32_t program_id_device (struct program_id id);
 bool program_id_is_alive (struct program_id id);
 
 enum { PROGRAM_TEXT = 64 };
-/* Writes a name for messages to TEXT and returns it. */
+/* Returns a description of ID for messages.  TEXT may be used as its buffer. */
 const char *program_id_text (struct program_id id, char text[PROGRAM_TEXT]);
 
 #endif /* DUET_PROGRAM_ID_H */

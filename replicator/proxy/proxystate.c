@@ -86,9 +86,9 @@ take_lock (const char *path)
     return -1;
   fd = open (name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd == -1 && errno == EROFS) {
-    /* On a read-only file system, only a read lock is possible.  It excludes
-     * processes with the write lock, and flock excludes other proxies with a
-     * read lock.
+    /* On a read-only file system, fcntl can take only a read lock.  That keeps
+     * out a proxy that wants the write lock, but not a second reader, so take
+     * an exclusive flock as well.
      */
     lock.l_type = F_RDLCK;
     fd = open (name, O_RDONLY | O_CLOEXEC);

@@ -24,9 +24,9 @@ struct resolver_result {
 struct resolver *resolver_new (const struct uri *uri);
 void resolver_free (struct resolver *resolver);
 
-/* Finds the addresses.  Waits only if the name was never resolved, until
- * UNTIL_MS (clock_ms) or until CANCEL_FD is readable.  Returns NULL, or why
- * there is no address.
+/* Stores the addresses of the node in RESULT.  If the first lookup is still
+ * pending, waits for it until UNTIL_MS (clock_ms) or until CANCEL_FD is
+ * readable.  Returns NULL, or an error message if there is no address.
  */
 const char *resolver_find (struct resolver *resolver, int cancel_fd,
                            uint64_t until_ms, struct resolver_result *result);

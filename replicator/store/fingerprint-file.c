@@ -72,7 +72,10 @@ fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted)
   uint64_t sequence = file->sequence;
   bool fits = found->sequence == sequence && found->counted == counted;
 
-  /* After a crash, the superblock or the region map may be one number older. */
+  /* After a crash, the numbers need not match exactly: that of the superblock
+   * may differ by one either way, and that of the region map may be lower than
+   * the fingerprint says.
+   */
   if (!found->stopped)
     fits = found->counted >= counted &&
       (found->sequence == sequence || found->sequence + 1 == sequence ||
@@ -117,7 +120,8 @@ fingerprint_file_on_superblock (struct fingerprint_file *file,
   pthread_mutex_lock (&file->lock);
   file->sequence = sequence;
   if (file->written)
-    /* If this fails, the fingerprint is older and is ignored at the next start.
+    /* If this write fails, the fingerprint on disk keeps the old superblock
+     * number, and may be ignored at the next start.
      */
     write_locked (file);
   pthread_mutex_unlock (&file->lock);
