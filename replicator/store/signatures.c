@@ -16,9 +16,9 @@ struct area {
   uint64_t begin, end;
 };
 
-/* Offsets of superblocks, the most important first.  The number of blocks is
- * limited, so each offset is used for the disk and all partitions before the
- * next one.
+/* Offsets of superblocks, the most important first.  The caller limits the
+ * number of blocks, so signatures_find applies one offset to the disk and all
+ * its partitions before it moves on to the next offset.
  */
 static const struct {
   uint64_t offset;

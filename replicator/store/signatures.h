@@ -11,10 +11,10 @@
 
 enum { SIGNATURE_BLOCK = 4096 };
 
-/* Returns the number of such blocks on the disk that FD is open on, and sets
- * their OFFSETS.  The disk has SIZE bytes.  The offsets are ascending multiples
- * of SIGNATURE_BLOCK.  If there are more than MAX, those of the last partitions
- * are missing.
+/* Stores the offsets of these blocks in OFFSETS and returns their number.  FD
+ * is a disk of SIZE bytes.  The offsets are ascending multiples of
+ * SIGNATURE_BLOCK.  If there are more than MAX, the least important kinds of
+ * superblock are left out.
  */
 uint32_t signatures_find (int fd, uint64_t size, uint64_t *offsets,
                           uint32_t max);

@@ -38,8 +38,9 @@ snapshot_missed_write (const struct snapshots *snapshots, uint8_t *to)
   }
 }
 
-/* Adds the change of a snapshot to the list, unless it is there.  The caller
- * holds "index_lock".
+/* Adds a snapshot to the list of deletions and releases that the peer may have
+ * missed.  Returns false if it is already listed.  The caller holds
+ * "index_lock".
  */
 static bool
 add_locked (struct snapshots *snapshots, const struct snapshot_label *label)

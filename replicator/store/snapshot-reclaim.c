@@ -11,7 +11,8 @@
 
 enum { PIECES = 256 }; /* pieces that are moved in one step */
 
-/* Removes snapshot number I, which is not needed any more.  "command" is held.
+/* Removes snapshot number I, which is no longer needed.  The caller holds the
+ * "command" mutex.
  */
 static bool
 drop (struct snapshots *snapshots, uint32_t i)
@@ -43,8 +44,9 @@ read_file (void *opaque, uint64_t offset, uint64_t length, void *buffer)
   return snapshot_file_read (opaque, buffer, length, offset);
 }
 
-/* Moves content of snapshot number I to the next older one.  Returns true if
- * there may be more.  Sets *FAILED after an error.  "command" is held.
+/* Copies a batch of pieces from snapshot number I to the next older one.
+ * Returns true if there may be more to copy.  Sets *FAILED after an error.  The
+ * caller holds the "command" mutex.
  */
 static bool
 merge (struct snapshots *snapshots, uint32_t i, bool *failed)

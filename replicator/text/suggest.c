@@ -51,8 +51,8 @@ distance (const char *from, const char *to)
 const char *
 suggest (const char *word, const char *const *words, size_t count)
 {
-  /* One third of the letters may be wrong, but never all letters of a short
-   * word.
+  /* Up to a third of the letters may be wrong.  One mistake is always allowed,
+   * however short the word is.
    */
   unsigned nearest = (unsigned) strlen (word) / 3 + 1;
   const char *found = NULL;
