@@ -216,9 +216,9 @@ end_round (struct proxy *proxy)
   }
 }
 
-/* Sets the timer for the next tick, unless the timer expires earlier anyway.  A
- * time limit for epoll_wait would be slower, because the kernel would set it
- * for each request.
+/* Sets the timer for the next tick, unless it expires earlier anyway.  Passing
+ * a timeout to epoll_wait would be slower, because the kernel would have to arm
+ * a timer for every call.
  */
 static void
 set_timer (struct proxy *proxy)

@@ -61,12 +61,13 @@ bool proxy_write_state_file (struct proxy *proxy);
 void proxy_load_state (struct proxy *proxy, const struct proxy_saved *saved);
 /* Returns the state for the successor.  Loop thread only. */
 void proxy_save_state (const struct proxy *proxy, struct proxy_saved *saved);
-/* Sends a flush in the next round, if writes are unflushed.  Loop thread only.
+/* If there are unflushed writes, sends a flush in the next round of the loop.
+ * Loop thread only.
  */
 void proxy_flush_soon (struct proxy *proxy);
 
-/* Are all writes flushed, so that a successor needs no copies?  Loop thread
- * only.
+/* Are all writes flushed, so that the new process of a live upgrade will not
+ * have to send any of them again?  Loop thread only.
  */
 bool proxy_is_flushed (const struct proxy *proxy);
 
@@ -113,7 +114,9 @@ struct pool *proxy_pool (struct proxy *proxy);
  */
 uint64_t proxy_size_bytes (const struct proxy *proxy);
 
-/* Runs a function in the loop.  Any thread may call this. */
+/* A function to run in the loop thread.  Any thread may queue a task with
+ * proxy_post.
+ */
 struct proxy_task {
   void (*run) (struct proxy_task *task);
   struct proxy_task *next; /* next task in the queue of the proxy */
@@ -143,8 +146,8 @@ struct proxy_claim {
   uint64_t end_ms; /* deadline; set by the proxy */
 };
 
-/* Begin and cancel a take or release.  DONE may be called at once.  After
- * proxy_cancel_claim, DONE is not called any more.  Loop thread only.
+/* These begin and cancel a command to take or release the volume.  DONE may be
+ * called at once, but never after proxy_cancel_claim.  Loop thread only.
  */
 void proxy_claim (struct proxy *proxy, struct proxy_claim *claim);
 void proxy_cancel_claim (struct proxy *proxy);

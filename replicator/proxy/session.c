@@ -15,7 +15,9 @@ enum {
   CONN_REQUESTS = 16,
   CONN_BYTES = 512 << 10,
   CONN_REQUESTS_MIN = 4, /* requests that may exceed CONN_BYTES */
-  /* Time without a large request until a connection is closed. */
+  /* A connection is closed this long after its last large request, so that the
+   * node frees its buffers.
+   */
   LARGE_IDLE_MS = 10000,
   UNUSED_MS = 60000, /* time without a request until a connection is closed */
   /* Longest time that requests wait for more connections. */
@@ -71,7 +73,9 @@ session_missing_locked (const struct proxy *proxy)
     : 0;
 }
 
-/* Of consecutive failures only the first is logged, and then the recovery. */
+/* Called when an attempt to open more connections has ended.  Logs only the
+ * first failure of a series, and later the recovery.
+ */
 void
 session_joined_locked (struct proxy *proxy, const char *why)
 {
@@ -156,12 +160,11 @@ open_more (struct proxy *proxy, uint32_t count, uint64_t now_ms)
   node_join_locked (&proxy->nodes[proxy->session.node]);
 }
 
-/* Selects the connection for the next request.  Requests that are batched on
- * one connection need less than half of the node's processor time.  So the
- * first connection gets as many as the node processes at a time, and then the
- * next one.  But a node that processes only one request of a connection at a
- * time gets one on each.  A node has threads for each connection, so there are
- * no more connections than needed.
+/* Selects the connection for the next request.  Batching requests on one
+ * connection more than halves the node's CPU time, so each connection is filled
+ * before the next one is used.  If the node processes the requests of a
+ * connection one at a time, a single request fills it.  Each connection costs
+ * the node threads, so more are opened only when all are full.
  */
 struct conn *
 session_pick_conn (struct proxy *proxy)

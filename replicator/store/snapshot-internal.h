@@ -119,12 +119,12 @@ void snapshot_limit_remove (const struct snapshots *snapshots, uint64_t id);
 enum { SNAPSHOT_MISSED_BYTES = 12 }; /* size of an entry in the index */
 void snapshot_missed_read (struct snapshots *snapshots, const uint8_t *from,
                            uint32_t count);
-/* Writes the list of changes for the peer to the index.  The caller holds
- * "index_lock".
+/* Encodes the deletions and releases that the peer may have missed into the
+ * buffer TO.  The caller holds "index_lock".
  */
 void snapshot_missed_write (const struct snapshots *snapshots, uint8_t *to);
-/* Like snapshot_index_save, and also remembers the change of LABEL for the
- * peer.
+/* Like snapshot_index_save, but also records that the peer may still have to
+ * delete or release the snapshot LABEL.
  */
 int snapshot_save_missed (struct snapshots *snapshots,
                           const struct snapshot_label *label);
@@ -163,8 +163,8 @@ snapshot_is_alive (const struct snapshot *snapshot)
 /* From snapshot-open.c; the caller holds "list" for writing, except at the
  * start:
  */
-/* Allocates the bitmap snapshots->taken for a volume of SIZE bytes.  Returns -1
- * if there is no memory.
+/* Allocates the bitmap snapshots->claimed for a volume of SIZE bytes.  Returns
+ * -1 if there is no memory.
  */
 int snapshots_new_claimed (struct snapshots *snapshots, uint64_t size);
 
