@@ -32,7 +32,9 @@ static void on_answer (struct sending *sending, int error);
 
 /* ------------------------------------------------------------------- end */
 
-/* Returns the error, once, if unflushed writes could not be sent again. */
+/* Returns and clears the error from resending unflushed writes, so that only
+ * one client flush reports it.
+ */
 static int
 take_flush_error (struct proxy *proxy)
 {
@@ -320,7 +322,9 @@ on_answer (struct sending *sending, int error)
 
 /* ------------------------------------------------------------------ begin */
 
-/* Puts the request into the table.  Returns false if the table is full. */
+/* Puts the request into the in-flight table.  Returns false if the table is
+ * full, or if there is no room for another unflushed write.
+ */
 static bool
 enter (struct proxy *proxy, struct proxy_request *request)
 {
@@ -348,7 +352,9 @@ requests_enter (struct proxy *proxy)
     TAILQ_REMOVE (&proxy->queued, request, queue);
 }
 
-/* Allocates memory for the data of a read in parts. */
+/* Allocates one buffer for a read that is too long for the node and must be
+ * split.  Returns false if there is no memory.
+ */
 static bool
 allocate_read_buffer (struct proxy *proxy, struct proxy_request *request)
 {

@@ -111,7 +111,9 @@ users_wrote (struct proxy *proxy)
 
 /* ------------------------------------------------------------------ idle */
 
-/* The delay avoids a new session for each short-lived client. */
+/* The proxy becomes idle only IDLE_MS after its last client has left.
+ * Otherwise, every short-lived client would cause a new session.
+ */
 bool
 proxy_is_idle (const struct proxy *proxy)
 {

@@ -294,8 +294,9 @@ choose_blocks (struct change_detector *detector, uint64_t size)
   return 0;
 }
 
-/* Reads the blocks whose hash is unknown.  No thread writes an observed block
- * now, because the lock is held, except at the start.
+/* Hashes the observed blocks whose hash is unknown.  Nothing writes them
+ * meanwhile: either the caller holds the lock, or the node is starting or
+ * stopping.
  */
 static void
 read_unknown (struct change_detector *detector)
@@ -477,9 +478,9 @@ detector_after_write (struct change_detector *detector)
   pthread_mutex_unlock (&detector->lock);
 }
 
-/* Keeps only the newest hash of each observed block, when all data is durable.
- * With the older hashes, an identical change by another program would not be
- * noticed.  The lock is held.
+/* Syncs the data, then drops all but the newest hash of each observed block.
+ * Otherwise, another program could restore a block's earlier content without
+ * being detected.  The caller holds the lock.
  */
 static void
 forget_older (struct change_detector *detector, struct commit *commit)

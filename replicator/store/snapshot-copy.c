@@ -16,7 +16,7 @@
 #include "store-internal.h"
 #include "store.h"
 
-/* Most pieces in a batch that copies their old content: 32 MiB. */
+/* Maximum number of pieces in a batch that copies old content (32 MiB). */
 enum { CONTENT_PIECES = 512 };
 
 /* A range whose old content must be copied.  The waiting thread owns the
