@@ -35,39 +35,44 @@ enum {
   CORE_SENT_MAX = 8192,     /* data frames without an acknowledgement */
   CORE_SENT_BYTES_MAX = 64 * 1024 * 1024,
   CORE_ACTIONS_MAX = 4096, /* actions that one step can return */
-  /* Time from the last write to a region until its bit may be cleared. */
+  /* A region's bit in the region map may be cleared only after the region has
+   * not been written for this long.
+   */
   CORE_REGION_IDLE_MS = 10000,
   /* Timeout for connecting to the peer while a client waits. */
   CORE_ATTEMPT_MS = 50,
   /* Longest time between two attempts to reach the peer. */
   CORE_RECONNECT_MS = 250,
   CORE_PAUSED_MS = 10000, /* reconnect interval of a paused link */
-  /* Shortest time between two switchovers that clients cause, and between
-   * refused handshakes.
+  /* Minimum interval between switchovers that clients trigger.  Also the delay
+   * before reconnecting after a refused handshake.
    */
   CORE_RETRY_MS = 1000,
   /* Timeouts assume that a disk trims or zeroes at least this many bytes per ms
    * (10 MB/s).
    */
   CORE_ZERO_RATE = 10 * 1024,
-  CORE_DIFFERENCES = 64, /* ranges listed after a comparison */
+  /* Maximum number of differing ranges that a verify lists. */
+  CORE_DIFFERENCES = 64,
   /* Timeout for the peer's acknowledgements and for this node's disk, in
    * multiples of dead_ms.
    */
   CORE_STALL_FACTOR = 10,
-  CORE_ARBITER_MS = 1000, /* longest time for an ACT_KEY_* */
+  CORE_ARBITER_MS = 1000, /* timeout of an etcd request (ACT_KEY_*) */
   /* Delay before the first retry of an etcd request.  Each retry doubles it. */
   CORE_ARBITER_WAIT_MS = 50,
   /* Interval of the health check of etcd. */
   CORE_PROBE_MS = 5000,
-  /* Only answers to this many of the newest pings extend a lease. */
+  /* Number of recent pings whose send times are remembered.  A reply to an
+   * older ping does not extend the lease.
+   */
   CORE_PINGS = 32,
 };
 
 /* arbiter= */
 enum core_arbiter {
   ARBITER_CLIENT, /* a client's proxy decides who may serve (the default) */
-  ARBITER_ETCD,   /* the newest generation is in etcd */
+  ARBITER_ETCD,   /* a key in etcd decides which node may serve */
 };
 
 /* takeover= */
@@ -106,21 +111,22 @@ enum core_clients {
 
 struct core_config {
   uint64_t heartbeat_ms; /* heartbeat interval, >= 1 */
-  uint64_t dead_ms;     /* a silent link ends after this time, > heartbeat_ms */
+  /* The link is closed after this much silence.  Must exceed heartbeat_ms. */
+  uint64_t dead_ms;
   uint64_t resync_rate; /* bytes per second, 0: no limit */
   enum core_takeover takeover;
   enum core_arbiter arbiter;
-  /* Only with ARBITER_ETCD, else 0.  A primary with a backup serves for
-   * lease_ms after each ping that the backup has answered.  A backup waits for
-   * grace_ms before it takes over.  core_grace_min (lease_ms) <= grace_ms,
-   * heartbeat_ms < lease_ms.
+  /* Both are 0 unless the arbiter is etcd.  A primary with a backup may serve
+   * for lease_ms after sending a ping that the backup answers.  A backup waits
+   * for grace_ms before it takes over.  lease_ms must exceed heartbeat_ms, and
+   * grace_ms must be at least core_grace_min (lease_ms).
    */
   uint32_t lease_ms, grace_ms;
   uint64_t boot;    /* random number, new at each start */
   uint64_t version; /* version of this program, below 2^63 */
   bool alone;       /* peer=none: the volume has only one copy */
-  /* For tests: features of enum wire_ability that this node does not use, like
-   * a node of an older release.
+  /* For tests: protocol features (enum wire_ability) to turn off, so that this
+   * node behaves like an older release.
    */
   uint64_t disabled;
   enum core_durability durability;
@@ -138,8 +144,8 @@ struct core_config {
   uint64_t limit;
 };
 
-/* Returns the smallest grace= for a lease=.  The clocks of both nodes may be
- * wrong by 2 % each, and count whole milliseconds.
+/* Returns the smallest grace= that is safe for the given lease=.  The margin
+ * allows each node's clock to drift by 2 % and to round to whole milliseconds.
  */
 static inline uint32_t
 core_grace_min (uint32_t lease_ms)
@@ -150,19 +156,20 @@ core_grace_min (uint32_t lease_ms)
 /* -------------------------------------------------------- arbiter=etcd */
 
 /*
- * The volume's key in etcd: the newest generation.  Each attempt to create a
- * generation has a new random id.  So if a node finds its own id in etcd, the
- * attempt has succeeded.
+ * The value of the volume's key in etcd, which describes the newest generation.
+ * Each attempt to create a generation uses a new random id, so a node that
+ * finds that id in etcd knows that its attempt succeeded.
  */
 struct arbiter_value {
   uint64_t volume;
   struct gen_id gen;
   /* The previous generation; epoch 0 if none is known. */
   struct gen_id parent;
-  uint32_t kind;       /* enum gen_kind */
-  uint64_t maker;      /* id of the node that created "gen" */
-  uint64_t primary;    /* id of a node; 0: none yet */
-  uint64_t members[2]; /* ids of nodes; {primary, 0}: one member */
+  uint32_t kind;    /* enum gen_kind */
+  uint64_t maker;   /* id of the node that created "gen" */
+  uint64_t primary; /* id of the primary node; 0: none yet */
+  /* Node ids; the second is 0 if the primary is the only member. */
+  uint64_t members[2];
 };
 
 enum arbiter_result {
@@ -172,7 +179,8 @@ enum arbiter_result {
    * one.  "value" is the present value.
    */
   ARBITER_CONFLICT,
-  /* READ: no answer.  CAS: the key may have been changed, or may still be. */
+  /* etcd did not answer.  A CAS may have changed the key, or may still do so.
+   */
   ARBITER_UNKNOWN,
   /* The request was certainly not carried out: there was no connection, or etcd
    * refused the request before looking at the key.
@@ -197,10 +205,11 @@ enum core_event_type {
   EV_START,   /* the first event */
   EV_TICK,    /* core_deadline was reached; allowed at any time */
   EV_OPEN,    /* slot = connection, open: a client connects */
-  EV_CLOSE,   /* slot = connection; all its requests have ended */
+  EV_CLOSE,   /* slot = connection: it was closed, with no requests left */
   EV_REQUEST, /* slot = request, request: a client's request */
-  /* slot = request, error: ACT_LOCAL is finished.  Without an error, a write is
-   * written, and durable if that was required.  lost, again: see below.
+  /* slot = request, error, lost, again: ACT_LOCAL is finished.  After a
+   * successful write the data is in the store, and is durable if the action
+   * asked for that.
    */
   EV_LOCAL_DONE,
   /* link: the connection to the peer is established, and both nodes have
@@ -217,13 +226,13 @@ enum core_event_type {
    * payload of a data frame until ACT_APPLY names its seq.
    */
   EV_FRAME,
-  /* link, seq, error: the frames of ACT_APPLY up to seq are written, and
-   * durable if that was required.
+  /* link, seq, error: ACT_APPLY has written all frames up to seq, and has made
+   * them durable if the action asked for that.
    */
   EV_APPLIED,
   EV_SB_DURABLE,   /* version, error: ACT_PERSIST_SB is finished */
   EV_MAP_DURABLE,  /* error: ACT_PERSIST_MAP is finished */
-  EV_STORE_SYNCED, /* version and error of ACT_SYNC_STORE */
+  EV_STORE_SYNCED, /* version, error: ACT_SYNC_STORE is finished */
   /* slot = chunk, error: ACT_CHUNK is finished.  Four fields have one bit per
    * block.  "blocks" were read and differ from the peer's; "zeros" are those of
    * them that are all zeros.  This node cannot read the blocks in "unreadable",
@@ -234,8 +243,8 @@ enum core_event_type {
    * again.
    */
   EV_CHUNK_FREE,
-  /* slot = connection: its client has disconnected, but a request still waits.
-   * End the request; EV_CLOSE follows.
+  /* slot = connection: the client has disconnected while a request was still
+   * waiting.  The core aborts the request.  EV_CLOSE follows.
    */
   EV_HANGUP,
   EV_STOP,        /* the process stops: end all requests that wait */
@@ -246,8 +255,8 @@ enum core_event_type {
    * peer has closed it.
    */
   EV_LINK_CLOSING,
-  EV_ARBITER,       /* version and answer of an ACT_KEY_* */
-  EV_STORE_FLUSHED, /* version and error of ACT_FLUSH_STORE */
+  EV_ARBITER,       /* version, arbiter: an ACT_KEY_* is finished */
+  EV_STORE_FLUSHED, /* version, error: ACT_FLUSH_STORE is finished */
   /* error: ACT_GROW is finished.  If a block device is too small (ENOSPC),
    * "bytes" is its size; otherwise 0.  On success, "room" has empty bitmaps for
    * the new size, which the core then owns, or is NULL if the size is
@@ -258,15 +267,17 @@ enum core_event_type {
    * each region that is a hole.
    */
   EV_HOLES,
-  /* slot, link, seq and error of ACT_SNAPSHOT.  The result is durable. */
+  /* slot, link, seq, error: ACT_SNAPSHOT is finished, and its result is
+   * durable.
+   */
   EV_SNAPSHOT,
   /* The list of this node's snapshots, the rollback (seq) or the size limit
    * (bytes) has changed.  See "rollback" and "limit" in struct core_config.
    */
   EV_SNAPSHOTS,
-  /* The peer may have missed a change of the snapshot seq.  version:
-   * WIRE_SNAPSHOT_DELETE or WIRE_SNAPSHOT_RELEASE.  Ignored unless
-   * core_may_send_missed.
+  /* seq = snapshot id, version = WIRE_SNAPSHOT_DELETE or WIRE_SNAPSHOT_RELEASE:
+   * the peer may have missed this operation, so the core sends it again.
+   * Ignored unless core_may_send_missed returns true.
    */
   EV_SNAPSHOT_MISSED,
 };
@@ -275,14 +286,16 @@ enum core_event_type {
 enum core_admin {
   ADMIN_SWITCH,  /* switch over: another node becomes primary */
   ADMIN_FORCE,   /* this node serves alone, even if the peer has newer data */
-  ADMIN_DISCARD, /* diverged: this copy is discarded */
+  ADMIN_DISCARD, /* discard this copy after the two have diverged */
   ADMIN_VERIFY,  /* begin to compare both copies */
   ADMIN_VERIFY_STOP,
   ADMIN_PAUSE,  /* end the link until ADMIN_RESUME */
   ADMIN_RESUME, /* connect again */
   ADMIN_RESYNC, /* compare the peer's whole copy and make it equal */
   ADMIN_RESIZE, /* begin to enlarge the volume to "size" bytes */
-  /* Carry out the operation "snapshot" for the snapshot "id" on both nodes. */
+  /* Run a snapshot operation on both nodes.  The fields "snapshot" and "id" of
+   * struct core_command select the operation and the snapshot.
+   */
   ADMIN_SNAPSHOT,
   ADMIN_KINDS,
 };
@@ -298,7 +311,8 @@ struct core_command {
   /* RESIZE, ROLLBACK: the new size in bytes.  With ROLLBACK, 0 keeps the size.
    */
   uint64_t size;
-  enum wire_snapshot snapshot; /* SNAPSHOT: any value but ASK */
+  /* SNAPSHOT: the operation to run; never WIRE_SNAPSHOT_ASK. */
+  enum wire_snapshot snapshot;
   /* SNAPSHOT: id of the snapshot.  MAKE needs an unused id.  ROLLBACK with id 0
    * ends the rollback.
    */
@@ -325,16 +339,18 @@ struct core_open {
   uint64_t rollback;
   /* Only with CLIENTS_ONE: */
   char host[GEN_HOST]; /* host of the client; not empty */
-  /* The client is a proxy of a release that supports turns. */
+  /* The client is a proxy that is new enough to support "turn" below. */
   bool counts_turns;
   /* The client's fencing token (core/holder.c); 0 requests a new one. */
   uint64_t turn;
-  bool take; /* the client takes the volume before its first write */
+  /* Make this client the volume's only writer now, not at its first write. */
+  bool take;
   /* With "take": an operator or a cluster manager says that the peer's machine
    * is switched off.
    */
   bool fence;
-  bool release; /* if the client holds the volume, it releases it */
+  /* The client gives up its exclusive right to write, if it has it. */
+  bool release;
 };
 
 /* What the network reports about the link.  Times are from the caller's clock;
@@ -370,8 +386,8 @@ struct core_event {
   uint64_t zeros;
   uint64_t unreadable, peer_unreadable;
   uint64_t bytes;
-  /* LOCAL_DONE of a read, with an error: no copy has the data, although the
-   * disk works.
+  /* LOCAL_DONE of a failed read: the data is unreadable on every copy, but the
+   * disk as a whole still works.
    */
   bool lost;
   /* LOCAL_DONE with an error: the request must be retried, because the link was
@@ -413,21 +429,23 @@ enum core_action_type {
    * If "durable" is set, call fdatasync afterwards.  EV_LOCAL_DONE follows.
    */
   ACT_LOCAL,
-  /* slot = request, error: answer the client.  The slot is free. */
+  /* slot = request, error: answer the client.  The slot can then be reused. */
   ACT_COMPLETE,
-  /* slot = connection, error, reason: accept or refuse the client.  After an
-   * error, the slot is free.  If a newer session of the client caused the
-   * refusal, "version" is its number; otherwise 0.  "seq" is the client's turn,
-   * or 0.
+  /* slot = connection, error, reason: accept the client, or refuse it if
+   * "error" is set, which frees the slot.  If the client is refused because it
+   * has a newer session, "version" is that session's number; otherwise it is 0.
+   * "seq" is the client's fencing token (its turn), or 0.
    */
   ACT_OPEN_DONE,
   /* slot = connection: all its requests will fail with ESHUTDOWN.  End the
    * connection if possible.
    */
   ACT_CONN_ENDED,
-  /* link, frame: add the frame to the queue.  Its payload:
-   * WRITE: of the request "slot", from frame.offset - request.offset on; with
-   *   WIRE_RESYNC of the chunk "slot", from frame.offset % BITMAPS_CHUNK on
+  /* link, frame: queue the frame for sending.  The payload for each type is:
+   * WRITE: the data of request "slot", starting at byte
+   *   frame.offset - request.offset
+   * WRITE with WIRE_RESYNC: the data of chunk "slot", starting at byte
+   *   frame.offset % BITMAPS_CHUNK
    * HELLO, ADOPT: core_hello
    * MARKS: core_map_page (frame.offset)
    * CLEAR: core_clear
@@ -445,33 +463,35 @@ enum core_action_type {
    * length and arg.  For a READ_REQUEST, send the data in a READ_REPLY.
    */
   ACT_HASH,
-  /* version: write the present core_record to the superblock.  EV_SB_DURABLE
-   * follows.  One at a time.
+  /* version: write the current core_record to the superblock.  EV_SB_DURABLE
+   * follows.  Only one such write is in flight at a time.
    */
   ACT_PERSIST_SB,
-  /* first, last: save these map pages as they are now.  EV_MAP_DURABLE follows.
-   * One at a time.
+  /* first, last: save the current contents of this range of region map pages.
+   * EV_MAP_DURABLE follows.  Only one such write is in flight at a time.
    */
   ACT_PERSIST_MAP,
-  ACT_SYNC_STORE, /* version: fdatasync, then EV_STORE_SYNCED */
+  /* version: fdatasync the data file; EV_STORE_SYNCED follows. */
+  ACT_SYNC_STORE,
   /* slot = chunk, offset, length, blocks: read these blocks.  If "compare" is
    * set, find the blocks that differ from the hashes in the last HASH_REPLY
    * with arg = slot.  EV_CHUNK_DONE follows.
    */
   ACT_CHUNK,
-  /* Try once to connect to the peer, for at most "version" ms.  This also
-   * limits an attempt that is in progress.
+  /* version = timeout in ms: try once to connect to the peer.  The timeout also
+   * applies to an attempt that is already in progress.
    */
   ACT_CONNECT,
   ACT_DROP_LINK, /* link: close the link; EV_LINK_DOWN follows */
   ACT_STATE,     /* the state or its reason has changed: log it */
-  /* Slot of the EV_ADMIN, error, reason: the command was accepted or refused.
-   * This comes once, at most 2 * dead_ms and a second after the command.
+  /* slot = caller, error, reason: report the result of an EV_ADMIN command.
+   * Each command gets exactly one result, within 2 * dead_ms plus one second.
    */
   ACT_ADMIN_DONE,
-  /* version: read the volume's key in etcd (linearizable).  One EV_ARBITER
-   * follows within CORE_ARBITER_MS.  After that, the request must not be sent
-   * again.  Only with ARBITER_ETCD.  One ACT_KEY_* at a time.
+  /* version: do a linearizable read of the volume's key in etcd (ARBITER_ETCD
+   * only).  Exactly one EV_ARBITER must follow within CORE_ARBITER_MS, after
+   * which the request must not be retried.  Only one ACT_KEY_* is in flight at
+   * a time.
    */
   ACT_KEY_READ,
   /* version, seq: if the mod revision of the key is seq, or if there is no key
@@ -483,10 +503,11 @@ enum core_action_type {
    * with DURABILITY_FLUSH.
    */
   ACT_FLUSH_STORE,
-  /* length: make both files ready for a volume of this size, which is at least
-   * the present one.  The new part reads as zeros, the new pages of the region
-   * map are clear, and all is durable.  A longer data file is cut off.
-   * EV_GROWN follows.  One at a time.
+  /* length: durably enlarge the data and metadata files for a volume of this
+   * size, which is at least the current size.  The added data must read as
+   * zeros, and the added pages of the region map must be clear.  A data file
+   * that is too long is truncated.  EV_GROWN follows.  Only one ACT_GROW is in
+   * flight at a time.
    */
   ACT_GROW,
   /* version, first: find the regions of this map page that are holes of the
@@ -494,11 +515,12 @@ enum core_action_type {
    * newest counts.
    */
   ACT_HOLES,
-  /* slot: enum core_snapshot_for.  seq: the id.  version: enum wire_snapshot,
-   * but not ASK.  A new snapshot has all earlier writes and no later ones.
-   * With FOR_PEER, ACT_APPLY and ACT_SNAPSHOT are carried out in order.
-   * length, with ROLLBACK: see "limit" in struct core_config.
-   * EV_SNAPSHOT follows.  One at a time for each slot.
+  /* slot = enum core_snapshot_for, seq = snapshot id, version = enum
+   * wire_snapshot (never ASK): run this snapshot operation.  A new snapshot
+   * must contain all earlier writes and no later ones, so with FOR_PEER this
+   * action must stay in order with ACT_APPLY.  For ROLLBACK, "length" is the
+   * new "limit" (see struct core_config).  EV_SNAPSHOT follows.  Each slot has
+   * only one operation in flight at a time.
    */
   ACT_SNAPSHOT,
 };
@@ -506,7 +528,7 @@ enum core_action_type {
 /* Who has requested the change of a snapshot. */
 enum core_snapshot_for {
   SNAPSHOT_FOR_ME,
-  SNAPSHOT_FOR_PEER, /* in order with the peer's frames */
+  SNAPSHOT_FOR_PEER, /* runs in order with the peer's data frames */
 };
 
 struct core_action {
@@ -537,9 +559,10 @@ struct core_actions {
 
 struct core;
 
-/* Creates a core.  RECORD and MAP are what the metadata has.  MAP has MAP_BYTES
- * bytes in the layout of bitmaps_map; NULL: no bit is set.  For a new node, set
- * node, size, region_size, has_data, and data = DATA_BLANK.  Returns NULL if
+/* Creates a core from the RECORD and region MAP that were read from the
+ * metadata file.  MAP is MAP_BYTES long and laid out like bitmaps_map; NULL
+ * stands for an empty map.  For a new node, pass a RECORD with node, size,
+ * region_size and has_data filled in and data = DATA_BLANK.  Returns NULL if
  * there is no memory.
  */
 struct core *core_new (const struct core_config *config,
@@ -551,7 +574,9 @@ struct core *core_new (const struct core_config *config,
 void core_load_count (struct core *core, struct meta_count count);
 void core_free (struct core *core);
 
-/* Processes an event.  The list is valid until the next call. */
+/* Processes an event, and returns the actions to carry out.  The list is valid
+ * until the next call.
+ */
 const struct core_actions *core_step (struct core *core,
                                       const struct core_event *event);
 
@@ -569,7 +594,8 @@ uint64_t core_size (const struct core *core);
 const struct gen_record *core_record (const struct core *core);
 const struct wire_hello *core_hello (const struct core *core);
 const uint8_t *core_map_page (const struct core *core, uint32_t page);
-/* Returns the holder for a HOLDER frame. */
+/* Returns the payload of a HOLDER frame: which client has the right to write.
+ */
 const struct gen_holder *core_holder (const struct core *core);
 /* Returns the write counters to save with page 0 of the region map. */
 struct meta_count core_count (const struct core *core);
@@ -583,32 +609,32 @@ const struct arbiter_value *core_arbiter_value (const struct core *core);
  */
 bool core_hash_wanted (const struct core *core, const struct wire_frame *frame);
 
-/* Can data frames still be applied?  False after the store has failed.  Then
- * drop data frames that wait for ACT_APPLY, so that the end of the link is
- * noticed.
+/* Returns false once the store has failed.  The caller must then drop the data
+ * frames that are waiting for ACT_APPLY, or it would not notice when the link
+ * closes.
  */
 bool core_takes_data (const struct core *core);
 
 /* Would EV_SNAPSHOT_MISSED have an effect now? */
 bool core_may_send_missed (const struct core *core);
-/* Returns the link on which the peer can be asked with READ_REQUEST for blocks
- * that this node cannot read, or 0.  The caller has a request or chunk that
- * locks the range.  The peer is a member, so it has all acknowledged writes,
- * unless its machine was restored from a backup and has lost those of the last
- * second.
+/* Returns the link over which locally unreadable blocks can be fetched from the
+ * peer (READ_REQUEST), or 0 if there is none.  The caller's request or chunk
+ * must hold the range lock.  The peer is a member, so it has all acknowledged
+ * writes, unless its machine was restored from a backup and has lost the last
+ * second of them.
  */
 uint32_t core_repair_link (const struct core *core);
-/* Does the request in SLOT only wait for the peer's acknowledgement? */
+/* Is the peer's acknowledgement all that the request in SLOT still needs? */
 bool core_waits_for_ack (const struct core *core, uint32_t slot);
 /* Returns true if the last QUEUED frames may be delayed and batched with later
  * ones.  That requires other frames in flight.  Call this again when those are
  * acknowledged.
  */
 bool core_may_batch (const struct core *core, uint32_t queued);
-/* May reads of open connections be answered without the core?  This stays true
- * until the next step.  It is true only if this node serves and no write is in
- * progress: then a read sees only what is durable on all members (I3).  Never
- * with arbiter=etcd, because there the right to serve can end without an event.
+/* Returns true if reads on open connections may bypass the core until the next
+ * step.  This node must be serving with no write in progress, so that a read
+ * sees only data that is durable on all members (invariant I3).  Always false
+ * with arbiter=etcd, where the right to serve can expire between events.
  */
 bool core_reads_bypass (const struct core *core);
 
@@ -616,7 +642,7 @@ bool core_reads_bypass (const struct core *core);
 struct core_verify {
   bool active, repair;
   enum reason ended;   /* why it was aborted; NONE if it completed */
-  uint64_t started_ms; /* 0: there was none since the start */
+  uint64_t started_ms; /* 0: no comparison since the node started */
   uint64_t checked_bytes;
   uint64_t different_bytes, different_blocks;
   /* Number of entries in "list".  Ranges that do not fit are left out. */
@@ -630,9 +656,9 @@ struct core_verify {
 struct core_resize {
   bool active;
   enum reason ended;   /* why the resize failed, or NONE */
-  uint64_t started_ms; /* 0: there was none since the start */
+  uint64_t started_ms; /* 0: no resize since the node started */
   uint64_t from_bytes, to_bytes;
-  /* Size of the block device that is too small; 0: none. */
+  /* If a block device was too small for the resize, its size; otherwise 0. */
   uint64_t disk_bytes;
 };
 
@@ -656,8 +682,8 @@ struct core_view {
   uint64_t peer_version;      /* 0 if the peer has not reported its version */
   struct gen_record record;   /* record.size is the size that clients see */
   uint64_t dirty_bytes;
-  /* Only for the target of a resync: bytes to receive in all, and still to
-   * receive.  0: unknown.
+  /* On the target of a resync: the total number of bytes to receive, and how
+   * many of them are still missing.  Both are 0 if unknown.
    */
   uint64_t missing_max_bytes, missing_bytes;
   uint64_t resync_total_bytes;
@@ -675,7 +701,7 @@ struct core_view {
   enum gen_kind attempt;  /* the generation that etcd was asked to create */
   uint64_t lease_left_ms; /* primary: time until its lease expires */
   uint64_t grace_left_ms; /* backup: time until it may take over */
-  /* Age of a disk operation that exceeds dead_ms; 0: there is none. */
+  /* Age of the oldest pending disk operation if it exceeds dead_ms, else 0. */
   uint64_t disk_late_ms;
   uint64_t unflushed_bytes; /* written since the last flush */
   /* A client was refused, because another one has the same identity. */

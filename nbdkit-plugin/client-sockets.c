@@ -3,10 +3,10 @@
  * client-sockets.c: finds the sockets of clients among the file descriptors of
  * this process.
  *
- * nbdkit does not tell a plugin the socket of a connection.  But a client's
- * socket has the same local address as the socket on which nbdkit listens.
- * Sockets of the plugin itself must not be found, because the link to the peer
- * is needed until the node has stopped.
+ * nbdkit does not tell a plugin which socket a connection uses, but a client's
+ * socket has the same local address as the socket on which nbdkit listens.  The
+ * search must skip the plugin's own sockets, because the link to the peer has
+ * to stay open until the node has stopped.
  */
 #include "client-sockets.h"
 
@@ -157,8 +157,9 @@ client_sockets_listeners (void (*call) (const struct sockaddr *address,
       call (&listeners[i].address.any, opaque);
 }
 
-/* nbdkit may close the descriptor at any time, and another file may get its
- * number.  So CALL gets a duplicate, which was checked again.
+/* nbdkit may close a descriptor at any time, and its number may be reused for
+ * another file.  So duplicate the descriptor, check that the duplicate is still
+ * a client's socket, and pass that to CALL.
  */
 void
 client_sockets_each (void (*call) (int fd, int argument), int argument)

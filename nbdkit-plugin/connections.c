@@ -39,8 +39,8 @@ enum {
 
 /* ----------------------------------------------------------- new clients */
 
-/* Ends a TCP connection that has sent no NBD option and is silent for
- * SILENT_MS.
+/* Shuts down a TCP connection whose client has not sent an NBD option yet and
+ * has been silent for SILENT_MS.
  */
 static void
 end_silent (int fd, int unused)
@@ -68,10 +68,10 @@ end_all_silent (void)
     client_sockets_each (end_silent, 0);
 }
 
-/* Without this, nbdkit would accept clients until no descriptor is left, and
- * the node could not connect to its peer.  Connections without a request, for
- * example of port scanners, are ended first.  This makes room for a proxy that
- * fails over to this node.
+/* Without this check, nbdkit would accept clients until it ran out of file
+ * descriptors, and the node could not connect to its peer.  At the limit,
+ * connections that never sent a request (port scanners, for example) are shut
+ * down, to make room for a proxy that fails over to this node.
  */
 int
 connections_preconnect (int readonly)
@@ -87,7 +87,9 @@ connections_preconnect (int readonly)
   return -1;
 }
 
-/* Sets NAME to the process PID, for example "qemu-img (process 4711)". */
+/* Writes a description of process PID to NAME, for example "qemu-img (process
+ * 4711)".
+ */
 static void
 process_name (int64_t pid, char *name, size_t size)
 {
@@ -150,9 +152,9 @@ connection_enter (atomic_bool *closed)
   current = closed;
 }
 
-/* nbdkit reveals a closed connection only by an error of nbdkit_nanosleep.  If
- * the client has disconnected, each call writes a line to the log.  So the
- * result is remembered for the connection.
+/* A plugin can detect a closed connection only by calling nbdkit_nanosleep,
+ * which then fails.  After a client has disconnected, every such call logs a
+ * line, so the result is cached for the connection.
  */
 bool
 connection_check_closed (void)

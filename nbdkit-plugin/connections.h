@@ -23,24 +23,26 @@ bool connection_client (char *name, size_t size);
  */
 int64_t connection_process (void);
 
-/* Sets the connection that this thread works for.  CLOSED is that connection's
- * flag for connection_check_closed; NULL: no connection.
+/* Records which connection this thread is serving.  CLOSED points to the flag
+ * in which connection_check_closed caches its result for that connection, or is
+ * NULL if the thread serves none.
  */
 void connection_enter (atomic_bool *closed);
-/* Returns true if the client of the connection that connection_enter has set
- * has disconnected, or if the server is shutting down.  Remembers a true result
- * in the connection's flag.
+/* Returns true if this thread's client (see connection_enter) has disconnected,
+ * or if the server is shutting down.  A true result is cached in the
+ * connection's flag.
  */
 bool connection_check_closed (void);
 
-/* Ends connections of dead clients from now on, and idle ones when the server
- * shuts down.  If requests are still in progress then, another thread calls
- * END_REQUESTS.  Call this in .after_fork.  Returns 0, or -1 with errno set.
+/* Starts a thread that closes the connections of dead clients.  When the server
+ * shuts down, the thread also closes idle connections, and calls END_REQUESTS
+ * after a grace period to abort the remaining requests.  Call this in
+ * .after_fork.  Returns 0, or -1 with errno set.
  */
 int connections_start (void (*end_requests) (void));
-/* Stops the thread of connections_start.  Call it in .unload.  In .cleanup it
- * would be too early: nbdkit may have just accepted a connection, and then
- * waits for its end.
+/* Stops the thread that connections_start created.  Call this in .unload, not
+ * in .cleanup: nbdkit may have just accepted a connection, and would wait for
+ * it with no thread left to close it.
  */
 void connections_stop (void);
 

@@ -131,8 +131,9 @@ is_exposed (const char *address)
   return address != NULL && link_address_is_exposed (address);
 }
 
-/* Is a restart useless after ERROR, because the configuration is wrong?  A
- * missing disk or address may still appear.
+/* Returns true if ERROR comes from a wrong configuration, so that a restart
+ * cannot help.  A missing disk or address does not count, because it may appear
+ * later.
  */
 static bool
 is_permanent (int error)
@@ -166,8 +167,8 @@ duet_get_ready (void)
   parameters_names (&options.config.names.volume, &options.config.names.node,
                     &options.config.names.peer);
   options.config.names.uris = server_address_uris ();
-  /* Sockets that systemd has opened exist already.  nbdkit opens the others
-   * later.
+  /* Record the listening sockets inherited from systemd before the plugin opens
+   * its own.  nbdkit opens its other sockets later.
    */
   client_sockets_note (true);
   if (options.http.address != NULL) {
@@ -226,7 +227,9 @@ duet_cleanup (void)
     node_http_stop (http);
   if (engine == NULL)
     return;
-  /* This comes first, because the control thread may wait for a command. */
+  /* End the requests before stopping the control thread, which may be waiting
+   * for a command to finish.
+   */
   engine_end_requests (engine);
   if (control != NULL)
     control_stop (control);
@@ -383,8 +386,8 @@ duet_block_size (void *handle, uint32_t *minimum, uint32_t *preferred,
 
 /* ------------------------------------------------------------ requests */
 
-/* Returns the connection, and sets it as the one that this thread works for.
- * Each callback calls this first.
+/* Returns the connection of HANDLE, and records that this thread is serving it.
+ * Every request callback calls this first.
  */
 static struct engine_conn *
 conn_of (void *handle)
@@ -419,9 +422,9 @@ duet_pread (void *handle, void *buf, uint32_t count, uint64_t offset,
   return answer (engine_read (conn_of (handle), buf, count, offset));
 }
 
-/* Writes data.  The FUA flag needs no action.  With durability=write, each
- * acknowledged write is durable.  With durability=flush, nbdkit calls flush
- * instead.
+/* The FUA flag can be ignored here.  With durability=write, every acknowledged
+ * write is durable anyway.  With durability=flush, nbdkit emulates FUA by
+ * calling flush after the write.
  */
 static int
 duet_pwrite (void *handle, const void *buf, uint32_t count, uint64_t offset,

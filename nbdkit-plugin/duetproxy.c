@@ -2,10 +2,10 @@
 /*
  * duetproxy.c: the proxy as an nbdkit plugin.
  *
- * nbdkit calls a callback in a thread that waits for its result.  The plugin
- * passes each request to the proxy (proxy.h).  All clients share one session at
- * a node.  They see the size and the features of the first session, and later
- * nodes must have the same ones.
+ * Each nbdkit callback passes its request to the proxy (proxy.h) and blocks
+ * until the result arrives.  All clients share one session with a node.  They
+ * see the export size and features of the first session, so any node that the
+ * proxy uses later must offer the same.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -42,7 +42,7 @@ static char help[OPTIONS_HELP];
 static struct proxy *proxy;
 static struct http *http;
 
-/* One for each connection of a client. */
+/* The state of one client connection. */
 struct client {
   struct proxy_task leave; /* run when the client has disconnected */
   struct proxy_user user;
@@ -120,8 +120,8 @@ duetproxy_get_ready (void)
   }
   if (options.http.address == NULL)
     return 0;
-  /* Sockets that systemd has opened exist already.  nbdkit opens the others
-   * later.
+  /* Record the listening sockets inherited from systemd before the plugin opens
+   * its own.  nbdkit opens its other sockets later.
    */
   client_sockets_note (true);
   http = proxy_http_new (proxy, options.http.address, options.http.expose,
@@ -256,10 +256,10 @@ leave_info (struct proxy_task *task)
   sem_post (&wait->over);
 }
 
-/* A snapshot, or the list of snapshots. */
+/* A handle for reading either one snapshot or the list of snapshots. */
 struct reader {
   struct proxy_snapshot snapshot;
-  struct wait *wait; /* the waiting thread; NULL after the open */
+  struct wait *wait; /* the pending open operation; NULL once it has ended */
 };
 
 /* A request to the loop to open or close a reader. */
@@ -318,8 +318,8 @@ close_reader (struct reader *reader)
   free (reader);
 }
 
-/* Opens the snapshot of the export NAME, or the list if it is "".  Returns NULL
- * after printing an error.
+/* Opens the snapshot whose export name is NAME, or the list of snapshots if
+ * NAME is "".  On failure, logs an error and returns NULL.
  */
 static struct reader *
 open_reader (const char *name)
@@ -551,9 +551,9 @@ duetproxy_can_fua (void *handle)
                                           : NBDKIT_FUA_NONE;
 }
 
-/* May a client open several connections?  Yes, with any node: all clients share
- * one session.  If the node does not allow several connections, the session has
- * only one.
+/* A client may always open several connections, because they all share the
+ * proxy's one session.  If the node does not support multi-conn, that session
+ * uses a single connection.
  */
 static int
 duetproxy_can_multi_conn (void *handle)
@@ -626,8 +626,8 @@ run_call (void *handle, const struct upstream_call *what)
   error = wait_for (&call.wait);
   if (error == 0)
     return 0;
-  /* ENOTSUP is a normal answer to a request for fast zeros.  If the client is
-   * fenced, this was already logged.
+  /* Do not log the failure of a fast zero request, for which ENOTSUP is a
+   * normal answer, or of a fenced client, whose fencing is already in the log.
    */
   if (!call.request.fenced && !(what->flags & NBD_CMD_FLAG_FAST_ZERO))
     notice_error ("%s of %u bytes at %llu: %s", proxy_kind_name (what->kind),

@@ -17,7 +17,7 @@
 
 enum {
   LARGE_TABLE = 128 << 10,
-  LARGEST_THRESHOLD = 32 << 20, /* of glibc on 64-bit machines */
+  LARGEST_THRESHOLD = 32 << 20, /* glibc's maximum on 64-bit machines */
 };
 
 void

@@ -10,8 +10,8 @@
 
 #include "parameters.h"
 
-/* Checks the options for etcd.  The check needs libcurl.  So it is not part of
- * the table of options, which is also linked into duetctl.
+/* Checks the options for etcd.  This needs libcurl, so it is kept out of the
+ * option table, which is also linked into duetctl.
  */
 static int
 check_etcd (const char *name, const char *value, char error[OPTION_ERROR])
@@ -35,9 +35,8 @@ set (struct node_options *options, const char *name, const char *value,
     options->config.core.alone = true;
     return 0;
   }
-  /* If a file name contains a space, the shell may have split it.  Then the
-   * node would create a new, empty volume in the file that the second word
-   * names.
+  /* Refuse a second file name: the shell may have split a name that contains a
+   * space, and the node would create a new, empty volume under its second half.
    */
   if (strcmp (name, "file") == 0 && options->config.file != NULL) {
     snprintf (error, OPTION_ERROR,

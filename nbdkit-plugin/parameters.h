@@ -8,10 +8,10 @@
 
 #include "conf/table.h"
 
-/* *_parameter reads one parameter.  *_parameters_complete is called after the
- * last parameter.  It sets the defaults and checks what the table of options
- * (conf/table.c) cannot express.  They return 0, or -1 after an error was
- * reported.  OPTIONS is zero at first; its owner calls options_free.
+/* The *_parameter functions read one parameter.  Call *_parameters_complete
+ * after the last one, to set the defaults and make the checks that the option
+ * table (conf/table.c) cannot express.  All return 0, or report an error and
+ * return -1.  The caller zeroes OPTIONS first, and frees it with options_free.
  */
 int node_parameter (struct node_options *options, const char *name,
                     const char *value);
@@ -29,9 +29,9 @@ int proxy_parameters_complete (struct proxy_options *options);
 int parameters_refuse (const struct option_table *table, const char *name,
                        const char *error);
 
-/* Sets the names of the volume and the nodes from VOLUME.conf.  They are valid
- * as long as the process runs.  Without this file, only the name of this
- * machine is known.
+/* Looks up the names of the volume, this node and its peer in VOLUME.conf.  The
+ * strings are never freed.  If there is no such file, only *NODE is set, to the
+ * host name.
  */
 void parameters_names (const char **volume, const char **node,
                        const char **peer);

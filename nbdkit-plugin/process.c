@@ -17,7 +17,7 @@
 
 #include "notice.h"
 
-/* From linux/prctl.h, which is too old on most systems. */
+/* On most systems, linux/prctl.h is too old to define these. */
 #ifndef PR_FUTEX_HASH
 #define PR_FUTEX_HASH           78
 #define PR_FUTEX_HASH_SET_SLOTS 1

@@ -18,17 +18,17 @@ void process_prepare (void);
  * many threads.
  */
 void process_prepare_threads (void);
-/* Reports to systemd that the server listens, if systemd has started it.  Never
- * blocks.
+/* If systemd started this process, tells it that the server is ready for
+ * clients.  Never blocks.
  */
 void process_report_ready (void);
 
-/* Must new clients be refused?  The last descriptors are reserved for the
- * server.
+/* Returns true if new clients must be refused, because the remaining file
+ * descriptors are reserved for the server's own use.
  */
 bool process_is_at_client_limit (void);
-/* Must a node refuse clients without a proxy?  Their limit is lower, so that
- * proxies can still fail over to a busy node.
+/* Returns true if a node must refuse clients that connect without a proxy.
+ * They have a lower limit, so that proxies can still fail over to a busy node.
  */
 bool process_is_at_plain_client_limit (void);
 /* Returns how many descriptors the process may have. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * server-address.c: finds the addresses on which nbdkit listens from its
- * sockets.  The TLS options come from nbdkit's command line.  So does the path
- * of the unix socket, which is needed before the socket exists.
+ * server-address.c: inspects nbdkit's sockets to find the addresses on which it
+ * listens.  The TLS options are read from nbdkit's command line.  So is the
+ * path of the unix socket, which is needed before the socket exists.
  */
 #include "server-address.h"
 
@@ -24,9 +24,10 @@ static char uris[URIS];
 
 /* ------------------------------------------------------- the command line */
 
-/* Returns the value of the option NAME if WORD contains it, or "" if the value
- * is the next word.  LETTER is the short form; it may follow other letters that
- * have no value.  Returns NULL if WORD is another option.
+/* Matches the command-line argument WORD against the option NAME and its short
+ * form LETTER, which may be bundled with flags, as in -fU.  Returns the
+ * option's value, "" if the value is in the next argument, or NULL if WORD does
+ * not match.
  */
 static const char *
 value_in (const char *word, const char *name, char letter)
@@ -136,7 +137,7 @@ add_listener (const struct sockaddr *address, void *opaque)
 {
   const struct security *security = opaque;
   const struct sockaddr_un *un = (const void *) address;
-  /* The port is at the same place for IPv6. */
+  /* Also used to read an IPv6 port, which is at the same offset. */
   const struct sockaddr_in *in = (const void *) address;
   const char *user = security->user != NULL ? security->user : "";
   const char *at = security->user != NULL ? "@" : "";

@@ -11,8 +11,7 @@
 
 enum { FULL = 1000 };
 
-/* Returns the length of the text before END.  An END in quotes does not count.
- */
+/* Returns the length of TEXT up to the first END character outside quotes. */
 static size_t
 length_to (const char *text, char end)
 {
@@ -28,7 +27,9 @@ length_to (const char *text, char end)
   return i;
 }
 
-/* How exactly does RANGE match TYPE?  Returns 0 (not at all) to 3 (exactly). */
+/* Rates how specifically the media range RANGE matches TYPE, from 0 (no match)
+ * to 3 (exact match).
+ */
 static unsigned
 closeness (const char *range, size_t length, const char *type)
 {

@@ -15,7 +15,7 @@
 
 enum {
   REASON = 512,
-  RANGES = 10000, /* most changed ranges in one answer */
+  RANGES = 10000, /* maximum number of changed ranges in one answer */
 };
 
 static const char *
@@ -26,7 +26,9 @@ state_word (enum snapshot_state state)
                                  : "lost";
 }
 
-/* Describes the snapshot on this node, or else on the peer. */
+/* Describes a snapshot as JSON.  The details are those of this node's copy, or
+ * of the peer's if this node has none.
+ */
 static json_t *
 snapshot_json (const struct engine_snapshot *snapshot)
 {

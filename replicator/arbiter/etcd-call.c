@@ -22,7 +22,7 @@ enum {
   PATH_MAX_BYTES = 32,
   HEADER_MAX = 16 * 1024, /* limit for the header of an answer */
   HTTP_OK = 200,
-  HTTP_REFUSED = 400, /* for 400 to 499, etcd has changed nothing */
+  HTTP_REFUSED = 400, /* a 4xx status means that etcd changed nothing */
   HTTP_FAILED = 500,
 };
 
@@ -99,8 +99,8 @@ etcd_prepare (const struct etcd *etcd, struct endpoint *endpoint)
   SET (POST, 1L);
   if (etcd->ca != NULL) {
     SET (CAINFO, etcd->ca);
-    /* Otherwise, Debian's libcurl also trusts the certificates of the
-     * system.
+    /* Unless CAPATH is cleared, Debian's libcurl also trusts the system's
+     * certificates.
      */
     SET (CAPATH, NULL);
   }

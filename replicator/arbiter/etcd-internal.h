@@ -59,16 +59,16 @@ struct etcd {
   char reason[ETCD_REASON_MAX];
   /* Why etcd refuses writes, or "". */
   char refusal[ETCD_REASON_MAX];
-  uint64_t probed_ms; /* when writes were last tested */
+  uint64_t probed_ms; /* time of the last test whether etcd accepts writes */
   atomic_bool stopped;
 };
 
 /* Sets the options that are the same for all requests to this endpoint. */
 bool etcd_prepare (const struct etcd *etcd, struct endpoint *endpoint);
 
-/* Sends CALL to one endpoint after the other until one gives a valid answer.
- * Frees the body of CALL.  After a failure, the reason is that of the last
- * endpoint that has failed.
+/* Sends CALL to each endpoint in turn until one gives a valid answer, and frees
+ * the body of CALL.  If none does, returns false and leaves the last endpoint's
+ * error in etcd->reason.
  */
 bool etcd_call (struct etcd *etcd, struct call *call);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resolve.c: the addresses of an endpoint for libcurl.
+ * resolve.c: resolves the host name of an etcd endpoint, and passes the
+ * addresses to libcurl.
  */
 #include <netdb.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resolve.h: looks up the addresses of an endpoint in advance.  Otherwise,
- * libcurl asks a name server during each call, and a call has a short time
- * limit.
+ * resolve.h: resolves the host name of an etcd endpoint in advance.  Otherwise
+ * libcurl would query a name server during every call, which could use up the
+ * call's short timeout.
  */
 #ifndef DUET_RESOLVE_H
 #define DUET_RESOLVE_H
@@ -24,8 +24,8 @@ struct resolve {
 bool resolve_open (struct resolve *resolve, const char *url);
 void resolve_close (struct resolve *resolve);
 
-/* Gives EASY, which must be idle, the last addresses that were found.  If there
- * are none yet, libcurl looks up the name itself.
+/* Passes the most recently resolved addresses to the curl handle EASY, which
+ * must be idle.  If there are none yet, libcurl resolves the name itself.
  */
 void resolve_apply (struct resolve *resolve, CURL *easy);
 

@@ -42,9 +42,9 @@ refuse (char error[CONF_ERROR], const struct volume_conf *conf, unsigned line,
 
 /* ---------------------------------------------------------------- a line */
 
-/* Cuts off what follows a value.  A quoted value ends at the second quote, any
- * other one before a blank and "#".  Returns NULL, or a message that says what
- * is wrong.
+/* Strips the quotes and any trailing comment from *VALUE.  In an unquoted
+ * value, "#" starts a comment only at the beginning or after a blank.  Returns
+ * NULL on success, or an error message.
  */
 static const char *
 cut_value (char **value)
@@ -81,8 +81,9 @@ has_control (const char *text)
   return false;
 }
 
-/* Reports that TEXT is not KEY=VALUE.  The message shows a valid line for the
- * first word of TEXT, or for size= if that word is not a key.
+/* Reports that TEXT is not of the form KEY=VALUE.  The message gives an
+ * example, which uses the first word of TEXT if that is a known key, and size=
+ * otherwise.
  */
 static int
 refuse_line (const struct volume_conf *conf, unsigned number, const char *text,
@@ -124,7 +125,7 @@ check_line (const struct volume_conf *conf, const struct conf_line *line,
                          : "VALUE");
 }
 
-/* Parses one line.  Changes TEXT. */
+/* Parses one line, modifying TEXT in place. */
 static int
 take_line (struct volume_conf *conf, char *text, unsigned number,
            char error[CONF_ERROR])

@@ -46,19 +46,20 @@ struct volume_conf {
   unsigned link_port, nbd_port;
   struct conf_line *lines; /* all lines, in the order of the file */
   size_t count;
-  char *text; /* memory of all strings above */
+  char *text; /* the buffer that the keys, values and node names point into */
 };
 
-/* Parses the content of a file.  PATH is only for messages.  Returns NULL after
- * an error.  Then ERROR has the file, the line, the value and a valid example.
+/* Parses the contents of a configuration file.  PATH is used only in messages.
+ * On failure, returns NULL and writes a message to ERROR that gives the file,
+ * the line, the bad value and a valid example.
  */
 struct volume_conf *conf_parse (const char *path, const void *bytes,
                                 size_t size, char error[CONF_ERROR]);
 struct volume_conf *conf_read (const char *path, char error[CONF_ERROR]);
 void conf_free (struct volume_conf *conf);
 
-/* Returns the line of KEY, which a file can have only once, or NULL if there is
- * none.
+/* Returns the line that sets KEY, or NULL if there is none.  Meant for keys
+ * that cannot be repeated.
  */
 const struct conf_line *conf_find (const struct volume_conf *conf,
                                    const char *key);
@@ -71,13 +72,14 @@ const char *conf_folder (void);
  * if VOLUME is not a valid name, or if there is no memory.
  */
 char *conf_path (const char *volume);
-/* Finds the next volume that has a file in FOLDER.  Also finds pair.conf.
- * Returns false after the last one.
+/* Finds the next file NAME.conf in FOLDER, and copies NAME to VOLUME.  The
+ * shared file pair.conf is not skipped.  Returns false if there are no more
+ * files.
  */
 bool conf_next (DIR *folder, char volume[CONF_VOLUME]);
 
-/* Is NAME valid?  It may have letters, digits, "_", "." and "-", and begins
- * with a letter or a digit.
+/* Is NAME a valid volume name?  It must begin with a letter or a digit, and may
+ * also contain "_", "." and "-".
  */
 bool conf_is_volume (const char *name);
 
@@ -89,8 +91,9 @@ bool conf_is_volume (const char *name);
 int conf_take_node (struct volume_conf *conf, unsigned which,
                     const struct conf_line *line, char wrong[CONF_ERROR / 2]);
 
-/* Returns the number of the node that this machine is, by DUET_NODE or the host
- * name, or -1.  Sets HOST to the name that was used.
+/* Returns the index of this machine in conf->nodes, or -1 if it is not listed.
+ * The name to look for is $DUET_NODE, or else the host name; it is copied to
+ * HOST.
  */
 int conf_this_node (const struct volume_conf *conf, char host[CONF_HOST]);
 
@@ -101,8 +104,8 @@ void conf_identify (struct conf_line *line);
 /* Finds the key that is most similar to KEY.  Returns false if none is similar.
  */
 bool conf_suggest (const char *key, char meant[OPTION_ERROR]);
-/* Is the value of LINE well formed?  The node or the proxy also checks its
- * limits.  If this returns false, WHY says what is wrong.
+/* Checks the syntax of the value in LINE.  Its range is checked later, by the
+ * node or the proxy.  If this returns false, WHY says what is wrong.
  */
 bool conf_is_well_formed (const struct conf_line *line, char why[OPTION_ERROR]);
 /* Returns the value of LINE in canonical form: "256G" for "256 GB", "1000" for

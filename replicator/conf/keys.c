@@ -37,8 +37,9 @@ conf_suggest (const char *key, char meant[OPTION_ERROR])
   return false;
 }
 
-/* Is PATH absolute?  systemd starts the units in the root folder, so a path
- * without the first "/" is valid, too.  No shell expands the path.
+/* Can PATH serve as an absolute path?  The leading "/" may be missing, because
+ * systemd starts the units in the root directory.  A leading "~" or "$" is
+ * refused, because no shell expands it.
  */
 static bool
 is_full_path (const char *path)

@@ -34,9 +34,9 @@ copy_to_memfd (const struct textfile *file)
   return fd;
 }
 
-/* Returns URI with a clean copy of its key file, or an equal URI if the file is
- * clean.  The name of the file is at PATH in URI and has LENGTH bytes.  The
- * caller frees the result.
+/* Returns a copy of URI, which the caller frees.  If the key file needs
+ * cleaning, the new URI names a cleaned copy of that file.  PATH points to the
+ * file name within URI, and LENGTH is the length of that name.
  */
 static char *
 clean_keys (const char *uri, const char *path, size_t length,

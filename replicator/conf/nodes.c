@@ -76,7 +76,9 @@ cut_brackets (char *address)
   return address + 1;
 }
 
-/* Returns what is equal in both nodes, "name" or "address", or NULL. */
+/* Returns "name" or "address" if the two nodes have the same name or address,
+ * and NULL otherwise.
+ */
 static const char *
 shared (const struct conf_node *node, const struct conf_node *other)
 {

@@ -22,7 +22,7 @@ enum {
 
 /* The syntax of a value.  The comments give the type of the struct member. */
 enum option_type {
-  TYPE_TEXT,    /* const char *, as for the next three */
+  TYPE_TEXT,    /* const char * (the next three types too) */
   TYPE_PATH,    /* a path, which is made absolute */
   TYPE_ADDRESS, /* HOST:PORT */
   TYPE_LISTEN,  /* HOST:PORT; ":PORT" and "*:PORT" mean all addresses */
@@ -43,8 +43,9 @@ struct conf_option {
   uint64_t min, max;    /* range of a number; max 0: no limit */
   bool power_of_two;
   const char *words[OPTION_WORDS];
-  const char *initial;     /* the default; NULL: the member stays zero */
-  const char *example;     /* a value for messages; NULL: use the default */
+  const char *initial; /* the default; NULL: the member stays zero */
+  /* Value to show in error messages if the option has no default. */
+  const char *example;
   const char *placeholder; /* value in --help; NULL: depends on the type */
   /* Another option that this one requires: "http" or "arbiter=etcd". */
   const char *needs;
@@ -68,8 +69,8 @@ const struct conf_option *option_find (const struct option_table *table,
  * wrong.
  */
 
-/* Reads VALUE into *NUMBER, or 0 if the option is a text.  Does not check the
- * range.
+/* Parses VALUE into *NUMBER, without checking the range.  For a string option,
+ * *NUMBER is set to 0.
  */
 bool option_parse (const struct conf_option *option, const char *value,
                    uint64_t *number, char why[OPTION_ERROR]);
@@ -81,13 +82,13 @@ bool option_is_in_range (const struct conf_option *option, uint64_t number,
 char *option_complete_text (const struct conf_option *option, const char *value,
                             char why[OPTION_ERROR]);
 
-/* Returns a valid value for a message.  For TYPE_WORD, this is the choice that
- * is most similar to VALUE.
+/* Returns a valid value to show as an example in an error message.  For
+ * TYPE_WORD, this is the choice that is most similar to VALUE.
  */
 const char *option_example (const struct conf_option *option,
                             const char *value);
-/* Writes the words of the option, with BETWEEN between them and LAST before the
- * last one.
+/* Joins the option's allowed words into TEXT, as in "a, b or c".  BETWEEN is
+ * the separator, except that LAST comes before the last word.
  */
 void option_join_words (const struct conf_option *option, const char *between,
                         const char *last, char text[OPTION_WORDS_TEXT]);
@@ -109,8 +110,8 @@ void options_free (const struct option_table *table, void *target);
 /* Returns the default of an option that is a number. */
 uint64_t options_default (const struct option_table *table, const char *name);
 
-/* Finds the option in TABLE that is most similar to NAME.  In NAME, the option
- * has PREFIX in front.  Returns false if none is similar.
+/* Finds the option in TABLE whose name, with PREFIX prepended, is most similar
+ * to NAME, and writes it to MEANT.  Returns false if none is similar.
  */
 bool options_suggest (const struct option_table *table, const char *prefix,
                       const char *name, char meant[OPTION_ERROR]);

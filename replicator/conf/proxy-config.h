@@ -15,7 +15,7 @@ struct proxy_config {
   uint32_t connections; /* from 1 to PROXY_CONNECTIONS_MAX */
   /* If no answer arrives in this time, the proxy asks other nodes. */
   uint64_t timeout_ms;
-  /* After this time without a node, requests fail; 0: never. */
+  /* Requests fail if no node is available for this long; 0: wait forever. */
   uint64_t give_up_ms;
   const char *state_path; /* absolute path; NULL: no state is saved */
 };

@@ -25,7 +25,9 @@ struct proxy_options {
   struct http_options http;
 };
 
-/* Parameters of nbdkit-duet-plugin, and of both forms of the proxy. */
+/* The parameters of a node (nbdkit-duet-plugin) and of the proxy (both the
+ * plugin and the standalone program).
+ */
 extern const struct option_table node_table, proxy_table;
 /* Options that only VOLUME.conf has.  Their values stay in struct volume_conf.
  */

@@ -10,8 +10,8 @@
 #include "net/lookup.h"
 #include "uri.h"
 
-/* Cuts TEXT at the first of the characters in ENDS.  Returns the rest behind
- * it, or NULL.
+/* Terminates TEXT at the first character that occurs in ENDS.  Returns the text
+ * after that character, or NULL if there is no such character.
  */
 static char *
 cut (char *text, const char *ends)
@@ -96,7 +96,7 @@ parse_query (struct uri *uri, char *query)
   }
 }
 
-/* Returns the text behind the scheme, or NULL if the scheme is unknown. */
+/* Returns the text after the scheme, or NULL if the scheme is unknown. */
 static char *
 parse_scheme (struct uri *uri, bool *is_unix)
 {

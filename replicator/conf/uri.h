@@ -16,7 +16,7 @@ struct uri {
   const char *psk;          /* file with pre-shared keys; NULL: not given */
   const char *certificates; /* folder with certificates; NULL: not given */
   const char *tls_host;     /* name in the server's certificate; NULL: any */
-  char *text;               /* memory of all texts above */
+  char *text;               /* buffer that the strings above point into */
 };
 
 /* Parses TEXT.  Returns NULL, or a message that says what is wrong with the

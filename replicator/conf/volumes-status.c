@@ -27,13 +27,13 @@ static const char request[] = "{\"command\":\"status\"}\n";
 
 struct query {
   const struct volume *volume;
-  int me; /* number of the node that is this machine; -1: none */
+  int me; /* index of this machine in conf->nodes; -1: not listed */
   char *control;
   int fd;     /* -1: not connected */
   int failed; /* errno of the request; 0: no answer yet, or answered */
   char *text;
   size_t length;
-  json_t *entry; /* the volume's object in the list; NULL: not yet */
+  json_t *entry; /* the volume's entry in the result; NULL until it is built */
 };
 
 /* -------------------------------------------------------------- results */
@@ -115,8 +115,8 @@ server_of (const struct query *query, const json_t *status)
   return NULL;
 }
 
-/* Returns the problem of the volume, or NULL if there is none.  The text may be
- * in BUFFER.
+/* Returns a description of what is wrong with the volume, or NULL if nothing
+ * is.  The result may point into BUFFER.
  */
 static const char *
 problem_of (const struct query *query, const json_t *status,

@@ -9,8 +9,8 @@
 
 #include "volumes.h"
 
-/* Is this the file pair.conf, which is for all volumes?  A volume may be called
- * "pair", too.  Then the file has a size or a data file.
+/* Is this the shared file pair.conf rather than a volume?  A real volume may
+ * also be named "pair"; its file is recognized by a size= or file= line.
  */
 static bool
 is_pair (const struct volume *volume)

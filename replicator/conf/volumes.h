@@ -31,8 +31,8 @@ struct volumes {
   size_t count;
 };
 
-/* Finds the volumes that have a file.  Returns false with a message in ERROR
- * after an error.
+/* Lists the volumes that have a configuration file.  On failure, returns false
+ * with a message in ERROR.
  */
 bool volumes_read (struct volumes *volumes, char error[CONF_ERROR]);
 void volumes_free (struct volumes *volumes);
@@ -48,10 +48,10 @@ char *volume_control (const char *name, const struct volume_conf *conf);
 
 enum { VOLUMES_MS = 2000 }; /* time limit for the answers of all nodes */
 
-/* Returns a list with an object for each volume, as `duetctl list --json`
- * prints it.  Asks all nodes at the same time.  If a node does not answer in
- * time, its object reports this as a problem.  Stops early when STOP is
- * readable; -1: never.  Returns NULL if there is no memory.
+/* Returns a list with one object per volume, as `duetctl list --json` prints
+ * it, or NULL if there is no memory.  All nodes are queried in parallel, and
+ * one that does not answer in time is reported as a problem.  The wait ends
+ * early if the file descriptor STOP becomes readable; pass -1 for none.
  */
 json_t *volumes_json (const struct volumes *volumes, int stop);
 

@@ -18,11 +18,11 @@ own (struct core *core)
   return (struct clearing *) &core->clearing;
 }
 
-/* This node has durably adopted the peer's switchover.  It had finished all
- * requests before it granted the switchover, and the peer has served no client
- * since.  So both copies are equal and durable, and this node's dirty bits can
- * be dropped.  If the link or a node was lost in between, the peer has received
- * this node's region map, and reconciles those regions.
+/* Called when this node has durably recorded a switchover to the peer.  Drops
+ * the dirty bits, because both copies are equal and durable: this node finished
+ * all requests before granting the switchover, and the peer has served no
+ * client since.  If the link or a node failed in between, the peer has received
+ * this node's region map and reconciles those regions.
  */
 void
 clear_switched (struct core *core)

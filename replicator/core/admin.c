@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * admin.c: commands of the administrator, one at a time.  In each step, the
+ * admin.c: runs the administrator's commands, one at a time.  In each step, the
  * node checks whether the command is complete, has become impossible, or has
- * timed out.  Each command gets exactly one answer.  A refusal says why and
- * what to do.
+ * timed out.  Each command gets exactly one answer.  A refusal gives the reason
+ * and tells the administrator what to do.
  *
- * Commands use the same transitions as clients and failures: a switchover
- * creates the same generation as one that a client causes, and a copy that was
- * discarded becomes a resync target because of its record.  So a node or a link
- * may fail at any moment of a command.
+ * Commands use the same state transitions as clients and failures do, so it is
+ * safe for a node or the link to fail in the middle of one.  For example, a
+ * switchover creates the same kind of generation whether a command or a client
+ * triggers it, and a discarded copy becomes a resync target simply because its
+ * record says that it is outdated.
  */
 #include <errno.h>
 
@@ -163,8 +164,8 @@ advance_switch (struct core *core)
     answer (core, ETIMEDOUT, why);
 }
 
-/* The administrator of the primary wants a switchover.  This backup requests
- * the role, as for a command of its own administrator.
+/* Called on the backup when a switchover command was given on the primary.  The
+ * backup requests the primary role as if the command had been given here.
  */
 void
 on_switch_offer (struct core *core, uint64_t how)
@@ -184,7 +185,7 @@ on_switch_offer (struct core *core, uint64_t how)
     switchover_request (core, &operator_conn, how);
 }
 
-/* Why the peer's request for a switchover is denied. */
+/* Returns the reason to send when denying the peer's switchover request. */
 uint64_t
 admin_why_denied (const struct core *core)
 {
@@ -202,7 +203,7 @@ admin_denied (struct core *core, uint64_t why)
                                               : REASON_SWITCH_PEER_BUSY;
 }
 
-/* ------------------------------------------------- promoted by force: T5 */
+/* ------------------------------------------------------ forced promotion */
 
 /* With arbiter=etcd, "promote --force" and "discard" are refused: etcd approves
  * each generation, so copies cannot diverge.
@@ -309,9 +310,9 @@ discard_refusal (const struct core *core)
   return REASON_NONE;
 }
 
-/* First the copy is durably marked as outdated.  Then the link is dropped, and
- * the next handshake makes this node the target.  Regions that either node has
- * written since they diverged are compared.
+/* Discards this copy: durably records it as outdated, then drops the link, so
+ * that the next handshake makes this node the resync target.  The resync
+ * compares the regions that either node has written since they diverged.
  */
 static void
 advance_discard (struct core *core)
@@ -420,7 +421,9 @@ ask_to_resign (struct core *core)
   return REASON_NONE;
 }
 
-/* The backup has resigned, and this primary drops the link. */
+/* Called on the primary when the backup has resigned and the link is being
+ * dropped.  Continues the pause or full resync that asked for the resignation.
+ */
 void
 admin_backup_resigned (struct core *core)
 {

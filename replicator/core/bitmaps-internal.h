@@ -29,8 +29,9 @@ struct bitmaps {
   uint8_t *map;
   uint8_t *durable;
   uint8_t *taken;
-  uint64_t set_regions;    /* number of bits set in "map" */
-  uint64_t urgent_regions; /* those that are neither durable nor being saved */
+  uint64_t set_regions; /* number of bits set in "map" */
+  /* Number of bits set in "map" that are neither durable nor being saved. */
+  uint64_t urgent_regions;
   /* The pages wanted_first to wanted_last must be saved. */
   bool wanted;
   uint32_t wanted_first;
@@ -65,11 +66,13 @@ get_region (const uint8_t *map, uint64_t region)
 
 /* ------------------------------------------------------------- bitmaps.c */
 
-/* The units of UNIT bytes that the range touches. */
+/* Returns the blocks, chunks or regions that a byte range touches.  UNIT is
+ * their size in bytes.
+ */
 struct span bitmaps_touched (const struct bitmaps *bitmaps, uint64_t offset,
                              uint64_t length, uint64_t unit);
 
-/* Does the region have a marked chunk? */
+/* Does any chunk of the region have a dirty bit or a compare bit set? */
 bool bitmaps_region_marked (const struct bitmaps *bitmaps, uint64_t region);
 
 /* ----------------------------------------------------- bitmaps-regions.c */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * bitmaps-regions.c: the region map, which of its bits are durable, and where
- * writes are in flight.
+ * bitmaps-regions.c: maintains the region map, and tracks which of its bits are
+ * durable and which regions have writes in flight.
  *
  * There are three bitmaps of the same layout:
  *
@@ -10,8 +10,8 @@
  *   taken     set in map ever since the present write of pages began;
  *             these bits become durable with that write.
  *
- * Clearing a bit takes it out of all three at once, whether the clear
- * has been written or not: a later set must be persisted again.
+ * A bit is cleared in all three bitmaps at once, without waiting for the change
+ * to reach the disk.  If it is set again later, it must be saved again.
  *
  * Invariants (bitmaps_check_regions): durable and taken lie within map and
  * do not overlap.
@@ -77,7 +77,9 @@ clear_region (struct bitmaps *bitmaps, uint64_t region)
   want_page (bitmaps, (uint32_t) (region / PAGE_REGIONS));
 }
 
-/* Is the region free of writes in flight and of marked chunks? */
+/* A region's bit may be cleared only if the region has no in-flight write, no
+ * dirty block and no chunk to compare.
+ */
 static bool
 may_clear (const struct bitmaps *bitmaps, uint64_t region)
 {
@@ -90,7 +92,9 @@ bitmaps_loaded (struct bitmaps *bitmaps)
 {
   uint64_t bytes = bitmaps_map_bytes (bitmaps), region;
 
-  /* A damaged page was loaded as all ones, so clear the padding. */
+  /* Clear the padding after the last region.  It may have bits set, because a
+   * damaged page is loaded as all ones.
+   */
   for (region = bitmaps->regions; region < bytes * 8 && region % 8; ++region)
     put_region (bitmaps->map, region, false);
   memset (bitmaps->map + region / 8, 0, bytes - region / 8);
@@ -228,7 +232,7 @@ bitmaps_take_pages (struct bitmaps *bitmaps, uint32_t *first, uint32_t *last)
   end = ((uint64_t) bitmaps->taken_last + 1) * BITMAPS_PAGE_BYTES;
   for (; i < end; ++i)
     bitmaps->taken[i] = (uint8_t) (bitmaps->map[i] & ~bitmaps->durable[i]);
-  /* All urgent bits are in the pages that are now being written. */
+  /* This write covers every set bit that was waiting to be saved. */
   bitmaps->urgent_regions = 0;
   return true;
 }

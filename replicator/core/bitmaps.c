@@ -4,12 +4,12 @@
  * map, with a bit for each chunk that must be compared.  The region map is in
  * bitmaps-regions.c.
  *
- * The arrays depend on the size of the volume (8 MiB of block map for 256 GiB).
- * They come from calloc, so that unused parts take no memory.  Therefore never
- * write a value that is there already.
+ * The arrays grow with the volume (the block map takes 8 MiB for 256 GiB).
+ * They come from calloc, so pages that are never written take no memory.  To
+ * keep it that way, store a value only if it differs from the old one.
  *
- * One more bit per chunk ("marked": a compare bit or a dirty bit) makes
- * searches short.
+ * A chunk is "marked" if it has a compare bit or a dirty bit set.  marked_map
+ * records this in one bit per chunk, to speed up searches.
  *
  * Invariant (bitmaps_check): a marked chunk lies in a region whose bit is set
  * (I5).
@@ -225,7 +225,9 @@ put_chunk (struct bitmaps *bitmaps, uint64_t chunk, uint64_t blocks,
     put_bit (bitmaps->marked_map, chunk, marked);
 }
 
-/* Returns the first marked chunk in CHUNKS, or chunks.end if there is none. */
+/* Returns the first chunk in CHUNKS that is dirty or must be compared, or
+ * chunks.end if there is none.
+ */
 static uint64_t
 find_marked (const struct bitmaps *bitmaps, struct span chunks)
 {
@@ -437,7 +439,7 @@ bitmaps_grow (struct bitmaps *bitmaps, struct bitmaps *room)
 
   assert (room->size >= bitmaps->size);
   assert (room->region_size == bitmaps->region_size);
-  /* Copy only marked chunks, so that the rest still takes no memory. */
+  /* Skip clean chunks, so that their part of the new arrays takes no memory. */
   while ((chunks.first = find_marked (bitmaps, chunks)) < chunks.end) {
     put_chunk (room, chunks.first, bitmaps->block_map[chunks.first],
                get_bit (bitmaps->compare_map, chunks.first));

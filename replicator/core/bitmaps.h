@@ -44,9 +44,9 @@ void bitmaps_grow (struct bitmaps *bitmaps, struct bitmaps *room);
 /* Returns the size of the volume in bytes. */
 uint64_t bitmaps_size (const struct bitmaps *bitmaps);
 
-/* The region map as bytes, bit r%8 of byte r/8 is region r, padded with
- * zeros to whole pages.  For loading at start, for persisting, and for
- * sending to the peer.
+/* Returns the raw region map, for loading, saving or sending it to the peer.
+ * Region r is bit r%8 of byte r/8.  The map is padded with zeros to whole
+ * pages.
  */
 uint8_t *bitmaps_map (struct bitmaps *bitmaps);
 uint64_t bitmaps_map_bytes (const struct bitmaps *bitmaps);
@@ -59,8 +59,8 @@ uint32_t bitmaps_pages (const struct bitmaps *bitmaps);
  */
 void bitmaps_loaded (struct bitmaps *bitmaps);
 
-/* Marks all set regions for comparison.  Used when the dirty blocks are
- * unknown, for example after a takeover.
+/* Schedules a comparison of every region whose bit is set.  Used when it is not
+ * known which blocks are dirty, for example after a takeover.
  */
 void bitmaps_compare_active (struct bitmaps *bitmaps);
 
@@ -86,17 +86,17 @@ bool bitmaps_set_regions (struct bitmaps *bitmaps, uint64_t offset,
 bool bitmaps_durable (const struct bitmaps *bitmaps, uint64_t offset,
                       uint64_t length);
 
-/* Clears the bits of up to COUNT regions that are idle since before
- * IDLE_BEFORE_MS, and have no write in flight and no marked chunk.  Stores
- * their numbers in REGIONS, and returns how many.  Continues where the last
- * call ended.
+/* Clears the bits of up to COUNT regions that were last written before
+ * IDLE_BEFORE_MS and have no in-flight write, dirty block or chunk to compare.
+ * Stores the region numbers in REGIONS, and returns their count.  The scan
+ * resumes where the previous call stopped.
  */
 uint32_t bitmaps_clear_idle (struct bitmaps *bitmaps, uint64_t idle_before_ms,
                              uint64_t *regions, uint32_t count);
 
-/* The primary reports that REGION is equal on both nodes.  Clears its bit
- * regardless of its age, unless the region is in use here or has a marked
- * chunk.
+/* Called when the primary reports that REGION is equal on both nodes.  Clears
+ * the region's bit, however recent its last write, unless it has an in-flight
+ * write, a dirty block or a chunk to compare on this node.
  */
 void bitmaps_clear_region (struct bitmaps *bitmaps, uint64_t region);
 
@@ -139,13 +139,14 @@ void bitmaps_compare_range (struct bitmaps *bitmaps, uint64_t offset,
  */
 void bitmaps_clean (struct bitmaps *bitmaps, uint64_t offset, uint64_t length);
 
-/* Merges a page of the peer's region map.  Its regions are set here and marked
- * for comparison.
+/* Merges a page of the peer's region map into this node's.  Each region that is
+ * set in the page is also scheduled for comparison.
  */
 void bitmaps_merge_page (struct bitmaps *bitmaps, uint32_t page,
                          const uint8_t *bits);
-/* Like bitmaps_merge_page, if all differences are marked already.  Only sets
- * the region bits, so that they are later cleared on both nodes.
+/* Like bitmaps_merge_page, but schedules no comparison.  Use it when this node
+ * already knows where the copies differ.  The region bits are still set, so
+ * that they are later cleared on both nodes.
  */
 void bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page,
                         const uint8_t *bits);
@@ -153,10 +154,10 @@ void bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page,
 /* Must any chunk in the regions of PAGE be compared? */
 bool bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page);
 
-/* OWN and PEER show which regions of PAGE are holes on each node.  Where the
- * peer has a hole, no comparison is needed.  If this node has a hole too, and
- * no write since SINCE_MS, the chunks to compare are equal.  Otherwise all
- * their blocks become dirty.
+/* Avoids comparing the regions of PAGE that are holes on the peer.  The bitmaps
+ * OWN and PEER show the holes on each node.  If such a region is a hole here
+ * too and has not been written since SINCE_MS, its chunks to compare become
+ * clean.  Otherwise all their blocks become dirty.
  */
 void bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
                     const uint8_t *peer, uint64_t since_ms);
@@ -171,8 +172,8 @@ void bitmaps_forget (struct bitmaps *bitmaps);
 bool bitmaps_overlap (const struct bitmaps *bitmaps, uint64_t offset,
                       uint64_t length);
 
-/* Sets *FOUND to the first marked chunk from CHUNK on, wrapping around.
- * Returns false if there is none.
+/* Sets *FOUND to the next chunk that is dirty or must be compared.  The search
+ * starts at CHUNK and wraps around.  Returns false if there is none.
  */
 bool bitmaps_next_chunk (const struct bitmaps *bitmaps, uint64_t chunk,
                          uint64_t *found);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * chunk.c: the chunks that a resync sends and a verify compares.  Only this
- * file changes core->chunks.  resync-source.c and verify.c have the rules.
+ * chunk.c: tracks the chunks that are being resynced or verified.  Only this
+ * file changes core->chunks, but resync-source.c and verify.c decide what
+ * happens to each chunk.
  */
 #include "internal.h"
 

@@ -32,13 +32,16 @@ struct chunk {
   bool verify;
   bool stale;       /* the link was lost, so the result is ignored */
   bool buffer_busy; /* queued frames use the buffer, until EV_CHUNK_FREE */
-  /* Blocks that deferred writes have changed since the chunk began. */
+  /* Blocks that clients have written since work on the chunk began, and that
+   * were recorded as dirty instead of being sent to the peer.
+   */
   uint64_t deferred;
   uint64_t number;
   uint64_t offset, length; /* bytes */
   uint32_t unacked;        /* number of unacknowledged frames */
   uint64_t since_ms;       /* time of the last state change, except to FREE */
-  uint64_t client_bytes;   /* clients' bytes in flight when it was sent */
+  /* Bytes of client writes that were in flight when the chunk was sent. */
+  uint64_t client_bytes;
 };
 
 /* Initializes a chunk.  Its state remains FREE. */
@@ -55,8 +58,8 @@ bool chunk_acked (struct core *core, uint32_t slot);
 void chunk_buffer_free (struct core *core, uint32_t slot);
 /* Aborts the chunk, because the link was lost. */
 void chunk_lost (struct core *core, uint32_t slot);
-/* Records a client's write that was marked dirty and not sent, in each chunk
- * that it overlaps.
+/* Called for a client's write that set dirty bits instead of being sent to the
+ * peer.  Records the written blocks in each active chunk that they overlap.
  */
 void chunks_note_deferred (struct core *core, uint64_t offset, uint64_t length);
 /* Returns the blocks that chunks_note_deferred has recorded, and clears them.

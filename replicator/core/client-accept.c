@@ -28,7 +28,7 @@
  *   one.  If the generation was made for another client, a new one is made
  *   first, which belongs to no single client.
  *
- * With arbiter=etcd no client causes a new generation (etcd.c).
+ * With arbiter=etcd a client cannot make a node serve alone (etcd.c).
  */
 #include <errno.h>
 
@@ -85,8 +85,9 @@ is_made_for (const struct core *core, const struct core_open *open)
   return open->proxied && core->record.history[0].client == open->client;
 }
 
-/* Creates a solo generation, after one attempt to reach the peer.  OWN is true
- * if the generation is only for this client.
+/* Creates a generation in which this node serves alone.  If there is no link,
+ * one more attempt to reach the peer must fail first.  OWN is true if the
+ * generation is reserved for this client.
  */
 static struct open_answer
 open_by_new_generation (struct core *core, struct conn *conn, bool own)
@@ -145,8 +146,8 @@ open_solo (struct core *core, struct conn *conn)
   if (!has_proof && !core->record.answered &&
       core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
-  /* With clients=one, the holder may not know this generation yet, and could
-   * still make the peer solo.
+  /* With clients=one, the client that has the right to write may not know of
+   * this generation yet, and could still make the peer serve alone.
    */
   if (!core->record.answered && !holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
@@ -193,7 +194,8 @@ open_linked (struct core *core, struct conn *conn)
     return ANSWER (OPEN_NO, REASON_BACKUP);
   if (!core_may_serve (core) || core->peering.switching != SWITCH_NONE)
     return ANSWER (OPEN_WAIT, REASON_OPEN_PRIMARY_STARTS);
-  /* With a lease, the peer has confirmed already that this node is the primary.
+  /* With etcd, the ping below is unnecessary: by granting the lease, the peer
+   * has already confirmed that this node is the primary.
    */
   if ((conn->open.proxied && conn->open.shown.epoch != 0) ||
       core_uses_etcd (core))
@@ -228,8 +230,8 @@ open_unlinked (struct core *core, struct conn *conn)
   if (!holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   answer = open_by_new_generation (core, conn, true);
-  /* The operator has decided, so the generation counts as having answered a
-   * client.
+  /* The operator vouches that the peer is switched off, so confirm the new
+   * generation now, without waiting until it has answered a client.
    */
   if (conn->open.fence && core->change.kind != GEN_NONE)
     record_confirm (core);
@@ -246,8 +248,8 @@ refuse_with_status (const struct core *core)
   return ANSWER (OPEN_NO, reason);
 }
 
-/* arbiter=etcd: a client never causes a new generation, and it does not matter
- * which one it shows.
+/* Decides whether to accept a client with arbiter=etcd.  In this mode a client
+ * cannot make a node serve alone, whichever generation it reports.
  */
 static struct open_answer
 open_with_etcd (struct core *core, struct conn *conn)
@@ -312,7 +314,8 @@ open_try (struct core *core, struct conn *conn)
   return open_unlinked (core, conn);
 }
 
-/* During a rollback, a node that serves refuses other clients before it creates
+/* During a rollback, only the client that restores the snapshot is accepted.  A
+ * serving node refuses the others without calling open_try, which could create
  * a generation for them.
  */
 static struct open_answer
@@ -365,7 +368,8 @@ open_refuse (struct core *core, uint32_t slot, enum reason reason)
   answer_open (core, slot, ANSWER (OPEN_NO, reason));
 }
 
-/* Answer all clients whose answer is known by now. */
+/* Accepts or refuses each waiting client for which a decision is now possible.
+ */
 void
 open_advance (struct core *core)
 {
@@ -456,7 +460,9 @@ on_close (struct core *core, uint32_t slot)
   own (core)->used--;
 }
 
-/* Counts a request that begins, or one that ends if BEGINS is false. */
+/* Increments the connection's request count if BEGINS is true, and decrements
+ * it otherwise.
+ */
 void
 open_count_request (struct core *core, uint32_t slot, bool begins)
 {

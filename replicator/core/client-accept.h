@@ -14,17 +14,21 @@ struct conn {
   struct core_open open;
   uint32_t requests;    /* number of requests in progress */
   uint64_t deadline_ms; /* OPENING: the client is refused at this time */
-  /* The next three fields are numbers of operations that the client waits for.
+  /* Before it is accepted, a client may have to wait for an operation.  The
+   * next three fields identify such operations by their sequence numbers.
    */
   uint64_t attempt; /* connection attempt that must fail; 0: none */
   uint64_t ping;    /* ping that must be answered; 0: none */
   uint64_t read;    /* etcd read that must succeed; 0: none */
   uint64_t newest;  /* newer session that caused a refusal; 0: none */
   bool asked_switch;
-  /* With clients=one, the client's turn (holder.c). */
+  /* With clients=one, the client's fencing token, or "turn" (holder.c). */
   bool has_turn;
   uint64_t turn;
-  uint64_t known; /* holder change that must be replicated first; 0: none */
+  /* Number of the update to the holder record that must reach the peer before
+   * this client is accepted; 0: none.
+   */
+  uint64_t known;
 };
 
 struct conns {
@@ -35,7 +39,7 @@ struct conns {
 void on_open (struct core *core, const struct core_event *event);
 void open_refuse (struct core *core, uint32_t slot, enum reason reason);
 void open_advance (struct core *core);
-/* Returns a writable connection, for the fields that holder.c owns. */
+/* Returns a non-const pointer, so that holder.c can update its own fields. */
 struct conn *open_conn (struct core *core, uint32_t slot);
 void open_end (struct core *core, uint32_t slot);
 void on_close (struct core *core, uint32_t slot);

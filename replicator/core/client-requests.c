@@ -103,8 +103,8 @@ client_locked (struct core *core, uint32_t slot)
              : R_MARKING);
 }
 
-/* Releases the range lock of TAG (a request or a chunk), if it holds or waits
- * for one.  Requests and chunks that get their lock continue.
+/* Releases the range lock that TAG (a request or a chunk) holds or is waiting
+ * for, if any.  Then resumes the requests and chunks that this unblocks.
  */
 void
 client_unlock (struct core *core, uint32_t tag)
@@ -206,8 +206,9 @@ maybe_finish (struct core *core, uint32_t slot)
   }
   if (r->peer_needed || !(r->aborted || core_may_serve (core)))
     return;
-  /* No client waits for the answer of an aborted request.  But if the peer has
-   * a write that has failed here, this copy counts as failed.
+  /* A local I/O error fails this copy, so that the peer takes over.  An aborted
+   * read is exempt, because no client needs its result.  An aborted write is
+   * not, because the peer now has data that is missing here.
    */
   if (r->error != 0 && !r->lost && fails_over (core) && !core->disk.failed &&
       (is_write (r) || !r->aborted)) {
@@ -357,7 +358,9 @@ on_local_done (struct core *core, const struct core_event *event)
     core_fail (core, event->error, REASON_DATA_FDATASYNC);
   else if (event->error != 0 && is_write (r) &&
            core->peering.relation == REL_SOURCE && writes_go_to_peer (core))
-    /* The peer may have this write: compare the copies again. */
+    /* The write failed here but may have succeeded on the peer.  Drop the link,
+     * so that the copies are compared again.
+     */
     link_drop_now (core, REASON_RESYNC_WRITE_FAILED);
   maybe_finish (core, event->slot);
 }
@@ -392,8 +395,8 @@ core_reads_bypass (const struct core *core)
     core_may_serve (core);
 }
 
-/* The peer has all frames of the request up to SEQ: they are durable there,
- * or with durability=flush written.
+/* Called when the peer has acknowledged the request's frames up to SEQ.  They
+ * are durable on the peer, or merely written if durability=flush.
  */
 void
 client_acked (struct core *core, uint32_t slot, uint64_t seq)
@@ -406,8 +409,9 @@ client_acked (struct core *core, uint32_t slot, uint64_t seq)
   maybe_finish (core, slot);
 }
 
-/* The peer has completed all flushes up to NUMBER.  Finishing a request can
- * remove others from the list, so the loop restarts after each one.
+/* Finishes the flush requests that were waiting for the peer's flushes up to
+ * NUMBER.  Finishing a request can remove others from the list, so the loop
+ * restarts after each one.
  */
 void
 client_flushed (struct core *core, uint64_t number)
@@ -454,8 +458,9 @@ client_end (struct core *core, bool plain_too, int error)
       abort_request (core, i, error);
 }
 
-/* Updates the requests that survive the loss of the link: all on a solo node,
- * and those of clients without a proxy on one of two members.
+/* Called when the link is lost, so that the remaining requests stop waiting for
+ * the peer.  On a solo node all requests remain.  If both nodes are members,
+ * only the requests of clients without a proxy do.
  */
 void
 client_link_lost (struct core *core)
@@ -478,8 +483,9 @@ client_link_lost (struct core *core)
   }
 }
 
-/* A solo generation is durable.  The next client_advance finishes the requests
- * that have waited for it.
+/* Called when the generation in which this node serves alone has become
+ * durable.  Makes the next client_advance finish the requests that were waiting
+ * for it.
  */
 void
 client_solo (struct core *core)
@@ -517,8 +523,9 @@ client_writes (const struct core *core)
   return slot != NO_SLOT;
 }
 
-/* A client has opened a newer session.  Queued requests of its older sessions
- * fail.  The new session waits for those that are running (older_session_runs).
+/* Called when a client opens a newer session.  Ends its older sessions and
+ * fails their queued requests.  The new session waits for requests that are
+ * already running (see older_session_runs).
  */
 void
 client_fence (struct core *core, const struct core_open *open)

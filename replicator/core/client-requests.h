@@ -46,7 +46,7 @@ struct request {
   bool aborted;     /* ends with abort_error when its I/O has finished */
   int abort_error;
   int error;         /* result of the local I/O */
-  bool lost;         /* the peer cannot read the data either */
+  bool lost;         /* the data is unreadable both here and on the peer */
   bool again;        /* a read that must be restarted */
   uint64_t local_ms; /* when the local I/O began */
   uint32_t conn;
@@ -69,7 +69,7 @@ struct requests {
   struct request_list lists[R_STATES];
   uint32_t used, writes;
   uint32_t local;    /* requests whose local I/O is in progress */
-  uint64_t local_ms; /* lower bound for the start of those I/Os */
+  uint64_t local_ms; /* none of those I/Os began before this time */
   bool were_served;  /* core_may_serve at the end of the last step */
 };
 

@@ -1,24 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client-sessions.c: the newest session of each client, so that older ones are
- * refused, and clients that were cloned.
+ * client-sessions.c: tracks the newest session of each client, in order to
+ * refuse older sessions and to detect cloned clients.
  *
  * A clone of a client's machine has the same state file, and so the same client
- * id.  Without a rule, each of the two would end the other one's session again
- * and again.  But the lower half of a session's number has the time at which
- * the proxy was started:
+ * id.  The two proxies would keep ending each other's sessions.  To prevent
+ * that, the node tells them apart by their start times, which are in the lower
+ * 32 bits of the session numbers:
  *
  *   - A proxy that was started later replaces the one before, which has
  *     normally ended.
  *   - If the earlier one comes back, both are running.  Then the earlier one is
  *     served, and the later one is refused while the earlier one is connected.
  *
- * Session numbers of old proxies have no time, and the rule does not apply.
+ * Proxies of older releases do not put their start time in the session number,
+ * so these rules do not apply to them.
  */
 #include "client-sessions.h"
 #include "internal.h"
 
-/* A disconnected client counts as present this long. */
+/* How long a client still counts as present after it has disconnected. */
 enum { CLONE_MS = 60000 };
 
 static struct sessions *
@@ -53,7 +54,7 @@ find (struct core *core, uint64_t id)
   return oldest;
 }
 
-/* Is the client's accepted proxy connected, or was it within CLONE_MS? */
+/* Is this client connected now, or was it during the last CLONE_MS? */
 static bool
 is_present (const struct core *core, const struct client *client)
 {
@@ -67,9 +68,9 @@ is_present (const struct core *core, const struct client *client)
   return core->now_ms < client->used_ms + CLONE_MS;
 }
 
-/* The proxy that was replaced is back, with a session number that it can only
- * have learned since.  So both are running, and the one that was started later
- * is a clone.
+/* Called when a proxy reconnects after another with the same client id has
+ * replaced it.  Its up-to-date session number proves that it is still running,
+ * so whichever of the two was started later is recorded as a clone.
  */
 static void
 note_clone (struct client *client, uint32_t started)
@@ -78,9 +79,9 @@ note_clone (struct client *client, uint32_t started)
   client->replaced = 0;
 }
 
-/* Remember the newest session of the client in OPEN.  Returns NONE, or why the
- * client is refused.  Then *NEWEST is the number that its next session has to
- * exceed, or 0.
+/* Records the session in OPEN as its client's newest.  Returns NONE, or the
+ * reason to refuse the client.  If the session is too old, *NEWEST is set to
+ * the number that the next session must exceed; otherwise it is set to 0.
  */
 enum reason
 session_note (struct core *core, const struct core_open *open, uint64_t *newest)
@@ -110,7 +111,9 @@ session_note (struct core *core, const struct core_open *open, uint64_t *newest)
   return REASON_NONE;
 }
 
-/* The client's session is accepted. */
+/* Called when a session is accepted.  Records which of the client's proxies is
+ * now being served, and which one it has replaced.
+ */
 void
 session_served (struct core *core, const struct core_open *open)
 {

@@ -133,8 +133,9 @@ core_takes_data (const struct core *core)
 
 /* ---------------------------------------------------- small services */
 
-/* splitmix64 (Steele, Lea, Flood 2014) makes as many numbers as one step needs
- * from the random bits of the event.
+/* Returns a nonzero random number.  Each event supplies only 64 random bits,
+ * which splitmix64 (Steele, Lea, Flood 2014) expands into as many numbers as
+ * the step needs.
  */
 uint64_t
 core_random (struct core *core)
@@ -215,8 +216,9 @@ core_may_serve (const struct core *core)
     return false;
   if (!lease_holds (core))
     return false;
-  /* Requests stop for the handshake.  But while etcd's answer about a new
-   * generation is unknown, the handshake is delayed, so requests may continue.
+  /* Requests are suspended during the handshake and while draining for it.
+   * However, the handshake cannot begin until etcd has decided on a requested
+   * generation, so requests may continue until then.
    */
   if (core->phase == LINK_HELLO ||
       (core->phase == LINK_DRAINING && !etcd_undecided (core)))

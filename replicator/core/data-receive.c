@@ -3,9 +3,9 @@
  * data-receive.c: the node that receives data: a backup, or the target of a
  * resync.  Only this file changes core->target.
  *
- * Frames are applied in order and acknowledged when they are durable.  With
- * durability=flush, a backup also reports them as received when they are
- * written.
+ * Frames are applied in order and acknowledged once they are durable.  With
+ * durability=flush, a backup also sends WIRE_RECEIVED as soon as it has written
+ * them.
  */
 #include "data-receive.h"
 #include "disk.h"
@@ -21,7 +21,8 @@ own (struct core *core)
   return (struct target *) &core->target;
 }
 
-/* A new link begins.  Completions of frames of the previous link are ignored.
+/* Resets the sequence numbers for a new link.  If a frame from the previous
+ * link completes later, on_applied ignores it.
  */
 void
 target_link_up (struct core *core)
@@ -50,7 +51,7 @@ accepts_data (const struct core *core)
     !core_is_primary (core);
 }
 
-/* The source has reported how many bytes are left to resync. */
+/* Records how many bytes are left to resync, as reported by the source. */
 void
 target_set_missing (struct core *core, uint64_t bytes)
 {
@@ -77,8 +78,8 @@ target_defer_map (struct core *core)
   core->this_link.map_due = true;
 }
 
-/* This node is a member again.  The region map that it has sent does not count
- * for the next switchover.
+/* Called when this node is a member again.  Forgets that the region map was
+ * sent, so that the next switchover does not assume that the peer has it.
  */
 void
 target_ended (struct core *core)
@@ -137,9 +138,9 @@ on_applied (struct core *core, const struct core_event *event)
   }
 }
 
-/* Record that this copy is being overwritten, then send the region map.  The
- * source relies on the hashes that it gets from then on.  So what an earlier
- * process left in the page cache must be durable before.
+/* Records that a resync is overwriting this copy, then sends the region map.
+ * From then on, the source trusts this node's hashes, so any data that a
+ * previous process left in the page cache must be made durable first.
  */
 static void
 advance_target_state (struct core *core)

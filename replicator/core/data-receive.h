@@ -7,12 +7,14 @@
 
 #include "core.h"
 
-/* Data frames from the peer, by their number on this link. */
+/* Tracks the data frames received from the peer, by their sequence numbers on
+ * the current link.
+ */
 struct target {
   struct gen_id gen;   /* generation that the frames must have */
   uint64_t rx_seq;     /* newest frame accepted */
   uint64_t issued_seq; /* newest frame issued with ACT_APPLY */
-  uint64_t since_ms;   /* since when the oldest issued frame is in progress */
+  uint64_t since_ms;   /* when work on the oldest unfinished frame began */
   /* The newest frame that is written, and the newest reported as written. */
   uint64_t applied_seq, reply_seq;
   /* The newest frame that is durable, and the newest reported as durable. */

@@ -121,8 +121,8 @@ frames_send_request (struct core *core, uint32_t slot)
   return seq;
 }
 
-/* The link was lost.  The peer may not have the unacknowledged frames, so their
- * blocks become dirty.
+/* Called when the link is lost.  Sets the dirty bits for all unacknowledged
+ * frames, because the peer may not have received them.
  */
 void
 frames_lost (struct core *core)
@@ -153,9 +153,10 @@ pop_sent (struct core *core)
     core->unacked.seen--;
 }
 
-/* The peer has written all frames up to SEQ, but not flushed them.  That
- * completes a client's write, because its region bit stays set until a flush.
- * A chunk waits for WIRE_ACK.
+/* Handles WIRE_RECEIVED: the peer has written all frames up to SEQ, but has not
+ * flushed them.  That is enough to complete a client's write, because its
+ * region bit stays set until a flush.  Resync chunks must still wait for
+ * WIRE_ACK.
  */
 void
 on_received (struct core *core, uint64_t seq)

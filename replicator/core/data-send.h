@@ -13,7 +13,7 @@ struct sent {
   uint64_t sent_ms;
   uint64_t offset;
   uint64_t length;
-  uint64_t cost;    /* payload bytes, for the window */
+  uint64_t cost;    /* payload bytes, which count against the send window */
   uint32_t request; /* slot of the request; NO_SLOT for resync data */
   uint32_t chunk;   /* slot of the chunk; NO_SLOT for a client's write */
 };
@@ -33,7 +33,10 @@ struct unacked {
 /* Numbers of the data frames that were sent on this link. */
 struct stream {
   uint64_t tx_seq, acked_seq;
-  uint64_t deferred_seq; /* tx_seq at the time of the last deferred write */
+  /* The value of tx_seq when a client's write was last recorded as dirty
+   * instead of being sent.
+   */
+  uint64_t deferred_seq;
 };
 
 bool frames_room_for_write (const struct core *core, uint64_t cost);

@@ -57,8 +57,8 @@ on_store_synced (struct core *core, const struct core_event *event)
   }
 }
 
-/* Write the pages of the region map that have changed, unless some are being
- * written.
+/* Starts writing the changed pages of the region map, unless such a write is
+ * already in flight.
  */
 void
 disk_save_map (struct core *core)
@@ -90,8 +90,8 @@ on_map_durable (struct core *core, const struct core_event *event)
   counter_durable (core);
 }
 
-/* Cleared bits of the region map are not urgent: they are written at the next
- * tick.
+/* Starts the metadata writes that cannot wait.  If bits of the region map were
+ * only cleared, saving them is left to the next tick.
  */
 void
 disk_save (struct core *core)
@@ -120,10 +120,10 @@ on_sb_durable (struct core *core, const struct core_event *event)
 
 /* ------------------------------------------------------ a disk that hangs */
 
-/* If the timer is late by a large part of dead_ms, this node was suspended, and
- * that time does not count against the disk.  A suspension always makes the
- * timer late, because the timer is set for the next heartbeat or for an
- * operation that is in progress.
+/* Detects that this process was suspended, so that the lost time is not
+ * mistaken for a slow disk.  The sign is a timer that is late by more than half
+ * of dead_ms.  That is reliable, because the timer is always set for the next
+ * heartbeat or for an operation in progress.
  */
 void
 disk_note_time (struct core *core, uint64_t now_ms)
@@ -144,8 +144,9 @@ keep_oldest (uint64_t *since_ms, bool runs, uint64_t began_ms)
     *since_ms = began_ms;
 }
 
-/* When the oldest operation that is in progress began; UINT64_MAX: there is
- * none.  For clients' requests, this is a lower bound.
+/* Returns the start time of the oldest disk operation in progress, or
+ * UINT64_MAX if there is none.  For a client's request, the result may be
+ * earlier than the real start.
  */
 static uint64_t
 busy_since (const struct core *core)
@@ -222,8 +223,9 @@ disk_deadline (const struct core *core)
 
 /* ------------------------------------------------------ a disk that fails */
 
-/* The peer relies on the report of a failure.  So disk_notify_peer sends it
- * only when the failure is durably recorded.
+/* Prepares to tell the peer that this copy has failed.  The peer acts on that
+ * report, so disk_notify_peer sends it only after the failure is durably
+ * recorded.
  */
 static void
 prepare_notice (struct core *core, enum reason reason)
@@ -260,8 +262,8 @@ core_fail (struct core *core, int error, enum reason reason)
     peering_switch (core, SWITCH_NONE, 0);
   record_fail (core);
   change_abort (core);
-  /* A proxy connects to the other node, if there is one.  All other clients
-   * get the error.
+  /* If the peer is a member, proxies get ESHUTDOWN, which makes them fail over
+   * to it.  All other clients get the disk's error.
    */
   if (core->record.both)
     client_end (core, false, ESHUTDOWN);

@@ -13,11 +13,12 @@ struct disk {
    */
   uint64_t sync_version, sync_durable;
   bool map_writing; /* pages of the region map are being written */
-  /* When the oldest operation of each kind that is in progress began. */
+  /* Start times of the pending map write and of the oldest pending fdatasync.
+   */
   uint64_t map_ms, sync_ms;
   uint64_t awake_ms; /* when this process last resumed after a suspension */
   bool late;         /* an operation has taken longer than dead_ms */
-  /* The store failed in this process. */
+  /* The store has failed since this process started. */
   bool failed;
   enum reason reason;
   int error;

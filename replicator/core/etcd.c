@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd.c: arbiter=etcd: creates generations through the volume's key, which
- * holds the newest one.
+ * etcd.c: implements arbiter=etcd.  The volume's key in etcd holds the newest
+ * generation, and a node creates a generation by updating that key.
  *
  * In each step, the node derives from its state which generation it wants.  It
  * creates that generation as follows:
@@ -16,7 +16,8 @@
  * no other generation.  Before step 2, the key is unchanged, so the node can
  * stop at any time.
  *
- * Only one request is in flight.  Answers to earlier ones are ignored (ticket).
+ * Only one etcd request is in flight at a time.  Each has a number (its
+ * ticket), so that late answers to earlier requests can be ignored.
  */
 #include <errno.h>
 
@@ -27,7 +28,7 @@
 #include "link.h"
 
 enum {
-  WAIT_MAX_MS = 1000, /* between retries */
+  WAIT_MAX_MS = 1000, /* longest delay between retries */
 };
 
 static struct etcd *
@@ -36,7 +37,9 @@ own (struct core *core)
   return (struct etcd *) &core->etcd;
 }
 
-/* An attempt of the previous process may have reached etcd. */
+/* If the previous process left an unfinished attempt to create a generation,
+ * assume that its request may have reached etcd.
+ */
 void
 etcd_init (struct core *core)
 {
@@ -65,7 +68,7 @@ send_request (struct core *core, enum core_action_type type,
 
 /* --------------------------------------------------- what the key holds */
 
-/* A generation of RECORD, as it is stored in the key. */
+/* Builds the value that represents the generation GEN in the etcd key. */
 static struct arbiter_value
 value_of (const struct gen_record *record, const struct generation *gen,
           struct gen_id parent, uint64_t primary, bool both)
@@ -97,7 +100,8 @@ core_arbiter_value (const struct core *core)
   return &core->etcd.value;
 }
 
-/* This process has granted a switchover in the present generation. */
+/* Remembers that this process granted a switchover in the current generation.
+ */
 void
 etcd_switch_granted (struct core *core)
 {
@@ -111,7 +115,7 @@ etcd_forget_key (struct core *core)
   own (core)->key = KEY_UNREAD;
 }
 
-/* What the key holds, compared with this node's generation. */
+/* Classifies the generation in the etcd key relative to this node's own. */
 static enum key_state
 classify_key (const struct core *core, const struct arbiter_answer *answer)
 {
@@ -141,9 +145,9 @@ classify_key (const struct core *core, const struct arbiter_answer *answer)
 
 /* ------------------------------------------------- the wanted generation */
 
-/* Is the peer linked, or has it reported that it cannot serve?  Then a new
- * generation needs no failed connection attempt, and the key may be missing or
- * old.
+/* Is the peer linked, or has it reported that it cannot serve?  If so, this
+ * node may create a generation without first trying to reach the peer, and even
+ * if the etcd key is missing or outdated.
  */
 static bool
 agreed (const struct core *core)
@@ -204,7 +208,9 @@ wanted_generation (const struct core *core)
 
 /* ------------------------------------------------------------- attempts */
 
-/* May etcd have been asked for a new generation, with an unknown result? */
+/* Is there an attempt to create a generation in etcd whose outcome is still
+ * unknown?
+ */
 bool
 etcd_undecided (const struct core *core)
 {
@@ -258,10 +264,10 @@ attempt_done (struct core *core)
     record_confirm (core);
 }
 
-/* Request the generation, always with the same id.  If this copy has failed
- * meanwhile, the new generation would keep the peer from serving.  Then the
- * node writes the present generation once more, so that the earlier request can
- * no longer succeed.
+/* Asks etcd to create the recorded generation; every retry uses the same id.
+ * If this copy has failed in the meantime, that generation would keep the peer
+ * from serving.  In that case the node rewrites the current generation instead,
+ * which changes the key's revision so that the earlier request cannot succeed.
  */
 static void
 send_attempt (struct core *core)
@@ -318,16 +324,17 @@ on_attempt_answer (struct core *core, const struct arbiter_answer *answer)
     break;
   case ARBITER_UNKNOWN: own (core)->sent = true; break;
   case ARBITER_UNREACHABLE:
-    /* Etcd has never got this request, so this node can forget it. */
+    /* If no earlier try can have reached etcd either, it is safe to give up. */
     if (!core->etcd.sent)
       attempt_failed (core);
     break;
   }
 }
 
-/* The peer has created a generation by a switchover that this node has granted,
- * and could not report it.  No client was served in it yet.  A node that was
- * restarted does not know that it has granted a switchover: it waits.
+/* Adopts a generation found in etcd, which the peer created for a switchover
+ * that this node granted, but could not report over the link.  No client has
+ * been served in it yet.  A node that has restarted does not remember the
+ * grant, so it waits instead of adopting.
  */
 static void
 adopt_from_key (struct core *core, const struct arbiter_value *value)
@@ -344,7 +351,9 @@ key_is_later (const struct core *core)
   return core->etcd.key == KEY_AHEAD || core->etcd.key == KEY_OWN_CHILD;
 }
 
-/* The key does not allow the wanted generation. */
+/* Called when the contents of the etcd key rule out the generation that this
+ * node wants to create.  The node tries again after WAIT_MAX_MS.
+ */
 static void
 refuse_wanted (struct core *core)
 {
@@ -542,8 +551,8 @@ lower_deadline (const struct core *core, uint64_t time_ms,
     *deadline_ms = time_ms;
 }
 
-/* When a request to etcd is due, or a generation is wanted because time has
- * passed.
+/* Returns the next time at which an etcd request is due, or at which a grace
+ * period ends and this node may want a new generation.
  */
 uint64_t
 etcd_deadline (const struct core *core)
@@ -591,8 +600,8 @@ etcd_confirms (const struct core *core)
     core->etcd.key == KEY_MINE;
 }
 
-/* Does the key have a newer generation, although this node is solo?  Then this
- * node was restored to an earlier moment.
+/* Does etcd hold a newer generation although this node is solo?  That means
+ * that this node was restored to an earlier state.
  */
 bool
 etcd_is_ahead (const struct core *core)
@@ -601,7 +610,7 @@ etcd_is_ahead (const struct core *core)
     !etcd_undecided (core) && key_is_later (core);
 }
 
-/* etcd_reason while the nodes are linked. */
+/* The part of etcd_reason that applies while the nodes are linked. */
 static enum reason
 pair_reason (const struct core *core)
 {
@@ -618,7 +627,8 @@ pair_reason (const struct core *core)
   return key_is_later (core) ? REASON_ETCD_BOTH_BEHIND : REASON_NONE;
 }
 
-/* Returns the reason for the status if etcd or the lease causes it, else NONE.
+/* If etcd or the lease explains this node's state, returns the reason to show
+ * in the status.  Otherwise returns NONE.
  */
 enum reason
 etcd_reason (const struct core *core)
