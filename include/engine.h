@@ -48,7 +48,7 @@ struct engine_config {
   const char *listen;
   const char *peer;
   struct tls_config tls; /* keys for the TLS of the link */
-  bool insecure;         /* see struct link_config */
+  bool insecure;         /* allow a link to another machine without TLS */
   /* engine_new sets "boot", "version", "rollback" and "limit". */
   struct core_config core;
   struct arbiter_config arbiter; /* only with ARBITER_ETCD */
@@ -87,7 +87,9 @@ int engine_start (struct engine *engine, char *error, size_t error_size);
  * clients are refused.  Any thread may call this before engine_stop.
  */
 void engine_end_requests (struct engine *engine);
-/* Calls engine_end_requests if necessary, ends the link and the threads. */
+/* Shuts down the link and the threads.  First calls engine_end_requests, if
+ * that has not been done.
+ */
 void engine_stop (struct engine *engine);
 void engine_free (struct engine *engine);
 
@@ -173,9 +175,9 @@ void engine_conn_describe (const struct engine_conn *conn, char *text);
 
 /* ------------------------------------------------------- administration */
 
-/* Carries out a command of the administrator, and waits for the result, at most
- * 2 * dead_ms and a second.  Returns 0, or -1 with errno set and a message in
- * ERROR.  While one command is in progress, others are refused.
+/* Carries out an admin command, and waits up to 2 * dead_ms plus one second for
+ * the result.  Returns 0, or -1 with errno set and a message in ERROR.  While
+ * one command is in progress, others are refused.
  */
 int engine_admin (struct engine *engine, const struct core_command *command,
                   char *error, size_t error_size);
@@ -200,10 +202,12 @@ int engine_snapshot (struct engine *engine,
                      size_t error_size);
 
 struct engine_snapshot {
-  /* From this node if it has the snapshot, else from the peer. */
+  /* The snapshot's details, from this node if it has the snapshot, otherwise
+   * from the peer.
+   */
   struct snapshot_info info;
-  /* Whether this node has the snapshot, and whether the peer's last list had
-   * it.
+  /* "here" is true if this node has the snapshot.  "there" is true if it was in
+   * the last list that the peer sent.
    */
   bool here, there;
   enum snapshot_state peer_state;
@@ -273,7 +277,7 @@ struct engine_status {
   /* Number of snapshots on this node, and how many of them are lost. */
   uint32_t snapshots, snapshots_lost;
   uint64_t snapshot_bytes; /* disk space of this node's snapshots */
-  /* Name of the snapshot in view.rollback, if known. */
+  /* Name of the snapshot that the volume is being rolled back to, if known. */
   char rollback[SNAPSHOT_NAME];
   char resize_ended[ENGINE_REASON]; /* why an enlargement has failed, or "" */
   char peer_address[256];
@@ -282,7 +286,7 @@ struct engine_status {
   char arbiter_reason[ETCD_REASON_MAX]; /* why etcd does not answer, or "" */
   bool arbiter_writable;                /* etcd would accept a write */
   struct engine_stats requests[ENGINE_KINDS];
-  uint64_t resync_bytes_per_second;   /* in the last five seconds */
+  uint64_t resync_bytes_per_second;   /* average of the last five seconds */
   uint64_t verify_bytes_per_second;   /* average since the verify began */
   struct store_unreadable unreadable; /* ranges that this node cannot read */
   struct engine_names names;
@@ -290,10 +294,13 @@ struct engine_status {
    * unknown, or if the data is on a block device.
    */
   uint64_t used_bytes, free_bytes, disk_bytes;
-  uint64_t fdatasyncs;      /* calls for the data file since the start */
-  uint64_t sync_callers;    /* callers that the fdatasyncs served */
+  uint64_t fdatasyncs; /* syncs of the data file since the start */
+  /* Number of sync requests.  One fdatasync can serve several of them. */
+  uint64_t sync_callers;
   struct engine_stats sync; /* duration of the fdatasyncs */
-  /* Callers per fdatasync.  The _us fields hold numbers of callers. */
+  /* How many sync requests each fdatasync served.  Here, the _us fields hold
+   * counts instead of microseconds.
+   */
   struct engine_stats sync_group;
   uint64_t rtt_us; /* round trip time of the last ping; 0: unknown */
   uint64_t events; /* number of the newest event */
@@ -337,7 +344,7 @@ struct engine_event {
   enum engine_event_kind kind;
   enum core_state state; /* the state after the event */
   struct gen_id gen;
-  char text[ENGINE_REASON]; /* one sentence */
+  char text[ENGINE_REASON]; /* describes the event in one sentence */
 };
 
 const char *engine_event_name (enum engine_event_kind kind);

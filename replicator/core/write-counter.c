@@ -40,8 +40,9 @@
 #include "write-counter.h"
 
 enum {
-  RECENT = 65536,             /* frames that are remembered */
-  RECENT_URGENT = RECENT / 4, /* frames that force a counter increase */
+  RECENT = 65536, /* most acknowledged frames that are remembered */
+  /* Receiving this many frames makes a node increase its counter early. */
+  RECENT_URGENT = RECENT / 4,
   JUMP_MAX = 16,
 };
 
@@ -99,8 +100,8 @@ count_up (struct core *core)
   bitmaps_want_first (core->bitmaps);
 }
 
-/* Both nodes have checked each other's counter.  From now on, they increase
- * their counters.
+/* Starts counting writes on this link.  Called when both nodes have checked
+ * each other's counter.
  */
 void
 counter_begin (struct core *core)
@@ -148,7 +149,9 @@ counter_forgets_peer (const struct core *core)
   return core->counters.forgets != FORGETS_NOTHING;
 }
 
-/* The first page of the map, which has the counters, is being written. */
+/* Called when a write of the region map's first page begins.  That page holds
+ * the counters.
+ */
 void
 counter_saving (struct core *core)
 {
@@ -157,8 +160,9 @@ counter_saving (struct core *core)
     own (core)->forgets = FORGETS_NOW;
 }
 
-/* The peer is about to become the primary.  Returns whether the counter covers
- * all writes of this node.  If not, the next one will.
+/* Called when this node lets the peer become the primary.  Returns true if the
+ * durable counter covers all writes of this node.  If there are newer writes,
+ * increases the counter so that it will cover them.
  */
 bool
 counter_granted (struct core *core)
@@ -173,9 +177,10 @@ counter_granted (struct core *core)
   return false;
 }
 
-/* COUNTED is true if the former primary's counter covers all of its writes.  If
- * not, a restore of the peer to a moment before them would not be noticed until
- * the peer counts again.
+/* Called when the peer lets this node become the primary.  COUNTED is true if
+ * the peer's counter covers all of its writes.  Otherwise, until the peer sends
+ * a new counter, this node could not tell if the peer lost those writes by
+ * being restored from a backup.
  */
 void
 counter_grant_received (struct core *core, bool counted)
@@ -184,8 +189,9 @@ counter_grant_received (struct core *core, bool counted)
     own (core)->peer_counts = false;
 }
 
-/* Pages of the map are durable.  The peer gets the counter before anything
- * that depends on it.
+/* Called when a write of the region map has become durable.  If it has saved
+ * the newest counter, sends that counter to the peer, ahead of any frame that
+ * depends on it.
  */
 void
 counter_durable (struct core *core)
@@ -208,7 +214,9 @@ counter_durable (struct core *core)
   action->frame.seq = counters->counted_seq;
 }
 
-/* The peer's counter covers all frames up to SEQ. */
+/* Removes the frames up to SEQ from "recent", because the peer's write counter
+ * now covers them.
+ */
 static void
 forget_recent (struct counters *counters, uint64_t seq)
 {
@@ -244,7 +252,9 @@ on_count (struct core *core, const struct wire_frame *frame)
   forget_recent (own (core), frame->seq);
 }
 
-/* The peer has acknowledged a data frame. */
+/* Remembers a data frame that the peer has acknowledged, so that its range can
+ * be resynced if the peer is restored to an older state.
+ */
 void
 counter_acked (struct core *core, uint64_t seq, uint64_t offset,
                uint64_t length)
@@ -293,8 +303,8 @@ counter_covered_ms (const struct core *core)
 
 /* ------------------------------------------------------------ handshake */
 
-/* Is the peer's copy unchanged since the link was lost?  It may have got more
- * frames that this node has sent.
+/* Is the peer's copy unchanged since the link was lost?  Frames from this node
+ * that arrived late do not count as a change.
  */
 static bool
 peer_is_unchanged (const struct core *core)
@@ -341,7 +351,8 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
     counters->known = false;
   counters->node = core->peer.hello.record.node;
   counters->peer_counts = false;
-  for (i = 0; i < counters->recent_count; i++) /* 0: sent on an earlier link */
+  /* Sequence number 0 means that the frame was sent on an earlier link. */
+  for (i = 0; i < counters->recent_count; i++)
     counters->recent[(counters->recent_head + i) % RECENT].seq = 0;
   if (core->record.peer != counters->node && counters->count.peer != 0) {
     counters->count.peer = 0;
@@ -351,10 +362,11 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
   /* Keep "recent", because this node may be the source on the next link. */
   if (!source)
     return;
-  /* A backup does not know which blocks the former primary has lost.  So the
-   * marked regions are compared.  After a switchover that the peer did not
-   * adopt, this node is the primary already, and its own marked regions count:
-   * a peer that was restored since has lost some of its region bits, too.
+  /* A backup does not know which blocks the former primary has lost, so it
+   * compares all regions that are set in its region map.  A primary does the
+   * same if the peer has restarted and "recent" may be incomplete, as after a
+   * switchover that the peer did not adopt.  The peer's region map is not
+   * enough then: if the peer was restored, it has lost some of its bits, too.
    */
   if (!core_is_primary (core) ||
       (restarted && (!counted || counters->missed_seq != 0)))
@@ -366,11 +378,12 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
   counters->boot = core->peer.hello.boot;
 }
 
-/* Checks whether either copy was restored.  The first frame of the peer's
- * region map has the peer's counter, and the newest counter of this node that
- * the peer knows.  A clone of this node may have counted further.  With
- * durability=flush, a peer is possibly outdated after each power cut, and the
- * marked regions are enough.
+/* Checks whether either copy was restored to an older state.  FRAME, the first
+ * frame of the peer's region map, carries the peer's counter and the last
+ * counter that the peer received from this node (or from a clone of it).  A
+ * possibly outdated peer is treated as restored, except with durability=flush:
+ * there, every power cut causes that state, and it is enough to compare the
+ * regions that are set in the region map.
  */
 void
 counter_compare (struct core *core, const struct wire_frame *frame)
@@ -414,7 +427,9 @@ counter_demote (struct core *core)
   counter_set_behind (core);
 }
 
-/* This copy has become a member by adopting the peer's generation. */
+/* Called when this node has adopted the peer's generation, which makes its copy
+ * current.
+ */
 void
 counter_joined (struct core *core)
 {
@@ -422,14 +437,19 @@ counter_joined (struct core *core)
   counter_begin (core);
 }
 
-/* A write has failed here that the peer may have. */
+/* Called when a local write has failed.  The write may have succeeded on the
+ * peer, so this node no longer knows exactly where the copies differ.
+ */
 void
 counter_write_failed (struct core *core)
 {
   own (core)->known = false;
 }
 
-/* The peer was reached, but it is linked to another node. */
+/* Called when the peer refuses a connection because another node, such as a
+ * clone of this one, has taken this node's place.  That pair may have accepted
+ * writes, so this copy is recorded as possibly outdated.
+ */
 void
 counter_replaced (struct core *core)
 {
@@ -443,9 +463,10 @@ counter_replaced (struct core *core)
   record_suspect (core);
 }
 
-/* The peer's whole region map has arrived.  Returns false if one of two members
- * has an older copy than before: then the link ends, and the copy gets a
- * resync.  If both are older, the backup counts as outdated.
+/* Called when the peer's whole region map has arrived.  If the copies were
+ * believed to be in sync, but one was restored to an older state, ends the link
+ * and returns false; that copy then gets a resync.  If both were restored, the
+ * backup's copy counts as the outdated one.
  */
 bool
 counter_map_received (struct core *core)
@@ -472,15 +493,17 @@ counter_map_received (struct core *core)
   return true;
 }
 
-/* The peer was sent this generation, and may be in it from now on. */
+/* Records that the current generation was sent to the peer, which may adopt it
+ * at any time from now on.
+ */
 void
 counter_adopt_sent (struct core *core)
 {
   own (core)->gen = gen_current (&core->record);
 }
 
-/* The peer is in this generation.  If no region map is exchanged, both copies
- * were equal.
+/* Called when the peer confirms that it has adopted the current generation.  If
+ * that took no resync, both copies are known to be equal.
  */
 void
 counter_adopted (struct core *core)

@@ -10,18 +10,21 @@
 
 /* The write counters, and what this node knows of the peer's copy. */
 struct counters {
-  struct meta_count count; /* the values to save */
-  uint32_t taken;          /* own counter in the present or last map write */
+  struct meta_count count; /* the counters to be saved on disk */
+  /* This node's counter at the start of the latest write of the region map. */
+  uint32_t taken;
   uint32_t durable;
-  uint64_t wrote_ms;    /* oldest write that no counter covers; 0: none */
-  uint64_t counting_ms; /* oldest write whose counter is not durable yet */
+  /* Time of the oldest write since the counter was last increased; 0: none. */
+  uint64_t wrote_ms;
+  /* Time of the oldest write whose counter is not durable yet. */
+  uint64_t counting_ms;
   uint64_t counted_seq; /* newest received frame that the counter covers */
   enum {
     FORGETS_NOTHING,
     FORGETS_PEER, /* the counter of a replaced peer must be erased on disk */
     FORGETS_NOW,  /* the map write in progress erases it */
   } forgets;
-  /* As the source: */
+  /* Used when this node is the source of a resync: */
   /* True if each block that the peer may be missing is dirty, marked for
    * comparison, or in "recent".  Then no other region has to be compared.
    */

@@ -31,7 +31,7 @@ enum {
   POLL_MS = 100,
   /* After this time, tell the user what the command waits for. */
   REPORT_MS = 3000,
-  LINK_MS = 10000,               /* limit for udev to create the link */
+  LINK_MS = 10000,               /* how long to wait for udev's symlink */
   DEFAULT_IO_TIMEOUT_MS = 30000, /* the kernel's default */
 };
 
@@ -76,9 +76,9 @@ open_driver (struct driver *driver)
 
 /* ---------------------------------------------------------- in this process */
 
-/* Locks the memory of this process.  While the kernel waits for a new
- * connection, it may be unable to free memory, and this process has to create
- * the connection.
+/* Locks this process into memory.  While the device has no connection, the
+ * kernel may be unable to free memory, so this process must be able to
+ * reconnect it without paging.
  */
 static void
 prepare_process (void)
@@ -305,8 +305,8 @@ run_detach (const struct command_line *line)
     status = disconnect (&driver, volume, index, is_given (line, OPTION_FORCE));
     driver_close (&driver);
   }
-  /* The unit ends by itself, unless it waits for a node.  Do not wait for its
-   * end: perhaps the unit has called this command.
+  /* The unit exits by itself unless it is still waiting for a node, so stop it
+   * for that case.  Do not block: the unit itself may be running this command.
    */
   if (status == EXIT_OK && has_systemd ())
     run_systemctl ("stop", "--no-block", volume);

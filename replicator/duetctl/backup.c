@@ -65,7 +65,9 @@ look_for_backup (void *opaque, const char *name, const char *description)
   return 0;
 }
 
-/* Opens the snapshot at URI, if it is the one that this backup has begun with.
+/* Opens the snapshot on the node at URI.  Fails if it differs from the snapshot
+ * that was opened earlier, or if ONLY_BACKUP is true and the node is not in the
+ * state "backup".
  */
 static bool
 open_at (struct backup *backup, const char *uri, bool only_backup)
@@ -94,7 +96,7 @@ open_at (struct backup *backup, const char *uri, bool only_backup)
   return backup->source != NULL;
 }
 
-/* Opens the snapshot at any node.  Begins with the node FIRST. */
+/* Tries to open the snapshot on each node in turn, starting at index FIRST. */
 static bool
 open_from (struct backup *backup, unsigned first, bool only_backup)
 {
@@ -135,8 +137,8 @@ complain_of_source (const struct backup *backup)
       options->name, options->since);
 }
 
-/* A read has failed.  Opens the snapshot at the other node, or waits
- * until the node is back.
+/* Reopens the snapshot after a failed read.  Tries the other node first, and
+ * keeps trying all nodes for up to TIMEOUT_MS.
  */
 static bool
 open_again (struct backup *backup)
@@ -421,8 +423,8 @@ finish (struct backup *backup)
   backup->image = NULL;
   if (!qcow2_finish (backup->part, label))
     return false;
-  /* When this command has ended, the user may release the snapshot.  So the
-   * file must be durable before.
+  /* The user may release the snapshot as soon as this command exits, so the
+   * file must be durable by then.
    */
   if (!sync_file (backup->part) || rename (backup->part, file) == -1 ||
       !sync_folder (file)) {

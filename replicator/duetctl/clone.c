@@ -18,7 +18,7 @@
 #include "exportname.h"
 #include "fileio.h"
 
-enum { PIECE = 4 * 1024 * 1024 }; /* bytes */
+enum { PIECE = 4 * 1024 * 1024 }; /* bytes copied at a time */
 
 bool
 image_is_remote (const char *from)

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/*
- * commands.c: the table of all commands.  The command line, --help and the
- * suggestions for misspelt commands use it.  test-commands compares duetctl(1)
- * with it, and test-completion the completion of bash.
+/* commands.c: the table of all commands.  It is used to parse the command line,
+ * to print --help, and to correct misspelt commands.  test-commands checks
+ * duetctl(1) against it, and test-completion checks the bash completion.
  */
 #include "commands.h"
 

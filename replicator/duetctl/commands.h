@@ -84,7 +84,9 @@ struct command_line;
 
 struct duetctl_command {
   const char *name; /* one or two words */
-  /* Optional arguments are in []; the last one can be [VOLUME]. */
+  /* The arguments as --help shows them.  Optional ones are in brackets, and the
+   * last one can be [VOLUME].
+   */
   const char *arguments;
   const char *summary;
   enum command_group group;
@@ -101,7 +103,9 @@ extern const struct duetctl_command duetctl_commands[];
 
 struct command_line {
   const struct duetctl_command *command;
-  /* Values of the options; "": no value; NULL: not given. */
+  /* The value of each option: "" if it was given without a value, or NULL if it
+   * was not given.
+   */
   const char *options[OPTIONS];
   const char *words[WORDS_MAX]; /* the arguments; NULL: not given */
   const char *volume;           /* the argument [VOLUME] */
@@ -110,7 +114,7 @@ struct command_line {
   unsigned from_count;
   uint64_t timeout_ms;
   uint64_t rate;  /* --rate in bytes per second; 0: no limit */
-  uint64_t times; /* count of --watch; 0: no limit */
+  uint64_t times; /* how many times --watch shows the status; 0: no limit */
 };
 
 static inline bool

@@ -18,7 +18,7 @@
 
 enum {
   ANSWER_BYTES = 1024 * 1024, /* longest answer */
-  ANSWER_S = 10,              /* limit for the time without an answer */
+  ANSWER_S = 10,              /* how long to wait for a silent node */
 };
 
 static bool silent;

@@ -31,7 +31,7 @@
 
 enum {
   POLL_MS = 100,
-  CONNECT_MS = 10000, /* limit for two running nodes to connect */
+  CONNECT_MS = 10000, /* how long to wait for the nodes to connect */
 };
 
 /* ------------------------------------------------------------------- checks */
@@ -217,8 +217,8 @@ write_task (const struct creation *creation)
   return written;
 }
 
-/* Deletes what this command has created on this node.  With KEEP, the data is
- * older than the command, and is not deleted.
+/* Deletes what this command has created on this node.  If KEEP is true, the
+ * data file existed before the command, and is left in place.
  */
 static void
 undo_creation (const struct creation *creation, bool keep)
@@ -431,7 +431,9 @@ create (struct creation *creation)
   struct existing before = existing_find_volume (creation);
   int status = EXIT_REFUSED, lock = -1;
 
-  /* The other node may call back and need the lock, so take it only later. */
+  /* Take the lock only after let_peer_finish: the other node may run duetctl on
+   * this node, and that process needs the lock.
+   */
   if (let_peer_finish (creation))
     lock = task_lock (request->name, !request->second);
   /* Meanwhile, another command may have completed or deleted the volume. */

@@ -60,7 +60,9 @@ bool existing_check_free (const struct creation *creation);
  */
 void existing_clear_leftovers (const struct creation *creation);
 
-/* How a volume was used.  The higher the value, the more a deletion loses. */
+/* How far a volume has been used, in order of how much would be lost by
+ * deleting it.
+ */
 enum data_use {
   USE_NONE,      /* no data was ever written */
   USE_CONNECTED, /* the nodes were connected, but no client has used it */
@@ -71,7 +73,8 @@ enum data_use {
 /* Returns how the volume with the data FILE was used.  CONF may be NULL. */
 enum data_use data_use (const struct volume_conf *conf, const char *file);
 
-/* Reads the id of the volume.  Returns false if the nodes were never connected.
+/* Reads the volume's id from its metadata.  Returns false if there is none yet,
+ * because the nodes have never connected.
  */
 bool existing_volume_id (const struct volume_conf *conf, const char *file,
                          char id[ID_TEXT]);

@@ -90,8 +90,9 @@ join_ids (const json_t *task, char option[IDS_TEXT])
   return json_array_size (ids) > 0;
 }
 
-/* Does the peer have the volume?  Also returns true if the peer sends no list.
- * The exit status of an older duetctl does not tell whether a volume exists.
+/* Does the peer have the volume?  Asks for its list of volumes, because the
+ * exit status of an older duetctl does not reveal this.  If no list arrives,
+ * assumes that the volume exists.
  */
 static bool
 has_peer_volume (const char *via, const struct conf_node *peer,

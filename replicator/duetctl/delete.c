@@ -23,7 +23,7 @@
 #include "volumes.h"
 #include "duetctl.h"
 
-/* Shows what the user needs to know before the confirmation. */
+/* Shows what is about to be deleted, before the user is asked to confirm. */
 static void
 show_volume (const struct volume_request *request,
              const struct volume_conf *conf, const char *file)
@@ -103,8 +103,8 @@ delete_configured (const struct volume_conf *conf)
      delete_proxy_state (conf_value (conf, "proxy-state")));
 }
 
-/* Deletes only files that a node has written.  The folder stays if it has other
- * files.
+/* Deletes the snapshot folder PATH.  Files that a node did not create are left
+ * alone, and the folder then stays as well.
  */
 static bool
 delete_snapshots (const char *path)
@@ -303,8 +303,8 @@ delete_locked (const struct volume_request *request)
 int
 delete_volume (const struct volume_request *request)
 {
-  /* For a user, a missing volume is an error like any other.  The other node
-   * uses --second, and needs to know the difference.
+  /* For a user, a missing volume is an ordinary error.  duetctl on the other
+   * node, which passes --second, needs a separate exit status for it.
    */
   int absent = request->second ? EXIT_NO_VOLUME : EXIT_REFUSED;
   int status = EXIT_REFUSED, lock;

@@ -29,9 +29,9 @@ bool delete_data (const char *name, const char *file);
  */
 bool delete_loses_nothing (const char *name, const struct volume_conf *conf,
                            const char *file);
-/* Deletes the units, the configuration and the task file of an unfinished
- * create.  Also deletes the data, if WITH_DATA is true or if
- * delete_loses_nothing is true.  Returns the exit status.
+/* Removes the volume's units and configuration from this node, along with any
+ * task file that an unfinished create has left.  Also deletes the data if
+ * WITH_DATA or delete_loses_nothing is true.  Returns the exit status.
  */
 int delete_here (const char *name, const char *file, bool with_data);
 

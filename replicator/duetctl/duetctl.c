@@ -132,8 +132,8 @@ check_options (const struct command_line *line)
 
 /* ------------------------------------------------------------ arguments */
 
-/* Returns how many of the COUNT WORDS are the name of COMMAND, or 0 if the name
- * differs.
+/* If WORDS begins with the name of COMMAND, returns the number of words in that
+ * name (1 or 2).  Otherwise, returns 0.
  */
 static int
 count_name (const struct duetctl_command *command, int count, char **words)
@@ -148,7 +148,9 @@ count_name (const struct duetctl_command *command, int count, char **words)
     : 0;
 }
 
-/* Finds the command, and returns how many of the COUNT WORDS are its name. */
+/* Sets line->command to the command that WORDS begins with.  Returns the number
+ * of words in its name, or 0 if no command matches.
+ */
 static int
 find_command (struct command_line *line, int count, char **words)
 {
@@ -195,7 +197,9 @@ join_size (int *count, char **words)
   }
 }
 
-/* Do ARGUMENTS begin with STATE or SIZE, and is WORD a valid value for that? */
+/* Does the usage string ARGUMENTS begin with STATE or SIZE, and is WORD a valid
+ * value for that argument?
+ */
 static bool
 fits (const char *arguments, const char *word)
 {
@@ -294,8 +298,8 @@ run_at_socket (const struct command_line *line)
   return status;
 }
 
-/* Runs the command at the node of -s or of the volume, or at the only node on
- * this machine.
+/* Runs the command on the node that -s or the VOLUME argument selects.  If
+ * neither is given, uses the only node that runs on this machine.
  */
 static int
 run_at_node (struct command_line *line)

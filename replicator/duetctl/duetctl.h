@@ -79,16 +79,16 @@ const char *node_name (const json_t *status, const char *id);
  * Returns false if no resync runs, or if its progress is unknown.
  */
 bool resync_of (const json_t *status, uint64_t *done, uint64_t *total);
-/* Format a value for people, and return BUFFER: a size in binary units, a
- * duration such as "1.5 ms", and a remaining time such as "1:05:00".
+/* These functions format a value in BUFFER and return it: a size in binary
+ * units, a duration such as "1.5 ms", or a remaining time such as "1:05:00".
  */
 const char *size_text (uint64_t bytes, char buffer[SIZE_TEXT]);
 const char *duration_text (uint64_t us, char buffer[SIZE_TEXT]);
 const char *clock_text (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Formats a Unix time as local "YYYY-MM-DD HH:MM". */
 const char *date_text (uint64_t seconds, char buffer[SIZE_TEXT]);
-/* For clients=one: returns the host that may write, since when, and the host
- * that is fenced.
+/* Describes which host may write to a volume with clients=one, and since when.
+ * Also names the fenced host, if there is one.
  */
 const char *holder_text (const json_t *holder, char buffer[HOLDER_TEXT]);
 
@@ -113,8 +113,8 @@ void report_no_volume (const char *word);
 void show_status (FILE *out, const json_t *status);
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */
 bool status_is (const json_t *status, const char *word);
-/* Shows the status twice a second, TIMES times or until the user interrupts it.
- * Returns the exit status.
+/* Shows the status twice a second.  Stops after TIMES updates, or runs until
+ * interrupted if TIMES is 0.  Returns the exit status.
  */
 int watch_status (const char *path, uint64_t times);
 

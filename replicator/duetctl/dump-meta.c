@@ -115,7 +115,7 @@ members_json (const struct gen_record *record)
   return members;
 }
 
-/* Converts a size.  0 becomes null. */
+/* Converts a size to JSON.  A size of 0 becomes null. */
 static json_t *
 size_json (uint64_t bytes)
 {
@@ -177,8 +177,8 @@ slot_json (const uint8_t *bytes, bool newest)
                                    : json_null ());
 }
 
-/* Counts the bits in PAGE of the region map that are set.  If the page is
- * invalid or all zeros, all bits count as set, as in a node.
+/* Counts the set bits in PAGE of the region map.  If the page is invalid or all
+ * zeros, all of its bits count as set, because a node treats it that way.
  */
 static uint64_t
 count_regions (int fd, uint32_t page, uint64_t regions, bool *bad)

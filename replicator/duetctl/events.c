@@ -80,7 +80,9 @@ show_new (const json_t *answer, struct seen *seen, bool json)
   fflush (stdout);
 }
 
-/* Has the reader of the pipe ended?  Only poll reports this without a write. */
+/* If standard output is a pipe, has its reader closed it?  poll detects this
+ * without writing to the pipe.
+ */
 static bool
 is_pipe_closed (void)
 {

@@ -118,8 +118,8 @@ read_record (const char *path, struct gen_record *record)
     enum meta_reason reason = meta_newest (slots, record, &sequence, &newest);
 
     read = reason == META_OK;
-    /* A node that was stopped during its first start creates its metadata
-     * again.
+    /* Treat empty metadata as missing.  It is left by a node that was stopped
+     * during its first start, and the node will create it again.
      */
     errno = reason == META_EMPTY ? ENOENT : EINVAL;
   }
@@ -141,8 +141,9 @@ has_data (const char *file)
   return has;
 }
 
-/* Returns how the volume was used.  With two nodes, the first client causes a
- * second generation.  A single node continues with the first one.
+/* Infers from the generation history whether the volume was used.  With two
+ * nodes, the first client starts a second generation.  A single node stays in
+ * the first generation, so its volume has to be counted as used.
  */
 static enum data_use
 use_of_record (const struct gen_record *record)

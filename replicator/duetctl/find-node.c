@@ -18,7 +18,7 @@
 
 #define RUN_FOLDER "/run/duet"
 
-enum { NODES_MAX = 64 /* running volumes that a message lists */ };
+enum { NODES_MAX = 64 /* most volumes that an error message lists */ };
 
 struct node {
   char *volume, *socket;
@@ -222,7 +222,8 @@ only_volume (void)
   return only;
 }
 
-/* Reports that the user must name a volume, because not exactly one node runs.
+/* Explains why no node could be chosen by default: either none is running on
+ * this machine, or several are.
  */
 static void
 report_volume_needed (const struct node *nodes, size_t count)

@@ -21,15 +21,15 @@
 enum {
   SECTOR = 512,
   INFO_MS = 60000,
-  /* Exit status of "qemu-img check", besides 0. */
+  /* Nonzero exit statuses of "qemu-img check" that do not indicate damage. */
   CHECK_LEAKS = 3,
   CHECK_UNSUPPORTED = 63,
 };
 
 /* --------------------------------------------------------------- in use */
 
-/* Is the file on a local disk?  On a network file system, leases have another
- * meaning.
+/* Is the file on a local disk?  On a network file system, F_SETLEASE cannot be
+ * used to find out whether the file is being written.
  */
 static bool
 is_local (int fd)

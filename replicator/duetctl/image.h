@@ -29,8 +29,8 @@ struct image {
 bool image_open (const char *from, const char *format, struct image *image);
 void image_close (struct image *image);
 
-/* Copies the disk to the data FILE of a volume of SIZE bytes.  After an error,
- * deletes FILE and returns false after printing an error.
+/* Copies the image to FILE, the data file of a volume of SIZE bytes.  On
+ * failure, prints an error, deletes FILE and returns false.
  */
 bool image_import (const struct image *image, const char *file, uint64_t size);
 

@@ -80,8 +80,8 @@ show_volumes (json_t *list)
   }
 }
 
-/* Adds the disk space of both hosts to each volume, so that a program can read
- * each object alone.
+/* Adds the disk space of both hosts to each volume in LIST, so that each JSON
+ * object is self-contained.
  */
 static void
 add_hosts (json_t *list, const char *peer_via)
@@ -140,7 +140,9 @@ list_volumes (const char *peer_via, bool json)
 
 /* -------------------------------------------------------------------- hosts */
 
-/* Returns the disk space for volumes.  The folder may not exist yet. */
+/* Returns this host's free and total disk space for volumes.  Measures /var/lib
+ * if the data folder does not exist yet.
+ */
 static json_t *
 this_host (const char *name)
 {
@@ -155,7 +157,9 @@ this_host (const char *name)
                     (json_int_t) (found.f_blocks * found.f_frsize));
 }
 
-/* The sizes are null if the host cannot be reached or has an older duetctl. */
+/* Asks PEER for its disk space.  The sizes are null if it cannot be reached or
+ * has an older duetctl.
+ */
 static json_t *
 other_host (const char *peer_via, const struct conf_node *peer)
 {

@@ -48,8 +48,8 @@ enum plan_kind {
   PLAN_CHANGED, /* what the export "snapshot/NEW/OLD" reports as written */
   PLAN_FLAGGED, /* parts with status 1 in a metadata context of QEMU */
 };
-/* Sets PLAN to the parts of SOURCE, up to plan->size.  Returns false after
- * printing an error.
+/* Fills PLAN with the extents of SOURCE that KIND selects, from plan->begin to
+ * plan->size.  Returns false after printing an error.
  */
 bool make_plan (struct plan *plan, struct nbd_handle *source,
                 enum plan_kind kind);

@@ -102,7 +102,7 @@ print_conf (FILE *out, const struct creation *creation)
              port_of_number (pair, ports[i], creation->number));
   if (conf_find (pair, "clients") == NULL)
     print_value (out, "clients", "one");
-  /* Without this line, a new node refuses data that looks like an image. */
+  /* Without existing=yes, a new node refuses data that looks like an image. */
   if (creation->wrapped)
     print_value (out, "existing", "yes");
   for (size_t i = 0; i < pair->count; i++) {
@@ -313,7 +313,9 @@ is_listened_on (unsigned port)
 
     if (fd == -1)
       continue;
-    /* With SO_REUSEADDR, closed connections in TIME_WAIT do not count. */
+    /* With SO_REUSEADDR, connections in TIME_WAIT do not make the port look
+     * busy.
+     */
     setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof (int));
     if (i == 1)
       setsockopt (fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 1 }, sizeof (int));

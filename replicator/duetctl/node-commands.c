@@ -45,7 +45,7 @@ run_status (const struct command_line *line)
   return status;
 }
 
-/* Are both names of the same host?  One of them may have no domain. */
+/* Do A and B name the same host?  Their domains are ignored. */
 static bool
 is_host (const char *a, const char *b)
 {

@@ -23,7 +23,7 @@
 enum {
   NUMBER = 32,
   WORDS = 16,
-  ENDING_MS = 5000, /* time for qemu-nbd to end after a signal */
+  ENDING_MS = 5000, /* how long to wait for a killed qemu-nbd to exit */
   RETRY_MS = 50,
 };
 
@@ -68,8 +68,8 @@ qcow2_await_unlock (const char *file)
 
 /* ----------------------------------------------------------------- reading */
 
-/* Returns what qemu-img reports about FILE and its backing files, or NULL after
- * a message of qemu-img.
+/* Returns what qemu-img reports about FILE and its backing files.  Returns NULL
+ * on failure; qemu-img prints the error itself.
  */
 static json_t *
 read_chain (const char *file)
@@ -241,13 +241,15 @@ has_flag (const json_t *bitmap, const char *name)
   return false;
 }
 
-/* Checks one file of a chain by its own bitmap. */
+/* Uses the bitmap in IMAGE, one file of a backing chain, to check whether that
+ * file was modified after the backup.
+ */
 static enum qcow2_state
 check_image (const json_t *image)
 {
   const json_t *bitmap = find_bitmap (image, label_start);
 
-  /* A backing file without a bitmap was perhaps converted by the user. */
+  /* Accept a backing file without a bitmap: the user may have converted it. */
   if (bitmap == NULL)
     return QCOW2_INTACT;
   /* A program has the file open for writing, or has died before it closed it.

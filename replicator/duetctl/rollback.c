@@ -25,7 +25,7 @@
 enum {
   PIECE = 1024 * 1024,
   NAME = 64,
-  LEAVE_MS = 3000, /* time for clients to disconnect */
+  LEAVE_MS = 3000, /* how long to wait for clients to disconnect */
   LEAVE_POLL_MS = 100,
 };
 
@@ -112,7 +112,9 @@ find_id (struct rollback *rollback, int *status)
   return found == 1;
 }
 
-/* Nodes of earlier releases do not report the names of clients. */
+/* Tells the user to disconnect the clients in NAMES.  NAMES may be NULL,
+ * because nodes of earlier releases do not report it.
+ */
 static void
 complain_of_clients (const json_t *names)
 {
@@ -131,8 +133,8 @@ complain_of_clients (const json_t *names)
   free (list);
 }
 
-/* Returns the status of the node.  Waits a short time, because the node and its
- * proxy count a client a little longer than it is connected.
+/* Returns the status of the node, after waiting up to LEAVE_MS for it to have
+ * no clients.  A client that has just disconnected is still counted briefly.
  */
 static json_t *
 ask_without_clients (const struct rollback *rollback, int *status)
@@ -223,7 +225,9 @@ larger_size (const struct rollback *rollback)
   return size > rollback->size ? size : rollback->size;
 }
 
-/* The volume does not shrink while other clients are connected. */
+/* Returns the size of the volume after the rollback.  This is the snapshot's
+ * size, except that the volume does not shrink while clients are connected.
+ */
 static uint64_t
 final_size (const struct rollback *rollback)
 {
@@ -252,8 +256,8 @@ make_safety (struct rollback *rollback, int *status)
   return send_command (rollback, "create", rollback->safety, status);
 }
 
-/* Finds the snapshot that the interrupted rollback has created.  It is the
- * newest one.
+/* Finds the safety snapshot that the interrupted rollback created: the newest
+ * one whose name begins with "before-rollback-".
  */
 static bool
 find_safety (struct rollback *rollback, int *status)
@@ -344,8 +348,8 @@ restore_range (struct rollback *rollback, uint64_t offset, uint64_t length)
   return true;
 }
 
-/* Writes zeros behind the end of the snapshot, if the volume has grown since.
- * Most of this part was never written, and need not be read.
+/* If the volume has grown since the snapshot, zeroes the added part.  Skips the
+ * extents that are already zero, which is usually most of them.
  */
 static bool
 clear_growth (struct rollback *rollback)

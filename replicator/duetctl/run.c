@@ -74,7 +74,7 @@ struct program {
   const char *const *words;
   int output; /* descriptor for standard output; -1: inherited */
   bool no_output, no_errors;
-  uint64_t limit_ms; /* 0: no limit */
+  uint64_t limit_ms; /* time limit for the program; 0: none */
 };
 
 /* Runs in the child process: redirects its files and calls exec. */
@@ -102,7 +102,7 @@ exec_child (const struct program *program, pid_t parent)
     dup2 (null, STDERR_FILENO);
   if (program->output != -1)
     dup2 (program->output, STDOUT_FILENO);
-  /* execvp does not change the words. */
+  /* The cast is safe, because execvp does not modify its arguments. */
   execvp (program->words[0], (char *const *) (uintptr_t) program->words);
   complain ("%s: %s", program->words[0], strerror (errno));
   _exit (RUN_FAILED);
@@ -213,10 +213,13 @@ run_for_json (const char *const *words)
 /* ----------------------------------------------------------- the other node */
 
 enum {
-  REACH_MS = 10000, /* limit for the login */
+  REACH_MS = 10000, /* time limit for the ssh login */
   /* Limit for the login if the user may have to type a password. */
   PASSWORD_MS = 60000,
-  COMMAND_MS = 150000, /* systemd gives a node 90 seconds to start */
+  /* Time limit for a remote command.  It must exceed the 90 seconds that
+   * systemd gives a node to start.
+   */
+  COMMAND_MS = 150000,
   BANNER_S = 2,
   WORDS_MAX = 64,
   NOT_FOUND = 127, /* exit status of a shell if the program does not exist */
@@ -310,7 +313,7 @@ has_ssh (const char *address)
     return false;
   fd = socket (found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd != -1) {
-    /* The limit for sending also applies to connect. */
+    /* SO_SNDTIMEO also limits how long connect may take. */
     setsockopt (fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
     setsockopt (fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     if (connect (fd, found->ai_addr, found->ai_addrlen) == 0)

@@ -146,7 +146,8 @@ add_node (struct command *command, const struct volume_conf *conf,
   add_address (command, "peer", &conf->nodes[1 - me], conf->link_port);
 }
 
-/* Returns the name of the first key in the file of LINE.  The caller frees it.
+/* Returns the user name of the first key in the PSK file that LINE names.  The
+ * caller frees the result.
  */
 static char *
 first_name (struct command *command, const struct conf_line *line,
@@ -181,7 +182,7 @@ add_proxy (struct command *command, const struct volume_conf *conf,
   }
   for (int i = 0; i < conf->node_count && file != NULL; i++) {
     const char *address = conf->nodes[i].address;
-    /* The zone of a link-local address. */
+    /* A link-local IPv6 address may end with a zone, such as "%eth0". */
     const char *zone = strchr (address, '%');
     bool v6 = strchr (address, ':') != NULL;
 
@@ -318,7 +319,7 @@ prepare_keys (struct command *command, const struct volume_conf *conf,
 
 /* --------------------------------------------------------------- showing */
 
-/* Prints WORD with quotes, as a shell needs it. */
+/* Prints WORD, escaping the characters that are special to a shell. */
 static void
 print_word (FILE *out, const char *word)
 {

@@ -34,7 +34,7 @@ void prepare_keys (struct command *command, const struct volume_conf *conf,
                    bool proxy);
 void free_command (struct command *command);
 
-/* Prints the command with quotes, as a shell needs it. */
+/* Prints the command, escaped so that it can be pasted into a shell. */
 void print_command (FILE *out, const struct command *command);
 
 /* Prints each value that was converted to canonical form, such as "1s" to

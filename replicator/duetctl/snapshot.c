@@ -22,7 +22,9 @@ when_text (uint64_t time_ms, char text[SIZE_TEXT])
   return text;
 }
 
-/* Ranks the states of a snapshot: the lower, the more of it is available. */
+/* Ranks the states of a snapshot.  A lower rank means that more of the snapshot
+ * is still available.
+ */
 static unsigned
 rank (const char *state)
 {
@@ -118,7 +120,7 @@ run_snapshots (const struct command_line *line)
   return status;
 }
 
-/* The command is "create", "delete" or "release". */
+/* Runs "snapshot create", "snapshot delete" or "snapshot release". */
 int
 run_snapshot_change (const struct command_line *line)
 {

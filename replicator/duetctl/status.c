@@ -147,7 +147,7 @@ show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
   fprintf (out, "] %d %%, ", (int) (part * 100));
 }
 
-/* Prints nothing if the volume does not use etcd. */
+/* Shows the state of the etcd arbiter, if the volume uses one. */
 static void
 show_arbiter (FILE *out, const json_t *status)
 {

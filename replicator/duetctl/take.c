@@ -48,7 +48,9 @@ ask_proxy (const char *volume, const char *export)
   return answer;
 }
 
-/* Returns the exit status.  HOLDER gets the host that may write now. */
+/* Sends the take or release command EXPORT to the proxy, and stores in HOLDER
+ * which host may write now.  Returns the exit status.
+ */
 static int
 claim (const char *volume, const char *export,
        struct export_description *holder)

@@ -96,7 +96,7 @@ task_end (const char *volume, enum task_kind kind)
 
   if (path != NULL && unlink (path) == 0)
     fileio_sync_folder (path);
-  /* A command that was killed in task_write has left a temporary file. */
+  /* Remove the temporary file too, in case task_write was interrupted. */
   if (path != NULL && asprintf (&new, "%s.new", path) != -1) {
     unlink (new);
     free (new);
@@ -197,7 +197,7 @@ finish_later (void)
     run_limited (words, RUN_SILENT, START_MS);
 }
 
-/* Repeats the command with the same options. */
+/* Repeats an interrupted create, with the options saved in its task file. */
 static int
 finish_create (const char *name)
 {

@@ -15,7 +15,7 @@
 
 enum {
   POLL_MS = 100,
-  CONNECT_MS = 60000 /* limit for both nodes to connect */
+  CONNECT_MS = 60000 /* how long to wait for the nodes to connect */
 };
 
 static bool
@@ -62,9 +62,10 @@ start_units (const char *name)
   return status;
 }
 
-/* Connects once through the proxy of this machine.  The proxy then knows which
- * copies are current, and can fail over to either node.  A proxy that was never
- * served needs both nodes (docs/architecture.md, "Who may serve").
+/* Connects to the volume once through this machine's proxy, so that the proxy
+ * learns which copies are current and can fail over to either node.  A proxy's
+ * first connection requires both nodes to be up (docs/architecture.md, "Who may
+ * serve").
  */
 static void
 use_once (const char *name)

@@ -18,7 +18,7 @@
 
 enum {
   POLL_MS = 100,
-  /* Limit for a node to answer, and to connect to its peer. */
+  /* How long to wait for a node to answer and to connect to its peer. */
   START_MS = 60000,
 };
 
@@ -182,7 +182,9 @@ restart_nodes (const char *path, bool always)
   return worst;
 }
 
-/* Restarts all nodes of this machine, or only that of VOLUME or -s. */
+/* Restarts the node that VOLUME or -s selects.  If neither is given, restarts
+ * all nodes on this machine.
+ */
 static int
 restart_given (const struct command_line *line, bool always)
 {

@@ -30,15 +30,16 @@ struct volume_request {
   const char *new_name; /* for rename */
   const char *from;     /* a disk image; NULL: none */
   const char *format;   /* format of the image; NULL: unknown */
-  const char *peer_via; /* a program like ssh, or NULL */
-  long number;     /* added to the ports of pair.conf; -1: any that is free */
-  const char *ids; /* "ID,ID": delete the volume only if it has one of these */
-  bool unused;     /* delete the volume only if it was never used */
-  bool second;     /* the command was begun on the other node */
-  bool attempt;    /* fail silently if a port is in use */
-  bool keep;       /* use the data of a deleted volume of this name */
-  bool data;       /* delete the data too */
-  bool confirmed;  /* do not ask for confirmation */
+  const char *peer_via; /* ssh-like command to reach the peer, or NULL */
+  long number; /* added to the ports of pair.conf; -1: any that is free */
+  /* Comma-separated ids.  The volume is deleted only if it has one of them. */
+  const char *ids;
+  bool unused;    /* delete the volume only if it was never used */
+  bool second;    /* the command was begun on the other node */
+  bool attempt;   /* fail silently if a port is in use */
+  bool keep;      /* use the data of a deleted volume of this name */
+  bool data;      /* delete the data too */
+  bool confirmed; /* do not ask for confirmation */
 };
 
 /* Each returns the exit status. */
@@ -60,8 +61,8 @@ int rename_volume (const struct volume_request *request);
  */
 int list_volumes (const char *peer_via, bool json);
 int list_hosts (const char *peer_via, bool json);
-/* Returns "host", "free_bytes" and "total_bytes" of this host, and then of the
- * other one.
+/* Returns an array with an object for each host, this host first.  Each object
+ * has the keys "host", "free_bytes" and "total_bytes".
  */
 json_t *hosts_json (const char *peer_via);
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/*
- * client-claim.c: the commands "duetctl take" and "duetctl release".  They
- * request information about an export with a special name.  Its description is
- * the result.
+/* client-claim.c: handles "duetctl take" and "duetctl release".  duetctl sends
+ * them as NBD_OPT_INFO with a special export name, and the proxy returns the
+ * result as the description of that export.
  */
 #include <stdio.h>
 #include <string.h>

@@ -16,7 +16,7 @@
 #include "notice.h"
 
 enum {
-  SHOWN = 100, /* characters of an overlong name in a message */
+  SHOWN = 100, /* error messages cut an overlong name to this length */
   REFUSAL = 256 + PROXY_WHY_MAX,
 };
 
@@ -38,7 +38,9 @@ describe (const struct client *client, const struct export_info *info,
 {
   uint32_t can = info->can;
   unsigned flags = NBD_FLAG_HAS_FLAGS | NBD_FLAG_SEND_DF |
-    /* True for any node, because all clients share one session. */
+    /* Multiple connections are always safe, because all clients share the
+     * proxy's one session with the node.
+     */
     NBD_FLAG_CAN_MULTI_CONN;
 
   if (client->clients->read_only || !(can & UPSTREAM_CAN_WRITE))
@@ -135,8 +137,9 @@ on_snapshot (struct proxy_snapshot *snapshot, int error)
   client_schedule (client);
 }
 
-/* Searches for the snapshot NAME of LENGTH bytes, or for the list if it is "".
- * Returns false if the result is already there.
+/* Asks the nodes for the snapshot NAME of LENGTH bytes, or for the list of
+ * snapshots if NAME is "".  Returns false if there is no need to wait, because
+ * the result is already known.
  */
 static bool
 ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)
@@ -212,8 +215,8 @@ client_export (struct client *client, const struct nbd_message *option,
   return &client->export;
 }
 
-/* A snapshot that was missing may exist the next time, so the result is not
- * cached.
+/* Drops the cached snapshot lookup unless the client may still need it.  A
+ * failed lookup is always dropped, because the snapshot may exist next time.
  */
 void
 client_answered (struct client *client, const struct nbd_message *option)

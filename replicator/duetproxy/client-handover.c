@@ -118,9 +118,10 @@ save_input (const struct client *client, struct handover *handover)
     handover_put_bytes (handover, input_bytes (&client->input), count);
 }
 
-/* Saves a client.  A program of an older release ignores the data after the
- * list of clients, and would serve the volume instead of a snapshot.  So the
- * list marks readers of a snapshot as ending, and load_snapshots undoes that.
+/* Saves a client.  A client that reads a snapshot is saved as if it were
+ * disconnecting, and load_snapshots undoes that.  This protects it if the new
+ * program is an older release, which ignores the saved snapshot information and
+ * would serve it the volume instead.
  */
 static void
 save_client (const struct client *client, struct handover *handover)

@@ -24,7 +24,7 @@ struct task {
   const uint8_t *data;   /* the data of a write */
   struct upstream_extents extents;
   bool then_flush; /* a flush follows, because the client has requested FUA */
-  /* The answer: */
+  /* The following fields hold the answer to the client. */
   /* HEAD points to ROOM or to allocated memory. */
   uint8_t *head, room[NBD_HEAD_MAX];
   size_t head_length;
@@ -62,7 +62,7 @@ struct client {
   bool native_fua;
   struct proxy_wait wait;
   struct proxy_claim claim;
-  size_t claim_bytes; /* size of the NBD option that has begun "claim" */
+  size_t claim_bytes; /* size of the NBD option that requested "claim" */
   struct proxy_user user;
   bool closes; /* the client has sent NBD_CMD_DISC */
   /* The snapshot that the client reads or has last asked about, or NULL. */
@@ -84,9 +84,11 @@ struct client *client_new (struct clients *clients, int fd);
 /* Queues the client for clients_flush, at the end of this round of the loop. */
 void client_schedule (struct client *client);
 void client_watch (struct client *client, uint32_t events);
-/* Processes complete requests, until too many are in progress. */
+/* Processes the complete messages in the receive buffer.  Stops early if too
+ * many requests are in flight.
+ */
 void client_take_messages (struct client *client);
-/* Reads nothing more, and sends the last answers. */
+/* Stops reading from the client.  Its remaining answers are still sent. */
 void client_end_reading (struct client *client);
 /* Closes the socket.  The client is freed when its last request has ended. */
 void client_close (struct client *client);
@@ -131,7 +133,9 @@ bool client_is_full (const struct client *client,
 /* Processes a request.  MESSAGE is at the beginning of the receive buffer. */
 void client_take_request (struct client *client,
                           const struct nbd_message *message);
-/* Sends a copy of a few bytes.  Returns false if there is no memory. */
+/* Copies BYTES and queues them to be sent to the client.  Returns false if
+ * there is no memory.
+ */
 bool client_send (struct client *client, const uint8_t *bytes, size_t length);
 /* Frees a task whose answer was sent, or is not needed any more. */
 void task_free (struct task *task);

@@ -114,8 +114,8 @@ client_send (struct client *client, const uint8_t *bytes, size_t length)
   return task->head != NULL;
 }
 
-/* Writes the extents that the node has reported, up to the size that this
- * client knows.  Returns an errno.
+/* Builds a block status reply from the extents that the node has reported,
+ * clipped to the export size that this client knows.  Returns 0 or an errno.
  */
 static int
 put_extents (struct task *task)
@@ -174,8 +174,8 @@ on_done (struct proxy_request *request, int error)
     proxy_begin (task->client->clients->proxy, request);
     return;
   }
-  /* ENOTSUP is a normal answer to a request for fast zeros.  If the client is
-   * fenced, this was already logged.
+  /* Do not log a failed fast zero request, for which ENOTSUP is normal.  Skip
+   * fenced requests too, because the fencing was already logged.
    */
   if (error != 0 && !request->fenced &&
       task->client->stage != CLIENT_DISCONNECTED &&

@@ -91,8 +91,8 @@ free_client (struct client *client)
 
 /* ---------------------------------------------------------------- answers */
 
-/* Copies short answers that wait for a slow client, so that the chunks can be
- * freed.
+/* Copies short answers that are waiting for a slow client into buffers of their
+ * own, so that they do not pin large receive buffers.
  */
 static void
 unshare (struct client *client)
@@ -184,8 +184,8 @@ write_answers (struct client *client)
 
 /* --------------------------------------------------------------- handshake */
 
-/* Recognizes a device of duetctl attach by the process id in its export name.
- * The id is accepted only from a client on this machine.
+/* Detects a client that is a kernel device set up by duetctl attach: its export
+ * name contains a process id.  Only local clients may supply such an id.
  */
 static void
 identify_device (struct client *client, const struct nbd_query *query)
@@ -495,7 +495,7 @@ clients_flush (struct clients *clients)
       if (client->channel.tls != NULL && client->stage == CLIENT_READS &&
           (client->events & EPOLLIN))
         receive (client);
-      /* Requests that need no node are answered already. */
+      /* Send the answers to any requests that were completed without a node. */
       if (client->is_scheduled && client->stage != CLIENT_DISCONNECTED)
         write_answers (client);
     }

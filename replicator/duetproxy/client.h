@@ -26,7 +26,7 @@ STAILQ_HEAD (task_list, task);
 
 /* What all clients share. */
 struct clients {
-  struct proxy *proxy; /* constant, like the next three fields */
+  struct proxy *proxy; /* this field and the next three never change */
   bool read_only;
   enum nbd_tls tls;
   const struct tls_context *keys; /* NULL: clients have no TLS */
@@ -37,7 +37,7 @@ struct clients {
   uint32_t count;
   bool paused;           /* nothing is read from clients */
   uint64_t size_bytes;   /* size of the volume that all clients know */
-  uint64_t keepalive_us; /* time of the next clients_end_dead */
+  uint64_t keepalive_us; /* when clients_end_dead will check again */
 };
 
 void clients_init (struct clients *clients, struct proxy *proxy,
@@ -51,15 +51,15 @@ void clients_add (struct clients *clients, int fd);
  */
 void clients_end_silent (struct clients *clients);
 
-/* If the volume has grown, accepts requests for all of it.  Ends the
- * connections of clients that have asked for the size but not opened the
- * volume.  This notifies them of the new size (kernel/attachment.c).  Called at
- * the end of each round of the loop.
+/* If the volume has grown, lets clients access the added part.  Also closes the
+ * connections that have asked for the size without opening the volume:
+ * kernel/attachment.c keeps such a connection to be notified of a new size.
+ * Called at the end of each round of the loop.
  */
 void clients_grow (struct clients *clients);
 
-/* Ends connections whose machine is dead, every few seconds.  Called at the end
- * of each round of the loop.
+/* Every few seconds, checks for clients whose machine no longer responds, and
+ * ends their connections.  Called at the end of each round of the loop.
  */
 void clients_end_dead (struct clients *clients);
 /* Sends queued answers, resumes clients that had to wait, and frees those that
@@ -72,7 +72,7 @@ void clients_flush (struct clients *clients);
  */
 void clients_hang_up (struct clients *clients);
 
-/* Stops reading from all clients, or continues.  They only notice a delay. */
+/* Pauses or resumes reading from all clients.  Clients notice only a delay. */
 void clients_pause (struct clients *clients, bool paused);
 /* Can the clients stay connected during a live upgrade?  Not if one has TLS,
  * because a TLS session cannot be passed on.

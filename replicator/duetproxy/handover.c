@@ -129,7 +129,7 @@ handover_get_trailer (struct handover *handover, char *text, size_t size)
 {
   FILE *file = handover->file;
   long before = ftell (file);
-  uint64_t end[2] = { 0 }; /* length, mark */
+  uint64_t end[2] = { 0 }; /* length of the trailer, then trailer_magic */
 
   text[0] = '\0';
   if (fseek (file, -(long) sizeof end, SEEK_END) == 0 &&

@@ -13,9 +13,9 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* A memfd that survives exec.  So does each descriptor given to
- * handover_put_file.  An error sets "failed", which the caller checks at the
- * end.
+/* The saved state, in a memfd.  The memfd stays open across exec, as does each
+ * descriptor given to handover_put_file.  Any error sets "failed", so the
+ * caller needs to check only once, at the end.
  */
 struct handover {
   FILE *file;
@@ -36,7 +36,7 @@ void handover_put_bytes (struct handover *handover, const void *bytes,
                          size_t length);
 void handover_put_file (struct handover *handover, int fd);
 
-/* Is there more data?  An older release has written less. */
+/* Is there more data to read?  State saved by an older release ends earlier. */
 bool handover_has_more (struct handover *handover);
 uint64_t handover_get (struct handover *handover);
 /* Reads LENGTH bytes.  After an error, they are zeros. */

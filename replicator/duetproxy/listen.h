@@ -20,11 +20,14 @@ struct listeners {
     int fd;
   } sockets[LISTEN_MAX];
   size_t count;
-  bool pausing; /* out of descriptors: no accept before "until_us" */
+  /* True if accepting is paused until "until_us", for lack of descriptors. */
+  bool pausing;
   uint64_t until_us;
 };
 
-/* Add sockets that listen.  Return 0, or -1 after an error was reported. */
+/* These functions add listening sockets.  They return 0, or -1 after logging an
+ * error.
+ */
 int listen_unix (struct listeners *listeners, const char *path);
 int listen_tcp (struct listeners *listeners, const char *host,
                 const char *port);
@@ -41,7 +44,7 @@ int listen_load (struct listeners *listeners, struct handover *handover);
  * -1.
  */
 int listen_start (struct listeners *listeners, struct clients *clients);
-/* Stops accepting clients, or continues.  Loop thread only. */
+/* Pauses or resumes accepting clients.  Call this only in the loop thread. */
 void listen_pause (struct listeners *listeners, bool paused);
 /* Resumes accepting after a lack of descriptors.  Called at the end of each
  * round of the loop.

@@ -70,7 +70,7 @@ static struct http *http;
 static struct listeners listeners;
 static struct clients clients;
 static struct tls_context *keys;
-/* Why HTTP does not work after an upgrade. */
+/* The error message if the HTTP server failed to start after a live upgrade. */
 static char without_http[MESSAGE];
 static bool ending; /* shutting down; used only by the loop */
 static sem_t ended; /* posted when all clients have disconnected */
@@ -242,8 +242,8 @@ on_round (void *opaque)
   }
 }
 
-/* Does the steps that can fail before the fork, so that the user sees their
- * errors.
+/* Does the setup steps that can fail.  They run before the fork, so that the
+ * user sees their errors.
  */
 static int
 get_ready (void)
@@ -377,7 +377,9 @@ main (int argc, char **argv)
   reread_conf (argv);
   upgrade_init (argv);
   read_options (argc, argv);
-  /* After an upgrade in the background, standard error is closed already. */
+  /* A daemon that was started by a live upgrade has no standard error to log
+   * to.
+   */
   if (command.foreground || upgrade_inherited () == NULL)
     notice_before_fork ();
   if (command.verbose)

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
-/*
- * reload.c: the command --reload listens on an abstract unix socket with the
- * proxy's process id in its name.  The proxy, before or after its exec,
- * connects and sends one message: it is empty, or says what went wrong.  The
- * process id stays the same after exec.
+/* reload.c: "duetproxy --reload" signals a running proxy, and waits for the
+ * result on an abstract unix socket that is named after the proxy's process id
+ * (which exec does not change).  The old or the new program connects to this
+ * socket, and sends an error message, or nothing if the reload succeeded.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -54,8 +53,8 @@ reload_report (const char *error)
   close (fd);
 }
 
-/* Does PID belong to a duetproxy?  The signal would kill other programs, for
- * example nbdkit.
+/* Does PID belong to a duetproxy?  The reload signal would kill other programs,
+ * such as nbdkit.
  */
 static bool
 is_duetproxy (pid_t pid)
@@ -73,8 +72,8 @@ is_duetproxy (pid_t pid)
   return strcmp (name, "duetproxy") == 0;
 }
 
-/* Waits for the message of PID.  Other processes may connect to LISTENER, too.
- * Returns false if the message does not come.
+/* Waits for the proxy PID to report the result of its reload.  Ignores other
+ * processes that connect to LISTENER.  Returns false if no report arrives.
  */
 static bool
 await_report (int listener, int process, pid_t pid, char text[TEXT_MAX])

@@ -95,7 +95,8 @@ reread_conf (char **words)
 {
   const char *path = getenv ("DUET_CONF");
   bool checks = words[1] != NULL && strcmp (words[1], check_option) == 0;
-  size_t options = checks ? 2 : 1; /* words that are not from the file */
+  /* Number of leading arguments that do not come from VOLUME.conf. */
+  size_t options = checks ? 2 : 1;
   char *fresh[COMMAND_WORDS + 2] = { words[0], words[1] };
   char error[CONF_ERROR] = "out of memory";
   struct command *command;

@@ -6,10 +6,10 @@
 #ifndef DUET_REREAD_CONF_H
 #define DUET_REREAD_CONF_H
 
-/* Call this first in main.  If VOLUME.conf results in other arguments than
- * WORDS, the program starts again with these.  This happens only in the new
- * program after a reload, and in the --check that the old one runs before.  If
- * the file is wrong, --check ends with EX_CONFIG.
+/* Rereads VOLUME.conf.  If it yields arguments that differ from WORDS, executes
+ * the program again with the new ones.  This happens only during a reload: in
+ * the new program, and in the preceding --check, which exits with EX_CONFIG if
+ * the file is invalid.  Call this first in main.
  */
 void reread_conf (char **words);
 

@@ -24,7 +24,7 @@
 
 enum {
   TEXT_MAX = 2048,
-  HANDOVER_US = 2000000, /* time for requests in progress */
+  HANDOVER_US = 2000000, /* how long to wait for in-flight requests */
   HANDOVER_VERSION = 1,
 };
 
@@ -48,7 +48,7 @@ static struct {
 static void refuse (const char *format, ...)
   __attribute__ ((format (printf, 1, 2)));
 
-/* Reports to the log and to the command why the upgrade was refused. */
+/* Logs why the upgrade was refused, and reports it to "duetproxy --reload". */
 static void
 refuse (const char *format, ...)
 {
@@ -62,7 +62,8 @@ refuse (const char *format, ...)
   reload_report (text);
 }
 
-/* Saves the state of the proxy.  The caller appends TURNS after all other data.
+/* Saves the state of the proxy.  The text of the turn file is returned in TURNS
+ * instead, because the caller must append it after all other data.
  */
 static void
 save_state (struct handover *handover, char turns[TURNFILE_MAX])
@@ -171,7 +172,9 @@ begin_upgrade (struct proxy_task *task)
   upgrade.wanted = true;
 }
 
-/* Reads errors from FD as one line, and closes FD. */
+/* Reads error messages from FD, joins them into one line in TEXT, and closes
+ * FD.
+ */
 static void
 read_errors (int fd, char text[TEXT_MAX])
 {

@@ -11,7 +11,9 @@
 #include "handover.h"
 #include "listen.h"
 
-/* Remembers the arguments WORDS for the exec.  Call this first in main. */
+/* Remembers the arguments WORDS for the exec.  Call this before the options are
+ * parsed.
+ */
 void upgrade_init (char **words);
 /* Returns the saved state of the predecessor, or NULL after a normal start. */
 struct handover *upgrade_inherited (void);

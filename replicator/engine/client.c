@@ -65,8 +65,8 @@ alloc_conn_locked (struct engine *engine, bool plain)
   return engine->free_conns[--engine->free_conn_count];
 }
 
-/* The result of the last open in this thread.  The same thread serves the
- * client if it then lists the exports.
+/* The result of this thread's last engine_open.  If a refused client goes on to
+ * list the exports, the same thread serves it and can report the reason.
  */
 static _Thread_local struct {
   struct engine_open_result result;
@@ -295,7 +295,9 @@ free_request_locked (struct engine *engine, uint32_t slot)
   engine->free_requests[engine->free_request_count++] = slot;
 }
 
-/* A worker that receives the acknowledgement for its request. */
+/* Context for is_done, while a worker thread reads the peer's acknowledgement
+ * from the link itself.
+ */
 struct ack_wait {
   struct engine *engine;
   const struct engine_request *request;
