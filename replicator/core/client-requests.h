@@ -48,7 +48,7 @@ struct request {
   int error;         /* result of the local I/O */
   bool lost;         /* the data is unreadable both here and on the peer */
   bool again;        /* a read that must be restarted */
-  uint64_t local_ms; /* when the local I/O began */
+  uint64_t local_ms; /* when the local I/O began; later for trim and zero */
   uint32_t conn;
   uint64_t offset;
   uint64_t length;

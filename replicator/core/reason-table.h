@@ -7,7 +7,7 @@
  * definition of REASON.
  */
 
-/* --- Both copies were written independently: diverged */
+/* --- Both copies were written independently (state "diverged") */
 ADVICE (
   DIVERGED_SERVES_HERE,
   "both copies were written independently, and only this node serves clients",
@@ -36,7 +36,7 @@ ADVICE (OLDER_THAN_DISCARDED,
         "older, as after a restore from a backup",
         "to keep the peer's copy, run duetctl promote --force there")
 
-/* --- A disk has failed: failed */
+/* --- A disk has failed (state "failed") */
 ADVICE (DATA_FDATASYNC, "an fdatasync of the data file failed",
         "repair its disk and restart this node")
 ADVICE (DATA_NOT_DURABLE, "the data file cannot be made durable",
@@ -77,7 +77,7 @@ ADVICE (ROLLBACK_INTERRUPTED,
         "run duetctl snapshot rollback again")
 REASON (ROLLBACK_OTHER, "the volume is not being rolled back to that snapshot")
 
-/* --- Not complete: syncing */
+/* --- This copy is incomplete (state "syncing") */
 REASON (RESYNC_TARGET, "being brought up to date by the peer")
 REASON (RESTORED_HERE,
         "this copy is older than the peer remembers, as after a restore from "
@@ -111,7 +111,7 @@ ADVICE (CLIENT_CLONED,
         "if its machine was cloned, stop its proxy, delete the state= file, "
         "and start it again")
 
-/* --- Nobody serves: waiting, candidate */
+/* --- This node does not serve (states "waiting" and "candidate") */
 REASON (NO_PEER_YET, "this node has not reached its peer yet")
 ADVICE (UNFLUSHED_LOST,
         "this node was restarted, and unflushed writes may be only on the peer",
@@ -149,7 +149,7 @@ ADVICE (BLANK_THERE_NOT_CHOSEN,
         "connect through the volume's proxy, or, if this node has "
         "takeover=any, with any client")
 
-/* --- Alone: solo */
+/* --- This node serves alone (state "solo") */
 ADVICE (SOLO_PEER_FAILED, "serving alone; the peer's disk has failed",
         "see the status of the peer")
 REASON (SOLO_PEER_AWAY, "serving alone; the peer is away")
@@ -164,7 +164,7 @@ ADVICE (SOLO_PAUSED_THERE,
 REASON (JOINING_THERE, "the peer is becoming a member")
 REASON (GENERATION_SAVING, "a new generation is being made durable")
 
-/* --- In sync: primary, backup */
+/* --- The nodes are in sync (states "primary" and "backup") */
 ADVICE (SYNC_DIFFERENT,
         "both copies hold all acknowledged writes, but a comparison has found "
         "blocks that differ",

@@ -15,8 +15,8 @@ struct reconnect {
   uint64_t number; /* number of the newest attempt */
   /* The newest attempt that was requested, and the newest that has failed. */
   uint64_t wanted, failed;
-  /* The newest attempt that found a peer with a newer copy, but did not
-   * establish a link. This node must not go solo after such an attempt.
+  /* The newest attempt that found a peer whose copy may be newer, but did not
+   * establish a link.  This node must not go solo after such an attempt.
    */
   uint64_t found_newer;
   bool running; /* an attempt is in progress */

@@ -484,7 +484,7 @@ void engine_holder_message (const struct gen_holder *now,
                             char text[ENGINE_REASON]);
 
 /* etcd-key.c */
-/* Carry out ACT_KEY_READ or ACT_KEY_CAS, in a thread that may wait; LOCK
+/* Queues ACT_KEY_READ or ACT_KEY_CAS for the thread that talks to etcd.  LOCK
  * is held.
  */
 void engine_ask_arbiter_locked (struct engine *engine,

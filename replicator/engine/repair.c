@@ -4,10 +4,10 @@
  * from the peer and written again, so that the disk uses another sector.
  *
  * The caller is a request or a chunk of a resync that holds the range lock, so
- * no other write is in progress there.  If the request is not aligned, other
- * requests may write to the rest of the block.  They get the same read error
- * and come here, too.  Only one repair runs at a time: the next one finds the
- * block repaired, and writes again.
+ * no other write is in progress in its byte range.  If the request is not
+ * aligned, other requests may write to the rest of the block.  They get the
+ * same read error, and ask for a repair too.  Repairs run one at a time, so a
+ * later request finds the block repaired, and retries its own write.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -246,8 +246,8 @@ detector_is_same_file (int fd, const struct metafile *meta)
 
 /* --------------------------------------------------------- while it is open */
 
-/* Saves the fingerprint.  The lock is held, except at the start.  Returns 0, or
- * -1 with errno set.
+/* Saves the fingerprint.  The lock is held, except when the node starts or
+ * stops.  Returns 0, or -1 with errno set.
  */
 static int
 save_fingerprint (struct change_detector *detector)
@@ -259,7 +259,7 @@ save_fingerprint (struct change_detector *detector)
 
 /* Selects the blocks to observe.  The hash of a newly selected block is left
  * unknown, because the block may be written right now.  The lock is held,
- * except at the start.
+ * except when the node starts or stops.
  */
 static int
 choose_blocks (struct change_detector *detector, uint64_t size)
