@@ -13,7 +13,7 @@ struct lease {
   uint64_t first_ping; /* number of the first ping on this link */
   uint64_t pinged_ms[CORE_PINGS]; /* send times, by token */
   uint64_t granted_ms; /* when this node last answered a ping, or started */
-  bool peer_resigned;  /* the peer has given up its lease since then */
+  bool peer_resigned;  /* the peer has given up its lease since granted_ms */
 };
 
 bool core_uses_etcd (const struct core *core);

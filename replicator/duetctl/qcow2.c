@@ -2,7 +2,7 @@
 /*
  * qcow2.c: creates and checks the qcow2 files of backups.
  *
- * A complete file has an empty bitmap, whose name contains the id of its
+ * A finished file has an empty bitmap, whose name contains the id of its
  * snapshot. If a program later writes to the file, for example a virtual
  * machine, QEMU sets a bit in the bitmap.  So a changed file is detected.  In
  * files of the first releases, the bitmap does not record writes.  They are

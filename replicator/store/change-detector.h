@@ -41,8 +41,9 @@ struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
  * or -1 with errno set.  Any thread may call it, also several times.
  */
 int detector_begin_writes (struct change_detector *detector);
-/* Saves the state of the data, which has SIZE bytes and is durable, because the
- * node stops.  After an error, the next start checks the data as after a crash.
+/* Call this when the node stops, after the data is durable.  Saves the
+ * fingerprint of the data, which has SIZE bytes.  After an error, the next
+ * start checks the data as after a crash.
  */
 void detector_stop (struct change_detector *detector, uint64_t size);
 void detector_free (struct change_detector *detector);

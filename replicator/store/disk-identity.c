@@ -373,8 +373,9 @@ make_room (struct disk_identity *known)
   drop_samples (known, forget);
 }
 
-/* If there is a sample at OFFSET, gives it the sequence number CLEAR as a
- * recent sample, and returns true.  The lock is held.
+/* If there is a sample at OFFSET, marks it as recently written and returns
+ * true.  CLEAR orders such samples: a higher number is newer.  The lock is
+ * held.
  */
 static bool
 refresh_sample (struct disk_identity *known, uint64_t offset, uint64_t clear)

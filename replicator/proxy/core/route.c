@@ -131,8 +131,8 @@ begin_round (struct route *route)
   route->in_round = true;
   route->round_count = 0;
   route->round_next = 0;
-  /* While a session is live, its node is not asked for a new one.  It only gets
-   * a ping, whose result is reported to the others.
+  /* The node that has the live session is only pinged.  It comes first, so
+   * that the proxy can tell the other nodes whether that node is reachable.
    */
   if (route->live)
     route->round[route->round_count++] = route->node;
