@@ -12,6 +12,7 @@
 start_hosts ()
 {
   local name
+  [ -z "$SAN" ] || skip 'the installed units cannot load a sanitized plugin'
   require_command socat qemu-img
   copy_sources
   in_copy make install DESTDIR="$dir/installed" prefix=/usr \
