@@ -17,6 +17,9 @@
 #include "table.h"
 #include "text/values.h"
 
+/* The default folder for the state files of proxies. */
+#define PROXY_FOLDER "/var/lib/duetproxy"
+
 enum {
   CONF_NODES = 2,
   CONF_LINES_MAX = 1024,

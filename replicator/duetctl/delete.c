@@ -68,7 +68,7 @@ delete_file (const char *start, const char *end)
   return deleted;
 }
 
-bool
+static bool
 delete_proxy_state (const char *path)
 {
   static const char *const ends[] = { "", ".new", ".turn", ".turn.new",
@@ -81,16 +81,24 @@ delete_proxy_state (const char *path)
 }
 
 bool
-delete_data (const char *name, const char *file)
+delete_default_proxy_state (const char *name)
 {
-  bool deleted = delete_file (file, "");
   char *state;
 
   if (asprintf (&state, PROXY_FOLDER "/%s.state", name) == -1)
     abort ();
-  deleted &= delete_file (file, ".duet");
-  deleted &= delete_proxy_state (state);
+  bool deleted = delete_proxy_state (state);
   free (state);
+  return deleted;
+}
+
+bool
+delete_data (const char *name, const char *file)
+{
+  bool deleted = delete_file (file, "");
+
+  deleted &= delete_file (file, ".duet");
+  deleted &= delete_default_proxy_state (name);
   return deleted;
 }
 

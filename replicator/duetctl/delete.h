@@ -15,10 +15,10 @@
  */
 int start_units (const char *name);
 void stop_units (const char *name);
-/* Deletes a proxy's state file PATH, and the files that the proxy has created
- * beside it.  PATH may be NULL.  Returns false after printing an error.
+/* Deletes the state file of volume NAME in PROXY_FOLDER, and the files that the
+ * proxy has created beside it.  Returns false after printing an error.
  */
-bool delete_proxy_state (const char *path);
+bool delete_default_proxy_state (const char *name);
 
 /* Deletes the data FILE of the volume, its metadata, and the state of its
  * proxy.  Returns false after printing an error.

@@ -89,26 +89,17 @@ for_each_file (const struct volume_request *request,
   return ok;
 }
 
-/* Deletes the proxy's lock file and spare files of the old name.  The proxy
- * creates new ones, so an error does not stop the rename.
- */
-static void
-delete_proxy_leftovers (const char *name)
-{
-  char path[sizeof PROXY_FOLDER + CONF_VOLUME + sizeof ".state"];
-
-  snprintf (path, sizeof path, PROXY_FOLDER "/%s.state", name);
-  delete_proxy_state (path);
-}
-
 static bool
 move_volume (const struct volume_request *request,
              const struct volume_conf *conf)
 {
   if (!for_each_file (request, conf, move))
     return false;
+  /* Only the proxy's lock file and spare files still have the old name.  The
+   * proxy creates new ones, so an error does not stop the rename.
+   */
   if (conf_find (conf, "proxy-state") == NULL)
-    delete_proxy_leftovers (request->name);
+    delete_default_proxy_state (request->name);
   return move (conf_folder (), ".conf", request);
 }
 

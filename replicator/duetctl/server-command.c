@@ -199,7 +199,7 @@ add_proxy (struct command *command, const struct volume_conf *conf,
   if (file == NULL)
     refuse (command, "out of memory");
   if (conf_find (conf, "proxy-state") == NULL)
-    add (command, "state=/var/lib/duetproxy/%s.state", volume);
+    add (command, "state=" PROXY_FOLDER "/%s.state", volume);
   add_parameters (command, conf, &proxy_table);
   free (user);
   free (file);

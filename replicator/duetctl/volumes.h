@@ -21,9 +21,6 @@
 #include "conf/volumes.h"
 #include "run.h"
 
-/* The default folder for the state files of proxies. */
-#define PROXY_FOLDER "/var/lib/duetproxy"
-
 /* The options and arguments of the command line. */
 struct volume_request {
   const char *name, *size;
