@@ -177,8 +177,9 @@ duetproxy_unload (void)
  */
 struct wait {
   struct proxy_task begin, leave;
-  sem_t over; /* posted when the request has ended, and when "leave" was run */
-  bool done;  /* the operation has ended; used only by the loop */
+  /* Posted once when the operation ends, and once more if "leave" runs. */
+  sem_t over;
+  bool done; /* the operation has ended; used only by the loop */
   int error;
 };
 
@@ -403,7 +404,8 @@ open_snapshot (const char *name)
 }
 
 /* Ends the connection of a client.  nbdkit does not report whether the client
- * has sent NBD_CMD_DISC.
+ * sent NBD_CMD_DISC.  So the connection always counts as lost, and not as
+ * closed on purpose.
  */
 static void
 leave (struct proxy_task *task)
@@ -626,8 +628,8 @@ run_call (void *handle, const struct upstream_call *what)
   error = wait_for (&call.wait);
   if (error == 0)
     return 0;
-  /* Do not log the failure of a fast zero request, for which ENOTSUP is a
-   * normal answer, or of a fenced client, whose fencing is already in the log.
+  /* Two failures are not logged.  For a fast zero request, ENOTSUP is a normal
+   * answer.  For a fenced client, the log already reports the fencing.
    */
   if (!call.request.fenced && !(what->flags & NBD_CMD_FLAG_FAST_ZERO))
     notice_error ("%s of %u bytes at %llu: %s", proxy_kind_name (what->kind),

@@ -49,9 +49,9 @@ raise_descriptor_limit (void)
 /* Makes this process an IO flusher.  If the client is the kernel of this
  * machine (nbd-client, nbdfuse) and has too many dirty pages, the kernel blocks
  * processes that write files.  This process must not be blocked, because it
- * writes these pages.  An IO flusher is blocked only by pages of the disk that
- * it writes to itself, and it never has to write pages of other processes to
- * get memory.
+ * writes these pages.  An IO flusher is blocked only if the disk that it is
+ * writing to has too many dirty pages.  It never has to write pages of other
+ * processes to get memory.
  *
  * This needs CAP_SYS_RESOURCE and Linux 5.6.
  */

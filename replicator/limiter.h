@@ -3,9 +3,9 @@
  * limiter.h: limits how often a line is written to the log.
  *
  * If a client or the peer repeats an action very often, only the first lines
- * are written, and later one from time to time, with the number of lines that
- * were left out.  Lines are of the same kind if only numbers in them differ.
- * Only one thread at a time may use a limiter.
+ * are written.  After that, one line is written per interval, with the number
+ * of lines that were left out.  Lines are of the same kind if only numbers in
+ * them differ.  Only one thread at a time may use a limiter.
  */
 #ifndef DUET_LIMITER_H
 #define DUET_LIMITER_H

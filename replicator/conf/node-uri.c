@@ -34,9 +34,10 @@ copy_to_memfd (const struct textfile *file)
   return fd;
 }
 
-/* Returns a copy of URI, which the caller frees.  If the key file needs
- * cleaning, the new URI names a cleaned copy of that file.  PATH points to the
- * file name within URI, and LENGTH is the length of that name.
+/* Returns a copy of URI, which the caller frees.  If the text of the key file
+ * must be normalized (encoding, line ends, trailing blanks; see textfile.h),
+ * the new URI names a normalized copy of that file.  PATH points to the file
+ * name within URI, and LENGTH is the length of that name.
  */
 static char *
 clean_keys (const char *uri, const char *path, size_t length,

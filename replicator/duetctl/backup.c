@@ -6,9 +6,9 @@
  *
  * The snapshot is read by NBD, if possible from the node that does not serve.
  * qemu-nbd writes the file, and qemu-img can restore it without duet.  Until
- * the file is complete, it is called FILE.part.  FILE.part.state contains the
- * snapshot and how much was copied, so that the same command can continue
- * later.
+ * the file is complete, it is called FILE.part.  FILE.part.state records which
+ * snapshot is being saved and how much was copied.  So an interrupted backup
+ * resumes when the same command is run again.
  *
  * A complete file has a label with the id of its snapshot.  So an increment
  * never gets the wrong backing file.

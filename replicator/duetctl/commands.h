@@ -96,8 +96,8 @@ struct duetctl_command {
 };
 
 /* The list ends with an entry without a name.  If several commands fit what the
- * user has typed, the last one counts.  A command whose arguments begin with
- * --stop requires this option.
+ * user has typed, the last one counts.  If the usage string ("arguments") of an
+ * entry begins with --stop, the entry fits only if the user typed --stop.
  */
 extern const struct duetctl_command duetctl_commands[];
 

@@ -344,8 +344,9 @@ finish_on_peer (struct creation *creation)
   return status == EXIT_TAKEN ? EXIT_REFUSED : status;
 }
 
-/* Completes a command after the nodes were connected.  A client may have used
- * the volume, so it is not deleted any more.
+/* Completes an interrupted "duetctl create" that had already connected the
+ * nodes.  A client may have used the volume since then.  So the volume is kept,
+ * instead of being deleted and created from scratch.
  */
 static int
 resume_creation (struct creation *creation, const struct volume_conf *conf)

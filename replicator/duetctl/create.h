@@ -3,9 +3,9 @@
  * create.h: a volume that is being created on this host.
  *
  *   create.c    the steps on both hosts
- *   new-conf.c  its configuration, and a number for its ports
+ *   new-conf.c  its configuration, and the choice of its ports
  *   existing.c  files of an earlier volume in the same place
- *   units.c     its units, until it serves
+ *   units.c     starts its systemd units, and waits until it serves
  */
 #ifndef DUET_DUETCTL_CREATE_H
 #define DUET_DUETCTL_CREATE_H
@@ -41,8 +41,9 @@ uint64_t creation_size (const struct creation *creation);
  * false after printing an error.
  */
 bool check_pair (const struct volume_conf *pair);
-/* Writes the configuration with the requested number, or with the lowest one
- * whose ports are free.  Returns the exit status.
+/* Writes the volume's configuration.  Its ports are those of pair.conf plus an
+ * offset (creation->number).  Unless an offset was requested, the lowest offset
+ * that gives free ports is used.  Returns the exit status.
  */
 int write_new_conf (struct creation *creation);
 /* Writes the configuration again.  Returns false after printing an error. */
@@ -55,8 +56,8 @@ void report_volume_exists (const struct creation *creation);
  * volume.  Returns false after printing an error.
  */
 bool existing_check_free (const struct creation *creation);
-/* Deletes the metadata and the state of the proxy that belonged to an earlier
- * volume.
+/* Deletes the leftovers of an earlier volume: the node's metadata file and the
+ * proxy's state files.  Does nothing with --keep.
  */
 void existing_clear_leftovers (const struct creation *creation);
 
@@ -89,7 +90,7 @@ struct existing {
 };
 
 struct existing existing_find_volume (const struct creation *creation);
-/* Is FOUND the remainder of an interrupted create, which can be replaced
+/* Was FOUND left behind by an interrupted create, and can it be replaced
  * without loss of data?  After a power failure or a lost connection, the second
  * node may have such a volume without the first node's knowledge.
  */

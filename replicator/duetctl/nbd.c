@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd.c: finds the nodes of a volume as NBD servers, and the parts of an export
- * that must be copied.
+ * nbd.c: finds the NBD addresses of a volume's nodes and connects to them.
+ * Also determines which parts of an export must be copied.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -31,10 +31,10 @@ struct plan {
  * error.
  */
 struct nbd_handle *connect_node (const char *uri);
-/* Returns why connect_node has failed. */
+/* Returns the reason why connect_node failed. */
 const char *connect_error (void);
 
-/* Is the export that is open the snapshot with this id? */
+/* Returns true if the handle NBD is connected to the snapshot with this ID. */
 bool is_snapshot (struct nbd_handle *nbd, const char *id);
 
 /* Checks that all nodes that answer have the same snapshot under this name.

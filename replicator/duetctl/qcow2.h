@@ -24,8 +24,9 @@ char *qcow2_path (const char *path);
  */
 bool qcow2_await_unlock (const char *file);
 
-/* Creates FILE for SIZE bytes.  BASE is its backing file in the same folder, or
- * NULL.  Returns false after printing an error.
+/* Creates the image FILE with a virtual size of SIZE bytes.  BASE is its
+ * backing file in the same folder, or NULL.  Returns false after printing an
+ * error.
  */
 bool qcow2_create (const char *file, const char *base, uint64_t size);
 

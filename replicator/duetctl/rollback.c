@@ -2,15 +2,15 @@
 /*
  * rollback.c: changes the volume back to the content of a snapshot.
  *
- * Only the data that was written after the snapshot is copied.  The command
- * writes the old content to the primary, like any other client, so both nodes
- * get it.
+ * Only the ranges that were written after the snapshot are restored.  The
+ * command writes the old content to the primary, like any other client, so both
+ * nodes get it.
  *
  * Before the first write, it creates a snapshot of the present volume, so that
  * the rollback can be undone.  It also tells the nodes that a rollback has
- * begun. They then serve no other client until the command reports its end,
- * even after a crash or a takeover.  If the command is interrupted, the same
- * command continues. It then compares the data before it writes.
+ * begun.  They then serve no other client until the command reports its end,
+ * even after a crash or a takeover.  An interrupted rollback resumes when the
+ * same command is run again.  That run compares the data before it writes.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -371,8 +371,9 @@ clear_growth (struct rollback *rollback)
   return done;
 }
 
-/* Copies all that was written since the snapshot.  If this node has no list of
- * the changes, compares the whole volume.
+/* Copies the snapshot's content back to the volume, for each range that was
+ * written since the snapshot.  If this node has no list of the changes,
+ * compares the whole volume.
  */
 static bool
 restore_all (struct rollback *rollback)

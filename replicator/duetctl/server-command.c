@@ -162,8 +162,8 @@ first_name (struct command *command, const struct conf_line *line,
   return name;
 }
 
-/* Adds the options of a proxy.  It gets its socket from systemd, or creates the
- * usual one.
+/* Adds the options of a proxy.  The proxy gets its listening socket from
+ * systemd, or else creates /run/duetproxy/VOLUME.sock.
  */
 static void
 add_proxy (struct command *command, const struct volume_conf *conf,

@@ -3,9 +3,10 @@
  * client-export.c: information for a client about an export, which is the
  * volume or a snapshot, and about the list of exports.
  *
- * An option that needs this waits until nodes have answered.  The answer about
- * a snapshot is cached for the next option, because clients first select its
- * metadata and then open it.
+ * A client asks for this information with options in the NBD handshake.  The
+ * reply to such an option waits until nodes have answered.  Their answer about
+ * a snapshot is cached, because clients ask twice: first to select a metadata
+ * context, then to open the snapshot.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -20,7 +21,7 @@ enum {
   REFUSAL = 256 + PROXY_WHY_MAX,
 };
 
-/* The snapshot or the list that the client has requested. */
+/* A client's request for a snapshot, or for the list of exports. */
 struct client_snapshot {
   struct proxy_snapshot snapshot;
   struct client *client;

@@ -118,10 +118,11 @@ save_input (const struct client *client, struct handover *handover)
     handover_put_bytes (handover, input_bytes (&client->input), count);
 }
 
-/* Saves a client.  A client that reads a snapshot is saved as if it were
- * disconnecting, and load_snapshots undoes that.  This protects it if the new
- * program is an older release, which ignores the saved snapshot information and
- * would serve it the volume instead.
+/* Saves a client.  A client that reads a snapshot is saved with the mark
+ * "disconnecting", which load_snapshots removes in the new program.  The mark
+ * matters if the new program is an older release that ignores the saved
+ * snapshot information.  Such a release then disconnects the client, instead of
+ * serving it the volume in place of the snapshot.
  */
 static void
 save_client (const struct client *client, struct handover *handover)

@@ -40,7 +40,7 @@ TAILQ_HEAD (inflight, task);
 enum client_stage {
   CLIENT_READS,
   CLIENT_WAITS,        /* waits for information about the export */
-  CLIENT_CLAIMS,       /* waits for the result of a take or release */
+  CLIENT_CLAIMS,       /* waits for the result of "duetctl take" or "release" */
   CLIENT_STARTS_TLS,   /* TLS begins when all earlier answers are sent */
   CLIENT_ENDS,         /* nothing more is read; the last answers are sent */
   CLIENT_DISCONNECTED, /* the socket is closed; requests may be in progress */

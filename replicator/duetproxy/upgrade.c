@@ -62,8 +62,9 @@ refuse (const char *format, ...)
   reload_report (text);
 }
 
-/* Saves the state of the proxy.  The text of the turn file is returned in TURNS
- * instead, because the caller must append it after all other data.
+/* Saves the state of the proxy.  The text of the file with the fencing state
+ * (turnfile.h) is returned in TURNS instead, because the caller must append it
+ * after all other data.
  */
 static void
 save_state (struct handover *handover, char turns[TURNFILE_MAX])

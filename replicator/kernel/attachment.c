@@ -2,10 +2,10 @@
 /*
  * attachment.c: attaches a volume to the kernel, and keeps it attached.
  *
- * There are two connections to the proxy.  The kernel has one for its requests.
- * The other one, the watch, has asked for the size of the volume and never
- * opens it.  The proxy ends the watch when the size changes; and if the proxy
- * dies, both end.
+ * There are two connections to the proxy.  The kernel uses one for its
+ * requests.  The other one, the "watch", only asks for the size of the volume,
+ * and then stays in the NBD handshake.  The proxy closes the watch when the
+ * size changes.  If the proxy dies, both connections end.
  */
 #include "attachment.h"
 
@@ -56,7 +56,7 @@ attachment_name (const char *volume, char name[ATTACHMENT_NAME])
 /* --------------------------------------------------------------- the proxy */
 
 /* Connects to the proxy with simple replies, because the kernel supports no
- * others.  The export name identifies the device, also after a restart of this
+ * others.  The export name identifies the device, even after a restart of this
  * process.  So with clients=one, a fenced device stays fenced.
  */
 static struct nbd_handle *

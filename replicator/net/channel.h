@@ -42,8 +42,8 @@ bool channel_start_tls (struct channel *channel,
 
 /* Continues the TLS handshake on a non-blocking socket, with at most one recv.
  * If the result is CHANNEL_ENDED, *WHY is the reason, or NULL if the other side
- * has closed the connection.  The text is valid as long as the context.  If the
- * result is CHANNEL_READY, data may already be buffered, so call
+ * has closed the connection.  The text stays valid until the TLS context is
+ * freed.  If the result is CHANNEL_READY, data may already be buffered, so call
  * channel_receive before you wait for the socket.
  */
 enum channel_progress channel_handshake (struct channel *channel,
@@ -65,7 +65,7 @@ void channel_close (struct channel *channel);
 /* Sends as much of IOV as is possible without waiting, with one system call.
  * Returns the number of bytes accepted, or -1 with errno set; EAGAIN if the
  * socket is full.  Accepted bytes may still be in memory: as long as
- * channel_has_unsent is true, call this again, also with an empty IOV.
+ * channel_has_unsent is true, call this again, even with an empty IOV.
  */
 ssize_t channel_send (struct channel *channel, const struct iovec *iov,
                       int count);

@@ -59,7 +59,9 @@ void dial_reject (struct dial *dial, const char *why);
 /* Fills POLLS with the sockets that the caller must wait for. */
 void dial_polls (const struct dial *dial,
                  struct pollfd polls[LOOKUP_ADDRESSES]);
-/* Returns when the attempts must be advanced even if no socket is ready. */
+/* Returns the time at which the attempts must be advanced even if no socket is
+ * ready.
+ */
 uint64_t dial_wake_ms (const struct dial *dial);
 
 /* Is there another address that may still work? */

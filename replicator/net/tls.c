@@ -54,7 +54,9 @@ struct tls {
    */
   struct span encrypted;
   bool handshake_done; /* the handshake is finished */
-  /* A buffer for small pieces; only the sending thread uses it. */
+  /* Gathers the plaintext of short iovec entries, so that they are sent in one
+   * TLS record.  Only the sending thread uses this buffer.
+   */
   uint8_t *record;
   /* Received data that is not decrypted yet.  Only the receiving thread uses
    * it.

@@ -6,7 +6,8 @@
  * chunk share it, and it is freed with the last of them.  Only a message that
  * does not fit into its chunk is copied.
  *
- * Only one thread at a time may use a pool.
+ * Free chunks are kept in a pool for reuse.  Only one thread at a time may use
+ * a pool.
  */
 #ifndef DUET_BUFFER_H
 #define DUET_BUFFER_H
@@ -44,9 +45,9 @@ struct chunk *chunk_new (struct pool *pool, size_t size);
 struct chunk *chunk_ref (struct chunk *chunk);
 void chunk_unref (struct chunk *chunk); /* Does nothing for NULL. */
 void pool_empty (struct pool *pool);
-/* Returns freed memory to the system; call this every few seconds.  It waits
- * until no chunk was freed between two calls, because under heavy load the
- * memory would soon be needed again.
+/* Returns freed memory to the system; call this every few seconds.  Returns no
+ * memory if a chunk was freed since the previous call, because under heavy load
+ * the memory would soon be needed again.
  */
 void pool_trim (struct pool *pool);
 

@@ -51,10 +51,11 @@ waits_init (struct proxy *proxy)
 }
 
 /* Sends a request of the proxy itself, before any request of a client.  The
- * proxy remembers a generation only after an answer.  Without a generation, the
- * proxy cannot make a backup the primary.  So a primary that loses its backup
- * before its first answer would have to refuse this proxy until the backup
- * returns (docs/architecture.md, "Who may serve").
+ * proxy remembers a generation only after an answer.  A node that has lost its
+ * peer, even the primary, goes on alone only for a proxy that presents a
+ * generation.  So if the backup failed before the proxy's first answer, the
+ * primary would have to refuse this proxy until the backup returned
+ * (docs/architecture.md, "Who may serve").
  */
 static void
 ask_first (struct proxy *proxy)
@@ -123,9 +124,10 @@ is_resized (const struct proxy *proxy)
 }
 
 /* Sends a request if the session has a new generation or size, because the
- * proxy adopts both only after an answer.  Otherwise an idle proxy would name
- * an older generation later, and a node that has missed another client's writes
- * could serve it.  Clients may also be waiting for the new size.
+ * proxy adopts both only after an answer.  Otherwise an idle proxy would
+ * present an outdated generation in its next handshake.  A node that missed
+ * another client's writes could then accept the proxy.  Clients may also be
+ * waiting for the new size.
  */
 static void
 check_if_changed (struct proxy *proxy)
@@ -135,9 +137,10 @@ check_if_changed (struct proxy *proxy)
 }
 
 /* Is it time to send a heartbeat request?  A node can report the end of a
- * session only in reply to a request.  Without heartbeats, while clients are
- * idle, a primary that has lost its backup would stay in the state "candidate"
- * and not serve, and a kernel device would not grow with its volume.
+ * session only in reply to a request.  So the proxy sends heartbeats while its
+ * clients are idle.  Otherwise, a primary that lost its backup would stay in
+ * the state "candidate" and not serve.  Heartbeats also reveal a resize, so
+ * that an idle kernel device grows with its volume.
  */
 static bool
 is_heartbeat_due (const struct proxy *proxy)

@@ -127,8 +127,8 @@ struct node {
   bool has_task;
   struct node_task task;
   bool joins; /* the thread must add connections to the live session */
-  /* The node runs an older release, which refuses export names with a turn
-   * (turns.h).  Only the node's thread uses this field and the next one.
+  /* The node runs an older release, which refuses export names with a fencing
+   * token (turns.h).  Only the node's thread uses this field and the next one.
    */
   bool predates_turns;
   bool knows_idle; /* the node accepts the idle flag in export names */
@@ -156,8 +156,8 @@ struct resend {
 struct proxy {
   struct proxy_config config; /* does not change */
   int state_lock;             /* lock of the state file, or -1; constant */
-  /* Each thread, also the loop, takes "turnstile" before the mutex.  So the
-   * loop cannot starve a thread that waits for the mutex.
+  /* Each thread, including the loop, takes "turnstile" before the mutex.  So
+   * the loop cannot starve a thread that waits for the mutex.
    */
   pthread_mutex_t turnstile, mutex;
 
@@ -248,7 +248,8 @@ struct proxy {
   bool
     updating_idle; /* the session is being replaced to change its idle flag */
   uint64_t renewed_ms; /* when users.c began to replace the session, or 0 */
-  struct proxy_claim *claim; /* pending take or release, or NULL */
+  /* The pending command to take or release the volume, or NULL. */
+  struct proxy_claim *claim;
 
   bool stopping;
   struct unflushed *unflushed;
@@ -323,8 +324,8 @@ void proxy_event_locked (struct proxy *proxy, enum route_event_type type,
  */
 int loop_init (struct proxy *proxy);
 
-/* Is the live session in a generation that has not answered this proxy yet?
- * The proxy remembers a generation only after its first answer.
+/* Is the live session in a generation in which no request of this proxy was
+ * answered yet?  The proxy remembers a generation only after its first answer.
  */
 bool proxy_is_fresh (const struct proxy *proxy);
 
@@ -475,8 +476,9 @@ void users_refused_locked (struct proxy *proxy, const struct session *session,
 /* Records that the live session has carried out a write. */
 void users_wrote (struct proxy *proxy);
 
-/* Replaces the session if the turn, claim or idle flag of its handshake is
- * outdated.  Fails the requests of fenced programs.
+/* Replaces the session if a value sent in its handshake is outdated: the
+ * fencing token, the request to take or release the volume, or the idle flag.
+ * Fails the requests of fenced programs.
  */
 void users_step (struct proxy *proxy);
 
@@ -487,7 +489,9 @@ bool users_are_unreported (const struct proxy *proxy);
 
 /* --------------------------------------------------------- claim.c */
 
-/* Completes a pending take or release, if it has succeeded or timed out. */
+/* Completes a pending command to take or release the volume, if it has
+ * succeeded or timed out.
+ */
 void claim_step (struct proxy *proxy);
 
 /* ------------------------------------------------------ snapshot.c */

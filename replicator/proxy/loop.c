@@ -47,7 +47,7 @@ proxy_is_fresh (const struct proxy *proxy)
     last_served_differs (&proxy->last_served, info->description.generation);
 }
 
-/* Returns when the oldest request in flight was sent. */
+/* Returns the time at which the oldest request in flight was sent. */
 static uint64_t
 oldest_sent_ms (const struct proxy *proxy)
 {

@@ -291,7 +291,9 @@ is_wanted_locked (const struct proxy *proxy, const struct node_task *task)
     proxy->route.attempt == task->attempt;
 }
 
-/* Logs why the node does not serve, and reports it to the route. */
+/* Logs why the node does not serve.  Reports the failed attempt to the state
+ * machine that selects the node (route.h).
+ */
 static void
 report (struct node *node, const struct node_task *task,
         enum upstream_stage stage, const char *message)
@@ -329,8 +331,9 @@ format_refusal (char message[UPSTREAM_MESSAGE_MAX],
               description->state, primary);
 }
 
-/* Reports to the route that the node has refused the export.  The route
- * continues at once.  Then asks the node for the reason, for the log.
+/* Handles a node's refusal of the export.  First reports the refusal to
+ * route_step, so that the next node can be tried at once.  Then asks the
+ * refusing node for its reason, and logs that reason.
  */
 static void
 report_refusal (struct node *node, const struct node_task *task,
@@ -351,13 +354,17 @@ report_refusal (struct node *node, const struct node_task *task,
     return;
   node->predates_turns = !description.has_turn;
   node->knows_idle = description.knows_idle;
-  /* The node runs an older release, which cannot parse a name with a turn. */
+  /* The node runs an older release, which cannot parse an export name that
+   * contains a fencing token.  The next attempt omits the token, so this
+   * refusal is not logged.
+   */
   if (session->ask.has_turn && !description.has_turn)
     return;
   proxy_lock (proxy);
   users_refused_locked (proxy, session, &description);
-  /* Another proxy with the same state file has used a newer session: this one
-   * was restored from a backup, or is a copy.
+  /* If the node has seen a newer session with this proxy's id, continue after
+   * that session number.  This happens if the proxy's state file was restored
+   * from a backup, or was copied from another proxy.
    */
   if (description.newest >= proxy->next_session)
     proxy->next_session = proxystate_session_after (
@@ -397,8 +404,8 @@ offer_session (struct node *node, const struct node_task *task,
   return adopted;
 }
 
-/* Did SESSION omit the turn for an older release, although the node supports
- * turns by now?
+/* Was the node upgraded?  True if SESSION omitted the fencing token because the
+ * node used to run an older release, but the node now supports tokens.
  */
 static bool
 is_upgraded (const struct session *session)

@@ -13,9 +13,9 @@
 
 enum { STAT_MAX = 1024 };
 
-/* Returns when PID was started, in clock ticks since the boot, or 0.  This is
- * the 22nd word of its stat file.  The second word is a name in parentheses,
- * which may contain any character.
+/* Returns the time at which PID was started, in clock ticks since the boot, or
+ * 0.  This is the 22nd word of its stat file.  The second word is a name in
+ * parentheses, which may contain any character.
  */
 static uint64_t
 start_of (int64_t pid)

@@ -12,8 +12,8 @@
 
 /* Returns the id of a process.  PID < 1: unknown. */
 struct program_id program_id_of_process (int64_t pid);
-/* Returns the id of the process at the other end of a unix socket.  It is
- * unknown for another socket.
+/* Returns the id of the process at the other end of a unix socket.  For any
+ * other kind of socket, the id is unknown.
  */
 struct program_id program_id_of_socket (int fd);
 

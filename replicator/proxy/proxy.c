@@ -225,7 +225,9 @@ writer_main (void *argument)
     due = proxy->config.state_path != NULL && !ended &&
       is_save_due_locked (proxy);
     proxy_unlock (proxy);
-    /* Each log line wakes this thread, also the one about a failed save. */
+    /* A failed save is logged, and each log line wakes this thread.  Without
+     * the delay, the thread would retry in a busy loop.
+     */
     if (clock_ms () >= retry_ms)
       retry_ms = due && !save (proxy, false) ? clock_ms () + PROXY_RETRY_MS : 0;
   }

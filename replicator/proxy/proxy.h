@@ -39,7 +39,10 @@ struct proxy;
 /* The state that a proxy passes to the new program in a live upgrade. */
 struct proxy_saved {
   uint64_t client, session, volume;
-  char turns[TURNFILE_MAX]; /* content of the turn file; "": unknown */
+  /* The fencing token and the programs that use the volume, in the format of
+   * turnfile.c; "": unknown.
+   */
+  char turns[TURNFILE_MAX];
   struct gen_id generation;
   bool advertised; /* clients know the size and features in "info" */
   struct export_info info;
@@ -103,7 +106,7 @@ int proxy_watch (struct proxy *proxy, int fd, uint32_t events,
 void proxy_on_round (struct proxy *proxy, void (*call) (void *opaque),
                      void *opaque);
 
-/* Returns when this round of the loop has begun. */
+/* Returns the time at which the current round of the loop began. */
 uint64_t proxy_now_us (const struct proxy *proxy);
 
 /* Returns the pool for received data. */
@@ -128,8 +131,8 @@ void proxy_post (struct proxy *proxy, struct proxy_task *task);
 
 /* Which host has used the volume last, as far as is known. */
 struct proxy_holder {
-  uint64_t turn;                  /* the host's turn (turns.h); 0: none */
-  uint64_t since;                 /* seconds since 1970 */
+  uint64_t turn;  /* the host's fencing token (turns.h); 0: none */
+  uint64_t since; /* seconds since 1970 */
   char host[EXPORTNAME_HOST_MAX]; /* empty: the host has released the volume */
 };
 
@@ -260,8 +263,8 @@ void proxy_drop (struct proxy_request *request);
 /* ---------------------------------------------------------- new clients */
 
 /* A new client waits for the size and features of the volume, until a session
- * has begun.  All clients see the same ones as long as the proxy runs.  Only
- * the size may change.
+ * has begun.  The features stay the same for all clients as long as the proxy
+ * runs.  The size may change.
  */
 struct proxy_wait {
   void (*done) (struct proxy_wait *wait, int error); /* called in the loop */
@@ -285,7 +288,7 @@ void proxy_cancel_wait (struct proxy *proxy, struct proxy_wait *wait);
  * in the loop.  The caller sets "name" and "done", and zeroes the other fields.
  */
 struct proxy_snapshot {
-  /* Name of the export; "": only the list is wanted. */
+  /* Name of the export, or "" to request only the list of exports. */
   char name[NBD_HANDSHAKE_NAME_MAX];
   /* Called when the snapshot was found, or with an ERROR: ENOENT if no node has
    * it, EIO after the time limit, ESHUTDOWN if the proxy ends.

@@ -17,7 +17,9 @@ struct proxystate {
   uint64_t client;  /* id of this proxy, never 0 */
   uint64_t volume;  /* the volume of "generation"; 0: unknown */
   uint64_t session; /* highest session number that may have been used */
-  /* Newest generation that has answered; epoch 0: none. */
+  /* Newest generation in which a node answered a request of this proxy; epoch
+   * 0: none.
+   */
   struct gen_id generation;
 };
 
@@ -32,7 +34,7 @@ struct proxystate {
 uint64_t proxystate_session_after (uint64_t session, uint32_t started_s);
 
 /* Takes the lock PATH.lock, so that only one proxy uses the file, and reads
- * PATH.  The lock lasts until the process ends, also after a fork.  Returns its
+ * PATH.  The lock lasts until the process ends, even after a fork.  Returns its
  * file descriptor, or sets errno and *WHY and returns -1.  If the file does not
  * exist, STATE has the client id 0.
  */

@@ -147,8 +147,8 @@ set_first_part (struct proxy *proxy, struct proxy_request *request)
   set_part (proxy, request);
 }
 
-/* Prepares the next part, because the last one was answered without an error.
- * Returns false if there is none.
+/* Prepares the next part of REQUEST, after the previous part succeeded.
+ * Returns false if no part is left to send.
  */
 static bool
 set_next_part (struct proxy *proxy, struct proxy_request *request)
@@ -240,8 +240,9 @@ requests_send (struct proxy *proxy)
 
 /* ---------------------------------------------------------------- answers */
 
-/* Adopts the size of the session for new clients.  This waits for the session's
- * first answer, because until then a session at the other node may replace it.
+/* Adopts the volume size that the live session reported, so that new clients
+ * see it.  This is called only after the session's first answer, because until
+ * then the proxy may abandon the session for one at the other node.
  */
 static void
 adopt_size (struct proxy *proxy)
@@ -273,7 +274,7 @@ request_record_generation (struct proxy *proxy)
 
 /* Has the program received data?  Then it must be fenced when another host
  * writes, because its cache may be outdated.  The first sector does not count:
- * QEMU reads it when it opens a disk, also while a machine waits for its
+ * QEMU reads it when it opens a disk, even while a machine waits for its
  * migration.
  */
 static bool

@@ -14,7 +14,10 @@ enum {
   /* Requests in flight per connection: nbdkit's default number of threads. */
   CONN_REQUESTS = 16,
   CONN_BYTES = 512 << 10,
-  CONN_REQUESTS_MIN = 4, /* requests that may exceed CONN_BYTES */
+  /* A connection takes at least this many requests in flight, even if their
+   * total size exceeds CONN_BYTES.
+   */
+  CONN_REQUESTS_MIN = 4,
   /* A connection is closed this long after its last large request, so that the
    * node frees its buffers.
    */
@@ -118,7 +121,7 @@ session_abandon_locked (struct proxy *proxy)
   proxy->conn_count = 0;
   requests_lost (proxy);
   unflushed_abandoned_locked (proxy);
-  /* The thread may still be opening more connections. */
+  /* Cancel any connections that the node's thread is still opening. */
   proxy_kick (proxy->nodes[proxy->session.node].cancel);
   proxy_kick (proxy->kick);
 }

@@ -19,7 +19,7 @@ struct search {
   pthread_t thread;
   int cancel; /* eventfd */
 
-  /* What to search for.  The name "" means the list. */
+  /* Export name of the snapshot to search for, or "" to list all exports. */
   char name[NBD_HANDSHAKE_NAME_MAX];
   /* The export description that the snapshot must have; "": any. */
   char description[EXPORTNAME_DESCRIPTION_MAX];

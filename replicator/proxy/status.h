@@ -10,10 +10,10 @@
 #include "latency.h"
 #include "proxy.h"
 
-/* With 20 KB, this is too large for the stack. */
+/* This struct takes 20 KB, which is too much for the stack. */
 struct proxy_status {
   struct {
-    const char *uri; /* valid as long as the proxy */
+    const char *uri; /* valid until the proxy is freed */
     /* Why the node does not serve, or "". */
     char problem[UPSTREAM_MESSAGE_MAX];
   } nodes[ROUTE_NODES_MAX];
@@ -25,9 +25,10 @@ struct proxy_status {
   uint32_t connections; /* connections of the live session */
   uint32_t missing; /* connections that are needed and could not be opened */
   uint64_t client;  /* id of this proxy */
-  struct gen_id generation; /* generation that has answered last */
-  uint64_t size_bytes;      /* size of the volume; 0: unknown */
-  uint64_t turn;            /* this proxy's turn (turns.h); 0: none */
+  /* The generation in which a node last answered a request of this proxy. */
+  struct gen_id generation;
+  uint64_t size_bytes; /* size of the volume; 0: unknown */
+  uint64_t turn;       /* fencing token (turns.h); 0: none */
   struct proxy_holder holder;
   /* Process ids of the fenced programs; 0: connected over TCP. */
   uint64_t fenced[TURNS_PROGRAMS];

@@ -17,8 +17,8 @@ struct tls_files {
   const char *certificates;
   bool verify_peer; /* for a server: clients need a certificate, too */
   const char *user; /* for a client: the PSK user name, or NULL */
-  /* For a client: the name in the server's certificate, valid as long as the
-   * context; NULL: any.
+  /* For a client: the name that the server's certificate must have, or NULL for
+   * any name.  The string must outlive the result of tls_files_load.
    */
   const char *host;
 };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * turnfile.c: a text file with the programs that use a proxy, and their turn.
+ * turnfile.c: a text file with the programs that use a proxy, and their turn
+ * (the fencing token; see turns.h).
  *
  *   duetproxy-turn 1
  *   client 0123456789abcdef
@@ -65,7 +66,9 @@ format (const struct turns *turns, uint64_t client, const char *boot,
     snprintf (text + length, (size_t) (TURNFILE_MAX - length), "end\n");
 }
 
-/* Parses all programs, also those of an earlier boot. */
+/* Parses the file's TEXT.  Adds each client program listed there to TURNS, even
+ * if the file was written before the last boot.
+ */
 static bool
 parse (const char *text, struct turns *turns, uint64_t *client,
        char boot[BOOT_MAX])

@@ -25,7 +25,9 @@ enum {
 
 /* ---------------------------------------------------------------- failures */
 
-/* Ends the opening with a message.  An earlier message is not overwritten. */
+/* Fails the connection attempt with a message.  An earlier message is not
+ * overwritten.
+ */
 __attribute__ ((format (printf, 2, 3))) static void
 fail (struct opening *opening, const char *format, ...)
 {
@@ -39,8 +41,8 @@ fail (struct opening *opening, const char *format, ...)
                                                          : UPSTREAM_UNREACHABLE;
 }
 
-/* Ends the opening because the connection has ended.  WHY is NULL if the node
- * has closed it.
+/* Fails the connection attempt after a disconnect.  WHY is the reason, or NULL
+ * if the node closed the connection.
  */
 static void
 fail_ended (struct opening *opening, const char *why)
@@ -55,7 +57,7 @@ fail_ended (struct opening *opening, const char *why)
   fail (opening, "%s", why != NULL ? why : "it hung up");
 }
 
-/* Ends the opening because the node has refused an option. */
+/* Fails the connection attempt because the node refused an NBD option. */
 static void
 refuse (struct opening *opening)
 {

@@ -65,7 +65,7 @@ struct opening {
   enum upstream_stage stage;
   const struct uri *uri;
   struct dial dial;
-  struct channel channel;   /* owned by the opening until conn_new */
+  struct channel channel;   /* owned by this struct until conn_new */
   struct tls_context *keys; /* owned like "channel" */
   struct nbd_handshake handshake;
   uint32_t received_bytes; /* total since the connection was opened */
@@ -75,39 +75,42 @@ struct opening {
   char message[UPSTREAM_MESSAGE_MAX];
 };
 
-/* Begins to connect to one of ADDRESSES, until UNTIL_MS.  URI must be valid as
- * long as the opening.  The stage shows the result.
+/* Starts an attempt to connect to one of ADDRESSES, with the deadline UNTIL_MS.
+ * URI must stay valid while OPENING is in use.  opening->stage shows the
+ * result.
  */
 void upstream_start (struct opening *opening, const struct uri *uri,
                      const struct resolver_result *addresses,
                      uint64_t until_ms);
 
-/* Opens the export NAME.  Only in the stage NEGOTIATING. */
+/* Opens the export NAME.  Call this only in the stage NEGOTIATING. */
 void upstream_go (struct opening *opening, const char *name);
 
-/* Asks for the list of exports.  Only in the stage NEGOTIATING.  In the stage
- * READY, LIST has them, and the connection cannot be used any more.
+/* Asks for the list of exports.  Call this only in the stage NEGOTIATING.  When
+ * the stage becomes READY, LIST contains the exports.  The connection cannot be
+ * used after that.
  */
 void upstream_list (struct opening *opening, struct nbd_list *list);
 
-/* Waits until one of COUNT openings makes progress, until CANCEL_FD is
- * readable, or until UNTIL_MS (clock_ms).  Updates all stages.  Returns false
- * if it was cancelled or the time has ended.
+/* Waits until one of COUNT connection attempts makes progress, until CANCEL_FD
+ * is readable, or until UNTIL_MS (clock_ms).  Updates all stages.  Returns
+ * false if the wait was cancelled or timed out.
  */
 bool upstream_wait (struct opening *openings, size_t count, int cancel_fd,
                     uint64_t until_ms);
 
-/* Asks the node for its description on the same connection, after it has
- * refused the export with NBD_REP_ERR_UNKNOWN.  Returns false if there is no
- * answer until UNTIL_MS, if CANCEL_FD is readable, or if it is not a duet node.
+/* Asks the node for its description on the same connection, after the node
+ * refused the export with NBD_REP_ERR_UNKNOWN.  Returns false if no answer
+ * arrives by UNTIL_MS, if CANCEL_FD is readable, or if the server is not a duet
+ * node.
  */
 bool upstream_describe (struct opening *opening, int cancel_fd,
                         uint64_t until_ms,
                         struct export_description *description);
 
-/* Sets the size and features of the export.  Only in the stage READY.  Returns
- * false if the export is a snapshot, or if the description is of an unknown
- * version.
+/* Stores the size and features of the export in INFO.  Call this only in the
+ * stage READY.  Returns false if the export is a snapshot, or if the
+ * description is of an unknown version.
  */
 bool upstream_info (const struct opening *opening, struct export_info *info);
 

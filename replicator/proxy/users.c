@@ -121,8 +121,8 @@ proxy_is_idle (const struct proxy *proxy)
 }
 
 /* Is the idle flag in the handshake of the live session outdated?  The result
- * is false until the session has answered, because a replacement at that time
- * would create another generation.
+ * is false until the session's first answer, because replacing the session
+ * before that answer would create another generation.
  */
 static bool
 is_idle_flag_stale (const struct proxy *proxy)

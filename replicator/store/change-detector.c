@@ -10,9 +10,9 @@
  * after a crash at any moment, one of the saved hashes is right.
  *
  * After a power failure, the newest hashes may be missing, because they are
- * made durable only once in a second.  So a difference may be harmless.  If the
- * time of the file shows that it was not written after the boot, no other
- * program has changed it.
+ * made durable only once per second.  So a difference may be harmless.  If the
+ * data file's mtime shows that the file was not written after the boot, no
+ * other program changed it.
  *
  * When a node is stopped normally, it also saves the file's mtime, which any
  * write changes.  Reading the file, chmod, and a copy with preserved times do
@@ -54,8 +54,9 @@ enum {
 _Static_assert((int) SIGNATURE_BLOCK == (int) FINGERPRINT_BLOCK_BYTES,
                "a block is a block");
 
-/* The observed blocks, in ascending order.  This list does not change after it
- * was published.
+/* The blocks that are observed for changes (superblocks, labels and partition
+ * tables), in ascending order.  This list does not change after it was
+ * published.
  */
 struct blocks {
   /* The previous list, which other threads may still read. */
@@ -182,8 +183,9 @@ has_hash (const struct signature_block *block, uint64_t hash)
   return hash == 0 || block->hashes[0] == 0;
 }
 
-/* Returns true if the file's mtime fits a last write by the node itself: the
- * mtime is before the last boot, and at most LAG_S after the saved fingerprint.
+/* Returns true if the file's mtime suggests that the node was the last to write
+ * the file: the mtime is before the last boot, and at most LAG_S after the
+ * saved fingerprint.
  */
 static bool
 mtime_is_own_write (const struct fingerprint *saved,

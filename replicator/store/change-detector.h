@@ -36,9 +36,10 @@ bool detector_is_same_file (int fd, const struct metafile *meta);
  */
 struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
                                       struct metafile *meta);
-/* Begins to update the hashes of observed blocks.  From now on, the saved mtime
- * is invalid.  Call this before any write to the data or metadata.  Returns 0,
- * or -1 with errno set.  Any thread may call it, also several times.
+/* Starts to keep the hashes of superblocks, labels and partition tables up to
+ * date.  From now on, the saved mtime is invalid.  Call this before any write
+ * to the data or metadata.  Returns 0, or -1 with errno set.  Any thread may
+ * call it, also several times.
  */
 int detector_begin_writes (struct change_detector *detector);
 /* Call this when the node stops, after the data is durable.  Saves the

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * disk-identity.c: recognizes the data of a node, so that it is not confused
- * with another disk that has got the same device name.
+ * with another disk that now has the same device name.
  *
  * The superblock contains the permanent name of the disk, if there is one
  * (diskname.c), and samples: hashes of some blocks.  Half of the samples are
@@ -10,12 +10,13 @@
  * are taken when the region bits of these blocks have been cleared.
  *
  * The node's own writes must not look like a change.  Before a block is
- * written, the dirty bit of its region is durable (invariant I5), and samples
- * in such a region are ignored.  So one rule is enough: when a bit is cleared
- * on disk, the superblock has no sample of that region from before the bit was
- * set.  identity_before_map_write ensures this, and may have to write a
- * superblock while clients wait.  This is rare, because store_poll removes such
- * samples earlier: it runs each second, and a bit stays set for longer.
+ * written, the dirty bit of its region is durable (invariant I5 in
+ * docs/architecture.md), and samples in such a region are ignored.  So one rule
+ * is enough: the old samples of a dirty region must be removed from the
+ * superblock before the region's bit is cleared on disk.
+ * identity_before_map_write ensures this, and may have to write a superblock
+ * while clients wait.  This is rare, because store_poll removes such samples
+ * earlier: it runs each second, and a bit stays set for longer.
  */
 #include "disk-identity.h"
 
@@ -50,8 +51,8 @@ region_of (const struct store *store, uint64_t offset)
 }
 
 /* Returns true if the dirty bit of the region with OFFSET is set on disk.  Also
- * true past the end of the loaded map, if the volume has grown.  The lock is
- * held, except at the start.
+ * true past the end of the loaded map, if the volume has grown.  The caller
+ * holds the lock, except while the node is starting.
  */
 static bool
 is_dirty (const struct store *store, uint64_t offset)
@@ -161,7 +162,7 @@ identity_note_write (struct store *store, uint64_t offset, uint64_t length)
   const uint64_t size = metafile_record (store->meta)->region_size;
   uint64_t at = offset;
 
-  /* Usually a write is in one region. */
+  /* Record one offset for each region that the write touches, usually one. */
   for (unsigned i = 0; at < offset + length && i < STORE_WROTE; i++) {
     atomic_store_explicit (&store->known.wrote[at / size % STORE_WROTE], at,
                            memory_order_relaxed);
@@ -203,8 +204,9 @@ save (struct store *store)
   return 0;
 }
 
-/* Remembers the last block that was written in REGION, for a sample, because
- * the bit of the region was cleared.  The lock is held.
+/* Call this when the dirty bit of REGION is cleared.  Only clean regions can be
+ * sampled, so the last block written in REGION now becomes a candidate for a
+ * sample (a hash that identifies the data).  The caller holds the lock.
  */
 static void
 note_cleared (struct store *store, uint64_t region)

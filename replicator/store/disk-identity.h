@@ -21,8 +21,8 @@ enum identity_result {
   IDENTITY_OTHER_DATA, /* blocks have changed that the node has not written */
 };
 
-/* Compares the data with the samples in the metadata.  The region map is
- * loaded.  TEXT explains a difference.
+/* Compares the data with the samples in the metadata.  The region map must
+ * already be loaded.  TEXT explains a difference.
  */
 enum identity_result identity_check (struct store *store,
                                      const struct gen_record *record,

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * diskname.c: asks the kernel (sysfs) for the permanent name of a disk, or the
- * partition table for that of a partition.  A name that another disk may have
- * after the next boot must not be used, for example sdb or the number of a loop
- * device.
+ * diskname.c: finds the permanent name of a disk or partition.  The name of a
+ * disk comes from sysfs.  The name of a partition comes from the partition
+ * table.  A name that another disk may have after the next boot must not be
+ * used, for example sdb or the number of a loop device.
  */
 #include "diskname.h"
 
@@ -32,8 +32,8 @@ static const struct {
   { "serial", "serial" },   { "serial", "device/serial" },
 };
 
-/* Reads an attribute of one line.  Returns false if it does not exist or is
- * empty.
+/* Reads a one-line sysfs attribute of DEVICE.  Returns false if it does not
+ * exist or is empty.
  */
 static bool
 read_attribute (dev_t device, const char *attribute, char text[TEXT])

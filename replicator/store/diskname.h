@@ -9,15 +9,15 @@
 
 #include "core/meta.h"
 
-/* Reads the permanent name of the device that FD is open on: its kind, and a
- * name that stays the same after a restart and in another slot, for example
- * "wwid naa.5000..." or "dm-uuid LVM-...".  NAME is empty for a regular file
- * and for a device without such a name.
+/* Reads the permanent name of the device FD: its kind, and a name that stays
+ * the same after a restart and in another slot, for example "wwid naa.5000..."
+ * or "dm-uuid LVM-...".  NAME is empty for a regular file and for a device
+ * without such a name.
  */
 void diskname_read (int fd, char name[META_DISK_NAME]);
 
-/* Can the device that FD is open on zero a range by itself (WRITE ZEROES)?
- * True if this is unknown.
+/* Does the device FD support WRITE ZEROES, to zero a range by itself?  True if
+ * this is unknown.
  */
 bool diskname_has_write_zeroes (int fd);
 

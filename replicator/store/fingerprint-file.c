@@ -3,9 +3,9 @@
  * fingerprint-file.c: reads and writes the fingerprint of the data.
  *
  * Earlier releases do not update the fingerprint, but they write superblocks
- * and region maps.  So each fingerprint contains the number of the superblock
- * and of the region map that it belongs to.  A fingerprint that is older than
- * the superblock or the region map is ignored.
+ * and region maps.  So each fingerprint contains the sequence number of the
+ * current superblock, and the node's write counter from the current region map.
+ * A fingerprint that is older than the superblock or the region map is ignored.
  */
 #include "fingerprint-file.h"
 
@@ -72,9 +72,9 @@ fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted)
   uint64_t sequence = file->sequence;
   bool fits = found->sequence == sequence && found->counted == counted;
 
-  /* After a crash, the numbers need not match exactly: that of the superblock
-   * may differ by one either way, and that of the region map may be lower than
-   * the fingerprint says.
+  /* After a crash, the fingerprint need not match exactly.  The superblock's
+   * "sequence" may differ from the fingerprint's by one either way.  The write
+   * counter in the region map ("counted") may be lower than the fingerprint's.
    */
   if (!found->stopped)
     fits = found->counted >= counted &&

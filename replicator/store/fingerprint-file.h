@@ -20,20 +20,24 @@ struct fingerprint_file;
 struct fingerprint_file *fingerprint_file_new (int fd);
 void fingerprint_file_free (struct fingerprint_file *file);
 
-/* Reads both slots.  SEQUENCE is the number of the newest superblock. */
+/* Reads both slots.  SEQUENCE is the sequence number of the newest superblock.
+ */
 void fingerprint_file_read (struct fingerprint_file *file, uint64_t sequence);
 
-/* Returns the fingerprint that was read.  Returns NULL if there is none, or if
- * it is older than the superblock or than COUNTED, the number in the region
- * map.  Then an earlier release has run since.
+/* Returns the fingerprint that was read, or NULL if there is none.  COUNTED is
+ * the node's write counter, as stored in the region map.
+ *
+ * Also returns NULL if the fingerprint is older than the superblock or than
+ * COUNTED.  That happens when the volume was last used by an earlier release,
+ * which does not update the fingerprint.
  */
 const struct fingerprint *
 fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted);
 
-/* Writes FINGERPRINT, with the numbers of the present superblock and region
- * map.  The fingerprint survives the end of the process.  It survives a power
- * failure only after the metadata file was synced.  Returns 0, or -1 with
- * errno set.  Any thread may call it.
+/* Writes FINGERPRINT, together with the superblock's current sequence number
+ * and the write counter from the region map.  The fingerprint survives the end
+ * of the process.  It survives a power failure only after the metadata file was
+ * synced.  Returns 0, or -1 with errno set.  Any thread may call it.
  */
 int fingerprint_file_write (struct fingerprint_file *file,
                             const struct fingerprint *fingerprint);
@@ -43,8 +47,9 @@ int fingerprint_file_write (struct fingerprint_file *file,
  */
 void fingerprint_file_on_superblock (struct fingerprint_file *file,
                                      uint64_t sequence);
-/* Call this when a region map with the number COUNTED is written.  Updates the
- * fingerprint, if there is one.  The caller syncs both.
+/* Call this when the region map is written.  COUNTED is the node's write
+ * counter, which is stored in that map.  Updates the fingerprint, if there is
+ * one.  The caller syncs both.
  */
 void fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted);
 

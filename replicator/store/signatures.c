@@ -28,7 +28,10 @@ static const struct {
    * md 1.1
    */
   { 0, false },
-  { 1024, false },      /* another block if the partition is not aligned */
+  /* ext2 to ext4 again: in an unaligned partition, offsets 0 and 1024 may be in
+   * different blocks.
+   */
+  { 1024, false },
   { 64 * 1024, false }, /* btrfs */
   { 4096, false },      /* md 1.2, LVM's metadata header, bcache */
   { 1, true },          /* copy of the GPT, DDF */

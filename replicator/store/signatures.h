@@ -11,10 +11,11 @@
 
 enum { SIGNATURE_BLOCK = 4096 };
 
-/* Stores the offsets of these blocks in OFFSETS and returns their number.  FD
- * is a disk of SIZE bytes.  The offsets are ascending multiples of
- * SIGNATURE_BLOCK.  If there are more than MAX, the least important kinds of
- * superblock are left out.
+/* Finds the blocks that may hold superblocks, labels or partition tables.
+ * Stores their offsets in OFFSETS and returns their number.  FD is a disk of
+ * SIZE bytes.  The offsets are ascending multiples of SIGNATURE_BLOCK.  If
+ * there are more than MAX, the least important kinds of superblock are left
+ * out.
  */
 uint32_t signatures_find (int fd, uint64_t size, uint64_t *offsets,
                           uint32_t max);

@@ -86,8 +86,10 @@ skip_copied (const struct snapshots *snapshots, struct snapshot_file *file,
     waiter->next++;
 }
 
-/* Fills PIECES from the threads that wait.  *SERVED is the list of those whose
- * pieces are all copied or in this batch.  The copy lock is held.
+/* Builds the next batch from the queue of threads that wait for old content to
+ * be copied.  Stores up to MOST piece numbers in PIECES, and returns their
+ * count.  A waiter that needs nothing beyond this batch is moved to the list
+ * *SERVED.  The caller holds the copy lock.
  */
 static uint32_t
 gather (struct snapshots *snapshots, struct snapshot_file *file, uint32_t most,
@@ -172,8 +174,9 @@ copy (struct snapshots *snapshots, struct copy_waiter *waiters, uint32_t count)
   free (pieces);
 }
 
-/* Returns the first piece in the range that the newest snapshot does not have,
- * or END.  The list lock is held.
+/* Returns the first piece in the range that the newest snapshot does not have.
+ * Sets *END to the end (exclusive) of the pieces to check.  If no piece is
+ * missing, the result is not below *END.  The caller holds the "list" lock.
  */
 static uint64_t
 first_missing (const struct snapshots *snapshots, uint64_t offset,

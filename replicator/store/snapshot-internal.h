@@ -101,7 +101,9 @@ struct snapshots {
 int snapshot_index_open (struct snapshots *snapshots);
 int snapshot_make_folder (const struct snapshots *snapshots);
 int snapshot_index_create (struct snapshots *snapshots);
-/* Writes the list; it is durable when this returns 0.  "list" is held. */
+/* Writes the list; it is durable when this returns 0.  The caller holds the
+ * "list" lock.
+ */
 int snapshot_index_save (struct snapshots *snapshots);
 int snapshot_index_save_locked (struct snapshots *snapshots);
 
@@ -144,8 +146,8 @@ uint32_t snapshot_number (const struct snapshots *snapshots, uint64_t id);
 
 bool snapshots_have (const struct snapshots *snapshots, uint64_t id);
 void snapshot_set_lost (struct snapshot *snapshot, int error);
-/* Updates snapshots->any after a change of the list.  "list" is held for
- * writing.
+/* Updates snapshots->any after a change of the list.  The caller holds the
+ * "list" lock for writing.
  */
 void snapshots_update_any (struct snapshots *snapshots);
 /* Returns the path of a snapshot's file.  The caller frees it. */

@@ -3,8 +3,8 @@
  * snapshot-open.c: reads the snapshots at the start.
  *
  * A snapshot that cannot be read now is lost, and this is recorded durably.
- * Perhaps it can be read at the next start, but then the old content of later
- * writes would be missing.
+ * The snapshot might be readable again at the next start.  But it would then
+ * lack the old content of the blocks that were overwritten in the meantime.
  */
 #include <dirent.h>
 #include <errno.h>

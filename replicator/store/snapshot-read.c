@@ -4,10 +4,10 @@
  *
  * The old content of a piece is in the file of this snapshot, or of the next
  * newer one that has the piece.  If no file has it, the piece is unchanged in
- * the volume.  It may be written while it is read from there.  But before that,
- * its old content is copied to the newest file.  So after reading from the
- * volume, the files are checked again: if none has the piece, the result is
- * right.
+ * the volume.  A client may overwrite the piece while it is being read from the
+ * volume.  But such a write first copies the old content to the newest file.
+ * So after reading from the volume, the files are checked again: if none has
+ * the piece, the result is right.
  */
 #include <assert.h>
 #include <errno.h>
@@ -17,8 +17,8 @@
 
 enum { EXTENTS = 64 }; /* extents of the volume that are reported together */
 
-/* Returns the file that has the piece, or NULL if it is in the volume.  "list"
- * is held.
+/* Returns the file that has the piece, or NULL if it is in the volume.  The
+ * caller holds the "list" lock.
  */
 static struct snapshot_file *
 file_with_piece (const struct snapshots *snapshots, uint32_t i, uint64_t piece)

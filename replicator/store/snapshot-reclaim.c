@@ -3,9 +3,10 @@
  * snapshot-reclaim.c: frees the space of deleted snapshots.
  *
  * Reading a snapshot needs the files of all newer ones.  So a deleted snapshot
- * is only marked, until its content was moved to the next older one.  The
- * newest snapshot still receives the old content of writes, so its content is
- * moved only after a newer snapshot was made.
+ * is at first only marked as deleted.  Its file stays until its content has
+ * been moved to the next older snapshot.  The newest snapshot still receives
+ * the old content of overwritten blocks, so its content cannot be moved until a
+ * newer snapshot exists.
  */
 #include "snapshot-internal.h"
 

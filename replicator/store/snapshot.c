@@ -182,7 +182,8 @@ snapshots_make_room (struct snapshots *snapshots)
 /* --------------------------------------------------------------- making */
 
 /* Creates the folder, the list and the file for a snapshot of the volume's
- * present size.  All are durable when this returns 0.  "command" is held.
+ * present size.  All are durable when this returns 0.  The caller holds the
+ * "command" mutex.
  */
 static int
 prepare (struct snapshots *snapshots, uint64_t id)
@@ -233,8 +234,8 @@ snapshots_prepare (struct snapshots *snapshots, uint64_t id)
   return r;
 }
 
-/* Returns 0 if a snapshot with LABEL can be added, or -1 with errno set.
- * "command" is held.
+/* Returns 0 if a snapshot with LABEL can be added, or -1 with errno set.  The
+ * caller holds the "command" mutex.
  */
 static int
 check_label (const struct snapshots *snapshots,
@@ -261,7 +262,9 @@ check_label (const struct snapshots *snapshots,
   return 0;
 }
 
-/* Adds the prepared snapshot to the list.  "list" is held for writing. */
+/* Adds the prepared snapshot to the list.  The caller holds the "list" lock for
+ * writing.
+ */
 static int
 append (struct snapshots *snapshots)
 {
@@ -313,7 +316,7 @@ snapshots_make (struct snapshots *snapshots, const struct snapshot_label *label)
 /* ------------------------------------------------------------- deleting */
 
 /* Returns the errno that explains why the state of snapshot number I cannot
- * become STATE, or 0.  "list" is held.
+ * become STATE, or 0.  The caller holds the "list" lock.
  */
 static int
 state_change_error (const struct snapshots *snapshots, uint32_t i,
@@ -428,7 +431,7 @@ snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id)
 /* ------------------------------------------------------------- rollback */
 
 /* How many bytes of old content would a rollback to snapshot number I copy to
- * the newest one?  "list" is held.
+ * the newest one?  The caller holds the "list" lock.
  */
 static uint64_t
 rollback_bytes (const struct snapshots *snapshots, uint32_t i)
@@ -442,7 +445,9 @@ rollback_bytes (const struct snapshots *snapshots, uint32_t i)
   return count * SNAPSHOT_PIECE;
 }
 
-/* Saves the id of the rollback.  "command" and "list" are held. */
+/* Saves the id of the rollback.  The caller holds the "command" mutex and the
+ * "list" lock.
+ */
 static int
 note_rollback (struct snapshots *snapshots, uint64_t id, uint64_t limit)
 {

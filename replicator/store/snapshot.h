@@ -110,7 +110,7 @@ void snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id);
 
 /* Fills IDS with the snapshots whose deletion or release the peer may have
  * missed, and returns their number.  IDS has room for SNAPSHOTS_MISSED.  An id
- * stays in this list, also after a restart, until snapshots_forget_missed
+ * stays in this list, even after a restart, until snapshots_forget_missed
  * removes it.
  */
 uint32_t snapshots_missed (struct snapshots *snapshots, uint64_t *ids);

@@ -298,7 +298,7 @@ find_bad (struct store *store, uint8_t *buffer, uint64_t offset,
       return -1;
     *bad |= UINT64_C (1) << at / STORE_BLOCK;
     if (unreadable_is_invalid (store, offset + at, part))
-      continue; /* the error came from the list, not from the disk */
+      continue; /* the block is marked invalid; this is not a disk error */
     pthread_mutex_lock (&unreadable->lock);
     below_limit = note_locked (unreadable, offset + at, part);
     pthread_mutex_unlock (&unreadable->lock);

@@ -35,12 +35,14 @@ void unreadable_load (struct store *store);
  */
 bool unreadable_is_invalid (struct store *store, uint64_t offset,
                             uint64_t length);
-/* Removes earlier errors from the list, because the range could be read. */
+/* Call this after a successful read.  Removes earlier read errors in the range
+ * from the list of unreadable blocks.
+ */
 void unreadable_was_read (struct store *store, uint64_t offset,
                           uint64_t length);
-/* Removes a range that was just written from the list, so that it can be read
- * again, also after a crash.  Returns -1 with errno set if the change could not
- * be made durable.
+/* Call this after a write.  Removes the range from the list of unreadable
+ * blocks, so that it can be read again, even after a crash.  Returns -1 with
+ * errno set if the change could not be made durable.
  */
 int unreadable_was_written (struct store *store, uint64_t offset,
                             uint64_t length);

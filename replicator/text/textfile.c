@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * textfile.c: converts the bytes that an editor has saved to UTF-8 with lines
- * that end with '\n'.
+ * textfile.c: normalizes a text file.  The result is UTF-8, and its lines end
+ * with '\n'.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * values.h: parses and writes sizes and times, for both plugins, the
- * configuration file and duetctl.
+ * values.h: parses and formats sizes and times.  It is used by duetctl, by the
+ * parser of the configuration file, and by the two nbdkit plugins.
  */
 #ifndef DUET_VALUES_H
 #define DUET_VALUES_H

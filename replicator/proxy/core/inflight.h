@@ -72,7 +72,9 @@ bool inflight_next (const struct inflight *table, uint32_t *slot);
 /* Removes a request whose answer was passed on, or that was given up. */
 void inflight_end (struct inflight *table, uint32_t slot);
 
-/* Returns when the oldest request in flight was sent, or UINT64_MAX. */
+/* Returns the time at which the oldest request in flight was sent, or
+ * UINT64_MAX.
+ */
 uint64_t inflight_sent_ms (const struct inflight *table);
 
 uint32_t inflight_count (const struct inflight *table);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * last-served.c: remembers the generation that has served a proxy last.
+ * last-served.c: remembers the generation that last served a proxy.
  */
 #include "last-served.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * last-served.h: remembers the generation that has served a proxy last.
+ * last-served.h: remembers the generation that last served a proxy.
  *
  * A generation is a period in which the primary and the set of current copies
  * do not change.  The proxy sends the last generation in each handshake, so

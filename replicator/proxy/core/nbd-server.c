@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd-server.c: the server side of NBD.  Each export name but those of
- * snapshots means the volume.
+ * nbd-server.c: the server side of NBD.  An export name selects the volume,
+ * unless it is the name of a snapshot.
  *
  * If the client has requested structured replies, they are used only for reads
  * and extents.  All other answers are simple replies, which are always allowed.
@@ -71,7 +71,9 @@ nbd_server_parse (const struct nbd_server *server, const uint8_t *bytes,
     if (count < 4)
       return NBD_PART;
     message->length = (uint32_t) nbd_get (bytes, 4);
-    /* Old clients send neither flag, and only open an export by its name. */
+    /* Only unknown flags are refused.  Old clients, which set neither flag and
+     * only open an export by its name, are accepted.
+     */
     if (message->length > (NBD_FLAG_FIXED_NEWSTYLE | NBD_FLAG_NO_ZEROES))
       return NBD_BROKEN;
     return NBD_WHOLE;

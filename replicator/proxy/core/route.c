@@ -91,8 +91,8 @@ another_was (const struct route *route, uint32_t node, enum route_result result)
 }
 
 /* Is it time to ping the node of the live session?  If the ping fails, the
- * proxy reports this to the nodes that have refused.  With only one node, the
- * result is only logged.
+ * proxy reports this to the nodes that refused to give it a new session.  With
+ * only one node, the result is only logged.
  */
 static bool
 is_ping_due (const struct route *route, uint64_t now_ms, uint64_t sent_ms)
@@ -248,7 +248,8 @@ on_event (struct route *route, const struct route_event *event,
 }
 
 /* Stops probing the other nodes, because the live session answers in time.  If
- * probing had begun, it was a false alarm, so the next one starts later.
+ * probing had begun, it was unnecessary (a false alarm).  The proxy then waits
+ * longer before it probes the next time.
  */
 static void
 end_probing (struct route *route, uint64_t now_ms)

@@ -138,7 +138,10 @@ struct route {
   enum route_result last[ROUTE_NODES_MAX];
   bool fresh;              /* copy of route_event.fresh */
   uint32_t answer_backoff; /* consecutive timeouts of a first answer */
-  uint32_t probe_backoff;  /* recent false alarms */
+  /* How many times the delay before probing other nodes was doubled.  It
+   * doubles when a late answer arrives after all (a false alarm).
+   */
+  uint32_t probe_backoff;
   uint64_t false_alarm_ms; /* time of the last false alarm */
   bool pinged; /* the node was pinged during this stall, at ping_ms */
   uint64_t ping_ms;
@@ -150,8 +153,8 @@ void route_init (struct route *route, const struct route_config *config);
 struct route_step route_step (struct route *route,
                               const struct route_event *event);
 
-/* Returns when ROUTE_TICK is due, or ROUTE_NEVER if no timer is needed.
- * SENT_MS has the same meaning as in struct route_event.
+/* Returns the time at which ROUTE_TICK is due, or ROUTE_NEVER if no timer is
+ * needed.  SENT_MS has the same meaning as in struct route_event.
  */
 uint64_t route_deadline (const struct route *route, uint64_t sent_ms);
 

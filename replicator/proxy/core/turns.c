@@ -58,8 +58,8 @@ turns_restore (struct turns *turns, struct program_id id, bool fenced)
   return true;
 }
 
-/* Is the current turn still in use?  It is if any program that is not fenced is
- * connected or may reconnect.
+/* Is the current turn (the fencing token) still in use?  It is if any program
+ * that is not fenced is connected or may reconnect.
  */
 static bool
 is_used (const struct turns *turns)
@@ -175,7 +175,7 @@ turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
 }
 
 /* A program that has not read or written yet cannot have outdated data.  So it
- * is not fenced, and continues in the next turn.
+ * is not fenced, and continues with the proxy's next fencing token (turn).
  */
 bool
 turns_fenced (struct turns *turns, uint64_t version)

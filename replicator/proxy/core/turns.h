@@ -5,7 +5,8 @@
  * A turn is a period in which programs use the proxy without a break.  Its
  * number works as a fencing token.  The nodes number the turns
  * (include/exportname.h).  A program that connects while others are attached
- * shares their turn.  If no program is attached, the proxy gets a new one.
+ * shares their turn.  If a program connects while no other is attached, the
+ * proxy requests a new turn.
  *
  * When a client with a newer turn writes, the nodes refuse this turn
  * permanently.  Then all programs that have used it are fenced: their requests
@@ -49,9 +50,9 @@ struct program {
 };
 
 struct turns {
-  uint64_t turn; /* sent in the handshake; 0: request a new one */
-  /* Increases when the handshake must send another turn or claim.  A session
-   * with an older version must be replaced.
+  uint64_t turn; /* fencing token for the handshake; 0: request a new one */
+  /* Increases when the handshake must send another value of "turn" or "claim".
+   * A session with an older version must be replaced.
    */
   uint64_t version;
   /* Whether the next handshake takes or releases the volume. */
@@ -72,8 +73,9 @@ struct turns {
 
 /* Initializes TURNS.  Without a file, nothing has to be saved. */
 void turns_init (struct turns *turns, bool has_file);
-/* Adds a program from the turn file, as one that may reconnect.  Call this
- * directly after turns_init.  Returns false if there is no free entry.
+/* Adds a program that the proxy saved before its restart (turnfile.h).  The
+ * program counts as one that may reconnect.  Call this directly after
+ * turns_init.  Returns false if there is no free entry.
  */
 bool turns_restore (struct turns *turns, struct program_id id, bool fenced);
 
@@ -98,26 +100,28 @@ void turns_forget_ended (struct turns *turns,
 /* Returns a program that is connected and not fenced, or NULL. */
 const struct program *turns_user (const struct turns *turns);
 
-/* May a request of the program be sent?  The caller also checks that the live
- * session has the newest version.
+/* May a request of the program be sent?  The caller must also check that the
+ * live session was opened with the current turns->version.
  */
 bool turns_may_send (const struct turns *turns, const struct program *program);
 
 /* Requests a change of the holder (the host that may write) with the next
  * session.  With TAKE and FENCE, the programs that are not fenced get a new
- * turn.  A program without a process id is not expected to connect again.
+ * turn (fencing token).  If the programs without a process id have no
+ * connection left, this call forgets them: they are not expected to reconnect.
  */
 void turns_claim (struct turns *turns, enum export_claim claim);
 
 /* Fills ASK for the handshake of the next session.  Returns turns->version. */
 uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
-/* Records that a node has accepted a session with VERSION.  TURN is the turn
- * that the node has assigned, or 0 if the node does not use clients=one.
+/* Records that a node accepted a session.  VERSION is what turns_ask returned
+ * for that session.  TURN is the fencing token that the node assigned, or 0 if
+ * the node does not use clients=one.
  */
 void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
-/* Records that a node has permanently refused the turn sent with VERSION, and
- * fences the programs that have read or written.  Returns false and does
- * nothing if VERSION is outdated or the proxy has no turn.
+/* Records that a node permanently refused the turn (fencing token) sent with
+ * VERSION, and fences the programs that have read or written.  Returns false
+ * and does nothing if VERSION is outdated or the proxy has no turn.
  */
 bool turns_fenced (struct turns *turns, uint64_t version);
 

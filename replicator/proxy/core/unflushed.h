@@ -7,9 +7,9 @@
  * all copies again, in order and before any other request (as NFS clients do
  * when a server's write verifier has changed).
  *
- * There is no copy of a write that has failed.  So an older write to the same
- * range can replace what the failed one has left there, until the range is
- * written again or a flush is acknowledged.
+ * The proxy keeps no copy of a failed write.  So when an older write to the
+ * same range is resent, it can overwrite data that the failed write left there.
+ * This is possible until the range is written again or a flush is acknowledged.
  *
  * Makes no system call, and never sees the data.  The caller's pointer for each
  * write comes back unchanged.  One thread at a time may use it.
