@@ -5,8 +5,8 @@
  * core_step gets an event and returns a list of actions.  The core makes no
  * system call, reads no clock, starts no thread, writes no log, and allocates
  * no memory after core_new.  It sees offsets, lengths and results, but never
- * data.  Any thread may call it while it holds the caller's mutex.  The
- * simulator runs the same code.
+ * data.  Any thread may call the core, but the callers must serialize their
+ * calls with a mutex.  The simulator runs the same code.
  *
  * The order of actions is a contract: if an action depends on durable data, the
  * core returns it only after the event that reports this data as durable
@@ -69,13 +69,13 @@ enum {
   CORE_PINGS = 32,
 };
 
-/* arbiter= */
+/* Values of the option arbiter=. */
 enum core_arbiter {
   ARBITER_CLIENT, /* a client's proxy decides who may serve (the default) */
   ARBITER_ETCD,   /* a key in etcd decides which node may serve */
 };
 
-/* takeover= */
+/* Values of the option takeover=. */
 enum core_takeover {
   TAKEOVER_PROXY,  /* a proxy may make a backup the primary (the default) */
   TAKEOVER_ANY,    /* any client may */
@@ -95,14 +95,14 @@ enum core_takeover {
 #define CORE_STATE_ENUM(name, word) name,
 enum core_state { CORE_STATES (CORE_STATE_ENUM) CORE_STATE_COUNT };
 
-/* durability= */
+/* Values of the option durability=. */
 enum core_durability {
   /* A write is durable when it is acknowledged (the default). */
   DURABILITY_WRITE,
   DURABILITY_FLUSH, /* a write is durable after the next flush */
 };
 
-/* clients= */
+/* Values of the option clients=. */
 enum core_clients {
   CLIENTS_ANY, /* all clients may write concurrently (the default) */
   /* When a client writes, clients that were attached before it are fenced. */
@@ -198,86 +198,102 @@ struct arbiter_answer {
 
 /* ------------------------------------------------------------ events */
 
-/* Each comment first lists the fields of struct core_event that the event uses.
- * "slot = request" means that "slot" is the index of a request.
+/* In each comment, "Fields" lists the fields of struct core_event that the
+ * event uses.
  */
 enum core_event_type {
-  EV_START,   /* the first event */
-  EV_TICK,    /* core_deadline was reached; allowed at any time */
-  EV_OPEN,    /* slot = connection, open: a client connects */
-  EV_CLOSE,   /* slot = connection: it was closed, with no requests left */
-  EV_REQUEST, /* slot = request, request: a client's request */
-  /* slot = request, error, lost, again: ACT_LOCAL is finished.  After a
-   * successful write the data is in the store, and is durable if the action
-   * asked for that.
+  EV_START, /* the first event */
+  EV_TICK,  /* core_deadline was reached; allowed at any time */
+  /* A client connects.  Fields: slot (connection index), open. */
+  EV_OPEN,
+  /* A connection was closed, and has no requests left.  Fields: slot
+   * (connection index).
+   */
+  EV_CLOSE,
+  /* A client sent a request.  Fields: slot (request index), request. */
+  EV_REQUEST,
+  /* ACT_LOCAL is finished.  After a successful write the data is in the store,
+   * and is durable if the action asked for that.
+   * Fields: slot (request index), error, lost, again.
    */
   EV_LOCAL_DONE,
-  /* link: the connection to the peer is established, and both nodes have
-   * identified themselves.  There is only one link at a time.
+  /* The connection to the peer is established, and both nodes have identified
+   * themselves.  There is only one link at a time.  Fields: link.
    */
   EV_LINK_UP,
-  /* link, peer_closed: the link has ended.  All its frames were applied or
-   * dropped, so they cannot change the store any more.
+  /* The link ended.  All its frames were applied or dropped, so they cannot
+   * change the store any more.  Fields: link, peer_closed.
    */
   EV_LINK_DOWN,
   EV_CONNECT_FAILED, /* an ACT_CONNECT has failed */
-  /* link, frame: a frame has arrived.  HELLO and ADOPT also set "hello", and
-   * other control frames with a payload set "payload".  The caller keeps the
-   * payload of a data frame until ACT_APPLY names its seq.
+  /* A frame arrived.  The caller keeps the payload of a data frame until
+   * ACT_APPLY names the frame's seq.
+   * Fields: link, frame.  HELLO and ADOPT also set "hello", and other control
+   * frames with a payload set "payload".
    */
   EV_FRAME,
-  /* link, seq, error: ACT_APPLY has written all frames up to seq, and has made
-   * them durable if the action asked for that.
+  /* ACT_APPLY wrote all frames up to seq, and made them durable if the action
+   * asked for that.  Fields: link, seq, error.
    */
   EV_APPLIED,
-  EV_SB_DURABLE,   /* version, error: ACT_PERSIST_SB is finished */
-  EV_MAP_DURABLE,  /* error: ACT_PERSIST_MAP is finished */
-  EV_STORE_SYNCED, /* version, error: ACT_SYNC_STORE is finished */
-  /* slot = chunk, error: ACT_CHUNK is finished.  Four fields have one bit per
-   * block.  "blocks" were read and differ from the peer's; "zeros" are those of
-   * them that are all zeros.  This node cannot read the blocks in "unreadable",
-   * and the peer cannot read those in "peer_unreadable".
+  /* ACT_PERSIST_SB is finished.  Fields: version, error. */
+  EV_SB_DURABLE,
+  /* ACT_PERSIST_MAP is finished.  Fields: error. */
+  EV_MAP_DURABLE,
+  /* ACT_SYNC_STORE is finished.  Fields: version, error. */
+  EV_STORE_SYNCED,
+  /* ACT_CHUNK is finished.  Fields: slot (chunk index), error, and four masks
+   * with one bit per block.  "blocks" were read and differ from the peer's;
+   * "zeros" are those of them that are all zeros.  This node cannot read the
+   * blocks in "unreadable", and the peer cannot read those in
+   * "peer_unreadable".
    */
   EV_CHUNK_DONE,
-  /* slot = chunk: its frames have left the queue, so its buffer may be used
-   * again.
+  /* The frames of a chunk left the send queue, so the chunk's buffer may be
+   * reused.  Fields: slot (chunk index).
    */
   EV_CHUNK_FREE,
-  /* slot = connection: the client has disconnected while a request was still
-   * waiting.  The core aborts the request.  EV_CLOSE follows.
+  /* A client disconnected while a request was still waiting.  The core aborts
+   * the request.  EV_CLOSE follows.  Fields: slot (connection index).
    */
   EV_HANGUP,
   EV_STOP,        /* the process stops: end all requests that wait */
   EV_STORE_SHORT, /* the data file is shorter than the volume */
-  EV_ADMIN,       /* slot = caller, command: a command of the administrator */
-  /* link: this node is about to close the link because of an error, an invalid
-   * frame or another connection.  Not needed after ACT_DROP_LINK, or if the
-   * peer has closed it.
+  /* The administrator gave a command.  Fields: slot (identifies the caller),
+   * command.
+   */
+  EV_ADMIN,
+  /* This node is about to close the link, because an error occurred, a frame
+   * was invalid, or a new connection replaces the link.  This event is not
+   * needed after ACT_DROP_LINK, or if the peer closed the link.  Fields: link.
    */
   EV_LINK_CLOSING,
-  EV_ARBITER,       /* version, arbiter: an ACT_KEY_* is finished */
-  EV_STORE_FLUSHED, /* version, error: ACT_FLUSH_STORE is finished */
-  /* error: ACT_GROW is finished.  If a block device is too small (ENOSPC),
-   * "bytes" is its size; otherwise 0.  On success, "room" has empty bitmaps for
-   * the new size, which the core then owns, or is NULL if the size is
-   * unchanged.
+  /* An ACT_KEY_* is finished.  Fields: version, arbiter. */
+  EV_ARBITER,
+  /* ACT_FLUSH_STORE is finished.  Fields: version, error. */
+  EV_STORE_FLUSHED,
+  /* ACT_GROW is finished.  Fields: error, bytes, room.  If a block device is
+   * too small (ENOSPC), "bytes" is its size; otherwise 0.  On success, "room"
+   * has empty bitmaps for the new size, which the core then owns, or is NULL if
+   * the size is unchanged.
    */
   EV_GROWN,
-  /* version: ACT_HOLES is finished.  payload: the map page, with a bit set for
-   * each region that is a hole.
+  /* ACT_HOLES is finished.  Fields: version, payload (the map page, with a bit
+   * set for each region that is a hole).
    */
   EV_HOLES,
-  /* slot, link, seq, error: ACT_SNAPSHOT is finished, and its result is
-   * durable.
+  /* ACT_SNAPSHOT is finished, and its result is durable.
+   * Fields: slot, link, seq, error.
    */
   EV_SNAPSHOT,
   /* The list of this node's snapshots, the rollback (seq) or the size limit
    * (bytes) has changed.  See "rollback" and "limit" in struct core_config.
    */
   EV_SNAPSHOTS,
-  /* seq = snapshot id, version = WIRE_SNAPSHOT_DELETE or WIRE_SNAPSHOT_RELEASE:
-   * the peer may have missed this operation, so the core sends it again.
-   * Ignored unless core_may_send_missed returns true.
+  /* The peer may have missed a snapshot operation, so the core sends the
+   * operation again.  Ignored unless core_may_send_missed returns true.
+   * Fields: seq (snapshot id), version (WIRE_SNAPSHOT_DELETE or
+   * WIRE_SNAPSHOT_RELEASE).
    */
   EV_SNAPSHOT_MISSED,
 };
@@ -421,27 +437,31 @@ struct core_event {
 
 /* ----------------------------------------------------------- actions */
 
-/* Each comment first lists the fields of struct core_action that the action
- * uses, as for the events.
+/* In each comment, "Fields" lists the fields of struct core_action that the
+ * action uses.
  */
 enum core_action_type {
-  /* slot = request: read or write this node's copy, or do nothing for a flush.
-   * If "durable" is set, call fdatasync afterwards.  EV_LOCAL_DONE follows.
+  /* Read or write this node's copy, or do nothing for a flush.  If "durable" is
+   * set, call fdatasync afterwards.  EV_LOCAL_DONE follows.
+   * Fields: slot (request index), durable.
    */
   ACT_LOCAL,
-  /* slot = request, error: answer the client.  The slot can then be reused. */
+  /* Answer the client.  The slot can then be reused.
+   * Fields: slot (request index), error.
+   */
   ACT_COMPLETE,
-  /* slot = connection, error, reason: accept the client, or refuse it if
-   * "error" is set, which frees the slot.  If the client is refused because it
-   * has a newer session, "version" is that session's number; otherwise it is 0.
-   * "seq" is the client's fencing token (its turn), or 0.
+  /* Accept the client, or refuse it if "error" is set.  A refusal frees the
+   * slot.  If the client is refused because it has a newer session, "version"
+   * is that session's number; otherwise it is 0.
+   * Fields: slot (connection index), error, reason, version, seq (the client's
+   * fencing token, or 0).
    */
   ACT_OPEN_DONE,
-  /* slot = connection: all its requests will fail with ESHUTDOWN.  End the
-   * connection if possible.
+  /* End a client's connection if possible.  All its requests will fail with
+   * ESHUTDOWN.  Fields: slot (connection index).
    */
   ACT_CONN_ENDED,
-  /* link, frame: queue the frame for sending.  The payload for each type is:
+  /* Queue a frame for sending.  Fields: link, frame.  The payloads are:
    * WRITE: the data of request "slot", starting at byte
    *   frame.offset - request.offset
    * WRITE with WIRE_RESYNC: the data of chunk "slot", starting at byte
@@ -454,73 +474,80 @@ enum core_action_type {
    * SNAPSHOTS: the labels of all snapshots
    */
   ACT_SEND,
-  /* link, seq: write the data of this frame.  If "durable" is set, call
-   * fdatasync afterwards.  EV_APPLIED follows.
+  /* Write the data of the frame numbered seq.  If "durable" is set, call
+   * fdatasync afterwards.  EV_APPLIED follows.  Fields: link, seq, durable.
    */
   ACT_APPLY,
-  /* link, frame (a HASH_REQUEST): when all frames of earlier ACT_APPLYs are
-   * written, compute the hashes and send a HASH_REPLY with the same offset,
-   * length and arg.  For a READ_REQUEST, send the data in a READ_REPLY.
+  /* Answer the peer's request when all frames of earlier ACT_APPLYs are
+   * written.  For a HASH_REQUEST, compute the hashes and send a HASH_REPLY with
+   * the same offset, length and arg.  For a READ_REQUEST, send the data in a
+   * READ_REPLY.  Fields: link, frame (the request).
    */
   ACT_HASH,
-  /* version: write the current core_record to the superblock.  EV_SB_DURABLE
-   * follows.  Only one such write is in flight at a time.
+  /* Write the current core_record to the superblock.  Only one such write is in
+   * flight at a time.  EV_SB_DURABLE follows, with the same "version".
    */
   ACT_PERSIST_SB,
-  /* first, last: save the current contents of this range of region map pages.
+  /* Save the current contents of the region map pages "first" to "last".
    * EV_MAP_DURABLE follows.  Only one such write is in flight at a time.
    */
   ACT_PERSIST_MAP,
-  /* version: fdatasync the data file; EV_STORE_SYNCED follows. */
+  /* Call fdatasync on the data file.  EV_STORE_SYNCED follows, with the same
+   * "version".
+   */
   ACT_SYNC_STORE,
-  /* slot = chunk, offset, length, blocks: read these blocks.  If "compare" is
-   * set, find the blocks that differ from the hashes in the last HASH_REPLY
-   * with arg = slot.  EV_CHUNK_DONE follows.
+  /* Read the given blocks of a chunk.  If "compare" is set, find the blocks
+   * that differ from the hashes in the last HASH_REPLY with arg = slot.
+   * EV_CHUNK_DONE follows.
+   * Fields: slot (chunk index), offset, length, blocks, compare.
    */
   ACT_CHUNK,
-  /* version = timeout in ms: try once to connect to the peer.  The timeout also
-   * applies to an attempt that is already in progress.
+  /* Try once to connect to the peer.  The field "version" holds the timeout in
+   * ms.  The timeout also applies to an attempt that is already in progress.
    */
   ACT_CONNECT,
-  ACT_DROP_LINK, /* link: close the link; EV_LINK_DOWN follows */
+  ACT_DROP_LINK, /* close "link"; EV_LINK_DOWN follows */
   ACT_STATE,     /* the state or its reason has changed: log it */
-  /* slot = caller, error, reason: report the result of an EV_ADMIN command.
-   * Each command gets exactly one result, within 2 * dead_ms plus one second.
+  /* Report the result of an EV_ADMIN command.  Each command gets exactly one
+   * result, within 2 * dead_ms plus one second.
+   * Fields: slot (identifies the caller), error, reason.
    */
   ACT_ADMIN_DONE,
-  /* version: do a linearizable read of the volume's key in etcd (ARBITER_ETCD
-   * only).  Exactly one EV_ARBITER must follow within CORE_ARBITER_MS, after
-   * which the request must not be retried.  Only one ACT_KEY_* is in flight at
-   * a time.
+  /* Do a linearizable read of the volume's key in etcd (ARBITER_ETCD only).
+   * Exactly one EV_ARBITER must follow within CORE_ARBITER_MS, after which the
+   * request must not be retried.  Only one ACT_KEY_* is in flight at a time.
+   * Fields: version (a serial number, which EV_ARBITER returns).
    */
   ACT_KEY_READ,
-  /* version, seq: if the mod revision of the key is seq, or if there is no key
-   * and seq is 0, set the key to core_arbiter_value.  EV_ARBITER has the value
-   * of the key in any case.
+  /* If the mod revision of the key is seq, or if there is no key and seq is 0,
+   * set the key to core_arbiter_value.  EV_ARBITER has the value of the key in
+   * any case.  Fields: seq, version (as for ACT_KEY_READ).
    */
   ACT_KEY_CAS,
-  /* version: call fdatasync in the background.  EV_STORE_FLUSHED follows.  Only
-   * with DURABILITY_FLUSH.
+  /* Call fdatasync in the background (DURABILITY_FLUSH only).  The field
+   * "version" holds a serial number.  EV_STORE_FLUSHED follows, with the same
+   * number.
    */
   ACT_FLUSH_STORE,
-  /* length: durably enlarge the data and metadata files for a volume of this
-   * size, which is at least the current size.  The added data must read as
-   * zeros, and the added pages of the region map must be clear.  A data file
-   * that is too long is truncated.  EV_GROWN follows.  Only one ACT_GROW is in
-   * flight at a time.
+  /* Durably enlarge the data and metadata files for a volume of "length" bytes,
+   * which is at least the current size.  The added data must read as zeros, and
+   * the added pages of the region map must be clear.  A data file that is too
+   * long is truncated.  EV_GROWN follows.  Only one ACT_GROW is in flight at a
+   * time.
    */
   ACT_GROW,
-  /* version, first: find the regions of this map page that are holes of the
-   * data file.  EV_HOLES follows.  If there are several requests, only the
-   * newest counts.
+  /* Find the regions of map page "first" that are holes of the data file.
+   * EV_HOLES follows, with the same "version".  If there are several requests,
+   * only the newest counts.
    */
   ACT_HOLES,
-  /* slot = enum core_snapshot_for, seq = snapshot id, version = enum
-   * wire_snapshot (never ASK): run this snapshot operation.  A new snapshot
-   * must contain all earlier writes and no later ones, so with FOR_PEER this
-   * action must stay in order with ACT_APPLY.  For ROLLBACK, "length" is the
-   * new "limit" (see struct core_config).  EV_SNAPSHOT follows.  Each slot has
-   * only one operation in flight at a time.
+  /* Run a snapshot operation.  A new snapshot must contain all earlier writes
+   * and no later ones, so with FOR_PEER this action must stay in order with
+   * ACT_APPLY.  For ROLLBACK, "length" is the new "limit" (see struct
+   * core_config).  EV_SNAPSHOT follows.  Each slot has only one operation in
+   * flight at a time.
+   * Fields: slot (enum core_snapshot_for), seq (snapshot id), version (enum
+   * wire_snapshot, never ASK).
    */
   ACT_SNAPSHOT,
 };
@@ -619,9 +646,10 @@ bool core_takes_data (const struct core *core);
 bool core_may_send_missed (const struct core *core);
 /* Returns the link over which locally unreadable blocks can be fetched from the
  * peer (READ_REQUEST), or 0 if there is none.  The caller's request or chunk
- * must hold the range lock.  The peer is a member, so it has all acknowledged
- * writes, unless its machine was restored from a backup and has lost the last
- * second of them.
+ * must hold the range lock.  A link is returned only if the peer is in sync, so
+ * the peer has all acknowledged writes.  There is one exception: if the peer's
+ * machine was restored to a state that lacks only the last second of writes,
+ * the restore can go undetected (core/write-counter.c).
  */
 uint32_t core_repair_link (const struct core *core);
 /* Is the peer's acknowledgement all that the request in SLOT still needs? */
@@ -633,8 +661,9 @@ bool core_waits_for_ack (const struct core *core, uint32_t slot);
 bool core_may_batch (const struct core *core, uint32_t queued);
 /* Returns true if reads on open connections may bypass the core until the next
  * step.  This node must be serving with no write in progress, so that a read
- * sees only data that is durable on all members (invariant I3).  Always false
- * with arbiter=etcd, where the right to serve can expire between events.
+ * sees only data that is durable on all up-to-date copies (invariant I3 in
+ * docs/architecture.md).  Always false with arbiter=etcd, where the right to
+ * serve can expire between events.
  */
 bool core_reads_bypass (const struct core *core);
 

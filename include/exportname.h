@@ -74,7 +74,7 @@ enum export_claim {
    * holder is switched off.
    */
   EXPORT_CLAIM_FENCE,
-  /* Gives up the volume. Clients with older turns are still refused. */
+  /* Gives up the right to write.  Clients that were fenced stay fenced. */
   EXPORT_CLAIM_RELEASE,
 };
 
@@ -90,7 +90,7 @@ struct export_ask {
    * following fields.
    */
   bool has_turn;
-  uint64_t turn; /* 0: the proxy needs a new turn */
+  uint64_t turn; /* the proxy's fencing token; 0 requests a new one */
   enum export_claim claim;
   char host[EXPORTNAME_HOST_MAX]; /* host of the proxy; empty: unknown */
 };
@@ -120,14 +120,20 @@ struct export_description {
    * that session. Otherwise 0.
    */
   uint64_t newest;
-  bool has_turn; /* false: the node's release has no turns */
-  uint64_t turn; /* turn of this connection; 0: none */
-  uint64_t held; /* turn of the holder; 0: there was none yet */
-  /* Host of the holder; empty: unknown, or there is none. */
+  /* False if the node runs an older duet version without fencing tokens. */
+  bool has_turn;
+  uint64_t turn; /* fencing token of this connection; 0: none */
+  /* Fencing token of the holder, which is the only client that may write.  0 if
+   * the volume never had a holder.
+   */
+  uint64_t held;
+  /* Host of the client that may write.  Empty if the host is unknown, or if
+   * there is no such client.
+   */
   char holder[EXPORTNAME_HOST_MAX];
-  uint64_t since; /* first write of the holder, in seconds since 1970 */
-  /* The client is refused permanently, because its turn is older than the
-   * holder's.
+  uint64_t since; /* that client's first write, in seconds since 1970 */
+  /* The client is refused permanently, because a client with a newer fencing
+   * token took over the volume.
    */
   bool fenced;
   char why[EXPORTNAME_WHY_MAX]; /* reason of a refusal, or empty */
@@ -156,8 +162,9 @@ void exportname_set_host (char host[EXPORTNAME_HOST_MAX], const char *name);
 /* Is NAME one of the three names above? */
 bool exportname_is_claim (const char *name);
 
-/* "duet/device/PID": the volume, for a device of the kernel that process PID
- * has attached (duetctl attach).  Another process may connect it again.
+/* A kernel block device opens the volume as "duet/device/PID".  PID is the
+ * process that attached the device (duetctl attach).  The name stays the same
+ * if another process reconnects the device.
  */
 #define EXPORTNAME_DEVICE "duet/device/"
 
@@ -168,8 +175,8 @@ bool exportname_is_claim (const char *name);
  * is not a snapshot.
  */
 const char *exportname_snapshot (const char *name);
-/* Returns the name of the snapshot in the export name of a rollback, or NULL if
- * it is another export.
+/* If NAME is "rollback/SNAPSHOT", returns the SNAPSHOT part.  Otherwise returns
+ * NULL.
  */
 const char *exportname_rollback (const char *name);
 

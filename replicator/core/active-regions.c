@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * active-regions.c: clears the bits of regions that have not been written for a
- * while and that are durable on both members (I5).  The primary clears them
- * first, then tells the backup.  Only this file changes core->clearing.
+ * while and that are durable on both nodes (invariant I5 in
+ * docs/architecture.md).  The primary clears them first, then tells the backup.
+ * Only this file changes core->clearing.
  */
 #include "active-regions.h"
 #include "flush.h"

@@ -20,8 +20,8 @@ struct bitmaps {
   uint32_t pages;
 
   uint64_t *block_map;     /* one word per chunk */
-  uint64_t *compare_map;   /* one bit per chunk */
-  uint64_t *marked_map;    /* one bit per chunk */
+  uint64_t *compare_map;   /* one bit per chunk: it must be compared */
+  uint64_t *marked_map;    /* one bit per chunk: dirty, or to be compared */
   uint64_t compare_chunks; /* number of bits set in compare_map */
   /* Number of bits set in block_map, except in chunks to compare. */
   uint64_t dirty_blocks;

@@ -12,7 +12,7 @@
  * records this in one bit per chunk, to speed up searches.
  *
  * Invariant (bitmaps_check): a marked chunk lies in a region whose bit is set
- * (I5).
+ * (I5 in docs/architecture.md).
  *
  * Pure: no I/O, no threads, no allocation after bitmaps_new.  For bitmaps_grow,
  * the caller allocates larger arrays.

@@ -4,7 +4,8 @@
  *
  *   region map   One bit per region (4 MiB by default), on disk.  It is set
  *                before the first write to the region.  So after a crash,
- *                each difference is in a region with a set bit (I5).
+ *                each difference is in a region with a set bit
+ *                (invariant I5 in docs/architecture.md).
  *   compare map  One bit per chunk (256 KiB).  Unknown blocks of the chunk
  *                may differ, so it must be compared by hash.
  *   block map    One dirty bit per 4 KiB block, which must be sent to the
@@ -124,7 +125,7 @@ bool bitmaps_pages_urgent (const struct bitmaps *bitmaps);
 /* ------------------------------------------ dirty bits and compare bits */
 
 /* Sets the dirty bits of all blocks that the range touches, and their region
- * bits (I5).
+ * bits (invariant I5 in docs/architecture.md).
  */
 void bitmaps_dirty (struct bitmaps *bitmaps, uint64_t offset, uint64_t length);
 
@@ -155,9 +156,10 @@ void bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page,
 bool bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page);
 
 /* Avoids comparing the regions of PAGE that are holes on the peer.  The bitmaps
- * OWN and PEER show the holes on each node.  If such a region is a hole here
- * too and has not been written since SINCE_MS, its chunks to compare become
- * clean.  Otherwise all their blocks become dirty.
+ * OWN and PEER show the holes on each node.  In these regions, only chunks with
+ * a compare bit are affected.  Such a chunk becomes clean if its region is a
+ * hole here too and was not written since SINCE_MS.  Otherwise the whole chunk
+ * becomes dirty.
  */
 void bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
                     const uint8_t *peer, uint64_t since_ms);

@@ -5,11 +5,11 @@
  * node knows the answer.  That may take a round trip to the peer, a switchover,
  * or a new solo generation.
  *
- * An accepted session belongs to the present generation and ends with it (I2,
- * I7).
+ * An accepted session belongs to the present generation and ends with it
+ * (invariants I2 and I7 in docs/architecture.md).
  *
  * The rules of arbiter=client, where a proxy "shows" (sends in its export name)
- * the newest generation that has answered it:
+ * the newest generation in which it was served:
  *
  *   The proxy shows a generation that this copy does not know: refused, the
  *   copy may be outdated.
@@ -24,9 +24,10 @@
  *   after an attempt to reach the peer has failed.  Other clients are refused,
  *   except with takeover=any.
  *
- *   Solo: accepted if the generation has answered a client, or the client shows
- *   one.  If the generation was made for another client, a new one is made
- *   first, which belongs to no single client.
+ *   Solo: accepted if this node already served a client in the present
+ *   generation, or if the proxy shows a generation.  If the present generation
+ *   was made for another client, the node first creates a generation for all
+ *   clients.
  *
  * With arbiter=etcd a client cannot make a node serve alone (etcd.c).
  */
@@ -118,10 +119,12 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
   return ANSWER (OPEN_WAIT, REASON_OPEN_GENERATION);
 }
 
-/* Admits a second client to a solo generation that was created for one client.
- * Such a generation is discarded if its client moves to the peer without an
- * answer (generation.c), which would lose the second client's writes.  So a
- * generation for all clients is created first.
+/* Called when a second client connects while the solo generation is reserved
+ * for the first client.  Creates a generation for all clients, in which the
+ * second client can be accepted.  The reserved generation would not be safe: it
+ * is discarded if the first client moves to the peer before this node answers
+ * any of its requests (generation.c).  The second client's writes would then be
+ * lost.
  */
 static struct open_answer
 open_to_others (struct core *core, struct conn *conn)
@@ -230,8 +233,9 @@ open_unlinked (struct core *core, struct conn *conn)
   if (!holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   answer = open_by_new_generation (core, conn, true);
-  /* The operator vouches that the peer is switched off, so confirm the new
-   * generation now, without waiting until it has answered a client.
+  /* Normally, a solo node accepts unknown clients only after it answered a
+   * request in the new generation.  Here the operator vouches that the peer is
+   * switched off, so lift that restriction at once.
    */
   if (conn->open.fence && core->change.kind != GEN_NONE)
     record_confirm (core);

@@ -25,8 +25,9 @@ struct conn {
   /* With clients=one, the client's fencing token, or "turn" (holder.c). */
   bool has_turn;
   uint64_t turn;
-  /* Number of the update to the holder record that must reach the peer before
-   * this client is accepted; 0: none.
+  /* With clients=one, each update of record.holder has a serial number.  The
+   * update with this number must reach the peer before the client is accepted;
+   * 0: none.
    */
   uint64_t known;
 };

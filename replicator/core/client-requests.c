@@ -157,7 +157,8 @@ finish (struct core *core, uint32_t slot, int error)
 
 /* Ends a request as soon as the local I/O has finished, and the peer has
  * acknowledged it or the link is lost.  If the range were unlocked earlier, a
- * reader could see data that a failover undoes (I3).
+ * reader could see data that a failover undoes (invariant I3 in
+ * docs/architecture.md).
  */
 static void
 abort_request (struct core *core, uint32_t slot, int error)
@@ -458,9 +459,10 @@ client_end (struct core *core, bool plain_too, int error)
       abort_request (core, i, error);
 }
 
-/* Called when the link is lost, so that the remaining requests stop waiting for
- * the peer.  On a solo node all requests remain.  If both nodes are members,
- * only the requests of clients without a proxy do.
+/* Makes requests stop waiting for the peer after the link is lost.  If the
+ * nodes were in sync, the caller has already aborted the requests of proxies,
+ * so only those of other clients continue.  On a solo node, all requests
+ * continue.
  */
 void
 client_link_lost (struct core *core)
@@ -475,8 +477,8 @@ client_link_lost (struct core *core)
       continue;
     r->peer_needed = false;
     /* It is not known whether the peer has carried out the request.  If the
-     * peer is a member, the request is carried out again when this node serves
-     * again.
+     * peer still counts as up to date, the request is carried out again when
+     * this node serves again.
      */
     r->redo = core->record.both;
     maybe_finish (core, i);

@@ -45,10 +45,13 @@ struct request {
   bool used;        /* counted as a write in flight by bitmaps_use */
   bool aborted;     /* ends with abort_error when its I/O has finished */
   int abort_error;
-  int error;         /* result of the local I/O */
-  bool lost;         /* the data is unreadable both here and on the peer */
-  bool again;        /* a read that must be restarted */
-  uint64_t local_ms; /* when the local I/O began; later for trim and zero */
+  int error;  /* result of the local I/O */
+  bool lost;  /* the data is unreadable both here and on the peer */
+  bool again; /* a read that must be restarted */
+  /* Start of the timeout for the local I/O: the time at which the I/O began.
+   * Trim and zero may take long, so length / CORE_ZERO_RATE is added for them.
+   */
+  uint64_t local_ms;
   uint32_t conn;
   uint64_t offset;
   uint64_t length;

@@ -9,8 +9,8 @@
  *
  * What holds in each state that users see (invariants.c checks it):
  *
- *   waiting    no handshake is complete; this process has not served or lost
- *              its link
+ *   waiting    no handshake is complete; since its start, this process has
+ *              neither served a client nor lost a link
  *   candidate  two members, no link: acknowledges nothing
  *   primary    SYNC, and record.primary is this node: a reply needs both copies
  *   backup     SYNC, and the peer is primary: refuses clients, applies frames
@@ -200,7 +200,9 @@ core_drained (const struct core *core)
   return true;
 }
 
-/* May requests start, and may their replies be sent (I2, I7)? */
+/* May requests start, and may their replies be sent?  This enforces invariants
+ * I2 and I7 in docs/architecture.md.
+ */
 bool
 core_may_serve (const struct core *core)
 {

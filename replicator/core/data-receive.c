@@ -78,7 +78,7 @@ target_defer_map (struct core *core)
   core->this_link.map_due = true;
 }
 
-/* Called when this node is a member again.  Forgets that the region map was
+/* Called when this node is in sync again.  Forgets that the region map was
  * sent, so that the next switchover does not assume that the peer has it.
  */
 void
@@ -177,7 +177,9 @@ reply (struct core *core)
   }
 }
 
-/* Issues the writes of the next frames whose region bits are durable (I5). */
+/* Issues the writes of the next frames whose region bits are durable (invariant
+ * I5 in docs/architecture.md).
+ */
 static void
 apply_frames (struct core *core)
 {

@@ -3,8 +3,9 @@
  * data-send.c: data frames to the peer, for clients' writes and for a resync,
  * and their acknowledgements.
  *
- * A dirty bit is cleared only by an acknowledgement (I6).  When the link is
- * lost, frames_lost sets the bits of all frames that were not acknowledged.
+ * A dirty bit is cleared only by an acknowledgement (invariant I6 in
+ * docs/architecture.md).  When the link is lost, frames_lost sets the bits of
+ * all frames that were not acknowledged.
  */
 #include "client-requests.h"
 #include "data-send.h"

@@ -262,8 +262,8 @@ core_fail (struct core *core, int error, enum reason reason)
     peering_switch (core, SWITCH_NONE, 0);
   record_fail (core);
   change_abort (core);
-  /* If the peer is a member, proxies get ESHUTDOWN, which makes them fail over
-   * to it.  All other clients get the disk's error.
+  /* If the peer is up to date, proxies get ESHUTDOWN, which makes them fail
+   * over to it.  All other clients get the disk's error.
    */
   if (core->record.both)
     client_end (core, false, ESHUTDOWN);

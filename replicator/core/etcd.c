@@ -6,8 +6,9 @@
  * In each step, the node derives from its state which generation it wants.  It
  * creates that generation as follows:
  *
- *   1. It reads the key.  Unless the peer agrees, a connection attempt must
- *      also fail.
+ *   1. It reads the key.  It also tries to connect to the peer, and continues
+ *      only if that fails.  This check is skipped if the peer is linked, or
+ *      reported that it cannot serve.
  *   2. It durably records an attempt: the new id, and the key's revision.
  *   3. It repeats the same compare-and-swap until the result is definite.
  *   4. The attempt becomes the new generation, or is dropped.
@@ -331,10 +332,10 @@ on_attempt_answer (struct core *core, const struct arbiter_answer *answer)
   }
 }
 
-/* Adopts a generation found in etcd, which the peer created for a switchover
- * that this node granted, but could not report over the link.  No client has
- * been served in it yet.  A node that has restarted does not remember the
- * grant, so it waits instead of adopting.
+/* Adopts a generation found in etcd.  This node granted a switchover, and the
+ * peer created the generation for it.  But the link was lost before the peer
+ * could report the generation.  No client has been served in it yet.  A
+ * restarted node does not remember the grant, so it waits instead of adopting.
  */
 static void
 adopt_from_key (struct core *core, const struct arbiter_value *value)
@@ -474,8 +475,8 @@ etcd_allows_switch (const struct core *core)
      core->etcd.key == KEY_OLDER);
 }
 
-/* Before this node goes on alone, it tries once more to reach its peer.  If
- * the peer has paused the link, the regular attempts are enough.
+/* Before this node serves alone, it tries once more to reach its peer.  If the
+ * peer has paused the link, the regular attempts are enough.
  */
 static void
 probe_peer (struct core *core)
@@ -680,8 +681,8 @@ etcd_check (const struct core *core)
     assert (core->etcd.wanted != GEN_NONE);
   if (!etcd_undecided (core))
     return;
-  /* While an attempt is recorded, no hello is sent and no other generation is
-   * created.
+  /* While the outcome of a request to create a generation in etcd is unknown,
+   * the node sends no hello and creates no other generation.
    */
   assert (record->attempt.gen.epoch == gen_current (record).epoch + 1);
   assert (core->change.kind == GEN_NONE);

@@ -28,7 +28,10 @@ enum key_state {
 enum etcd_swap {
   SWAP_NONE, /* the request is a read */
   SWAP_ATTEMPT,
-  SWAP_CANCEL,  /* rewrites the old value, to cancel an attempt */
+  /* Cancels an earlier request to create a generation.  Rewriting the old value
+   * changes the key's revision, so that request can no longer succeed.
+   */
+  SWAP_CANCEL,
   SWAP_PUBLISH, /* writes the present generation to a missing or old key */
 };
 
@@ -50,8 +53,8 @@ struct etcd {
   enum gen_kind wanted;
   bool queried; /* a read for "wanted" has succeeded or failed */
   bool allowed; /* the key permits "wanted" */
-  /* Number of the attempt to reach the peer that must fail before this node may
-   * create the wanted generation.
+  /* Serial number of a connection attempt to the peer.  This node may create
+   * the wanted generation only after that attempt fails.
    */
   uint64_t attempt;
   uint64_t version; /* superblock version that records the new generation */

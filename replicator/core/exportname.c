@@ -342,8 +342,8 @@ exportname_rollback (const char *name)
   return get_text (&name, EXPORTNAME_ROLLBACK) ? name : NULL;
 }
 
-/* Parses a field that describes the holder.  For other fields, returns false
- * and leaves *AT unchanged.
+/* Parses a field that describes the holder (the only client that may write).
+ * For other fields, returns false and leaves *AT unchanged.
  */
 static bool
 get_holder (const char **at, struct export_description *description, bool *good)

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fingerprint.c: encoding of the fingerprint.  All numbers little endian:
+ * fingerprint.c: encodes the fingerprint of the data file: hashes and file
+ * times that reveal changes by other programs.  All numbers are little endian:
  *
  *       0  8 bytes  "DUETSEEN"
- *       8  u64  number       one more at each write, from 1
+ *       8  u64  number       counts the saves of the fingerprint, from 1
  *      16  u64  sequence     of the newest superblock
  *      24  u64  written_s    when it was written, in seconds since 1970
  *      32  16 bytes boot     the kernel's boot id
- *      48  u32  flags        1 stopped
+ *      48  u32  flags        1: the node was shut down cleanly
  *      52  u32  count        of blocks, 0 .. 120
  *      56  u64  inode        of the data file, whose times follow; 0: a device
  *      64  u64  born_s

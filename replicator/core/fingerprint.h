@@ -41,10 +41,10 @@ struct signature_block {
 };
 
 struct fingerprint {
-  uint64_t number;    /* incremented at each write; 0: no fingerprint */
-  uint64_t sequence;  /* superblock sequence number at this write */
-  uint32_t counted;   /* the node's write counter at this write */
-  uint64_t written_s; /* time of this write, in seconds since 1970 */
+  uint64_t number;    /* counts saves of the fingerprint; 0: none exists */
+  uint64_t sequence;  /* superblock sequence number at this save */
+  uint32_t counted;   /* the node's write counter at this save */
+  uint64_t written_s; /* time of this save, in seconds since 1970 */
   uint8_t boot[16];   /* the kernel's boot id */
   bool stopped;       /* clean shutdown: "file" is valid */
   struct file_times file;

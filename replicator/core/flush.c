@@ -3,25 +3,27 @@
  * flush.c: durability=flush: writes that were acknowledged and are not
  * durable yet.
  *
- * A write is acknowledged when it is written on both members, a flush when all
- * writes before it are durable on both.  The peer is asked by WIRE_FLUSH.
- * Flushes are numbered on each link.  If no data was sent since the newest
- * WIRE_FLUSH, a client's flush waits for that one instead of sending another.
+ * A write is acknowledged when it is written on both nodes.  A flush is
+ * acknowledged when all writes before it are durable on both.  The peer is
+ * asked by WIRE_FLUSH.  Flushes are numbered on each link.  If no data was sent
+ * since the newest WIRE_FLUSH, a client's flush waits for that one instead of
+ * sending another.
  *
- * The node flushes by itself when too many bytes are not durable, or any of
- * them for too long.  Before a switchover, both nodes flush.
+ * The node flushes by itself when too many bytes are unflushed, or when the
+ * oldest unflushed write is too old.  Before a switchover, both nodes flush.
  *
- * The end of a node's process counts as a loss of these writes.  So
+ * When a node's process ends, its unflushed writes count as lost.  So
  *
  *   - a node that was one of two members and was restarted is possibly
  *     outdated.  If the peer stayed up, the peer is the source of a resync.
- *     The node does not go solo (generation.c, client-accept.c);
+ *     The restarted node does not serve alone (generation.c, client-accept.c);
  *   - if both were restarted, neither copy is better, and they reconcile: all
  *     flushed writes are on both;
  *   - a node that has lost its peer syncs its store before it goes solo.
  *     Otherwise it could lose writes that the peer's outdated copy still has;
  *   - a region bit is cleared only when both nodes have flushed after the last
- *     write there (I5).  So each lost write is in a region with a set bit.
+ *     write there (invariant I5 in docs/architecture.md).  So each lost write
+ *     is in a region with a set bit.
  */
 
 #include "client-requests.h"

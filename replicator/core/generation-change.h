@@ -9,9 +9,10 @@
 
 struct change {
   enum gen_kind kind; /* GEN_NONE: no change is in progress */
-  bool adopts;        /* the peer created it, and expects WIRE_ADOPTED */
-  uint32_t link;      /* the link on which both nodes agreed on it */
-  bool proxied; /* the present generation has accepted a proxy's session */
+  /* The peer created the new generation, and expects WIRE_ADOPTED. */
+  bool adopts;
+  uint32_t link; /* the link on which the nodes agreed on the change */
+  bool proxied;  /* the present generation has accepted a proxy's session */
 };
 
 /* Creates a generation of KIND in the record.  Nothing is served, sent or

@@ -139,7 +139,10 @@ gen_adopt (struct gen_record *record, const struct gen_record *other)
   record->outdated = false;
   record->has_data = false;
   record->possibly_outdated = false;
-  record->idle = 0; /* the primary may have answered */
+  /* The primary may have served clients in the adopted generations, so none of
+   * them counts as idle.
+   */
+  record->idle = 0;
 }
 
 /* --- the table -------------------------------------------------------- */
@@ -294,8 +297,8 @@ gen_fork (const struct gen_record *me, const struct gen_record *peer)
   return mine;
 }
 
-/* A copy that was promoted by force may miss writes that the other copy had
- * acknowledged.
+/* Was one of RECORD's newest COUNT generations created by promote --force?  If
+ * so, RECORD's copy may lack writes that the other node acknowledged.
  */
 static bool
 is_forced (const struct gen_record *record, uint32_t count)
@@ -386,8 +389,9 @@ only_idle (const struct gen_record *newer, const struct gen_record *older)
     gen_knows (newer, gen_current (older));
 }
 
-/* Does OLDER's copy have all of NEWER's data?  After a switchover, no client is
- * served until the other node has adopted it, so both are still members.
+/* Did NEWER's node become primary by a switchover that OLDER's node has yet to
+ * record?  A new primary serves no client until its peer records the
+ * switchover.  So OLDER's copy still has all of NEWER's data.
  */
 static bool
 not_adopted (const struct gen_record *newer, const struct gen_record *older)

@@ -33,7 +33,9 @@ struct gen_id {
   uint64_t id;
 };
 
-/* How a generation was created (docs/architecture.md, "Generations"). */
+/* How a generation was created.  The labels T0 to T5 refer to the table in
+ * docs/architecture.md, "Generations".
+ */
 #define GEN_KINDS(X)                                                    \
   X (GEN_NONE, "none")         /* no generation yet */                  \
   X (GEN_CREATE, "create")     /* T0: a new volume */                   \
@@ -79,8 +81,8 @@ enum { GEN_HOST = 32 }; /* longest host name of a client, with its zero */
 
 /* clients=one: the client that may write (holder.c). */
 struct gen_holder {
-  uint64_t turns;        /* newest turn (fencing token) assigned; 0: none */
-  uint64_t turn;         /* the holder's turn; older turns are refused */
+  uint64_t turns;        /* newest fencing token assigned; 0: none */
+  uint64_t turn;         /* this client's token; older ones are refused */
   uint64_t client;       /* id; 0: a client without a proxy, or no holder */
   uint64_t since_s;      /* the holder's first write, in seconds since 1970 */
   char host[GEN_HOST];   /* padded with zeros; empty: no holder */
@@ -107,9 +109,9 @@ struct gen_record {
   uint32_t data;        /* enum data_state */
   uint64_t primary;     /* node id of the primary, 0: none yet */
   bool both;            /* both nodes are members; false: only this node */
-  bool answered;        /* this generation has answered a client */
+  bool answered;        /* a client was answered in this generation */
   bool outdated;        /* the peer's copy replaces this one */
-  bool has_data;        /* blank, but the data file is not empty */
+  bool has_data;        /* DATA_BLANK only: the data file is not empty */
   /* Local: acknowledged writes may be only in the page cache
    * (durability=flush).
    */
@@ -118,8 +120,8 @@ struct gen_record {
    * page cache, or was replaced by a clone.  This flag is sent, but not stored.
    */
   bool possibly_outdated;
-  /* How many of the newest generations have certainly answered no client.  It
-   * is durably reset to 0 before the first answer.
+  /* The number of most recent generations in which certainly no client was
+   * answered.  It is durably reset to 0 before the first answer.
    */
   uint32_t idle;
   uint32_t history_count; /* 0 while blank, at most GEN_HISTORY */
@@ -131,7 +133,7 @@ struct gen_record {
   uint64_t attempt_revision;    /* key revision that the attempt expects */
   struct gen_compared compared; /* local: result of duetctl verify */
   struct gen_holder holder;     /* sent in a HOLDER frame */
-  bool holder_pending;          /* the peer may not know this holder yet */
+  bool holder_pending;          /* the peer may not have "holder" yet */
 };
 
 /* The result of a handshake, from this node's point of view. */
@@ -177,25 +179,27 @@ struct gen_id gen_current (const struct gen_record *record);
 /* Is GEN the present generation of RECORD or in its history? */
 bool gen_knows (const struct gen_record *record, struct gen_id gen);
 
-/* Has the peer, whose copy was complete in GEN, become a member again since? */
+/* The peer's copy was complete in GEN.  Did the peer finish a resync after GEN?
+ */
 bool gen_joined_since (const struct gen_record *record, struct gen_id gen);
 
 /* Does RECORD's copy have the writes that were acknowledged in GEN?
  *
  * If the history is full and GEN is older than all its entries, the answer is
- * yes.  Within so many generations, the nodes have been in sync (see
- * gen_advance), so earlier writes can be missing only by an operator's
- * decision.  Without this rule, a client that was idle for long would be
- * refused.
+ * yes.  The nodes are in sync at least once in any GEN_HISTORY consecutive
+ * generations (see gen_advance).  So earlier writes can be missing only by an
+ * operator's decision.  Without this rule, a client would be refused after a
+ * long idle period.
  */
 bool gen_holds (const struct gen_record *record, struct gen_id gen);
 
 /* Adds a generation (epoch + 1, RANDOM) at the front of the history, and resets
  * "answered".  If the history is full, the oldest entry is dropped.
  *
- * The handshake needs the last generation that both nodes shared, and that
- * entry is never dropped.  Until the peer joins, a solo node adds only one
- * generation for a single client (gen_replace reuses its entry), and one for
+ * The handshake needs the last generation that both nodes shared.  That entry
+ * is never dropped, because a solo node adds at most two entries until the peer
+ * rejoins.  The first is reserved for the client that made the node solo, and
+ * gen_replace reuses it for that client's later sessions.  The second is for
  * all clients.
  */
 void gen_advance (struct gen_record *record, enum gen_kind kind,
@@ -213,7 +217,9 @@ void gen_replace (struct gen_record *record, uint64_t random, uint64_t session);
  */
 void gen_adopt (struct gen_record *record, const struct gen_record *other);
 
-/* Are both nodes members of a generation of this kind?  Not for GEN_CREATE. */
+/* Are both copies up to date in a generation of this kind?  Do not pass
+ * GEN_CREATE: a new volume may start with one such copy or with two.
+ */
 static inline bool
 gen_keeps_both (uint32_t kind)
 {

@@ -73,9 +73,10 @@ become_target (struct core *core)
    */
   if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
     bitmaps_compare_all (core->bitmaps);
-  /* This copy is discarded because it has answered no client.  It may have been
-   * in sync with a third node.  Region bits were cleared then, although these
-   * regions differ from this peer's copy.
+  /* The histories forked, and this copy is discarded because it served no
+   * client after the fork.  Meanwhile, it may have been in sync with a
+   * replacement or clone of the peer.  That would have cleared the bits of
+   * regions that still differ from this peer's copy.  So compare all regions.
    */
   if (core->record.idle > 0 &&
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
@@ -124,8 +125,9 @@ refuse (struct core *core, enum gen_verdict verdict)
   peer_refused (core,
                 gen_refusal (verdict, &core->record, &core->peer.hello.record));
   /* A node of another volume or pair is not the peer, so the attempt to reach
-   * the peer has failed.  But a peer with a newer copy or other settings is
-   * there, and this node must not go on without it.
+   * the peer has failed.  But if the link is refused because of a newer copy or
+   * different settings, the peer counts as reachable, and this node must not
+   * serve without it.
    */
   if (verdict != GEN_REFUSE_STALE && verdict != GEN_REFUSE_ARBITER &&
       verdict != GEN_REFUSE_DURABILITY)
@@ -232,7 +234,9 @@ on_hello (struct core *core, const struct wire_hello *hello,
     return;
   }
   peering_hello (core, hello, frame);
-  /* The peer's lease belonged to a link that the peer has lost. */
+  /* A hello proves that the peer lost the previous link.  The peer's lease
+   * ended with that link, so this node need not wait for the lease to expire.
+   */
   lease_resigned (core);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * heartbeat.c: pings, and the end of a link to a peer that is silent, does not
- * acknowledge what it gets, or does not answer in time.  Only this file changes
+ * heartbeat.c: sends pings.  Drops the link if the peer is silent, does not
+ * acknowledge frames, or does not answer in time.  Only this file changes
  * core->heartbeat.
  */
 #include "internal.h"

@@ -22,18 +22,18 @@
  * write, with any arbiter and after any failure.  A new turn is made durable in
  * the same way before its client is accepted.  Only that client waits for it.
  *
- * If a client leaves a node that serves alone for the other one, before it got
- * an answer, both nodes may give the same turn to different clients.  This does
- * no harm: the first of them to write becomes the holder, and the others with
- * the same turn are refused.  After the next handshake, both nodes
- * know all turns.
+ * A client may make one node solo, and then move to the other node before it
+ * gets an answer.  Then the two nodes may give the same turn to different
+ * clients.  This does no harm: the first of them to write becomes the holder,
+ * and the others with the same turn are refused.  After the next handshake,
+ * both nodes know all turns.
  *
  * A client without a proxy, or with one of an older release, sends no turn.  It
  * has the turn that was the newest when it connected, and is newer than the
  * client with that turn.
  *
- * If the peer does not support holders (WIRE_CAN_HOLD), there is none while
- * both nodes are members.
+ * If the peer does not support holders (WIRE_CAN_HOLD), the volume has no
+ * holder while both nodes are members.
  */
 #include <string.h>
 
@@ -66,9 +66,14 @@ is_held (const struct gen_holder *holder)
 
 /* ------------------------------------------------------------ the record */
 
-/* Records NEXT.  BINDING is true if the holder itself changes: then requests
- * wait until NEXT is replicated.  The first holder of a volume may make this
- * node solo even before that, because no other client may make the peer solo.
+/* Records NEXT as the client that may write (the holder).  BINDING is false if
+ * requests need not wait until NEXT is replicated, as when only a fencing token
+ * was assigned.
+ *
+ * If NEXT replaces another client, the change is pending until the peer
+ * confirms it.  Meanwhile, a connecting client cannot make this node serve
+ * alone (holder_may_promote).  The volume's first holder is exempt, because
+ * there is no previous holder that could fail over to the peer.
  */
 static void
 set_holder (struct core *core, const struct gen_holder *next, bool binding)
@@ -88,8 +93,8 @@ set_holder (struct core *core, const struct gen_holder *next, bool binding)
     holder->binding = holder->number;
 }
 
-/* With clients=any, the holder is removed, so that a release without holders
- * can read the superblock.
+/* With clients=any, clears record.holder, so that older duet versions without
+ * this field can read the superblock.
  */
 void
 holder_start (struct core *core)
@@ -104,7 +109,7 @@ holder_start (struct core *core)
 
 /* ------------------------------------------------------------- the peer */
 
-/* Does this node determine the holder for both nodes? */
+/* Does this node decide for both nodes which client may write? */
 static bool
 is_authority (const struct core *core)
 {
@@ -123,8 +128,8 @@ follows (const struct core *core)
       (!core_is_primary (core) || core->peering.switching == SWITCH_GRANTED)));
 }
 
-/* Sends the holder to the peer, which acknowledges it with NUMBER.  If NUMBER
- * is 0, no acknowledgement is expected.
+/* Sends record.holder to the peer, which acknowledges it with NUMBER.  If
+ * NUMBER is 0, no acknowledgement is expected.
  */
 static void
 send (struct core *core, uint64_t number)
@@ -136,7 +141,10 @@ send (struct core *core, uint64_t number)
   action->frame.arg = number;
 }
 
-/* A resync target also gets the holder, before it becomes a member. */
+/* Tells the peer which client may write, once a change of record.holder is
+ * durable here.  The peer may be a backup or the target of a resync.  A target
+ * gets this information before its resync ends.
+ */
 void
 holder_replicate (struct core *core)
 {
@@ -163,8 +171,11 @@ core_holder (const struct core *core)
   return &core->holder.reported;
 }
 
-/* The backup has a newer holder, or the resync target has assigned newer turns
- * while it was solo.  Adopts them, because no turn may be assigned twice.
+/* Handles REPORTED, the peer's record of which client may write.  If the peer
+ * is the backup and its record is newer, this node adopts the whole record.
+ * Otherwise this node only catches up with the peer's counter of fencing
+ * tokens, because no token may be assigned twice.  A resync target may have
+ * assigned tokens while it served alone.
  */
 static void
 on_correction (struct core *core, const struct gen_holder *reported)
@@ -179,8 +190,9 @@ on_correction (struct core *core, const struct gen_holder *reported)
   }
 }
 
-/* Receives the peer's holder.  Between two members, the newer holder wins,
- * because a primary that was restored from a backup has an old one.
+/* Handles a HOLDER frame: the peer's record of which client may write.  If the
+ * nodes are in sync, the newer record wins, because a primary that was restored
+ * from a backup has an old one.
  */
 void
 on_holder (struct core *core, const struct core_event *event)
@@ -239,7 +251,7 @@ holder_link_lost (struct core *core)
   holder->reply_due = holder->corrects = false;
 }
 
-/* Do requests wait for the backup to acknowledge the holder? */
+/* Do requests wait for the backup to acknowledge a change of record.holder? */
 bool
 holder_awaits (const struct core *core)
 {
@@ -247,8 +259,8 @@ holder_awaits (const struct core *core)
     core->holder.known < core->holder.binding;
 }
 
-/* Has the peer stored the holder change with this NUMBER? That is required only
- * if the peer is a member and supports holders.
+/* Did the peer store the change of record.holder with this NUMBER?  That is
+ * required only if the peer is in sync and supports clients=one.
  */
 static bool
 is_known (const struct core *core, uint64_t number)
@@ -269,8 +281,8 @@ holder_advance (struct core *core)
   struct gen_holder next = core->record.holder;
 
   holder_replicate (core);
-  /* The peer does not support holders, so all clients are served.  Remove the
-   * holder.
+  /* The peer does not support clients=one, so all clients are served.  Forget
+   * which client had the exclusive right to write.
    */
   if ((core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET) &&
@@ -289,7 +301,7 @@ holder_advance (struct core *core)
 
 /* ------------------------------------------------------------ the clients */
 
-/* Does HOLDER keep out a client with this TURN? */
+/* Does HOLDER keep out a client whose fencing token is TURN? */
 static bool
 fences (const struct gen_holder *holder, const struct core_open *open,
         uint64_t turn)
@@ -309,8 +321,9 @@ holder_replaces (const struct gen_holder *next, const struct conn *conn)
   return fences (next, &conn->open, conn->turn);
 }
 
-/* Returns the turn that the client has sent.  A turn above all assigned ones
- * comes from a discarded copy.  Then the result is 0, as for a new client.
+/* Returns the fencing token that the client sent.  A token that is higher than
+ * all assigned ones comes from a discarded copy.  Then the result is 0, as for
+ * a new client.
  */
 static uint64_t
 reported_turn (const struct core *core, const struct core_open *open)
@@ -337,10 +350,11 @@ holder_refusal (const struct core *core, const struct core_open *open)
     : REASON_NONE;
 }
 
-/* May this client make the node go solo?  If there is a holder, only the holder
- * may, because it could be connected to the other node.  While the holder
- * changes, the nodes may have different holders.  Then only the backup may go
- * solo.
+/* May this client make the node serve alone?  If one client has the exclusive
+ * right to write, only that client may.  Otherwise a second client could
+ * activate this node while the writer uses the peer.  While the right passes to
+ * another client, the nodes may disagree on who has it.  Then only the backup
+ * may serve alone.
  */
 bool
 holder_may_promote (const struct core *core, const struct core_open *open)
@@ -360,8 +374,8 @@ assign_turn (struct core *core, struct conn *conn)
 
   conn->has_turn = true;
   conn->turn = reported_turn (core, &conn->open);
-  /* A client that takes the volume needs a turn above those of all attached
-   * clients.
+  /* A client that takes the volume needs a fencing token above those of all
+   * attached clients.
    */
   if (conn->turn != 0 && !conn->open.take)
     return;
@@ -386,7 +400,7 @@ holds (const struct gen_holder *holder, const struct conn *conn)
 }
 
 /* Returns true if CONN may write now.  Otherwise, begins or continues to make
- * its client the holder.
+ * its client the volume's only writer (the holder).
  */
 bool
 holder_acquire (struct core *core, struct conn *conn)
@@ -403,7 +417,7 @@ holder_acquire (struct core *core, struct conn *conn)
     return true;
   next.turn = conn->turn;
   if (next.turns < next.turn)
-    next.turns = next.turn; /* the volume's first turn */
+    next.turns = next.turn; /* fencing token 1 may not be recorded yet */
   next.client = conn->open.client;
   memcpy (next.host, conn->open.host, sizeof next.host);
   if (!same) {
@@ -421,8 +435,9 @@ release (struct core *core, const struct conn *conn)
 {
   struct gen_holder next = core->record.holder;
 
-  /* The turn is not compared: the proxy's programs have ended, so it may have a
-   * newer turn by now.
+  /* Compare only the client id, not the fencing token.  The applications that
+   * wrote through the proxy have disconnected, and the proxy requests a new
+   * token for later connections.
    */
   if (!is_held (&next) || conn->open.client != next.client)
     return;
@@ -431,18 +446,20 @@ release (struct core *core, const struct conn *conn)
   set_holder (core, &next, true);
 }
 
-/* Assigns a turn to an accepted client, and carries out "take" or "release".
- * Returns why the client must wait, or NONE.
+/* Assigns a fencing token to an accepted client.  If the client asked to take
+ * or release the exclusive right to write, does that too.  Returns why the
+ * client must wait, or NONE.
  */
 enum reason
 holder_admit (struct core *core, struct conn *conn)
 {
   if (!holder_is_enforced (core))
     return REASON_NONE;
-  /* Another client became the holder while this one was waiting. */
+  /* Another client took the right to write while this one was waiting. */
   if (conn->has_turn && fences (&core->record.holder, &conn->open, conn->turn))
     conn->has_turn = false;
-  /* Wait for the peer's first answer, because it may have assigned newer turns.
+  /* Wait for the peer's first answer, because the peer may have assigned higher
+   * fencing tokens than this node knows.
    */
   if (!conn->has_turn && is_authority (core) &&
       link_can (core, WIRE_CAN_HOLD) && core->holder.known == 0)

@@ -9,8 +9,8 @@
 
 struct conn;
 
-/* Replication state of the holder in the record.  Changes of the holder are
- * numbered from 1.
+/* Replication state of core->record.holder, which says which client may write.
+ * The changes of that field are numbered from 1.
  */
 struct holder {
   uint64_t number;
@@ -22,9 +22,10 @@ struct holder {
    */
   uint64_t sent, known;
   /* As backup or target: */
-  bool reply_due;  /* send WIRE_HELD when the holder is durable */
-  uint64_t answer; /* the number for WIRE_HELD */
-  bool corrects;   /* the peer has sent an older holder: send this one back */
+  bool reply_due;  /* send WIRE_HELD when the received change is durable */
+  uint64_t answer; /* that change's number, which WIRE_HELD returns */
+  /* The peer sent an outdated record.holder: reply with this node's own. */
+  bool corrects;
   struct gen_holder reported; /* payload of the HOLDER frame */
 };
 

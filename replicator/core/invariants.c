@@ -13,8 +13,10 @@
 #include "resize.h"
 #include "snapshot.h"
 
-/* Checking larger bitmaps would delay heartbeats. */
-enum { BITMAPS_CHECKED_MAX = 1024 }; /* regions: 4 GiB of 4 MiB each */
+/* The bitmaps are checked only up to this number of regions (a 4 GiB volume
+ * with 4 MiB regions).  Checking larger bitmaps would delay heartbeats.
+ */
+enum { BITMAPS_CHECKED_MAX = 1024 };
 
 static void
 check_lists (const struct core *core)
@@ -52,7 +54,7 @@ check_request (const struct core *core, uint32_t slot)
   if (holds)
     assert (ranges_held (core->ranges, slot));
   assert (r->used == (holds && write));
-  /* I5: the region bit is durable before the data. */
+  /* The region bit is durable before the data (I5 in docs/architecture.md). */
   if (write && (r->state == R_READY || r->state == R_RUNNING))
     assert (bitmaps_durable (core->bitmaps, r->offset, r->length));
   if (r->local_busy || r->peer_needed)
@@ -140,14 +142,16 @@ check_generation (const struct core *core)
   assert (core->saving.durable <= core->saving.version);
   assert (core->saving.binding <= core->saving.version);
   /* While the link is paused, this node is solo or outdated, or it is about to
-   * go on alone because the peer has failed.
+   * serve alone because the peer has failed.
    */
   if (core->pause.here && !pause_is_safe (core))
     assert (admin_pauses (core) || core->stopping || core->alone.consent);
   if (core->pause.here && core->phase == LINK_DECIDED)
     assert (core->this_link.resigning == RESIGN_REPORTED);
   if (core_may_serve (core)) {
-    /* I2, I7 */
+    /* Only the primary serves, and never from a copy that may be outdated (I2
+     * and I7 in docs/architecture.md).
+     */
     assert (record->data == DATA_CURRENT);
     assert (!record->outdated);
     assert (core_is_primary (core));

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * lease.c: arbiter=etcd: how long a primary of two members may serve
- * without an answer from its backup, and how long a backup waits before it
- * takes over.
+ * lease.c: arbiter=etcd: how long a primary with a backup may serve without an
+ * answer from its backup, and how long a backup waits before it takes over.
  *
  * The primary counts lease_ms from the moment at which it sent a ping that was
  * answered.  The backup counts grace_ms, which is longer, from the moment at
  * which it answered.  So the primary has stopped before the backup serves,
- * whatever happens to the frames in between (I2, I3).
+ * whatever happens to the frames in between (invariants I2 and I3 in
+ * docs/architecture.md).
  *
  * The backup need not wait if the primary has resigned: by a BYE, a hello on a
  * new link, a granted switchover, or by closing the connection.  A node resigns
@@ -115,8 +115,9 @@ took_over (const struct core *core)
     core->record.history[0].kind == GEN_TAKEOVER && !core->record.answered;
 }
 
-/* Is this node resyncing the peer?  Then the peer's lease had ended at the
- * handshake, and it serves no client, although its pings are answered.
+/* Is this node resyncing the peer?  If so, the peer's lease ended at the
+ * handshake.  This node still answers the peer's pings, but the peer serves no
+ * client.
  */
 static bool
 peer_is_target (const struct core *core)
@@ -124,8 +125,10 @@ peer_is_target (const struct core *core)
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE;
 }
 
-/* May this node serve, as far as both leases are concerned?  A solo node needs
- * no lease, because only it can create the next generation.
+/* Do the leases allow this node to serve?  A primary with a backup needs a
+ * valid lease of its own.  After a takeover, the former primary's lease must
+ * have ended.  A solo node needs no lease of its own, because no other node can
+ * create the next generation.
  */
 bool
 lease_holds (const struct core *core)

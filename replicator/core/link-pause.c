@@ -11,13 +11,15 @@
  *   backup:   wanted --nothing in progress--> saving --durable--> reported
  *   primary:  asked --> resigned: drops the link, goes on alone
  *
- * Until a resync begins, the backup's copy stays as it was at the pause.  It
- * becomes valid again by promote --force, or if the primary has failed, or is
- * possibly outdated, before it went on alone.
+ * Until a resync begins, the backup's copy stays as it was at the pause.  The
+ * operator can make that copy valid again with promote --force.  The copy also
+ * becomes valid if the primary never served alone, and the primary's own copy
+ * is now failed or possibly outdated.
  *
  * Paused nodes still exchange hellos, and then drop the link.  So each knows
- * which copy is newer.  A paused node is solo, or its copy is outdated: so one
- * node of a paused pair may always serve.
+ * which copy is newer.  A node pauses the link only if it is solo, or if its
+ * copy is outdated, which lets the peer go solo.  So a pause never leaves both
+ * nodes waiting for each other.
  *
  * A pause is not stored.  A restarted node reconnects, which causes at worst an
  * early resync.

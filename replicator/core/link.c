@@ -73,9 +73,9 @@ link_fill_hello (struct core *core)
 
 /* ----------------------------------------------------- loss of the link */
 
-/* Resets all state that depends on the lost link. Operations on the data file
- * that were started for the link may still run until EV_LINK_DOWN (invariant
- * I8).
+/* Resets all state that depends on the lost link.  Operations on the data file
+ * that were started for the link may still run until EV_LINK_DOWN (invariant I8
+ * in docs/architecture.md).
  */
 static void
 link_lose (struct core *core, enum reason reason)
@@ -122,10 +122,11 @@ link_error (struct core *core, enum reason reason)
   link_bye (core, WIRE_BYE_PROTOCOL, reason);
 }
 
-/* How long to wait before the next attempt.  A peer that refuses the link,
- * does not answer or has failed would do the same again, and clients would wait
- * for it each time.  But if the link was LOST during the handshake, the peer
- * was there a moment ago and may serve, so the next attempt follows soon.
+/* Returns the delay before the next connection attempt.  The delay is long if
+ * the peer refused the link, did not answer or failed.  An early attempt would
+ * end in the same way, and each attempt makes clients wait.  The delay is short
+ * if the link was LOST during the handshake, because the peer was running a
+ * moment ago and may be serving.
  */
 static uint64_t
 delay_ms (const struct core *core, bool lost)

@@ -33,12 +33,14 @@
  *      72  u32  flags           1 both, 2 answered, 4 outdated, 8 has_data
  *      76  u32  history_count   0 .. 32; 0 if data is blank, not 0 if it
  *                               is current
- *      80  u64  attempt_epoch   with feature 1, else zeros: the generation
- *      88  u64  attempt_id      that etcd was asked for, one epoch after
- *      96  u64  attempt_from    the present one, from which revision of
- *     104  u32  attempt_kind    the key, and its kind (2 .. 5)
- *     108  u32  idle            with feature 64, else 0: so many of the newest
- *                               generations have answered no client
+ *      80  u64  attempt_epoch   epoch of a generation requested from etcd:
+ *                               the present epoch + 1
+ *      88  u64  attempt_id      id of that generation
+ *      96  u64  attempt_from    key revision that the request expects
+ *     104  u32  attempt_kind    kind of that generation, 2 .. 5
+ *          (bytes 80 .. 107 are zeros without feature 1)
+ *     108  u32  idle            with feature 64, else 0: the number of most
+ *                               recent generations without a reply to a client
  *     112  u64  grow_to         with feature 4, else 0: the volume is being
  *                               grown from "size" to this size, and the data
  *                               file may have any length in between
@@ -49,8 +51,7 @@
  *             24  u64 session, 32 u32 kind (enum gen_kind), 36 u32 when
  *             it was made, in seconds since 1970, 0: not known
  *          those from history_count on are zeros
- *    1408  112 bytes disk_name   with feature 16, as all up to 1784, else
- *                               zeros: the permanent name of the data's disk,
+ *    1408  112 bytes disk_name   the permanent name of the data's disk,
  *                               ASCII, padded with zeros; may be empty
  *    1520  u32  sample_count    0 .. 16
  *    1524  u32  0
@@ -58,16 +59,17 @@
  *              0  u64 offset, a multiple of 4096, ascending,
  *              8  u64 hash, XXH3 of the block's 4096 bytes;
  *          those from sample_count on are zeros
- *    1784  u64  whole_s         with feature 32, else zeros, as the next
- *    1792  u64  found_s         three: struct gen_compared
+ *          (bytes 1408 .. 1783 are zeros without feature 16)
+ *    1784  u64  whole_s         the four fields of struct gen_compared
+ *    1792  u64  found_s
  *    1800  u64  different_bytes
  *    1808  u64  different_blocks
+ *          (bytes 1784 .. 1815 are zeros without feature 32)
  *    1816  96 bytes holder     with feature 256, else zeros: struct gen_holder
  *                               as in a frame (wire.c)
  *    1912  u32  pending         1: the peer may not know this holder yet
  *    1916  zeros
- *    2160  u32  unreadable      with feature 128, else zeros, as the next:
- *                               number of ranges, 1 .. 120
+ *    2160  u32  unreadable      number of ranges, 1 .. 120
  *    2164  u32  0
  *    2168  120 ranges of the data that cannot be read, ascending, without
  *          overlaps, within size:
@@ -75,6 +77,7 @@
  *              8  u64 length in the lower 63 bits; the highest bit: what the
  *                 data file has there is not the volume's content;
  *          those from unreadable on are zeros
+ *          (bytes 2160 .. 4087 are zeros without feature 128)
  *    4088  u32  0
  *    4092  u32  crc             CRC32C of bytes 0 .. 4091
  *
@@ -383,7 +386,7 @@ decode_compared (const uint8_t *slot, struct gen_record *record)
     compared->different_bytes <= record->size;
 }
 
-/* Reads the holder.  Returns false if a value is out of range. */
+/* Reads which client may write.  Returns false if a value is out of range. */
 static bool
 decode_holder (const uint8_t *slot, struct gen_record *record)
 {
@@ -439,8 +442,8 @@ decode_attempt (const uint8_t *slot, struct gen_record *record)
     record->attempt.gen.epoch == record->history[0].gen.epoch + 1;
 }
 
-/* Reads how many generations have answered no client.  Returns false if the
- * number is out of range.
+/* Reads the number of recent generations in which no client was answered.
+ * Returns false if the number is out of range.
  */
 static bool
 decode_idle (const uint8_t *slot, struct gen_record *record)

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * peering.c: what is known of the peer, and what the two nodes have agreed on
- * on this link.  Only this file changes core->peer and core->peering.
+ * peering.c: tracks the peer's state, and the relation that the nodes
+ * negotiated for the present link.  Only this file changes core->peer and
+ * core->peering.
  *
  *   none --the handshake--> create, source, target --joined--> sync
  *                       \-> sync, diverged
  *
- * A switch of the primary, at the node that asks for it and at the other one:
+ * The phases of a switchover, first at the node that asks for the primary role,
+ * then at the node that grants it:
  *
  *   none --> asked --granted, or denied--> none
- *   none --> granting --nothing runs--> granted --adopted--> none
+ *   none --> granting --running requests end--> granted
+ *        --this node records the peer's new generation--> none
  *
  * core->peering is reset when the link is lost.
  */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * peering.h: what is known of the peer (core->peer), and what the two nodes
- * have agreed on on this link (core->peering), with the transitions of both.
+ * peering.h: the peer's state (core->peer), the relation that the nodes
+ * negotiated for the present link (core->peering), and the functions that
+ * change these two structs.
  *
  * Relations while DECIDED:
  *
- *   CREATE    the volume is being created (T0)
+ *   CREATE    the volume is being created
  *   SYNC      same generation, both members; see record.primary
  *   SOURCE    the peer is outdated, and this node resyncs it
  *   TARGET    this node is outdated, and the peer resyncs it

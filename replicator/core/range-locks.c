@@ -20,7 +20,8 @@
 
 static const uint32_t NONE = UINT32_MAX; /* end of a list */
 
-/* Tags of the entries next to one in a list; NONE at its ends. */
+/* Tags of the previous and the next entry in a list; NONE at the list's ends.
+ */
 struct neighbours {
   uint32_t before;
   uint32_t after;

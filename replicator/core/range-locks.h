@@ -2,11 +2,11 @@
 /*
  * range-locks.h: byte-range locks, shared for reads and exclusive for writes.
  *
- * Entries are kept in order of arrival.  A new one that overlaps an older one
- * waits for it unless both are shared, whether the older one is held or itself
- * waiting, so no entry starves and overlapping writes take effect in order of
- * arrival.  Each entry counts the older entries that block it; at zero it holds
- * its range.
+ * Entries are kept in order of arrival.  Two entries conflict if they overlap
+ * and at least one is exclusive.  A new entry waits for all older entries that
+ * conflict with it, even those that are still waiting.  So no entry starves,
+ * and overlapping writes take effect in order of arrival.  Each entry counts
+ * the older entries that block it; at zero it holds its range.
  *
  * No I/O, no threads: the caller serialises.
  */
@@ -24,9 +24,9 @@ struct ranges;
 struct ranges *ranges_new (uint32_t capacity);
 void ranges_free (struct ranges *ranges);
 
-/* Requests a lock with TAG for [offset, offset+length).  Returns true when it
- * holds the range at once, false when it waits.  TAG must not be entered
- * already.  A length of 0 conflicts with nothing.
+/* Requests a lock with TAG for [offset, offset+length).  Returns true if the
+ * lock is granted at once, and false if the request must wait.  TAG must not be
+ * in use.  A length of 0 conflicts with nothing.
  */
 bool ranges_enter (struct ranges *ranges, uint32_t tag, uint64_t offset,
                    uint64_t length, bool exclusive);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * reason-table.h: why a node is in its state, or refuses something: what has
- * happened and, for an ADVICE, what the user can do.  Users see both as one
- * sentence, "WHAT: DO".  docs/recovery.md explains each (test-recovery-words
- * compares them).  reasons.h and reasons.c include this, each with its own
- * definition of REASON.
+ * reason-table.h: the messages that explain a node's state or a refusal.  A
+ * REASON says what happened.  An ADVICE also says what the user can do, and
+ * users see its two parts joined by a colon.  docs/recovery.md explains each
+ * message (test-recovery-words compares them).  reasons.h and reasons.c include
+ * this, each with its own definition of REASON.
  */
 
 /* --- Both copies were written independently (state "diverged") */

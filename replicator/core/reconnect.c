@@ -12,8 +12,9 @@ own (struct core *core)
   return (struct reconnect *) &core->reconnect;
 }
 
-/* How long an attempt for a waiting client may take.  Connecting and the
- * handshake need two round trips.
+/* Returns the timeout of a connection attempt while a client waits.  Connecting
+ * and the handshake need two round trips in total.  The timeout allows twice
+ * that, as a margin.
  */
 static uint64_t
 shortest_ms (const struct core *core)

@@ -137,8 +137,10 @@ record_outdate (struct core *core)
   save (core, true);
 }
 
-/* The peer has failed or is possibly outdated, and has not gone on alone.  So
- * this copy has all acknowledged writes, and is valid again.
+/* Clears the "outdated" flag, which this node set so that the peer could serve
+ * alone.  Called if the peer's copy failed or became possibly outdated before
+ * the peer served any client alone.  This copy then still has all acknowledged
+ * writes.
  */
 void
 record_reinstate (struct core *core)
@@ -177,7 +179,7 @@ record_overwrite (struct core *core)
 
 /* Reverts a new generation in which this node has neither served nor sent
  * anything, so that it does not keep the peer from serving.  A generation in
- * etcd counts as sent.  The size and the holder are kept.
+ * etcd counts as sent.  The size and record.holder are kept.
  */
 static void
 revert_generation (struct core *core)
@@ -209,13 +211,15 @@ record_fail (struct core *core)
 
 /* ---------------------------------------------------------- generations */
 
-/* Counts the new generation as one that has answered no client, so that this
- * copy can be discarded automatically after a split brain (gen_can_discard).
+/* Counts the new generation in record->idle, the number of recent generations
+ * in which no client was answered.  This count allows the copy to be discarded
+ * automatically after a split brain (gen_can_discard).
  *
- * The first answer then needs another write of the superblock.  So the count is
- * skipped if a request waits.  Nor does it begin with a generation that was
- * created for one proxy: the session numbers show whether that proxy has left
- * (is_abandoned in generation.c).
+ * Resetting the count costs a write of the superblock before the first answer.
+ * So the generation is not counted if a request is already waiting.  A count of
+ * 0 also stays 0 if the generation was created for one proxy.  In that case the
+ * session numbers show whether the proxy moved to the peer (is_abandoned in
+ * generation.c).
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -286,9 +290,9 @@ record_make (struct core *core, enum gen_kind kind, uint64_t client,
   become_primary (core, kind);
 }
 
-/* Treats the generation as if it had answered a client, so that any client is
- * accepted.  Call this only if the peer cannot have taken over, or if the
- * operator has decided.
+/* Sets "answered" without waiting for the first reply to a client, so that this
+ * node accepts any client.  Call this only if the peer cannot have taken over,
+ * or if the operator chose this node to serve.
  */
 void
 record_confirm (struct core *core)
@@ -376,7 +380,7 @@ record_hold (struct core *core, const struct gen_holder *holder, bool binding)
   save (core, binding);
 }
 
-/* PENDING is true if the backup may not know the holder yet. */
+/* PENDING is true if the backup may not know yet which client may write. */
 void
 record_hold_pending (struct core *core, bool pending)
 {

@@ -43,7 +43,9 @@ void record_attempt (struct core *core, enum gen_kind kind);
 void record_attempt_done (struct core *core);
 void record_attempt_failed (struct core *core);
 
-/* The holder, answers to clients, and the peer's identity. */
+/* These record which client may write, whether a client was served, and the
+ * peer's identity.
+ */
 void record_hold (struct core *core, const struct gen_holder *holder,
                   bool binding);
 void record_hold_pending (struct core *core, bool pending);

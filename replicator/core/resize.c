@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resize.c: the copies of the volume grow.  They never shrink.  After a
- * rollback, the volume can be smaller than its copies (rollback.c); then a
- * resize only has to raise this limit.
+ * resize.c: the copies of the volume grow.  They never shrink.  A rollback can
+ * limit the volume to less than the size of its copies (core->limit, see
+ * rollback.c).  A resize within the size of the copies only raises that limit.
  *
  * A node grows in three steps, each durable before the next begins:
  *
@@ -21,15 +21,15 @@
  *   backup:                            intent, extend, saving        |
  *                                                      <--resized----+
  *
- * So the size that a primary of two members shows is durable on both, and a
- * disk that is too small is found before either size has changed.  If the link
- * is lost, the backup continues: a larger copy does no harm.
+ * So a primary with a backup advertises only a size that is durable on both
+ * nodes.  A disk that is too small is found before either size has changed.  If
+ * the link is lost, the backup continues: a larger copy does no harm.
  *
  * If two copies of a volume differ in size when they meet, they drop the link,
- * and the smaller one grows first.  So two members always have
- * the same size, and no write is acknowledged behind the end of a member's
- * copy.  A solo node may acknowledge such a write, because then the other copy
- * is outdated by its generation.
+ * and the smaller one grows first.  So two members always have the same size,
+ * and no write is acknowledged beyond the end of a member's copy.  A solo node
+ * may acknowledge such a write, because then the other copy is outdated by its
+ * generation.
  */
 #include <errno.h>
 
@@ -310,7 +310,10 @@ on_resized (struct core *core, uint64_t result, uint64_t bytes)
 {
   struct grow *grow = own (core);
 
-  /* This node's store has failed, and the peer does not know that yet. */
+  /* Ignore the frame if this node's store failed, because the failure aborts
+   * the resize.  The frame is not a protocol error: the peer sent it before
+   * learning of the failure.
+   */
   if (core->disk.failed)
     return;
   if (!core_is_primary (core)) {
@@ -334,8 +337,8 @@ on_resized (struct core *core, uint64_t result, uint64_t bytes)
 
 /* -------------------------------------------------------- at a handshake */
 
-/* The sizes still differ in a second handshake.  May this node go on without
- * the peer?  Yes, if it has the newer copy or was the primary.
+/* Called if the sizes still differ in a second handshake.  May this node serve
+ * without the peer?  Yes, if it has the newer copy or was the primary.
  */
 static bool
 may_go_solo (const struct core *core, enum gen_verdict verdict)
@@ -375,7 +378,10 @@ resize_handshake (struct core *core, enum gen_verdict verdict)
   return true;
 }
 
-/* Has this copy been growing for so long that the peer should not wait? */
+/* Has extending the files taken half of dead_ms or more?  If so, this node
+ * refuses new links, so that the peer retries later instead of waiting for the
+ * handshake.
+ */
 bool
 resize_is_long (const struct core *core)
 {

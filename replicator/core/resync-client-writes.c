@@ -9,17 +9,18 @@
  *      only sets dirty bits, like in DRBD's Ahead mode.  The resync sends these
  *      blocks later, once, however often they were written.
  *   2. Clients that write faster than the link would keep the resync from
- *      ending.  So when the resync has sent 1.5 times its initial bytes, each
- *      write is sent, and waits for room in the send queue.
+ *      ending.  So when the resync has sent 1.5 times the amount that was dirty
+ *      at its start, each write is sent, and waits for room in the send queue.
  *   3. When no dirty bit is left, writes also wait for the target's
- *      acknowledgement, so that the target can become a member.
+ *      acknowledgement, so that the target can become the backup.
  *
  * With durability=flush, a resync begins in stage 2.  In all stages, a write
  * waits for the range lock of an overlapping chunk that is being read.
  *
- * In a reconcile, the peer is a member, so each write waits for its
- * acknowledgement.  Reads and writes also wait until their blocks are equal on
- * both nodes.
+ * A reconcile is a resync between two copies that both have all acknowledged
+ * writes, as after a crash.  During a reconcile, each write waits for the
+ * peer's acknowledgement.  Reads and writes also wait until their blocks are
+ * equal on both nodes.
  */
 #include "internal.h"
 #include "resync-client-writes.h"
@@ -27,7 +28,9 @@
 enum {
   /* The send queue is long if its delay exceeds this plus two round trips. */
   QUEUE_MS = 50,
-  /* Writes are deferred while more than 1/8 of the initial bytes is dirty. */
+  /* Clients' writes are not sent to the peer until the dirty bytes fall to 1/8
+   * of their number at the start of the resync.
+   */
   DEFER_DIVISOR = 8,
 };
 
@@ -89,9 +92,9 @@ writes_are_deferred (const struct core *core)
   return frames_oldest_ms (core) > long_queue_ms (core);
 }
 
-/* The send queue is kept short during a resync, because the target can become a
- * member only after it has received the whole queue. It is also kept short with
- * arbiter=etcd, because the lease expires if heartbeats are queued for too
+/* The send queue is kept short during a resync, because the target can become
+ * the backup only after it has received the whole queue.  It is also kept short
+ * with arbiter=etcd, because the lease expires if heartbeats are queued for too
  * long.
  */
 uint64_t
@@ -126,9 +129,11 @@ writes_defer (struct core *core, uint64_t offset, uint64_t length)
   chunks_note_deferred (core, offset, length);
 }
 
-/* May the chunk at OFFSET be compared?  Not while a frame for it is in flight
- * that is older than a deferred write.  The target could hash the chunk first,
- * and then overwrite an equal block with the old data.
+/* May the chunk at OFFSET be compared?  A deferred write changes this copy
+ * without being sent, so frames that were sent before it may carry stale data.
+ * The comparison must wait while such a frame for this chunk is in flight.
+ * Otherwise the target could hash the chunk first, and then overwrite an equal
+ * block with the stale data.
  */
 bool
 writes_allow_compare (const struct core *core, uint64_t offset)

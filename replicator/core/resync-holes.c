@@ -2,15 +2,15 @@
 /*
  * resync-holes.c: regions that are holes on both nodes are not compared.
  *
- * Before a long resync, the source asks for each page of the region map which
- * regions are holes here and which are holes at the peer.  If both are, the
- * copies are equal.  If only the peer's region is a hole, the data is sent
- * without a comparison.
+ * Before a long resync, the source finds out which regions are holes on each
+ * node.  It handles one page of the region map at a time.  If a region is a
+ * hole on both nodes, the copies are equal.  If only the peer's region is a
+ * hole, the data is sent without a comparison.
  *
  * Regions that a client writes meanwhile are left out.  The source looks for
- * its own holes first.  So if a region became a hole by a trim, the peer had
- * received that trim before it was asked, and all later changes of the peer's
- * region come from here.
+ * its own holes first.  So if a trim created one of these holes, the peer
+ * receives the trim before the request for its holes.  After that, only frames
+ * from the source can change the peer's region.
  */
 #include <string.h>
 

@@ -5,8 +5,10 @@
  *
  *   off --> marks --> copy --> drain --> join --> off
  *
- * A reconcile ends after the copy phase.  If the link is lost, the resync ends
- * in any phase.
+ * In the "marks" phase, the source receives the peer's region map.
+ * resync-progress.h describes the other phases.  If the peer already has all
+ * acknowledged writes, the resync is called a reconcile, and ends after the
+ * copy phase.  If the link is lost, the resync ends in any phase.
  */
 #include "internal.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resync-progress.h: the phase and progress of a resync, on its source.  A
- * reconcile is a resync whose target stays a member.
+ * reconcile is a resync whose target already has all acknowledged writes, as
+ * after a crash.
  */
 #ifndef DUET_CORE_RESYNC_PROGRESS_H
 #define DUET_CORE_RESYNC_PROGRESS_H

@@ -2,7 +2,8 @@
 /*
  * resync-source.c: the source of a resync: receives the target's region map,
  * then compares, reads and sends chunks.  A reconcile is a resync whose target
- * stays a member.  The target's part is in data-receive.c.
+ * already has all acknowledged writes, as after a crash.  The target's part is
+ * in data-receive.c.
  */
 #include <errno.h>
 #include <string.h>
@@ -229,8 +230,11 @@ source_chunk_locked (struct core *core, uint32_t slot)
     client_unlock (core, CORE_REQUESTS_MAX + slot);
     return;
   }
+  /* Without a comparison, forget which blocks clients wrote while the chunk
+   * waited for its lock.  They are dirty, so "blocks" already includes them.
+   */
   if (!chunk->compare)
-    chunk_take_deferred (core, slot); /* this read includes those blocks */
+    chunk_take_deferred (core, slot);
   read_chunk (core, slot, blocks);
 }
 
@@ -326,8 +330,9 @@ send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
     speed_chunk_equal (core);
 }
 
-/* A chunk could not be read.  If the peer is a member, this copy fails, and the
- * peer takes over.  If this is the only complete copy, the resync restarts.
+/* Handles a read error in a chunk.  If the peer has all acknowledged writes,
+ * this node marks its own copy as failed, and the peer takes over.  If this
+ * node has the only complete copy, the resync restarts.
  */
 static void
 chunk_failed (struct core *core, int error)
@@ -492,8 +497,9 @@ source_advance (struct core *core)
       core->change.kind != GEN_NONE || !core_record_saved (core) ||
       !core_synced (core) || core->disk.failed)
     return;
-  /* A member accepts data only from the primary of its own generation.  An
-   * outdated node accepts data only from a solo node.
+  /* Wait until the peer can accept data.  An up-to-date peer must first record
+   * this node's generation.  If the peer is outdated, this node must first
+   * become solo.
    */
   if ((core->peering.relation == REL_SYNC && !core->peering.peer_joined) ||
       (core->peering.relation == REL_SOURCE && core->record.both))

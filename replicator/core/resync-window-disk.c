@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-window-disk.c: the window of a resync whose chunks share only this
- * node's disk with clients' writes.  resync-window-disk.h has the rules.
+ * resync-window-disk.c: limits the resync chunks in flight while clients'
+ * writes compete with them only for this node's disk, and do not wait for the
+ * link.  resync-window-disk.h has the rules.
  */
 #include "resync-window-disk.h"
 

@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-window-disk.h: the window of a resync (its chunks in flight) while
- * clients' writes wait only for this node's disk.
+ * resync-window-disk.h: limits the number of resync chunks in flight (the
+ * window).  These rules apply while clients' writes wait for this node's disk,
+ * but not for the peer.
  *
- * A slow link or a slow target is no reason for fewer chunks then.  But chunks
- * use this node's processors and disk.  So the node measures how long clients'
- * writes take, as medians of DISK_WINDOW_SAMPLES:
+ * In that case, a slow link or a slow target does not delay clients.  But
+ * chunks use this node's processors and disk.  So the node measures how long
+ * clients' writes take, as medians of DISK_WINDOW_SAMPLES:
  *
- *   - The baseline is measured while no chunk is in flight.  For this, the
- *     resync pauses for a moment, at most for a twenty-fifth of the time.
+ *   - The baseline is the write latency while no chunk is in flight.  The
+ *     resync pauses briefly to measure it, for at most 4 % of the time.
  *   - Writes are slow if they take DISK_WINDOW_FACTOR times the baseline.  That
  *     is about twice what clients wait when both nodes are in sync.
- *   - Slow writes halve the window.  Otherwise the window doubles, until it was
- *     too wide for the first time, and then grows by one.
- *   - Each change waits for the effect of the last one: for as many chunks as
- *     the window is wide, and for a new median.
+ *   - Slow writes halve the window.  Otherwise the window grows.  It doubles at
+ *     each step until writes are slow for the first time.  After that, it grows
+ *     by one chunk at each step.
+ *   - The window changes again only after a full window of chunks has finished
+ *     and a new median is available.
  *   - While clients are idle, the window has its full size.
  *
  * With the smallest window, one chunk is read and sent while a second one is
- * made durable.  With only one chunk, a resync beside a client took 1.4 times
- * as long, and the p99 latency of the client's writes was a quarter lower.
+ * made durable.  In a benchmark with a writing client and a window of one
+ * chunk, the resync took 1.4 times as long, and the p99 latency of the client's
+ * writes was a quarter lower.
  */
 #ifndef DUET_CORE_RESYNC_WINDOW_DISK_H
 #define DUET_CORE_RESYNC_WINDOW_DISK_H
@@ -28,16 +31,21 @@
 #include "latency-baseline.h"
 
 enum {
-  DISK_WINDOW_SAMPLES = 8, /* at most one write is sampled per millisecond */
+  /* Number of write latencies from which a median is taken.  At most one write
+   * is sampled per millisecond.
+   */
+  DISK_WINDOW_SAMPLES = 8,
   DISK_WINDOW_MIN = 2,
   /* The minimum grows by one chunk per this many ms of round trip time. */
   DISK_WINDOW_RTT_MS = 4,
   DISK_WINDOW_FACTOR = 3,
-  DISK_WINDOW_FAST_US = 200, /* a write that is this fast is never slow */
+  DISK_WINDOW_FAST_US = 200, /* latencies up to this never count as slow */
   /* Clients count as idle this long after their last write. */
   DISK_WINDOW_IDLE_MS = 100,
-  DISK_WINDOW_PERIOD_MS = 5000, /* between measurements of the baseline */
-  DISK_WINDOW_PAUSE_MS = 200,   /* the longest pause for such a measurement */
+  /* Interval at which the resync pauses to measure undisturbed write latency.
+   */
+  DISK_WINDOW_PERIOD_MS = 5000,
+  DISK_WINDOW_PAUSE_MS = 200, /* the longest pause for such a measurement */
 };
 
 struct disk_window_samples {
@@ -52,7 +60,7 @@ struct disk_window {
   struct baseline baseline_us;
   uint64_t client_ms;       /* time of the last write; 0: none yet */
   uint64_t sample_ms;       /* time of the last sample */
-  uint64_t next_pause_ms;   /* when the baseline is measured again */
+  uint64_t next_pause_ms;   /* when the resync next pauses to measure latency */
   uint64_t paused_until_ms; /* no chunk begins before this time */
 };
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-window-link.h: the window of a resync (its chunks in flight) while
- * clients' writes wait behind its chunks, in the queue to the peer's disk.
+ * resync-window-link.h: limits the number of resync chunks in flight (the
+ * window).  These rules apply while clients' writes queue behind the chunks on
+ * their way to the peer's disk.  The baseline is the shortest time in which the
+ * peer recently acknowledged a chunk (latency-baseline.h).
  *
  *   - A chunk is slow if its acknowledgement takes longer than the baseline by
  *     more than an allowance.
@@ -27,7 +29,10 @@
 #include "latency-baseline.h"
 
 enum {
-  /* An fdatasync on a 7200 rpm disk varies by about two rotations. */
+  /* A chunk counts as slow if its latency exceeds the recent minimum by more
+   * than this.  The value allows for the jitter of fdatasync on a 7200 rpm
+   * disk, which is about two rotations.
+   */
   LINK_WINDOW_SLOW_MS = 20,
   /* Clients count as idle this long after their last write. */
   LINK_WINDOW_IDLE_MS = 1000,

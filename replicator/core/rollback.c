@@ -4,10 +4,11 @@
  * to the client that writes the snapshot back.
  *
  * That client or a node may fail in the middle.  So both nodes durably record
- * the snapshot before the first write and until after the last one
- * (WIRE_SNAPSHOT_ROLLBACK, an operation of snapshot.c).  Only another rollback
- * or a command of the operator ends this state.  The primary's record is
- * authoritative: a peer that was away is corrected before it becomes a member.
+ * the snapshot's id before the first write (WIRE_SNAPSHOT_ROLLBACK, an
+ * operation of snapshot.c).  They keep this record until the last write is
+ * complete.  Only another rollback or a command of the operator ends this
+ * state.  The primary's record is authoritative: a peer that was away is
+ * corrected before it becomes a member.
  *
  * The end of a rollback also records the size that the volume had at the time
  * of the snapshot (core->limit).  The copies stay as large as they are, because
@@ -109,7 +110,9 @@ rollback_decides (const struct core *core)
     : core->peering.relation != REL_TARGET;
 }
 
-/* Sends the rollback state, including its end, if the peer's state differs. */
+/* Sends this node's rollback state if the peer's state differs.  This also
+ * tells the peer when a rollback has finished.
+ */
 void
 rollback_advance (struct core *core)
 {

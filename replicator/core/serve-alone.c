@@ -19,13 +19,14 @@
  * If the peer's copy is newer, this node does not serve, even if the peer
  * cannot resync it now.
  *
- * A member that loses its peer goes on alone without a new client
+ * An up-to-date node that loses its peer goes solo on its own initiative
  *
  *   - if the peer has reported that it cannot serve;
  *   - or if a client without a proxy is still connected to this primary, and an
  *     attempt to reach the peer has failed.
  *
- * In all other cases a client decides (client-accept.c), or etcd (etcd.c).
+ * In all other cases the node waits until a client selects it by connecting
+ * (client-accept.c), or until etcd allows it to serve (etcd.c).
  */
 #include <errno.h>
 
@@ -71,8 +72,10 @@ alone_searching (const struct core *core)
   return core->alone.search_until_ms != 0;
 }
 
-/* The peer's machine reports that no node listens there.  With arbiter=etcd,
- * the search continues until etcd confirms this node's generation.
+/* Called when the peer's machine reports that no node listens there.  With
+ * arbiter=client, a restarted solo node then stops waiting for its peer and may
+ * serve.  With arbiter=etcd, it keeps waiting for etcd to confirm its
+ * generation.
  */
 void
 alone_peer_absent (struct core *core)
@@ -159,7 +162,10 @@ may_go_solo (const struct core *core)
     !core->record.possibly_outdated;
 }
 
-/* Creates a solo generation, if this node may do so without a new client. */
+/* Makes this node serve alone if the peer reported that it cannot serve.  Also
+ * does so if the peer is unreachable and a client without a proxy is still
+ * connected.
+ */
 void
 alone_try_solo (struct core *core)
 {

@@ -12,7 +12,7 @@ struct alone {
    * does not serve meanwhile.  0: the node is not searching.
    */
   uint64_t search_until_ms;
-  /* Reasons for a member to go solo after the link was lost: */
+  /* Reasons for this node to serve alone after the link was lost: */
   bool consent;   /* the peer has reported that it cannot serve */
   bool for_plain; /* clients without a proxy are connected */
   /* With for_plain: number of the connection attempt that must fail first. */

@@ -220,8 +220,8 @@ create_wait_reason (const struct core *core)
 static enum reason
 wait_reason (const struct core *core)
 {
-  /* A command of the former primary is still being stored.  It would overwrite
-   * the record of this rollback.
+  /* The store is still executing a snapshot command from the former primary.
+   * That command could overwrite the record of this rollback, so wait.
    */
   if (core->snapshot.op == WIRE_SNAPSHOT_ROLLBACK &&
       core->this_link.snapshot_busy)
@@ -304,7 +304,9 @@ run (struct core *core)
     carry_out (core, snapshot->op);
 }
 
-/* Sends the peer a deletion or release that it has missed. */
+/* Sends the peer a command that it missed: to delete a snapshot, or to release
+ * (free) a snapshot's data.
+ */
 static void
 repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
 {
@@ -316,7 +318,8 @@ repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
   send_to_peer (core, op);
 }
 
-/* Carries out a deletion or release on this node, unless the peer has refused.
+/* Deletes the snapshot or frees its data on this node, unless the peer refused
+ * to do the same.
  */
 static void
 follow_peer (struct core *core)
@@ -430,8 +433,8 @@ advance_holding (struct core *core)
 
 /* ------------------------------------------------------------ at the peer */
 
-/* Carries out the peer's command.  Before it creates a snapshot, the primary
- * has waited until all earlier frames were written here.
+/* Carries out the peer's command.  The primary requests a new snapshot only
+ * after this node has written all earlier frames.
  */
 static void
 on_peers_command (struct core *core, const struct wire_frame *frame)
@@ -526,7 +529,9 @@ snapshot_link_lost (struct core *core)
 {
   struct snapshot *snapshot = own (core);
 
-  /* The peer may serve from now on, without the snapshot. */
+  /* The peer did not confirm the new snapshot or the rollback, and could take
+   * over without it.  So the operation counts as failed.
+   */
   if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->peer_busy &&
       (snapshot->op == WIRE_SNAPSHOT_MAKE ||
        (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0)) &&

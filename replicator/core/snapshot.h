@@ -42,8 +42,8 @@ bool snapshot_runs (const struct core *core);
 bool snapshot_holds (const struct core *core);
 bool snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
                      bool for_peer);
-/* Makes the rollback command that has just begun also set the volume's size to
- * SIZE.
+/* Sets the SIZE that the volume will have after a rollback command.  Call this
+ * right after snapshot_begin.
  */
 void snapshot_set_size (struct core *core, uint64_t size);
 void on_snapshot (struct core *core, const struct wire_frame *frame);

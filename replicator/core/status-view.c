@@ -3,8 +3,9 @@
  * status-view.c: what users see of the core: the state, the sentence that says
  * why, and the figures of core_view.
  *
- * Each step that changes what status, log or page show increases a counter.
- * Only then does the engine compare the whole status.
+ * A counter is incremented whenever a step changes something that appears in
+ * the status, the log or the web page.  The engine compares the whole status
+ * only when this counter changes.
  */
 #include "client-sessions.h"
 #include "disk.h"

@@ -14,7 +14,7 @@ struct reported {
   bool linked, resyncing;
   struct gen_id gen;
   uint64_t size;
-  uint64_t holder;  /* number of the newest holder change */
+  uint64_t holder;  /* number of the newest change of who may write */
   uint64_t changes; /* how often the fields above have changed */
 };
 

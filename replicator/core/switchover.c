@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * switchover.c: the planned change of the primary (T4).  Only this file changes
- * core->switchover.
+ * switchover.c: the planned change of the primary (GEN_SWITCH).  Only this file
+ * changes core->switchover.
  *
  * The backup requests the role.  The primary finishes its running requests,
  * ends its clients' connections, and grants the request.  Then the backup
@@ -109,7 +109,9 @@ void
 on_switch_deny (struct core *core, uint64_t why)
 {
   admin_denied (core, why);
-  /* This node may have withdrawn its request in favour of the peer's request.
+  /* End the switchover only if this node's request is still open.  If both
+   * nodes asked at once, this node may be granting the peer's request by now,
+   * and that switchover must continue.
    */
   if (core->peering.switching == SWITCH_ASKED)
     peering_switch (core, SWITCH_NONE, 0);

@@ -7,7 +7,8 @@
  *
  * A difference means that a disk has changed data, or that another program
  * wrote to a data file.  The node reports it.  With repair, the primary's block
- * is sent as in a reconcile: clients wait until it is durable at the peer.
+ * is sent by a resync, and clients that access the block wait until it is
+ * durable at the peer.
  *
  *   start --> [wait for the rate] --> lock --> hash-request --> hash-reply
  *               ^                                                  |
@@ -184,7 +185,9 @@ add_difference (struct core *core, uint64_t offset, uint64_t length)
   view->different_blocks++;
 }
 
-/* Send the blocks that differ, as in a reconcile. */
+/* Starts a resync that sends the differing blocks.  The peer remains the backup
+ * meanwhile.
+ */
 static void
 repair (struct core *core)
 {

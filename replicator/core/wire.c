@@ -17,9 +17,12 @@
  *      u64 session, u32 kind, u32 zero; entries from history_count on are
  *      all zero
  *
- * A greeting's payload: u64 node, u64 boot, u64 dials, u64 answer.  A
- * holder's: u64 turns, turn, client, since_s, 32 bytes host, 32 bytes fenced,
- * ASCII padded with zeros.
+ * A GREETING frame opens each connection, before the hello.  Its payload is
+ * u64 node, u64 boot, u64 dials, u64 answer.
+ *
+ * A HOLDER frame says which client may write.  Its payload is u64 turns,
+ * u64 turn, u64 client, u64 since_s, 32 bytes host, 32 bytes fenced.  The last
+ * two are ASCII, padded with zeros.
  */
 #include <assert.h>
 #include <string.h>

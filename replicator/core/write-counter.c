@@ -40,7 +40,7 @@
 #include "write-counter.h"
 
 enum {
-  RECENT = 65536, /* most acknowledged frames that are remembered */
+  RECENT = 65536, /* maximum number of acknowledged frames to remember */
   /* Receiving this many frames makes a node increase its counter early. */
   RECENT_URGENT = RECENT / 4,
   JUMP_MAX = 16,
@@ -363,10 +363,13 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
   if (!source)
     return;
   /* A backup does not know which blocks the former primary has lost, so it
-   * compares all regions that are set in its region map.  A primary does the
-   * same if the peer has restarted and "recent" may be incomplete, as after a
-   * switchover that the peer did not adopt.  The peer's region map is not
-   * enough then: if the peer was restored, it has lost some of its bits, too.
+   * compares all regions that are set in its region map.
+   *
+   * A primary does the same if the peer restarted and the list of recently
+   * acknowledged frames may be incomplete.  That happens, for example, after an
+   * interrupted switchover.  The peer's region map is not enough then: a
+   * restarted peer may have been restored from a backup, which also loses bits
+   * of that map.
    */
   if (!core_is_primary (core) ||
       (restarted && (!counted || counters->missed_seq != 0)))
@@ -380,10 +383,11 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
 
 /* Checks whether either copy was restored to an older state.  FRAME, the first
  * frame of the peer's region map, carries the peer's counter and the last
- * counter that the peer received from this node (or from a clone of it).  A
- * possibly outdated peer is treated as restored, except with durability=flush:
- * there, every power cut causes that state, and it is enough to compare the
- * regions that are set in the region map.
+ * counter that the peer received from this node (or from a clone of it).
+ *
+ * A peer that reports "possibly_outdated" is treated as restored.  The
+ * exception is durability=flush, where every power cut sets that flag.  In that
+ * mode it is enough to compare the regions that are set in the region map.
  */
 void
 counter_compare (struct core *core, const struct wire_frame *frame)

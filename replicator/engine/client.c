@@ -316,9 +316,10 @@ is_done (void *opaque)
 
 /* Receives the peer's acknowledgement in this thread, if REQUEST is the only
  * request and waits for nothing else.  Returns false if that is not the case,
- * or if the receiver thread has not paused.  The only other event that can
- * affect such a request is the loss of the link, and then link_receive_acks
- * returns, too.  LOCK is held before and after.
+ * or if another thread is reading the link.  This thread cannot miss a wakeup
+ * meanwhile: only the acknowledgement or the loss of the link can affect the
+ * request, and link_receive_acks returns in both cases.  LOCK is held before
+ * and after.
  */
 static bool
 receive_ack_locked (struct engine *engine, const struct engine_request *request,
@@ -493,9 +494,9 @@ count_request (struct engine *engine, enum engine_kind kind, uint64_t began_us,
  * the read, and the connection is still open.  Then no write had begun, and
  * this node was serving.
  *
- * A read that needs the disk goes through the core, which must notice a disk
- * that hangs.  So does a read after the core's deadline, because this process
- * may have been suspended for long.
+ * A read that needs the disk goes through the core, so that the core can detect
+ * a hung disk.  A read also goes through the core if the core's deadline has
+ * passed, because this process may have been suspended for a long time.
  *
  * fast_read_period must be loaded after the data.  The kernel's copy ends with
  * an atomic operation on the page, which ensures this order.

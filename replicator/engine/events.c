@@ -133,8 +133,8 @@ report_view_locked (struct engine *engine)
   events->shown = view;
   if (view.gen_durable)
     events->gen = gen_current (&view.record);
-  /* Forget why the last attempt to connect failed only when the handshake has
-   * succeeded.  A TCP connection alone is not enough.
+  /* Keep the last connection error until a handshake succeeds.  A TCP
+   * connection alone does not clear the error.
    */
   if (view.linked && !before.linked)
     engine->refused[0] = '\0';

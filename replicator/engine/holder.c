@@ -13,9 +13,9 @@
 _Static_assert((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
                "a host name is as long everywhere");
 
-/* Copies the fields for clients=one from the export name ASK to OPEN: the turn
- * (a number that orders the clients), the claim and the host.  If ASK has no
- * host, uses this node's name for a local client, or else CLIENT.
+/* Copies the fields for clients=one from the export name ASK to OPEN: the
+ * fencing token, the claim and the host.  If ASK has no host, uses this node's
+ * name for a local client, or else CLIENT.
  */
 void
 engine_read_turn (const struct engine *engine, const struct export_ask *ask,
@@ -36,8 +36,8 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
   exportname_set_host (open->host, client[0] != '\0' ? client : "unknown");
 }
 
-/* Writes a text such as "beta holds it since 2026-01-31 12:00:00", or "" if the
- * volume has no holder.
+/* Writes a text such as "beta holds it since 2026-01-31 12:00:00", or "" if no
+ * client has the exclusive right to write.
  */
 static void
 holder_text (const struct gen_holder *holder, char text[ENGINE_HOLDER])
@@ -83,7 +83,9 @@ engine_holder_changed (const struct gen_holder *before,
     strcmp (before->host, now->host) != 0;
 }
 
-/* Describes the new holder NOW, for the log and the list of events. */
+/* Describes NOW, the new record of which client may write, for the log and the
+ * list of events.
+ */
 void
 engine_holder_message (const struct gen_holder *now, char text[ENGINE_REASON])
 {

@@ -208,7 +208,8 @@ struct engine_snapshot_list {
   struct snapshot_info list[SNAPSHOTS_MAX];
 };
 
-/* A snapshot that was deleted or released here; see snapshot-missed.c.
+/* A snapshot that this node deleted, or whose data it freed.  The peer may
+ * still have to do the same (snapshot-missed.c).
  */
 struct engine_missed {
   uint64_t id;
@@ -396,7 +397,8 @@ void engine_watch_pauses (void);
 uint64_t engine_paused_ms (void);
 /* Returns the milliseconds since 1970. */
 uint64_t engine_wall_ms (void);
-/* Returns the time of CLOCK_MONOTONIC in MS milliseconds, for a timed wait. */
+/* Returns the CLOCK_MONOTONIC time MS milliseconds from now, for a timed wait.
+ */
 struct timespec engine_monotonic_after (uint64_t ms);
 
 /* step.c */
@@ -518,7 +520,7 @@ void engine_note_label_locked (struct engine *engine,
  */
 bool engine_snapshot_is_ordered (uint64_t what);
 /* Reports changes of this node's snapshots to the core.  If SEND is true, also
- * sends deletions and releases that the peer has missed.
+ * resends snapshot commands that the peer missed (snapshot-missed.c).
  */
 void engine_poll_snapshots (struct engine *engine, bool send);
 /* Queues a job for an ACT_SNAPSHOT; LOCK is held. */
@@ -575,12 +577,13 @@ uint64_t engine_rollback_id_locked (const struct engine *engine,
 bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
 
 /* snapshot-missed.c */
-/* Forgets the deletions and releases that the peer has carried out.  If SEND is
- * true, sends the next remaining one.
+/* Goes through the snapshot commands that the peer missed, and forgets those
+ * that the peer has carried out since.  If SEND is true, sends the next
+ * remaining command.
  */
 void engine_send_missed (struct engine *engine, bool send);
-/* Updates the engine's copy of the store's list of missed changes; LOCK is
- * held.
+/* Copies IDS from the store to the engine.  IDS lists the snapshots for which
+ * the peer missed a "delete" or "release" command.  LOCK is held.
  */
 void engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
                                 uint32_t count);

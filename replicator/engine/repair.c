@@ -19,7 +19,7 @@ enum answer {
   ANSWER_CONTENT,
   ANSWER_NONE,    /* the peer cannot read the block either */
   ANSWER_LOST,    /* the link was lost */
-  ANSWER_NO_PEER, /* the peer is not in sync, or its release is too old */
+  ANSWER_NO_PEER, /* the peer is not in sync, or its duet is too old */
 };
 
 void

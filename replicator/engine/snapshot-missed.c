@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-missed.c: deletions and releases of snapshots that the peer
- * has missed while it was away, or has refused.
+ * snapshot-missed.c: resends snapshot commands that the peer refused, or missed
+ * while it was away.  There are two such commands.  "Delete" removes a
+ * snapshot.  "Release" frees a snapshot's data, but keeps its list of changed
+ * ranges.
  *
- * The store remembers these changes.  The peer's list of snapshots shows which
- * changes the peer has carried out, and those are forgotten.  The core sends
+ * The store remembers these commands.  The peer's list of snapshots shows which
+ * commands the peer has carried out, and those are forgotten.  The core sends
  * the others again, one at a time.  The peer's list is used only if it arrived
  * on the present link, and only while no snapshot command is in progress: the
  * peer may have created a snapshot that it has not listed yet.
@@ -36,7 +38,7 @@ missed_operation_locked (const struct engine_snapshots *all, uint64_t id)
                                         : WIRE_SNAPSHOT_RELEASE;
 }
 
-/* Does the peer still have to delete or release snapshot ID? */
+/* Does the peer still have to delete snapshot ID, or to free its data? */
 static bool
 is_due_locked (const struct engine_snapshots *all, uint64_t id)
 {
@@ -71,8 +73,8 @@ engine_send_missed (struct engine *engine, bool send)
   uint32_t count = 0;
 
   pthread_mutex_lock (&engine->lock);
-  /* If this node's copy is outdated, its pending deletions and releases are
-   * dropped, so the peer keeps those snapshots.
+  /* If this node's copy is outdated, its pending "delete" and "release"
+   * commands are dropped, so the peer keeps those snapshots.
    */
   bool outdated = core_record (engine->core)->outdated;
   bool known = all->peer_list_known && core_may_send_missed (engine->core);

@@ -22,7 +22,9 @@ engine_is_deleted_locked (const struct engine *engine, uint64_t id)
 
   for (uint32_t i = 0; i < all->missed_count; i++)
     if (all->missed[i].id == id) {
-      /* If the snapshot is still listed here, it was only released. */
+      /* A snapshot that is still listed here was not deleted.  Only its data
+       * was freed.
+       */
       for (uint32_t j = 0; j < all->local.count; j++)
         if (all->local.list[j].label.id == id)
           return false;

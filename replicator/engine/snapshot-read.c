@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-read.c: clients that read a snapshot, or what was written since an
- * older one.  These connections bypass the core.
+ * snapshot-read.c: serves clients that read a snapshot.  A client can read the
+ * whole snapshot, or only the ranges that changed since an older snapshot.
+ * These connections bypass the core.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -3,9 +3,10 @@
  * step.c: calls the core under the mutex and distributes its actions.
  * The timer calls the core at its next deadline.
  *
- * A client's thread does the local part of its request, the receiver thread the
- * peer's writes, job threads metadata and syncs, and the chunk thread the reads
- * of a resync.  Under the mutex, actions are only queued, and threads woken.
+ * A client's thread does the local part of its request.  The receiver thread
+ * stores the peer's writes.  Job threads write metadata and call fdatasync.
+ * The chunk thread reads the data for a resync.  While the mutex is held, this
+ * file only queues actions and wakes threads.
  */
 #include <assert.h>
 #include <string.h>
