@@ -72,7 +72,7 @@ uint32_t
 session_missing_locked (const struct proxy *proxy)
 {
   return proxy->live && proxy->join_failures > 0
-    ? proxy->conn_max - proxy->conn_count
+    ? proxy->join_max - proxy->conn_count
     : 0;
 }
 
@@ -148,17 +148,19 @@ expects_more_conns (const struct proxy *proxy, uint64_t now_ms)
     now_ms < proxy->join_ms + JOIN_WAIT_MS;
 }
 
-/* Begins to open connections until there are COUNT, unless the limit is
- * reached, an attempt is running, or the pause after a failure is not over.
+/* Begins to double the number of connections, up to conn_max.  Does nothing
+ * while an attempt is running, or during the pause after a failed attempt.
  */
 static void
-open_more (struct proxy *proxy, uint32_t count, uint64_t now_ms)
+open_more (struct proxy *proxy, uint64_t now_ms)
 {
+  uint32_t doubled = 2 * proxy->conn_count;
+
   if (proxy->conn_count == proxy->conn_max || proxy->joining ||
       now_ms < proxy->join_ms)
     return;
   proxy->joining = true;
-  proxy->join_max = count;
+  proxy->join_max = doubled < proxy->conn_max ? doubled : proxy->conn_max;
   proxy->join_ms = now_ms;
   node_join_locked (&proxy->nodes[proxy->session.node]);
 }
@@ -189,7 +191,7 @@ session_pick_conn (struct proxy *proxy)
       best = conn;
   }
   if (best != NULL)
-    open_more (proxy, proxy->conn_max, now_ms);
+    open_more (proxy, now_ms);
   /* If more connections will be ready soon, wait instead of using a full one.
    */
   return expects_more_conns (proxy, now_ms) ? NULL : best;
@@ -227,7 +229,7 @@ retire_conns (struct proxy *proxy)
   for (i = 0; i < proxy->conn_count; i++)
     oversized += has_idle_buffers (proxy->conns[i], now_ms);
   if (oversized > 0 && proxy->conn_count == 1)
-    open_more (proxy, 2, now_ms);
+    open_more (proxy, now_ms);
   while (i-- > 0) {
     struct conn *conn = proxy->conns[i];
     bool unused = i > 0 && now_ms >= conn->used_ms + UNUSED_MS;

@@ -43,12 +43,21 @@ diff <(echo "$promised") \
                 | join (".")] | unique | .[]' | sort -u) ||
   fail 'the manual has other keys'
 
-# It has one connection until its clients need more.
+# It has one connection until its clients need more.  Two connections are enough
+# for 32 small requests.  For 64 large ones, it opens as many as it may.
 [ "$(status .connections)" = 1 ] || fail "$(status .)"
-nbdsh "$proxy_uri" 'buffers = [nbd.Buffer (1 << 20) for _ in range (32)]
-cookies = [h.aio_pread (buffer, 0) for buffer in buffers]
-while h.aio_in_flight () > 0: h.poll (-1)'
-wait_for 10 '[ "$(status .connections)" = 16 ]' || fail "$(status .)"
+# connections_after COUNT SIZE: after COUNT reads at the same time.
+connections_after ()
+{
+  nbdsh "$proxy_uri" "buffers = [nbd.Buffer ($2) for _ in range ($1)]
+for _ in range (5):
+    cookies = [h.aio_pread (buffer, 0) for buffer in buffers]
+    while h.aio_in_flight () > 0: h.poll (-1)"
+  status .connections
+}
+wait_for 30 '[ "$(connections_after 32 16384)" -gt 1 ]' || fail "$(status .)"
+[ "$(connections_after 32 16384)" -le 2 ] || fail "$(status .)"
+wait_for 30 '[ "$(connections_after 64 262144)" = 16 ]' || fail "$(status .)"
 
 # A write is under way when its node stops, and is sent again to the other.
 # The client connects first, because an idle proxy opens a new session for it.

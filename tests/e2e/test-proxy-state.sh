@@ -83,11 +83,11 @@ nbd_python 'h.pread (512, 0)'
 has_connections 1 0 || fail 'more connections than are needed'
 touch "$dir/b.full"
 read_several
-wait_for 10 'has_connections 1 3' || fail 'it does not count what is missing'
+wait_for 10 'has_connections 1 1' || fail 'it does not count what is missing'
 rm "$dir/b.full"
 wait_for 10 'read_several; has_connections 4 0' ||
   fail 'it does not ask again for what was missing'
-grep -q '1 of 4 connections.* before the handshake: .*connection limit' \
+grep -q '1 of 2 connections.* before the handshake: .*connection limit' \
   "$dir/proxy.log" || fail 'the log has no reason'
 wait_for 10 "[ \$(wc -l < '$dir/b.asked') -eq 4 ]"
 [ "$(sort -u "$dir/b.asked" | wc -l)" -eq 1 ] || fail 'different names'
