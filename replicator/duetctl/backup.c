@@ -408,7 +408,7 @@ sync_file (const char *path)
 }
 
 static bool
-finish (struct backup *backup)
+finish (struct backup *backup, bool resumed)
 {
   const char *file = backup->options->file;
   char label[QCOW2_LABEL];
@@ -421,7 +421,7 @@ finish (struct backup *backup)
   }
   nbd_close (backup->image);
   backup->image = NULL;
-  if (!qcow2_finish (backup->part, label))
+  if (!qcow2_finish (backup->part, label, resumed))
     return false;
   /* The user may release the snapshot as soon as this command exits, so the
    * file must be durable by then.
@@ -524,7 +524,8 @@ make_backup (struct backup *backup)
   if (from == 0 && !begin_image (backup))
     return false;
   backup->image = qcow2_open (backup->part);
-  return backup->image != NULL && copy_from (backup, from) && finish (backup);
+  return backup->image != NULL && copy_from (backup, from) &&
+    finish (backup, from > 0);
 }
 
 int

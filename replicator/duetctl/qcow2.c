@@ -182,10 +182,10 @@ qcow2_open (const char *file)
 }
 
 bool
-qcow2_finish (const char *file, const char *label)
+qcow2_finish (const char *file, const char *label, bool resumed)
 {
   char *path = qcow2_path (file);
-  json_t *chain = read_chain (file);
+  json_t *chain = resumed ? read_chain (file) : NULL;
   /* An earlier run may have been interrupted after it had created the bitmap.
    */
   bool again = find_bitmap (json_array_get (chain, 0), label) != NULL;
@@ -194,7 +194,7 @@ qcow2_finish (const char *file, const char *label)
   const char *const words_again[] = { "qemu-img", "bitmap", "--remove",
                                       "--add",    "-g",     "64M",
                                       path,       label,    NULL };
-  bool finished = chain != NULL &&
+  bool finished = (!resumed || chain != NULL) &&
     run_program (again ? words_again : words) == 0;
 
   json_decref (chain);

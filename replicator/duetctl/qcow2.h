@@ -36,9 +36,10 @@ bool qcow2_create (const char *file, const char *base, uint64_t size);
 struct nbd_handle *qcow2_open (const char *file);
 
 /* Call this when all data is written.  From now on, QEMU records each write to
- * FILE in a bitmap with the name LABEL.  Returns false after printing an error.
+ * FILE in a bitmap with the name LABEL.  RESUMED is true if an earlier run
+ * created FILE.  Returns false after printing an error.
  */
-bool qcow2_finish (const char *file, const char *label);
+bool qcow2_finish (const char *file, const char *label, bool resumed);
 
 enum qcow2_state {
   QCOW2_INTACT,

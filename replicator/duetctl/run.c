@@ -9,10 +9,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -122,6 +124,8 @@ wait_for_program (const struct program *program, pid_t child)
   bool late = false, signalled = false;
   int status = -1;
   pid_t ended;
+  /* Wakes poll when the child exits.  If pidfd_open fails, poll just sleeps. */
+  struct pollfd exited = { .fd = pidfd_open (child, 0), .events = POLLIN };
 
   /* Send SIGTERM once, and SIGKILL if the program does not end in time. */
   while ((ended = waitpid (child, &status, WNOHANG)) == 0 ||
@@ -136,8 +140,10 @@ wait_for_program (const struct program *program, pid_t child)
       kill (child, SIGKILL);
       kill (-child, SIGKILL);
     }
-    sleep_ms (POLL_MS);
+    poll (&exited, 1, POLL_MS);
   }
+  if (exited.fd != -1)
+    close (exited.fd);
   return late            ? RUN_TIMEOUT
     : WIFEXITED (status) ? WEXITSTATUS (status)
                          : RUN_FAILED;
