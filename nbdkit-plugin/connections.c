@@ -22,7 +22,6 @@
 
 #include "client-sockets.h"
 #include "clock.h"
-#include "heap.h"
 #include "net/keepalive.h"
 #include "notice.h"
 #include "process.h"
@@ -218,10 +217,8 @@ watch (void *opaque)
   unsigned passed_ms = 0;
 
   (void) opaque;
-  while (!atomic_load (&done) && nbdkit_nanosleep (KEEPALIVE_CHECK_S, 0) == 0) {
+  while (!atomic_load (&done) && nbdkit_nanosleep (KEEPALIVE_CHECK_S, 0) == 0)
     client_sockets_each (check_alive, 0);
-    heap_trim (); /* releases the buffers of connections that have ended */
-  }
   /* Repeat the shutdown of the sockets, because nbdkit may just have accepted
    * one more client.
    */

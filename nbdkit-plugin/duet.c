@@ -314,6 +314,7 @@ duet_close (void *handle)
 
   engine_close (h->conn);
   free (h);
+  heap_trim ();
 }
 
 static const char *

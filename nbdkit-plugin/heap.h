@@ -13,7 +13,9 @@ void heap_map_large_blocks (void);
  * has started, and before clients connect.
  */
 void heap_prepare_requests (void);
-/* Returns freed memory to the system.  Call this periodically. */
+/* Returns freed memory to the system.  Call this when a connection closes: its
+ * worker threads have exited by then, and their buffers are free.
+ */
 void heap_trim (void);
 
 #endif /* DUET_HEAP_H */
