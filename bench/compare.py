@@ -46,7 +46,7 @@ def start_volume(bench: Bench, build: str, name: str) -> dict[str, str]:
     """Starts two nodes and a proxy of BUILD.  Returns the URI of each path."""
     pair = Tools(build, bench.tools.folder).pair(name, bench.scale.area).start()
     bench.fill(pair.uri('a'), bench.scale.area)
-    return {'direct': pair.uri('a'), 'proxy': pair.start_proxy()}
+    return {'direct': pair.uri('a'), 'proxy': pair.start_used_proxy()}
 
 
 def measure_round(bench: Bench, other: str, number: int) -> Ratios:

@@ -129,7 +129,7 @@ def run(bench):
     pair, pids = started(bench, 'counts')
     cached, cached_pids = started(bench, 'cached', ['durability=flush'])
     targets = {'duet': (pair, pids, pair.uri('a')),
-               'proxy': (pair, pids, pair.start_proxy()),
+               'proxy': (pair, pids, pair.start_used_proxy()),
                'cached': (cached, cached_pids, cached.uri('a'))}
     pids['proxy'] = pair.proxy_servers[0].process.pid
     count = bench.scale.counted

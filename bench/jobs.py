@@ -125,8 +125,8 @@ class Contest:
         self.pairs[1].kill_node('b')
         # The first client makes it go on alone.
         bench.meter.load(self.uri['solo'], count=8)
-        self.uri['proxy'] = self.pairs[0].start_proxy()
-        self.uri['cachedproxy'] = self.pairs[3].start_proxy()
+        self.uri['proxy'] = self.pairs[0].start_used_proxy()
+        self.uri['cachedproxy'] = self.pairs[3].start_used_proxy()
         self.uri['nbdplugin'] = tools.nbdkit_unix(
             'nbdplugin', 'nbd', 'uri=' + self.uri['duet'])
 

@@ -82,7 +82,8 @@ def start_servers(bench: Any, tools: Any) -> Contestants:
              'backup': pair.nodes['b'].process.pid}
     return {
         'duet': (pair.uri('a'), nodes),
-        'proxy': (pair.start_proxy(), {**nodes, 'proxy': tools.newest_pid()}),
+        'proxy': (pair.start_used_proxy(),
+                  {**nodes, 'proxy': tools.newest_pid()}),
         'fua': (tools.nbdkit_tcp('fua', '--filter=fua', 'file',
                                  tools.new_file('single', area),
                                  'fuamode=force'),

@@ -15,6 +15,8 @@ import socket
 import subprocess
 import time
 
+import nbd
+
 PATIENCE_S = 60
 # Of each connection, of every nbdkit here.  Its default, 16, would be the
 # limit of what a deeper queue can show.  But where nodes die there is one
@@ -75,6 +77,7 @@ class Server:
     def __init__(self, name, argv, is_ready, log, stdin=subprocess.DEVNULL):
         self.name = name
         self.log = log
+        self.client = None  # see start_used_proxy
         with open(log, 'ab') as out:
             self.process = subprocess.Popen(
                 argv, stdin=stdin, stdout=out, stderr=out,
@@ -305,6 +308,20 @@ class Pair:
             name, 'node=' + self.uri('a'), 'node=' + self.uri('b'),
             'state=' + self.tools.path(name + '.st'))
         self.proxy_servers.append(Server.running[-1])
+        return uri
+
+    def start_used_proxy(self) -> str:
+        """Starts a proxy with a client that stays connected, as a virtual
+        machine does.  Returns the proxy's URI.
+
+        A second after its last client has left, a proxy closes its connections.
+        The node would then end hundreds of threads while another contestant is
+        measured.
+        """
+        uri = self.start_proxy()
+        proxy = self.proxy_servers[-1]
+        proxy.client = nbd.NBD()
+        proxy.client.connect_uri(uri)
         return uri
 
     def kill_node(self, node):
