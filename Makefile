@@ -32,8 +32,9 @@ SHELLS := $(sort $(wildcard replicator/*.c \
 
 # What becomes a plugin or a program of its own.
 BOTH_PLUGINS := $(addprefix nbdkit-plugin/,client-sockets.c connections.c \
-  heap.c parameters.c process.c server-address.c)
-DUET := $(addprefix nbdkit-plugin/,duet.c node-parameters.c) $(BOTH_PLUGINS)
+  parameters.c process.c server-address.c)
+DUET := $(addprefix nbdkit-plugin/,duet.c heap.c node-parameters.c) \
+  $(BOTH_PLUGINS)
 DUETPROXY := nbdkit-plugin/duetproxy.c $(BOTH_PLUGINS)
 DUETCTL := $(sort $(wildcard replicator/duetctl/*.c))
 PROGRAM := $(sort $(wildcard replicator/duetproxy/*.c)) \
@@ -564,6 +565,10 @@ demo: deps
 demo-built: all $(TOOLS)
 	@BUILD=$(BUILD) tests/e2e/demo.sh
 
+.PHONY: docs
+docs:
+	docs/update-messages.py replicator/core/reason-table.h docs/recovery.md
+
 .PHONY: tidy tidy-built
 tidy: deps-tidy
 	@$(MAKE) --no-print-directory tidy-built
@@ -762,6 +767,7 @@ help:
 	@echo '  WITH=../old/build ROUNDS=20'
 	@echo 'V=1                 show the commands'
 	@echo 'make stories-update rewrite the traces in tests/sim/stories'
+	@echo 'make docs           update the tables of messages in recovery.md'
 	@echo 'make tidy           formatting, linters, rules for the core'
 	@echo 'make install        DESTDIR= prefix= plugindir= unitdir='
 	@echo '                    completiondir=; the same for make uninstall'

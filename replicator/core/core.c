@@ -19,8 +19,8 @@
  *   diverged   no data is sent; serves only if it is solo
  *   failed     does not serve or link until it is restarted
  *
- * The files of this folder must never block, allocate memory or make system
- * calls.
+ * The files of this folder must never block or make system calls.  A step never
+ * allocates memory.
  */
 #include <errno.h>
 #include <stdlib.h>

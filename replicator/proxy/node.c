@@ -321,7 +321,7 @@ format_refusal (char message[UPSTREAM_MESSAGE_MAX],
   if (volume != 0 && description->volume != 0 && description->volume != volume)
     snprintf (
       message, UPSTREAM_MESSAGE_MAX,
-      "it has another volume than this proxy has used before: if the volume "
+      "its volume is not the one that this proxy used before: if the volume "
       "was recreated, stop this proxy and its client, delete the state= file, "
       "and start them again");
   else

@@ -60,4 +60,4 @@ start_nodes
 start_proxy state="$dir/proxy.state"
 nbdsh "$proxy_uri" 'h.pread(1, 0)' > /dev/null 2>&1 &
 tracked+=("$!")
-wait_for 20 'grep -q "it has another volume than this proxy" "$dir/proxy.log"'
+wait_for 20 'grep -q "its volume is not the one that this" "$dir/proxy.log"'

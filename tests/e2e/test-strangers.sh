@@ -48,10 +48,10 @@ nbd_port[c]=$port
 : > "$dir/b.log"
 start_node c
 says c 'it is linked to another node'
-wait_for 20 "grep -q 'no link with 127.0.0.1: it is another node' \
+wait_for 20 "grep -q 'no link with 127.0.0.1: it is not the node' \
   '$dir/b.log'" || fail 'b does not name the stranger'
 is_insync a || fail 'the pair has parted'
-[ "$(grep -c 'another node' "$dir/b.log")" = 1 ] || fail 'b repeats itself'
+[ "$(grep -c 'is not the node' "$dir/b.log")" = 1 ] || fail 'b repeats itself'
 stop_node c
 
 # A clone of b: once a has seen both, it stays with the first.

@@ -237,7 +237,7 @@ START_TEST (only_its_peer_replaces_a_connection)
   ck_assert (raw_closed (stranger));
   close (stranger);
   WAIT (a.refusals == 1);
-  ck_assert_ptr_nonnull (strstr (a.refusal, "another node"));
+  ck_assert_ptr_nonnull (strstr (a.refusal, "is not the node"));
 
   int self = raw_dial (a.port);
   raw_greet (self, 5, 50, 1, WIRE_TAKEN);
