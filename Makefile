@@ -552,8 +552,11 @@ bench-built: all $(BENCHES) $(BUILD)/tests/preload-sync-delay.so
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' OUT='$(OUT)' \
 	  PARTS='$(PARTS)' bench/run.py
 
-.PHONY: bench-compare
-bench-compare: all $(BENCHES)
+.PHONY: bench-compare bench-compare-built
+bench-compare: deps-bench
+	@$(MAKE) --no-print-directory bench-compare-built
+
+bench-compare-built: all $(BENCHES)
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' WITH='$(WITH)' \
 	  ROUNDS='$(ROUNDS)' bench/compare.py
 
