@@ -8,7 +8,7 @@
 export BUILD BENCH=smoke DIR=$dir/data PYTHONDONTWRITEBYTECODE=1
 
 # The expected ranks are those of the tables for the sign test.
-PYTHONPATH=bench python3 - << 'END'
+PYTHONPATH=bench /usr/bin/python3 - << 'END'
 from compare import describe, interval
 for count, ranks in (6, (1, 6)), (10, (2, 9)), (20, (6, 15)), (100, (40, 61)):
     assert interval(list(range(count, 0, -1))) == ranks, count
