@@ -72,7 +72,7 @@ was_accepted_by (const union address *local, socklen_t length,
   }
 }
 
-/* Returns the listening socket that has accepted the connection, or NULL. */
+/* Returns the listening socket that accepted the connection, or NULL. */
 static const struct listener *
 find (const union address *address, socklen_t length)
 {

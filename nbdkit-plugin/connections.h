@@ -23,9 +23,9 @@ bool connection_client (char *name, size_t size);
  */
 int64_t connection_process (void);
 
-/* Records which connection this thread is serving.  CLOSED points to the flag
- * in which connection_check_closed caches its result for that connection, or is
- * NULL if the thread serves none.
+/* Records which connection this thread is serving.  CLOSED points to the
+ * connection's flag, in which connection_check_closed caches its result.  Pass
+ * NULL if the thread is not serving a connection.
  */
 void connection_enter (atomic_bool *closed);
 /* Returns true if this thread's client (see connection_enter) has disconnected,

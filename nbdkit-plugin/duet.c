@@ -399,8 +399,9 @@ conn_of (void *handle)
   return h->conn;
 }
 
-/* Reports the result to nbdkit.  If the engine has ended the connection, the
- * client is disconnected, so that it does not have to wait.
+/* Reports the result to nbdkit.  ESHUTDOWN means that the engine no longer
+ * serves this connection.  In that case, this function tells nbdkit to close
+ * the socket, so that the client notices at once.
  */
 static int
 answer (int r)

@@ -3,9 +3,10 @@
  * parameters.c: reads the parameters of a proxy, and reports wrong parameters
  * of nodes and proxies.
  *
- * nbdkit exits with status 1 after any error.  After an error in VOLUME.conf,
- * the status is EX_CONFIG, so that systemd does not restart the unit
- * (RestartPreventExitStatus=): the file must be corrected first.
+ * Normally nbdkit exits with status 1 after an error.  If the error is in
+ * VOLUME.conf, the plugin exits with EX_CONFIG instead.  That status keeps
+ * systemd from restarting the unit (RestartPreventExitStatus=), which would be
+ * useless until VOLUME.conf is corrected.
  */
 #include "parameters.h"
 

@@ -21,10 +21,10 @@ int proxy_parameter (struct proxy_options *options, const char *name,
                      const char *value);
 int proxy_parameters_complete (struct proxy_options *options);
 
-/* Reports ERROR, which a restart cannot fix: the value of the parameter NAME is
- * wrong, or, if NAME is NULL, the parameters do not go together.  If the
- * parameters come from VOLUME.conf, reports the line, and ends the process.
- * Otherwise returns -1.
+/* Reports ERROR, a configuration error that a restart cannot fix.  NAME is the
+ * parameter whose value is wrong.  Pass NULL if the combination of parameters
+ * is wrong.  If the parameters come from VOLUME.conf, reports the line, and
+ * ends the process.  Otherwise returns -1.
  */
 int parameters_refuse (const struct option_table *table, const char *name,
                        const char *error);

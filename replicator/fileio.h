@@ -20,9 +20,10 @@ int fileio_read (int fd, void *buffer, uint64_t length, uint64_t offset);
 int fileio_write (int fd, const void *buffer, uint64_t length, uint64_t offset);
 int fileio_write_zeros (int fd, uint64_t length, uint64_t offset);
 
-/* Locks LENGTH bytes from OFFSET on for writing, or up to the end of the file
- * if LENGTH is 0.  The lock belongs to the open file and not to the process.
- * Does not wait.  Returns -1 with EBUSY if another open file has the lock.
+/* Takes a write lock on LENGTH bytes at OFFSET.  If LENGTH is 0, the lock
+ * extends to the end of the file.  The lock belongs to the open file and not to
+ * the process.  Does not wait.  Returns -1 with EBUSY if another open file has
+ * the lock.
  */
 int fileio_lock (int fd, uint64_t offset, uint64_t length);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * limiter.c: counts the lines of each kind.  If there is no free entry for a
- * new kind, the new kind replaces the least recently used one.
+ * limiter.c: rate-limits the log by counting the lines of each kind.  Two lines
+ * are of the same kind if they differ only in their numbers.  If there is no
+ * free entry for a new kind, the new kind replaces the least recently used one.
  */
 #include "limiter.h"
 

@@ -9,8 +9,8 @@
 
 #include "version.h"
 
-/* This symbol is weak.  Installed programs are linked with another one, which
- * the Makefile creates.
+/* This is a weak default.  In installed programs, a definition that the
+ * Makefile generates overrides it.
  */
 __attribute__ ((weak)) const char duet_version[] = DUET_VERSION;
 

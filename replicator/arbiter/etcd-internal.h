@@ -19,7 +19,7 @@ struct endpoint {
   struct resolve resolve;
   CURL *easy;
   bool running;
-  bool sent; /* libcurl has read the body, or a part of it */
+  bool sent; /* libcurl took some or all of the request body */
   const char *body;
   size_t body_left;
   size_t header_size;
@@ -47,7 +47,7 @@ struct call {
 struct etcd {
   struct endpoint endpoints[ETCD_ENDPOINTS_MAX];
   unsigned count;
-  unsigned preferred; /* the endpoint that has answered last */
+  unsigned preferred; /* the endpoint that answered most recently */
   CURLM *multi;
   struct curl_slist *plain_header, *token_header;
   char *user;
@@ -59,7 +59,8 @@ struct etcd {
   char reason[ETCD_REASON_MAX];
   /* Why etcd refuses writes, or "". */
   char refusal[ETCD_REASON_MAX];
-  uint64_t probed_ms; /* time of the last test whether etcd accepts writes */
+  /* When etcd was last probed to see if it accepts writes. */
+  uint64_t probed_ms;
   atomic_bool stopped;
 };
 

@@ -4,8 +4,8 @@
  * duet-start(1) describes the file.
  *
  *   conf.c       splits the file into lines, nodes and parameters
- *   nodes.c      reads the lines node=, and finds this machine in them
- *   keys.c       finds the option of a key, and checks its value
+ *   nodes.c      reads the "node=" lines, and finds this machine in them
+ *   keys.c       looks up a key in the option tables, and checks its value
  */
 #ifndef DUET_CONF_H
 #define DUET_CONF_H

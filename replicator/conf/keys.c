@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * keys.c: finds the option of a key in VOLUME.conf, and checks the value.
+ * keys.c: looks up a key from VOLUME.conf in the option tables, and checks the
+ * key's value.
  */
 #include <stdio.h>
 #include <string.h>
@@ -37,9 +38,10 @@ conf_suggest (const char *key, char meant[OPTION_ERROR])
   return false;
 }
 
-/* Can PATH serve as an absolute path?  The leading "/" may be missing, because
- * systemd starts the units in the root directory.  A leading "~" or "$" is
- * refused, because no shell expands it.
+/* Can PATH serve as an absolute path?  PATH must contain a slash.  It need not
+ * begin with one, because systemd starts the units in the root directory.  A
+ * leading "." is refused.  So is a leading "~" or "$", because no shell expands
+ * it.
  */
 static bool
 is_full_path (const char *path)

@@ -27,13 +27,13 @@ enum option_type {
   TYPE_ADDRESS, /* HOST:PORT */
   TYPE_LISTEN,  /* HOST:PORT; ":PORT" and "*:PORT" mean all addresses */
   TYPE_LIST,    /* const char *[]: the option may be repeated */
-  TYPE_WORD,    /* an enum: the index in words; the first is the default */
+  TYPE_WORD,    /* an enum: index into conf_option.words; default 0 */
   TYPE_YES_NO,  /* bool; the default is no */
   TYPE_NUMBER,  /* uint32_t or uint64_t, as for all types below */
   TYPE_PORT,
   TYPE_SIZE,    /* bytes */
   TYPE_MS,      /* milliseconds */
-  TYPE_SECONDS, /* milliseconds; a value without a unit is in seconds */
+  TYPE_SECONDS, /* stored in ms, but a bare number is read as seconds */
 };
 
 struct conf_option {

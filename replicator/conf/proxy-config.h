@@ -13,7 +13,9 @@ struct proxy_config {
   const char *uris[PROXY_NODES_MAX];
   uint32_t nodes;       /* number of URIs, from 1 to PROXY_NODES_MAX */
   uint32_t connections; /* from 1 to PROXY_CONNECTIONS_MAX */
-  /* If no answer arrives in this time, the proxy asks other nodes. */
+  /* If a request gets no answer within this time, the proxy tries to open a
+   * session with another node.  It may start trying earlier (route.c).
+   */
   uint64_t timeout_ms;
   /* Requests fail if no node is available for this long; 0: wait forever. */
   uint64_t give_up_ms;

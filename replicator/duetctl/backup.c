@@ -211,8 +211,9 @@ sync_folder (const char *path)
     errno == EOPNOTSUPP;
 }
 
-/* Begins a new file.  First deletes the state of an earlier one, durably: after
- * a power failure, it could be taken for the state of the new file.
+/* Creates a new backup file.  The state file of any earlier backup is durably
+ * deleted first.  Otherwise the old state could reappear after a power failure,
+ * and be mistaken for the state of the new backup.
  */
 static bool
 begin_image (const struct backup *backup)
@@ -366,8 +367,8 @@ copy_all (struct backup *backup)
   return true;
 }
 
-/* Copies the data from FROM on.  If FROM is not 0, an earlier run has copied
- * the data before FROM.
+/* Copies the data, starting at offset FROM.  If FROM is not 0, an earlier run
+ * already copied the data before that offset.
  */
 static bool
 copy_from (struct backup *backup, uint64_t from)

@@ -75,7 +75,7 @@ enum command_scope {
   SCOPE_PRIMARY,        /* the control socket of the primary */
   SCOPE_PRIMARY_VOLUME, /* like SCOPE_PRIMARY, but allows both -s and VOLUME */
   SCOPE_VOLUMES,        /* access to the configuration; -s is refused */
-  SCOPE_ANY             /* nothing */
+  SCOPE_ANY             /* no requirements */
 };
 
 enum { WORDS_MAX = 3 };

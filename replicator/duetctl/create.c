@@ -277,8 +277,9 @@ create_and_start (struct creation *creation, bool *away)
     complain ("%s: interrupted; the incomplete volume is deleted.",
               request->name);
   run_release_signals ();
-  /* Stop the node first: it could still connect to its peer and get a volume
-   * id.
+  /* Stop the node before reading its volume id, which identifies the volume to
+   * delete on the peer.  A running node could still connect to its peer and get
+   * an id after the read.
    */
   stop_units (request->name);
   known = existing_volume_id (NULL, creation->file, id);

@@ -66,7 +66,7 @@ void existing_clear_leftovers (const struct creation *creation);
  */
 enum data_use {
   USE_NONE,      /* no data was ever written */
-  USE_CONNECTED, /* the nodes were connected, but no client has used it */
+  USE_CONNECTED, /* the nodes connected, but no client used the volume */
   USE_IMPORTED,  /* an image was imported; no client has changed it */
   USE_SERVED,
 };

@@ -88,8 +88,8 @@ list_options (struct option names[2 * OPTIONS])
   }
 }
 
-/* Parses the options, and moves the other words to the end, from optind on.
- * Returns false after printing an error.
+/* Parses the options, and moves the other words to the end.  optind is then the
+ * index of the first such word.  Returns false after printing an error.
  */
 static bool
 read_options (struct command_line *line, int count, char **words)

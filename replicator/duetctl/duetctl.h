@@ -14,8 +14,9 @@
  *   volumes.h         commands for whole volumes
  *   server-command.h  the nbdkit that VOLUME.conf describes
  *
- * node-commands.c has the commands that are one request to a node.  Each other
- * command has a file of its name; start.c also has duet-start.
+ * node-commands.c implements the commands that consist of a single request to a
+ * node.  The remaining commands are in files named after them.  start.c also
+ * implements duet-start.
  */
 #ifndef DUET_DUETCTL_H
 #define DUET_DUETCTL_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * existing.c: looks for files of an earlier volume, or of an interrupted
- * command, at the path where a new volume gets its data.
+ * command, at the path where a new volume's data will be stored.
  */
 #include <errno.h>
 #include <fcntl.h>

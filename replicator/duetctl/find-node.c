@@ -18,7 +18,7 @@
 
 #define RUN_FOLDER "/run/duet"
 
-enum { NODES_MAX = 64 /* most volumes that an error message lists */ };
+enum { NODES_MAX = 64 /* limit on the volumes listed in an error message */ };
 
 struct node {
   char *volume, *socket;

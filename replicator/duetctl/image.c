@@ -54,8 +54,8 @@ is_being_written (const char *path)
   if (fd == -1)
     return false;
   /* The kernel grants a read lease only if no program has opened the file for
-   * writing.  It opens a device with O_EXCL only if the device is not mounted
-   * or part of another one.
+   * writing.  For a block device, an open with O_EXCL fails if the device is
+   * mounted or belongs to another device (md, LVM).
    */
   if (fstat (fd, &stat) == 0 && S_ISBLK (stat.st_mode)) {
     int alone = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
@@ -209,7 +209,10 @@ is_fixed_vhd (const char *path)
   return image_is_wrapped (path, what) && strcmp (what, "a VHD image") == 0;
 }
 
-/* Returns false after printing an error. */
+/* Runs "qemu-img info" on image->path, and fills in the format and virtual size
+ * of IMAGE.  If FORMAT is NULL, the format is detected.  Returns false after
+ * printing an error.
+ */
 static bool
 ask_qemu (const char *from, const char *format, struct image *image)
 {

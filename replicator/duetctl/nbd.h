@@ -46,7 +46,10 @@ bool check_snapshot (const struct backup_options *options);
 enum plan_kind {
   PLAN_DATA,    /* all data except zeros */
   PLAN_CHANGED, /* what the export "snapshot/NEW/OLD" reports as written */
-  PLAN_FLAGGED, /* parts with status 1 in a metadata context of QEMU */
+  /* Parts with status 1.  In qemu:dirty-bitmap, these are the dirty parts.  In
+   * qemu:allocation-depth, they are the parts allocated in the top image.
+   */
+  PLAN_FLAGGED,
 };
 /* Fills PLAN with the extents of SOURCE that KIND selects, from plan->begin to
  * plan->size.  Returns false after printing an error.

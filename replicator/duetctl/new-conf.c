@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * new-conf.c: writes the configuration of a new volume.  It consists of
- * pair.conf, the size, and a number, which is added to each port of pair.conf.
+ * pair.conf, the size, and the volume's "number".  The number is a port offset:
+ * it is added to each port in pair.conf.
  *
- * A number is free if its ports are not in the configuration of another volume
- * on this machine, not used by a program, and not used by a volume that the
- * other node still has to delete.
+ * A number is taken if any of the resulting ports is in use.  The port may be
+ * configured for another volume on this machine, or a program may have it open.
+ * It may also belong to a volume whose deletion is still pending on the other
+ * node.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -187,8 +189,9 @@ lock_folder (void)
   return -1;
 }
 
-/* Advances creation->number until all its ports are free.  A number from
- * --number is only checked.  Returns 0, or a port that is in use.
+/* Increments creation->number, the volume's port offset, until all the
+ * resulting ports are free.  An offset given with --number is checked but never
+ * changed.  Returns 0, or a port that is in use.
  */
 static unsigned
 find_number (struct creation *creation, const struct volumes *volumes)

@@ -54,8 +54,9 @@ is_host (const char *a, const char *b)
   return length == strcspn (b, ".") && strncasecmp (a, b, length) == 0;
 }
 
-/* Translates the value of --to=, which may be a host name, to "this", "peer" or
- * "other".  Returns NULL after printing an error.
+/* Translates the value of --to=, which may be a host name, to "this" (the node
+ * that gets the command), "peer" (its peer) or "other" (whichever node is not
+ * the primary).  Returns NULL after printing an error.
  */
 static const char *
 target_of (const struct command_line *line, int *status)

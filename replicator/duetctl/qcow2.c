@@ -3,10 +3,10 @@
  * qcow2.c: creates and checks the qcow2 files of backups.
  *
  * A finished file has an empty bitmap, whose name contains the id of its
- * snapshot. If a program later writes to the file, for example a virtual
- * machine, QEMU sets a bit in the bitmap.  So a changed file is detected.  In
- * files of the first releases, the bitmap does not record writes.  They are
- * accepted without this check.
+ * snapshot.  If a program later writes to the file, for example a virtual
+ * machine, QEMU sets a bit in the bitmap.  So a changed file is detected.
+ * Files from the first releases are accepted without this check, because their
+ * bitmap does not record writes.
  */
 #include <fcntl.h>
 #include <inttypes.h>
@@ -105,9 +105,10 @@ find_bitmap (const json_t *image, const char *start)
  *
  * If this process is killed before it has connected, qemu-nbd would wait
  * forever and keep the file locked.  So setpriv tells the kernel to kill
- * qemu-nbd when its parent dies.  If the parent dies even earlier, the shell
- * notices that its parent has changed.  SIGKILL is necessary, because qemu-nbd
- * ignores a SIGTERM during its start.
+ * qemu-nbd when its parent dies.  The parent could also die before setpriv
+ * takes effect.  So an "sh -c" wrapper checks $PPID, and starts qemu-nbd only
+ * if the parent is unchanged.  SIGKILL is necessary, because qemu-nbd ignores a
+ * SIGTERM during its start.
  */
 static struct nbd_handle *
 serve (const char *path, const char *context, const char *const *options)
@@ -252,8 +253,7 @@ check_image (const json_t *image)
   /* Accept a backing file without a bitmap: the user may have converted it. */
   if (bitmap == NULL)
     return QCOW2_INTACT;
-  /* A program has the file open for writing, or has died before it closed it.
-   */
+  /* A program has the file open for writing, or died without closing it. */
   if (has_flag (bitmap, "in-use"))
     return QCOW2_CHANGED;
   if (!has_flag (bitmap, "auto"))

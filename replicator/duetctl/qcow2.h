@@ -30,8 +30,9 @@ bool qcow2_await_unlock (const char *file);
  */
 bool qcow2_create (const char *file, const char *base, uint64_t size);
 
-/* Opens FILE for writing.  Its block status is 1 for data that is in FILE
- * itself, and not in its backing file.  Returns NULL after printing an error.
+/* Opens FILE for writing.  The handle uses the metadata context
+ * qemu:allocation-depth, so block status 1 means that the data is in FILE
+ * itself rather than in a backing file.  Returns NULL after printing an error.
  */
 struct nbd_handle *qcow2_open (const char *file);
 

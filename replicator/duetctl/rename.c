@@ -202,7 +202,9 @@ rename_here (const struct volume_request *request)
     if (move_volume (request, conf))
       status = start_units (request->new_name);
     else
-      /* A node of the old name would create new, empty files. */
+      /* If the node were restarted under the volume's old name, it would create
+       * new, empty files.
+       */
       complain ("%s stays stopped on this node, because some of its files may "
                 "have the new name: fix the error, and run the same command "
                 "again.",

@@ -89,10 +89,10 @@ exec_child (const struct program *program, pid_t parent)
   if (getppid () != parent)
     _exit (RUN_FAILED);
   if (program->limit_ms != 0) {
-    /* In its own process group, the program can be killed together with its
-     * children.  At a terminal it stays in this group, because only the
-     * foreground group can ask for a password.  Standard input is /dev/null, or
-     * ssh would read the rest of a script that calls duetctl.
+    /* Give the program its own process group, so that it can be killed together
+     * with its children.  At a terminal, leave it in duetctl's group instead,
+     * because only the foreground group can ask for a password.  Standard input
+     * is /dev/null, or ssh would read the rest of a script that calls duetctl.
      */
     if (isatty (STDIN_FILENO) == 0)
       setpgid (0, 0);

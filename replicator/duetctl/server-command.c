@@ -29,7 +29,8 @@ add (struct command *command, const char *format, ...)
   va_list arguments;
 
   if (command->count == COMMAND_WORDS)
-    abort (); /* not possible, because the number of lines is limited */
+    /* Unreachable: COMMAND_WORDS allows for the longest VOLUME.conf. */
+    abort ();
   va_start (arguments, format);
   if (vasprintf (word, format, arguments) == -1) {
     *word = NULL;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * take.c: duetctl take and release change who may write to a volume with
- * clients=one.  The proxy of this host sends the request to the nodes.
+ * take.c: the commands "duetctl take" and "duetctl release".  They change which
+ * host may write to a volume with clients=one.  The proxy of this host sends
+ * the request to the nodes.
  */
 #include <libnbd.h>
 #include <stdio.h>

@@ -12,8 +12,9 @@
 
 #include "conf/conf.h"
 
-/* A volume can have a task of each kind, if the other node has not deleted the
- * old volume of this name yet.  The deletion comes first.
+/* Both kinds of task can be pending for one volume name.  This happens if a
+ * volume is deleted and created again before the other node carries out the
+ * deletion.  The deletion then runs first.
  */
 enum task_kind { TASK_DELETE, TASK_CREATE, TASK_KINDS };
 
@@ -28,7 +29,7 @@ bool task_exists (const char *volume, enum task_kind kind);
 bool task_write (const char *volume, enum task_kind kind, const json_t *task);
 void task_end (const char *volume, enum task_kind kind);
 
-/* Does a volume that the other node still has to delete use this PORT? */
+/* Does PORT belong to a volume whose deletion is pending on the other node? */
 bool task_has_port (unsigned port);
 
 /* Finds the next volume in FOLDER with a task file.  Returns false after the

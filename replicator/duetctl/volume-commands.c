@@ -27,7 +27,9 @@ volume_request (const struct command_line *line)
   };
 }
 
-/* Returns false after printing an error if no volume can have this number. */
+/* Parses TEXT, the value of --number (the volume's port offset).  If the value
+ * is invalid, prints an error and returns false.
+ */
 static bool
 read_number (const char *text, long *number)
 {

@@ -28,7 +28,8 @@ struct volume_request {
   const char *from;     /* a disk image; NULL: none */
   const char *format;   /* format of the image; NULL: unknown */
   const char *peer_via; /* ssh-like command to reach the peer, or NULL */
-  long number; /* added to the ports of pair.conf; -1: any that is free */
+  /* Offset added to the ports in pair.conf; -1: choose a free offset. */
+  long number;
   /* Comma-separated ids.  The volume is deleted only if it has one of them. */
   const char *ids;
   bool unused;    /* delete the volume only if it was never used */
@@ -73,7 +74,8 @@ struct volume_conf *read_pair (void);
 bool read_volumes (struct volumes *volumes);
 
 /* Removes the block device of VOLUME from this machine, if there is one, even
- * if it is in use.  Without a proxy, programs that use it would wait forever.
+ * if it is in use.  Call this before stopping the proxy.  Otherwise programs
+ * that use the device would wait forever.
  */
 void force_detach (const char *volume);
 

@@ -138,9 +138,9 @@ on_snapshot (struct proxy_snapshot *snapshot, int error)
   client_schedule (client);
 }
 
-/* Asks the nodes for the snapshot NAME of LENGTH bytes, or for the list of
- * snapshots if NAME is "".  Returns false if there is no need to wait, because
- * the result is already known.
+/* Asks the nodes for the snapshot NAME, or for the list of snapshots if NAME is
+ * "".  LENGTH is the length of NAME.  Returns false if there is no need to
+ * wait, because the result is already known.
  */
 static bool
 ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)

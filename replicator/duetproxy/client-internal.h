@@ -125,8 +125,8 @@ void client_save_snapshot (const struct client *client,
                            struct handover *handover);
 bool client_load_snapshot (struct client *client, struct handover *handover);
 
-/* From client-request.c.  Must NEXT wait, because too many requests are in
- * progress?
+/* From client-request.c.  Returns true if NEXT must wait because too many
+ * requests are in progress.
  */
 bool client_is_full (const struct client *client,
                      const struct nbd_message *next);

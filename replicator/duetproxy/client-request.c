@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client-request.c: a request of a client and its answer.
+ * client-request.c: a client's request and its answer.  A struct task holds
+ * each request.  The request is passed to the proxy, and when it completes, the
+ * task is queued until the answer is sent:
  *
  *   task --> proxy_begin --> queue of answers
  *

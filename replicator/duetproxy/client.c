@@ -20,7 +20,10 @@
 
 enum {
   VECTORS = 128,
-  /* Answers up to this size are copied if they must wait for a slow client. */
+  /* An answer normally shares a large receive buffer with other answers.  If an
+   * answer up to this size must wait for a slow client, it is copied out, so
+   * that it does not pin that buffer.
+   */
   SHARED_MAX = 32 << 10,
   SILENT_US = 5000000,
 };
@@ -438,7 +441,10 @@ clients_end_silent (struct clients *clients)
       client_close (client);
 }
 
-/* Has the client asked for the size, but not opened the volume? */
+/* Returns true if the client asked for the size but did not open the volume.
+ * kernel/attachment.c keeps such a connection open to learn of a resize: the
+ * proxy closes the connection when the volume grows.
+ */
 static bool
 waits_for_growth (const struct client *client)
 {

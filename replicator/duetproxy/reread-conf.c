@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * reread-conf.c: reads VOLUME.conf again when the proxy is reloaded.  The new
- * program does this, and not the old one.  So it also works after an upgrade
- * from an older release.
+ * reread-conf.c: reads VOLUME.conf again when the proxy is reloaded.  A reload
+ * executes the proxy's binary again (upgrade.c).  The file is read after that
+ * exec, so this also works when upgrading from an older release.
  */
 #include <errno.h>
 #include <libgen.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * upgrade.c: live upgrade.  The loop stops reading from the clients, and has
- * some time to answer their requests.  Meanwhile, the main thread sleeps.  When
- * the remaining requests are saved in the handover, the main thread calls exec.
- * If that fails, the loop continues.
+ * some time to answer their requests.  Meanwhile, the main thread sleeps.  The
+ * remaining requests are then saved in a memfd (handover.h), and the main
+ * thread calls exec.  If the exec fails, the loop resumes.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -62,9 +62,9 @@ refuse (const char *format, ...)
   reload_report (text);
 }
 
-/* Saves the state of the proxy.  The text of the file with the fencing state
- * (turnfile.h) is returned in TURNS instead, because the caller must append it
- * after all other data.
+/* Writes the proxy's state to HANDOVER, except for the fencing state
+ * (turnfile.h).  The fencing state is returned as text in TURNS, because the
+ * caller must append it after all other data.
  */
 static void
 save_state (struct handover *handover, char turns[TURNFILE_MAX])

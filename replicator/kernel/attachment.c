@@ -240,8 +240,9 @@ reconnect (struct attachment *attachment, const char *name, int *connection,
 
 /* Enlarges the device.  If the connection ends meanwhile, Linux 6.12 blocks
  * this process until all requests have ended, so it cannot reconnect.  That
- * deadlock would last until a reboot.  So during the resize, requests fail
- * after RESIZE_S without a connection.
+ * deadlock would last until a reboot.  To prevent it, this function sets a
+ * timeout for the duration of the resize: requests fail after RESIZE_S seconds
+ * without a connection.
  */
 static void
 grow (const struct attachment *attachment, const char *name,

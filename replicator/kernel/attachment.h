@@ -29,7 +29,7 @@ void attachment_name (const char *volume, char name[ATTACHMENT_NAME]);
 
 /* Attaches the volume, if it is not attached yet, and keeps its device
  * connected until a user detaches it.  Reports on standard output.  Returns
- * false with a message in ERROR if the volume is not attached.
+ * false with a message in ERROR if the volume could not be attached.
  *
  * The process must not use the device: it would deadlock, because requests wait
  * until this function reconnects.

@@ -18,9 +18,7 @@ int device_find_free (const char *folder);
 
 /* Returns the size, or 0 if the device is not connected. */
 uint64_t device_size (const char *folder, int index);
-/* Returns the process that has attached the device, or 0 if it is not
- * connected.
- */
+/* Returns the process that attached the device, or 0 if it is not connected. */
 unsigned device_process (const char *folder, int index);
 /* Sets queue/io_timeout.  After a reconnect, the kernel resends a request of
  * the old connection when this time has passed.  Call this only while the

@@ -15,8 +15,9 @@ enum {
    */
   BACKLOG_BYTES = 32 * 1024,
   SILENT_MS = 250,
-  /* A byte count that is larger than the first frame of a connection, but
-   * smaller than the HELLO frame that follows it.
+  /* If fewer bytes than this were acknowledged, path_is_stuck concludes that
+   * only the connection's first frame got through.  The value is larger than
+   * that frame, but smaller than the HELLO frame that follows it.
    */
   FIRST_FRAME_BYTES = 1024,
 };
@@ -27,8 +28,8 @@ path_open (struct path *path, int fd)
   int one = 1;
 
   *path = (struct path){ 0 };
-  /* With few packets in flight, as with heartbeats, TCP retransmits without
-   * exponential backoff.
+  /* Turn off TCP's exponential retransmission backoff while few packets are in
+   * flight, as with heartbeats.
    */
   setsockopt (fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &one, sizeof one);
 }

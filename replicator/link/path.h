@@ -21,8 +21,8 @@ struct path {
   struct core_path times;
 };
 
-/* Prepares a new connection: TCP retransmits lost packets often, so that it
- * notices soon when an outage is over.
+/* Configures a new connection to retransmit lost packets at short intervals, so
+ * that it recovers quickly after an outage.
  */
 void path_open (struct path *path, int fd);
 

@@ -2,9 +2,10 @@
 /*
  * lookup.c: looks up the addresses of a host in the background.
  *
- * getaddrinfo_a does this in a thread of the C library.  A thread of duet could
- * not be stopped while it waits for a name server.  There is no descriptor to
- * wait for, so the caller has to ask for the result.
+ * getaddrinfo_a does this in a thread of the C library.  duet avoids using its
+ * own thread, because it would be unable to stop that thread during a wait for
+ * a name server.  getaddrinfo_a offers no descriptor to wait on, so the caller
+ * has to poll for the result.
  */
 #include <netdb.h>
 #include <netinet/in.h>

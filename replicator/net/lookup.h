@@ -51,8 +51,9 @@ bool lookup_first_is_pending (const struct lookup *lookup);
 size_t lookup_addresses (const struct lookup *lookup,
                          struct lookup_address addresses[LOOKUP_ADDRESSES]);
 
-/* Prefers ADDRESS from now on, because it has worked; its port does not matter.
- * It is also used if the name could never be looked up.
+/* Makes ADDRESS, which is known to work, the preferred address.  The port in
+ * ADDRESS is ignored.  ADDRESS also serves as the fallback if the name was
+ * never resolved.
  */
 void lookup_prefer (struct lookup *lookup,
                     const struct lookup_address *address);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * tls.c: TLS for one connection.  GnuTLS encrypts and decrypts in memory.  This
- * file makes the system calls, but not while the mutex is held.  So a thread
- * that waits for the socket does not block the other one.
+ * file makes the system calls, but not while the mutex is held.  So the sending
+ * thread and the receiving thread do not block each other while they wait for
+ * the socket.
  *
  * One thread sends while another one receives.  GnuTLS allows this, but not
  * during a key update, and in TLS 1.3 either side may begin one at any time.
@@ -10,10 +11,11 @@
  * is held during each call of GnuTLS.  This takes only microseconds.  No other
  * lock is taken meanwhile.
  *
- * Sending: a record has up to 16 KiB.  Small pieces, for example the header and
- * the payload of a frame, are copied into one record.  A piece that fills a
- * record is not copied.  GnuTLS encrypts into its own memory, and the result is
- * copied to "encrypted".  One send takes up to ENCRYPTED_MAX bytes of that.
+ * Sending: a record has up to 16 KiB.  Short iovec entries, for example the
+ * header and the payload of a frame, are copied into one record.  An entry that
+ * fills a record is not copied.  GnuTLS encrypts into its own memory, and the
+ * result is copied to "encrypted".  One send takes up to ENCRYPTED_MAX bytes of
+ * that.
  *
  * Receiving: one recv takes up to RECEIVED_MAX bytes.  GnuTLS copies and
  * decrypts them, and the data is copied to the caller's buffer.
@@ -31,7 +33,7 @@
 #include "tls.h"
 
 enum {
-  RECORD_MAX = 16384, /* most bytes of data in a record */
+  RECORD_MAX = 16384, /* maximum plaintext bytes in a TLS record */
   /* Room for one encrypted record, plus a key update that may precede it. */
   RECORD_ROOM = RECORD_MAX + 512,
   ENCRYPTED_MAX = 8 * RECORD_ROOM,
@@ -416,7 +418,7 @@ tls_handshake (struct channel *channel, const char **why)
 /* A position in an iovec. */
 struct position {
   const struct iovec *iov;
-  int count; /* number of entries from "iov" on */
+  int count; /* number of entries, starting at "iov" */
   size_t at; /* offset in "iov" */
 };
 
@@ -433,8 +435,9 @@ advance (struct position *position, size_t length)
   position->at += length;
 }
 
-/* Returns the data of the next record.  If a piece fills the record, it is not
- * copied.  Otherwise small pieces are copied to RECORD.
+/* Returns the plaintext for the next TLS record.  If the current iovec entry
+ * has enough data for a full record, the result points into that entry.
+ * Otherwise the entries are gathered into the buffer RECORD.
  */
 static const uint8_t *
 next_record (struct position position, uint8_t *record, size_t *length)

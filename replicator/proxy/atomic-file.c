@@ -2,9 +2,10 @@
 /*
  * atomic-file.c: replaces a small text file as a whole.
  *
- * The new text is written to PATH.new and synced.  Then both files exchange
- * their names, and the folder is synced.  So there is room for the next text
- * even if the disk is full by then.
+ * The new text is written to PATH.new and synced.  Then PATH and PATH.new
+ * exchange names, and the folder is synced.  The old file is kept as PATH.new,
+ * and the next update overwrites it.  The update thus has room even if the disk
+ * is full by then.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -31,8 +32,9 @@ atomic_file_read (const char *path, char *text, size_t size)
   return length;
 }
 
-/* If the sync fails, the file that is now PATH.new may still be PATH on disk.
- * It must not be overwritten, so it is unlinked.
+/* Makes the exchange of PATH and PATH.new durable.  If the sync fails, the old
+ * file (now PATH.new) may still be named PATH on disk.  The next update must
+ * not overwrite that file, so it is unlinked.
  */
 int
 atomic_file_sync_folder (const char *path)

@@ -9,8 +9,9 @@
 
 #include "buffer.h"
 
-/* If a chunk has less free space than this, a new chunk is started, and a short
- * incomplete message is copied to it.
+/* If a receive buffer's chunk has less free space than this, input_reserve
+ * moves the unprocessed bytes to a new chunk.  Exception: ROOM_MIN or more
+ * unprocessed bytes stay in place, as long as their message fits.
  */
 enum { ROOM_MIN = 16 << 10 };
 

@@ -45,9 +45,9 @@ struct chunk *chunk_new (struct pool *pool, size_t size);
 struct chunk *chunk_ref (struct chunk *chunk);
 void chunk_unref (struct chunk *chunk); /* Does nothing for NULL. */
 void pool_empty (struct pool *pool);
-/* Returns freed memory to the system; call this every few seconds.  Returns no
- * memory if a chunk was freed since the previous call, because under heavy load
- * the memory would soon be needed again.
+/* Releases freed memory to the system; call this every few seconds.  The
+ * release is skipped if a chunk was freed since the previous call, because
+ * under heavy load the memory would soon be needed again.
  */
 void pool_trim (struct pool *pool);
 

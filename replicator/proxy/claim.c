@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * claim.c: takes the volume for this host, or releases it, for a cluster
- * manager or a hook.  The next session requests this from the nodes.
+ * claim.c: lets a cluster manager or a hook take the volume for this host, or
+ * release it.  The request reaches the nodes in the handshake of the next
+ * session.
  */
 #include <stdio.h>
 #include <string.h>
@@ -52,7 +53,8 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
   turns_claim (&proxy->turns, claim->claim);
 }
 
-/* Writes to WHY the reason for which each node does not serve. */
+/* Fills WHY with a message that explains, for each node, why it is not serving.
+ */
 static void
 explain (const struct proxy *proxy, char *why, size_t size)
 {

@@ -136,7 +136,9 @@ conn_free (struct conn *conn)
 static void
 fail_conn (struct conn *conn, int error)
 {
-  /* If the machine is dead, another node is tried first. */
+  /* If the node's machine is dead, report ROUTE_LOST_TIMEOUT.  That event makes
+   * the proxy try another node first when it reconnects.
+   */
   enum route_event_type type = error == ESHUTDOWN ? ROUTE_LOST_SHUTDOWN
     : conn->is_dead                               ? ROUTE_LOST_TIMEOUT
                                                   : ROUTE_LOST_EOF;

@@ -50,11 +50,11 @@ waits_init (struct proxy *proxy)
   };
 }
 
-/* Sends a request of the proxy itself, before any request of a client.  The
- * proxy remembers a generation only after an answer.  A node that has lost its
- * peer, even the primary, goes on alone only for a proxy that presents a
- * generation.  So if the backup failed before the proxy's first answer, the
- * primary would have to refuse this proxy until the backup returned
+/* Sends an internal request ahead of all client requests, to get a first answer
+ * early.  The proxy remembers a node's generation only after an answer.
+ * Without its peer, even a primary continues only for a proxy that presents a
+ * generation.  So if the backup failed before the first answer, the primary
+ * would have to refuse this proxy until the backup returned
  * (docs/architecture.md, "Who may serve").
  */
 static void
@@ -96,9 +96,9 @@ await_client_report (const struct proxy *proxy, struct proxy_wait *wait,
 }
 
 /* Tests whether the session still works, before a client learns the size.  A
- * node whose volume has grown ends its sessions, and an idle proxy has not
- * noticed that.  The wait is short, because all nodes may be down.  Returns
- * true when the wait is over.
+ * node whose volume has grown ends its sessions, but an idle proxy may not have
+ * noticed yet.  The wait is short, because all nodes may be down.  Returns true
+ * when the wait is over.
  */
 static bool
 await_session_check (struct proxy *proxy, struct proxy_wait *wait,

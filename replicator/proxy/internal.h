@@ -49,9 +49,12 @@ enum {
   PROXY_PROBE_S = 1, /* interval of TCP keepalive probes */
   /* A connection is dead after this many keepalive probes have failed. */
   PROXY_PROBES = 9,
-  /* A connection is dead if TCP gets no ACK for this multiple of timeout=. */
+  /* A connection is dead if sent data gets no TCP ACK within PROXY_ACK_TIMEOUTS
+   * times the "timeout=" setting.
+   */
   PROXY_ACK_TIMEOUTS = 3,
-  PROXY_RETRY_MS = 1000, /* pause after a failed attempt */
+  /* Delay before retrying a failed state file write or internal request. */
+  PROXY_RETRY_MS = 1000,
   /* Longest time that each check in export-info.c delays a new client. */
   PROXY_CHECK_MS = 500,
   PROXY_RESEND_MAX = 32,     /* maximum number of resent writes in flight */
@@ -306,8 +309,9 @@ void proxy_log_locked (struct proxy *proxy, enum proxy_level level,
                        const char *format, ...)
   __attribute__ ((format (printf, 3, 4)));
 
-/* Returns a number for a new session, which is reserved in the state file, or 0
- * if the file cannot be written.
+/* Returns the number for a new session.  Numbers are reserved ahead of time in
+ * the state file.  If none is left, this call reserves more, and returns 0 if
+ * it cannot write the file.
  */
 uint64_t proxy_take_session (struct proxy *proxy);
 

@@ -4,7 +4,7 @@
  *
  * In each round, the thread processes all input, and then sends the resulting
  * requests and answers, with one system call for each connection.  The thread
- * also has the clock and the timers for the selection of the node (route.h).
+ * also reads the clock and runs the timers that drive node selection (route.h).
  * It never waits for a node, a file, or a lock that is held during such a wait,
  * so that nothing delays a failover.
  */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * node.c: the thread of a node.  It opens sessions there.
+ * node.c: the proxy threads that open sessions with the nodes.
  *
- * Each node has its own thread, so that a slow name server, TLS handshake or
- * node delays nothing else.  The thread decides nothing: it reports to the
+ * The proxy runs one thread per node, so that a slow name server, TLS handshake
+ * or node delays nothing else.  The thread decides nothing: it reports to the
  * route, the state machine that selects the node (route.h).  If a session is
  * not needed any more when it is ready, the thread closes it.
  */
@@ -113,8 +113,8 @@ fits_locked (const struct proxy *proxy, const struct export_info *info,
               info->payload_max_bytes, advertised->payload_max_bytes);
     return false;
   }
-  /* Fast zeros may be missing, because ENOTSUP is always a valid answer to
-   * them.
+  /* The node need not support fast zeroing, because ENOTSUP is always a valid
+   * answer to a fast zero request.
    */
   missing = advertised->can & ~info->can & ~(uint32_t) UPSTREAM_CAN_FAST_ZERO;
   if (missing != 0)
@@ -165,10 +165,11 @@ prepare_session (struct node *node, const struct node_task *task,
 
 /* ----------------------------------------------------- more connections */
 
-/* Compares the description NOW from a new connection with that of the session.
- * If the node was restarted, the session is lost.  If only the generation is
- * newer, for example because the node's peer has returned, the session
- * continues in that generation.
+/* Compares two export descriptions: the one that the node sent on a new
+ * connection (NOW), and the one that it sent when SESSION began.  If the node
+ * was restarted, the session is lost.  If only the generation is newer, for
+ * example because the node's peer has returned, the session continues in that
+ * generation.
  */
 static void
 compare_locked (struct proxy *proxy, const struct session *session,

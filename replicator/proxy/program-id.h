@@ -10,7 +10,9 @@
 
 #include "proxy/core/turns.h"
 
-/* Returns the id of a process.  PID < 1: unknown. */
+/* Returns the id of a process.  If PID is less than 1, returns the all-zero id,
+ * which stands for an unknown program.
+ */
 struct program_id program_id_of_process (int64_t pid);
 /* Returns the id of the process at the other end of a unix socket.  For any
  * other kind of socket, the id is unknown.
@@ -22,7 +24,7 @@ struct program_id program_id_of_socket (int fd);
  * exited.
  */
 struct program_id program_id_of_device (uint32_t pid);
-/* Returns the process that has attached the device, or 0. */
+/* Returns the process that attached the device, or 0. */
 uint32_t program_id_device (struct program_id id);
 
 /* Is the process still running?  A device counts as running until the machine

@@ -523,7 +523,9 @@ proxy_free (struct proxy *proxy)
   struct conn *conn;
   uint32_t i;
 
-  /* The threads of the nodes, which end last, may have closed connections. */
+  /* Free any connections that the per-node threads closed after the loop thread
+   * exited.
+   */
   while ((conn = STAILQ_FIRST (&proxy->closed)) != NULL) {
     STAILQ_REMOVE_HEAD (&proxy->closed, closed);
     conn_free (conn);

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * proxy.h: the failover proxy, without its clients.
+ * proxy.h: the part of the failover proxy that talks to the nodes.  The
+ * client-facing code is in duetproxy/ and in the nbdkit plugin.
  *
  * One thread, the loop, processes all requests: it sends them to a node,
- * receives the answers and passes them on.  Work that may block has other
- * threads: one for each node opens sessions, one writes files.  The live
- * session is the one that requests are sent to.  If it is lost, its in-flight
- * requests are sent again in the next one.
+ * receives the answers and passes them on.  Work that may block runs in other
+ * threads.  Sessions are opened by one thread per node, and files are written
+ * by a separate thread.  The live session is the one that requests are sent to.
+ * If it is lost, its in-flight requests are sent again in the next one.
  *
  * One mutex protects everything.  The loop releases it only while it waits.  So
  * functions marked "Loop thread only" may be called only by functions that the
@@ -129,14 +130,14 @@ void proxy_post (struct proxy *proxy, struct proxy_task *task);
 
 /* ---------------------------------------------------------------- users */
 
-/* Which host has used the volume last, as far as is known. */
+/* The host that last used the volume, as far as the proxy knows. */
 struct proxy_holder {
   uint64_t turn;  /* the host's fencing token (turns.h); 0: none */
   uint64_t since; /* seconds since 1970 */
   char host[EXPORTNAME_HOST_MAX]; /* empty: the host has released the volume */
 };
 
-/* Returns the host that has last written to the volume.  Loop thread only. */
+/* Returns the host that last wrote to the volume.  Loop thread only. */
 struct proxy_holder proxy_holder (const struct proxy *proxy);
 
 /* A command to take the volume for this host, or to release it. */
@@ -196,10 +197,13 @@ struct sending {
 
 enum request_stage {
   REQUEST_NEW,
-  REQUEST_QUEUED,  /* waits for a free slot in the table */
-  REQUEST_WAITS,   /* is in the table, and may not be sent yet */
-  REQUEST_SENT,    /* is in flight */
-  REQUEST_UNSAVED, /* was answered; the state file must be written first */
+  REQUEST_QUEUED, /* waits for a free slot in the table */
+  REQUEST_WAITS,  /* is in the table, and waits until it can be sent */
+  REQUEST_SENT,   /* is in flight */
+  /* The node answered, but the state file must be written before the client
+   * gets the answer.
+   */
+  REQUEST_UNSAVED,
 };
 
 /* A request of any length, which survives failovers.  The caller sets the
@@ -241,13 +245,19 @@ struct proxy_request {
   struct unflushed_data *copy;
   /* For a flush: number of the newest unflushed write that it covers. */
   uint64_t flush_up_to;
-  uint64_t boot;    /* boot id of the node that answered the first part */
-  bool may_enter;   /* room for "copy" is reserved, or not needed */
-  bool begun;       /* a part was answered, so "boot" is valid */
-  bool last;        /* the part in flight is the last one */
-  bool torn;        /* nodes with different boot ids have answered its parts */
-  bool has_no_copy; /* answered, but not durable and without a copy */
-  bool final_flush; /* a final flush is being sent, because there is no copy */
+  uint64_t boot;  /* boot id of the node that answered the first part */
+  bool may_enter; /* room for "copy" is reserved, or not needed */
+  bool begun;     /* a part was answered, so "boot" is valid */
+  bool last;      /* the part in flight is the last one */
+  bool torn;      /* nodes with different boot ids have answered its parts */
+  /* The node acknowledged this write from its cache, and the proxy has no copy
+   * of the data to resend after a failover.
+   */
+  bool has_no_copy;
+  /* A flush is being sent to make this write durable, because the proxy would
+   * be unable to resend it.
+   */
+  bool final_flush;
 };
 
 /* Begins a request.  Until it has ended, the buffers of CALL belong to the
@@ -274,9 +284,10 @@ struct proxy_wait {
   uint64_t end_ms, count_ms, check_ms, check;
 };
 
-/* Begins and cancels a wait for the size and features of the volume.  The error
- * is EIO after the time limit, or ESHUTDOWN if the proxy ends.  After
- * proxy_cancel_wait, DONE is not called any more.  Loop thread only.
+/* proxy_await_info calls wait->done when the size and features of the volume
+ * are known.  The callback gets EIO if the time limit expires, or ESHUTDOWN if
+ * the proxy shuts down.  proxy_cancel_wait ends the wait without the callback.
+ * Loop thread only.
  */
 void proxy_await_info (struct proxy *proxy, struct proxy_wait *wait);
 void proxy_cancel_wait (struct proxy *proxy, struct proxy_wait *wait);
@@ -295,10 +306,12 @@ struct proxy_snapshot {
    */
   void (*done) (struct proxy_snapshot *snapshot, int error);
 
-  /* These fields are valid when DONE is called without an error: */
+  /* The result.  "why" is valid if "done" is called with ENOENT.  The other
+   * three fields are valid if it is called without an error.
+   */
   struct export_info info;
   char description[EXPORTNAME_DESCRIPTION_MAX]; /* equal on all nodes */
-  char why[PROXY_WHY_MAX]; /* with ENOENT: the reason of each node */
+  char why[PROXY_WHY_MAX]; /* why each node did not provide the snapshot */
   struct nbd_list *list;   /* if the name is "": the exports of all nodes */
 
   /* The fields above are valid.  After a live upgrade, the caller restores them
@@ -318,7 +331,8 @@ struct proxy_snapshot {
 };
 
 void proxy_open_snapshot (struct proxy *proxy, struct proxy_snapshot *snapshot);
-/* Ends the requests to SNAPSHOT with ESHUTDOWN.  DONE is not called any more.
+/* Ends the requests to SNAPSHOT with ESHUTDOWN.  After this call,
+ * snapshot->done is never called.
  */
 void proxy_close_snapshot (struct proxy_snapshot *snapshot);
 

@@ -2,9 +2,10 @@
 /*
  * proxystate.h: what the proxy remembers after a restart (state=FILE).
  *
- * The file has the generation that answered last.  With an older one, the proxy
- * could select an outdated copy.  The file is replaced as a whole, and is
- * durable when proxystate_save returns.
+ * The file records the generation in which a node last answered the proxy.  If
+ * the proxy restarted with an older generation, it could select an outdated
+ * copy.  The file is replaced as a whole, and is durable when proxystate_save
+ * returns.
  */
 #ifndef DUET_PROXYSTATE_H
 #define DUET_PROXYSTATE_H
@@ -34,9 +35,9 @@ struct proxystate {
 uint64_t proxystate_session_after (uint64_t session, uint32_t started_s);
 
 /* Takes the lock PATH.lock, so that only one proxy uses the file, and reads
- * PATH.  The lock lasts until the process ends, even after a fork.  Returns its
- * file descriptor, or sets errno and *WHY and returns -1.  If the file does not
- * exist, STATE has the client id 0.
+ * PATH.  The lock lasts until the process ends, even after a fork.  Returns the
+ * descriptor of the lock file.  On failure, sets errno and *WHY and returns -1.
+ * If PATH does not exist, STATE has the client id 0.
  */
 int proxystate_load (const char *path, struct proxystate *state,
                      const char **why);

@@ -117,7 +117,7 @@ end_when_saved (struct proxy *proxy, struct proxy_request *request)
 
 /* ------------------------------------------------------------------ parts */
 
-/* Prepares the next part, from request->length_done on. */
+/* Prepares the next part, which starts at request->length_done. */
 static void
 set_part (struct proxy *proxy, struct proxy_request *request)
 {

@@ -49,7 +49,9 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
 {
   assert (!proxy->live);
   proxy->live = true;
-  /* A planned replacement at the same node does not count as a reconnect. */
+  /* Count a reconnect, unless the proxy replaced the session on purpose and
+   * stayed with the same node.
+   */
   proxy->sessions += proxy->renewed_ms == 0 ||
     session->node != proxy->session.node;
   proxy->renewed_ms = 0;
@@ -60,7 +62,9 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
   proxy->join_failures = 0;
   proxy->join_ms = 0;
   unflushed_adopted_locked (proxy);
-  /* Clients learn the size and features only after the first answer. */
+  /* Until a node answers a first request, no client is told the size and
+   * features.  So the new session's values can still replace them.
+   */
   if (!proxy->has_answer) {
     proxy->info = session->info;
     proxy->info_known = true;
@@ -214,11 +218,11 @@ remove_conn (struct proxy *proxy, uint32_t i)
   conn_close (conn);
 }
 
-/* Closes connections that are not needed.  A node has threads for each, and
- * they keep memory for their largest request until the connection ends.  This
- * can be hundreds of MiB after a large copy.  So a connection is also closed
- * LARGE_IDLE_MS after its last large request.  If it is the only one, a
- * replacement is opened first.
+/* Closes connections that are not needed.  A node runs threads for each
+ * connection.  Each thread keeps the buffer of its largest request until the
+ * connection ends.  This can be hundreds of MiB after a large copy.  So a
+ * connection is also closed LARGE_IDLE_MS after its last large request.  If it
+ * is the only one, a replacement is opened first.
  */
 static void
 retire_conns (struct proxy *proxy)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-search.c: connects to all addresses of all nodes at the same time.
+ * snapshot-search.c: finds a node that has a given snapshot, or lists the
+ * snapshots.  A search connects to all addresses of all nodes in parallel.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,7 +16,7 @@
 #include "thread.h"
 
 enum {
-  TARGETS_MAX = 16, /* most connections that upstream_wait accepts */
+  TARGETS_MAX = 16, /* upstream_wait's limit on the number of connections */
   ANSWER_MS = 2000, /* time for the answers of all nodes */
   REASON_MS = 500,  /* time for a node to explain a refusal */
   GRACE_MS = 100,   /* time for the other nodes after one has answered */

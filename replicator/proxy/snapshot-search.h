@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-search.h: asks all nodes at the same time for a snapshot, which only
- * some of them may have, or for the list of snapshots.  Each search has its own
- * thread, because name servers and nodes may be slow.  The thread reads only
- * constant fields, and passes its result to the loop with proxy_post.
+ * snapshot-search.h: queries all nodes in parallel, either to find one snapshot
+ * or to list all snapshots.  A snapshot does not always exist on every node.
+ * Each search has its own thread, because name servers and nodes may be slow.
+ * The thread reads only constant fields, and passes its result to the loop with
+ * proxy_post.
  */
 #ifndef DUET_SNAPSHOT_SEARCH_H
 #define DUET_SNAPSHOT_SEARCH_H
@@ -38,13 +39,11 @@ struct search {
   char why[PROXY_WHY_MAX]; /* why each node has failed or refused */
 };
 
-/* Begins a search.  Returns NULL if there is no memory or no thread.  Loop
- * thread only.
+/* Begins a search.  Returns NULL if memory runs out or the search thread cannot
+ * be created.  Loop thread only.
  */
 struct search *search_begin (const struct search *wanted);
-/* Cancels the search, because OWNER does not need the result any more.  Loop
- * thread only.
- */
+/* Cancels a search whose result is no longer needed.  Loop thread only. */
 void search_cancel (struct search *search);
 
 #endif /* DUET_SNAPSHOT_SEARCH_H */

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: clients that read snapshots.
+ * snapshot.c: clients that read snapshots.  The proxy searches for a node that
+ * has the snapshot.  Once such a node is known, the proxy sends it the client's
+ * requests.  If the connection is lost, the proxy searches again:
  *
  *   search --> known: requests are sent over the client's own connection
  *     ^            |
  *     '-- lost <---'   its requests are sent again after the next search
  *
- * A snapshot never changes.  So requests may be sent in any order, again, and
- * to any node that has the snapshot with the same id.  The node that does not
- * serve the volume is preferred, because it has less to do.
+ * A snapshot never changes.  So requests may be reordered or repeated, and may
+ * go to any node that has the snapshot with the same id.  The node that does
+ * not serve the volume is preferred, because it has less to do.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -42,7 +44,9 @@ begin_search (struct proxy_snapshot *snapshot)
   snapshot->search_ms = proxy->now_us / 1000 + PROXY_RETRY_MS / 2;
 }
 
-/* Reports to the client that the snapshot was found, or an error. */
+/* Reports the search result to the client.  ERROR is 0 if the snapshot was
+ * found.
+ */
 static void
 report_result (struct proxy_snapshot *snapshot, int error)
 {

@@ -46,7 +46,9 @@ proxy_status (struct proxy *proxy, struct proxy_status *status)
             sizeof status->nodes[i].problem);
   }
   status->state_error = proxy->state_error;
-  /* During a planned replacement, the session counts as live for timeout=. */
+  /* While the proxy replaces its session on purpose, the status still shows a
+   * live session, for at most timeout_ms.
+   */
   status->live = proxy->live ||
     (proxy->renewed_ms != 0 &&
      clock_ms () < proxy->renewed_ms + proxy->config.timeout_ms);

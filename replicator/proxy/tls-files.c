@@ -2,8 +2,9 @@
 /*
  * tls-files.c: reads the keys for the TLS of NBD connections.
  *
- * AES comes first on both sides.  GnuTLS would use ChaCha20 with a pre-shared
- * key, which is several times slower on processors with AES instructions.
+ * Both client and server put AES first in their cipher priority list.
+ * Otherwise GnuTLS would choose ChaCha20 when a pre-shared key is used.
+ * ChaCha20 is several times slower on processors with AES instructions.
  */
 #include <stdio.h>
 #include <stdlib.h>

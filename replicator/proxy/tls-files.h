@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * tls-files.h: reads the keys for the TLS of NBD connections.  The files are
- * those of nbdkit and libnbd.
+ * tls-files.h: reads the keys for the TLS of NBD connections.  The files have
+ * the same names and formats as in nbdkit and libnbd.
  */
 #ifndef DUET_TLS_FILES_H
 #define DUET_TLS_FILES_H
@@ -23,9 +23,10 @@ struct tls_files {
   const char *host;
 };
 
-/* Reads the files.  A client without "user" uses the key of the login name if
- * there is one, otherwise the first one.  A client without a folder searches
- * where libnbd does.  Returns NULL with a message in ERROR if it fails.
+/* Reads the files.  If files->user is NULL, a client uses the pre-shared key
+ * for the login name, or failing that, the first key.  If files->certificates
+ * is NULL, a client looks for certificates in libnbd's default folders.
+ * Returns NULL with a message in ERROR if it fails.
  */
 struct tls_context *tls_files_load (const struct tls_files *files,
                                     bool is_client, char *error,

@@ -11,10 +11,10 @@
  *   program 2345 678901 attached
  *   end
  *
- * A program has its process id and the time when the process was started.
- * After a boot, these processes do not exist any more.  Programs that have
- * connected over TCP are "0 0".  They may be on another machine, so they stay
- * in the file.
+ * A "program" line gives a process id and the start time of that process.
+ * After a reboot, these lines are dropped, because the processes no longer
+ * exist.  Programs that connected over TCP are listed as "0 0".  Their line is
+ * kept, because they may run on another machine.
  */
 #include <errno.h>
 #include <inttypes.h>

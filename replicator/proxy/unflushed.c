@@ -4,14 +4,15 @@
  * a session begins at another node, or at one that was restarted, they are sent
  * again.  core/unflushed.h has the rules.
  *
- * A copy is made before the write is sent.  It is added to the ring at the same
- * moment as the write counts as answered, so the next session finds it.  If
- * there is no copy, because the write is too long or there is no memory, the
- * same node process must carry out a flush before the client gets its answer.
+ * A copy is made before the write is sent.  The copy joins the list of
+ * unflushed writes at the moment when the write counts as answered, so the next
+ * session finds it.  No copy is made if the write is too long or memory runs
+ * out.  In that case, the node process that acknowledged the write must also
+ * complete a flush before the client gets its answer.
  *
  * The writes are sent again on the first connection of the live session, while
- * all other requests wait.  The proxy also sends a flush by itself when half of
- * the room is used, or after some seconds.
+ * all other requests wait.  The proxy also sends a flush by itself when the
+ * list of unflushed writes is half full, or after some seconds.
  */
 #include <stdlib.h>
 #include <string.h>

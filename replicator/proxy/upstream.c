@@ -77,7 +77,8 @@ refuse (struct opening *opening)
 /* ------------------------------------------------------------------- steps */
 
 /* Sends data.  The socket of a new connection always has room for it.  If
- * sending fails, one receive gets the reason, for example a TLS alert.
+ * sending fails, this function reads from the socket once to learn the reason,
+ * for example a TLS alert.
  */
 static void
 send_bytes (struct opening *opening, const uint8_t *bytes, size_t length)
@@ -189,8 +190,8 @@ parse (struct opening *opening)
     : progress;
 }
 
-/* Receives once, and continues as far as possible.  Returns false if nothing
- * has arrived.
+/* Reads from the socket once, then advances the handshake as far as the
+ * received bytes allow.  Returns false if nothing has arrived.
  */
 static bool
 receive_step (struct opening *opening)
@@ -277,7 +278,7 @@ upstream_go (struct opening *opening, const char *name)
               nbd_handshake_go (&opening->handshake, name, bytes));
 }
 
-/* Sets the descriptors to wait for, from FDS on, and returns their number. */
+/* Stores the descriptors to poll in the array FDS, and returns their count. */
 static size_t
 list_fds (const struct opening *opening, struct pollfd *fds, uint64_t *wake_ms)
 {

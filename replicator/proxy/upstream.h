@@ -114,8 +114,9 @@ bool upstream_describe (struct opening *opening, int cancel_fd,
  */
 bool upstream_info (const struct opening *opening, struct export_info *info);
 
-/* Like upstream_info, for a snapshot.  The description stays in
- * opening->handshake.  Returns false if the export is not a snapshot.
+/* Like upstream_info, for a snapshot.  The export description is not parsed
+ * into INFO; the caller finds it in opening->handshake.  Returns false if the
+ * export is not a snapshot.
  */
 bool upstream_snapshot_info (const struct opening *opening,
                              struct export_info *info);

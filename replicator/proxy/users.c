@@ -203,8 +203,8 @@ users_refused_locked (struct proxy *proxy, const struct session *session,
   proxy_kick (proxy->kick);
 }
 
-/* Replaces the session, because only a new handshake can send changed values to
- * the node.
+/* Replaces the session, to send the node a changed fencing token, take or
+ * release request, or idle flag.  Only a handshake can carry these values.
  */
 static void
 renew (struct proxy *proxy)

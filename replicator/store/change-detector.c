@@ -6,8 +6,9 @@
  * Mounting a file system changes its superblock.  So the metadata contains
  * hashes of the blocks with superblocks, labels and partition tables
  * (signatures.c).  These are the "observed" blocks, and their hashes are the
- * "fingerprint".  The node updates the hash before it writes such a block.  So
- * after a crash at any moment, one of the saved hashes is right.
+ * "fingerprint".  Before the node writes such a block, it saves the new hash
+ * next to the block's previous hashes.  So after a crash at any moment, one of
+ * the saved hashes matches the block.
  *
  * After a power failure, the newest hashes may be missing, because they are
  * made durable only once per second.  So a difference may be harmless.  If the
@@ -72,12 +73,13 @@ struct change_detector {
   _Atomic (struct blocks *) blocks;
   atomic_bool begun;
 
-  pthread_mutex_t lock; /* held during a write to an observed block */
+  pthread_mutex_t lock; /* held during a write to a block in "blocks" */
   /* The current fingerprint, with the hashes of "blocks". */
   struct fingerprint now;
   bool unsynced; /* the newest fingerprint may be lost in a power failure */
   uint64_t synced_ms;
-  bool search_due; /* an observed block was written since the last search */
+  /* A block in "blocks" was written since the last search for partitions. */
+  bool search_due;
 
   /* Time of the next search for partitions; only detector_poll uses it. */
   uint64_t search_ms;
@@ -259,9 +261,9 @@ save_fingerprint (struct change_detector *detector)
                                  &detector->now);
 }
 
-/* Selects the blocks to observe.  The hash of a newly selected block is left
- * unknown, because the block may be written right now.  The lock is held,
- * except when the node starts or stops.
+/* Selects the blocks to monitor for changes.  The hash of a newly selected
+ * block is left unknown, because a write to the block may be in progress.  The
+ * lock is held, except when the node starts or stops.
  */
 static int
 choose_blocks (struct change_detector *detector, uint64_t size)
@@ -296,9 +298,9 @@ choose_blocks (struct change_detector *detector, uint64_t size)
   return 0;
 }
 
-/* Hashes the observed blocks whose hash is unknown.  Nothing writes them
- * meanwhile: either the caller holds the lock, or the node is starting or
- * stopping.
+/* Computes the hashes that are missing from the fingerprint.  Nothing writes to
+ * those blocks meanwhile: either the caller holds the lock, or the node is
+ * starting or stopping.
  */
 static void
 read_unknown (struct change_detector *detector)
@@ -462,7 +464,9 @@ detector_before_write (struct change_detector *detector, const uint8_t *buffer,
       &detector->now.blocks[i],
       hash_after (detector, blocks->offsets[i], buffer, offset, length));
   detector->search_due |= changed;
-  /* The metafile remembers an error, and the next save returns it. */
+  /* A write or sync error can be ignored here: metafile.c stores it, and the
+   * next save returns it.
+   */
   if (changed && save_fingerprint (detector) == 0) {
     now_ms = clock_ms ();
     detector->unsynced = now_ms - detector->synced_ms < SYNC_MS;

@@ -18,7 +18,10 @@ struct store;
 enum detector_result {
   DETECTED_NOTHING, /* no change was found, or there is no fingerprint */
   DETECTED_POSSIBLE_CHANGE, /* the data may have changed */
-  DETECTED_CHANGE,          /* the superblocks of file systems differ */
+  /* A superblock, label or partition table in the volume no longer matches its
+   * saved hash.
+   */
+  DETECTED_CHANGE,
 };
 
 /* Compares the store's data, which has SIZE bytes, with the fingerprint in the
@@ -27,12 +30,12 @@ enum detector_result {
 enum detector_result detector_check (const struct store *store, uint64_t size,
                                      char *text, size_t text_size);
 
-/* Is FD the file that the last run has used, and not a copy of it? */
+/* Is FD the file that the node's previous run used, and not a copy of it? */
 bool detector_is_same_file (int fd, const struct metafile *meta);
 
 /* Hashes the blocks that are observed for changes: superblocks, labels and
- * partition tables.  Only reads, because the start may still be refused.
- * Returns NULL with errno set if it fails.
+ * partition tables.  This function writes nothing, because the node may still
+ * refuse to start.  Returns NULL with errno set if it fails.
  */
 struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
                                       struct metafile *meta);
@@ -50,8 +53,8 @@ void detector_stop (struct change_detector *detector, uint64_t size);
 void detector_free (struct change_detector *detector);
 
 /* Updates the fingerprint before a write of BUFFER, or of zeros if BUFFER is
- * NULL.  If the result is true, a lock is held: call detector_after_write after
- * the write.  Any thread may call it.
+ * NULL.  Any thread may call this function.  If it returns true, the thread
+ * holds a lock, and must release it with detector_after_write after the write.
  */
 bool detector_before_write (struct change_detector *detector,
                             const uint8_t *buffer, uint64_t offset,

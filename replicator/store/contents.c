@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * contents.c: libblkid recognizes file systems and partition tables.  Disk
- * images are recognized here.
+ * contents.c: finds out what a disk or file already contains.  It uses libblkid
+ * to detect file systems and partition tables, and its own checks to detect
+ * disk images.
  */
 #include "contents.h"
 

@@ -118,7 +118,10 @@ identity_check (struct store *store, const struct gen_record *record,
     snprintf (other, sizeof other, "\"%s\", not \"%s\"",
               name[0] != '\0' ? name : "a disk without a persistent name",
               disk->name);
-  /* A copy that has failed is compared completely, so changes do not matter. */
+  /* If this copy is marked as failed, the next resync compares all of it with
+   * the peer's copy.  So changed samples are tolerated, provided that at least
+   * one nonzero sample still matches.
+   */
   if (changed > 0 && (record->data != DATA_FAILED || known == 0)) {
     snprintf (text, text_size,
               "%" PRIu32 " of %" PRIu32 " sampled blocks have changed%s%s",
@@ -162,7 +165,9 @@ identity_note_write (struct store *store, uint64_t offset, uint64_t length)
   const uint64_t size = metafile_record (store->meta)->region_size;
   uint64_t at = offset;
 
-  /* Record one offset for each region that the write touches, usually one. */
+  /* Record one offset for each region that the write touches.  Most writes
+   * touch a single region.
+   */
   for (unsigned i = 0; at < offset + length && i < STORE_WROTE; i++) {
     atomic_store_explicit (&store->known.wrote[at / size % STORE_WROTE], at,
                            memory_order_relaxed);
@@ -231,7 +236,9 @@ note_cleared (struct store *store, uint64_t region)
   known->stale = true;
 }
 
-/* Copies BITS into the map, LENGTH bytes from BEGIN on.  The lock is held. */
+/* Copies LENGTH bytes from BITS to byte offset BEGIN of the region map.  The
+ * lock is held.
+ */
 static void
 put_bits (struct store *store, uint64_t begin, uint64_t length,
           const uint8_t *bits)
@@ -281,7 +288,7 @@ identity_before_map_write (struct store *store, uint32_t first, uint32_t count,
   return r;
 }
 
-/* Returns the next offset, from OFFSET on, that may have data. */
+/* Returns the first offset at or after OFFSET that may have data. */
 static uint64_t
 next_data (const struct store *store, uint64_t offset)
 {
@@ -376,8 +383,8 @@ make_room (struct disk_identity *known)
 }
 
 /* If there is a sample at OFFSET, marks it as recently written and returns
- * true.  CLEAR orders such samples: a higher number is newer.  The lock is
- * held.
+ * true.  CLEAR is the sequence number that was assigned when the region's dirty
+ * bit was cleared; a higher number means a newer sample.  The lock is held.
  */
 static bool
 refresh_sample (struct disk_identity *known, uint64_t offset, uint64_t clear)
@@ -498,7 +505,9 @@ store_poll (struct store *store, uint64_t now_ms)
   detector_poll (store->detector, store->commit, store->size, now_ms);
   pthread_mutex_lock (&known->lock);
   if (known->unsaved)
-    /* The metafile remembers an error, and the next save returns it. */
+    /* An error can be ignored here: metafile.c stores it, and the next save
+     * returns it.
+     */
     save (store);
   pthread_mutex_unlock (&known->lock);
 }

@@ -18,7 +18,10 @@ enum identity_result {
   IDENTITY_MATCHES,
   IDENTITY_EDITED,     /* the same disk or file, but some blocks have changed */
   IDENTITY_OTHER_DISK, /* another disk, and no sample confirms the data */
-  IDENTITY_OTHER_DATA, /* blocks have changed that the node has not written */
+  /* Some blocks changed, and unlike with IDENTITY_EDITED, it is not certain
+   * that this is still the node's own copy.
+   */
+  IDENTITY_OTHER_DATA,
 };
 
 /* Compares the data with the samples in the metadata.  The region map must
@@ -39,8 +42,10 @@ void identity_adopt (struct store *store, bool keep);
 void identity_note_write (struct store *store, uint64_t offset,
                           uint64_t length);
 
-/* Updates the samples before COUNT pages of the region map are written with
- * BITS.  Returns 0, or -1 with errno set.
+/* Call this before writing BITS to COUNT pages of the region map.  The
+ * superblock holds hashes of sample blocks, which become stale while their
+ * region is dirty.  This call removes stale hashes before the region's dirty
+ * bit is cleared on disk.  Returns 0, or -1 with errno set.
  */
 int identity_before_map_write (struct store *store, uint32_t first,
                                uint32_t count, const uint8_t *bits);

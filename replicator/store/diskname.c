@@ -20,8 +20,9 @@
 
 enum { TEXT = 4096, HASH_DIGITS = 17 };
 
-/* The sysfs attributes that may name a disk, in order of preference.  A
- * device-mapper device has its own name, and also that of the underlying disk.
+/* The sysfs attributes that may name a disk, in order of preference.  The dm
+ * entries come first, so that a device-mapper device is identified by its own
+ * name rather than by that of the underlying disk.
  */
 static const struct {
   const char *kind, *attribute;

@@ -9,10 +9,10 @@
 
 #include "core/meta.h"
 
-/* Reads the permanent name of the device FD: its kind, and a name that stays
- * the same after a restart and in another slot, for example "wwid naa.5000..."
- * or "dm-uuid LVM-...".  NAME is empty for a regular file and for a device
- * without such a name.
+/* Stores a persistent identifier of the device FD in NAME.  The identifier
+ * survives a reboot or a move to another slot.  It is prefixed with its type,
+ * for example "wwid naa.5000..." or "dm-uuid LVM-...".  NAME is empty for a
+ * regular file and for a device without such a name.
  */
 void diskname_read (int fd, char name[META_DISK_NAME]);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * filesystem.c: recognizes folders in which a data file must not be created.
- * For example, file=/dev/sdbb is a wrong name, and must not become a file in
- * memory.
+ * For example, the typo file=/dev/sdbb must not create a regular file, because
+ * /dev is a file system in RAM.
  */
 #include "filesystem.h"
 

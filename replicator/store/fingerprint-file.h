@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fingerprint-file.h: the two slots of the metadata file with the fingerprint
- * of the data.  Only metafile.c and change-detector.c use it.
- * change-detector.c explains the fingerprint.
+ * fingerprint-file.h: the two slots of the metadata file that hold the
+ * fingerprint of the data.  Only metafile.c and change-detector.c use this
+ * header.  change-detector.c explains the fingerprint.
  */
 #ifndef DUET_FINGERPRINT_FILE_H
 #define DUET_FINGERPRINT_FILE_H

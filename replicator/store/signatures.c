@@ -16,9 +16,9 @@ struct area {
   uint64_t begin, end;
 };
 
-/* Offsets of superblocks, the most important first.  The caller limits the
- * number of blocks, so signatures_find applies one offset to the disk and all
- * its partitions before it moves on to the next offset.
+/* Offsets of superblocks, the most important first.  signatures_find can return
+ * only a limited number of locations.  So it lists the first offset for the
+ * disk and for every partition, then the second offset, and so on.
  */
 static const struct {
   uint64_t offset;

@@ -3,10 +3,11 @@
  * snapshot-copy.c: copies old content to the newest snapshot, before a write
  * replaces it.  The copy is durable before the write begins.
  *
- * Often several threads write at the same time, perhaps to the same piece.  One
- * of them copies the pieces of all, as many as fit into a batch.  The others
- * wait.  Threads that come later wait for the next batch.  So a batch needs
- * only one fdatasync.
+ * Content is copied in pieces of 64 KiB (SNAPSHOT_PIECE).  Often several
+ * threads write at the same time, perhaps to the same piece.  One thread then
+ * copies on behalf of all these threads, and takes as many pieces as fit into a
+ * batch.  The others wait.  Threads that come later wait for the next batch.
+ * So a batch needs only one fdatasync.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -58,9 +58,10 @@ struct snapshot_file {
   uint64_t id, size, pieces;
   /* Where the content of the volume's first byte is in the file. */
   uint64_t content_at;
-  /* One bit for each piece, set when the piece is durable here.  A thread may
-   * read the volume and check the bit afterwards: if it is not set, no write
-   * had begun.
+  /* One bit for each 64 KiB piece of the volume.  The bit is set when the
+   * piece's old content is durable in this file.  A thread may read a piece
+   * from the volume and check the bit afterwards.  If the bit is still clear,
+   * no write to the piece had begun, so the thread read the snapshot's content.
    */
   _Atomic uint64_t *has;
   _Atomic uint64_t count;
@@ -70,7 +71,7 @@ struct snapshot_file {
   int error;
   uint8_t *
     journal; /* buffer for new records; NULL after snapshot_file_free_buffers */
-  uint8_t *content; /* buffer for one piece */
+  uint8_t *content; /* buffer of SNAPSHOT_PIECE bytes */
 };
 
 static void

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-file.h: the file of one snapshot.  Only for the files snapshot*.c.
- * One thread may add pieces at a time; any thread may read.
+ * snapshot-file.h: the file of one snapshot.  This header is private to
+ * snapshot*.c.  A "piece" is 64 KiB of the volume (SNAPSHOT_PIECE).  One thread
+ * may add pieces at a time; any thread may read.
  */
 #ifndef DUET_SNAPSHOT_FILE_H
 #define DUET_SNAPSHOT_FILE_H
@@ -12,7 +13,8 @@
 struct snapshot_file;
 
 enum {
-  SNAPSHOT_FILE_PIECES = 16384, /* most pieces in one snapshot_file_add */
+  /* Maximum number of 64 KiB pieces that one snapshot_file_add call can add. */
+  SNAPSHOT_FILE_PIECES = 16384,
 };
 
 /* Reads the old content of a piece: LENGTH bytes at OFFSET of the volume.
@@ -26,8 +28,9 @@ typedef int snapshot_source (void *opaque, uint64_t offset, uint64_t length,
  */
 struct snapshot_file *snapshot_file_new (const char *path, uint64_t id,
                                          uint64_t size);
-/* Opens an existing file.  CONTENT is true if the old content is needed, and
- * not only the list of pieces.
+/* Opens an existing snapshot file.  The file records which parts of the volume
+ * were overwritten, and their old data.  CONTENT is true if the caller needs
+ * the old data too.
  */
 struct snapshot_file *snapshot_file_open (const char *path, uint64_t id,
                                           uint64_t size, bool content);
@@ -55,10 +58,10 @@ int snapshot_file_add (struct snapshot_file *file, const uint64_t *pieces,
 /* Reads a range of the volume.  All pieces of the range must be in the file. */
 int snapshot_file_read (struct snapshot_file *file, void *buffer,
                         uint64_t length, uint64_t offset);
-/* Returns the next offset, from OFFSET on, that may have data, or END. */
+/* Returns the first offset at or after OFFSET that may have data, or END. */
 uint64_t snapshot_file_next_data (const struct snapshot_file *file,
                                   uint64_t offset, uint64_t end);
-/* Returns the next offset, from OFFSET on, that is in a hole, or END. */
+/* Returns the first offset at or after OFFSET that is in a hole, or END. */
 uint64_t snapshot_file_next_hole (const struct snapshot_file *file,
                                   uint64_t offset, uint64_t end);
 

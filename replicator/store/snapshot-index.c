@@ -14,18 +14,18 @@
  *    24  u64      node: id of the copy that the snapshots belong to
  *    32  u32      CRC32C of the slot with this field 0
  *    40  u64      the snapshot of a rollback that is not finished, or 0
- *    48  u32      count of changes that the peer may have missed
+ *    48  u32      count of deletions and releases that the peer may have missed
  *    56  u64      size of the volume, if its copies are larger, else 0
  *    64  for each snapshot, oldest first:
  *         0  u64  id
  *         8  u64  when it was made, in ms since 1970
  *        16  u64  size of the volume at that time
  *        24  u32  enum snapshot_state
- *        28  u32  errno because of which it was lost
+ *        28  u32  if the snapshot is lost, the errno that caused the loss
  *        32  64 bytes  name, with at least one zero byte
- *   24640 for each change that the peer may have missed:
+ *   24640 for each deletion or release that the peer may have missed:
  *         0  u64  id of the snapshot
- *         8  u32  when it was made, in seconds since 1970
+ *         8  u32  when the snapshot was created, in seconds since 1970
  *
  * Earlier releases ignore the fields at 48, 56 and 24640, and do not preserve
  * them.

@@ -78,7 +78,8 @@ struct snapshots {
    */
   uint64_t *claimed;
 
-  /* Protects the following fields, and snapshots_lose. */
+  /* Protects the following fields.  Also serializes calls to snapshots_lose().
+   */
   pthread_mutex_t index_lock;
   int index; /* descriptor of the index file; -1: no file yet */
   /* Id of the snapshot of an unfinished rollback, or 0; changed under
@@ -121,8 +122,9 @@ void snapshot_limit_remove (const struct snapshots *snapshots, uint64_t id);
 enum { SNAPSHOT_MISSED_BYTES = 12 }; /* size of an entry in the index */
 void snapshot_missed_read (struct snapshots *snapshots, const uint8_t *from,
                            uint32_t count);
-/* Encodes the deletions and releases that the peer may have missed into the
- * buffer TO.  The caller holds "index_lock".
+/* Encodes snapshots->missed into the buffer TO.  That list has the snapshots
+ * that the peer may still have to delete or release.  The caller holds
+ * "index_lock".
  */
 void snapshot_missed_write (const struct snapshots *snapshots, uint8_t *to);
 /* Like snapshot_index_save, but also records that the peer may still have to
@@ -162,8 +164,8 @@ snapshot_is_alive (const struct snapshot *snapshot)
   return snapshot->error == 0 && snapshot->file != NULL;
 }
 
-/* From snapshot-open.c; the caller holds "list" for writing, except at the
- * start:
+/* The following functions are in snapshot-open.c.  The caller holds the rwlock
+ * "list" for writing, except while the node is starting.
  */
 /* Allocates the bitmap snapshots->claimed for a volume of SIZE bytes.  Returns
  * -1 if there is no memory.

@@ -8,9 +8,11 @@
  * of the index, so it survives a restart, and the deletion and its entry become
  * durable together.
  *
- * If the list is full, the newest snapshot in it is forgotten.  The peer cannot
- * have that one: it has at most SNAPSHOTS_MAX snapshots, and they are older
- * than all that were made while it was away.
+ * If the list is full, the entry for the newest snapshot is dropped.  This is
+ * safe, because the peer cannot have that snapshot.  The peer's snapshots are
+ * older than any that were created in its absence, so they are the oldest in
+ * the list.  The peer has at most SNAPSHOTS_MAX snapshots, and a full list is
+ * longer than that.
  */
 #include "core/little-endian.h"
 #include "fileio.h"
@@ -38,8 +40,9 @@ snapshot_missed_write (const struct snapshots *snapshots, uint8_t *to)
   }
 }
 
-/* Adds a snapshot to the list of deletions and releases that the peer may have
- * missed.  Returns false if it is already listed.  The caller holds
+/* Records that the peer may still have to delete or release the snapshot LABEL.
+ * (A released snapshot loses its data, but keeps its list of changed ranges.)
+ * Returns false if the snapshot is already recorded.  The caller holds
  * "index_lock".
  */
 static bool

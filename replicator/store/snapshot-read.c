@@ -30,7 +30,8 @@ file_with_piece (const struct snapshots *snapshots, uint32_t i, uint64_t piece)
   return NULL;
 }
 
-/* Returns how many bytes from OFFSET on are in the same file, at most LENGTH.
+/* Returns how many bytes, starting at OFFSET, are in the same file, at most
+ * LENGTH.
  */
 static uint64_t
 run_length (const struct snapshots *snapshots, uint32_t i, uint64_t offset,
@@ -171,8 +172,10 @@ file_extents (const struct snapshot_file *file, uint64_t offset, uint64_t end,
   return 0;
 }
 
-/* Reports the extents of a range that is in one file.  If the range is in the
- * volume and was written meanwhile, it counts as data.
+/* Reports the extents at OFFSET, as far as the content comes from a single
+ * source: one snapshot file, or the live volume.  If the source is the volume
+ * and a client writes to the range during this call, the whole range is
+ * reported as data.
  */
 static int
 run_extents (struct snapshots *snapshots, uint32_t i, uint64_t offset,

@@ -85,8 +85,9 @@ snapshots_lose (struct snapshots *snapshots, int error)
         snapshot_set_lost (snapshots->all[i], error);
     bool saved = snapshot_index_save_locked (snapshots) == 0;
 
-    /* If the index was not saved, the empty files show that the snapshots are
-     * lost.
+    /* Truncate the snapshot files.  If the index could not be saved, make the
+     * truncation durable, so that the empty files reveal the loss at the next
+     * start.
      */
     for (i = 0; i < snapshots->count; i++)
       if (snapshots->all[i]->file != NULL)
@@ -181,9 +182,9 @@ snapshots_make_room (struct snapshots *snapshots)
 
 /* --------------------------------------------------------------- making */
 
-/* Creates the folder, the list and the file for a snapshot of the volume's
- * present size.  All are durable when this returns 0.  The caller holds the
- * "command" mutex.
+/* Prepares a new snapshot: creates the snapshot folder, the index file and the
+ * snapshot's own file.  That file is laid out for the volume's current size.
+ * All are durable when this returns 0.  The caller holds the "command" mutex.
  */
 static int
 prepare (struct snapshots *snapshots, uint64_t id)
@@ -275,8 +276,9 @@ append (struct snapshots *snapshots)
     return -1;
   snapshots->all[snapshots->count++] = snapshot;
   if (snapshot_index_save (snapshots) == -1) {
-    /* The list on disk may contain the snapshot nevertheless.  Then its empty
-     * file shows that it is not valid.
+    /* Despite the error, the index on disk may list the new snapshot.  So
+     * truncate the snapshot's file durably: an empty file marks a snapshot as
+     * invalid.
      */
     int error = errno;
     snapshots->count--;
@@ -381,8 +383,9 @@ block_readers (struct snapshots *snapshots, uint64_t id,
 typedef int state_change (struct snapshots *snapshots, uint64_t id,
                           enum snapshot_state state);
 
-/* Calls CHANGE, and repeats it for a moment if the snapshot is being read: the
- * server may not have noticed yet that a reader has closed its connection.
+/* Calls CHANGE, and retries for up to READERS_WAIT_MS while the snapshot is
+ * being read: the server may not have noticed yet that a reader has closed its
+ * connection.
  */
 static int
 retry_while_read (state_change *change, struct snapshots *snapshots,

@@ -29,7 +29,10 @@ enum {
   SNAPSHOT_PIECE = 64 * 1024,
   SNAPSHOT_NAME = 64, /* longest name, with its zero byte */
   SNAPSHOTS_MAX = 256,
-  SNAPSHOTS_MISSED = 336, /* changes that are remembered for the peer */
+  /* Maximum number of snapshot deletions and releases that are remembered until
+   * the peer carries them out.
+   */
+  SNAPSHOTS_MISSED = 336,
 };
 
 struct snapshot_label {
@@ -59,7 +62,7 @@ struct snapshot_info {
   struct snapshot_label label;
   enum snapshot_state state;
   int error;     /* with SNAPSHOT_LOST, the errno that caused the loss */
-  uint64_t size; /* size of the volume at that time */
+  uint64_t size; /* size of the volume when the snapshot was created */
   /* Bytes written between this snapshot and the next one, or until now. */
   uint64_t changed_bytes;
   uint64_t disk_bytes; /* size of its file on disk */
@@ -136,7 +139,8 @@ uint64_t snapshots_limit (const struct snapshots *snapshots);
  */
 bool snapshots_reclaim (struct snapshots *snapshots);
 
-/* Fills LIST, oldest first; it has room for SNAPSHOTS_MAX.  Returns the number.
+/* Stores the snapshots in LIST, oldest first, and returns their count.  LIST
+ * must have room for SNAPSHOTS_MAX entries.
  */
 uint32_t snapshots_list (struct snapshots *snapshots,
                          struct snapshot_info *list);
@@ -164,10 +168,10 @@ int snapshots_extents (struct snapshots *snapshots, uint64_t id,
                        void *opaque);
 
 /* Calls CHANGED for each range that was written in INTERVAL.  Begins at OFFSET,
- * in ascending order, and stops if CHANGED returns -1.  The ranges are whole
- * pieces, except at the end of the volume.  Fails with ENOENT if one of the
- * snapshots does not exist, with EINVAL if "to" is older than "from", and with
- * EIO if "from" is lost.
+ * in ascending order, and stops if CHANGED returns -1.  The ranges are aligned
+ * to SNAPSHOT_PIECE (64 KiB), except at the end of the volume.  Fails with
+ * ENOENT if one of the snapshots does not exist, with EINVAL if "to" is older
+ * than "from", and with EIO if "from" is lost.
  */
 int snapshots_changes (struct snapshots *snapshots,
                        struct snapshot_interval interval, uint64_t offset,
@@ -192,9 +196,9 @@ bool snapshots_make_room (struct snapshots *snapshots);
 bool snapshots_nearly_full (const struct snapshots *snapshots,
                             uint64_t *free_bytes);
 
-/* Must writes copy old content, because there is a snapshot? */
+/* Returns true if a snapshot exists that writes have to preserve. */
 bool snapshots_any (const struct snapshots *snapshots);
-/* Must a write to this range copy old content first? */
+/* Returns true if a write to this range must copy the old content first. */
 bool snapshots_would_copy (struct snapshots *snapshots, uint64_t offset,
                            uint64_t length);
 

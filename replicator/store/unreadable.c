@@ -7,9 +7,9 @@
  * returned an error.  Each read tries it again, because the error may
  * disappear.  In an "invalid" range, the data file does not have the volume's
  * content, and no other copy has it.  Reading returns an error until the range
- * is written.  An invalid range is in the superblock before it is reported.  It
- * is removed when its new content is durable.  So after a crash, wrong content
- * never looks valid.
+ * is written.  An invalid range is saved in the superblock before
+ * store_invalidate reports success.  The range is removed only after its new
+ * content is durable.  So after a crash, wrong content never looks valid.
  *
  * A file that is too short, or a disk with errors everywhere, must not count as
  * a disk with bad sectors.
@@ -159,7 +159,9 @@ store_save_unreadable (struct store *store)
 
   pthread_mutex_lock (&unreadable->lock);
   if (unreadable->unsaved)
-    /* The metafile remembers an error, and the next save returns it. */
+    /* An error can be ignored here: metafile.c stores it, and the next save
+     * returns it.
+     */
     save_locked (store);
   pthread_mutex_unlock (&unreadable->lock);
 }
@@ -259,7 +261,7 @@ note_locked (struct unreadable *unreadable, uint64_t offset, uint64_t length)
     unreadable->hour_ms = now_ms;
     unreadable->found = 0;
   }
-  /* Parts that are in the list already stay unchanged. */
+  /* Add only the parts of the range that are not listed yet. */
   for (; offset < end; offset = next) {
     uint32_t i = find (list, offset);
     struct meta_range range = { .offset = offset, .length = end - offset };
@@ -370,7 +372,7 @@ store_invalidate (struct store *store, uint64_t offset, uint64_t length)
     memcpy (block + at, filling, sizeof filling);
   if (store_keep_old (store, offset, length) == -1)
     return -1;
-  /* First records durably that the range is invalid, then overwrites it. */
+  /* Durably mark the range as invalid before overwriting it. */
   pthread_mutex_lock (&unreadable->lock);
   errno = EIO;
   if (unreadable->list.count < RANGES_MAX &&

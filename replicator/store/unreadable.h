@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * unreadable.h: which parts of the data cannot be read.  Only for the files of
- * the store.  The engine uses the functions in store.h.
+ * unreadable.h: which parts of the data cannot be read.  This header is private
+ * to the code in store/.  The engine uses the functions in store.h.
  */
 #ifndef DUET_UNREADABLE_H
 #define DUET_UNREADABLE_H

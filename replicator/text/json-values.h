@@ -45,9 +45,9 @@ number_json (uint64_t value)
   return json_integer ((json_int_t) (value < INT64_MAX ? value : INT64_MAX));
 }
 
-/* Converts text of unknown origin, for example a file name.  JSON allows only
- * UTF-8, so other bytes are replaced.  Otherwise one invalid name would make
- * the whole answer impossible.
+/* Converts text of unknown origin, for example a file name, to a JSON string.
+ * JSON allows only UTF-8, so other bytes are replaced.  Otherwise one invalid
+ * name would prevent the whole JSON reply from being encoded.
  */
 static inline json_t *
 text_json (const char *text)
@@ -63,7 +63,7 @@ text_json (const char *text)
   return json;
 }
 
-/* Converts a text.  "" becomes null. */
+/* Converts TEXT to a JSON string, or to JSON null if TEXT is empty. */
 static inline json_t *
 text_or_null_json (const char *text)
 {

@@ -76,8 +76,9 @@ unit_at (const uint8_t *bytes, enum encoding encoding)
                               : (uint32_t) (bytes[0] << 8 | bytes[1]);
 }
 
-/* Converts UTF-16.  file->text must have room for three bytes for each two
- * bytes of input.  Returns false if the text ends within a character.
+/* Converts BYTES from UTF-16 to UTF-8.  file->text must have room for three
+ * bytes for each two bytes of input.  Returns false if the text ends within a
+ * character.
  */
 static bool
 from_utf16 (const uint8_t *bytes, size_t size, enum encoding encoding,
@@ -113,7 +114,10 @@ static void
 end_lines (struct textfile *file)
 {
   const char *from = file->text, *end = from + file->length;
-  char *to = file->text, *filled = to; /* the end of the text without blanks */
+  /* "to" is the end of the output.  "filled" is the same, but excludes trailing
+   * blanks.
+   */
+  char *to = file->text, *filled = to;
 
   if (end > from && end[-1] == 0x1a)
     end--;

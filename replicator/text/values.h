@@ -19,8 +19,8 @@ enum { VALUES_TEXT = 32 };
 const char *values_size (const char *text, uint64_t *bytes);
 
 /* Parses a time such as "200", "200ms", "1s", "1.5 s" or "2min".  A number
- * without a unit counts UNIT_MS milliseconds.  Returns NULL, or a message that
- * says what is wrong.
+ * without a unit is multiplied by UNIT_MS to get milliseconds.  Returns NULL,
+ * or a message that says what is wrong.
  */
 const char *values_time (const char *text, uint32_t unit_ms, uint64_t *ms);
 

@@ -8,10 +8,10 @@
  *                              v                |
  *                            REPLAY ---sent---> SENT
  *
- * A request may end in any state.  It holds or awaits its range lock
- * from begin to end, so also after its session is lost.  A request that was
- * sent once holds its range until it ends.  So requests that are sent again
- * never wait for each other.
+ * A request may end in any state.  It holds or awaits its range lock from begin
+ * to end, even if its session is lost.  A request gets the lock before it is
+ * first sent, and keeps it.  Therefore replayed requests never wait for each
+ * other.
  *
  * A tag has the slot in its low 16 bits, and a unique number in the others.
  */

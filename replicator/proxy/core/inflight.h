@@ -25,7 +25,7 @@ enum { INFLIGHT_MAX = 4096 }; /* largest capacity */
 enum inflight_kind {
   INFLIGHT_READ,  /* reads, extents, cache */
   INFLIGHT_WRITE, /* writes, trims, zeroes */
-  INFLIGHT_FLUSH, /* never conflicts */
+  INFLIGHT_FLUSH, /* never conflicts with another request's range lock */
 };
 
 struct inflight;

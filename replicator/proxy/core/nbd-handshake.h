@@ -5,7 +5,7 @@
  *
  *   server: greeting    client: [STARTTLS]
  *   server: [ACK]       client: STRUCTURED_REPLY, SET_META_CONTEXT, GO
- *   server: an answer to each; the last one decides
+ *   server: an answer to each; the answer to GO accepts or refuses the client
  *
  * Makes no system call.
  */

@@ -2,8 +2,8 @@
 /*
  * nbd-list.h: the exports of several servers, without duplicates.
  *
- * An export has the same bytes as in an answer to NBD_OPT_LIST: the length of
- * its name, the name, the description.  Makes no system call.
+ * Each list entry is encoded as in a reply to NBD_OPT_LIST: the length of the
+ * export's name, the name, and the description.  Makes no system call.
  */
 #ifndef DUET_NBD_LIST_H
 #define DUET_NBD_LIST_H

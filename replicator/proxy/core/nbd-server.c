@@ -258,8 +258,9 @@ is_extents_query (const uint8_t *query, size_t length, bool list)
     memcmp (query, extents_name, length) == 0;
 }
 
-/* Parses the data of LIST_META_CONTEXT and SET_META_CONTEXT: a name and
- * queries.
+/* Writes the reply to LIST_META_CONTEXT or SET_META_CONTEXT into ANSWER.  DATA
+ * is the option's payload: an export name and queries.  Returns false if DATA
+ * is malformed.
  */
 static bool
 put_contexts (struct nbd_server *server, struct answer *answer,

@@ -20,7 +20,7 @@
 #include "nbd-protocol.h"
 
 enum {
-  NBD_OPTION_MAX = 16384,     /* longest data of an option */
+  NBD_OPTION_MAX = 16384,     /* maximum length of an option's data */
   NBD_PAYLOAD_MAX = 64 << 20, /* longest write or read */
   /* Longest answer to an option.  The answer to NBD_OPT_LIST can be twice as
    * large as struct nbd_list, because each export gets a reply header.
@@ -93,8 +93,8 @@ bool nbd_server_needs_list (const struct nbd_server *server,
 
 enum nbd_next {
   NBD_GO_ON,     /* parse the next message */
-  NBD_START_TLS, /* begin TLS after the answer was sent */
-  NBD_HANG_UP,   /* close the connection after the answer was sent */
+  NBD_START_TLS, /* send the answer, then begin TLS */
+  NBD_HANG_UP,   /* send the answer, then close the connection */
 };
 
 /* A complete handshake message, and the information needed to answer it. */
@@ -103,7 +103,10 @@ struct nbd_query {
   const uint8_t *bytes; /* the message as it was received */
   /* May be NULL if nbd_server_needs_export is false. */
   const struct nbd_export *export;
-  const struct nbd_list *snapshots; /* the exports of the nodes, or NULL */
+  /* All exports of the nodes, or NULL.  Only the snapshots among them are
+   * listed to the client.
+   */
+  const struct nbd_list *snapshots;
 };
 
 /* Writes the reply to the handshake message QUERY into ANSWER, which must have
@@ -137,9 +140,10 @@ int nbd_server_check (const struct nbd_server *server,
                       const struct nbd_message *message,
                       const struct nbd_export *export);
 
-/* Writes the header of an answer to HEAD, which has room for NBD_HEAD_MAX, and
- * returns its length.  After it, send the data of a read, or the block status
- * descriptors, whose number is EXTENTS.  If ERROR is not 0, nothing follows.
+/* Builds a reply header in the buffer HEAD, which must have room for
+ * NBD_HEAD_MAX bytes.  Returns the header's length.  The caller sends the
+ * header and then the payload: the data of a read, or EXTENTS block status
+ * descriptors.  If ERROR is not 0, there is no payload.
  */
 enum { NBD_HEAD_MAX = 32, NBD_EXTENT_BYTES = 8 };
 

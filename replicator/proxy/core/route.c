@@ -2,15 +2,16 @@
 /*
  * route.c: decides where the proxy connects next, see route.h.
  *
- * The order in a round: the node that has served last comes first.  If it has
- * ended the session, or was restarted, it answers at once.  Nodes that could
- * not be reached in the last round come last, because each may need the whole
- * time limit.
+ * The proxy tries the nodes one after another; one pass over them is a "round".
+ * The node that served most recently comes first, because it answers at once if
+ * it merely ended the session or was restarted.  Nodes that could not be
+ * reached in the last round come last, because each may need the whole time
+ * limit.
  *
  * A node that refuses is asked again in the next round.  If another node could
- * not be reached, the proxy reports this in the handshake.  Only the proxy
- * knows that it cannot reach the primary, and a backup with a working link
- * takes over only for this reason.
+ * not be reached, the proxy reports this in the handshake.  A backup cannot
+ * otherwise know that the proxy is cut off from the primary.  While its link
+ * works, the backup takes over only after such a report.
  */
 #include <assert.h>
 #include <string.h>
@@ -90,9 +91,10 @@ another_was (const struct route *route, uint32_t node, enum route_result result)
   return false;
 }
 
-/* Is it time to ping the node of the live session?  If the ping fails, the
- * proxy reports this to the nodes that refused to give it a new session.  With
- * only one node, the result is only logged.
+/* Is it time to ping the node of the live session?  While that node's answers
+ * are late, the proxy asks the other nodes for a session, and they may refuse.
+ * If the ping fails, the proxy tells them that the node is unreachable, which
+ * allows a backup to take over.  With only one node, the result is only logged.
  */
 static bool
 is_ping_due (const struct route *route, uint64_t now_ms, uint64_t sent_ms)
@@ -335,8 +337,8 @@ route_step (struct route *route, const struct route_event *event)
   if (route->live && !event->fresh)
     route->answer_backoff = 0;
   on_event (route, event, &step);
-  /* Requests that have waited for the old session do not count as late in the
-   * new one.
+  /* Skip advance() if a new session was just adopted.  event->sent_ms still
+   * refers to the old session, so the new one would wrongly appear stalled.
    */
   if (route->ask == ROUTE_ASK_NONE && !step.adopt)
     advance (route, event, &step);

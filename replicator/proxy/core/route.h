@@ -136,8 +136,9 @@ struct route {
   uint32_t failed_rounds;
   uint64_t round_at_ms; /* when the next round begins */
   enum route_result last[ROUTE_NODES_MAX];
-  bool fresh;              /* copy of route_event.fresh */
-  uint32_t answer_backoff; /* consecutive timeouts of a first answer */
+  bool fresh; /* copy of route_event.fresh */
+  /* How many new sessions in a row timed out before their first answer. */
+  uint32_t answer_backoff;
   /* How many times the delay before probing other nodes was doubled.  It
    * doubles when a late answer arrives after all (a false alarm).
    */

@@ -8,12 +8,13 @@
  * shares their turn.  If a program connects while no other is attached, the
  * proxy requests a new turn.
  *
- * When a client with a newer turn writes, the nodes refuse this turn
- * permanently.  Then all programs that have used it are fenced: their requests
- * fail until they close the disk and open it again.  If a fenced program
- * connects again, it is recognized by its process, and stays fenced.  This must
- * also hold after a restart of the proxy.  So the first request of a program is
- * sent only when the program is recorded in the turn file (turnfile.h).
+ * Once a client with a newer turn writes, the nodes permanently refuse all
+ * older turns.  The programs that used an older turn are then fenced: their
+ * requests fail until they close the disk and open it again.  If a fenced
+ * program connects again, it is recognized by its process, and stays fenced.
+ * This must also hold after a restart of the proxy.  So the first request of a
+ * program is sent only when the program is recorded in the turn file
+ * (turnfile.h).
  *
  * The caller writes the file, and reports when that is done.  The simulator
  * runs the same code.
@@ -40,11 +41,12 @@ struct program_id {
 struct program {
   struct program_id id;
   uint32_t connections;
-  uint32_t lost; /* connections that have ended without NBD_CMD_DISC */
-  bool fenced;   /* the program's turn has ended: its requests fail */
+  uint32_t lost; /* connections that ended without NBD_CMD_DISC */
+  bool fenced;   /* its fencing token was revoked, so its requests fail */
   bool began;    /* the program has read data or sent a write */
-  /* Sequence number of the change that has added this program.  The change must
-   * be durable before the program's first request is sent.
+  /* Sequence number of the update that added this program to struct turns.
+   * That update must be saved to disk (turnfile.h) before the program's first
+   * request is sent.
    */
   uint64_t change;
 };
@@ -58,12 +60,12 @@ struct turns {
   /* Whether the next handshake takes or releases the volume. */
   enum export_claim claim;
   bool exclusive; /* the nodes have clients=one */
-  /* Sequence number of the change that has set "turn".  The change must be
-   * durable before the turn is used.
+  /* Sequence number of the update that stored the fencing token in "turn".
+   * That update must be saved to disk (turnfile.h) before the token is used.
    */
   uint64_t turn_seq;
-  uint64_t change; /* sequence number of the newest change */
-  uint64_t saved;  /* sequence number of the newest durable change */
+  uint64_t change; /* sequence number of the newest update to this struct */
+  uint64_t saved;  /* sequence number of the newest update saved to disk */
   /* Programs that are connected, or that may reconnect.  Entry 0 is shared by
    * programs whose process id is unknown, and by those that arrive when the
    * table is full.
@@ -71,7 +73,9 @@ struct turns {
   struct program programs[TURNS_PROGRAMS];
 };
 
-/* Initializes TURNS.  Without a file, nothing has to be saved. */
+/* Initializes TURNS.  HAS_FILE says whether the proxy saves TURNS to disk
+ * (turnfile.h).  If it is false, every update counts as already saved.
+ */
 void turns_init (struct turns *turns, bool has_file);
 /* Adds a program that the proxy saved before its restart (turnfile.h).  The
  * program counts as one that may reconnect.  Call this directly after
@@ -85,7 +89,9 @@ program_is_known (const struct program *program)
   return program->connections > 0 || program->lost > 0;
 }
 
-/* Registers a connection of the program ID at its first request. */
+/* Registers a connection when it sends its first request.  ID identifies the
+ * client program.
+ */
 struct program *turns_attach (struct turns *turns, struct program_id id);
 /* Records that a connection of the program has ended.  CLOSED is true if the
  * program has sent NBD_CMD_DISC.
@@ -107,8 +113,9 @@ bool turns_may_send (const struct turns *turns, const struct program *program);
 
 /* Requests a change of the holder (the host that may write) with the next
  * session.  With TAKE and FENCE, the programs that are not fenced get a new
- * turn (fencing token).  If the programs without a process id have no
- * connection left, this call forgets them: they are not expected to reconnect.
+ * turn (fencing token).  Programs whose process id is unknown, such as TCP
+ * clients, share one entry.  If none of them is still connected, this call
+ * forgets them: they are not expected to reconnect.
  */
 void turns_claim (struct turns *turns, enum export_claim claim);
 
