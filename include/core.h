@@ -82,14 +82,16 @@ enum core_takeover {
   TAKEOVER_MANUAL, /* only the operator may */
 };
 
-/* Node states as users see them. */
+/* Node states as users see them.  A "candidate" has lost the link, and waits
+ * until the peer returns, or until a client or etcd chooses it to serve alone.
+ */
 #define CORE_STATES(X)                                            \
   X (STATE_WAITING, "waiting") /* no contact with the peer yet */ \
   X (STATE_BACKUP, "backup")                                      \
   X (STATE_SYNCING, "syncing")     /* target of a resync */       \
   X (STATE_PRIMARY, "primary")     /* peer in sync */             \
   X (STATE_SOLO, "solo")           /* the only member */          \
-  X (STATE_CANDIDATE, "candidate") /* link lost, no client yet */ \
+  X (STATE_CANDIDATE, "candidate") /* may be chosen to serve */   \
   X (STATE_DIVERGED, "diverged")                                  \
   X (STATE_FAILED, "failed")
 #define CORE_STATE_ENUM(name, word) name,
@@ -286,8 +288,10 @@ enum core_event_type {
    * Fields: slot, link, seq, error.
    */
   EV_SNAPSHOT,
-  /* The list of this node's snapshots, the rollback (seq) or the size limit
-   * (bytes) has changed.  See "rollback" and "limit" in struct core_config.
+  /* This node's list of snapshots, its rollback state or its size limit has
+   * changed.
+   * Fields: seq (the new value of "rollback" in struct core_config), bytes (the
+   * new value of "limit").
    */
   EV_SNAPSHOTS,
   /* The peer may have missed a snapshot operation, so the core sends the
@@ -631,7 +635,7 @@ const uint64_t *core_clear (const struct core *core);
 const uint8_t *core_holes (const struct core *core);
 /* Returns the value for ACT_KEY_CAS.  Valid until the next step. */
 const struct arbiter_value *core_arbiter_value (const struct core *core);
-/* Does the core wait for this HASH_REPLY?  Call this before core_step, because
+/* Is the core waiting for this HASH_REPLY?  Call this before core_step, because
  * an unexpected reply must not overwrite hashes that are in use.
  */
 bool core_hash_wanted (const struct core *core, const struct wire_frame *frame);
@@ -654,9 +658,10 @@ bool core_may_send_missed (const struct core *core);
 uint32_t core_repair_link (const struct core *core);
 /* Is the peer's acknowledgement all that the request in SLOT still needs? */
 bool core_waits_for_ack (const struct core *core, uint32_t slot);
-/* Returns true if the last QUEUED frames may be delayed and batched with later
- * ones.  That requires other frames in flight.  Call this again when those are
- * acknowledged.
+/* QUEUED is the number of frames that were queued but not sent yet.  Returns
+ * true if these frames may be delayed and batched with later ones.  A delay is
+ * allowed only while earlier frames are in flight, so call this function again
+ * when an acknowledgement arrives.
  */
 bool core_may_batch (const struct core *core, uint32_t queued);
 /* Returns true if reads on open connections may bypass the core until the next
@@ -698,14 +703,17 @@ struct core_view {
   enum reason link_reason; /* why the last link was lost, or NONE */
   bool gen_durable;        /* the newest generation is durable */
   bool diverged;           /* diverged from the connected peer */
-  uint32_t fork; /* diverged: number of generations that only this node has */
-  bool refused;  /* the last link was refused; "reason" says why */
-  uint64_t peer_size_bytes; /* refused: size of the peer's volume */
-  bool paused;              /* this node's operator has paused the link */
-  bool peer_paused;         /* the peer has paused the link, as far as known */
-  bool serving;             /* client requests are carried out */
-  bool linked;              /* connected, and the handshake is finished */
-  bool resyncing;           /* source of a resync or reconcile */
+  /* If "diverged" is true: the number of generations that only this node has.
+   */
+  uint32_t fork;
+  bool refused; /* the last link was refused; "reason" says why */
+  /* Size of the peer's volume.  Valid only if "refused" is true. */
+  uint64_t peer_size_bytes;
+  bool paused;      /* this node's operator has paused the link */
+  bool peer_paused; /* the peer has paused the link, as far as known */
+  bool serving;     /* client requests are carried out */
+  bool linked;      /* connected, and the handshake is finished */
+  bool resyncing;   /* source of a resync or reconcile */
   enum core_state peer_state; /* STATE_WAITING if unknown */
   bool peer_serving;          /* the peer is believed to serve clients */
   uint64_t peer_version;      /* 0 if the peer has not reported its version */
@@ -737,8 +745,9 @@ struct core_view {
   bool cloned;
   uint64_t held_ms;  /* how long writes have waited for the last snapshot */
   uint64_t rollback; /* see struct core_config */
-  bool rolling_back; /* "reason" reports a rollback */
-  bool exclusive;    /* clients=one, and the peer supports it */
+  /* True if "reason" says that a rollback is running or was interrupted. */
+  bool rolling_back;
+  bool exclusive; /* clients=one, and the peer supports it */
 };
 void core_view (const struct core *core, struct core_view *view);
 

@@ -4,10 +4,12 @@
  * tests.  The engine owns the mutex, the threads, the store and the link, and
  * carries out the actions of the core.
  *
- * Functions return 0, or -1 with errno set.  They may block: a request waits
- * while the peer is lost (at most dead_ms), or until a client selects this node
- * (without a limit).  The status shows the reason.  engine_stop ends all
- * requests.
+ * Functions return 0, or -1 with errno set.  They may block.  If the peer stops
+ * answering, a request waits until the link times out (at most dead_ms).
+ * Without a link, this node may not be allowed to serve until a proxy
+ * reconnects and thereby chooses it as the primary.  A request waits for that
+ * without a time limit.  The status shows why requests are waiting.
+ * engine_stop ends all requests.
  */
 #ifndef DUET_ENGINE_H
 #define DUET_ENGINE_H
@@ -224,8 +226,8 @@ struct engine_interval {
   /* engine_changes sets this to the size of the volume at "to". */
   uint64_t size;
 };
-/* Calls CHANGED for each range from OFFSET on that was written in INTERVAL, see
- * snapshots_changes.
+/* Calls CHANGED for each range that was written during INTERVAL.  The search
+ * starts at OFFSET.  See snapshots_changes.
  */
 int engine_changes (struct engine *engine, struct engine_interval *interval,
                     uint64_t offset,
@@ -258,7 +260,8 @@ enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
   ENGINE_WARNINGS = 12,
   ENGINE_CLIENT = 80, /* longest name of a client, with its zero byte */
-  ENGINE_CLIENTS = 8, /* most clients that the status lists */
+  /* Maximum number of clients that the status lists. */
+  ENGINE_CLIENTS = 8,
 };
 
 struct engine_status {

@@ -18,9 +18,9 @@
  * "rollback/NAME" is the volume during a rollback to this snapshot.  Only the
  * program that does the rollback may open it, and no other client is served.
  *
- * "snapshot/NAME" is a snapshot.  Each node that has it serves all clients.  In
- * "snapshot/NAME/OLD", ranges that were not written since the snapshot OLD are
- * holes that do not count as zeros.  The description is
+ * "snapshot/NAME" is a snapshot.  Any client may read it from any node that has
+ * the snapshot.  In "snapshot/NAME/OLD", ranges that were not written since the
+ * snapshot OLD are holes that do not count as zeros.  The description is
  *
  *   duet/1 snapshot=<name> id=<id> made=<ms since 1970> [since=<id of OLD>]
  *
@@ -29,11 +29,11 @@
  *
  * With clients=one, a volume has one holder: of the clients that have written,
  * the one with the newest turn.  A turn is a fencing token: an increasing
- * number that the nodes assign to each period in which programs use a proxy
- * without a break.  A proxy sends its turn, or 0 for a new one, and the
- * description has the turn that the node has assigned.  Nodes of older releases
- * refuse a name with turn=, and have none in their descriptions.  With
- * clients=any, the turn is 0.
+ * number that the nodes assign.  A proxy keeps its turn as long as at least one
+ * program is using the proxy.  The proxy sends its turn in the export name, or
+ * 0 to request a new one.  The description contains the turn that the node
+ * assigned.  Nodes of older releases refuse a name with turn=, and have none in
+ * their descriptions.  With clients=any, the turn is 0.
  *
  * <client>, <id>, <node>, <volume> and <boot> have 16 hexadecimal digits in
  * lower case.  <session>, <turn>, <epoch> and <bytes> are decimal without
@@ -42,8 +42,9 @@
  * with "duet/" is that of a client without a proxy.
  *
  * If a client was refused, it can request the list of exports on the same
- * connection.  Then the description has the <reason>, a sentence with _ for
- * each space, and newest= if another session was newer.
+ * connection.  The description then contains why=.  Its <reason> is a sentence
+ * in which each space is replaced by _.  If the client was refused because it
+ * has a newer session, the description also contains newest=.
  *
  * These functions make no system call and allocate no memory.
  */
@@ -98,7 +99,7 @@ struct export_ask {
 enum exportname_kind {
   EXPORTNAME_PLAIN, /* a client without a proxy */
   EXPORTNAME_PROXY, /* a proxy; "ask" is set */
-  EXPORTNAME_BAD,   /* a name for duet, but invalid */
+  EXPORTNAME_BAD,   /* begins with "duet/", but cannot be parsed */
 };
 
 /* The description of a node. */
@@ -109,7 +110,9 @@ struct export_description {
   uint64_t size_bytes;
   char primary[EXPORTNAME_ADDRESS_MAX]; /* empty if it is unknown */
   bool cached;                          /* the node has durability=flush */
-  uint64_t boot; /* with "cached": id of the node's process; else 0 */
+  /* A random id that the node chooses at each start.  0 if "cached" is false.
+   */
+  uint64_t boot;
   /* The node processes several requests of a connection at a time.  Then few
    * connections are enough, and many small requests cost less.
    */
@@ -136,7 +139,7 @@ struct export_description {
    * token took over the volume.
    */
   bool fenced;
-  char why[EXPORTNAME_WHY_MAX]; /* reason of a refusal, or empty */
+  char why[EXPORTNAME_WHY_MAX]; /* why the client was refused, or empty */
 };
 
 /* Writes the export name for ASK to TEXT, which must have room for

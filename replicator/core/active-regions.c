@@ -22,8 +22,11 @@ own (struct core *core)
 /* Called when this node has durably recorded a switchover to the peer.  Drops
  * the dirty bits, because both copies are equal and durable: this node finished
  * all requests before granting the switchover, and the peer has served no
- * client since.  If the link or a node failed in between, the peer has received
- * this node's region map and reconciles those regions.
+ * client since.
+ *
+ * The copies may differ if the link or a node failed after this node granted
+ * the switchover.  Dropping the bits is still safe: the peer received this
+ * node's region map when the nodes reconnected, and compares the dirty regions.
  */
 void
 clear_switched (struct core *core)
@@ -39,9 +42,9 @@ clear_lost (struct core *core)
   own (core)->demoted_ms = 0;
 }
 
-/* Clears the regions that were last written while this node was the primary.
- * The new primary may not have these bits, so it would never send WIRE_CLEAR
- * for them.
+/* Clears the dirty bits of the regions that were last written while this node
+ * was the primary.  The new primary may not have these bits, so it would never
+ * send WIRE_CLEAR for them.
  */
 static void
 clear_after_demotion (struct core *core)

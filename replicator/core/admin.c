@@ -105,7 +105,8 @@ switch_refusal (const struct core *core)
   return REASON_NONE;
 }
 
-/* Is a change of the primary or of the members in progress, or not durable yet?
+/* Returns true while the nodes are changing which node is primary or which
+ * copies count as up to date.  A change lasts until it is durable.
  */
 bool
 admin_role_is_changing (const struct core *core)
@@ -348,7 +349,9 @@ admin_pauses (const struct core *core)
   return core->admin.busy && core->admin.command.kind == ADMIN_PAUSE;
 }
 
-/* Is a change of the primary, of the members or of the link in progress? */
+/* Returns true while the link is being set up, or while the nodes are changing
+ * which node is primary or which copies count as up to date.
+ */
 static bool
 in_transition (const struct core *core)
 {
@@ -439,8 +442,10 @@ admin_backup_resigned (struct core *core)
   }
 }
 
-/* Answers a pause or full resync that has begun: with success if DONE is true,
- * and with an error if the command has failed or timed out.
+/* Answers a running "pause" or "resync --full" command.  Both commands make the
+ * backup resign, that is, mark its copy as outdated.  The answer is success if
+ * DONE is true, and an error if the command failed or timed out.  Otherwise the
+ * command keeps waiting.
  */
 static void
 advance_resigning (struct core *core, bool done)
@@ -463,9 +468,10 @@ advance_resigning (struct core *core, bool done)
 }
 
 /* The first steps of a pause and of a full resync.  Refuses the command if
- * REFUSAL is not NONE.  Otherwise waits for changes in progress, and asks a
- * backup that is in sync to resign.  NO_BACKUP is true if no node has to
- * resign.  Returns true if the caller can drop the link now.
+ * REFUSAL is not NONE.  Otherwise waits until the roles and the link are
+ * stable.  Then, if the nodes are in sync, asks the backup to resign: to give
+ * up its right to take over.  NO_BACKUP is true if no node has to resign.
+ * Returns true if the caller can drop the link now.
  */
 static bool
 prepare_disconnect (struct core *core, enum reason refusal, bool no_backup)

@@ -15,8 +15,8 @@ struct admin {
   bool to_me; /* SWITCH: this node is to become primary */
   bool asked; /* the command has begun, here or by a request to the peer */
   enum reason denied; /* why the peer has denied the switchover */
-  /* FORCE: the promotion waits until the attempt with this number has failed to
-   * reach the peer; 0: no attempt was requested yet.
+  /* FORCE: serial number of an attempt to connect to the peer.  The promotion
+   * waits until that connection attempt has failed.  0: none was requested yet.
    */
   uint64_t attempt;
   uint64_t read; /* PAUSE, RESYNC: etcd read to wait for; 0: none */

@@ -11,9 +11,10 @@
  *   block map    One dirty bit per 4 KiB block, which must be sent to the
  *                peer.  One 64-bit word covers one chunk.
  *
- * A chunk is "marked" if it has a compare bit or a dirty bit.  These two maps
- * are only in memory.  The functions do no I/O: they record which pages of the
- * region map must be saved, and bitmaps_take_pages returns those.
+ * A chunk is "marked" if it has a compare bit or a dirty bit.  The compare map
+ * and the block map exist only in memory.  The functions do no I/O: they record
+ * which pages of the region map must be saved, and bitmaps_take_pages returns
+ * those.
  */
 #ifndef DUET_CORE_BITMAPS_H
 #define DUET_CORE_BITMAPS_H

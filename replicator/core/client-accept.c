@@ -20,14 +20,16 @@
  *   Backup with a link: refused.  If the client cannot reach the primary, the
  *   backup first asks for the primary's role, at most once a second.
  *
- *   Two members without a link: a proxy that shows a generation gets a new one,
- *   after an attempt to reach the peer has failed.  Other clients are refused,
- *   except with takeover=any.
+ *   No link, and both copies still count as up to date: if a proxy shows a
+ *   generation, the node tries to reach the peer.  If that fails, the node
+ *   creates a solo generation and accepts the proxy.  The generation records
+ *   this proxy's client id, and is reserved for that client.  Clients that show
+ *   no generation are refused, except with takeover=any.
  *
  *   Solo: accepted if this node already served a client in the present
  *   generation, or if the proxy shows a generation.  If the present generation
- *   was made for another client, the node first creates a generation for all
- *   clients.
+ *   is reserved for another client, the node first creates a generation that
+ *   any client may use.
  *
  * With arbiter=etcd a client cannot make a node serve alone (etcd.c).
  */
@@ -79,7 +81,9 @@ older_session_runs (const struct core *core, const struct core_open *open)
   return false;
 }
 
-/* Was the present generation created for this client? */
+/* Is the present generation reserved for this client?  That is the case if the
+ * node created the generation in order to accept this client's proxy.
+ */
 static bool
 is_made_for (const struct core *core, const struct core_open *open)
 {
@@ -120,11 +124,11 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
 }
 
 /* Called when a second client connects while the solo generation is reserved
- * for the first client.  Creates a generation for all clients, in which the
- * second client can be accepted.  The reserved generation would not be safe: it
- * is discarded if the first client moves to the peer before this node answers
- * any of its requests (generation.c).  The second client's writes would then be
- * lost.
+ * for the first client.  Creates a generation that any client may use, so that
+ * the second client can be accepted.  The reserved generation would not be
+ * safe: it is discarded if the first client moves to the peer before this node
+ * answers any of its requests (generation.c).  The second client's writes would
+ * then be lost.
  */
 static struct open_answer
 open_to_others (struct core *core, struct conn *conn)
@@ -149,8 +153,10 @@ open_solo (struct core *core, struct conn *conn)
   if (!has_proof && !core->record.answered &&
       core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
-  /* With clients=one, the client that has the right to write may not know of
-   * this generation yet, and could still make the peer serve alone.
+  /* With clients=one, one client has the right to write.  Refuse all other
+   * clients until this node has answered a request in this generation.  Before
+   * that, the writer might not know of the generation, and could still make the
+   * peer serve alone.
    */
   if (!core->record.answered && !holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
@@ -233,9 +239,9 @@ open_unlinked (struct core *core, struct conn *conn)
   if (!holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   answer = open_by_new_generation (core, conn, true);
-  /* Normally, a solo node accepts unknown clients only after it answered a
-   * request in the new generation.  Here the operator vouches that the peer is
-   * switched off, so lift that restriction at once.
+  /* Normally, a solo node refuses clients that send no generation until it has
+   * answered a request in its new generation.  Here the operator vouches that
+   * the peer is switched off, so lift that restriction at once.
    */
   if (conn->open.fence && core->change.kind != GEN_NONE)
     record_confirm (core);

@@ -48,8 +48,9 @@ struct request {
   int error;  /* result of the local I/O */
   bool lost;  /* the data is unreadable both here and on the peer */
   bool again; /* a read that must be restarted */
-  /* Start of the timeout for the local I/O: the time at which the I/O began.
-   * Trim and zero may take long, so length / CORE_ZERO_RATE is added for them.
+  /* The timeout for the local I/O is measured from this time, which is normally
+   * when the I/O began.  Trim and zero can be slow, so for them this time is
+   * set length / CORE_ZERO_RATE milliseconds later.
    */
   uint64_t local_ms;
   uint32_t conn;
@@ -60,7 +61,8 @@ struct request {
   uint64_t flush;
   /* FLUSH: total bytes written when the flush began. */
   uint64_t began_bytes;
-  uint32_t prev, next; /* neighbours in the list of its state */
+  /* Links in the list of all requests that are in the same state. */
+  uint32_t prev, next;
 };
 
 struct request_list {

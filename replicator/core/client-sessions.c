@@ -19,7 +19,10 @@
 #include "client-sessions.h"
 #include "internal.h"
 
-/* How long a client still counts as present after it has disconnected. */
+/* A clone of a client's proxy is refused while the original proxy is connected,
+ * and for this long afterwards.  The status also warns of a refused clone for
+ * this long.
+ */
 enum { CLONE_MS = 60000 };
 
 static struct sessions *
@@ -68,9 +71,10 @@ is_present (const struct core *core, const struct client *client)
   return core->now_ms < client->used_ms + CLONE_MS;
 }
 
-/* Called when a proxy reconnects after another with the same client id has
- * replaced it.  Its up-to-date session number proves that it is still running,
- * so whichever of the two was started later is recorded as a clone.
+/* Called when a proxy reconnects although a second proxy with the same client
+ * id has replaced it.  The caller already refused old session numbers, so this
+ * is not a delayed connection from a proxy that has exited.  Thus both proxies
+ * are running.  The one that was started later is recorded as a clone.
  */
 static void
 note_clone (struct client *client, uint32_t started)
@@ -138,7 +142,9 @@ session_closed (struct core *core, const struct core_open *open)
     client->used_ms = core->now_ms;
 }
 
-/* Was a clone refused within CLONE_MS? */
+/* Was a proxy refused in the last CLONE_MS because it is a clone, that is,
+ * because it has the client id of another running proxy?
+ */
 bool
 session_is_cloned (const struct core *core)
 {

@@ -9,7 +9,7 @@
 
 enum { CORE_CLIENTS = 256 };
 
-/* Newest session seen of each client, so that older ones are refused. */
+/* The newest session seen from a client.  Older sessions are refused. */
 struct client {
   uint64_t id; /* 0: free */
   uint64_t session;

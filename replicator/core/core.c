@@ -11,11 +11,16 @@
  *
  *   waiting    no handshake is complete; since its start, this process has
  *              neither served a client nor lost a link
- *   candidate  two members, no link: acknowledges nothing
- *   primary    SYNC, and record.primary is this node: a reply needs both copies
- *   backup     SYNC, and the peer is primary: refuses clients, applies frames
- *   syncing    data is SYNCING: does not serve, and cannot go solo
- *   solo       the only member: a reply needs this copy and a dirty bit
+ *   candidate  no link, but both copies still count as up to date: the node
+ *              acknowledges nothing
+ *   primary    linked and in sync (REL_SYNC), and record.primary is this node:
+ *              a write is acknowledged when both nodes have stored it
+ *   backup     linked and in sync, and the peer is primary: the node refuses
+ *              clients and stores the peer's writes
+ *   syncing    a resync is overwriting this copy (DATA_SYNCING): the node does
+ *              not serve, and cannot go solo
+ *   solo       only this copy is up to date: a write is acknowledged when it
+ *              is stored here and its dirty bit is set
  *   diverged   no data is sent; serves only if it is solo
  *   failed     does not serve or link until it is restarted
  *
@@ -218,9 +223,10 @@ core_may_serve (const struct core *core)
     return false;
   if (!lease_holds (core))
     return false;
-  /* Requests are suspended during the handshake and while draining for it.
-   * However, the handshake cannot begin until etcd has decided on a requested
-   * generation, so requests may continue until then.
+  /* No request starts during the handshake (LINK_HELLO), or while the node
+   * waits for running requests to finish before the handshake (LINK_DRAINING).
+   * LINK_DRAINING has one exception: while etcd has not decided on a requested
+   * generation, the handshake cannot begin anyway, so requests may start.
    */
   if (core->phase == LINK_HELLO ||
       (core->phase == LINK_DRAINING && !etcd_undecided (core)))

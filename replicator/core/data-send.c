@@ -33,8 +33,9 @@ frames_room_for_write (const struct core *core, uint64_t cost)
     (bytes == 0 || bytes + cost <= writes_queue_max (core));
 }
 
-/* Frames may be batched while at least four times as many are in flight.  The
- * more frames are in flight, the less the delay of a new one matters.
+/* QUEUED is the number of unsent frames.  They may be delayed for batching
+ * while at least 4 * QUEUED other frames are in flight.  The more frames are in
+ * flight, the less the delay of a new one matters.
  */
 bool
 core_may_batch (const struct core *core, uint32_t queued)

@@ -30,7 +30,7 @@ struct unacked {
   uint64_t chunk_bytes; /* the part of "bytes" that belongs to chunks */
 };
 
-/* Numbers of the data frames that were sent on this link. */
+/* Sequence numbers of the data frames that were sent on this link. */
 struct stream {
   uint64_t tx_seq, acked_seq;
   /* The value of tx_seq when a client's write was last recorded as dirty

@@ -4,12 +4,14 @@
  * failed, and to one that hangs.  Only this file changes core->disk.
  *
  * If an operation on this node's files takes longer than dead_ms, the status
- * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary gives
- * its role to a backup that is in sync, as if its disk had failed: a system
- * call that hangs can neither be cancelled nor waited for.
+ * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary treats
+ * its own disk as failed and hands its role over, provided that the backup is
+ * in sync.  The reason is that a hung system call can neither be cancelled nor
+ * waited for.
  *
- * Such a node counts as failed, even if all its calls return a moment later:
- * they may have changed the data after the peer took over (I1, I8).
+ * The former primary counts as failed even if all its system calls return a
+ * moment later.  Those calls may have changed the data after the peer took over
+ * (invariants I1 and I8 in docs/architecture.md).
  */
 #include <errno.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * etcd.h: arbiter=etcd: creates generations through the volume's key.
+ * etcd.h: with arbiter=etcd, a node creates a generation by writing it to the
+ * volume's key in etcd, using compare-and-swap.
  */
 #ifndef DUET_CORE_ETCD_H
 #define DUET_CORE_ETCD_H
@@ -29,7 +30,8 @@ enum etcd_swap {
   SWAP_NONE, /* the request is a read */
   SWAP_ATTEMPT,
   /* Cancels an earlier request to create a generation.  Rewriting the old value
-   * changes the key's revision, so that request can no longer succeed.
+   * changes the key's revision.  The earlier request expects the old revision,
+   * and therefore can no longer succeed.
    */
   SWAP_CANCEL,
   SWAP_PUBLISH, /* writes the present generation to a missing or old key */
@@ -59,7 +61,11 @@ struct etcd {
   uint64_t attempt;
   uint64_t version; /* superblock version that records the new generation */
   bool sent;        /* the request for that generation may have reached etcd */
-  bool agreed;      /* the peer was linked, or reported that it cannot serve */
+  /* True if the peer is known not to compete for that generation.  When this
+   * node recorded the generation, either the link was up or the peer had
+   * reported that it cannot serve.
+   */
+  bool agreed;
   struct arbiter_value value; /* scratch for ACT_KEY_CAS */
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * flush.h: durability=flush: keeps track of unflushed writes.
+ * flush.h: keeps track of unflushed writes, for durability=flush.
  */
 #ifndef DUET_CORE_FLUSH_H
 #define DUET_CORE_FLUSH_H
@@ -21,16 +21,22 @@ struct flush {
   bool running;       /* a background flush is in progress */
   bool local_done;
   bool mutual; /* the peer flushes, too */
-  /* For the background flush: bytes written and time at its start, and the
-   * numbers of its WIRE_FLUSH and its ACT_FLUSH_STORE.
+  /* These fields describe the background flush.  began_ms is its start time,
+   * and began_bytes is the value of "wrote" at that time.  "number" identifies
+   * its WIRE_FLUSH, and local_version identifies its ACT_FLUSH_STORE.
    */
   uint64_t began_bytes, began_ms, number, local_version;
   /* Flushes of both members, on this link: */
-  uint64_t asked, done; /* newest WIRE_FLUSH sent, and completed */
-  bool sent_data;       /* the next flush needs a new WIRE_FLUSH */
+  /* "asked" is the number of the newest WIRE_FLUSH that was sent.  "done" is
+   * the number of the newest one that the peer completed.
+   */
+  uint64_t asked, done;
+  bool sent_data; /* the next flush needs a new WIRE_FLUSH */
   /* Both members have completed a flush on this link. */
   bool mutual_done;
-  /* Bytes written and time at the start of the last such flush. */
+  /* mutual_ms is the start time of the last flush that both nodes completed.
+   * mutual_bytes is the value of "wrote" at that time.
+   */
   uint64_t mutual_bytes, mutual_ms;
   /* As backup: the newest WIRE_FLUSH received, the last data frame before it,
    * and the newest WIRE_FLUSH that was started.

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * generation-change.c: a new generation, from its entry in the record until it
- * is durable.  The callers decide whether a generation may be created.  Only
- * this file changes core->change.
+ * generation-change.c: adds a new generation to core->record, and tracks the
+ * change until it is durable.  The callers decide whether a generation may be
+ * created.  Only this file changes core->change.
  */
 #include <errno.h>
 
@@ -20,8 +20,9 @@ void
 change_begin (struct core *core, enum gen_kind kind, uint64_t client,
               uint64_t session)
 {
-  /* Clients without a proxy stay connected, so the generation is not made for
-   * one client only.
+  /* A nonzero CLIENT would reserve the new generation for that client's proxy.
+   * If any clients without a proxy are connected, they stay connected, so the
+   * generation must be open to all clients.
    */
   if (client_any_plain (core))
     client = session = 0;

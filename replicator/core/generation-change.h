@@ -34,7 +34,9 @@ void change_await (struct core *core, enum gen_kind kind, bool adopts);
 void change_bind_link (struct core *core);
 /* Aborts the change, because the store has failed. */
 void change_abort (struct core *core);
-/* Completes the change and returns true if the generation is durable. */
+/* If a new generation has become durable, completes the change and returns
+ * true.  Otherwise does nothing and returns false.
+ */
 bool change_finish (struct core *core);
 /* Records that the present generation has accepted a proxy's session. */
 void change_proxied (struct core *core);

@@ -174,8 +174,9 @@ decide_both_blank (const struct gen_record *me, const struct gen_record *peer)
 }
 
 /* May RECORD's volume be created again, with the blank node BLANK as the peer?
- * Only if its first generation has never served a client, because then BLANK
- * cannot have had newer data.
+ * That is allowed only if the volume is still in its first generation and has
+ * never served a client.  Otherwise BLANK could be a former peer that had newer
+ * data before its files were lost.
  */
 static bool
 is_just_created (const struct gen_record *record,
@@ -227,9 +228,12 @@ gen_joined_since (const struct gen_record *record, struct gen_id gen)
 /* The generations of one copy after a fork. */
 struct branch {
   const struct gen_record *record;
-  uint32_t count;  /* number of these generations */
-  bool quiet;      /* all are joins or switchovers */
-  uint64_t client; /* the one client that all were created for, or 0 */
+  uint32_t count; /* number of these generations */
+  bool quiet;     /* all are joins or switchovers */
+  /* If the same client caused each of these generations, that client's id;
+   * otherwise 0.  Joins and switchovers are ignored.
+   */
+  uint64_t client;
 };
 
 /* The branch of RECORD's newest COUNT generations. */
@@ -377,8 +381,8 @@ only_switched (const struct gen_record *newer, const struct gen_record *older)
   return true;
 }
 
-/* True if no client was answered in any generation that NEWER has and OLDER has
- * missed.
+/* True if OLDER missed some of NEWER's generations, and no client was answered
+ * in any of the missed generations.
  */
 static bool
 only_idle (const struct gen_record *newer, const struct gen_record *older)
@@ -457,8 +461,10 @@ decide_history (const struct gen_record *me, const struct gen_record *peer)
   return decide_fork (me, peer);
 }
 
-/* Does HOLDER accept OTHER as its peer?  If OTHER was blank and has replaced a
- * lost peer, HOLDER may have crashed before it recorded the new node id.
+/* Does HOLDER accept OTHER as its peer?  Normally, OTHER must have the node id
+ * that HOLDER recorded, if there is one.  A replacement for a lost peer is also
+ * accepted if its first resync from HOLDER has begun, because HOLDER may have
+ * crashed before it recorded the new node id.
  */
 static bool
 accepts_peer (const struct gen_record *holder, const struct gen_record *other)
@@ -469,12 +475,14 @@ accepts_peer (const struct gen_record *holder, const struct gen_record *other)
     other->history_count == 0 && other->peer == holder->node;
 }
 
-/* Is the outdated copy RESIGNED valid again?  It was marked as outdated while
- * both nodes were members.  If OTHER then failed or lost its page cache before
- * it answered a client alone, RESIGNED has each acknowledged write.
+/* The argument RESIGNED describes a copy that was marked as outdated while both
+ * copies were up to date.  Returns true if that copy is valid again.  This is
+ * the case if OTHER failed or lost its page cache before it answered any client
+ * as a solo node.  The marked copy then still has every acknowledged write.
  *
- * Also true if OTHER is already being overwritten: an earlier handshake had
- * this result, and RESIGNED's node stopped before recording it.
+ * Also returns true if OTHER is already being overwritten.  In that case, an
+ * earlier handshake found the marked copy valid, but the node with that copy
+ * stopped before it cleared the mark.
  */
 static bool
 is_reinstated (const struct gen_record *resigned,
@@ -505,9 +513,10 @@ is_older (const struct gen_record *other, const struct gen_record *resigned)
     !gen_knows (other, gen_current (resigned));
 }
 
-/* Copies of one volume may differ in size for a while.  A blank replacement
- * node may have an earlier size of the volume.  In both cases, the smaller copy
- * grows.  Two blank nodes of different sizes are a configuration error.
+/* The sizes may differ in two cases: a resize reached only one copy, or a blank
+ * replacement node has an earlier size of the volume.  In both cases, the
+ * smaller copy grows.  Two blank nodes of different sizes are a configuration
+ * error.
  */
 static bool
 sizes_fit (const struct gen_record *me, const struct gen_record *peer)

@@ -33,17 +33,17 @@ struct gen_id {
   uint64_t id;
 };
 
-/* How a generation was created.  The labels T0 to T5 refer to the table in
- * docs/architecture.md, "Generations".
+/* How a generation was created.  See the table in docs/architecture.md,
+ * "Generations".
  */
-#define GEN_KINDS(X)                                                    \
-  X (GEN_NONE, "none")         /* no generation yet */                  \
-  X (GEN_CREATE, "create")     /* T0: a new volume */                   \
-  X (GEN_SOLO, "solo")         /* T1: the primary goes on alone */      \
-  X (GEN_TAKEOVER, "takeover") /* T2: the backup takes over */          \
-  X (GEN_JOIN, "join")         /* T3: resync done, two members again */ \
-  X (GEN_SWITCH, "switch")     /* T4: planned change of primary */      \
-  X (GEN_FORCE, "force")       /* T5: promote --force */
+#define GEN_KINDS(X)                                           \
+  X (GEN_NONE, "none")         /* no generation yet */         \
+  X (GEN_CREATE, "create")     /* a new volume */              \
+  X (GEN_SOLO, "solo")         /* the primary goes on alone */ \
+  X (GEN_TAKEOVER, "takeover") /* the backup takes over */     \
+  X (GEN_JOIN, "join")         /* a resync has finished */     \
+  X (GEN_SWITCH, "switch")     /* planned change of primary */ \
+  X (GEN_FORCE, "force")       /* promote --force */
 #define GEN_ENUM(name, text) name,
 enum gen_kind { GEN_KINDS (GEN_ENUM) GEN_KIND_COUNT };
 
@@ -91,20 +91,21 @@ struct gen_holder {
 
 /*
  * The persistent state of a node.  It is stored in the superblock and sent in
- * the hello, except for the fields marked "local".  history[0] is the present
- * generation, and older ones follow.  A node records only generations that it
- * is a member of, so "both" is enough to name the members.
+ * the hello, unless a field's comment says otherwise.  history[0] is the
+ * present generation, and older ones follow.  A node records only generations
+ * that it is a member of, so "both" is enough to name the members.
  */
 struct gen_record {
   uint64_t volume; /* volume id, 0 while blank */
   uint64_t node;   /* this node's id, never 0 */
   uint64_t peer;   /* the peer's node id, 0 while unknown */
   uint64_t size;   /* volume size in bytes; never shrinks */
-  /* Local: target size of a resize in progress, which the data file may have
-   * already; 0: none.
+  /* Target size of a resize in progress; 0: none.  The data file may have this
+   * size already.  Not sent to the peer.
    */
   uint64_t grow_to;
-  uint64_t made_size;   /* local: size before the first resize; 0: no resize */
+  /* Size before the first resize; 0: never resized.  Not sent to the peer. */
+  uint64_t made_size;
   uint32_t region_size; /* bytes, a power of two, 256 KiB .. 1 GiB */
   uint32_t data;        /* enum data_state */
   uint64_t primary;     /* node id of the primary, 0: none yet */
@@ -112,28 +113,30 @@ struct gen_record {
   bool answered;        /* a client was answered in this generation */
   bool outdated;        /* the peer's copy replaces this one */
   bool has_data;        /* DATA_BLANK only: the data file is not empty */
-  /* Local: acknowledged writes may be only in the page cache
-   * (durability=flush).
+  /* True if acknowledged writes may exist only in the page cache
+   * (durability=flush).  Not sent to the peer.
    */
   bool cached;
   /* The peer's copy may have more writes, because this member may have lost its
    * page cache, or was replaced by a clone.  This flag is sent, but not stored.
    */
   bool possibly_outdated;
-  /* The number of most recent generations in which certainly no client was
-   * answered.  It is durably reset to 0 before the first answer.
+  /* Counts how many of the newest generations are known to have served no
+   * client.  The count is durably reset to 0 before a client is answered.
    */
   uint32_t idle;
   uint32_t history_count; /* 0 while blank, at most GEN_HISTORY */
   struct generation history[GEN_HISTORY];
-  /* Local, arbiter=etcd: a generation that may have been requested from etcd,
-   * with an unknown result.  Kind GEN_NONE: none.
+  /* With arbiter=etcd: a generation that may have been requested from etcd,
+   * with an unknown result.  If there is none, the kind is GEN_NONE.  Not sent
+   * to the peer.
    */
   struct generation attempt;
-  uint64_t attempt_revision;    /* key revision that the attempt expects */
-  struct gen_compared compared; /* local: result of duetctl verify */
-  struct gen_holder holder;     /* sent in a HOLDER frame */
-  bool holder_pending;          /* the peer may not have "holder" yet */
+  uint64_t attempt_revision; /* key revision that the attempt expects */
+  /* Result of duetctl verify.  Not sent to the peer. */
+  struct gen_compared compared;
+  struct gen_holder holder; /* sent in a HOLDER frame */
+  bool holder_pending;      /* the peer may not have "holder" yet */
 };
 
 /* The result of a handshake, from this node's point of view. */
@@ -173,7 +176,9 @@ gen_id_equal (struct gen_id a, struct gen_id b)
   return a.epoch == b.epoch && a.id == b.id;
 }
 
-/* The present generation's name; {0, 0} while blank. */
+/* Returns the epoch and id of the present generation, or {0, 0} if the node is
+ * blank.
+ */
 struct gen_id gen_current (const struct gen_record *record);
 
 /* Is GEN the present generation of RECORD or in its history? */
@@ -186,10 +191,11 @@ bool gen_joined_since (const struct gen_record *record, struct gen_id gen);
 /* Does RECORD's copy have the writes that were acknowledged in GEN?
  *
  * If the history is full and GEN is older than all its entries, the answer is
- * yes.  The nodes are in sync at least once in any GEN_HISTORY consecutive
- * generations (see gen_advance).  So earlier writes can be missing only by an
- * operator's decision.  Without this rule, a client would be refused after a
- * long idle period.
+ * yes.  Otherwise, a client would be refused after a long idle period.  This
+ * answer is safe, because the nodes are in sync at least once in any
+ * GEN_HISTORY consecutive generations (see gen_advance).  So older writes can
+ * be missing only if the operator chose to give them up, with "duetctl discard"
+ * or "duetctl promote --force".
  */
 bool gen_holds (const struct gen_record *record, struct gen_id gen);
 
@@ -198,9 +204,10 @@ bool gen_holds (const struct gen_record *record, struct gen_id gen);
  *
  * The handshake needs the last generation that both nodes shared.  That entry
  * is never dropped, because a solo node adds at most two entries until the peer
- * rejoins.  The first is reserved for the client that made the node solo, and
- * gen_replace reuses it for that client's later sessions.  The second is for
- * all clients.
+ * rejoins.  The node adds the first entry when it goes solo to accept a proxy
+ * that reconnects.  Only that proxy may use this generation, and gen_replace
+ * reuses the entry for the proxy's later sessions.  The node adds the second
+ * entry when another client connects.  Any client may use that generation.
  */
 void gen_advance (struct gen_record *record, enum gen_kind kind,
                   uint64_t random, uint64_t client, uint64_t session);

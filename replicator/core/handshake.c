@@ -74,9 +74,10 @@ become_target (struct core *core)
   if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
     bitmaps_compare_all (core->bitmaps);
   /* The histories forked, and this copy is discarded because it served no
-   * client after the fork.  Meanwhile, it may have been in sync with a
-   * replacement or clone of the peer.  That would have cleared the bits of
-   * regions that still differ from this peer's copy.  So compare all regions.
+   * client after the fork.  At some time since the fork, however, this copy may
+   * have been in sync with a replacement or clone of the peer.  That would have
+   * cleared the bits of regions that still differ from this peer's copy.  So
+   * compare all regions.
    */
   if (core->record.idle > 0 &&
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
@@ -105,10 +106,11 @@ become_member (struct core *core)
   }
 }
 
-/* The peer has created a generation by a switchover that this node had granted,
- * but the link was lost before this node adopted it.  Both copies are still
- * members, and the peer sends the generation again.  This node sends its region
- * map before it adopts.
+/* Resumes an interrupted switchover.  This node granted the switchover, and the
+ * peer created the new generation, but the link was lost before this node
+ * adopted that generation.  Both copies are still up to date, so the peer sends
+ * the generation again.  This node sends its region map first, and adopts the
+ * generation afterwards.
  */
 static void
 grant_again (struct core *core)
@@ -265,8 +267,9 @@ on_adopt (struct core *core, const struct core_event *event)
 {
   uint64_t kind = event->frame->arg;
 
-  /* Adopting a generation would make a failed copy current.  The peer is about
-   * to learn of the failure.
+  /* If the disk has failed, ignore the frame, because adopting the generation
+   * would mark this copy as up to date.  No reply is needed: disk.c reports the
+   * failure to the peer.
    */
   if (core->disk.failed)
     return;

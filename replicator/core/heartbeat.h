@@ -22,8 +22,8 @@ struct heartbeat {
 void heartbeat_start (struct core *core);
 void heartbeat_sent (struct core *core);
 void heartbeat_received (struct core *core);
-/* Restarts the timeout for acknowledgements.  Called when one arrives, and when
- * a frame is sent while none is in flight.
+/* Restarts the timeout for acknowledgements.  Called when an acknowledgement
+ * arrives, and when a frame is sent while no other frame is in flight.
  */
 void heartbeat_progress (struct core *core);
 /* Sets the deadline for the peer's answer to dead_ms from now. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * holder.c: clients=one: a volume has one holder, the client that may
+ * holder.c: with clients=one, a volume has one holder, the client that may
  * write.
  *
  * Each client that attaches gets a turn: a fencing token that is higher than
@@ -15,12 +15,15 @@
  *   the holder is durable on this node --> on the peer, if it is a member -->
  *   the write is carried out
  *
- * If the link is lost while one client replaces another, only the peer can take
- * over: it has the old or the new holder, and this node cannot tell which.
+ * This order ensures that each node that may serve knows the holder, just as it
+ * has each acknowledged write.  That is true with any arbiter and after any
+ * failure.  A new turn is made durable in the same way before its client is
+ * accepted.  Only that client waits for it.
  *
- * So each node that may serve knows the holder, as it knows each acknowledged
- * write, with any arbiter and after any failure.  A new turn is made durable in
- * the same way before its client is accepted.  Only that client waits for it.
+ * If the link is lost while one holder replaces another, this node cannot tell
+ * which of the two the peer has recorded.  The old holder might still make the
+ * peer serve alone.  So the new holder must not make this node serve alone, and
+ * only the peer can take over.
  *
  * A client may make one node solo, and then move to the other node before it
  * gets an answer.  Then the two nodes may give the same turn to different
@@ -28,9 +31,10 @@
  * and the others with the same turn are refused.  After the next handshake,
  * both nodes know all turns.
  *
- * A client without a proxy, or with one of an older release, sends no turn.  It
- * has the turn that was the newest when it connected, and is newer than the
- * client with that turn.
+ * A client without a proxy, or with one of an older release, sends no turn.
+ * The node gives such a client the newest existing turn when it connects.  The
+ * client ranks above the proxy that owns this turn: the proxy's writes do not
+ * lock the client out, but the client's first write locks the proxy out.
  *
  * If the peer does not support holders (WIRE_CAN_HOLD), the volume has no
  * holder while both nodes are members.
@@ -190,9 +194,10 @@ on_correction (struct core *core, const struct gen_holder *reported)
   }
 }
 
-/* Handles a HOLDER frame: the peer's record of which client may write.  If the
- * nodes are in sync, the newer record wins, because a primary that was restored
- * from a backup has an old one.
+/* Handles a HOLDER frame: the peer's record of which client may write.  The
+ * target of a resync always adopts the source's holder, because its own copy is
+ * outdated.  If the nodes are in sync, the newer record wins, even if it is not
+ * the primary's.  The primary's files may have been restored to an older state.
  */
 void
 on_holder (struct core *core, const struct core_event *event)
@@ -251,7 +256,8 @@ holder_link_lost (struct core *core)
   holder->reply_due = holder->corrects = false;
 }
 
-/* Do requests wait for the backup to acknowledge a change of record.holder? */
+/* Are requests waiting for the backup to acknowledge a change of record.holder?
+ */
 bool
 holder_awaits (const struct core *core)
 {
@@ -416,8 +422,11 @@ holder_acquire (struct core *core, struct conn *conn)
   if (holds (now, conn))
     return true;
   next.turn = conn->turn;
+  /* If the volume's first client does not use fencing tokens, assign_turn gives
+   * it token 1 without updating the counter "turns".  Update the counter now.
+   */
   if (next.turns < next.turn)
-    next.turns = next.turn; /* fencing token 1 may not be recorded yet */
+    next.turns = next.turn;
   next.client = conn->open.client;
   memcpy (next.host, conn->open.host, sizeof next.host);
   if (!same) {
@@ -435,9 +444,9 @@ release (struct core *core, const struct conn *conn)
 {
   struct gen_holder next = core->record.holder;
 
-  /* Compare only the client id, not the fencing token.  The applications that
-   * wrote through the proxy have disconnected, and the proxy requests a new
-   * token for later connections.
+  /* Compare only the client id, because the release may arrive with a newer
+   * fencing token than the recorded one.  A proxy requests a new token once the
+   * applications that wrote through it have disconnected.
    */
   if (!is_held (&next) || conn->open.client != next.client)
     return;
@@ -455,7 +464,10 @@ holder_admit (struct core *core, struct conn *conn)
 {
   if (!holder_is_enforced (core))
     return REASON_NONE;
-  /* Another client took the right to write while this one was waiting. */
+  /* If another client took the right to write while this client was waiting,
+   * this client's fencing token is obsolete.  Drop the token, so that
+   * assign_turn runs again below.
+   */
   if (conn->has_turn && fences (&core->record.holder, &conn->open, conn->turn))
     conn->has_turn = false;
   /* Wait for the peer's first answer, because the peer may have assigned higher

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * holder.h: clients=one: the client that may write.
+ * holder.h: tracks which client may write, for clients=one.
  */
 #ifndef DUET_CORE_HOLDER_H
 #define DUET_CORE_HOLDER_H

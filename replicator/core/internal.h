@@ -117,7 +117,10 @@ struct core {
   OWNED struct snapshot snapshot; /* snapshot.c */
   /* rollback.c; snapshot id of the durably recorded rollback; 0: none. */
   OWNED uint64_t rollback;
-  OWNED uint64_t limit; /* rollback.c; size of the volume; 0: same as "size" */
+  /* rollback.c; the size that clients see, if a rollback made the volume
+   * smaller than its copies ("size").  0: clients see the full size.
+   */
+  OWNED uint64_t limit;
   OWNED struct verify verify; /* verify.c */
   OWNED struct holes holes;   /* resync-holes.c */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * lease.h: arbiter=etcd: the lease that limits how long a primary may serve.
+ * lease.h: with arbiter=etcd, a lease limits how long a primary may serve.
  */
 #ifndef DUET_CORE_LEASE_H
 #define DUET_CORE_LEASE_H
@@ -11,7 +11,10 @@ struct lease {
   uint64_t ends_ms;    /* end of this primary's lease */
   bool closing;        /* the link is closing: pongs extend no lease */
   uint64_t first_ping; /* number of the first ping on this link */
-  uint64_t pinged_ms[CORE_PINGS]; /* send times, by token */
+  /* Times at which recent pings were sent.  The index is the ping's number
+   * modulo CORE_PINGS.
+   */
+  uint64_t pinged_ms[CORE_PINGS];
   uint64_t granted_ms; /* when this node last answered a ping, or started */
   bool peer_resigned;  /* the peer has given up its lease since granted_ms */
 };

@@ -8,8 +8,13 @@
  * take over any more, so the primary goes solo.  If the link were dropped
  * first, two clients could make both nodes solo.
  *
- *   backup:   wanted --nothing in progress--> saving --durable--> reported
- *   primary:  asked --> resigned: drops the link, goes on alone
+ * The backup goes through these phases:
+ *
+ *   RESIGN_WANTED    its operator or the primary asked it to resign; it waits
+ *                    until no other change is in progress
+ *   RESIGN_SAVING    it is making the "outdated" flag durable
+ *   RESIGN_REPORTED  it has told the primary, which then drops the link and
+ *                    goes on alone
  *
  * Until a resync begins, the backup's copy stays as it was at the pause.  The
  * operator can make that copy valid again with promote --force.  The copy also

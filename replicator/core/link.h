@@ -10,7 +10,8 @@
  *     +--down-- DROPPING <--drop, silence, refusal-- DECIDED
  *
  * DRAINING, HELLO  no request starts and no generation is created, so that
- *                  the record in the hello stays true until the decision
+ *                  this node's state (core->record), which the hello carries,
+ *                  stays valid until the nodes have decided which copy is newer
  * DECIDED          the handshake is finished; see enum relation
  * DROPPING         the link counts as lost, but its store operations may
  *                  still run: nothing new begins until EV_LINK_DOWN

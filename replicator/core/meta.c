@@ -50,15 +50,16 @@
  *              0  u64 epoch (1 to 2 * GEN_EPOCH_MAX), 8 u64 id, 16 u64 client,
  *             24  u64 session, 32 u32 kind (enum gen_kind), 36 u32 when
  *             it was made, in seconds since 1970, 0: not known
- *          those from history_count on are zeros
+ *          the first "history_count" entries are used, the rest are zeros
  *    1408  112 bytes disk_name   the permanent name of the data's disk,
  *                               ASCII, padded with zeros; may be empty
  *    1520  u32  sample_count    0 .. 16
  *    1524  u32  0
- *    1528  16 samples of 16 bytes, of blocks of the data that were idle:
+ *    1528  16 samples, 16 bytes each.  A sample identifies a data block that
+ *          was not being written:
  *              0  u64 offset, a multiple of 4096, ascending,
  *              8  u64 hash, XXH3 of the block's 4096 bytes;
- *          those from sample_count on are zeros
+ *          the first "sample_count" entries are used, the rest are zeros
  *          (bytes 1408 .. 1783 are zeros without feature 16)
  *    1784  u64  whole_s         the four fields of struct gen_compared
  *    1792  u64  found_s
@@ -74,9 +75,9 @@
  *    2168  120 ranges of the data that cannot be read, ascending, without
  *          overlaps, within size:
  *              0  u64 offset,
- *              8  u64 length in the lower 63 bits; the highest bit: what the
- *                 data file has there is not the volume's content;
- *          those from unreadable on are zeros
+ *              8  u64 length in the lower 63 bits.  If the highest bit is set,
+ *                 the data file has wrong content in this range;
+ *          unused entries are zeros
  *          (bytes 2160 .. 4087 are zeros without feature 128)
  *    4088  u32  0
  *    4092  u32  crc             CRC32C of bytes 0 .. 4091

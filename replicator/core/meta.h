@@ -22,7 +22,8 @@ enum {
   META_DISK_NAME = 112, /* bytes, with the terminating zero */
   META_SAMPLES = 16,
   META_SAMPLE_BYTES = 4096,
-  META_UNREADABLE = 120, /* most unreadable ranges in a superblock */
+  /* Maximum number of unreadable ranges in a superblock. */
+  META_UNREADABLE = 120,
 };
 
 /* Ranges of the data that cannot be read, ascending, without overlaps. */
@@ -71,8 +72,9 @@ void meta_encode (const struct gen_record *record, uint64_t sequence,
 enum meta_reason meta_decode (const uint8_t slot[META_SLOT],
                               struct gen_record *record, uint64_t *sequence);
 
-/* The put functions add to a slot from meta_encode.  The get functions read
- * from a slot that meta_decode has accepted.
+/* These functions access the optional parts of a superblock: the identity of
+ * the disk, and the unreadable ranges.  Call a put function after meta_encode
+ * has filled SLOT.  Call a get function after meta_decode has accepted SLOT.
  */
 void meta_put_disk (uint8_t slot[META_SLOT], const struct meta_disk *disk);
 void meta_get_disk (const uint8_t slot[META_SLOT], struct meta_disk *disk);
@@ -112,9 +114,11 @@ struct meta_count {
 #define META_UNKNOWN UINT32_MAX
 
 /* Page 0 also holds the write counters.  Call meta_encode_count after
- * meta_encode_page.  Call meta_decode_count before meta_decode_page: it
- * converts PAGE to an ordinary map page.  It returns false if the page has no
- * counters or is damaged; meta_decode_page detects the damage.
+ * meta_encode_page.  Call meta_decode_count before meta_decode_page.
+ *
+ * meta_decode_count extracts the counters and converts PAGE to an ordinary map
+ * page.  It returns false if the page has no counters or is damaged;
+ * meta_decode_page detects the damage.
  */
 void meta_encode_count (struct meta_count count, uint8_t page[META_PAGE]);
 bool meta_decode_count (uint8_t page[META_PAGE], struct meta_count *count);

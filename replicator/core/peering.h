@@ -28,9 +28,12 @@ enum relation {
 
 enum switch_phase {
   SWITCH_NONE,
-  SWITCH_ASKED,    /* this node has requested to become primary */
-  SWITCH_GRANTING, /* the peer has requested it: requests are draining */
-  SWITCH_GRANTED,  /* grant sent; waiting for the peer's generation */
+  SWITCH_ASKED, /* this node has requested to become primary */
+  /* The peer has asked to become primary.  This node is waiting for its
+   * clients' in-flight requests to finish.
+   */
+  SWITCH_GRANTING,
+  SWITCH_GRANTED, /* grant sent; waiting for the peer's generation */
 };
 
 struct peering {
@@ -45,7 +48,7 @@ struct peering {
   bool switch_granted;
 };
 
-/* What is known of the peer, also while there is no link. */
+/* What this node knows about the peer.  It is kept when the link is lost. */
 struct peer {
   struct wire_hello hello; /* the peer's last hello */
   bool identified;     /* the handshake finished on the present or last link */

@@ -206,7 +206,9 @@ ranges_held (const struct ranges *ranges, uint32_t tag)
   return ranges->entries[tag].entered && ranges->entries[tag].blockers == 0;
 }
 
-/* Aborts unless the entry's count and flags match the older entries. */
+/* Asserts that entry->blockers is the number of older entries that conflict
+ * with this entry, and that an entry marked as ready has no such conflict.
+ */
 static void
 check_entry (const struct ranges *ranges, uint32_t tag)
 {

@@ -34,7 +34,7 @@ REASON (SYNC_PRIMARY, "both copies are in sync")
  */
 REASON (SYNC_BACKUP, "in sync; the peer is primary")
 
-/* Meaning: the volume is new and had no client yet
+/* Meaning: the volume is new and has not had a client yet
  * What to do: connect a client
  */
 REASON (SYNC_NO_PRIMARY,
@@ -84,14 +84,14 @@ REASON (SOLO_NO_PEER, "the only copy: this volume has no peer (peer=none)")
 REASON (JOINING_THERE, "the peer is becoming a member")
 
 /* Meaning: a short step when a node starts to serve alone
- * What to do: nothing. If this persists, the disk hangs
+ * What to do: nothing. If this persists, the disk is hung
  */
 REASON (GENERATION_SAVING, "a new generation is being made durable")
 
 /* Meaning: `duetctl verify` found differences: a disk or another program has
  * changed one of the copies. The status says how much differs
- * What to do: if this node's copy is correct, run the command. If the other
- * copy is correct, run `duetctl switchover` first
+ * What to do: if this node's copy is correct, run `duetctl verify --repair`. If
+ * the other copy is correct, run `duetctl switchover` first
  */
 ADVICE (SYNC_DIFFERENT,
         "both copies hold all acknowledged writes, but a comparison has found "
@@ -118,8 +118,8 @@ REASON (SYNC_REPAIRING,
  */
 REASON (SYNC_SWITCHING, "switching the primary role to the peer")
 
-/* Meaning: the disk hangs. After ten times `dead=`, a primary demotes itself; a
- * node that is alone keeps waiting
+/* Meaning: the disk is hung. After ten times `dead=`, a primary demotes itself;
+ * a node that is alone keeps waiting
  * What to do: check the disk and the kernel's log
  */
 REASON (DISK_LATE_HERE,
@@ -137,7 +137,8 @@ REASON (DISK_LATE_THERE,
 
 /* Meaning: the node has started and has not reached its peer yet
  * What to do: start the other node. Check `listen=`, `peer=` and the firewall.
- * The text after the semicolon has details
+ * If the node knows why connecting failed, the status appends the cause to this
+ * message
  */
 REASON (NO_PEER_YET, "this node has not reached its peer yet")
 
@@ -186,15 +187,16 @@ REASON (CREATING, "the volume is being created")
 REASON (CREATED_FROM_DATA, "volume created from this node's data")
 
 /* Meaning: a short step at the end of a resync
- * What to do: nothing. If this persists, the disk hangs
+ * What to do: nothing. If this persists, the disk is hung
  */
 REASON (JOINING_HERE,
         "becoming a member; its new generation is being made durable")
 
 /* Meaning: the node has lost its peer and does not know whether the peer
  * continued without it
- * What to do: start the other node, or start the client with its proxy. If both
- * are lost, see [No client can choose a node](#no-client-can-choose-a-node)
+ * What to do: start the other node, or start the client with its proxy. If
+ * neither the other node nor the client can be started, see [No client can
+ * choose a node](#no-client-can-choose-a-node)
  */
 REASON (SERVE_PROXY,
         "; waits for the peer, or for a client that was served before and has "
@@ -265,7 +267,7 @@ REASON (RESYNC_WAITS,
  */
 REASON (RESYNC_COMPLETE, "complete; becoming a member")
 
-/* Meaning: a pause or a full resync begins
+/* Meaning: a pause or a full resync is starting
  * What to do: nothing
  */
 REASON (RESIGNING, "resigning as backup; the peer continues alone")
@@ -294,9 +296,10 @@ REASON (RESTORED_HERE,
 
 /* Meaning: this machine was probably [cloned](#a-node-was-cloned), and the
  * clone is connected to the peer
- * What to do: stop the clone. If the peer is lost, the clone has the newer
- * copy, unless it was stopped long ago. **Lost** with `promote --force`: what
- * the peer and the clone have written since
+ * What to do: stop the clone. If the peer is lost, prefer the clone's copy: it
+ * is newer than this one, unless the clone was stopped long ago. To use this
+ * copy instead, run `duetctl promote --force` here. **Lost** in that case: all
+ * writes since the clone took this node's place
  */
 ADVICE (REPLACED,
         "the peer is linked to another node in place of this one, so this "
@@ -306,19 +309,19 @@ ADVICE (REPLACED,
 
 /* Meaning: a resync was interrupted, and its source is empty, incomplete or
  * failed
- * What to do: restore the disk that was the source. If it is lost, follow [No
- * whole copy](#no-whole-copy) and keep this copy. **Lost:** data that had not
- * been sent
+ * What to do: put the source node's original disk back into service. If that
+ * disk is lost, follow [No whole copy](#no-whole-copy) and keep this copy.
+ * **Lost:** data that had not been sent
  */
 ADVICE (NO_WHOLE_SYNCING_HERE,
         "this copy is not complete, and the peer's copy cannot complete it",
         "see \"No whole copy\" in docs/recovery.md")
 
-/* Meaning: a resync of the other node was interrupted, and this copy, its
- * source, is empty, incomplete or failed
- * What to do: restore the disk that was the source. If it is lost, follow [No
- * whole copy](#no-whole-copy) and keep the peer's copy. **Lost:** data that had
- * not been sent
+/* Meaning: a resync from this node to the other node was interrupted, and this
+ * node's copy is now empty, incomplete or failed
+ * What to do: put the source node's original disk back into service. If that
+ * disk is lost, follow [No whole copy](#no-whole-copy) and keep the peer's
+ * copy. **Lost:** data that had not been sent
  */
 ADVICE (NO_WHOLE_SYNCING_THERE,
         "the peer's copy is not complete, and this copy cannot complete it",
@@ -368,8 +371,8 @@ ADVICE (
 
 /* Meaning: this copy was discarded, or the other node has a newer one, as after
  * a restore. The other node is down
- * What to do: start the other node. To cancel, run `duetctl promote --force`
- * here before the resync has started
+ * What to do: start the other node. To keep this copy instead of having it
+ * overwritten, run `duetctl promote --force` here before the resync has started
  */
 REASON (DISCARDED_WAITS,
         "this copy is outdated, and waits for a resync from the peer")
@@ -464,10 +467,10 @@ ADVICE (FAILED_EARLIER,
         "the store of this node failed earlier, and its copy needs a resync",
         "start the peer")
 
-/* Meaning: the node was alone when its disk failed (or, with
- * `durability=flush`, while its peer was restarting). The other copy is
- * outdated
- * What to do: [No whole copy](#no-whole-copy). **Lost:** only what the disk
+/* Meaning: this node's disk failed while the node was serving alone. With
+ * `durability=flush`, the disk may instead have failed while the peer was
+ * restarting. The other copy is outdated
+ * What to do: see [No whole copy](#no-whole-copy). **Lost:** only what the disk
  * cannot read
  */
 ADVICE (NO_WHOLE_FAILED_HERE,
@@ -477,8 +480,8 @@ ADVICE (NO_WHOLE_FAILED_HERE,
 
 /* Meaning: the other node was alone when its disk failed, so this copy is
  * outdated
- * What to do: [No whole copy](#no-whole-copy). **Lost:** only what the failed
- * disk cannot read
+ * What to do: see [No whole copy](#no-whole-copy). **Lost:** only what the
+ * failed disk cannot read
  */
 ADVICE (NO_WHOLE_FAILED_THERE,
         "this copy is outdated, and the peer's copy is on a disk that has "
@@ -486,8 +489,8 @@ ADVICE (NO_WHOLE_FAILED_THERE,
         "see \"No whole copy\" in docs/recovery.md")
 
 /* Meaning: both disks returned errors, one after the other
- * What to do: [No whole copy](#no-whole-copy), with the copy that failed last.
- * **Lost:** what that disk cannot read
+ * What to do: see [No whole copy](#no-whole-copy), and keep the copy that
+ * failed last. **Lost:** what that disk cannot read
  */
 ADVICE (NO_WHOLE_FAILED_BOTH, "both copies are on disks that have failed",
         "see \"No whole copy\" in docs/recovery.md")
@@ -502,7 +505,7 @@ REASON (ROLLBACK_RUNS,
         "is complete")
 
 /* Meaning: the command or a node stopped before the rollback was complete
- * What to do: [Interrupted rollback](#interrupted-rollback)
+ * What to do: see [Interrupted rollback](#interrupted-rollback)
  */
 ADVICE (ROLLBACK_INTERRUPTED,
         "a rollback was interrupted, and clients are refused until it is "
@@ -583,14 +586,15 @@ ADVICE (PEER_REFUSED, "the peer refused the link", "see the log of the peer")
  */
 REASON (DISCARDED, "this copy was discarded")
 
-/* Meaning: only the other node has served clients since, so its copy is used
+/* Meaning: only the other node has served clients since the link was lost, so
+ * its copy is used
  * What to do: nothing
  */
 REASON (NEVER_ANSWERED,
         "this copy has served no client since the nodes were last connected, "
         "so the peer's copy is used")
 
-/* Meaning: a pause or a full resync begins; this node continues alone
+/* Meaning: a pause or a full resync is starting; this node continues alone
  * What to do: nothing
  */
 REASON (PEER_RESIGNED, "the peer has resigned as backup")
@@ -638,8 +642,8 @@ REASON (RESYNC_WRITE_FAILED, "a local write failed during resync")
 REASON (RESYNC_UNREADABLE,
         "this node cannot read its own copy to resync the peer")
 
-/* Meaning: the source has bad sectors, and the older version on the peer cannot
- * handle them
+/* Meaning: the source has bad sectors, and the peer runs an older version of
+ * duet that cannot handle them
  * What to do: upgrade the other node. **Lost:** the content of these sectors
  */
 ADVICE (RESYNC_UNREADABLE_PEER_OLD,
@@ -647,7 +651,8 @@ ADVICE (RESYNC_UNREADABLE_PEER_OLD,
         "cannot record",
         "upgrade the peer")
 
-/* Meaning: a block device is being filled with zeros
+/* Meaning: this node's copy is on a block device, and the space that the resize
+ * adds is being filled with zeros
  * What to do: wait
  */
 REASON (GROWING_HERE, "this node's copy is being resized")
@@ -731,7 +736,8 @@ REASON (TLS_ONLY_THERE, "it uses TLS, and this node has no tls- parameters")
  */
 REASON (TLS_ONLY_HERE, "it does not use TLS, and this node has tls- parameters")
 
-/* Meaning: the other side is not a duet node, or a device interferes
+/* Meaning: the other side is not a duet node, or a firewall or other middlebox
+ * interferes with the connection
  * What to do: find out which program listens at this address
  */
 REASON (TLS_VERSION, "it does not use TLS 1.3")
@@ -843,9 +849,9 @@ ADVICE (OTHER_PEER_HERE,
 ADVICE (OTHER_PEER_THERE, "the peer's copy is paired with a different node",
         "check peer= of both nodes")
 
-/* Meaning: `size=` differs; the message ends with both sizes
+/* Meaning: `size=` differs; the status appends both sizes to the message
  * What to do: use the same `size=` on both nodes, and delete the files of the
- * newer node
+ * node that you have just added to the volume
  */
 ADVICE (OTHER_SIZE, "the peer's volume has another size",
         "give both nodes the same size=, and delete the files of the node "
@@ -853,7 +859,7 @@ ADVICE (OTHER_SIZE, "the peer's volume has another size",
 
 /* Meaning: `region=` differs
  * What to do: use the same `region=` on both nodes, and delete the files of the
- * newer node
+ * node that you have just added to the volume
  */
 ADVICE (OTHER_REGION, "the peer uses another region size",
         "give both nodes the same region=, and delete the files of the node "
@@ -873,14 +879,15 @@ ADVICE (OTHER_DURABILITY,
 
 /* Meaning: a resize was interrupted, or this node is new and has the original
  * size
- * What to do: nothing. If this persists, the disk hangs or is being filled with
- * zeros
+ * What to do: nothing. If this persists, the disk is hung or is being filled
+ * with zeros
  */
 REASON (SMALLER_HERE,
         "the peer's copy is larger; this one grows before the nodes connect")
 
 /* Meaning: a resize was interrupted, or the other node is new and has the
- * original size. It grows before the nodes connect
+ * volume's original size. In both cases, the other node enlarges its copy
+ * before the nodes connect
  * What to do: if this persists, see the status of the other node
  */
 ADVICE (SMALLER_THERE,
@@ -913,7 +920,7 @@ ADVICE (REGION_SMALL,
         "create a new volume with a larger region=")
 
 /* Meaning: the disk returned an error during the resize
- * What to do: [A disk has failed](#a-disk-has-failed)
+ * What to do: see [A disk has failed](#a-disk-has-failed)
  */
 ADVICE (DISK_ERROR_HERE, "this node's disk gave an error",
         "see the log of this node")
@@ -999,18 +1006,19 @@ REASON (ETCD_JOIN_UNREACHED,
 
 /* Meaning: this copy is outdated
  * What to do: start the other node. If its disk is lost, follow [No whole
- * copy](#no-whole-copy), keep this copy, and remove the key. **Lost:** all
- * writes since the other node continued alone
+ * copy](#no-whole-copy), keep this copy, and remove the volume's key from etcd.
+ * **Lost:** all writes since the other node continued alone
  */
 ADVICE (ETCD_PEER_AHEAD,
         "etcd records that the peer continued without this copy",
         "start the peer")
 
 /* Meaning: this copy was restored from a backup, or a clone of this node has
- * continued
+ * served the volume in its place
  * What to do: start the other node; stop the clone. If no newer copy exists,
- * follow [No whole copy](#no-whole-copy), keep this copy, and remove the key.
- * **Lost:** all writes since then
+ * follow [No whole copy](#no-whole-copy), keep this copy, and remove the
+ * volume's key from etcd. **Lost:** all writes since the backup or the clone
+ * was made
  */
 ADVICE (ETCD_FORGOT,
         "etcd holds a later generation of this node, which this node does not "
@@ -1018,20 +1026,22 @@ ADVICE (ETCD_FORGOT,
         "start the peer, which may have the newer copy")
 
 /* Meaning: a copy that served alone was restored, cloned or lost
- * What to do: find that copy. If it is lost, remove the key; the pair writes it
- * again. **Lost:** all writes since then
+ * What to do: find the up-to-date copy, and start its node with it. If that
+ * copy is lost, remove the volume's key from etcd; the pair writes the key
+ * again. **Lost** in that case: all writes that only the lost copy had
  */
 REASON (ETCD_BOTH_BEHIND,
         "etcd holds a later generation, which neither node knows, so neither "
         "may continue alone")
 
-/* Meaning: the key is missing or old, because etcd was lost or restored
+/* Meaning: the volume's key in etcd is missing or old, because etcd was lost or
+ * restored
  * What to do: start both nodes. When they are in sync, they write the key again
  */
 ADVICE (ETCD_UNKNOWN_GENERATION, "etcd does not know this generation",
         "start the peer, too")
 
-/* Meaning: another program has changed the key
+/* Meaning: another program has changed the volume's key in etcd
  * What to do: find out which program it was, and then follow the message
  */
 ADVICE (ETCD_FOREIGN_KEY,
@@ -1074,8 +1084,8 @@ REASON (CLIENT_KNOWS_BETTER,
         "the client was served under a generation that this copy does not "
         "know, so this copy may be outdated")
 
-/* Meaning: the client has no proxy or a new one, and the node does not know
- * whether its copy is current
+/* Meaning: the client has no proxy, or its proxy is new. So the node does not
+ * know whether its copy is current
  * What to do: start the other node, or follow [No client can choose a
  * node](#no-client-can-choose-a-node)
  */
@@ -1104,7 +1114,7 @@ REASON (MANUAL,
         "takeover=manual: to promote this backup, restart it with takeover=any")
 
 /* Meaning: the node is `diverged`
- * What to do: [The copies have diverged](#the-copies-have-diverged)
+ * What to do: see [The copies have diverged](#the-copies-have-diverged)
  */
 REASON (DIVERGED, "both copies were written independently")
 
@@ -1154,8 +1164,9 @@ REASON (SESSION_REPLACED, "the client has opened a newer session")
 REASON (SESSION_OLD, "a newer session of this client exists")
 
 /* Meaning: two proxies use copies of one state file
- * What to do: follow the message on the clone. If the served proxy is the
- * clone, stop that one
+ * What to do: on the machine that is the clone, stop the proxy, delete its
+ * state file, and start the proxy again. Do this on the clone even if the nodes
+ * refuse the original machine
  */
 ADVICE (SESSION_CLONE,
         "another proxy with the same state is served, and was started before",
@@ -1181,10 +1192,12 @@ ADVICE (FENCED_OLD_PROXY,
         "older release",
         "upgrade duetproxy, or stop the other client")
 
-/* Meaning: `clients=one`: only the client that holds the volume may choose a
- * node. The message names its host
- * What to do: follow the message. **Lost** if the other host is on: the writes
- * of one side
+/* Meaning: with `clients=one`, only the client that holds the volume may choose
+ * which node serves after the link is lost. The node appends that client's host
+ * name to the message
+ * What to do: follow the message. If you use `--fence` while the other host is
+ * still running, the copies can diverge. **Lost** in that case: the writes of
+ * one of the two hosts
  */
 ADVICE (HOLDER_CHOOSES,
         "the peer is not connected, and may serve the client that holds the "
@@ -1258,7 +1271,7 @@ REASON (CHANGE_RUNS, "another change is in progress")
 REASON (RECONCILING, "blocks that were in flight are being compared")
 
 /* Command: switchover, verify
- * What to do: [A disk has failed](#a-disk-has-failed)
+ * What to do: see [A disk has failed](#a-disk-has-failed)
  */
 REASON (STORE_FAILED, "this node's store has failed")
 
@@ -1292,7 +1305,7 @@ ADVICE (SWITCH_RESYNC_HERE, "this node is being brought up to date",
 ADVICE (NO_PRIMARY, "no node is primary yet", "connect a client first")
 
 /* Command: switchover
- * What to do: [etcd is the arbiter](#etcd-is-the-arbiter)
+ * What to do: see [etcd is the arbiter](#etcd-is-the-arbiter)
  */
 ADVICE (SWITCH_ETCD, "etcd does not allow a switchover now", "see the status")
 
@@ -1331,7 +1344,7 @@ ADVICE (ETCD_DECIDES,
         "see docs/failover.md")
 
 /* Command: promote
- * What to do: [A disk has failed](#a-disk-has-failed)
+ * What to do: see [A disk has failed](#a-disk-has-failed)
  */
 ADVICE (STORE_FAILED_FORCE, "this node's store has failed",
         "see \"A disk has failed\" in docs/recovery.md")
@@ -1361,7 +1374,7 @@ REASON (FORCE_SOURCE,
         "is nothing to force")
 
 /* Command: promote
- * What to do: nothing. This node is resynced
+ * What to do: nothing. The peer will bring this copy up to date
  */
 REASON (FORCE_PEER_NEWER, "the peer is connected and has the newer copy")
 
@@ -1437,7 +1450,7 @@ REASON (VERIFY_NONE, "no comparison is running on this node")
 REASON (PAUSED_ALREADY, "the link is paused already")
 
 /* Command: pause
- * What to do: [A disk has failed](#a-disk-has-failed)
+ * What to do: see [A disk has failed](#a-disk-has-failed)
  */
 REASON (PAUSE_FAILED,
         "this node's store has failed, so there is no link to pause")
@@ -1449,7 +1462,7 @@ REASON (PAUSE_BLANK,
         "this node is blank, so there is no copy to keep unchanged")
 
 /* Command: pause
- * What to do: [The copies have diverged](#the-copies-have-diverged)
+ * What to do: see [The copies have diverged](#the-copies-have-diverged)
  */
 REASON (
   PAUSE_DIVERGED,
@@ -1463,7 +1476,7 @@ REASON (PAUSE_NO_LINK,
         "continues alone")
 
 /* Command: pause, resync --full
- * What to do: [etcd is the arbiter](#etcd-is-the-arbiter)
+ * What to do: see [etcd is the arbiter](#etcd-is-the-arbiter)
  */
 REASON (ETCD_NOT_ALONE,
         "etcd does not let the primary continue alone now: see the status")
@@ -1479,7 +1492,8 @@ REASON (ETCD_ASKING, "etcd is being asked")
 REASON (RESIGN_TIMEOUT, "the peer did not resign as backup in time")
 
 /* Command: pause, resync --full
- * What to do: check the status. The pause was cancelled
+ * What to do: check the status. If the command was `pause`, the pause was
+ * cancelled
  */
 ADVICE (ALONE_TIMEOUT, "this node could not continue alone in time",
         "see the status")
@@ -1502,7 +1516,7 @@ ADVICE (RESYNC_NOT_CURRENT, "this copy is outdated",
         "run the command on the node that serves")
 
 /* Command: resync --full
- * What to do: [The copies have diverged](#the-copies-have-diverged)
+ * What to do: see [The copies have diverged](#the-copies-have-diverged)
  */
 ADVICE (RESYNC_DIVERGED, "both copies were written independently",
         "discard one copy with duetctl discard first")
@@ -1521,7 +1535,7 @@ ADVICE (RESYNC_NO_PEER,
 REASON (RESIZE_SAME, "the volume has this size already")
 
 /* Command: resize
- * What to do: a volume cannot shrink
+ * What to do: specify a size that is larger than the current one
  */
 REASON (RESIZE_SMALLER, "the volume is larger than that, and can only grow")
 
@@ -1715,8 +1729,8 @@ REASON (VERIFY_FAILED, "this node's copy has failed")
 
 /* --- Failed resize */
 
-/* What to do: enlarge the other node's disk, and try again. The message ends
- * with its current size
+/* What to do: enlarge the other node's disk, and try again. The status appends
+ * the current size of that disk to the message
  */
 ADVICE (DISK_SMALL_THERE,
         "the peer's disk is too small for the volume's new size",

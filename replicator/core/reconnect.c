@@ -49,9 +49,10 @@ start (struct core *core)
   core_emit (core, ACT_CONNECT)->version = timeout;
 }
 
-/* Requests a new attempt, and returns its number.  A running background attempt
- * is cut short, because it takes long if the peer is stopped: such a peer
- * accepts connections and never answers.
+/* Requests a new attempt to connect to the peer, and returns the attempt's
+ * number.  A background attempt that is already running is cut short.  It could
+ * take a long time if the peer's process is frozen (as by SIGSTOP), because the
+ * peer's kernel then accepts the connection but the process never answers.
  */
 uint64_t
 reconnect_ask (struct core *core)

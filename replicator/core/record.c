@@ -85,7 +85,10 @@ record_check (const struct gen_record *record)
 void
 record_load (struct core *core, const struct gen_record *stored)
 {
-  assert (stored->grow_to == 0); /* the store has shortened the file */
+  /* If a crash interrupted a resize, the store undid that resize and reset
+   * grow_to when it opened the files.
+   */
+  assert (stored->grow_to == 0);
   *writable (&core->record) = *stored;
 }
 
@@ -107,8 +110,9 @@ record_start (struct core *core)
 
 /* ---------------------------------------------------- state of the copy */
 
-/* Creates the volume.  A node without a peer is the only member.  So is a node
- * whose file has data: the peer gets a resync.
+/* Creates the volume.  Normally, both copies start as up to date.  If no peer
+ * is configured, or if this node's file already contains data, only this copy
+ * does.  In the second case, the peer gets the data by a resync.
  */
 void
 record_create (struct core *core)
@@ -138,9 +142,9 @@ record_outdate (struct core *core)
 }
 
 /* Clears the "outdated" flag, which this node set so that the peer could serve
- * alone.  Called if the peer's copy failed or became possibly outdated before
- * the peer served any client alone.  This copy then still has all acknowledged
- * writes.
+ * alone.  Called if the peer never answered a client as a solo node, and the
+ * peer's copy is now failed or possibly outdated.  In that case, the local copy
+ * still has all acknowledged writes.
  */
 void
 record_reinstate (struct core *core)
@@ -177,9 +181,10 @@ record_overwrite (struct core *core)
   save (core, true);
 }
 
-/* Reverts a new generation in which this node has neither served nor sent
- * anything, so that it does not keep the peer from serving.  A generation in
- * etcd counts as sent.  The size and record.holder are kept.
+/* Reverts a new generation that is not known outside this node yet, so that the
+ * generation does not keep the peer from serving.  With arbiter=etcd nothing is
+ * reverted, because etcd already knows the generation.  The size and
+ * record.holder are kept.
  */
 static void
 revert_generation (struct core *core)
@@ -216,10 +221,12 @@ record_fail (struct core *core)
  * automatically after a split brain (gen_can_discard).
  *
  * Resetting the count costs a write of the superblock before the first answer.
- * So the generation is not counted if a request is already waiting.  A count of
- * 0 also stays 0 if the generation was created for one proxy.  In that case the
- * session numbers show whether the proxy moved to the peer (is_abandoned in
- * generation.c).
+ * So the generation is not counted if a request is already waiting.
+ *
+ * Counting also does not start with a generation that only one proxy may use.
+ * The count is not needed there: the copy can be discarded if that proxy moved
+ * to the peer before it got an answer, and the session numbers reveal such a
+ * move (is_abandoned in generation.c).
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -309,8 +316,9 @@ record_adopt (struct core *core, const struct gen_record *peer)
   save (core, true);
 }
 
-/* Adopts the generation MADE, and makes the peer the primary. Called when the
- * key in etcd shows that the peer has created MADE by a switchover.
+/* Called when the key in etcd shows that the peer completed a switchover.  The
+ * argument MADE is the generation that the peer created.  Adopts that
+ * generation, and records the peer as the primary.
  */
 void
 record_adopt_switch (struct core *core, struct gen_id made)
@@ -390,9 +398,9 @@ record_hold_pending (struct core *core, bool pending)
   save (core, false);
 }
 
-/* A client is about to be answered.  From now on, this copy must not be
- * discarded automatically (gen_can_discard).  The client waits until that is
- * durable.
+/* Called before a client is answered.  Resets record.idle to 0, so that this
+ * copy can no longer be discarded automatically (gen_can_discard).  The client
+ * waits until the updated superblock is durable.
  */
 void
 record_serve (struct core *core)

@@ -43,8 +43,8 @@ void record_attempt (struct core *core, enum gen_kind kind);
 void record_attempt_done (struct core *core);
 void record_attempt_failed (struct core *core);
 
-/* These record which client may write, whether a client was served, and the
- * peer's identity.
+/* The following functions store which client may write, whether a client was
+ * served, and the peer's identity.
  */
 void record_hold (struct core *core, const struct gen_holder *holder,
                   bool binding);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resize.c: the copies of the volume grow.  They never shrink.  A rollback can
- * limit the volume to less than the size of its copies (core->limit, see
- * rollback.c).  A resize within the size of the copies only raises that limit.
+ * resize.c: enlarges both copies of the volume.  The copies never shrink.  A
+ * rollback can limit the volume to less than the size of its copies
+ * (core->limit, see rollback.c).  A resize within the size of the copies only
+ * raises that limit.
  *
  * A node grows in three steps, each durable before the next begins:
  *
@@ -25,11 +26,11 @@
  * nodes.  A disk that is too small is found before either size has changed.  If
  * the link is lost, the backup continues: a larger copy does no harm.
  *
- * If two copies of a volume differ in size when they meet, they drop the link,
- * and the smaller one grows first.  So two members always have the same size,
- * and no write is acknowledged beyond the end of a member's copy.  A solo node
- * may acknowledge such a write, because then the other copy is outdated by its
- * generation.
+ * If the handshake shows that the copies differ in size, the nodes drop the
+ * link.  They reconnect after the smaller copy has grown.  So two up-to-date
+ * copies always have the same size, and no write is acknowledged beyond the end
+ * of an up-to-date copy.  A solo node may acknowledge a write beyond the end of
+ * its peer's copy, because that copy already counts as outdated.
  */
 #include <errno.h>
 
@@ -125,7 +126,9 @@ begin (struct core *core, enum grow_cause cause, uint64_t to)
   grow->version = core->saving.version;
 }
 
-/* Both files are ready: record the new size. */
+/* Records the new size.  Called when this node's data file and metadata file
+ * have both been extended.
+ */
 static void
 save (struct core *core)
 {
@@ -348,8 +351,9 @@ may_go_solo (const struct core *core, enum gen_verdict verdict)
     (verdict == GEN_SYNC && core_is_primary (core));
 }
 
-/* If the copies differ in size, the smaller one grows before the handshake
- * continues.  Returns true if the link was dropped for that.
+/* Called during the handshake.  If the copies differ in size, drops the link
+ * and returns true.  The node with the smaller copy then enlarges that copy, so
+ * that a later handshake can succeed.
  */
 bool
 resize_handshake (struct core *core, enum gen_verdict verdict)
@@ -529,7 +533,8 @@ resize_check (const struct core *core)
     assert (!resize_runs (core) && core->size == record->size);
   if (core->phase != LINK_DECIDED)
     return;
-  /* Two linked copies have the same size, but a backup may have grown already.
+  /* The copies of linked nodes have the same size, except during a resize, when
+   * the backup grows before the primary.
    */
   if (core->peering.relation == REL_SYNC && core_is_primary (core))
     assert (core->size <= there);

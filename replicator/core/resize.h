@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resize.h: the volume grows.
+ * resize.h: state and functions for enlarging the volume.
  */
 #ifndef DUET_CORE_RESIZE_H
 #define DUET_CORE_RESIZE_H

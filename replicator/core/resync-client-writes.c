@@ -7,10 +7,11 @@
  *   1. A write is acknowledged when it is durable on the source.  While much is
  *      left to resync, or the send queue is long, the write is deferred: it
  *      only sets dirty bits, like in DRBD's Ahead mode.  The resync sends these
- *      blocks later, once, however often they were written.
- *   2. Clients that write faster than the link would keep the resync from
- *      ending.  So when the resync has sent 1.5 times the amount that was dirty
- *      at its start, each write is sent, and waits for room in the send queue.
+ *      blocks later.  A block that was written many times is sent only once.
+ *   2. If clients wrote faster than the link can carry the data, stage 1 would
+ *      never end.  So when the resync has sent 1.5 times the amount that was
+ *      dirty at its start, each write is sent, and waits for room in the send
+ *      queue.
  *   3. When no dirty bit is left, writes also wait for the target's
  *      acknowledgement, so that the target can become the backup.
  *

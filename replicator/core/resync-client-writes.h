@@ -14,7 +14,9 @@ struct sent;
 bool writes_go_to_peer (const struct core *core);
 /* Do replies to writes wait for the peer's acknowledgement? */
 bool writes_wait_for_ack (const struct core *core);
-/* Must the write or read R wait until its blocks are equal on both members? */
+/* Must request R wait until its blocks are equal on both nodes?  R is a read or
+ * a write.
+ */
 bool writes_wait_for_reconcile (const struct core *core,
                                 const struct request *r);
 /* Is the resync in its first stage, in which writes may be deferred? */

@@ -142,7 +142,8 @@ any_chunk (const struct core *core)
   return false;
 }
 
-/* Does a resync chunk use the disks or the link, so that it may delay clients?
+/* Is any resync chunk using the disks or the link right now?  Such a chunk may
+ * delay clients.
  */
 bool
 source_is_busy (const struct core *core)
@@ -398,7 +399,7 @@ count_chunks (const struct core *core, uint32_t *hashing, uint32_t *moving)
   }
 }
 
-/* Does a client wait until both copies of the chunk are equal? */
+/* Is a client's request waiting for CHUNK to become equal on both nodes? */
 static bool
 is_awaited (const struct core *core, const struct chunk *chunk)
 {

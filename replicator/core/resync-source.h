@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-source.h: the source of a resync or a reconcile.
+ * resync-source.h: the sending side of a resync.  The same code does a
+ * "reconcile", in which neither copy is outdated, and only the differences left
+ * by interrupted writes are repaired.
  */
 #ifndef DUET_CORE_RESYNC_SOURCE_H
 #define DUET_CORE_RESYNC_SOURCE_H
@@ -8,7 +10,8 @@
 #include "core.h"
 
 enum {
-  CORE_CHUNK_FRAMES = 64, /* most frames per chunk: one for each block */
+  /* Maximum number of frames per chunk: one for each block. */
+  CORE_CHUNK_FRAMES = 64,
   CORE_CHUNKS_HASHED = 4, /* chunks that may be hashed beyond the window */
 };
 

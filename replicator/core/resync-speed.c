@@ -5,9 +5,9 @@
  *
  * The window is the number of chunks that may be in flight.
  *
- *   - While clients' writes may be deferred, they share only this node's disk
- *     with the resync.  The window follows their latency
- *     (resync-window-disk.h).
+ *   - In the first stage of a resync, clients' writes do not wait for the link.
+ *     They compete with the resync only for this node's disk.  So the window
+ *     follows the latency of these writes (resync-window-disk.h).
  *   - Otherwise, or if resync-rate= is set, the window follows the delay of the
  *     send queue (resync-window-link.h).
  *
@@ -66,7 +66,7 @@ speed_refill (struct core *core)
   if (passed > RATE_MS)
     passed = RATE_MS;
   speed->tokens += (int64_t) (rate * passed / 1000);
-  /* The bucket holds the bytes of a tenth of a second. */
+  /* The token bucket holds at most 100 ms worth of data. */
   if (speed->tokens > (int64_t) (rate / 10 + 1))
     speed->tokens = (int64_t) (rate / 10 + 1);
 }

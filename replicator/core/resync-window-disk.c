@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-window-disk.c: limits the resync chunks in flight while clients'
- * writes compete with them only for this node's disk, and do not wait for the
- * link.  resync-window-disk.h has the rules.
+ * resync-window-disk.c: limits the number of resync chunks in flight, so that
+ * the resync does not slow down clients' writes to this node's disk too much.
+ * This limit applies as long as those writes do not wait for the link.
+ * resync-window-disk.h has the rules.
  */
 #include "resync-window-disk.h"
 

@@ -19,10 +19,11 @@
  *     and a new median is available.
  *   - While clients are idle, the window has its full size.
  *
- * With the smallest window, one chunk is read and sent while a second one is
- * made durable.  In a benchmark with a writing client and a window of one
- * chunk, the resync took 1.4 times as long, and the p99 latency of the client's
- * writes was a quarter lower.
+ * The window is at least two chunks, so that one chunk can be read and sent
+ * while the other is made durable.  A minimum of one chunk would cost more than
+ * it gains.  In a benchmark with a writing client, it lowered the p99 write
+ * latency by a quarter, but the resync took 1.4 times as long as with two
+ * chunks.
  */
 #ifndef DUET_CORE_RESYNC_WINDOW_DISK_H
 #define DUET_CORE_RESYNC_WINDOW_DISK_H
@@ -40,7 +41,7 @@ enum {
   DISK_WINDOW_RTT_MS = 4,
   DISK_WINDOW_FACTOR = 3,
   DISK_WINDOW_FAST_US = 200, /* latencies up to this never count as slow */
-  /* Clients count as idle this long after their last write. */
+  /* Clients count as idle once this time has passed since their last write. */
   DISK_WINDOW_IDLE_MS = 100,
   /* Interval at which the resync pauses to measure undisturbed write latency.
    */

@@ -9,18 +9,25 @@
  *     more than an allowance.
  *   - The allowance is LINK_WINDOW_SLOW_MS.  While clients write, it is at most
  *     the baseline, so that the queue at most doubles their latency.
- *   - The share of the resync is half of the bytes that clients have in the
- *     queue.  Without a share, busy clients could keep the resync from ending.
- *   - A slow chunk halves the window, down to the share or 1.  Otherwise the
+ *   - The resync is entitled to a share of the queue: half as much data as
+ *     clients have queued, rounded down to whole chunks, but at least one
+ *     chunk.  Without a share, busy clients could keep the resync from ending.
+ *   - A slow chunk halves the window, but not below the share.  Otherwise the
  *     window grows by one after as many acknowledgements as it is wide (Chiu
  *     and Jain 1989).
  *
- * At least one chunk is always in flight.  If clients keep the queue
- * full, at least every fifth byte belongs to the resync.
+ * At least one chunk is always in flight.  If clients keep the queue full, the
+ * resync gets at least a fifth of the bytes.  The exact share would be a third,
+ * but rounding can leave one chunk against almost four chunks of clients' data.
  *
- * Once the window is stable, a write waits for one chunk, or for
- * the baseline, or 1.5 times as long as without a resync, whichever is
- * longest.  The first write after a pause waits for at most the allowance.
+ * Once the window is stable, the latency of a client's write is the longest of
+ * these times:
+ *
+ *   - the time to transfer one chunk;
+ *   - the baseline;
+ *   - 1.5 times the write's latency without a resync.
+ *
+ * The first write after an idle period waits for at most the allowance.
  */
 #ifndef DUET_CORE_RESYNC_WINDOW_LINK_H
 #define DUET_CORE_RESYNC_WINDOW_LINK_H
@@ -34,7 +41,7 @@ enum {
    * disk, which is about two rotations.
    */
   LINK_WINDOW_SLOW_MS = 20,
-  /* Clients count as idle this long after their last write. */
+  /* Clients count as idle once this time has passed since their last write. */
   LINK_WINDOW_IDLE_MS = 1000,
 };
 

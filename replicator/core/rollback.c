@@ -6,9 +6,10 @@
  * That client or a node may fail in the middle.  So both nodes durably record
  * the snapshot's id before the first write (WIRE_SNAPSHOT_ROLLBACK, an
  * operation of snapshot.c).  They keep this record until the last write is
- * complete.  Only another rollback or a command of the operator ends this
- * state.  The primary's record is authoritative: a peer that was away is
- * corrected before it becomes a member.
+ * complete.  If the rollback is interrupted, the record stays until another
+ * rollback completes or the operator clears it with a command.  The primary's
+ * record is authoritative.  A peer that was away receives this record before
+ * its copy counts as up to date again.
  *
  * The end of a rollback also records the size that the volume had at the time
  * of the snapshot (core->limit).  The copies stay as large as they are, because
@@ -96,8 +97,9 @@ rollback_is_replicated (const struct core *core)
     (core->this_link.rollback_received && is_same_there (core));
 }
 
-/* Is this node's rollback state authoritative, because only this node may
- * serve?
+/* Returns true if this node is the only one that may serve: it is solo, or it
+ * is the primary of a linked pair.  Its rollback state then overrides the
+ * peer's.
  */
 bool
 rollback_decides (const struct core *core)

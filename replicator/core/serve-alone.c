@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * serve-alone.c: when a node may serve without its peer.  Only this file
- * changes core->alone.
+ * serve-alone.c: decides when a node may serve without its peer.  Only this
+ * file changes core->alone.
  *
- * A node that was solo when it stopped searches for its peer before it serves.
- * Its copy was the newest one then.  But if its machine was restored to that
- * moment, the peer may have newer writes, and nothing on this node shows that.
- * So the node serves only when
+ * After a restart, a solo node searches for its peer before it serves.  The
+ * node's metadata says that its copy is the newest.  But if its machine was
+ * restored to an earlier state, the peer may have newer writes, and nothing on
+ * this node shows that.  So the node serves only when
  *
- *   - it has reached the peer, and the handshake decides;
+ *   - it has reached the peer, and the handshake has shown which copy is newer;
  *   - or the peer's machine reports that no node listens there, or, with
  *     arbiter=etcd, the key has this node's generation;
  *   - or the peer has been silent for dead_ms.
@@ -128,9 +128,11 @@ alone_link_up (struct core *core)
   own (core)->for_plain = false;
 }
 
-/* Decides whether this primary should go solo for clients without a proxy. If
- * such a client is still connected, this node has served it in the present
- * generation, because a change of role would have disconnected it.
+/* Decides whether this primary should go solo for clients without a proxy.
+ * Such a client cannot report which generation last served it.  But an open
+ * connection is proof enough that this node served the client in the present
+ * generation, because a change of role would have closed the connection.  So
+ * this node may go solo if such a client is still connected.
  */
 void
 alone_link_lost (struct core *core)
@@ -182,9 +184,11 @@ alone_try_solo (struct core *core)
 
 /* ------------------------------------------------------------ handshake */
 
-/* The handshake has finished, and the link ends without a resync.  If this solo
- * copy is older than the peer's, it is marked as outdated.  With arbiter=etcd
- * that is not needed, because the key has the newer generation.
+/* Called when the link is dropped right after the handshake, without a resync.
+ * If this node is solo and its copy is older than the peer's, marks the copy as
+ * outdated, so that it is not served.  With arbiter=etcd the mark is not
+ * needed: the node finds the newer generation in etcd, and then refuses to
+ * serve.
  */
 void
 alone_outdate_if_older (struct core *core, enum gen_verdict verdict)

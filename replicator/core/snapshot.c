@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: a snapshot has the same content on both copies.
+ * snapshot.c: creates and deletes snapshots, and ensures that a snapshot has
+ * the same content on both nodes.
  *
  * The primary starts no write until all running writes are over, so both copies
  * are equal.  Then its store creates the snapshot, and the backup is told to do
  * the same.  This message is sent in order with the data frames, so both
  * snapshots contain the same writes.  Writes continue when this node's store
- * has the snapshot.  The command ends when both have it.
+ * has the snapshot.  The command ends when both have it.  A command is in one
+ * of these phases:
  *
  *   waiting   for a resize, a reconcile or a switchover to end
  *   holding   no write begins; running ones end
@@ -14,9 +16,9 @@
  *   asked     this backup has forwarded the command to the primary
  *
  * If either store fails, or the link is lost meanwhile, the snapshot is deleted
- * on both: the peer may serve by then, and this copy may be outdated.  A
- * primary without a second member creates it alone.  A rollback is recorded in
- * the same way (rollback.c).
+ * on both: the peer may serve by then, and this copy may be outdated.  If the
+ * peer's copy is outdated, the primary creates the snapshot only in its own
+ * store.  A rollback is recorded in the same way (rollback.c).
  *
  * To delete or release a snapshot, the peer goes first.  If it refuses, for
  * example because a client reads the snapshot there, nothing has changed.  If
@@ -201,8 +203,9 @@ role_wait_reason (const struct core *core)
     : REASON_NONE;
 }
 
-/* Returns why no consistent snapshot can be created now.  NONE means that all
- * members have equal copies as soon as no write is in progress.
+/* Returns why the creation of a snapshot must wait, or NONE if it can proceed.
+ * With NONE, all up-to-date copies will be identical once the running writes
+ * have finished.
  */
 static enum reason
 create_wait_reason (const struct core *core)
@@ -265,7 +268,10 @@ carry_out (struct core *core, enum wire_snapshot op)
   own (core)->local_ms = core->now_ms;
 }
 
-/* May the peer refuse, so that this node must wait for its answer? */
+/* Returns true if this node must wait for the peer's answer before it carries
+ * out the operation in its own store.  That applies to deleting or releasing a
+ * snapshot, because the peer may refuse to do so.
+ */
 static bool
 peer_is_first (const struct snapshot *snapshot)
 {
@@ -295,8 +301,8 @@ run (struct core *core)
   if (!snapshot->alone)
     send_to_peer (core, snapshot->op);
   snapshot->local_due = peer_is_first (snapshot);
-  /* The peer may wait for clients that are about to disconnect from the
-   * snapshot.
+  /* If the peer goes first, extend the deadline.  Before the peer answers, it
+   * may wait for clients that are about to disconnect from the snapshot.
    */
   if (snapshot->local_due)
     snapshot->deadline_ms += CORE_RETRY_MS * 3 / 4;
@@ -332,8 +338,10 @@ follow_peer (struct core *core)
     carry_out (core, snapshot->op);
 }
 
-/* Finishes any operation but a successful creation.  A missing snapshot is an
- * error only if neither node has it.
+/* Reports the result of deleting a snapshot, which includes the cleanup after a
+ * failed creation.  Despite its name, this function also handles all other
+ * operations except WIRE_SNAPSHOT_MAKE, such as a release or a rollback.  A
+ * missing snapshot is an error only if neither node has it.
  */
 static void
 finish_delete (struct core *core)
@@ -415,8 +423,9 @@ advance_waiting (struct core *core)
     finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
 }
 
-/* Creates the snapshot when the running writes have ended.  If a precondition
- * no longer holds, releases the writes and waits again.
+/* In this phase, new writes are held back.  Creates the snapshot once the
+ * running writes have ended.  If a precondition is no longer met, returns to
+ * SNAPSHOT_WAITING, which lets the new writes proceed.
  */
 static void
 advance_holding (struct core *core)

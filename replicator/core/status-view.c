@@ -297,7 +297,11 @@ core_view (const struct core *core, struct core_view *view)
 
 /* ------------------------------------------------------------- changes */
 
-/* The state of a node that is shutting down is not reported. */
+/* Detects changes in the status that users see, and counts them in
+ * core->reported.  If the state or its reason changed, also notifies the engine
+ * with ACT_STATE.  During shutdown, the state and the reason keep their last
+ * values.
+ */
 void
 view_advance (struct core *core)
 {

@@ -14,7 +14,10 @@ struct reported {
   bool linked, resyncing;
   struct gen_id gen;
   uint64_t size;
-  uint64_t holder;  /* number of the newest change of who may write */
+  /* A counter that grows when the right to write passes to another client or is
+   * released (core->holder.binding).
+   */
+  uint64_t holder;
   uint64_t changes; /* how often the fields above have changed */
 };
 

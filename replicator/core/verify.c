@@ -65,7 +65,9 @@ end (struct core *core, enum reason why)
   keep_result (core);
 }
 
-/* Returns why the comparison cannot begin, or NONE. */
+/* Starts comparing the two copies, and returns NONE.  If the comparison cannot
+ * start, returns the reason.
+ */
 enum reason
 verify_begin (struct core *core, const struct core_command *command)
 {

@@ -6,24 +6,26 @@
  *
  * Write counters.  A node that was restored from a snapshot or a backup comes
  * back with old data and old metadata.  So both nodes have a counter.  While
- * they are linked and one of them writes, it increases its counter about once a
- * second, stores it with the region map, and sends it to the peer.  The peer
- * makes it durable before any region is cleared.  If a node returns with a
- * lower counter than the peer remembers, its writes are missing, and all of its
- * data is compared.  Two limits:
+ * the link is up, a node that is writing increases its counter about once a
+ * second.  The node stores the new value with its region map, and then sends
+ * the value to the peer.  The peer makes the value durable before any dirty bit
+ * of a region is cleared.  If a node returns with a lower counter than the peer
+ * remembers, its writes are missing, and all of its data is compared.  Two
+ * limits:
  *
  *   - Writes of a solo node are not counted.  Their regions stay marked until
  *     the nodes reconnect.
  *   - A restore to the last second before both nodes stopped is not detected.
  *
- * Clones of a node start with the same counter.  So each link begins with a
- * jump of the counter, which differs between processes.
+ * Clones of a node start with the same counter.  To tell them apart, a node
+ * adds a small number to its counter at the start of each link.  Each process
+ * chooses that number at random.
  *
- * Comparison.  A node that was the source ever since both copies were equal has
- * marked each block that the peer has missed.  It need not compare other
- * regions.  But the peer may have been restored to a moment after it last
- * increased its counter.  So the blocks that it has acknowledged since then are
- * remembered here, and are sent again.
+ * Comparison.  If all writes have gone through this node since the copies were
+ * last equal, this node has a dirty bit for each block that the peer missed.
+ * So it need not compare other regions.  But the peer may have been restored to
+ * a moment after it last increased its counter.  So the blocks that the peer
+ * has acknowledged since then are remembered here, and are sent again.
  *
  * If the peer refuses this node because a clone has taken its place, this copy
  * is possibly outdated from then on.
@@ -178,9 +180,10 @@ counter_granted (struct core *core)
 }
 
 /* Called when the peer lets this node become the primary.  COUNTED is true if
- * the peer's counter covers all of its writes.  Otherwise, until the peer sends
- * a new counter, this node could not tell if the peer lost those writes by
- * being restored from a backup.
+ * the peer's counter covers all of its writes.  If COUNTED is false, a restore
+ * of the peer's files could undo the uncounted writes without lowering the
+ * counter.  So this node does not rely on the peer's counter until the peer
+ * sends a new value.
  */
 void
 counter_grant_received (struct core *core, bool counted)
@@ -322,8 +325,9 @@ peer_is_unchanged (const struct core *core)
     gen_id_equal (gen_current (peer), counters->gen);
 }
 
-/* Adds a recently acknowledged range to the resync, in case the peer was
- * restored.  A small range is sent, because that is faster than comparing it.
+/* Adds a recently acknowledged range to the resync, because the peer has lost
+ * that data if its files were restored to an older state.  A small range is
+ * sent, because that is faster than comparing it.
  */
 static void
 resync_recent (struct core *core, const struct recent *recent)
@@ -362,14 +366,14 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
   /* Keep "recent", because this node may be the source on the next link. */
   if (!source)
     return;
-  /* A backup does not know which blocks the former primary has lost, so it
-   * compares all regions that are set in its region map.
+  /* If this node was the backup, it does not know which blocks the former
+   * primary lost.  So it compares all regions that are set in its region map.
    *
    * A primary does the same if the peer restarted and the list of recently
    * acknowledged frames may be incomplete.  That happens, for example, after an
-   * interrupted switchover.  The peer's region map is not enough then: a
-   * restarted peer may have been restored from a backup, which also loses bits
-   * of that map.
+   * interrupted switchover.  The peer's region map is not enough then.  The
+   * peer's files may have been restored to an older state before the restart,
+   * and an older region map lacks the recent dirty bits.
    */
   if (!core_is_primary (core) ||
       (restarted && (!counted || counters->missed_seq != 0)))
@@ -431,8 +435,8 @@ counter_demote (struct core *core)
   counter_set_behind (core);
 }
 
-/* Called when this node has adopted the peer's generation, which makes its copy
- * current.
+/* Called when this node has adopted the peer's generation.  The local copy is
+ * now up to date.
  */
 void
 counter_joined (struct core *core)
@@ -451,8 +455,8 @@ counter_write_failed (struct core *core)
 }
 
 /* Called when the peer refuses a connection because another node, such as a
- * clone of this one, has taken this node's place.  That pair may have accepted
- * writes, so this copy is recorded as possibly outdated.
+ * clone of this one, has taken this node's place.  The peer and that other node
+ * may have accepted writes, so this copy is recorded as possibly outdated.
  */
 void
 counter_replaced (struct core *core)

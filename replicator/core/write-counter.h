@@ -29,10 +29,13 @@ struct counters {
    * comparison, or in "recent".  Then no other region has to be compared.
    */
   bool known;
-  uint64_t node, boot;   /* the peer's ids at the last handshake */
-  struct gen_id gen;     /* the newest generation that the peer may be in */
-  bool target;           /* the peer was the target of a resync */
-  struct recent *recent; /* frames acked since the peer's last counter */
+  uint64_t node, boot; /* the peer's ids at the last handshake */
+  struct gen_id gen;   /* the newest generation that the peer may be in */
+  bool target;         /* the peer was the target of a resync */
+  /* Frames that the peer has acknowledged since it last reported its write
+   * counter.
+   */
+  struct recent *recent;
   uint32_t recent_head, recent_count;
   bool behind; /* this copy was older than the peer remembered */
   /* The peer has sent a counter since the handshake.  Until then, a restore of

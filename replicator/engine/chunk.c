@@ -104,8 +104,8 @@ engine_read_chunk (struct engine *engine, const struct core_action *action)
   engine_step (engine, &event);
 }
 
-/* Logs the blocks of REQUEST that have a bit in BAD, because this node cannot
- * read them.  Adjacent blocks share a line.
+/* Logs the blocks of REQUEST that this node cannot read.  BAD has one bit set
+ * for each such block.  Adjacent blocks are reported in a single log message.
  */
 static void
 log_bad (struct engine *engine, const struct wire_frame *request, uint64_t bad)

@@ -295,8 +295,8 @@ free_request_locked (struct engine *engine, uint32_t slot)
   engine->free_requests[engine->free_request_count++] = slot;
 }
 
-/* Context for is_done, while a worker thread reads the peer's acknowledgement
- * from the link itself.
+/* Context for is_done.  Used when a worker thread, instead of the receiver
+ * thread, reads the peer's acknowledgement from the link.
  */
 struct ack_wait {
   struct engine *engine;

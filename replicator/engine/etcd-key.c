@@ -7,7 +7,9 @@
 
 #include "internal.h"
 
-/* A request to etcd, with a copy of the core's value. */
+/* A request to etcd.  It has its own copy of the value that the core wants to
+ * write to the volume's key.
+ */
 struct key_job {
   struct core_action action;
   struct arbiter_value value; /* for ACT_KEY_READ, only value.volume is set */

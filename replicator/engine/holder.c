@@ -36,8 +36,8 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
   exportname_set_host (open->host, client[0] != '\0' ? client : "unknown");
 }
 
-/* Writes a text such as "beta holds it since 2026-01-31 12:00:00", or "" if no
- * client has the exclusive right to write.
+/* Writes to TEXT which host has the exclusive right to write to the volume, and
+ * since when.  TEXT is empty if no client has that right.
  */
 static void
 holder_text (const struct gen_holder *holder, char text[ENGINE_HOLDER])

@@ -217,8 +217,9 @@ struct engine_missed {
 };
 
 struct engine_snapshots {
-  /* Held from reading the store until the core has the result, so that an older
-   * result cannot replace a newer one.  Taken before engine->lock.
+  /* A thread takes this mutex before it reads the list of snapshots from the
+   * store, and releases it after it has passed the result to the core.  So an
+   * older result cannot replace a newer one.  Taken before engine->lock.
    */
   pthread_mutex_t polling;
   struct snapshot_label labels[ENGINE_LABELS];
@@ -246,7 +247,8 @@ struct engine_chunk {
 /* The request to the peer for a block that this node cannot read. */
 struct engine_repair {
   pthread_mutex_t lock; /* serializes repairs; taken before engine->lock */
-  /* LOCK guards the following fields. */
+  /* The following fields are guarded by engine->lock, not by the mutex above.
+   */
   /* The link on which the request was sent; 0 if that link is lost or no
    * request is pending.
    */
@@ -289,8 +291,11 @@ struct engine {
   struct store *store;
   struct tls_context *tls; /* NULL if the link has no TLS */
   struct link *link;
-  struct jobs *jobs;          /* writes metadata, calls fdatasync */
-  struct jobs *log_jobs;      /* writes the log, even if the disk hangs */
+  struct jobs *jobs; /* writes metadata, calls fdatasync */
+  /* Writes the log.  This queue has its own thread, so that jobs that are stuck
+   * on a hung data disk do not delay log messages.
+   */
+  struct jobs *log_jobs;
   struct jobs *chunk_jobs;    /* reads the chunks of a resync */
   struct jobs *snapshot_jobs; /* frees the space of snapshots */
   struct arbiter *arbiter;    /* NULL with arbiter=client */
@@ -333,7 +338,7 @@ struct engine {
   uint64_t apply_seq;
   bool apply_sync; /* frame apply_seq needs an fdatasync */
   struct engine_syncing syncing;
-  bool polling; /* run_poll is queued or runs */
+  bool polling; /* run_poll is queued or running */
   /* True if another program has changed the data (store_changed_why), and the
    * copies have not been in sync since.
    */
@@ -366,7 +371,9 @@ struct engine {
   struct engine_deferred deferred;
 
   /* Only the thread that receives frames uses the next four fields. */
-  /* When an ack last woke a worker while only one request was in progress. */
+  /* The last time at which an acknowledgement woke a worker whose request was
+   * the only one in progress.
+   */
   uint64_t depth_one_ack_us;
   struct engine_batch batch;
   struct held_frames held;
@@ -474,7 +481,10 @@ void engine_started_locked (struct engine *engine);
 void engine_report_changes_locked (struct engine *engine);
 
 /* holder.c */
-enum { ENGINE_HOLDER = 80 }; /* longest text about a holder */
+/* Size of the buffer for the text that says which host has the right to write,
+ * and since when.
+ */
+enum { ENGINE_HOLDER = 80 };
 void engine_read_turn (const struct engine *engine,
                        const struct export_ask *ask, const char *client,
                        bool is_local, struct core_open *open);

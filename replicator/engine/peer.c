@@ -192,7 +192,10 @@ hold (struct engine *engine, const struct wire_frame *frame,
   return true;
 }
 
-/* Writes the held frames, in order. */
+/* Writes the frames in engine->held to the data file, in order.  They were held
+ * back because the data that they overwrite must first be copied to the
+ * snapshots.  This function makes that copy, too.
+ */
 static void
 release_held (struct engine *engine)
 {

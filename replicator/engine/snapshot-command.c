@@ -11,8 +11,8 @@
 
 #include "internal.h"
 
-/* Create a label for NAME, and prepare its files.  Returns its id, or 0 with a
- * message in ERROR.
+/* Prepares a new snapshot called NAME: creates its label (id, name and time)
+ * and its files.  Returns the snapshot's id, or 0 with a message in ERROR.
  */
 static uint64_t
 new_snapshot (struct engine *engine, const char *name, char *error,

@@ -3,9 +3,10 @@
  * snapshot-names.c: finds a snapshot by name.
  *
  * On one node a name is unique.  While the nodes are disconnected, each can
- * make a snapshot of the same name, and afterwards there are two: then the name
- * is refused, and each of them is chosen by its id.  A snapshot of the peer
- * that was deleted here does not count: the peer is about to delete it, too.
+ * make a snapshot of the same name.  That name is ambiguous after the nodes
+ * reconnect, so it is refused.  The user must then specify either snapshot by
+ * its id.  A snapshot of the peer that was deleted here does not count: the
+ * peer is about to delete it, too.
  */
 #include <errno.h>
 #include <inttypes.h>

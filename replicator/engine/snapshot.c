@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: carries out the core's snapshot actions in the store, and keeps
- * the names and the lists of both nodes.  The peer's list comes from its
- * SNAPSHOTS frames.
+ * snapshot.c: carries out the core's snapshot actions in the store.  This file
+ * also keeps the snapshots' names, and a list of each node's snapshots.  The
+ * peer's list comes from its SNAPSHOTS frames.
  */
 #include <errno.h>
 #include <stdio.h>
