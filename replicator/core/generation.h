@@ -110,9 +110,12 @@ struct gen_record {
   uint32_t data;        /* enum data_state */
   uint64_t primary;     /* node id of the primary, 0: none yet */
   bool both;            /* both nodes are members; false: only this node */
-  bool answered;        /* a client was answered in this generation */
-  bool outdated;        /* the peer's copy replaces this one */
-  bool has_data;        /* DATA_BLANK only: the data file is not empty */
+  /* This generation is binding: a client got a reply in it, or the operator or
+   * the peer confirmed it (record_confirm).
+   */
+  bool answered;
+  bool outdated; /* the peer's copy replaces this one */
+  bool has_data; /* DATA_BLANK only: the data file is not empty */
   /* True if acknowledged writes may exist only in the page cache
    * (durability=flush).  Not sent to the peer.
    */

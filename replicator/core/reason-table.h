@@ -817,7 +817,7 @@ REASON (HANDSHAKE_CLONE,
  */
 REASON (HANDSHAKE_OTHER_NODE, "it is not the node that this node is linked to")
 
-/* --- The peer does not fit */
+/* --- The peer is incompatible */
 
 /* Meaning: an address or a file name is wrong
  * What to do: correct it. If the other node should join this volume, delete its

@@ -338,13 +338,12 @@ follow_peer (struct core *core)
     carry_out (core, snapshot->op);
 }
 
-/* Reports the result of deleting a snapshot, which includes the cleanup after a
- * failed creation.  Despite its name, this function also handles all other
- * operations except WIRE_SNAPSHOT_MAKE, such as a release or a rollback.  A
- * missing snapshot is an error only if neither node has it.
+/* Reports the result of an operation on an existing snapshot, such as a
+ * deletion, a release or a rollback.  The cleanup after a failed creation is a
+ * deletion too.  A missing snapshot is an error only if neither node has it.
  */
 static void
-finish_delete (struct core *core)
+finish_change (struct core *core)
 {
   const struct snapshot *snapshot = &core->snapshot;
   uint64_t here = snapshot->here, there = snapshot->there;
@@ -372,7 +371,7 @@ finish_running (struct core *core)
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK)
     rollback_sent (core);
   if (snapshot->op != WIRE_SNAPSHOT_MAKE) {
-    finish_delete (core);
+    finish_change (core);
     return;
   }
   if (snapshot->here == WIRE_SNAPSHOT_OK &&

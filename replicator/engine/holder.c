@@ -52,7 +52,7 @@ holder_text (const struct gen_holder *holder, char text[ENGINE_HOLDER])
   if (localtime_r (&seconds, &local) == NULL ||
       strftime (since, sizeof since, "%Y-%m-%d %H:%M:%S", &local) == 0)
     snprintf (since, sizeof since, "%llu", (unsigned long long) seconds);
-  snprintf (text, ENGINE_HOLDER, "%s holds it since %s", holder->host, since);
+  snprintf (text, ENGINE_HOLDER, "held by %s since %s", holder->host, since);
 }
 
 /* Writes why a client is refused.  If another client holds the volume and that

@@ -115,7 +115,7 @@ struct node_task {
   uint64_t attempt;
   bool unreachable;
   uint64_t handshake_deadline_ms;
-  uint64_t answer_by_ms;
+  uint64_t result_deadline_ms;
 };
 
 struct node {

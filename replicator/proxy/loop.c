@@ -102,7 +102,7 @@ proxy_event_locked (struct proxy *proxy, enum route_event_type type,
       .attempt = step.attempt,
       .unreachable = step.unreachable,
       .handshake_deadline_ms = step.handshake_deadline_ms,
-      .answer_by_ms = step.answer_by_ms,
+      .result_deadline_ms = step.result_deadline_ms,
     };
     node_ask_locked (&proxy->nodes[step.node], &task);
   }

@@ -426,7 +426,7 @@ open_session (struct node *node, const struct node_task *task,
     if (prepare_session (node, task, &session)) {
       exportname_format (&session.ask, name);
       upstream_go (opening, name);
-      wait_stage (node, opening, UPSTREAM_READY, task->answer_by_ms);
+      wait_stage (node, opening, UPSTREAM_READY, task->result_deadline_ms);
     }
     else {
       opening->stage = UPSTREAM_REFUSED;

@@ -422,8 +422,8 @@ check_step (const struct route *before, const struct route *after,
   /* One ask at a time: a new one only when the old one is over. */
   if (step->ask != ROUTE_ASK_NONE) {
     HOLDS (step->attempt == before->attempt + 1);
-    HOLDS (step->answer_by_ms > event->now_ms);
-    HOLDS (step->handshake_deadline_ms <= step->answer_by_ms);
+    HOLDS (step->result_deadline_ms > event->now_ms);
+    HOLDS (step->handshake_deadline_ms <= step->result_deadline_ms);
     if (before->ask == ROUTE_ASK_OPEN)
       HOLDS (event->attempt == before->attempt ||
              event->now_ms >= before->ask_until_ms);

@@ -168,10 +168,10 @@ ask (struct route *route, uint32_t node, uint64_t now_ms,
     route->last[node] == ROUTE_WAS_REFUSED &&
     (route->config.nodes == 1 ||
      another_was (route, node, ROUTE_WAS_UNREACHABLE));
-  step->answer_by_ms = route->ask_until_ms;
+  step->result_deadline_ms = route->ask_until_ms;
   step->handshake_deadline_ms = now_ms + route->config.timeout_ms;
-  if (step->handshake_deadline_ms > step->answer_by_ms)
-    step->handshake_deadline_ms = step->answer_by_ms;
+  if (step->handshake_deadline_ms > step->result_deadline_ms)
+    step->handshake_deadline_ms = step->result_deadline_ms;
 }
 
 /* ---------------------------------------------------------------- events */

@@ -108,7 +108,7 @@ struct route_step {
   uint64_t attempt;
   bool unreachable; /* for OPEN: report that the primary cannot be reached */
   uint64_t handshake_deadline_ms; /* deadline for the node's NBD greeting */
-  uint64_t answer_by_ms;          /* deadline for the result */
+  uint64_t result_deadline_ms;    /* deadline for the result */
 };
 
 enum route_result {
