@@ -34,7 +34,7 @@ enum {
   CORE_CHUNKS_MAX = 16,     /* resync chunks in progress */
   CORE_SENT_MAX = 8192,     /* data frames without an acknowledgement */
   CORE_SENT_BYTES_MAX = 64 * 1024 * 1024,
-  CORE_ACTIONS_MAX = 4096, /* actions that one step can return */
+  CORE_ACTIONS_MAX = 4096, /* limit per call of core_step */
   /* A region's bit in the region map may be cleared only after the region has
    * not been written for this long.
    */
@@ -85,14 +85,14 @@ enum core_takeover {
 /* Node states as users see them.  A "candidate" has lost the link, and waits
  * until the peer returns, or until a client or etcd chooses it to serve alone.
  */
-#define CORE_STATES(X)                                            \
-  X (STATE_WAITING, "waiting") /* no contact with the peer yet */ \
-  X (STATE_BACKUP, "backup")                                      \
-  X (STATE_SYNCING, "syncing")     /* target of a resync */       \
-  X (STATE_PRIMARY, "primary")     /* peer in sync */             \
-  X (STATE_SOLO, "solo")           /* the only member */          \
-  X (STATE_CANDIDATE, "candidate") /* may be chosen to serve */   \
-  X (STATE_DIVERGED, "diverged")                                  \
+#define CORE_STATES(X)                                                 \
+  X (STATE_WAITING, "waiting") /* no contact with the peer yet */      \
+  X (STATE_BACKUP, "backup")                                           \
+  X (STATE_SYNCING, "syncing")     /* target of a resync */            \
+  X (STATE_PRIMARY, "primary")     /* peer in sync */                  \
+  X (STATE_SOLO, "solo")           /* peer's copy is outdated */       \
+  X (STATE_CANDIDATE, "candidate") /* lost the link; does not serve */ \
+  X (STATE_DIVERGED, "diverged")                                       \
   X (STATE_FAILED, "failed")
 #define CORE_STATE_ENUM(name, word) name,
 enum core_state { CORE_STATES (CORE_STATE_ENUM) CORE_STATE_COUNT };
@@ -170,7 +170,7 @@ struct arbiter_value {
   uint32_t kind;    /* enum gen_kind */
   uint64_t maker;   /* id of the node that created "gen" */
   uint64_t primary; /* id of the primary node; 0: none yet */
-  /* Node ids; the second is 0 if the primary is the only member. */
+  /* Node ids; the second is 0 if only the primary's copy is up to date. */
   uint64_t members[2];
 };
 
@@ -518,8 +518,9 @@ enum core_action_type {
    */
   ACT_ADMIN_DONE,
   /* Do a linearizable read of the volume's key in etcd (ARBITER_ETCD only).
-   * Exactly one EV_ARBITER must follow within CORE_ARBITER_MS, after which the
-   * request must not be retried.  Only one ACT_KEY_* is in flight at a time.
+   * Exactly one EV_ARBITER must follow within CORE_ARBITER_MS.  After it
+   * reports that event, the caller must not send the request to etcd again.
+   * Only one ACT_KEY_* is in flight at a time.
    * Fields: version (a serial number, which EV_ARBITER returns).
    */
   ACT_KEY_READ,
@@ -559,7 +560,10 @@ enum core_action_type {
 /* Who has requested the change of a snapshot. */
 enum core_snapshot_for {
   SNAPSHOT_FOR_ME,
-  SNAPSHOT_FOR_PEER, /* runs in order with the peer's data frames */
+  /* The peer requested the change.  A creation or rollback must run after the
+   * data frames that preceded the request, and before those that follow it.
+   */
+  SNAPSHOT_FOR_PEER,
 };
 
 struct core_action {
@@ -600,7 +604,7 @@ struct core *core_new (const struct core_config *config,
                        const struct gen_record *record, const uint8_t *map,
                        uint64_t map_bytes);
 /* Sets the write counters that were saved with the region map.  Call this
- * before the first step.
+ * before the first call of core_step.
  */
 void core_load_count (struct core *core, struct meta_count count);
 void core_free (struct core *core);
@@ -611,11 +615,12 @@ void core_free (struct core *core);
 const struct core_actions *core_step (struct core *core,
                                       const struct core_event *event);
 
-/* Returns when EV_TICK is due; UINT64_MAX: never. */
+/* Returns the time at which the next EV_TICK is due, or UINT64_MAX if none is.
+ */
 uint64_t core_deadline (const struct core *core);
 
-/* Returns the size of the volume for clients, in bytes.  It is durable on all
- * members.  It shrinks only at the end of a rollback.
+/* Returns the size of the volume for clients, in bytes.  This size is durable
+ * on all up-to-date nodes.  It shrinks only at the end of a rollback.
  */
 uint64_t core_size (const struct core *core);
 
@@ -633,7 +638,7 @@ struct meta_count core_count (const struct core *core);
 /* These two functions return the payloads of CLEAR and HOLES frames. */
 const uint64_t *core_clear (const struct core *core);
 const uint8_t *core_holes (const struct core *core);
-/* Returns the value for ACT_KEY_CAS.  Valid until the next step. */
+/* Returns the value for ACT_KEY_CAS.  Valid until the next core_step. */
 const struct arbiter_value *core_arbiter_value (const struct core *core);
 /* Is the core waiting for this HASH_REPLY?  Call this before core_step, because
  * an unexpected reply must not overwrite hashes that are in use.
@@ -656,7 +661,7 @@ bool core_may_send_missed (const struct core *core);
  * the restore can go undetected (core/write-counter.c).
  */
 uint32_t core_repair_link (const struct core *core);
-/* Is the peer's acknowledgement all that the request in SLOT still needs? */
+/* Is the request in SLOT waiting only for the peer's acknowledgement? */
 bool core_waits_for_ack (const struct core *core, uint32_t slot);
 /* QUEUED is the number of frames that were queued but not sent yet.  Returns
  * true if these frames may be delayed and batched with later ones.  A delay is
@@ -665,10 +670,10 @@ bool core_waits_for_ack (const struct core *core, uint32_t slot);
  */
 bool core_may_batch (const struct core *core, uint32_t queued);
 /* Returns true if reads on open connections may bypass the core until the next
- * step.  This node must be serving with no write in progress, so that a read
- * sees only data that is durable on all up-to-date copies (invariant I3 in
- * docs/architecture.md).  Always false with arbiter=etcd, where the right to
- * serve can expire between events.
+ * call of core_step.  The result is true only while this node is serving and no
+ * write is in progress.  So such a read sees only data that is stored on all
+ * up-to-date nodes (invariant I3 in docs/architecture.md).  Always false with
+ * arbiter=etcd, where the right to serve can expire between events.
  */
 bool core_reads_bypass (const struct core *core);
 
@@ -713,7 +718,10 @@ struct core_view {
   bool peer_paused; /* the peer has paused the link, as far as known */
   bool serving;     /* client requests are carried out */
   bool linked;      /* connected, and the handshake is finished */
-  bool resyncing;   /* source of a resync or reconcile */
+  /* This node is the source of a resync.  That includes a reconcile, which
+   * repairs differences between two up-to-date copies, as after a crash.
+   */
+  bool resyncing;
   enum core_state peer_state; /* STATE_WAITING if unknown */
   bool peer_serving;          /* the peer is believed to serve clients */
   uint64_t peer_version;      /* 0 if the peer has not reported its version */
@@ -743,7 +751,7 @@ struct core_view {
   uint64_t unflushed_bytes; /* written since the last flush */
   /* A client was refused, because another one has the same identity. */
   bool cloned;
-  uint64_t held_ms;  /* how long writes have waited for the last snapshot */
+  uint64_t held_ms;  /* how long the last snapshot held back writes */
   uint64_t rollback; /* see struct core_config */
   /* True if "reason" says that a rollback is running or was interrupted. */
   bool rolling_back;
@@ -759,7 +767,7 @@ uint64_t core_changes (const struct core *core);
 const char *core_state_name (enum core_state state);
 
 /* Checks all invariants that concern one node, and aborts if one is broken.
- * Test builds call this after each step.
+ * Test builds call this after each core_step.
  */
 void core_check (const struct core *core);
 

@@ -315,8 +315,8 @@ struct engine_status {
 void engine_status (struct engine *engine, struct engine_status *status);
 
 /* Histograms since the start of the process.  sync_group counts the callers per
- * fdatasync; the others count microseconds.  With 26 KB, this struct is too
- * large for the stack.
+ * fdatasync; the others count microseconds.  This struct takes 26 KB, which is
+ * too large for the stack.
  */
 struct engine_histograms {
   struct latency_counts requests[ENGINE_KINDS];

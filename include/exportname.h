@@ -27,13 +27,14 @@
  * A proxy without clients sends "idle", if the node has "knows-idle".  Then the
  * proxy does not prevent a rollback.
  *
- * With clients=one, a volume has one holder: of the clients that have written,
- * the one with the newest turn.  A turn is a fencing token: an increasing
- * number that the nodes assign.  A proxy keeps its turn as long as at least one
- * program is using the proxy.  The proxy sends its turn in the export name, or
- * 0 to request a new one.  The description contains the turn that the node
- * assigned.  Nodes of older releases refuse a name with turn=, and have none in
- * their descriptions.  With clients=any, the turn is 0.
+ * With clients=one, the nodes assign each client a "turn": a fencing token that
+ * is higher than all earlier ones.  A client that writes becomes the volume's
+ * holder, until a client with a newer turn writes.  A proxy keeps its turn as
+ * long as at least one program is using the proxy.  The proxy sends its turn in
+ * the export name, or 0 to request a new one.  The description contains the
+ * turn that the node assigned.  Nodes that run an older duet version refuse a
+ * name that contains turn=.  Their descriptions do not contain turn= either.
+ * With clients=any, the turn is 0.
  *
  * <client>, <id>, <node>, <volume> and <boot> have 16 hexadecimal digits in
  * lower case.  <session>, <turn>, <epoch> and <bytes> are decimal without
@@ -43,8 +44,9 @@
  *
  * If a client was refused, it can request the list of exports on the same
  * connection.  The description then contains why=.  Its <reason> is a sentence
- * in which each space is replaced by _.  If the client was refused because it
- * has a newer session, the description also contains newest=.
+ * in which each space is replaced by _.  If the client's session number was too
+ * low, the description also contains newest=, the highest session number that
+ * the node has seen from this client.
  *
  * These functions make no system call and allocate no memory.
  */
@@ -113,14 +115,15 @@ struct export_description {
   /* A random id that the node chooses at each start.  0 if "cached" is false.
    */
   uint64_t boot;
-  /* The node processes several requests of a connection at a time.  Then few
-   * connections are enough, and many small requests cost less.
+  /* True if the node processes several requests of one connection concurrently.
+   * The proxy can then batch its requests on fewer connections, which saves CPU
+   * time on the node.
    */
   bool parallel;
   bool knows_idle; /* a proxy may report that it has no client */
   uint64_t volume; /* 0: unknown */
-  /* If the client was refused because it has a newer session, the number of
-   * that session. Otherwise 0.
+  /* The highest session number that the node has seen from this client.  0
+   * unless the client was refused for sending a lower number.
    */
   uint64_t newest;
   /* False if the node runs an older duet version without fencing tokens. */

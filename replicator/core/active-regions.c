@@ -20,13 +20,14 @@ own (struct core *core)
 }
 
 /* Called when this node has durably recorded a switchover to the peer.  Drops
- * the dirty bits, because both copies are equal and durable: this node finished
- * all requests before granting the switchover, and the peer has served no
- * client since.
+ * the dirty bits.  Normally, both copies are equal and durable: this node
+ * finished all requests before granting the switchover, and the peer has served
+ * no client since.
  *
- * The copies may differ if the link or a node failed after this node granted
- * the switchover.  Dropping the bits is still safe: the peer received this
- * node's region map when the nodes reconnected, and compares the dirty regions.
+ * However, the copies may differ if the link or a node failed after this node
+ * granted the switchover.  Dropping the bits is still safe: the peer received
+ * this node's region map when the nodes reconnected, and compares the dirty
+ * regions.
  */
 void
 clear_switched (struct core *core)

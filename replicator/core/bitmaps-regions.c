@@ -7,8 +7,8 @@
  *
  *   map       what is to be on disk;
  *   durable   set in map, and known to be on disk: a subset of map;
- *   taken     set in map ever since the present write of pages began;
- *             these bits become durable with that write.
+ *   taken     being written to disk: set in map when that write began, and not
+ *             cleared since.  These bits become durable when the write ends.
  *
  * A bit is cleared in all three bitmaps at once, without waiting for the change
  * to reach the disk.  If it is set again later, it must be saved again.

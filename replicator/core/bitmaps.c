@@ -23,8 +23,9 @@
 #include "bitmaps-internal.h"
 
 enum {
-  WORD = 64,                                    /* bits */
-  CHUNK_BLOCKS = BITMAPS_CHUNK / BITMAPS_BLOCK, /* one word */
+  WORD = 64, /* bits */
+  /* 64, so the dirty bits of one chunk fill exactly one word of block_map. */
+  CHUNK_BLOCKS = BITMAPS_CHUNK / BITMAPS_BLOCK,
 };
 
 struct bitmaps *

@@ -6,8 +6,8 @@
  *                before the first write to the region.  So after a crash,
  *                each difference is in a region with a set bit
  *                (invariant I5 in docs/architecture.md).
- *   compare map  One bit per chunk (256 KiB).  Unknown blocks of the chunk
- *                may differ, so it must be compared by hash.
+ *   compare map  One bit per chunk (256 KiB).  If it is set, the node does not
+ *                know which blocks of the chunk differ, so it compares hashes.
  *   block map    One dirty bit per 4 KiB block, which must be sent to the
  *                peer.  One 64-bit word covers one chunk.
  *
@@ -147,8 +147,9 @@ void bitmaps_clean (struct bitmaps *bitmaps, uint64_t offset, uint64_t length);
 void bitmaps_merge_page (struct bitmaps *bitmaps, uint32_t page,
                          const uint8_t *bits);
 /* Like bitmaps_merge_page, but schedules no comparison.  Use it when this node
- * already knows where the copies differ.  The region bits are still set, so
- * that they are later cleared on both nodes.
+ * already knows where the copies differ.  The peer's region bits are merged
+ * anyway.  Without them, this node would never tell the peer to clear those
+ * bits.
  */
 void bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page,
                         const uint8_t *bits);
@@ -156,11 +157,11 @@ void bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page,
 /* Must any chunk in the regions of PAGE be compared? */
 bool bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page);
 
-/* Avoids comparing the regions of PAGE that are holes on the peer.  The bitmaps
- * OWN and PEER show the holes on each node.  In these regions, only chunks with
- * a compare bit are affected.  Such a chunk becomes clean if its region is a
- * hole here too and was not written since SINCE_MS.  Otherwise the whole chunk
- * becomes dirty.
+/* Avoids comparing the regions of PAGE that are holes on the peer.  The bitmap
+ * PEER shows the peer's holes, and OWN shows this node's.  A chunk is affected
+ * only if it has a compare bit and lies in one of the peer's holes.  Such a
+ * chunk becomes clean if its region is a hole here too and was not written
+ * since SINCE_MS.  Otherwise the whole chunk becomes dirty.
  */
 void bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
                     const uint8_t *peer, uint64_t since_ms);

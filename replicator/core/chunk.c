@@ -79,7 +79,10 @@ chunk_buffer_free (struct core *core, uint32_t slot)
   own (core, slot)->buffer_busy = false;
 }
 
-/* A chunk that is being read keeps its slot until EV_CHUNK_DONE. */
+/* Frees the chunk in SLOT, because the link was lost.  If the chunk is still
+ * being read, it is only marked as stale, and keeps its slot until
+ * EV_CHUNK_DONE.
+ */
 void
 chunk_lost (struct core *core, uint32_t slot)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * chunk.h: the chunks that a resync sends and a verify compares, and their
- * transitions.
+ * chunk.h: tracks the state of each chunk that is in flight for a resync or for
+ * "duetctl verify".
  */
 #ifndef DUET_CORE_CHUNK_H
 #define DUET_CORE_CHUNK_H

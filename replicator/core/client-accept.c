@@ -239,8 +239,8 @@ open_unlinked (struct core *core, struct conn *conn)
   if (!holder_may_promote (core, &conn->open))
     return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
   answer = open_by_new_generation (core, conn, true);
-  /* Normally, a solo node refuses clients that send no generation until it has
-   * answered a request in its new generation.  Here the operator vouches that
+  /* Until a solo node has answered a request in its new generation, it normally
+   * refuses clients that report no generation.  Here the operator vouches that
    * the peer is switched off, so lift that restriction at once.
    */
   if (conn->open.fence && core->change.kind != GEN_NONE)

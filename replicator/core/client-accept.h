@@ -17,10 +17,13 @@ struct conn {
   /* Before it is accepted, a client may have to wait for an operation.  The
    * next three fields identify such operations by their sequence numbers.
    */
-  uint64_t attempt; /* connection attempt that must fail; 0: none */
-  uint64_t ping;    /* ping that must be answered; 0: none */
-  uint64_t read;    /* etcd read that must succeed; 0: none */
-  uint64_t newest;  /* newer session that caused a refusal; 0: none */
+  /* This node's attempt to reach the peer.  The node goes solo for this client
+   * only after this attempt fails.  0: none.
+   */
+  uint64_t attempt;
+  uint64_t ping;   /* ping that the peer must answer; 0: none */
+  uint64_t read;   /* etcd read that must succeed; 0: none */
+  uint64_t newest; /* newer session that caused a refusal; 0: none */
   bool asked_switch;
   /* With clients=one, the client's fencing token, or "turn" (holder.c). */
   bool has_turn;

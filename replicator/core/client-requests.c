@@ -155,10 +155,11 @@ finish (struct core *core, uint32_t slot, int error)
   release_range (core, slot);
 }
 
-/* Ends a request as soon as the local I/O has finished, and the peer has
- * acknowledged it or the link is lost.  If the range were unlocked earlier, a
- * reader could see data that a failover undoes (invariant I3 in
- * docs/architecture.md).
+/* Ends a request with ERROR, and releases the lock on its byte range.  This is
+ * postponed while the request's local I/O is running.  It is also postponed
+ * while the request waits for the peer, until the peer acknowledges it or the
+ * link is lost.  If the range were unlocked earlier, a reader could see data
+ * that a failover undoes (invariant I3 in docs/architecture.md).
  */
 static void
 abort_request (struct core *core, uint32_t slot, int error)
@@ -176,8 +177,9 @@ abort_request (struct core *core, uint32_t slot, int error)
 }
 
 /* Does a local I/O error cause a failover instead of an error for the client?
- * The caller first waits for the peer to acknowledge the write, because the
- * peer's disk may be full too.
+ * If the failed request is a write, the caller first waits for the peer's
+ * answer.  The write may have failed there too, for example if both disks are
+ * full, and then a failover would not help.
  */
 static bool
 fails_over (const struct core *core)

@@ -75,7 +75,7 @@ struct requests {
   uint32_t used, writes;
   uint32_t local;    /* requests whose local I/O is in progress */
   uint64_t local_ms; /* none of those I/Os began before this time */
-  bool were_served;  /* core_may_serve at the end of the last step */
+  bool were_served;  /* core_may_serve at the end of the last core_step */
 };
 
 void client_init (struct core *core);

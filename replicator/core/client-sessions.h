@@ -15,9 +15,15 @@ struct client {
   uint64_t session;
   uint64_t used_ms;
   /* Start times of this client's proxies; 0: none or unknown. */
-  uint32_t served;   /* the proxy whose session was accepted last */
-  uint32_t replaced; /* the previous proxy, unless it has come back */
-  uint32_t clone;    /* a refused proxy with the same state file */
+  uint32_t served; /* the proxy whose session was accepted last */
+  /* The proxy that was served before that one.  Reset to 0 if it reconnects,
+   * which reveals that one of the two proxies is a clone.
+   */
+  uint32_t replaced;
+  /* A proxy that is refused as a clone: it uses the same client id as an older
+   * running proxy, because its state file was copied.
+   */
+  uint32_t clone;
 };
 
 struct sessions {

@@ -21,7 +21,8 @@
  *              not serve, and cannot go solo
  *   solo       only this copy is up to date: a write is acknowledged when it
  *              is stored here and its dirty bit is set
- *   diverged   no data is sent; serves only if it is solo
+ *   diverged   split brain: no data is replicated, and the node serves only if
+ *              it went solo before the split brain was detected
  *   failed     does not serve or link until it is restarted
  *
  * The files of this folder must never block or make system calls.  A step never

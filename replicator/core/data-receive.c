@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * data-receive.c: the node that receives data: a backup, or the target of a
- * resync.  Only this file changes core->target.
+ * data-receive.c: handles the data frames that a backup or the target of a
+ * resync receives from its peer.  Only this file changes core->target.
  *
  * Frames are applied in order and acknowledged once they are durable.  With
  * durability=flush, a backup also sends WIRE_RECEIVED as soon as it has written

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * data-receive.h: the node that receives data.
+ * data-receive.h: handles the data frames that a backup or the target of a
+ * resync receives from its peer.
  */
 #ifndef DUET_CORE_DATA_RECEIVE_H
 #define DUET_CORE_DATA_RECEIVE_H

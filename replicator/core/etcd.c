@@ -186,7 +186,10 @@ wanted_linked (const struct core *core)
     return core->peering.switch_granted ? GEN_SWITCH : GEN_NONE;
   if (core->peering.relation != REL_SOURCE)
     return GEN_NONE;
-  /* The peer has durably marked its copy as outdated: it cannot take over. */
+  /* The peer needs a resync, but the record still counts both copies as up to
+   * date.  This node may go solo once the resync reaches SYNC_COPY.  By then,
+   * the peer has durably marked its copy as outdated, so it cannot take over.
+   */
   if (core->record.both)
     return core->resync.phase == SYNC_COPY ? GEN_SOLO : GEN_NONE;
   return core->resync.phase == SYNC_DRAIN &&
@@ -450,7 +453,9 @@ publish (struct core *core)
   own (core)->key = KEY_UNREAD;
 }
 
-/* Schedules a read of the key.  Returns its number, for etcd_read_done. */
+/* Schedules a read of the key.  Returns the serial number of that read, which
+ * the caller can pass to etcd_read_done.
+ */
 uint64_t
 etcd_read_soon (struct core *core)
 {

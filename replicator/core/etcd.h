@@ -19,7 +19,10 @@ enum key_state {
    * was restored or cloned.
    */
   KEY_OWN_CHILD,
-  KEY_PEER_SWITCH, /* a switchover that was granted, but not adopted here */
+  /* This node agreed to a switchover, and the peer created the new generation
+   * in etcd.  This node has not recorded that generation yet.
+   */
+  KEY_PEER_SWITCH,
   /* The peer has created a generation that this node does not know. */
   KEY_AHEAD,
   KEY_FOREIGN, /* not a valid value for this volume */
@@ -39,7 +42,7 @@ enum etcd_swap {
 
 struct etcd {
   uint64_t start_ms; /* when this node was started */
-  uint64_t ticket;   /* number of the newest request */
+  uint64_t ticket;   /* serial number of the newest request */
   bool in_flight;    /* that request is in flight */
   enum etcd_swap swap;
   bool reached; /* etcd has answered the last request */
@@ -47,14 +50,17 @@ struct etcd {
    * retry delay, and probe_ms is the time of the next health check.
    */
   uint64_t next_ms, wait_ms, probe_ms;
-  uint64_t read_done; /* ticket of the newest read that ended */
+  uint64_t read_done; /* serial number of the last finished read */
   enum key_state key;
   uint64_t revision;     /* the key's revision in the newest answer */
   struct gen_id granted; /* generation of the last granted switchover */
   /* The kind of generation that this node wants to create, or GEN_NONE. */
   enum gen_kind wanted;
-  bool queried; /* a read for "wanted" has succeeded or failed */
-  bool allowed; /* the key permits "wanted" */
+  /* The node reads the etcd key before it creates the wanted generation.  True
+   * once that read has finished, even if it failed.
+   */
+  bool queried;
+  bool allowed; /* the key's value permits the wanted generation */
   /* Serial number of a connection attempt to the peer.  This node may create
    * the wanted generation only after that attempt fails.
    */

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * flush.c: durability=flush: writes that were acknowledged and are not
- * durable yet.
+ * flush.c: with durability=flush, tracks the writes that were acknowledged but
+ * are not durable yet.
  *
  * A write is acknowledged when it is written on both nodes.  A flush is
- * acknowledged when all writes before it are durable on both.  The peer is
- * asked by WIRE_FLUSH.  Flushes are numbered on each link.  If no data was sent
- * since the newest WIRE_FLUSH, a client's flush waits for that one instead of
- * sending another.
+ * acknowledged when all writes before it are durable on both.  The primary
+ * sends WIRE_FLUSH to make the peer flush its copy.  Flushes are numbered on
+ * each link.  If no data was sent since the newest WIRE_FLUSH, a client's flush
+ * waits for that one instead of sending another.
  *
  * The node flushes by itself when too many bytes are unflushed, or when the
  * oldest unflushed write is too old.  Before a switchover, both nodes flush.
  *
  * When a node's process ends, its unflushed writes count as lost.  So
  *
- *   - a node that was one of two members and was restarted is possibly
- *     outdated.  If the peer stayed up, the peer is the source of a resync.
- *     The restarted node does not serve alone (generation.c, client-accept.c);
+ *   - if one node of a pair in sync restarts, its copy is possibly outdated.
+ *     If the peer stayed up, the peer is the source of a resync.  The restarted
+ *     node does not serve alone (generation.c, client-accept.c);
  *   - if both were restarted, neither copy is better, and they reconcile: all
  *     flushed writes are on both;
  *   - a node that has lost its peer syncs its store before it goes solo.
@@ -88,7 +88,7 @@ flush_is_synced (const struct core *core)
     (!core->flush.sync_due && core_synced (core));
 }
 
-/* --------------------------------------------------------- both members */
+/* ----------------------------------------------------------- both nodes */
 
 /* Request a flush from the peer, unless the newest one covers everything that
  * was sent.  Returns the number of the flush.
@@ -114,15 +114,17 @@ flush_sends (struct core *core)
   own (core)->sent_data = true;
 }
 
-/* Records a completed flush. It began at BEGAN_MS, when a total of BYTES had
- * been written. MUTUAL is true if both members have flushed.
+/* Records a completed flush.  It began at BEGAN_MS, when a total of BYTES had
+ * been written.  MUTUAL is true if both nodes flushed.
  */
 static void
 flushed (struct flush *f, uint64_t bytes, uint64_t began_ms, bool mutual)
 {
   if (bytes > f->durable)
     f->durable = bytes;
-  /* A write that ended in the same millisecond may not be covered. */
+  /* The flush may have missed a write that ended in the millisecond in which
+   * the flush began.  So such a write still counts as unflushed.
+   */
   if (f->oldest_ms <= began_ms)
     f->oldest_ms = f->newest_ms >= began_ms ? began_ms : 0;
   if (!mutual)
@@ -161,7 +163,7 @@ on_flushed (struct core *core, uint64_t number)
   client_flushed (core, number);
 }
 
-/* Have both members flushed since the last write? */
+/* Have both nodes flushed since the last write? */
 bool
 flush_covers_all (const struct core *core)
 {
@@ -171,8 +173,9 @@ flush_covers_all (const struct core *core)
     (f->mutual_done && f->mutual_bytes == f->wrote && f->asked == f->done);
 }
 
-/* Returns IDLE_BEFORE_MS, limited to the start of the last flush of both
- * members.  Only bits of regions last written before that time may be cleared.
+/* Returns the earlier of two times: IDLE_BEFORE_MS, and the start of the last
+ * flush that both nodes completed.  Only bits of regions last written before
+ * that time may be cleared.
  */
 uint64_t
 flush_clear_before (const struct core *core, uint64_t idle_before_ms)
@@ -354,8 +357,8 @@ flush_advance (struct core *core)
     f->mutual_done = false;
     return;
   }
-  /* What was written before this link, or before this node became the primary,
-   * has to be flushed too.
+  /* Schedule a flush even without new writes.  Data may still be unflushed from
+   * before the link came up, or from before this node became the primary.
    */
   if (core->record.both && !f->mutual_done && f->oldest_ms == 0 &&
       is_flusher (core))

@@ -15,7 +15,7 @@ struct request;
 struct flush {
   /* Used while this node is the primary or serves alone: */
   uint64_t wrote;     /* bytes written */
-  uint64_t durable;   /* bytes that are durable on all members */
+  uint64_t durable;   /* bytes that are durable on all up-to-date nodes */
   uint64_t oldest_ms; /* time of the oldest unflushed write; 0: none */
   uint64_t newest_ms; /* time of the newest write */
   bool running;       /* a background flush is in progress */
@@ -26,13 +26,13 @@ struct flush {
    * its WIRE_FLUSH, and local_version identifies its ACT_FLUSH_STORE.
    */
   uint64_t began_bytes, began_ms, number, local_version;
-  /* Flushes of both members, on this link: */
+  /* Used for flushes that involve the peer, on the current link: */
   /* "asked" is the number of the newest WIRE_FLUSH that was sent.  "done" is
    * the number of the newest one that the peer completed.
    */
   uint64_t asked, done;
   bool sent_data; /* the next flush needs a new WIRE_FLUSH */
-  /* Both members have completed a flush on this link. */
+  /* Both nodes have completed a flush on this link. */
   bool mutual_done;
   /* mutual_ms is the start time of the last flush that both nodes completed.
    * mutual_bytes is the value of "wrote" at that time.
@@ -46,7 +46,7 @@ struct flush {
    * is 0 if no flush is running.
    */
   uint64_t target_version, target_ms;
-  /* In both roles. */
+  /* Both the primary and the backup use the following fields: */
   uint64_t version; /* number of the newest ACT_FLUSH_STORE */
   bool sync_due;    /* an fdatasync is due, because the link was lost */
 };

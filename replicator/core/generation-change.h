@@ -20,8 +20,8 @@ struct change {
  */
 void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
                    uint64_t session);
-/* Like change_begin, for a generation of this node that is in the record
- * already.
+/* Like change_begin, but this node has already created the generation and added
+ * it to the record.
  */
 void change_enter (struct core *core, enum gen_kind kind);
 /* Waits until the newest generation is durable.  ADOPTS is true if the peer has

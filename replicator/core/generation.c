@@ -225,7 +225,7 @@ gen_joined_since (const struct gen_record *record, struct gen_id gen)
   return false;
 }
 
-/* The generations of one copy after a fork. */
+/* The generations that one copy added after the two histories forked. */
 struct branch {
   const struct gen_record *record;
   uint32_t count; /* number of these generations */
@@ -341,7 +341,9 @@ gen_can_discard (const struct gen_record *me, const struct gen_record *peer)
     (me->node > peer->node || !is_discardable (peer, theirs, me, mine));
 }
 
-/* Decides between two copies that each have generations unknown to the other.
+/* Handles two copies that each have generations unknown to the other.  Chooses
+ * the source of a resync if one copy can safely be overwritten.  Otherwise
+ * returns GEN_DIVERGED.
  */
 static enum gen_verdict
 decide_fork (const struct gen_record *me, const struct gen_record *peer)
@@ -424,9 +426,9 @@ decide_descendant (bool mine, const struct gen_record *newer,
                                               : GEN_REFUSE_STALE;
 }
 
-/* Decides between two members of the same generation. With durability=flush, a
- * restarted node may have lost unflushed writes, so a node that stayed up
- * becomes the source of the resync.
+/* Decides whether two copies with the same generation need a resync, and in
+ * which direction.  With durability=flush, a restarted node may have lost
+ * unflushed writes, so a node that stayed up becomes the source of the resync.
  */
 static enum gen_verdict
 decide_members (const struct gen_record *me, const struct gen_record *peer)
@@ -441,7 +443,10 @@ decide_members (const struct gen_record *me, const struct gen_record *peer)
                       peer->possibly_outdated ? me : peer);
 }
 
-/* Decides between two copies of one volume.  Neither is outdated or syncing. */
+/* Compares the histories of two copies of one volume.  The verdict says whether
+ * the copies are in sync, need a resync, or have diverged.  Neither copy may be
+ * marked as outdated or syncing.
+ */
 static enum gen_verdict
 decide_history (const struct gen_record *me, const struct gen_record *peer)
 {
@@ -475,13 +480,15 @@ accepts_peer (const struct gen_record *holder, const struct gen_record *other)
     other->history_count == 0 && other->peer == holder->node;
 }
 
-/* The argument RESIGNED describes a copy that was marked as outdated while both
- * copies were up to date.  Returns true if that copy is valid again.  This is
- * the case if OTHER failed or lost its page cache before it answered any client
- * as a solo node.  The marked copy then still has every acknowledged write.
+/* RESIGNED is the record of a node that marked its copy as outdated although
+ * the copy had missed no write yet, as a backup does for "duetctl pause".
+ * OTHER is the record of its peer.  Returns true if the mark can be removed.
+ * This is the case if OTHER failed or lost its page cache before it answered
+ * any client as a solo node.  The marked copy then still has every acknowledged
+ * write.
  *
- * Also returns true if OTHER is already being overwritten.  In that case, an
- * earlier handshake found the marked copy valid, but the node with that copy
+ * Also returns true if OTHER is already the target of a resync.  In that case,
+ * an earlier handshake found the marked copy valid, but the node with that copy
  * stopped before it cleared the mark.
  */
 static bool

@@ -3,10 +3,11 @@
  * generation.h: generations, their history, and the rules that decide which
  * copy is newer.
  *
- * A generation is a period in which the primary and the members do not
- * change.  It is named by (epoch, random id); two generations with the
- * same epoch but different ids are children of one ancestor.  Everything
- * here is pure: values in, verdicts out.
+ * The members are the nodes whose copies have every acknowledged write.  A
+ * generation is a period in which the primary and the members do not change.
+ * It is named by (epoch, random id); two generations with the same epoch but
+ * different ids are children of one ancestor.  Everything here is pure: values
+ * in, verdicts out.
  */
 #ifndef DUET_CORE_GENERATION_H
 #define DUET_CORE_GENERATION_H
@@ -51,7 +52,7 @@ enum gen_kind { GEN_KINDS (GEN_ENUM) GEN_KIND_COUNT };
 struct generation {
   struct gen_id gen;
   uint64_t client;  /* the client that caused it; 0: none */
-  uint64_t session; /* that client's session; 0 with client 0 */
+  uint64_t session; /* that client's session; 0 if there is no client */
   uint32_t kind;    /* enum gen_kind */
   /* When this node created the generation, in seconds since 1970; 0: unknown.
    * Only for display, and not sent to the peer.
@@ -92,8 +93,9 @@ struct gen_holder {
 /*
  * The persistent state of a node.  It is stored in the superblock and sent in
  * the hello, unless a field's comment says otherwise.  history[0] is the
- * present generation, and older ones follow.  A node records only generations
- * that it is a member of, so "both" is enough to name the members.
+ * present generation, and older ones follow.  This node's copy was up to date
+ * when it entered the present generation.  The flag "both" below says
+ * whether the peer's copy was, too.
  */
 struct gen_record {
   uint64_t volume; /* volume id, 0 while blank */
@@ -109,7 +111,10 @@ struct gen_record {
   uint32_t region_size; /* bytes, a power of two, 256 KiB .. 1 GiB */
   uint32_t data;        /* enum data_state */
   uint64_t primary;     /* node id of the primary, 0: none yet */
-  bool both;            /* both nodes are members; false: only this node */
+  /* True if both copies count as up to date in the present generation; false if
+   * only this copy does.
+   */
+  bool both;
   /* This generation is binding: a client got a reply in it, or the operator or
    * the peer confirmed it (record_confirm).
    */
@@ -120,7 +125,7 @@ struct gen_record {
    * (durability=flush).  Not sent to the peer.
    */
   bool cached;
-  /* The peer's copy may have more writes, because this member may have lost its
+  /* The peer's copy may have more writes, because this node may have lost its
    * page cache, or was replaced by a clone.  This flag is sent, but not stored.
    */
   bool possibly_outdated;
@@ -187,18 +192,19 @@ struct gen_id gen_current (const struct gen_record *record);
 /* Is GEN the present generation of RECORD or in its history? */
 bool gen_knows (const struct gen_record *record, struct gen_id gen);
 
-/* The peer's copy was complete in GEN.  Did the peer finish a resync after GEN?
+/* Does RECORD's history show that a resync finished (GEN_JOIN) after generation
+ * GEN?  The caller passes a generation in which the peer's copy was complete.
  */
 bool gen_joined_since (const struct gen_record *record, struct gen_id gen);
 
 /* Does RECORD's copy have the writes that were acknowledged in GEN?
  *
  * If the history is full and GEN is older than all its entries, the answer is
- * yes.  Otherwise, a client would be refused after a long idle period.  This
- * answer is safe, because the nodes are in sync at least once in any
- * GEN_HISTORY consecutive generations (see gen_advance).  So older writes can
- * be missing only if the operator chose to give them up, with "duetctl discard"
- * or "duetctl promote --force".
+ * yes, so that a client is not refused after a long idle period.  This answer
+ * is safe, because the nodes are in sync at least once in any GEN_HISTORY
+ * consecutive generations (see gen_advance).  So older writes can be missing
+ * only if the operator chose to give them up, with "duetctl discard" or
+ * "duetctl promote --force".
  */
 bool gen_holds (const struct gen_record *record, struct gen_id gen);
 
@@ -222,8 +228,9 @@ void gen_advance (struct gen_record *record, enum gen_kind kind,
  */
 void gen_replace (struct gen_record *record, uint64_t random, uint64_t session);
 
-/* Copies the history of OTHER to RECORD, which becomes a member of OTHER's
- * newest generation.  The node ids and the size in RECORD are unchanged.
+/* Copies the history of OTHER to RECORD.  RECORD's copy then counts as up to
+ * date in OTHER's newest generation.  The node ids and the size in RECORD are
+ * unchanged.
  */
 void gen_adopt (struct gen_record *record, const struct gen_record *other);
 
@@ -236,12 +243,14 @@ gen_keeps_both (uint32_t kind)
   return kind == GEN_JOIN || kind == GEN_SWITCH;
 }
 
-/* How many of ME's newest generations PEER does not know. */
+/* Returns the number of generations at the front of ME's history that are
+ * unknown to PEER.
+ */
 uint32_t gen_fork (const struct gen_record *me, const struct gen_record *peer);
 
 /* For two copies that have diverged (GEN_DIVERGED): returns true if ME can be
  * discarded in favour of PEER, because this node has answered no client since
- * the fork. Never true for both nodes.
+ * the two histories forked.  Never true for both nodes.
  */
 bool gen_can_discard (const struct gen_record *me,
                       const struct gen_record *peer);

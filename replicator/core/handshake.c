@@ -49,8 +49,8 @@ create_volume (struct core *core)
   change_bind_link (core);
 }
 
-/* With peer=none, a new volume has one member.  A peer that is added later is
- * blank.
+/* With peer=none, a new volume has only one copy.  A peer that is added later
+ * is blank.
  */
 void
 create_without_peer (struct core *core)
@@ -139,9 +139,9 @@ refuse (struct core *core, enum gen_verdict verdict)
 }
 
 /* Handles a split brain, in which each copy has generations that the other does
- * not know. If this node has answered no client since the fork, its copy can be
- * discarded safely. The node then marks the copy as outdated, and the next
- * handshake makes it the target of a resync.
+ * not know.  If this node has answered no client since the histories forked,
+ * its copy can be discarded safely.  The node then marks the copy as outdated,
+ * and the next handshake makes it the target of a resync.
  */
 static void
 diverge (struct core *core)
@@ -178,7 +178,9 @@ handshake_decide (struct core *core)
       ((core->peer.hello.features & WIRE_CACHED) != 0) !=
         core_uses_flush (core))
     verdict = GEN_REFUSE_DURABILITY;
-  /* A generation has the same members on both nodes. */
+  /* If the nodes are in sync, each must have recorded both copies as up to
+   * date.
+   */
   if (verdict == GEN_SYNC && !(core->record.both && peer->both)) {
     link_error (core, REASON_BAD_GENERATION);
     return;
@@ -300,8 +302,9 @@ on_adopted (struct core *core)
   counter_adopted (core);
 }
 
-/* Called when a new generation is durable on this node.  If both nodes are
- * members, sends the generation to the peer, or confirms its adoption.
+/* Called when a new generation is durable on this node.  If both copies are up
+ * to date in that generation, sends the generation to the peer, or confirms its
+ * adoption.
  */
 void
 announce_generation (struct core *core, enum gen_kind kind)
@@ -324,8 +327,8 @@ announce_generation (struct core *core, enum gen_kind kind)
     return;
   }
   if (kind == GEN_CREATE && !core->record.both) {
-    /* The next handshake shows the peer a volume with one member.  So the peer
-     * becomes the target of a resync.
+    /* Only this node has the data of the new volume.  Drop the link to force a
+     * new handshake, which makes the peer the target of a resync.
      */
     link_drop_now (core, REASON_CREATED_FROM_DATA);
     return;

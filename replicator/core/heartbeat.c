@@ -150,8 +150,10 @@ heartbeat_misses_answer (const struct core *core)
 
 /* Returns the time at which a silent peer counts as dead.  While this node's
  * disk is busy with the peer's frames, the node receives nothing, so the
- * timeout is suspended.  After an interruption that was shorter than dead_ms,
- * the peer gets dead_ms again, because TCP needs time to repeat what was lost.
+ * timeout is suspended.
+ *
+ * If the network recovers from an outage shorter than dead_ms, the timeout
+ * starts again, because TCP needs time to retransmit the lost packets.
  */
 static uint64_t
 silent_at (const struct core *core)

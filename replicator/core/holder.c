@@ -12,13 +12,14 @@
  * The order at the first write of a new holder:
  *
  *   sessions with older turns end --> their requests in flight end -->
- *   the holder is durable on this node --> on the peer, if it is a member -->
+ *   this node durably records the new holder -->
+ *   the peer does the same, if its copy is up to date -->
  *   the write is carried out
  *
- * This order ensures that each node that may serve knows the holder, just as it
- * has each acknowledged write.  That is true with any arbiter and after any
- * failure.  A new turn is made durable in the same way before its client is
- * accepted.  Only that client waits for it.
+ * This order ensures that the new holder is replicated like an acknowledged
+ * write.  So each node that may serve knows the holder.  That is true with any
+ * arbiter and after any failure.  A new turn is made durable in the same way
+ * before its client is accepted.  Only that client waits for it.
  *
  * If the link is lost while one holder replaces another, this node cannot tell
  * which of the two the peer has recorded.  The old holder might still make the
@@ -37,7 +38,7 @@
  * lock the client out, but the client's first write locks the proxy out.
  *
  * If the peer does not support holders (WIRE_CAN_HOLD), the volume has no
- * holder while both nodes are members.
+ * holder while both copies are up to date.
  */
 #include <string.h>
 
@@ -53,7 +54,9 @@ own (struct core *core)
   return (struct holder *) &core->holder;
 }
 
-/* Is clients=one in effect?  A peer that is a member must support it, too. */
+/* Is clients=one in effect?  While the nodes are in sync, the peer must support
+ * the option, too.
+ */
 bool
 holder_is_enforced (const struct core *core)
 {
@@ -265,8 +268,9 @@ holder_awaits (const struct core *core)
     core->holder.known < core->holder.binding;
 }
 
-/* Did the peer store the change of record.holder with this NUMBER?  That is
- * required only if the peer is in sync and supports clients=one.
+/* Returns true if the peer stored the change of record.holder with this NUMBER.
+ * Also returns true if there is no need to wait for the peer, because its copy
+ * is outdated or it does not support clients=one.
  */
 static bool
 is_known (const struct core *core, uint64_t number)
@@ -327,9 +331,9 @@ holder_replaces (const struct gen_holder *next, const struct conn *conn)
   return fences (next, &conn->open, conn->turn);
 }
 
-/* Returns the fencing token that the client sent.  A token that is higher than
- * all assigned ones comes from a discarded copy.  Then the result is 0, as for
- * a new client.
+/* Returns the fencing token that the client sent.  Returns 0, as for a new
+ * client, if the token is higher than any that this node knows.  Such a token
+ * was assigned by a node whose copy of the volume was later discarded.
  */
 static uint64_t
 reported_turn (const struct core *core, const struct core_open *open)

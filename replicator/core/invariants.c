@@ -59,8 +59,8 @@ check_request (const struct core *core, uint32_t slot)
     assert (bitmaps_durable (core->bitmaps, r->offset, r->length));
   if (r->local_busy || r->peer_needed)
     assert (r->state == R_RUNNING);
-  /* A request from an earlier role may still wait for the local disk, but not
-   * for the peer.
+  /* Only a primary's requests wait for the peer.  After this node is demoted,
+   * its unfinished requests may still wait for the local disk.
    */
   if (r->peer_needed)
     assert (core->phase == LINK_DECIDED && core_is_primary (core));

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * lease.c: arbiter=etcd: how long a primary with a backup may serve without an
- * answer from its backup, and how long a backup waits before it takes over.
+ * lease.c: with arbiter=etcd, determines how long a primary with a backup may
+ * serve without an answer from its backup, and how long a backup waits before
+ * it takes over.
  *
  * The primary counts lease_ms from the moment at which it sent a ping that was
  * answered.  The backup counts grace_ms, which is longer, from the moment at
@@ -11,8 +12,8 @@
  *
  * The backup need not wait if the primary has resigned: by a BYE, a hello on a
  * new link, a granted switchover, or by closing the connection.  A node resigns
- * before it closes a link.  This assumes that only the nodes reset their
- * connection.
+ * before it closes a link.  This rule assumes that a TCP reset always comes
+ * from the peer's machine, never from a firewall or another device in between.
  *
  * Time is CLOCK_BOOTTIME.  A virtual machine that was paused must have its
  * clock set forward when it continues.

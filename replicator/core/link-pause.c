@@ -146,8 +146,11 @@ cannot_take_over (const struct gen_record *record)
 }
 
 /* Called at the end of the handshake.  If either node has paused the link,
- * drops the link and returns true.  Even during a pause, this node must not go
- * solo if the peer's copy is newer.
+ * drops the link and returns true.
+ *
+ * A paused link normally counts as a failed attempt to reach the peer, which
+ * can allow this node to serve alone.  It does not count as one if VERDICT
+ * shows that the peer's copy may be newer.
  */
 bool
 pause_handshake (struct core *core, enum gen_verdict verdict)

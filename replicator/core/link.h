@@ -35,8 +35,8 @@ enum link_phase {
  */
 struct this_link {
   /* data-receive.c: bytes that this copy still needs, and their maximum on this
-   * link.  The source reports them with the data.  0: not reported, for example
-   * by the first release.
+   * link.  The source reports them with the data.  Both are 0 if the source did
+   * not report them, for example because it runs the first version of duet.
    */
   uint64_t missing_bytes, missing_max_bytes;
   bool map_sent; /* the region map was sent to the source */
@@ -46,8 +46,11 @@ struct this_link {
   bool notice_pending;
   uint8_t notice_type;
 
-  enum resign_phase resigning; /* link-pause.c */
-  bool resign_asked;           /* admin.c: the backup was asked to resign */
+  /* link-pause.c: this backup's progress in resigning, which means giving up
+   * its right to take over.
+   */
+  enum resign_phase resigning;
+  bool resign_asked; /* admin.c: the backup was asked to resign */
 
   /* write-counter.c */
   bool counting; /* both nodes update their write counters */
@@ -55,8 +58,9 @@ struct this_link {
   bool behind, peer_behind;
 
   /* snapshot.c */
-  bool listed;        /* the peer knows this node's snapshots */
-  bool snapshot_busy; /* the store runs a snapshot command of the peer */
+  bool listed; /* the peer knows this node's snapshots */
+  /* The store is running a snapshot command that the peer sent. */
+  bool snapshot_busy;
 
   /* rollback.c: the peer's rollback and size limit, once received. */
   bool rollback_received;

@@ -21,8 +21,8 @@
  *                               16 disk, 32 compared, 64 idle, 128 unreadable,
  *                               256 holder;
  *                               an unknown bit counts as a newer version
- *      16  u64  sequence        one more at each write, from 1, at most
- *                               INT64_MAX
+ *      16  u64  sequence        starts at 1 and is incremented at each write;
+ *                               at most INT64_MAX
  *      24  u64  volume          volume id; 0: blank
  *      32  u64  node            this node's id, not 0
  *      40  u64  peer            the peer's node id; 0: not known
@@ -48,8 +48,8 @@
  *                               volume had at first, less than size
  *     128  32 generations of 40 bytes, the present one first:
  *              0  u64 epoch (1 to 2 * GEN_EPOCH_MAX), 8 u64 id, 16 u64 client,
- *             24  u64 session, 32 u32 kind (enum gen_kind), 36 u32 when
- *             it was made, in seconds since 1970, 0: not known
+ *             24  u64 session, 32 u32 kind (enum gen_kind),
+ *             36  u32 made_s (creation time in seconds since 1970; 0: unknown)
  *          the first "history_count" entries are used, the rest are zeros
  *    1408  112 bytes disk_name   the permanent name of the data's disk,
  *                               ASCII, padded with zeros; may be empty

@@ -4,6 +4,11 @@
  * negotiated for the present link.  Only this file changes core->peer and
  * core->peering.
  *
+ * The relation (see peering.h) starts as REL_NONE.  The handshake changes it to
+ * one of REL_CREATE, REL_SOURCE, REL_TARGET, REL_SYNC and REL_DIVERGED.  The
+ * first three become REL_SYNC when the creation of the volume or the resync has
+ * finished ("joined"):
+ *
  *   none --the handshake--> create, source, target --joined--> sync
  *                       \-> sync, diverged
  *
@@ -108,7 +113,7 @@ peering_await_adoption (struct core *core)
   own (core)->peer_joined = false;
 }
 
-/* Records that both nodes are members of the present generation. */
+/* Records that both copies are up to date in the present generation. */
 void
 peering_joined (struct core *core)
 {

@@ -7,7 +7,7 @@
  * Relations while DECIDED:
  *
  *   CREATE    the volume is being created
- *   SYNC      same generation, both members; see record.primary
+ *   SYNC      same generation, both copies up to date; see record.primary
  *   SOURCE    the peer is outdated, and this node resyncs it
  *   TARGET    this node is outdated, and the peer resyncs it
  *   DIVERGED  split brain: no data is sent

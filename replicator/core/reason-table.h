@@ -13,8 +13,8 @@
 
 /* --- Cloned clients */
 
-/* What to do: follow the message on the machine that is the clone. `duetctl
- * status` on the nodes lists the connected clients
+/* What to do: go to the machine that is the clone, and do what the message
+ * says. `duetctl status` on the nodes lists the connected clients
  */
 ADVICE (CLIENT_CLONED,
         "a client is refused, because another one with the same proxy state is "
@@ -154,16 +154,16 @@ ADVICE (UNFLUSHED_LOST,
 
 /* Meaning: the node was restarted with `peer=none`, and the other copy may be
  * newer
- * What to do: follow the message on the node that was primary last. **Lost:**
- * writes that only the other copy has
+ * What to do: go to the node that was primary last, and do what the message
+ * says. **Lost:** writes that only the other copy has
  */
 ADVICE (ALONE_HAD_PEER,
         "peer=none is set, but this volume had a second copy, which may be "
         "newer",
         "connect the client through its proxy, or run duetctl promote --force")
 
-/* Meaning: the node was alone when it stopped, and may have been restored from
- * a backup since
+/* Meaning: the node was serving alone when it stopped. While it was down, its
+ * files may have been restored to an older state
  * What to do: nothing. The node serves after `dead=` at the latest
  */
 REASON (ALONE_SEARCHING,
@@ -219,8 +219,9 @@ REASON (SERVE_ANY, "; the next client makes this node primary")
 
 /* Meaning: `takeover=manual` is configured, so a client cannot make this node
  * primary
- * What to do: make sure that the other node does not serve, and run `duetctl
- * promote --force`. **Lost:** writes that only the other copy has
+ * What to do: make sure that the other node does not serve. Then either run
+ * `duetctl promote --force`, which needs no restart, or restart this node with
+ * `takeover=any`. **Lost:** writes that only the other copy has
  */
 REASON (SERVE_MANUAL,
         "; takeover=manual: to make it primary, restart it with takeover=any")
@@ -252,7 +253,8 @@ ADVICE (BLANK_THERE_NOT_CHOSEN,
 /* --- State syncing */
 
 /* Meaning: a resync is running. The status of the other node shows its progress
- * What to do: wait. If there is no progress, see below
+ * What to do: wait. If there is no progress, see "A resync makes no progress"
+ * below this table
  */
 REASON (RESYNC_TARGET, "being brought up to date by the peer")
 
@@ -378,8 +380,8 @@ REASON (DISCARDED_WAITS,
         "this copy is outdated, and waits for a resync from the peer")
 
 /* Meaning: `duetctl discard` was used on both nodes
- * What to do: follow the message on one of them. **Lost:** writes that only the
- * other copy has
+ * What to do: run the command from the message on only one node. **Lost:**
+ * writes that only the other copy has
  */
 ADVICE (DISCARDED_BOTH, "both copies were discarded",
         "run duetctl promote --force on the node whose copy you want to keep")
@@ -467,9 +469,9 @@ ADVICE (FAILED_EARLIER,
         "the store of this node failed earlier, and its copy needs a resync",
         "start the peer")
 
-/* Meaning: this node's disk failed while the node was serving alone. With
- * `durability=flush`, the disk may instead have failed while the peer was
- * restarting. The other copy is outdated
+/* Meaning: this node's disk failed while this node had the only up-to-date
+ * copy. Either this node was serving alone, or the peer restarted with
+ * `durability=flush` and may have lost unflushed writes
  * What to do: see [No whole copy](#no-whole-copy). **Lost:** only what the disk
  * cannot read
  */
@@ -677,7 +679,8 @@ REASON (NAME_LOOKUP, "the name is being resolved")
 
 /* Meaning: the host name resolves to 127.0.1.1, an entry that Debian's
  * installer makes
- * What to do: remove the entry from /etc/hosts, or use the address
+ * What to do: remove the entry from /etc/hosts, or put this node's IP address
+ * in `listen=`
  */
 ADVICE (LISTEN_LOOPBACK,
         "listen= is a loopback address here, so the peer cannot reach this "
@@ -686,7 +689,8 @@ ADVICE (LISTEN_LOOPBACK,
 
 /* Meaning: the peer's name resolves to 127.0.1.1 on this machine, because of an
  * entry that Debian's installer makes
- * What to do: remove the entry from /etc/hosts, or use the address in `peer=`
+ * What to do: remove the entry from /etc/hosts, or put the peer's IP address in
+ * `peer=`
  */
 ADVICE (PEER_LOOPBACK,
         "peer= is a loopback address here, so it leads to this machine and "
@@ -743,14 +747,14 @@ REASON (TLS_ONLY_HERE, "it does not use TLS, and this node has tls- parameters")
 REASON (TLS_VERSION, "it does not use TLS 1.3")
 
 /* Meaning: the keys differ, or one node has a key and the other a certificate
- * What to do: use the same file on both nodes
+ * What to do: use the same key file (`tls-psk=`) on both nodes
  */
 REASON (TLS_KEY_THERE,
         "it has another key: is tls-psk= the same on both, or does only one "
         "node use a certificate?")
 
 /* Meaning: the keys differ, or one node has a key and the other a certificate
- * What to do: use the same file on both nodes
+ * What to do: use the same key file (`tls-psk=`) on both nodes
  */
 REASON (TLS_KEY_HERE,
         "it refuses this node's key: is tls-psk= the same on both, or does "
@@ -787,8 +791,8 @@ REASON (TLS_CERTIFICATE_BAD_CA, "its certificate is not signed by tls-ca=")
 
 /* Meaning: `peer=` points to this node, or its metadata was copied to the other
  * node
- * What to do: correct `peer=`. If the metadata was copied, stop the node with
- * the copy, delete its data and metadata, and start it
+ * What to do: correct `peer=`. If the metadata was copied, stop the node that
+ * it was copied to. Delete that node's data and metadata, and start it again
  */
 REASON (HANDSHAKE_OWN_ID,
         "it has this node's own id: does peer= point to this node, or was the "
@@ -877,10 +881,11 @@ ADVICE (OTHER_ARBITER, "the peer has another arbiter=, lease= or grace=",
 ADVICE (OTHER_DURABILITY,
         "the peer has another durability=", "give both nodes the same")
 
-/* Meaning: a resize was interrupted, or this node is new and has the original
- * size
- * What to do: nothing. If this persists, the disk is hung or is being filled
- * with zeros
+/* Meaning: a resize was interrupted, or this node is new and was set up with
+ * the size that the volume had before a resize
+ * What to do: nothing. On a block device, growing can take a long time, because
+ * the node fills the added space with zeros. Otherwise, if the message
+ * persists, the disk is hung
  */
 REASON (SMALLER_HERE,
         "the peer's copy is larger; this one grows before the nodes connect")
@@ -902,9 +907,10 @@ ADVICE (DISK_SMALL_HERE,
         "this node's disk is too small for the volume's new size",
         "enlarge the disk")
 
-/* Meaning: the file system cannot store a file of this size, or the metadata
- * does not fit
- * What to do: make room, or move both files to a larger file system
+/* Meaning: the file system cannot store a data file of the volume's new size,
+ * or the metadata does not fit
+ * What to do: make room, or move the data file and the metadata file to a
+ * larger file system
  */
 ADVICE (FILES_FULL_HERE,
         "the file system of this node's data file or metadata has no room for "
@@ -936,8 +942,8 @@ ADVICE (BLANK_HERE_HAS_DATA,
         "it, delete its data file and its metadata, and start it")
 
 /* Meaning: the other node has data, but no metadata
- * What to do: follow the message on the other node. If its copy may be the
- * better one, save it first
+ * What to do: go to the other node, and do what the message says. If its copy
+ * may be the better one, save it first
  */
 ADVICE (BLANK_THERE_HAS_DATA,
         "the peer is blank, but its data file is not empty and is not "
@@ -962,7 +968,7 @@ REASON (ETCD_SYNC_UNREACHED,
         "in sync; etcd cannot be reached: neither node could continue alone")
 
 /* Meaning: this node cannot serve alone
- * What to do: repair one of the two connections
+ * What to do: restore this node's connection to the peer or to etcd
  */
 REASON (ETCD_ALONE_UNREACHED,
         "neither the peer nor etcd can be reached, so this node does not serve")
@@ -998,7 +1004,8 @@ REASON (ETCD_WAITS, "waits for etcd and the peer")
 REASON (ETCD_ATTEMPT,
         "etcd was asked for a new generation, and its answer is not known")
 
-/* Meaning: a resync is complete, but needs etcd to finish. This node serves
+/* Meaning: the resync has sent all data, but the peer becomes the backup only
+ * when that change is recorded in etcd. This node keeps serving
  * What to do: check etcd
  */
 REASON (ETCD_JOIN_UNREACHED,
@@ -1056,7 +1063,8 @@ ADVICE (ETCD_FOREIGN_KEY,
 REASON (ETCD_MANUAL,
         "takeover=manual is set, so this backup does not take over by itself")
 
-/* Meaning: a client waits for the answer
+/* Meaning: a client connected to this backup, which has to become primary to
+ * serve it. The client waits until etcd answers
  * What to do: nothing
  */
 REASON (ETCD_ASKING_SWITCH, "asking etcd whether a switchover is allowed")
@@ -1106,9 +1114,9 @@ ADVICE (CLIENT_UNKNOWN_SOLO,
         "with takeover=any")
 
 /* Meaning: automatic takeover is switched off
- * What to do: first do steps 1 and 2 of [No client can choose a
- * node](#no-client-can-choose-a-node). **Lost:** writes that only the other
- * copy has
+ * What to do: do steps 1 and 2 of [No client can choose a
+ * node](#no-client-can-choose-a-node). Then restart this node with
+ * `takeover=any`. **Lost:** writes that only the other copy has
  */
 REASON (MANUAL,
         "takeover=manual: to promote this backup, restart it with takeover=any")
@@ -1330,7 +1338,7 @@ ADVICE (SWITCH_PEER_BUSY, "the peer is busy with another change",
         "try again in a moment")
 
 /* Command: switchover, pause, resync --full
- * What to do: wait until it has finished
+ * What to do: wait until the resize has finished
  */
 REASON (GROWING, "the volume is being resized")
 
@@ -1434,7 +1442,7 @@ ADVICE (NOT_PRIMARY, "this node is not primary",
         "run the command on the other node")
 
 /* Command: verify
- * What to do: wait until it has finished
+ * What to do: wait until the resize has finished
  */
 ADVICE (VERIFY_GROWING, "the volume is being resized",
         "try again when that has finished")
@@ -1613,20 +1621,20 @@ ADVICE (SNAPSHOT_BUSY_THERE, "the peer is busy with another snapshot",
         "try again in a moment")
 
 /* Command: snapshot
- * What to do: disconnect the client that reads it
+ * What to do: disconnect the client that is reading the snapshot
  */
 REASON (SNAPSHOT_READ_HERE,
         "this snapshot is being read: stop the reader first")
 
 /* Command: snapshot
- * What to do: disconnect the client that reads it. A client whose machine has
- * failed is disconnected after 80 seconds
+ * What to do: disconnect the client that is reading the snapshot. A client
+ * whose machine has failed is disconnected after 80 seconds
  */
 REASON (SNAPSHOT_READ_THERE,
         "this snapshot is being read at the peer: stop the reader first")
 
 /* Command: snapshot
- * What to do: disconnect the client that reads it, or finish the
+ * What to do: disconnect the client that is reading the snapshot, or finish the
  * [rollback](#interrupted-rollback)
  */
 ADVICE (SNAPSHOT_IN_USE,

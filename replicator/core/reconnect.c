@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * reconnect.c: attempts to reach the peer: in the background with exponential
- * backoff, and at once for a client that waits.  Only this file changes
- * core->reconnect.
+ * reconnect.c: schedules the attempts to connect to the peer.  They normally
+ * run in the background, with exponential backoff.  If a client is waiting, an
+ * attempt starts at once.  Only this file changes core->reconnect.
  */
 #include "internal.h"
 
@@ -35,8 +35,8 @@ start (struct core *core)
   uint64_t shortest = shortest_ms (core);
   uint64_t timeout = shortest;
 
-  /* An attempt for a waiting client is short.  Attempts in the background
-   * become longer, so that a distant peer can be reached too.
+  /* The connect timeout is short if a client is waiting.  For attempts in the
+   * background, the timeout grows, so that a distant peer can be reached too.
    */
   if (reconnect->number >= reconnect->wanted) {
     timeout += (CORE_ATTEMPT_MS + reconnect->delay_ms) * 4;
@@ -50,9 +50,10 @@ start (struct core *core)
 }
 
 /* Requests a new attempt to connect to the peer, and returns the attempt's
- * number.  A background attempt that is already running is cut short.  It could
- * take a long time if the peer's process is frozen (as by SIGSTOP), because the
- * peer's kernel then accepts the connection but the process never answers.
+ * number.  A background attempt that is already running is cut short.  That
+ * attempt could otherwise take a long time if the peer's process is frozen (as
+ * by SIGSTOP), because the peer's kernel then accepts the connection but the
+ * process never answers.
  */
 uint64_t
 reconnect_ask (struct core *core)

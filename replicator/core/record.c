@@ -23,7 +23,10 @@
 #include "internal.h"
 #include "lease.h"
 
-/* The core is on the heap, so the owner may cast const away (see OWNED). */
+/* core->record is const so that other source files cannot change it (see OWNED
+ * in internal.h).  Casting const away is legal, because struct core is
+ * allocated on the heap.
+ */
 static struct gen_record *
 writable (const struct gen_record *record)
 {
@@ -92,8 +95,9 @@ record_load (struct core *core, const struct gen_record *stored)
   *writable (&core->record) = *stored;
 }
 
-/* Called at the start.  If this member ran with durability=flush, it may have
- * lost unflushed writes that the peer has, so its copy is possibly outdated.
+/* Called when the node starts.  If the node last ran with durability=flush and
+ * was in sync with its peer, it may have lost unflushed writes that the peer
+ * has, so its copy is possibly outdated.
  */
 void
 record_start (struct core *core)
@@ -110,9 +114,10 @@ record_start (struct core *core)
 
 /* ---------------------------------------------------- state of the copy */
 
-/* Creates the volume.  Normally, both copies start as up to date.  If no peer
- * is configured, or if this node's file already contains data, only this copy
- * does.  In the second case, the peer gets the data by a resync.
+/* Creates the volume.  Normally, both copies start as up to date.  But this
+ * copy is the only up-to-date one if no peer is configured, or if this node's
+ * file already contains data.  In the second case, the peer gets the data by a
+ * resync.
  */
 void
 record_create (struct core *core)
@@ -223,10 +228,11 @@ record_fail (struct core *core)
  * Resetting the count costs a write of the superblock before the first answer.
  * So the generation is not counted if a request is already waiting.
  *
- * Counting also does not start with a generation that only one proxy may use.
- * The count is not needed there: the copy can be discarded if that proxy moved
- * to the peer before it got an answer, and the session numbers reveal such a
- * move (is_abandoned in generation.c).
+ * A generation that only one proxy may use increases a nonzero count, but
+ * leaves a count of 0 unchanged.  In that case, another rule applies: the copy
+ * can be discarded if the proxy moved to the peer without getting an answer
+ * from this node.  The session numbers reveal such a move (is_abandoned in
+ * generation.c).
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)

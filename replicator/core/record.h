@@ -18,14 +18,17 @@ struct saving {
   uint64_t writing; /* version being written since began_ms; 0: none */
   uint64_t began_ms;
   uint64_t durable;
-  uint64_t binding; /* the node waits until this version is durable */
-  uint64_t serving; /* clients wait until this version is durable */
+  /* Until this version is durable, the node does not act on the record.  For
+   * example, it does not serve, store the peer's data or announce a generation.
+   */
+  uint64_t binding;
+  uint64_t serving; /* only clients wait until this version is durable */
 };
 
 void record_load (struct core *core, const struct gen_record *stored);
 void record_start (struct core *core);
 
-/* The state of this copy. */
+/* The following functions change the state of this node's copy. */
 void record_create (struct core *core);
 void record_outdate (struct core *core);
 void record_reinstate (struct core *core);
@@ -33,7 +36,9 @@ void record_suspect (struct core *core);
 void record_overwrite (struct core *core);
 void record_fail (struct core *core);
 
-/* Generations that this node or the peer has created. */
+/* The following functions create or confirm a generation, adopt one from the
+ * peer, or track an attempt to create one in etcd.
+ */
 void record_make (struct core *core, enum gen_kind kind, uint64_t client,
                   uint64_t session);
 void record_confirm (struct core *core);
@@ -53,7 +58,7 @@ void record_serve (struct core *core);
 void record_answer (struct core *core);
 void record_set_peer (struct core *core, bool is_newest);
 
-/* Other fields. */
+/* The following functions update the remaining fields of the record. */
 void record_flushed (struct core *core);
 void record_grow (struct core *core, uint64_t to);
 void record_grown (struct core *core, uint64_t size);

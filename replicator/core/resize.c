@@ -58,7 +58,9 @@ own (struct core *core)
   return (struct grow *) &core->grow;
 }
 
-/* Makes the new size visible to clients.  It is durable on all members. */
+/* Makes the new size visible to clients.  The size must already be durable on
+ * all up-to-date nodes.
+ */
 void
 resize_publish (struct core *core)
 {
@@ -393,9 +395,10 @@ resize_is_long (const struct core *core)
     core->now_ms - core->grow.begun_ms >= core->config.dead_ms / 2;
 }
 
-/* Called when the link is lost. The primary aborts its resize, which cannot
- * finish without the backup. A copy that is growing to match its peer's size
- * continues to grow.
+/* Called when the link is lost.  The primary aborts its resize, which cannot
+ * finish without the backup.  A backup that has already begun to grow does not
+ * abort.  Neither does a node that is growing because the handshake showed that
+ * the peer's copy is larger.
  */
 void
 resize_link_lost (struct core *core)

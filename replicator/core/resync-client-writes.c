@@ -5,9 +5,10 @@
  * For clients, a resync has three stages:
  *
  *   1. A write is acknowledged when it is durable on the source.  While much is
- *      left to resync, or the send queue is long, the write is deferred: it
- *      only sets dirty bits, like in DRBD's Ahead mode.  The resync sends these
- *      blocks later.  A block that was written many times is sent only once.
+ *      left to resync, or the send queue is long, its replication is deferred:
+ *      the source stores the data and sets dirty bits, but does not send the
+ *      write, as in DRBD's Ahead mode.  The resync sends these blocks later.  A
+ *      block that was written many times is sent only once.
  *   2. If clients wrote faster than the link can carry the data, stage 1 would
  *      never end.  So when the resync has sent 1.5 times the amount that was
  *      dirty at its start, each write is sent, and waits for room in the send
@@ -118,9 +119,12 @@ writes_queue_max (const struct core *core)
 
 /* ------------------------------------------------------- deferred writes */
 
-/* Frames that were sent before a deferred write have older data, so their
- * acknowledgement must not clear its dirty bits.  For the same reason, a
- * comparison that began before the write is not valid for its blocks.
+/* Defers the replication of a client's write: marks its blocks as dirty, so
+ * that the resync sends them later.
+ *
+ * Frames that are already in flight have older data, so their acknowledgement
+ * must not clear these dirty bits.  For the same reason, a comparison that
+ * began before the write is not valid for its blocks.
  */
 void
 writes_defer (struct core *core, uint64_t offset, uint64_t length)

@@ -7,10 +7,13 @@
  * hole on both nodes, the copies are equal.  If only the peer's region is a
  * hole, the data is sent without a comparison.
  *
- * Regions that a client writes meanwhile are left out.  The source looks for
- * its own holes first.  So if a trim created one of these holes, the peer
- * receives the trim before the request for its holes.  After that, only frames
- * from the source can change the peer's region.
+ * If a client writes to a region during the search, that region does not count
+ * as a hole on the source.
+ *
+ * The source looks for its own holes first, and then asks for the peer's.  If a
+ * trim created one of the source's holes, the peer therefore receives the trim
+ * before the request.  The peer's answer stays reliable, because only frames
+ * from the source can change the peer's copy afterwards.
  */
 #include <string.h>
 

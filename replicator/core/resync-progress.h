@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-progress.h: the phase and progress of a resync, on its source.  A
- * reconcile is a resync whose target already has all acknowledged writes, as
- * after a crash.
+ * resync-progress.h: tracks the phase and progress of a resync on its source.
+ * This includes a "reconcile": a resync whose target already has all
+ * acknowledged writes, as after a crash.
  */
 #ifndef DUET_CORE_RESYNC_PROGRESS_H
 #define DUET_CORE_RESYNC_PROGRESS_H
@@ -14,11 +14,14 @@ enum resync_phase {
   SYNC_MARKS, /* waiting for the peer's region map */
   SYNC_COPY,  /* sending the chunks that are dirty or must be compared */
   /* No block is left to send or compare, and clients' writes now wait for the
-   * target's acknowledgement. The target becomes a member when it has
+   * target's acknowledgement.  The target counts as up to date when it has
    * acknowledged all frames up to drain_seq.
    */
   SYNC_DRAIN,
-  SYNC_JOIN, /* the generation with both members is being saved */
+  /* The source is saving a new generation, which records that both copies are
+   * up to date.
+   */
+  SYNC_JOIN,
 };
 
 struct resync {
@@ -29,21 +32,22 @@ struct resync {
   uint64_t done_bytes, total_bytes, started_ms;
 };
 
-/* OFF -> MARKS. */
+/* Starts a resync, which first waits for the peer's region map (SYNC_MARKS). */
 void resync_begin (struct core *core);
 /* Counts a page of the peer's region map as received and merged. */
 void resync_page (struct core *core);
-/* MARKS -> COPY. */
+/* Enters SYNC_COPY, in which the chunks are compared and sent. */
 void resync_copy (struct core *core);
 /* Sets total_bytes to the number of bytes that currently need a resync. */
 void resync_measure (struct core *core);
 void resync_seek (struct core *core, uint64_t chunk);
 void resync_sent (struct core *core, uint64_t bytes);
-/* COPY -> DRAIN. */
+/* Enters SYNC_DRAIN, because no block is left to send or compare. */
 void resync_drain (struct core *core);
-/* DRAIN -> JOIN. */
+/* Enters SYNC_JOIN, because the target acknowledged all data of the resync. */
 void resync_join (struct core *core);
-/* Any phase -> OFF: the resync has finished, or the link is lost. */
+/* Returns to SYNC_OFF from any phase, when the resync ends or the link is lost.
+ */
 void resync_end (struct core *core);
 
 #endif /* DUET_CORE_RESYNC_PROGRESS_H */

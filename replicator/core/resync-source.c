@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-source.c: the source of a resync: receives the target's region map,
- * then compares, reads and sends chunks.  A reconcile is a resync whose target
- * already has all acknowledged writes, as after a crash.  The target's part is
- * in data-receive.c.
+ * resync-source.c: implements the sending side of a resync.  The source
+ * receives the target's region map, then compares, reads and sends chunks.  The
+ * same code runs a "reconcile": a resync whose target already has all
+ * acknowledged writes, as after a crash.  The target's part is in
+ * data-receive.c.
  */
 #include <errno.h>
 #include <string.h>
@@ -231,8 +232,9 @@ source_chunk_locked (struct core *core, uint32_t slot)
     client_unlock (core, CORE_REQUESTS_MAX + slot);
     return;
   }
-  /* Without a comparison, forget which blocks clients wrote while the chunk
-   * waited for its lock.  They are dirty, so "blocks" already includes them.
+  /* Clients may have written blocks of this chunk while it waited for its lock.
+   * Those blocks are dirty, so "blocks" already includes them.  The chunk's own
+   * list of them is needed only if the chunk is compared.
    */
   if (!chunk->compare)
     chunk_take_deferred (core, slot);
@@ -532,7 +534,9 @@ source_advance (struct core *core)
   }
 }
 
-/* Ends the resync, because the generation with both members is durable here. */
+/* Ends the resync.  Called when this node has durably recorded that both copies
+ * are up to date (GEN_JOIN).
+ */
 void
 source_joined (struct core *core)
 {

@@ -12,7 +12,10 @@
 enum {
   /* Maximum number of frames per chunk: one for each block. */
   CORE_CHUNK_FRAMES = 64,
-  CORE_CHUNKS_HASHED = 4, /* chunks that may be hashed beyond the window */
+  /* Number of extra chunks that may be in the hashing stage, on top of the
+   * limit on chunks in flight (speed_window).
+   */
+  CORE_CHUNKS_HASHED = 4,
 };
 
 void source_start (struct core *core);

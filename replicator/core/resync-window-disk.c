@@ -2,7 +2,8 @@
 /*
  * resync-window-disk.c: limits the number of resync chunks in flight, so that
  * the resync does not slow down clients' writes to this node's disk too much.
- * This limit applies as long as those writes do not wait for the link.
+ * This limit applies in the first stage of a resync, in which clients' writes
+ * are acknowledged without waiting for the peer (resync-client-writes.c).
  * resync-window-disk.h has the rules.
  */
 #include "resync-window-disk.h"

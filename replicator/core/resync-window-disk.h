@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resync-window-disk.h: limits the number of resync chunks in flight (the
- * window).  These rules apply while clients' writes wait for this node's disk,
- * but not for the peer.
+ * window).  This limit is used while a client's write has to wait only for this
+ * node's disk, and is acknowledged without waiting for the peer.
  *
  * In that case, a slow link or a slow target does not delay clients.  But
  * chunks use this node's processors and disk.  So the node measures how long
@@ -54,8 +54,8 @@ struct disk_window_samples {
 };
 
 struct disk_window {
-  uint32_t chunks; /* DISK_WINDOW_MIN to CORE_CHUNKS_MAX */
-  uint32_t done;   /* chunks finished since the last change */
+  uint32_t chunks; /* window size: DISK_WINDOW_MIN to CORE_CHUNKS_MAX */
+  uint32_t done;   /* chunks finished since the size was last adjusted */
   bool was_too_wide;
   struct disk_window_samples without_chunks, with_chunks;
   struct baseline baseline_us;

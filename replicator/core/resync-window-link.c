@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-window-link.c: the window of a resync whose chunks share the link with
- * clients' writes.  resync-window-link.h has the rules.
+ * resync-window-link.c: limits the number of resync chunks in flight while the
+ * chunks share the link with clients' writes.  resync-window-link.h has the
+ * rules.
  */
 #include <assert.h>
 

@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resync-window-link.h: limits the number of resync chunks in flight (the
- * window).  These rules apply while clients' writes queue behind the chunks on
+ * window).  This limit is used while clients' writes queue behind the chunks on
  * their way to the peer's disk.  The baseline is the shortest time in which the
  * peer recently acknowledged a chunk (latency-baseline.h).
  *
- *   - A chunk is slow if its acknowledgement takes longer than the baseline by
- *     more than an allowance.
+ *   - A chunk is slow if its acknowledgement takes longer than the baseline
+ *     plus an allowance.
  *   - The allowance is LINK_WINDOW_SLOW_MS.  While clients write, it is at most
  *     the baseline, so that the queue at most doubles their latency.
  *   - The resync is entitled to a share of the queue: half as much data as
  *     clients have queued, rounded down to whole chunks, but at least one
  *     chunk.  Without a share, busy clients could keep the resync from ending.
  *   - A slow chunk halves the window, but not below the share.  Otherwise the
- *     window grows by one after as many acknowledgements as it is wide (Chiu
- *     and Jain 1989).
+ *     window grows by one chunk each time a full window of chunks is
+ *     acknowledged (Chiu and Jain 1989).
  *
  * At least one chunk is always in flight.  If clients keep the queue full, the
  * resync gets at least a fifth of the bytes.  The exact share would be a third,
@@ -46,8 +46,9 @@ enum {
 };
 
 struct link_window {
-  uint32_t chunks;             /* 1 to CORE_CHUNKS_MAX */
-  uint32_t acks;               /* chunks acknowledged since the last change */
+  uint32_t chunks; /* window size: 1 to CORE_CHUNKS_MAX */
+  /* Number of chunks acknowledged since the window size was last adjusted. */
+  uint32_t acks;
   struct baseline baseline_ms; /* from sending a chunk to its acknowledgement */
   uint64_t idle_from_ms;       /* when clients begin to count as idle */
 };

@@ -12,9 +12,9 @@
  * its copy counts as up to date again.
  *
  * The end of a rollback also records the size that the volume had at the time
- * of the snapshot (core->limit).  The copies stay as large as they are, because
- * the nodes of a pair compare their sizes in the handshake, and the smaller one
- * grows.
+ * of the snapshot (core->limit).  Clients see that size, but the data files are
+ * not truncated.  If one node truncated its file before the other did, the next
+ * handshake would make the smaller file grow again.
  */
 #include "handshake.h"
 #include "internal.h"

@@ -13,8 +13,9 @@
  *     arbiter=etcd, the key has this node's generation;
  *   - or the peer has been silent for dead_ms.
  *
- * The generation that a client reports is not enough: the client may not know
- * that the peer has joined since.
+ * The node waits even if a connecting client reports that it was last served in
+ * this node's generation.  The peer may have been resynced after that
+ * generation without the client's knowledge.
  *
  * If the peer's copy is newer, this node does not serve, even if the peer
  * cannot resync it now.
@@ -98,7 +99,7 @@ alone_deadline (const struct core *core)
   return alone_searching (core) ? core->alone.search_until_ms : UINT64_MAX;
 }
 
-/* ------------------------------------------ a member that loses its peer */
+/* ------------------------------- an up-to-date node that loses its peer */
 
 /* Records that the peer has declared itself unable to serve, which allows this
  * node to serve alone.
@@ -118,9 +119,10 @@ alone_reset (struct core *core)
   own (core)->consent = own (core)->for_plain = false;
 }
 
-/* With a new link, clients without a proxy are no longer a reason to go solo.
- * "consent" stays set, because the peer's report that it cannot serve is still
- * valid.
+/* Called when a new link is up.  If this node was about to go solo to keep
+ * serving clients without a proxy, that is no longer necessary.  However, if
+ * the peer reported that it cannot serve, that report (core->alone.consent)
+ * stays valid.
  */
 void
 alone_link_up (struct core *core)

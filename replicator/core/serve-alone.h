@@ -15,7 +15,9 @@ struct alone {
   /* Reasons for this node to serve alone after the link was lost: */
   bool consent;   /* the peer has reported that it cannot serve */
   bool for_plain; /* clients without a proxy are connected */
-  /* With for_plain: number of the connection attempt that must fail first. */
+  /* Serial number of an attempt to reach the peer.  The node goes solo for
+   * clients without a proxy only after this attempt fails.
+   */
   uint64_t attempt;
 };
 

@@ -18,12 +18,15 @@
  * If either store fails, or the link is lost meanwhile, the snapshot is deleted
  * on both: the peer may serve by then, and this copy may be outdated.  If the
  * peer's copy is outdated, the primary creates the snapshot only in its own
- * store.  A rollback is recorded in the same way (rollback.c).
+ * store.
+ *
+ * The start and the end of a rollback are also commands that both stores carry
+ * out, in sequence with the data frames (rollback.c).
  *
  * To delete or release a snapshot, the peer goes first.  If it refuses, for
  * example because a client reads the snapshot there, nothing has changed.  If
- * the peer is away, the engine remembers the command and repeats it when both
- * copies are members again (EV_SNAPSHOT_MISSED).
+ * the peer is away, the engine remembers the command and repeats it when the
+ * peer is back (EV_SNAPSHOT_MISSED).
  *
  * The core knows a snapshot only by its number, which is never used again.  The
  * engine has its name.
@@ -192,7 +195,9 @@ refusal (const struct core *core)
   return REASON_NONE;
 }
 
-/* Returns a reason to wait if the primary or the members are changing. */
+/* Returns REASON_CHANGE_RUNS if the snapshot command must wait because the
+ * nodes' roles are changing, as in a switchover.  Otherwise returns NONE.
+ */
 static enum reason
 role_wait_reason (const struct core *core)
 {
@@ -231,7 +236,10 @@ wait_reason (const struct core *core)
     return REASON_CHANGE_RUNS;
   switch (core->snapshot.op) {
   case WIRE_SNAPSHOT_MAKE: return create_wait_reason (core);
-  /* A new primary would overwrite the rollback state with its own. */
+  /* Wait until any change of roles has finished.  If the rollback were recorded
+   * during the change, the new primary would overwrite that record with its
+   * own.
+   */
   case WIRE_SNAPSHOT_ROLLBACK: return role_wait_reason (core);
   default: return REASON_NONE;
   }
@@ -610,9 +618,10 @@ snapshot_deadline (const struct core *core)
 
 /* ----------------------------------------------- what the peer has missed */
 
-/* May this node send the peer the snapshot commands that it has missed? Only if
- * this copy is current. Otherwise the operator may have discarded the copy,
- * including the changes to its snapshots.
+/* May this node resend the snapshot commands that the peer missed?  It may do
+ * so only if its own copy is up to date.  If the operator discarded this copy,
+ * the commands could delete snapshots from the copy that the operator chose to
+ * keep.
  */
 bool
 core_may_send_missed (const struct core *core)

@@ -3,7 +3,7 @@
  * status-view.c: what users see of the core: the state, the sentence that says
  * why, and the figures of core_view.
  *
- * A counter is incremented whenever a step changes something that appears in
+ * A counter is incremented whenever core_step changes something that appears in
  * the status, the log or the web page.  The engine compares the whole status
  * only when this counter changes.
  */
@@ -108,8 +108,9 @@ diverged_serves (const struct gen_record *record)
   return !record->both && record->data == DATA_CURRENT;
 }
 
-/* Have both copies been written since the fork?  This is not reported if the
- * peer is about to discard its copy (see diverge in handshake.c).
+/* Is there a split brain, in which the two copies were written independently?
+ * Returns false if the peer is about to discard its copy (see diverge in
+ * handshake.c).
  */
 static bool
 is_diverged (const struct core *core)

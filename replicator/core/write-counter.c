@@ -9,12 +9,14 @@
  * the link is up, a node that is writing increases its counter about once a
  * second.  The node stores the new value with its region map, and then sends
  * the value to the peer.  The peer makes the value durable before any dirty bit
- * of a region is cleared.  If a node returns with a lower counter than the peer
- * remembers, its writes are missing, and all of its data is compared.  Two
- * limits:
+ * of a region is cleared.
  *
- *   - Writes of a solo node are not counted.  Their regions stay marked until
- *     the nodes reconnect.
+ * If a node returns with a lower counter than the peer remembers, the node's
+ * copy has lost writes that it once had.  All of its data is then compared.
+ * This method has two limits:
+ *
+ *   - Writes of a solo node are not counted.  The dirty bits of their regions
+ *     stay set until the nodes reconnect.
  *   - A restore to the last second before both nodes stopped is not detected.
  *
  * Clones of a node start with the same counter.  To tell them apart, a node
@@ -23,9 +25,11 @@
  *
  * Comparison.  If all writes have gone through this node since the copies were
  * last equal, this node has a dirty bit for each block that the peer missed.
- * So it need not compare other regions.  But the peer may have been restored to
- * a moment after it last increased its counter.  So the blocks that the peer
- * has acknowledged since then are remembered here, and are sent again.
+ * Other regions then need no comparison.
+ *
+ * The counter does not reveal a restore that undid only the writes since the
+ * peer's last increase.  This node therefore remembers the blocks that the peer
+ * acknowledged since that increase, and resyncs them if the peer restarts.
  *
  * If the peer refuses this node because a clone has taken its place, this copy
  * is possibly outdated from then on.
@@ -43,7 +47,10 @@
 
 enum {
   RECENT = 65536, /* maximum number of acknowledged frames to remember */
-  /* Receiving this many frames makes a node increase its counter early. */
+  /* After receiving this many frames, a node increases its counter without
+   * waiting for the next one-second tick.  The sender can then forget these
+   * frames before its list of RECENT entries overflows.
+   */
   RECENT_URGENT = RECENT / 4,
   JUMP_MAX = 16,
 };
@@ -92,8 +99,9 @@ count_up (struct core *core)
   counters->count.own = counters->count.own >= META_UNKNOWN - 1
     ? 1
     : counters->count.own + 1;
-  /* If the previous counter is not durable yet, keep the time of its oldest
-   * write.
+  /* counting_ms is the time of the oldest write that is waiting for an increase
+   * of the counter to become durable.  If an earlier increase is still being
+   * saved, keep that older time.
    */
   if (counters->counting_ms == 0)
     counters->counting_ms = counters->wrote_ms;
@@ -163,8 +171,8 @@ counter_saving (struct core *core)
 }
 
 /* Called when this node lets the peer become the primary.  Returns true if the
- * durable counter covers all writes of this node.  If there are newer writes,
- * increases the counter so that it will cover them.
+ * write counter was increased after this node's last write, and the new value
+ * is durable.  If not, increases the counter now.
  */
 bool
 counter_granted (struct core *core)
@@ -180,10 +188,10 @@ counter_granted (struct core *core)
 }
 
 /* Called when the peer lets this node become the primary.  COUNTED is true if
- * the peer's counter covers all of its writes.  If COUNTED is false, a restore
- * of the peer's files could undo the uncounted writes without lowering the
- * counter.  So this node does not rely on the peer's counter until the peer
- * sends a new value.
+ * the peer durably increased its write counter after its last write.  If
+ * COUNTED is false, a restore of the peer's files could undo the uncounted
+ * writes without lowering the counter.  So this node does not rely on the
+ * peer's counter until the peer sends a new value.
  */
 void
 counter_grant_received (struct core *core, bool counted)
@@ -217,8 +225,8 @@ counter_durable (struct core *core)
   action->frame.seq = counters->counted_seq;
 }
 
-/* Removes the frames up to SEQ from "recent", because the peer's write counter
- * now covers them.
+/* Removes the frames up to SEQ from "recent", because the peer increased its
+ * write counter after it stored them.
  */
 static void
 forget_recent (struct counters *counters, uint64_t seq)
@@ -232,10 +240,13 @@ forget_recent (struct counters *counters, uint64_t seq)
     counters->missed_ms = 0;
 }
 
-/* The peer sends its first counter after it has checked this node's counter,
- * which came with the region map.  Only then does this node increase its own.
- * If it did so earlier and the link was lost, the higher counter could hide a
- * restore in the next handshake.
+/* Handles WIRE_COUNT, in which the peer reports its write counter.
+ *
+ * A backup or resync target sends its own counter with its region map.  The
+ * first WIRE_COUNT shows that the peer has checked that value.  Only then does
+ * this node start to increase its counter.  Otherwise, if the link were lost
+ * before the check, the increased value could hide that this node's files were
+ * restored to an older state.
  */
 void
 on_count (struct core *core, const struct wire_frame *frame)
@@ -278,8 +289,9 @@ counter_acked (struct core *core, uint64_t seq, uint64_t offset,
                                               core->now_ms };
 }
 
-/* Returns the time up to which the counters of both nodes cover all writes.
- * Bits of regions that were written later must stay set.
+/* Returns a time such that both nodes have durably counted all earlier writes
+ * in their write counters.  Bits of regions that were written later must stay
+ * set.
  */
 uint64_t
 counter_covered_ms (const struct core *core)
@@ -325,9 +337,9 @@ peer_is_unchanged (const struct core *core)
     gen_id_equal (gen_current (peer), counters->gen);
 }
 
-/* Adds a recently acknowledged range to the resync, because the peer has lost
- * that data if its files were restored to an older state.  A small range is
- * sent, because that is faster than comparing it.
+/* Adds a recently acknowledged range to the resync, in case the peer's files
+ * were restored to a state without that data.  A large range is compared.  A
+ * small range is simply sent, because that is faster.
  */
 static void
 resync_recent (struct core *core, const struct recent *recent)
@@ -363,17 +375,21 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
     counters->forgets = FORGETS_PEER;
     bitmaps_want_first (core->bitmaps);
   }
-  /* Keep "recent", because this node may be the source on the next link. */
+  /* Only the source of a resync continues below.  The other node keeps its list
+   * of recently acknowledged frames (counters->recent), because it may be the
+   * source on the next link.
+   */
   if (!source)
     return;
-  /* If this node was the backup, it does not know which blocks the former
-   * primary lost.  So it compares all regions that are set in its region map.
+  /* A source that is not the primary was the backup until now.  It does not
+   * know which blocks the former primary lost, for example in a power cut or a
+   * restore.  So it compares all regions that are set in its region map.
    *
-   * A primary does the same if the peer restarted and the list of recently
-   * acknowledged frames may be incomplete.  That happens, for example, after an
-   * interrupted switchover.  The peer's region map is not enough then.  The
-   * peer's files may have been restored to an older state before the restart,
-   * and an older region map lacks the recent dirty bits.
+   * A primary also compares these regions if the peer restarted and the list of
+   * recently acknowledged frames may be incomplete.  That happens, for example,
+   * after an interrupted switchover.  The peer's region map is not enough then.
+   * The peer's files may have been restored to an older state before the
+   * restart, and an older region map lacks the recent dirty bits.
    */
   if (!core_is_primary (core) ||
       (restarted && (!counted || counters->missed_seq != 0)))
@@ -408,9 +424,9 @@ counter_compare (struct core *core, const struct wire_frame *frame)
   core->this_link.behind = counters->durable < known;
   if (core->this_link.peer_behind || core->this_link.behind)
     counters->known = false;
-  /* A restored member must learn that its copy is old.  Keep the higher
-   * counter, so that the next handshake detects the restore again if this link
-   * is lost.
+  /* A backup node whose files were restored must learn that its copy is old.
+   * Keep the higher counter, so that the next handshake detects the restore
+   * again if this link is lost.
    */
   if (core->peering.relation != REL_SYNC || !core->this_link.peer_behind)
     counters->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;

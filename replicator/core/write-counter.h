@@ -16,13 +16,19 @@ struct counters {
   uint32_t durable;
   /* Time of the oldest write since the counter was last increased; 0: none. */
   uint64_t wrote_ms;
-  /* Time of the oldest write whose counter is not durable yet. */
+  /* Time of the oldest write that is waiting for an increase of the counter to
+   * become durable.
+   */
   uint64_t counting_ms;
-  uint64_t counted_seq; /* newest received frame that the counter covers */
+  /* The last frame from the peer that this node stored before it last increased
+   * its counter.
+   */
+  uint64_t counted_seq;
   enum {
     FORGETS_NOTHING,
     FORGETS_PEER, /* the counter of a replaced peer must be erased on disk */
-    FORGETS_NOW,  /* the map write in progress erases it */
+    /* A write of the region map is now erasing the replaced peer's counter. */
+    FORGETS_NOW,
   } forgets;
   /* Used when this node is the source of a resync: */
   /* True if each block that the peer may be missing is dirty, marked for

@@ -266,7 +266,9 @@ engine_on_synced (void *opaque, struct commit_waiter *list, int error)
   pthread_mutex_lock (&engine->lock);
   while (list != NULL) {
     request = caa_container_of (list, struct engine_request, synced);
-    /* Advance first: after the step, a new request may reuse this waiter. */
+    /* Read list->next first.  Once the core has handled EV_LOCAL_DONE, a new
+     * request may reuse this list entry.
+     */
     list = list->next;
     done = (struct core_event){ .type = EV_LOCAL_DONE,
                                 .slot = (uint32_t) (request - engine->requests),

@@ -38,8 +38,9 @@ note_answer_locked (struct engine *engine, const struct arbiter_answer *answer)
             answered ? "" : arbiter_reason (engine->arbiter));
 }
 
-/* Etcd may answer reads but refuse writes.  The user has to know that before a
- * takeover needs etcd.
+/* Logs when etcd starts or stops refusing writes, which can happen even while
+ * it answers reads.  The user needs an early warning, because a takeover has to
+ * write to etcd.
  */
 static void
 note_writable_locked (struct engine *engine)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * holder.c: clients=one: determines a client's host name, and formats messages
- * about the holder, the one client that may write.
+ * holder.c: with clients=one, determines a client's host name, and formats
+ * messages about the holder, the one client that may write.
  */
 #include <stdio.h>
 #include <string.h>
@@ -83,8 +83,9 @@ engine_holder_changed (const struct gen_holder *before,
     strcmp (before->host, now->host) != 0;
 }
 
-/* Describes NOW, the new record of which client may write, for the log and the
- * list of events.
+/* Formats a message for the log and the list of events, after a change of the
+ * holder (the client that may write).  The argument NOW describes the new
+ * holder.
  */
 void
 engine_holder_message (const struct gen_holder *now, char text[ENGINE_REASON])

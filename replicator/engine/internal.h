@@ -182,7 +182,8 @@ struct engine_conn {
   uint64_t newest;
   /* clients=one: the client's number.  Newer clients have higher ones. */
   uint64_t turn;
-  char client[ENGINE_CLIENT]; /* name for the status; "": unknown */
+  /* The client's name as shown in the status output; empty if it is unknown. */
+  char client[ENGINE_CLIENT];
   bool idle; /* the client is a proxy without a client of its own */
   /* The remaining fields are for a connection to a snapshot.  Such a connection
    * is allocated separately, not in engine->conns.
@@ -227,7 +228,10 @@ struct engine_snapshots {
   /* The snapshots of this node, as sent to the peer, and those of the peer. */
   struct engine_snapshot_list local, peer;
   bool peer_list_known; /* the peer has sent its list on the present link */
-  struct engine_missed missed[SNAPSHOTS_MISSED]; /* copy of the store's list */
+  /* The snapshots for which the peer missed a "delete" or "release" command.
+   * This is a copy of the list that the store keeps.
+   */
+  struct engine_missed missed[SNAPSHOTS_MISSED];
   uint32_t missed_count;
   uint64_t disk_bytes, free_bytes; /* space used by snapshots; free space */
   bool nearly_full;
@@ -307,12 +311,13 @@ struct engine {
   /* LOCK guards the following fields. */
   struct core *core;
   /* Not 0 while reads may bypass the core (core_reads_bypass).  Each such
-   * period has a new number.  Written under LOCK, and reset to 0 before any
-   * action of the step begins.
+   * period has a new number.  Written under LOCK.  When a call of core_step
+   * ends the period, this field is reset to 0 before any of the returned
+   * actions is carried out.
    */
   _Atomic uint64_t fast_read_period;
   uint64_t fast_read_periods;
-  _Atomic uint64_t deadline_ms; /* core_deadline after the last step */
+  _Atomic uint64_t deadline_ms; /* core_deadline after the last core_step */
   bool stopping;
   pthread_cond_t timer_wake; /* CLOCK_MONOTONIC */
   uint64_t timer_target;     /* when the timer wakes up next, in ms */
@@ -344,8 +349,9 @@ struct engine {
    */
   bool changed;
   struct store_space space; /* disk space at the last poll */
-  /* Recent log lines.  They keep a refused peer from causing the same line at
-   * each attempt.  engine_log_state_locked resets them.
+  /* Recent log lines, kept to suppress duplicates.  Without this list, the same
+   * line would be logged each time a refused peer tries to connect.
+   * engine_log_state_locked clears the list.
    */
   char logged[ENGINE_LOGGED][ENGINE_LINE];
   uint32_t logged_count;
@@ -476,7 +482,9 @@ void engine_describe_to (struct engine *engine,
 /* Samples the progress of a resync.  The timer calls this; LOCK is held. */
 void engine_sample_locked (struct engine *engine, uint64_t now_ms);
 
-/* events.c: records the node's start, and the status changes of each step. */
+/* events.c: records the node's start, and any change of status after a call of
+ * core_step.
+ */
 void engine_started_locked (struct engine *engine);
 void engine_report_changes_locked (struct engine *engine);
 
@@ -581,8 +589,8 @@ engine_snapshot_by_id_locked (const struct engine *engine, uint64_t id);
 /* Returns the snapshot id for the export "rollback/NAME", or 0. */
 uint64_t engine_rollback_id_locked (const struct engine *engine,
                                     const char *name);
-/* Was snapshot ID deleted here, and has the peer not confirmed that yet?  LOCK
- * is held.
+/* Returns true if this node deleted snapshot ID and is still waiting for the
+ * peer to confirm the deletion.  LOCK is held.
  */
 bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
 

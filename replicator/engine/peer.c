@@ -296,7 +296,7 @@ carry_out (struct engine *engine, const struct core_action *action)
     engine->batch.error = error;
 }
 
-/* Sends the frames that the last step has queued, then waits like
+/* Sends the frames that the last call of core_step queued, then waits like
  * wait_to_apply_locked.  LOCK is held before and after.
  */
 static bool

@@ -38,8 +38,9 @@ wake_request_locked (struct engine *engine, uint32_t slot)
 }
 
 /* Publishes the values that threads read without LOCK: the size, the core's
- * deadline, and whether reads may bypass the core.  The exchange is a full
- * barrier, so that later writes cannot become visible before it.
+ * deadline, and whether reads may bypass the core.  fast_read_period is set
+ * with atomic_exchange, which is a full memory barrier.  So other threads see
+ * its new value before anything that this thread writes afterwards.
  */
 static void
 publish_locked (struct engine *engine)
