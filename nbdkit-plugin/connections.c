@@ -32,8 +32,10 @@ enum {
   SILENT_CHECK_MS = 1000,
   /* Size of NBD's client flags plus the shortest NBD option. */
   REQUEST_BYTES = 20,
-  SHUTDOWN_STEP_MS = 10,  /* interval between searches for connections to end */
-  SHUTDOWN_GRACE_MS = 300 /* time that requests in progress get to finish */
+  /* While nbdkit stops, the client sockets are shut down at this interval. */
+  SHUTDOWN_STEP_MS = 10,
+  /* When nbdkit stops, in-flight requests have this much time to finish. */
+  SHUTDOWN_GRACE_MS = 300
 };
 
 /* ----------------------------------------------------------- new clients */
@@ -67,10 +69,11 @@ end_all_silent (void)
     client_sockets_each (end_silent, 0);
 }
 
-/* Without this check, nbdkit would accept clients until it ran out of file
- * descriptors, and the node could not connect to its peer.  At the limit,
- * connections that never sent a request (port scanners, for example) are shut
- * down, to make room for a proxy that fails over to this node.
+/* Refuses a new client if the process is close to its limit of file
+ * descriptors.  Otherwise nbdkit would use up all descriptors, and the node
+ * could not connect to its peer.  When this function refuses a client, it also
+ * shuts down connections that never sent a request (port scanners, for
+ * example).  That makes room for a proxy that fails over to this node.
  */
 int
 connections_preconnect (int readonly)
@@ -205,11 +208,11 @@ pause_ms (unsigned ms)
 /* Ends connections of dead clients, because nbdkit does not use TCP keepalive.
  * Such a connection could prevent the deletion of a snapshot, or a switchover.
  *
- * Also ends idle connections when nbdkit shuts down, because nbdkit waits for
- * their end.  A connection's thread waits in recv, and only a shutdown of the
- * socket wakes it.  First, only receiving is shut down, so that requests in
- * progress are answered.  Later, sending is shut down too, for clients that do
- * not read their answers.
+ * Also ends idle connections when nbdkit shuts down, because nbdkit does not
+ * exit until all connections are closed.  A connection's thread waits in recv,
+ * and only a shutdown of the socket wakes it.  First, only receiving is shut
+ * down, so that requests in progress are answered.  Later, sending is shut down
+ * too, for clients that do not read their answers.
  */
 static void *
 watch (void *opaque)
@@ -252,7 +255,9 @@ connections_stop (void)
   if (!running)
     return;
   atomic_store (&done, true);
-  /* nbdkit_nanosleep returns only when the server shuts down. */
+  /* The thread may be asleep in nbdkit_nanosleep.  Only a shutdown of the
+   * server interrupts that sleep, so request one before joining the thread.
+   */
   nbdkit_shutdown ();
   pthread_join (thread, NULL);
   running = false;

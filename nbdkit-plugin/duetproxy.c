@@ -263,7 +263,7 @@ struct reader {
   struct wait *wait; /* the pending open operation; NULL once it has ended */
 };
 
-/* A request to the loop to open or close a reader. */
+/* A task that opens or closes a snapshot reader in the proxy's event loop. */
 struct reader_wait {
   struct wait wait;
   struct reader *reader;

@@ -5,11 +5,15 @@
  * Each thread of nbdkit keeps a buffer for its largest request until its
  * connection ends.  If malloc uses mmap for a buffer, the buffer begins 16
  * bytes after the start of a page.  AMD Zen 3 processors copy from the page
- * cache to such an address six times as slowly as to others.  So the buffers
- * come from malloc's heap, which must be trimmed after they were freed.
+ * cache to such an address six times as slowly as to others.  So this file
+ * raises malloc's mmap threshold to 32 MiB, and the buffers come from the heap.
+ * After they are freed, the heap must be trimmed to return their memory to the
+ * system.
  *
- * The cost: after a resize, bitmaps below 32 MiB take their full size in memory
- * until the node is restarted, because calloc clears them.
+ * This has a cost, because the threshold applies to all later allocations.
+ * When the volume is resized, the node allocates new bitmaps.  A bitmap below
+ * the threshold comes from the heap, where calloc writes zeros to all of it.
+ * So even its unused parts take memory, until the node is restarted.
  */
 #include "heap.h"
 

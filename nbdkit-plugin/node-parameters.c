@@ -35,8 +35,9 @@ set (struct node_options *options, const char *name, const char *value,
     options->config.core.alone = true;
     return 0;
   }
-  /* Refuse a second file name: the shell may have split a name that contains a
-   * space, and the node would create a new, empty volume under its second half.
+  /* Refuse a second file name, because the shell may have split a name that
+   * contains a space.  The node would take the part after the space as the file
+   * name, and create a new, empty volume there.
    */
   if (strcmp (name, "file") == 0 && options->config.file != NULL) {
     snprintf (error, OPTION_ERROR,

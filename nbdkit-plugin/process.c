@@ -26,7 +26,10 @@
 enum {
   SERVER_DESCRIPTORS = 256,
   PROXY_DESCRIPTORS = 128,
-  FUTEX_SLOTS = 1024, /* a power of two; 64 bytes each */
+  /* Number of slots in the kernel's futex hash table for this process.  The
+   * number must be a power of two.  Each slot takes 64 bytes.
+   */
+  FUTEX_SLOTS = 1024,
 };
 
 static rlim_t limit = RLIM_INFINITY;
@@ -48,12 +51,14 @@ raise_descriptor_limit (void)
 
 /* Makes this process an IO flusher.  If the client is the kernel of this
  * machine (nbd-client, nbdfuse) and has too many dirty pages, the kernel blocks
- * processes that write files.  This process must not be blocked, because it
- * writes these pages.  An IO flusher is blocked only if the disk that it is
- * writing to has too many dirty pages.  It never has to write pages of other
- * processes to get memory.
+ * processes that write files.  This process must not be blocked, because the
+ * kernel needs it to write back those pages.
  *
- * This needs CAP_SYS_RESOURCE and Linux 5.6.
+ * The kernel blocks an IO flusher only if the disk that the flusher writes to
+ * has too many dirty pages.  Also, a flusher's memory allocations never start
+ * writeback of other processes' pages.
+ *
+ * The setting needs CAP_SYS_RESOURCE and Linux 5.6.
  */
 static void
 become_io_flusher (void)

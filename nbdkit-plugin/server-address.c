@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * server-address.c: inspects nbdkit's sockets to find the addresses on which it
- * listens.  The TLS options are read from nbdkit's command line.  So is the
- * path of the unix socket, which is needed before the socket exists.
+ * listens.  The TLS options are read from nbdkit's command line.  The path of
+ * the unix socket is also read from there, because the path is needed before
+ * the socket exists.
  */
 #include "server-address.h"
 

@@ -15,8 +15,8 @@ void server_address_remove_old (void);
  * .after_fork, when nbdkit listens.
  */
 void server_address_find (void);
-/* Returns the URIs that server_address_find has found, one in each line, or an
- * empty text before that call.  The text stays valid as long as the process
+/* Returns the URIs that server_address_find found, one per line.  Before that
+ * call, returns an empty string.  The string stays valid as long as the process
  * runs.
  */
 const char *server_address_uris (void);

@@ -27,8 +27,9 @@ int fileio_write_zeros (int fd, uint64_t length, uint64_t offset);
  */
 int fileio_lock (int fd, uint64_t offset, uint64_t length);
 
-/* Calls fdatasync, and repeats it after a signal: an interrupted call has not
- * reported any error.  Returns 0, or -1 with errno set.
+/* Calls fdatasync, and retries if a signal interrupts it.  This retry is safe,
+ * because an interrupted call does not consume a pending writeback error.
+ * Returns 0, or -1 with errno set.
  */
 int fileio_sync (int fd);
 

@@ -2,10 +2,11 @@
 /*
  * limiter.h: limits how often a line is written to the log.
  *
- * If a client or the peer repeats an action very often, only the first lines
- * are written.  After that, one line is written per interval, with the number
- * of lines that were left out.  Lines are of the same kind if only numbers in
- * them differ.  Only one thread at a time may use a limiter.
+ * A client or the peer may repeat an action very often, which would flood the
+ * log.  Lines that differ only in their numbers count as one kind, and each
+ * kind is limited separately.  The first LIMITER_BURST lines of a kind are
+ * written.  After that, one line is written per interval, with the number of
+ * lines that were left out.  Only one thread at a time may use a limiter.
  */
 #ifndef DUET_LIMITER_H
 #define DUET_LIMITER_H

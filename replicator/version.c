@@ -14,8 +14,9 @@
  */
 __attribute__ ((weak)) const char duet_version[] = DUET_VERSION;
 
-/* A version number has the major, minor and patch number, and the time of the
- * build as 14 decimal digits.
+/* A version number packs four bit fields into one integer: major, minor, patch
+ * and build time.  The build time is the decimal number YYYYMMDDhhmmss, which
+ * fits into TIME_BITS bits.
  */
 enum {
   MAJOR_BITS = 5,

@@ -71,8 +71,8 @@ const char *conf_value (const struct volume_conf *conf, const char *key);
 
 /* Returns the configuration folder: DUET_CONF_DIR or /etc/duet. */
 const char *conf_folder (void);
-/* Returns the path of the file of VOLUME, which the caller frees.  Returns NULL
- * if VOLUME is not a valid name, or if there is no memory.
+/* Returns the path of VOLUME's configuration file.  The caller frees the path.
+ * Returns NULL if VOLUME is not a valid name, or if there is no memory.
  */
 char *conf_path (const char *volume);
 /* Finds the next file NAME.conf in FOLDER, and copies NAME to VOLUME.  The

@@ -104,7 +104,7 @@ int options_set (const struct option_table *table, void *target,
                  const char *name, const char *value, char error[OPTION_ERROR]);
 int options_complete (const struct option_table *table, void *target,
                       char error[OPTION_ERROR]);
-/* Frees the texts in TARGET. */
+/* Frees the values of the string options in TARGET. */
 void options_free (const struct option_table *table, void *target);
 
 /* Returns the default of an option that is a number. */

@@ -77,8 +77,8 @@ open_driver (struct driver *driver)
 /* ---------------------------------------------------------- in this process */
 
 /* Locks this process into memory.  While the device has no connection, the
- * kernel may be unable to free memory, so this process must be able to
- * reconnect it without paging.
+ * kernel may be unable to free memory.  So this process must not depend on
+ * paging to reconnect the device.
  */
 static void
 prepare_process (void)

@@ -4,14 +4,14 @@
  * written since an older snapshot.  The file of the older snapshot is then the
  * backing file.
  *
- * The snapshot is read by NBD, if possible from the node that does not serve.
+ * The snapshot is read over NBD, if possible from the node that does not serve.
  * qemu-nbd writes the file, and qemu-img can restore it without duet.  Until
  * the file is complete, it is called FILE.part.  FILE.part.state records which
  * snapshot is being saved and how much was copied.  So an interrupted backup
  * resumes when the same command is run again.
  *
- * A complete file has a label with the id of its snapshot.  So an increment
- * never gets the wrong backing file.
+ * A complete file has a label with the id of its snapshot.  So an incremental
+ * backup never gets the wrong backing file.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -152,7 +152,7 @@ image_copy_remote (const struct image *image, const char *file)
     complain ("%s: %s", file, strerror (errno));
     return false;
   }
-  /* Some servers do not report where they have zeros. */
+  /* If the server cannot report which ranges are zero, read the whole image. */
   if (nbd_can_meta_context (image->nbd, LIBNBD_CONTEXT_BASE_ALLOCATION) != 1)
     copied = copy_plan (
       image, &(struct plan){ .list = &whole, .count = 1, .total = image->size },

@@ -2,10 +2,10 @@
 /*
  * create.c: creates a volume on both nodes of the pair.
  *
- * The host can lose its power after each of these steps:
+ * The command can recover from a power failure after any of its steps:
  *
  *   write the task file (task.h)
- *   write the configuration, with free ports, and copy the image
+ *   write the configuration, with free ports, and copy the --from image, if any
  *   do the same on the other node, and start its units
  *   start the units here; the nodes connect, and the volume can be used
  *   delete the task file
@@ -139,8 +139,8 @@ create_on_peer (const struct creation *creation, bool attempt)
     words[count++] = "--attempt";
   if (request->keep)
     words[count++] = "--keep";
-  /* If the other node still has an old volume of this name, it deletes that
-   * first.
+  /* If the deletion of an earlier volume with this name is still pending,
+   * complete it first, on both nodes.
    */
   status = delete_resume (request->name, true);
   if (status != EXIT_OK)
@@ -321,9 +321,7 @@ create_from_scratch (struct creation *creation)
 
 /* ------------------------------------------------ an interrupted command */
 
-/* Completes the command on the other node, after one of the nodes has lost its
- * power.
- */
+/* Completes the command on the other node, after either node lost power. */
 static int
 finish_on_peer (struct creation *creation)
 {
@@ -336,7 +334,9 @@ finish_on_peer (struct creation *creation)
   if (creation->peer_is_away)
     return PEER_LOST;
   status = create_on_peer (creation, false);
-  /* The volume exists on the other node, which may still be starting. */
+  /* The creation may have failed only because the volume already exists on the
+   * other node.  That node may still be starting, so wait for it to connect.
+   */
   while (status != EXIT_OK && status != PEER_LOST && clock_ms () < until_ms) {
     if (is_connected (name))
       return EXIT_OK;

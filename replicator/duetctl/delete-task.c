@@ -21,8 +21,9 @@ task_flag (const json_t *task, const char *key)
   return json_is_true (json_object_get (task, key));
 }
 
-/* Adds the ports and the id of the local volume to TASK.  TASK may already list
- * an older volume of this name, which the other node still has.
+/* Adds the ports and the id of the local volume to TASK.  Existing entries are
+ * kept.  They belong to an older volume of this name, which the other node has
+ * yet to delete.
  */
 static void
 add_volume (json_t *task, const struct volume_conf *conf, const char *file)

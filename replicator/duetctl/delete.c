@@ -4,9 +4,9 @@
  * if the user wants that.
  *
  * First, the command writes its task file (task.h).  Then it deletes the volume
- * on this node, then on the other node, and then the task file.  Each step can
- * be repeated.  If the other node cannot be reached, the task file stays.  The
- * name can be used again at once on this node.
+ * on this node, and after that on the other node.  Finally, it removes the task
+ * file.  Each step can be repeated.  If the other node cannot be reached, the
+ * task file stays.  The name can be used again at once on this node.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -25,7 +25,8 @@ bool delete_default_proxy_state (const char *name);
  */
 bool delete_data (const char *name, const char *file);
 /* Can the data in FILE be deleted without loss?  This is true if no client has
- * changed it, for example if the volume was not completed.
+ * changed the data, for example because "duetctl create" was interrupted before
+ * the volume could be used.
  */
 bool delete_loses_nothing (const char *name, const struct volume_conf *conf,
                            const char *file);
@@ -42,8 +43,8 @@ int delete_here (const char *name, const char *file, bool with_data);
 json_t *delete_make_task (const struct volume_request *request,
                           const struct volume_conf *conf,
                           const struct conf_node *peer);
-/* Does the remaining steps of TASK.  Returns the exit status, or PEER_LOST
- * after printing an error.
+/* Carries out the remaining steps of TASK.  Returns the exit status, or
+ * PEER_LOST after printing an error.
  */
 int delete_carry_out (const char *name, json_t *task, bool peer_is_away);
 /* Completes an interrupted deletion of a volume of this name, on both nodes if

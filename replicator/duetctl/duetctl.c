@@ -210,7 +210,9 @@ fits (const char *arguments, const char *word)
      values_size (word, &bytes) == NULL);
 }
 
-/* Swaps two arguments that are clearly reversed, as in "wait disk insync". */
+/* Swaps two arguments if the user clearly gave them in the wrong order.  For
+ * example, "wait VOLUME insync" becomes "wait insync VOLUME".
+ */
 static void
 order_words (const char *arguments, int count, char **words)
 {

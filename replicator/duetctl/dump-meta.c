@@ -447,7 +447,7 @@ show_meta (const json_t *dump)
   show_map (json_object_get (dump, "map"));
 }
 
-/* If the user has named the data file instead of its metadata file, prints an
+/* If the user specified the data file instead of its metadata file, prints an
  * error and returns true.
  */
 static bool
@@ -469,7 +469,9 @@ complain_data_file (const char *path, const char *reason)
   return there;
 }
 
-/* Explains what a node would do with a file without a valid superblock. */
+/* Reports that the file PATH has no valid superblock, and explains how a node
+ * would treat the file.
+ */
 static void
 complain_unusable (const char *path, const char *reason)
 {

@@ -39,7 +39,8 @@ owner_of (const char *file)
   return owner;
 }
 
-/* Returns the path of the metadata.  The data may be deleted already.  The
+/* Returns the path of the metadata file.  The path is derived from the data
+ * file's name alone, so this works even if the data file was deleted.  The
  * caller frees the result.
  */
 static char *

@@ -149,8 +149,9 @@ check_raw_disk (const char *from, const char *path)
   return true;
 }
 
-/* Checks the format that qemu-img has detected, because the user has not named
- * one.  Returns false after printing an error.
+/* If the user gave no --format, qemu-img detects the image's format.  This
+ * function checks that it is safe to import the image in that format.  Returns
+ * false after printing an error.
  */
 static bool
 check_found_format (const char *from, const struct image *image,
@@ -324,8 +325,8 @@ copy_image (const struct image *image, const char *to)
   return false;
 }
 
-/* Enlarges the data to the size of the volume.  The new part is zeros.  Returns
- * false after printing an error.
+/* Extends the data file to the size of the volume.  The new part reads as
+ * zeros.  Returns false after printing an error.
  */
 static bool
 extend_file (const char *file, uint64_t size)

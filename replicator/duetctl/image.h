@@ -23,8 +23,8 @@ struct image {
   struct nbd_handle *nbd;
 };
 
-/* Opens the image FROM and checks that it can be copied.  FORMAT is what the
- * user has named, or NULL.  Returns false after printing an error.
+/* Opens the image FROM and checks that it can be copied.  FORMAT is the value
+ * of --format, or NULL.  Returns false after printing an error.
  */
 bool image_open (const char *from, const char *format, struct image *image);
 void image_close (struct image *image);
@@ -39,8 +39,8 @@ bool image_is_remote (const char *from);
 bool image_is_snapshot (const char *from);
 /* Like image_open, for an NBD server or a snapshot. */
 bool image_connect (const char *from, struct image *image);
-/* Copies an image that image_connect has opened to FILE.  Returns false after
- * printing an error.
+/* Copies IMAGE to FILE.  IMAGE must have been opened with image_connect.
+ * Returns false after printing an error.
  */
 bool image_copy_remote (const struct image *image, const char *file);
 

@@ -97,7 +97,9 @@ add_hosts (json_t *list, const char *peer_via)
   json_decref (hosts);
 }
 
-/* Shows the create and delete commands that are not complete on both nodes. */
+/* Lists the create and delete commands that at least one node has yet to
+ * finish.
+ */
 static void
 show_tasks (void)
 {

@@ -151,7 +151,8 @@ check_snapshot (const struct backup_options *options)
   if (asprintf (&export, EXPORTNAME_SNAPSHOT "%s", options->name) == -1)
     abort ();
   /* A node that has just returned may still have a snapshot that was deleted
-   * while it was away.
+   * while the node was away.  The node will soon delete its copy too, so retry
+   * for up to CATCH_UP_MS.
    */
   while (!(same = is_one_snapshot (options, export, why)) &&
          clock_ms () - began_ms < CATCH_UP_MS)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd.h: reads snapshots and volumes by NBD, for backup and rollback.
+ * nbd.h: reads snapshots and volumes over NBD, for backup and rollback.
  */
 #ifndef DUET_DUETCTL_NBD_H
 #define DUET_DUETCTL_NBD_H
@@ -24,7 +24,7 @@ struct plan {
   uint64_t begin; /* data before this offset is not copied */
   struct extent *list;
   size_t count, room;
-  uint64_t total; /* size of all parts */
+  uint64_t total; /* sum of the lengths of the extents in "list" */
 };
 
 /* Connects to a node, but does not open an export yet.  Returns NULL after an
@@ -37,7 +37,7 @@ const char *connect_error (void);
 /* Returns true if the handle NBD is connected to the snapshot with this ID. */
 bool is_snapshot (struct nbd_handle *nbd, const char *id);
 
-/* Checks that all nodes that answer have the same snapshot under this name.
+/* Checks that options->name refers to the same snapshot on all reachable nodes.
  * Returns false after printing an error.
  */
 bool check_snapshot (const struct backup_options *options);
@@ -59,8 +59,8 @@ bool make_plan (struct plan *plan, struct nbd_handle *source,
 /* Removes everything before FROM from the plan. */
 void clip_plan (struct plan *plan, uint64_t from);
 
-/* Collects the options of backup or rollback from the command line.  Call
- * find_nodes next.
+/* backup_options collects the options of a backup or rollback from the command
+ * line.  Call find_nodes next.
  */
 struct command_line;
 struct backup_options backup_options (const struct command_line *line);

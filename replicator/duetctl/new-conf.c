@@ -125,9 +125,9 @@ print_conf (FILE *out, const struct creation *creation)
   }
 }
 
-/* Writes the configuration, so that the group of the folder can read it.
- * Replaces an existing file only if this command has written it.  Returns false
- * after printing an error.
+/* Writes the configuration file.  The file gets the same group as FOLDER, and
+ * is readable by that group.  An existing file is replaced only if this command
+ * wrote it.  Returns false after printing an error.
  */
 static bool
 write_conf (const struct creation *creation, int folder)

@@ -24,8 +24,9 @@ enum {
   CONNECTED = 3 /* SS_CONNECTED of linux/net.h */
 };
 
-/* Renames FOLDER/OLD.END to FOLDER/NEW.END.  Returns false after printing an
- * error.
+/* Renames one of the volume's files in FOLDER from request->name to
+ * request->new_name.  END is the suffix of both names, for example ".conf".
+ * Returns false after printing an error.
  */
 static bool
 move (const char *folder, const char *end, const struct volume_request *request)
@@ -48,8 +49,8 @@ move (const char *folder, const char *end, const struct volume_request *request)
   return moved;
 }
 
-/* Checks that "move" with these arguments would not find its target in use.
- * Returns false after printing an error.
+/* A dry run of move(): if the file exists under its old name, checks that the
+ * new name is free.  Returns false after printing an error.
  */
 static bool
 check_target (const char *folder, const char *end,
@@ -95,8 +96,9 @@ move_volume (const struct volume_request *request,
 {
   if (!for_each_file (request, conf, move))
     return false;
-  /* Only the proxy's lock file and spare files still have the old name.  The
-   * proxy creates new ones, so an error does not stop the rename.
+  /* Delete the proxy's lock file and spare files, the only files of the proxy
+   * that still have the old name.  The proxy creates new ones, so the rename
+   * continues even if this deletion fails.
    */
   if (conf_find (conf, "proxy-state") == NULL)
     delete_default_proxy_state (request->name);
@@ -145,9 +147,9 @@ check_unused (const struct volume_request *request)
   return clients == 0;
 }
 
-/* Checks that no create or delete command for NAME is unfinished.  duetctl
- * finish would repeat that command after the rename.  Returns false after
- * printing an error.
+/* Refuses the rename if a create or delete command for NAME is still pending,
+ * because "duetctl finish" would repeat that command after the rename.  Returns
+ * false after printing an error.
  */
 static bool
 check_no_task (const char *name)

@@ -43,7 +43,7 @@ struct rollback {
    */
   char safety[NAME];
   bool resumes;     /* continues an interrupted rollback */
-  bool has_clients; /* other clients are connected, because of --force */
+  bool has_clients; /* other clients are connected, which --force allows */
   uint64_t size;    /* size of the volume before the rollback */
   uint64_t written;
 };

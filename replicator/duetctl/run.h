@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * run.h: runs other programs on this machine, and duetctl on the other node.
+ * run.h: runs other programs on this machine and runs duetctl on the other
+ * node.
  */
 #ifndef DUET_DUETCTL_RUN_H
 #define DUET_DUETCTL_RUN_H

@@ -67,8 +67,9 @@ add_address (struct command *command, const char *key,
        v6 ? "]" : "", port);
 }
 
-/* Adds the parameters for the plugin of TABLE.  The plugin checks the values
- * again, but cannot report the line in VOLUME.conf.
+/* Adds the settings in CONF that belong to TABLE (the node's options or the
+ * proxy's) to COMMAND, and validates their values.  The plugin validates them
+ * too, but cannot report which line of VOLUME.conf is wrong.
  */
 static void
 add_parameters (struct command *command, const struct volume_conf *conf,

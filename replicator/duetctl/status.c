@@ -390,9 +390,10 @@ fitting (const char *line, int length, int columns)
   return columns;
 }
 
-/* Draws the table from the upper left corner, as far as the terminal has room,
- * and deletes the rest of the old one.  Long lines are continued on the next
- * line, because the end of a reason tells the user what to do.
+/* Draws as much of the status table as fits, starting in the terminal's upper
+ * left corner.  Erases what remains of the previous table.  Long lines are
+ * wrapped rather than cut off, because the explanation of a node's state ends
+ * with what the user should do.
  */
 static void
 draw (const char *table, bool first)

@@ -49,8 +49,9 @@ ask_proxy (const char *volume, const char *export)
   return answer;
 }
 
-/* Sends the take or release command EXPORT to the proxy, and stores in HOLDER
- * which host may write now.  Returns the exit status.
+/* Asks the proxy to take or release the volume.  The request is encoded in
+ * EXPORT, a special NBD export name.  Sets HOLDER to the host that may write
+ * now.  Returns the exit status.
  */
 static int
 claim (const char *volume, const char *export,

@@ -26,9 +26,10 @@ is_enabled (const char *unit)
   return run_quietly (words) == 0;
 }
 
-/* Enables and starts both units.  If both are already enabled, "duetctl finish"
- * skips the enable step.  That command runs repeatedly while the peer is away,
- * and each "systemctl enable" would reload systemd, even if nothing changed.
+/* Enables and starts both units.  When called from "duetctl finish", this
+ * function skips "systemctl enable" if both units are already enabled.
+ * "duetctl finish" retries as long as the peer is away, and each "systemctl
+ * enable" would reload systemd, even if nothing changed.
  */
 static int
 enable_and_start (const char *node, const char *socket)

@@ -47,7 +47,7 @@ int delete_volume (const struct volume_request *request);
  * volumes if it is NULL.  Returns the exit status.
  */
 int finish_volumes (const char *volume);
-/* Does this process run duetctl finish? */
+/* Returns true if the current command is "duetctl finish". */
 bool is_finishing (void);
 /* Starts `duetctl finish` in the background.  It runs until the other node is
  * back.
@@ -89,8 +89,9 @@ enum { NUMBER_MAX = 999 };
  */
 unsigned port_taken (const struct volumes *volumes, const char *name,
                      const struct volume_conf *pair, long number);
-/* Returns the port KEY ("link-port", "nbd-port", "http" or "proxy-http") of
- * PAIR plus the offset NUMBER, or 0 if KEY is not set.
+/* Looks up a base port in PAIR, and returns that port plus NUMBER.  KEY selects
+ * the port: "link-port", "nbd-port", "http" or "proxy-http".  Returns 0 if KEY
+ * is not set.
  */
 unsigned port_of_number (const struct volume_conf *pair, const char *key,
                          long number);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client-export.c: information for a client about an export, which is the
- * volume or a snapshot, and about the list of exports.
+ * client-export.c: lists the exports for a client, and describes each export on
+ * request.  An export is the volume or a snapshot.
  *
  * A client asks for this information with options in the NBD handshake.  The
  * reply to such an option waits until nodes have answered.  Their answer about

@@ -136,8 +136,10 @@ save_client (const struct client *client, struct handover *handover)
   handover_put (handover, client->nbd.no_zeroes);
   handover_put (handover, client->nbd.structured);
   handover_put (handover, client->nbd.extents);
-  /* The upper bits identify a kernel device.  Older releases read the number as
-   * a boolean.
+  /* Bit 0 is knows_export.  The upper bits identify the client's kernel device,
+   * and are 0 for other clients.  Older releases read the whole value as the
+   * boolean knows_export.  They get the right result, because a client is
+   * identified as a device only after knows_export is set.
    */
   handover_put (handover,
                 client->knows_export |

@@ -81,7 +81,8 @@ struct client {
  * memory.
  */
 struct client *client_new (struct clients *clients, int fd);
-/* Queues the client for clients_flush, at the end of this round of the loop. */
+/* Queues the client for clients_flush, at the end of this event loop iteration.
+ */
 void client_schedule (struct client *client);
 void client_watch (struct client *client, uint32_t events);
 /* Processes the complete messages in the receive buffer.  Stops early if too
@@ -106,7 +107,7 @@ bool client_take_claim (struct client *client,
 bool client_await_export (struct client *client,
                           const struct nbd_message *option);
 /* client_export returns the export info for the answer to OPTION.  Call
- * client_answered after the answer was created.
+ * client_answered once the answer is built.
  */
 const struct nbd_export *client_export (struct client *client,
                                         const struct nbd_message *option,
@@ -118,8 +119,8 @@ void client_answered (struct client *client, const struct nbd_message *option);
 void client_cancel_export (struct client *client, bool waits);
 /* Returns the snapshot that the client reads, or NULL for the volume. */
 struct proxy_snapshot *client_current_snapshot (const struct client *client);
-/* Save and restore, in a live upgrade, which snapshot the client reads.
- * Restoring fails if there is no memory or the data is invalid.
+/* These functions carry a client's choice of snapshot across a live upgrade.
+ * client_load_snapshot fails if there is no memory or the data is invalid.
  */
 void client_save_snapshot (const struct client *client,
                            struct handover *handover);

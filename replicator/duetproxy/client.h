@@ -52,18 +52,18 @@ void clients_add (struct clients *clients, int fd);
 void clients_end_silent (struct clients *clients);
 
 /* If the volume has grown, lets clients access the added part.  Also closes the
- * connections that have asked for the size without opening the volume:
- * kernel/attachment.c keeps such a connection to be notified of a new size.
- * Called at the end of each round of the loop.
+ * connections that asked for the size without opening the volume.
+ * kernel/attachment.c keeps such a connection open, and takes its closing as a
+ * sign that the size changed.  Called at the end of each event loop iteration.
  */
 void clients_grow (struct clients *clients);
 
 /* Every few seconds, checks for clients whose machine no longer responds, and
- * ends their connections.  Called at the end of each round of the loop.
+ * ends their connections.  Called at the end of each event loop iteration.
  */
 void clients_end_dead (struct clients *clients);
 /* Sends queued answers, resumes clients that had to wait, and frees those that
- * have ended.  Called at the end of each round of the loop.
+ * have ended.  Called at the end of each event loop iteration.
  */
 void clients_flush (struct clients *clients);
 
@@ -83,7 +83,8 @@ bool clients_are_idle (const struct clients *clients);
 
 /* clients_save saves all clients with their in-flight requests and unsent
  * answers, for a live upgrade.  Call it after clients_pause.  clients_load
- * restores them, in the loop.  Both return false if there is no memory.
+ * restores the clients, and must run on the event loop thread.  Both functions
+ * return false if there is no memory.
  */
 bool clients_save (struct clients *clients, struct handover *handover);
 bool clients_load (struct clients *clients, struct handover *handover);

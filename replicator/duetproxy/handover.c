@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * handover.c: saves numbers, bytes and file descriptors across the exec of a
- * live upgrade.  An environment variable names the descriptor of the memfd.
+ * live upgrade.  The saved state is kept in a memfd.  The new program finds the
+ * memfd's descriptor number in an environment variable.
  */
 #include <fcntl.h>
 #include <stdlib.h>

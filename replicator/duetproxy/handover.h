@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * handover.h: the state that a proxy passes across exec in a live upgrade: its
- * sockets, what clients know about the volume, and their in-flight requests.  A
- * number has 8 bytes, in host byte order.  A newer release can read what an
- * older one has written.
+ * sockets, what clients know about the volume, and their in-flight requests.
+ * Each integer in the state is stored as 8 bytes in host byte order.  A newer
+ * release can read what an older one has written.
  */
 #ifndef DUET_HANDOVER_H
 #define DUET_HANDOVER_H

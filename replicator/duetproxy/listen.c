@@ -110,7 +110,9 @@ listen_tcp (struct listeners *listeners, const char *host, const char *port)
     return -1;
   }
   for (address = found; address != NULL; address = address->ai_next)
-    /* A name can have IPv6 addresses although the machine has no IPv6. */
+    /* Skip addresses that this machine cannot use.  For example, a host name
+     * can resolve to IPv6 addresses on a machine without IPv6.
+     */
     if (listen_at (listeners, address) == -1 &&
         (errno != EAFNOSUPPORT && errno != EADDRNOTAVAIL))
       last = errno;

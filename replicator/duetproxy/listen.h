@@ -47,7 +47,7 @@ int listen_start (struct listeners *listeners, struct clients *clients);
 /* Pauses or resumes accepting clients.  Call this only in the loop thread. */
 void listen_pause (struct listeners *listeners, bool paused);
 /* Resumes accepting after a lack of descriptors.  Called at the end of each
- * round of the loop.
+ * event loop iteration.
  */
 void listen_step (struct listeners *listeners);
 /* Closes the sockets.  Call this in the loop thread, or when it has ended. */

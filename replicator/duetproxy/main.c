@@ -212,7 +212,7 @@ open_sockets (void)
                      command.port != NULL ? command.port : "10809");
 }
 
-/* Reads the keys for the TLS of clients. */
+/* Reads the TLS keys for client connections. */
 static int
 read_keys (void)
 {
@@ -242,8 +242,8 @@ on_round (void *opaque)
   }
 }
 
-/* Does the setup steps that can fail.  They run before the fork, so that the
- * user sees their errors.
+/* Performs the setup steps that can fail.  They run before the fork, so that
+ * the user sees their errors.
  */
 static int
 get_ready (void)

@@ -25,7 +25,7 @@
 enum {
   TIMEOUT_MS = 30000,
   TEXT_MAX = 2048,
-  NAME_MAX_BYTES = 16, /* longest name of a program in the kernel */
+  NAME_MAX_BYTES = 16, /* the kernel's size limit for a process name */
 };
 
 static socklen_t

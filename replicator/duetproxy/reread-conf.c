@@ -66,8 +66,9 @@ is_same (char *const *words, char *const *others)
   return *words == NULL && *others == NULL;
 }
 
-/* Exits if the state= file in WORDS cannot be loaded.  A locked file is
- * accepted, because the old program holds the lock.
+/* Exits if the state= file in WORDS cannot be loaded.  This check runs before a
+ * live upgrade, while the running proxy still holds the file's lock.  So a
+ * locked file is accepted.
  */
 static void
 check_state (char *const *words)

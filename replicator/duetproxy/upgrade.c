@@ -201,8 +201,8 @@ read_errors (int fd, char text[TEXT_MAX])
     close (fd);
 }
 
-/* Runs WORDS, and writes its standard error to WHY.  Returns the wait status,
- * or -1.
+/* Runs the new program with WORDS as its argv, and captures the program's
+ * standard error in WHY.  Returns the wait status, or -1.
  */
 static int
 run (char **words, char why[TEXT_MAX])

@@ -28,7 +28,7 @@ void upgrade_ready (struct proxy *proxy, struct listeners *listeners,
  */
 void upgrade_take_clients (void);
 
-/* Called in each round of the loop. */
+/* Called in each event loop iteration. */
 void upgrade_step (void);
 /* Does the upgrade, in the main thread.  Returns only if it fails.  The working
  * directory is then the one in which the program was started.

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * driver.h: commands to the kernel's NBD driver, by generic netlink.
+ * driver.h: commands to the kernel's NBD driver, over generic netlink.
  *
- * The driver stores a string for each device, the backend identifier.  It
- * refuses a command for a device that has another backend.
+ * The driver stores a string for each device, the backend identifier.  A
+ * command that reconfigures a device includes the identifier that the caller
+ * expects.  The driver refuses the command if the two identifiers differ.
  */
 #ifndef DUET_KERNEL_DRIVER_H
 #define DUET_KERNEL_DRIVER_H

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * path.c: asks the kernel's TCP about the connection to the peer.
+ * path.c: reads the kernel's TCP statistics for the connection to the peer, to
+ * detect whether data is arriving or the network is interrupted.
  */
 #include <linux/tcp.h>
 #include <netinet/in.h>

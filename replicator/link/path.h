@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * path.h: asks the kernel's TCP about the connection to the peer: whether parts
- * of frames arrive, and whether the network was interrupted.
+ * path.h: reads the kernel's TCP statistics for the connection to the peer.
+ * They show whether parts of frames arrive, and whether the network was
+ * interrupted.
  */
 #ifndef DUET_PATH_H
 #define DUET_PATH_H

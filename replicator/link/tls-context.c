@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * tls-context.c: reads the keys for the TLS of the link, and explains why a
- * handshake has failed, with the names of the tls- options.
+ * tls-context.c: reads the link's TLS keys, and explains why a handshake has
+ * failed, with the names of the tls- options.
  *
  * With a pre-shared key, any node that has the key is accepted.  The file has
  * lines NAME:KEY, as psktool writes them, and no name twice.  The connecting
@@ -42,7 +42,8 @@ enum {
 };
 
 /* AES comes first, because it is several times faster than ChaCha20 on
- * processors with AES instructions.  GnuTLS prefers ChaCha20 to AES-128.
+ * processors with AES instructions.  The order is set explicitly, because by
+ * default GnuTLS prefers ChaCha20 to AES-128.
  */
 #define CIPHERS                                                         \
   "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+AES-256-GCM:+AES-128-GCM" \

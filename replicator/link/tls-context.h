@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * tls-context.h: the keys for the TLS of the link.  Both nodes have the same
- * options, and each verifies the other.  The link uses only TLS 1.3, without
- * resumption of sessions.
+ * tls-context.h: the link's TLS keys.  Both nodes have the same options, and
+ * each verifies the other.  The link uses only TLS 1.3, without resumption of
+ * sessions.
  */
 #ifndef DUET_TLS_CONTEXT_H
 #define DUET_TLS_CONTEXT_H

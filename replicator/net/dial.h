@@ -45,9 +45,8 @@ void dial_begin (struct dial *dial, const struct lookup_address *addresses,
 /* Advances the connection attempts.  Call this when a socket is ready, and from
  * time to time.  Returns a connected, non-blocking socket, which belongs to the
  * caller.  Returns -1 with EINPROGRESS if there is none yet, or with another
- * errno if no address or no time is left.  If the caller rejects the
- * connection, it calls dial_reject, and then this function for the next
- * address.
+ * errno if no address or no time is left.  To reject the connection, call
+ * dial_reject.  Then call dial_advance again to try the next address.
  */
 int dial_advance (struct dial *dial);
 
@@ -59,15 +58,15 @@ void dial_reject (struct dial *dial, const char *why);
 /* Fills POLLS with the sockets that the caller must wait for. */
 void dial_polls (const struct dial *dial,
                  struct pollfd polls[LOOKUP_ADDRESSES]);
-/* Returns the time at which the attempts must be advanced even if no socket is
- * ready.
+/* Returns the time at which the caller must call dial_advance, even if no
+ * socket is ready.
  */
 uint64_t dial_wake_ms (const struct dial *dial);
 
 /* Is there another address that may still work? */
 bool dial_has_more (const struct dial *dial);
 
-/* Returns the address that came closest to a connection, or NULL. */
+/* Returns the connection attempt that got furthest, or NULL. */
 const struct dial_try *dial_best (const struct dial *dial);
 
 /* Have all addresses refused the connection? */

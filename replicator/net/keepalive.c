@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * keepalive.c: finds out by TCP whether the other machine is dead.
+ * keepalive.c: uses TCP keepalive probes and acknowledgements to detect that
+ * the machine at the other end of a connection is dead.
  */
 #include <netinet/in.h>
 #include <netinet/tcp.h>

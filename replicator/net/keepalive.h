@@ -21,10 +21,11 @@
 void keepalive_start (int fd, int idle_s, int interval_s, int probes);
 
 /* Shuts down the connection if data is in flight and the other machine has
- * acknowledged nothing for LIMIT_MS.  In this state, the kernel sends no
- * keepalive probes.  A machine whose program is slow or stopped still
- * acknowledges, so its connection stays.  TCP_USER_TIMEOUT would end that one,
- * too.  Returns true if the connection was shut down.
+ * acknowledged nothing for LIMIT_MS.  Keepalive does not cover this case,
+ * because the kernel sends no probes while data is in flight.  If the remote
+ * program is only slow or stopped, its machine still acknowledges, so the
+ * connection stays open.  TCP_USER_TIMEOUT is not used, because it would also
+ * disconnect such a program.  Returns true if the connection was shut down.
  */
 bool keepalive_end_dead (int fd, uint64_t limit_ms);
 

@@ -14,10 +14,10 @@
  * Sending: a record has up to 16 KiB.  Short iovec entries, for example the
  * header and the payload of a frame, are copied into one record.  An entry that
  * fills a record is not copied.  GnuTLS encrypts into its own memory, and the
- * result is copied to "encrypted".  One send takes up to ENCRYPTED_MAX bytes of
- * that.
+ * result is copied to the buffer "encrypted".  Each system call sends at most
+ * ENCRYPTED_MAX bytes from that buffer.
  *
- * Receiving: one recv takes up to RECEIVED_MAX bytes.  GnuTLS copies and
+ * Receiving: each recv reads at most RECEIVED_MAX bytes.  GnuTLS copies and
  * decrypts them, and the data is copied to the caller's buffer.
  *
  * Even with TLS, an attacker in the network can end a connection.  So the end

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * tls.h: TLS for a channel.  Only channel.c calls these functions.  The code
- * that reads the keys creates the context.
+ * tls.h: TLS for a channel.  Only channel.c calls these functions.  The keys
+ * are in a struct tls_context, which link/tls-context.c or proxy/tls-files.c
+ * creates.
  */
 #ifndef DUET_TLS_H
 #define DUET_TLS_H
@@ -54,8 +55,9 @@ struct tls_context {
 /* Frees the parts of CONTEXT that belong to GnuTLS. */
 void tls_context_clear (struct tls_context *context);
 
-/* Creates the TLS state of a channel.  channel.h explains the functions.
- * Returns NULL if there is no memory.
+/* tls_new creates the TLS state of a channel, or returns NULL if there is no
+ * memory.  The functions after it implement the corresponding channel
+ * functions, which channel.h documents.
  */
 struct tls *tls_new (const struct tls_context *context, bool is_client);
 enum channel_progress tls_handshake (struct channel *channel, const char **why);

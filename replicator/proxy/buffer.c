@@ -10,8 +10,9 @@
 #include "buffer.h"
 
 /* If a receive buffer's chunk has less free space than this, input_reserve
- * moves the unprocessed bytes to a new chunk.  Exception: ROOM_MIN or more
- * unprocessed bytes stay in place, as long as their message fits.
+ * moves the unprocessed bytes to a new chunk.  Exception: if there are at least
+ * ROOM_MIN unprocessed bytes, and the rest of their message fits into the
+ * current chunk, they are not moved.
  */
 enum { ROOM_MIN = 16 << 10 };
 

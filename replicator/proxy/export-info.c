@@ -51,11 +51,11 @@ waits_init (struct proxy *proxy)
 }
 
 /* Sends an internal request ahead of all client requests, to get a first answer
- * early.  The proxy remembers a node's generation only after an answer.
- * Without its peer, even a primary continues only for a proxy that presents a
- * generation.  So if the backup failed before the first answer, the primary
- * would have to refuse this proxy until the backup returned
- * (docs/architecture.md, "Who may serve").
+ * early.  The proxy remembers a node's generation only after an answer.  A node
+ * that has lost its peer accepts a proxy only if the proxy presents a
+ * generation.  This applies even to the primary.  So if the backup failed
+ * before the first answer, the primary would have to refuse this proxy until
+ * the backup returned (docs/architecture.md, "Who may serve").
  */
 static void
 ask_first (struct proxy *proxy)
@@ -95,10 +95,10 @@ await_client_report (const struct proxy *proxy, struct proxy_wait *wait,
   return !users_are_unreported (proxy) || now_ms >= wait->count_ms;
 }
 
-/* Tests whether the session still works, before a client learns the size.  A
- * node whose volume has grown ends its sessions, but an idle proxy may not have
- * noticed yet.  The wait is short, because all nodes may be down.  Returns true
- * when the wait is over.
+/* Delays reporting the size to a new client until a test read shows that the
+ * session still works.  A node whose volume has grown ends its sessions, but an
+ * idle proxy may not have noticed yet.  The wait is limited to PROXY_CHECK_MS,
+ * because all nodes may be down.  Returns true when the wait is over.
  */
 static bool
 await_session_check (struct proxy *proxy, struct proxy_wait *wait,
@@ -123,11 +123,11 @@ is_resized (const struct proxy *proxy)
     proxy->session.info.size_bytes != proxy->info.size_bytes;
 }
 
-/* Sends a request if the session has a new generation or size, because the
- * proxy adopts both only after an answer.  Otherwise an idle proxy would
- * present an outdated generation in its next handshake.  A node that missed
- * another client's writes could then accept the proxy.  Clients may also be
- * waiting for the new size.
+/* Sends a dummy read to the node if the session has a new generation or size.
+ * The proxy adopts these values only after the node answers a request.  Without
+ * the read, an idle proxy would present an outdated generation in its next
+ * handshake.  A node that missed another client's writes could then accept the
+ * proxy.  Clients may also be waiting for the new size.
  */
 static void
 check_if_changed (struct proxy *proxy)
@@ -138,9 +138,10 @@ check_if_changed (struct proxy *proxy)
 
 /* Is it time to send a heartbeat request?  A node can report the end of a
  * session only in reply to a request.  So the proxy sends heartbeats while its
- * clients are idle.  Otherwise, a primary that lost its backup would stay in
- * the state "candidate" and not serve.  Heartbeats also reveal a resize, so
- * that an idle kernel device grows with its volume.
+ * clients are idle.  A primary that loses its backup depends on this: it ends
+ * its sessions, and stays in the state "candidate", not serving, until a proxy
+ * reconnects.  Heartbeats also reveal a resize, so that an idle kernel device
+ * grows with its volume.
  */
 static bool
 is_heartbeat_due (const struct proxy *proxy)

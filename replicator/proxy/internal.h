@@ -172,7 +172,7 @@ struct proxy {
   _Atomic (struct proxy_task *) tasks;
   void (*on_round) (void *opaque);
   void *round_opaque;
-  uint64_t now_us; /* start of this round of the loop */
+  uint64_t now_us; /* start of this event loop iteration */
   uint64_t tick_ms;
   bool ended;
 
@@ -200,9 +200,9 @@ struct proxy {
    * next attempt.
    */
   uint64_t join_ms;
-  /* Connections with data to be sent in this round. */
+  /* Connections that have data to send in this event loop iteration. */
   struct conn_list writing;
-  /* Connections that are freed at the end of the round. */
+  /* Connections to free at the end of this event loop iteration. */
   struct conn_list closed;
   struct pool pool;
   uint64_t trim_ms; /* time of the next pool_trim */
@@ -328,8 +328,9 @@ void proxy_event_locked (struct proxy *proxy, enum route_event_type type,
  */
 int loop_init (struct proxy *proxy);
 
-/* Is the live session in a generation in which no request of this proxy was
- * answered yet?  The proxy remembers a generation only after its first answer.
+/* Returns true if the live session's generation is still new to the proxy.  The
+ * proxy records a generation only after a node answers one of the proxy's
+ * requests in that generation.
  */
 bool proxy_is_fresh (const struct proxy *proxy);
 
@@ -347,8 +348,8 @@ void session_adopt_locked (struct proxy *proxy, const struct session *session,
  */
 void session_add_conn_locked (struct proxy *proxy, struct conn *conn);
 
-/* Called when all connections that could be opened were added.  WHY explains
- * why one could not be opened, or is NULL.
+/* Called at the end of an attempt to add connections to the live session.  If a
+ * connection failed to open, WHY is the reason.  Otherwise WHY is NULL.
  */
 void session_joined_locked (struct proxy *proxy, const char *why);
 
@@ -386,8 +387,8 @@ struct conn *conn_new (struct proxy *proxy, struct opening *opening,
  */
 int conn_watch (struct conn *conn);
 
-/* Sends SENDING->call at the end of the round.  COOKIE is unique.  Its low bits
- * are a free index of proxy->sendings.
+/* Sends SENDING->call at the end of this event loop iteration.  COOKIE is
+ * unique.  Its low bits are a free index of proxy->sendings.
  */
 void conn_send (struct conn *conn, struct sending *sending, uint64_t cookie);
 void conn_flush (struct conn *conn);
@@ -408,8 +409,9 @@ request_of (struct sending *sending)
 /* Sends all requests that may be sent. */
 void requests_send (struct proxy *proxy);
 /* requests_lost requeues the requests of a lost session.  requests_fence fails
- * the requests of fenced programs.  requests_tick fails those that were dropped
- * or have reached the give-up= timeout.  requests_end fails all at shutdown.
+ * the requests of fenced clients.  requests_tick fails any request that reached
+ * the give-up= timeout, and any unsent request whose client disconnected
+ * (proxy_drop).  requests_end fails all requests at shutdown.
  */
 void requests_lost (struct proxy *proxy);
 void requests_fence (struct proxy *proxy);
@@ -421,7 +423,9 @@ void requests_end (struct proxy *proxy);
 void requests_saved (struct proxy *proxy);
 void requests_enter (struct proxy *proxy);
 
-/* Saves the generation of the live session, because it has answered. */
+/* Records the live session's generation as the one that last served this proxy
+ * (last-served.h).  Call this when the node answers a request.
+ */
 void request_record_generation (struct proxy *proxy);
 
 /* --------------------------------------------------------- export-info.c */
@@ -465,7 +469,7 @@ void unflushed_forget (struct proxy *proxy);
 bool user_enter (struct proxy *proxy, struct proxy_user *user);
 /* May the request be sent to the live session? */
 bool user_may_send (const struct proxy *proxy, const struct proxy_user *user);
-/* Records that USER has written or read data.  From now on, its program is
+/* Records that USER has written or read data.  From now on, its process is
  * fenced when another host takes the volume.
  */
 void user_record_io (struct proxy_user *user);
@@ -482,7 +486,7 @@ void users_wrote (struct proxy *proxy);
 
 /* Replaces the session if a value sent in its handshake is outdated: the
  * fencing token, the request to take or release the volume, or the idle flag.
- * Fails the requests of fenced programs.
+ * Fails the requests of fenced clients.
  */
 void users_step (struct proxy *proxy);
 
@@ -502,7 +506,9 @@ void claim_step (struct proxy *proxy);
 
 /* Begins a request to a snapshot. */
 void snapshot_begin (struct proxy *proxy, struct proxy_request *request);
-/* Closes the connection to the snapshot's node, and begins a new search. */
+/* Closes the connection to the snapshot's node, and searches again for a node
+ * that has the snapshot.
+ */
 void snapshot_lost (struct proxy_snapshot *snapshot, const char *why);
 /* The loop calls snapshots_tick at each timer tick, snapshots_send in each
  * iteration, and snapshots_end at shutdown.

@@ -2,11 +2,12 @@
 /*
  * loop.c: the thread that serves all clients and nodes.
  *
- * In each round, the thread processes all input, and then sends the resulting
- * requests and answers, with one system call for each connection.  The thread
- * also reads the clock and runs the timers that drive node selection (route.h).
- * It never waits for a node, a file, or a lock that is held during such a wait,
- * so that nothing delays a failover.
+ * In each iteration of its event loop (a "round"), the thread processes all
+ * input, and then sends the resulting requests and answers, with one system
+ * call for each connection.  The thread also reads the clock and runs the
+ * timers that drive node selection (route.h).  It never waits for a node, a
+ * file, or a lock that is held during such a wait, so that nothing delays a
+ * failover.
  */
 #include <assert.h>
 #include <errno.h>
@@ -184,7 +185,9 @@ flush_all (struct proxy *proxy)
   }
 }
 
-/* Ends a round: sends requests and answers, and frees closed connections. */
+/* Ends an event loop iteration: sends requests and answers, and frees closed
+ * connections.
+ */
 static void
 end_round (struct proxy *proxy)
 {
@@ -208,7 +211,8 @@ end_round (struct proxy *proxy)
       proxy->on_round (proxy->round_opaque);
     flush_all (proxy);
   } while (proxy->may_send && proxy->waiting > 0 && proxy->live);
-  /* Free closed connections only now: events of this round may point to them.
+  /* Free closed connections only now: events of this loop iteration may point
+   * to them.
    */
   while ((conn = STAILQ_FIRST (&proxy->closed)) != NULL) {
     STAILQ_REMOVE_HEAD (&proxy->closed, closed);

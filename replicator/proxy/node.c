@@ -82,8 +82,8 @@ needed_bytes (const struct proxy *proxy, const struct export_info *info)
   return proxy->users > 0 ? proxy->advertised_bytes : 0;
 }
 
-/* Does the node have the size and features that were advertised to clients?
- * Otherwise MESSAGE says what differs.
+/* Returns true if the node has the size and features that were advertised to
+ * clients.  If it does not, describes the difference in MESSAGE.
  */
 static bool
 fits_locked (const struct proxy *proxy, const struct export_info *info,

@@ -273,9 +273,10 @@ is_transient (int error)
   return error == ENOSPC || error == EDQUOT || error == EROFS || error == EIO;
 }
 
-/* Reserves session numbers, so that an unwritable state file is noticed at the
- * start.  If the file existed, clients may be waiting for this proxy.  Then the
- * proxy starts in spite of a transient error, and reports the error.
+/* Reserves the first session numbers by writing them to the state file.  This
+ * reveals at startup whether the file is writable.  If the file existed,
+ * clients may be waiting for this proxy.  Then the proxy starts in spite of a
+ * transient error, and reports the error.
  */
 static bool
 reserve_first (struct proxy *proxy, bool has_saved_state)

@@ -40,8 +40,8 @@ struct proxy;
 /* The state that a proxy passes to the new program in a live upgrade. */
 struct proxy_saved {
   uint64_t client, session, volume;
-  /* The fencing token and the programs that use the volume, in the format of
-   * turnfile.c; "": unknown.
+  /* The fencing token and the client processes that use the volume, in the
+   * format of turnfile.c; "": unknown.
    */
   char turns[TURNFILE_MAX];
   struct gen_id generation;
@@ -56,8 +56,9 @@ struct proxy *proxy_new (const struct proxy_config *config, char *error,
                          size_t error_size);
 void proxy_free (struct proxy *proxy);
 
-/* Writes the state file, if there is one, to test before a live upgrade that
- * the new program can use it.  Returns false after an error.
+/* Writes the state file, if there is one.  Call this before a live upgrade, to
+ * make sure that the new program will be able to use the file.  Returns false
+ * after an error.
  */
 bool proxy_write_state_file (struct proxy *proxy);
 /* Continues with the state of the predecessor.  Call this before proxy_start.
@@ -65,8 +66,8 @@ bool proxy_write_state_file (struct proxy *proxy);
 void proxy_load_state (struct proxy *proxy, const struct proxy_saved *saved);
 /* Returns the state for the successor.  Loop thread only. */
 void proxy_save_state (const struct proxy *proxy, struct proxy_saved *saved);
-/* If there are unflushed writes, sends a flush in the next round of the loop.
- * Loop thread only.
+/* If there are unflushed writes, sends a flush in the next event loop
+ * iteration.  Loop thread only.
  */
 void proxy_flush_soon (struct proxy *proxy);
 
@@ -101,13 +102,14 @@ struct proxy_source {
 int proxy_watch (struct proxy *proxy, int fd, uint32_t events,
                  struct proxy_source *source, bool modify);
 
-/* Sets a function that is called at the end of each round of the loop.  It can
- * send all answers of the round at once.  Call this before proxy_start.
+/* Sets a function that is called at the end of each event loop iteration.  The
+ * function can send all answers of that iteration at once.  Call this before
+ * proxy_start.
  */
 void proxy_on_round (struct proxy *proxy, void (*call) (void *opaque),
                      void *opaque);
 
-/* Returns the time at which the current round of the loop began. */
+/* Returns the time at which the current event loop iteration began. */
 uint64_t proxy_now_us (const struct proxy *proxy);
 
 /* Returns the pool for received data. */
@@ -132,8 +134,9 @@ void proxy_post (struct proxy *proxy, struct proxy_task *task);
 
 /* The host that last used the volume, as far as the proxy knows. */
 struct proxy_holder {
-  uint64_t turn;  /* the host's fencing token (turns.h); 0: none */
-  uint64_t since; /* seconds since 1970 */
+  uint64_t turn; /* the host's fencing token (turns.h); 0: none */
+  /* Time of the host's first write, in seconds since 1970. */
+  uint64_t since;
   char host[EXPORTNAME_HOST_MAX]; /* empty: the host has released the volume */
 };
 
@@ -143,8 +146,8 @@ struct proxy_holder proxy_holder (const struct proxy *proxy);
 /* A command to take the volume for this host, or to release it. */
 struct proxy_claim {
   enum export_claim claim;
-  /* Called in the loop when the command has ended.  ERROR is NULL if it has
-   * succeeded.
+  /* Called on the loop thread when the command has ended.  ERROR is NULL if it
+   * has succeeded.
    */
   void (*done) (struct proxy_claim *claim, const char *error);
   uint64_t end_ms; /* deadline; set by the proxy */
@@ -215,9 +218,9 @@ struct proxy_request {
   /* The client's connection; NULL: the proxy's own request. */
   struct proxy_user *user;
   struct proxy_snapshot *snapshot; /* the snapshot to read; NULL: the volume */
-  /* Called in the loop when the request has ended.  ERROR is 0, the errno of
-   * the node, EIO after the time limit, or ESHUTDOWN if the proxy ends or the
-   * request was dropped.  DONE may call proxy_begin, but not proxy_drop.
+  /* Called on the loop thread when the request has ended.  ERROR is 0, the
+   * errno of the node, EIO after the time limit, or ESHUTDOWN if the proxy ends
+   * or the request was dropped.  DONE may call proxy_begin, but not proxy_drop.
    */
   void (*done) (struct proxy_request *request, int error);
 
@@ -233,7 +236,8 @@ struct proxy_request {
   uint32_t length_done;
   struct sending sending;
   uint64_t began_us, end_ms;
-  /* This change (last-served.h) must be durable before the answer is passed on.
+  /* Sequence number of an update to the state file (last-served.h).  The client
+   * gets its answer only after that update is durable.
    */
   uint64_t change;
   int error;
@@ -265,19 +269,21 @@ struct proxy_request {
  */
 void proxy_begin (struct proxy *proxy, struct proxy_request *request);
 
-/* Cancels the request of a client that has disconnected.  A request in flight
- * ends with its answer, any other one at the next tick.  Loop thread only.
+/* Cancels the request of a client that has disconnected.  If the request is in
+ * flight, it ends when the node answers.  Otherwise it ends at the next timer
+ * tick.  Loop thread only.
  */
 void proxy_drop (struct proxy_request *request);
 
 /* ---------------------------------------------------------- new clients */
 
-/* A new client waits for the size and features of the volume, until a session
- * has begun.  The features stay the same for all clients as long as the proxy
- * runs.  The size may change.
+/* A new client that is waiting for the size and features of the volume.  The
+ * proxy learns them when it opens a session at a node.  The features stay the
+ * same for all clients as long as the proxy runs.  The size may change.
  */
 struct proxy_wait {
-  void (*done) (struct proxy_wait *wait, int error); /* called in the loop */
+  /* The proxy calls this on the loop thread. */
+  void (*done) (struct proxy_wait *wait, int error);
   struct export_info info; /* valid if the error is 0 */
   /* Only the proxy uses the following fields. */
   TAILQ_ENTRY (proxy_wait) next;
@@ -294,9 +300,10 @@ void proxy_cancel_wait (struct proxy *proxy, struct proxy_wait *wait);
 
 /* ------------------------------------------------------------ snapshots */
 
-/* A snapshot that a client reads, from any node that has it.  If this node
- * fails, the requests are sent again to another one.  All functions are called
- * in the loop.  The caller sets "name" and "done", and zeroes the other fields.
+/* A snapshot that a client reads.  The proxy reads it from any node that has
+ * it.  If the chosen node fails, the proxy resends the requests to another
+ * node.  All functions are called on the loop thread.  The caller sets "name"
+ * and "done", and zeroes the other fields.
  */
 struct proxy_snapshot {
   /* Name of the export, or "" to request only the list of exports. */

@@ -46,8 +46,9 @@ format (const struct proxystate *state, char *text)
                    state->generation.id, volume);
 }
 
-/* Parses TEXT.  It must be exactly what this program would write.  TEXT may
- * contain zero bytes.
+/* Parses the LENGTH bytes of TEXT.  Accepts them only if they are exactly what
+ * format() would write.  In particular, input with embedded NUL bytes is
+ * rejected.
  */
 static int
 parse (const char *text, ssize_t length, struct proxystate *state)

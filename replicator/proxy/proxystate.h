@@ -15,8 +15,9 @@
 #include "core/generation.h"
 
 struct proxystate {
-  uint64_t client;  /* id of this proxy, never 0 */
-  uint64_t volume;  /* the volume of "generation"; 0: unknown */
+  uint64_t client; /* id of this proxy, never 0 */
+  /* Id of the volume that "generation" belongs to; 0: unknown. */
+  uint64_t volume;
   uint64_t session; /* highest session number that may have been used */
   /* Newest generation in which a node answered a request of this proxy; epoch
    * 0: none.

@@ -272,10 +272,10 @@ request_record_generation (struct proxy *proxy)
                       info->description.volume);
 }
 
-/* Has the program received data?  Then it must be fenced when another host
- * writes, because its cache may be outdated.  The first sector does not count:
- * QEMU reads it when it opens a disk, even while a machine waits for its
- * migration.
+/* Returns true if REQUEST delivers data to its client.  Such a client must be
+ * fenced when another host writes, because the client's cache may be outdated.
+ * The first sector does not count: QEMU reads it whenever it opens a disk, even
+ * for a VM that is still waiting for an incoming migration.
  */
 static bool
 has_read_data (const struct proxy_request *request)

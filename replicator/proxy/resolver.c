@@ -16,7 +16,10 @@ enum { POLL_MS = 5 };
 struct resolver {
   struct lookup *lookup; /* NULL: the node has a unix socket */
   struct lookup_address socket;
-  bool is_demoted; /* the preferred address comes last */
+  /* The node at the first address did not serve, so the next lookup moves that
+   * address to the end of the list.
+   */
+  bool is_demoted;
 };
 
 static void

@@ -35,8 +35,9 @@ const char *resolver_find (struct resolver *resolver, int cancel_fd,
 void resolver_prefer (struct resolver *resolver,
                       const struct lookup_address *address);
 
-/* Records that the node at the first address does not serve.  A name may have
- * the addresses of both nodes, so the other ones come first the next time.
+/* Records that the node at the first address does not serve.  The next attempt
+ * tries the other addresses first, because one host name may resolve to both
+ * nodes.
  */
 void resolver_demote (struct resolver *resolver);
 

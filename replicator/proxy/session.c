@@ -172,8 +172,9 @@ open_more (struct proxy *proxy, uint64_t now_ms)
 /* Selects the connection for the next request.  Batching requests on one
  * connection more than halves the node's CPU time, so each connection is filled
  * before the next one is used.  If the node processes the requests of a
- * connection one at a time, a single request fills it.  Each connection costs
- * the node threads, so more are opened only when all are full.
+ * connection one at a time, a single request fills it.  The node needs
+ * additional threads for each connection, so the proxy opens more connections
+ * only when all existing ones are full.
  */
 struct conn *
 session_pick_conn (struct proxy *proxy)

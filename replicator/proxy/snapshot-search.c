@@ -17,9 +17,9 @@
 
 enum {
   TARGETS_MAX = 16, /* upstream_wait's limit on the number of connections */
-  ANSWER_MS = 2000, /* time for the answers of all nodes */
-  REASON_MS = 500,  /* time for a node to explain a refusal */
-  GRACE_MS = 100,   /* time for the other nodes after one has answered */
+  ANSWER_MS = 2000, /* how long to wait for all nodes to answer */
+  REASON_MS = 500,  /* how long to wait for a node to explain a refusal */
+  GRACE_MS = 100,   /* how long to wait for other nodes after one answers */
   NONE = TARGETS_MAX,
 };
 
@@ -129,7 +129,9 @@ look_at_export (struct targets *targets, uint32_t i)
   opening->stage = UPSTREAM_REFUSED;
 }
 
-/* Continues with connection I.  Returns true if its answer is still missing. */
+/* Takes the next step in the NBD handshake of the connection with index I.
+ * Returns true if the node's answer is still pending.
+ */
 static bool
 advance (struct targets *targets, uint32_t i)
 {

@@ -15,7 +15,7 @@ struct search {
   struct proxy_task task; /* runs when the search has ended */
   struct proxy *proxy;
   void *owner; /* NULL: the result is not needed any more */
-  /* Called in the loop, if there is an owner. */
+  /* Called on the loop thread, if there is an owner. */
   void (*ended) (struct search *search);
   pthread_t thread;
   int cancel; /* eventfd */
@@ -34,8 +34,8 @@ struct search {
   uint32_t node;
   struct export_info info;
   struct nbd_list *list;
-  uint32_t unreachable;    /* nodes that could not be asked */
-  uint32_t refused;        /* nodes that do not have the snapshot */
+  uint32_t unreachable;    /* number of nodes that could not be reached */
+  uint32_t refused;        /* number of nodes without the snapshot */
   char why[PROXY_WHY_MAX]; /* why each node has failed or refused */
 };
 

@@ -2,11 +2,12 @@
 /*
  * snapshot.c: clients that read snapshots.  The proxy searches for a node that
  * has the snapshot.  Once such a node is known, the proxy sends it the client's
- * requests.  If the connection is lost, the proxy searches again:
+ * requests, over a separate connection for each client.  If the connection is
+ * lost, the proxy searches again:
  *
- *   search --> known: requests are sent over the client's own connection
+ *   search --> known: requests are sent to the node that was found
  *     ^            |
- *     '-- lost <---'   its requests are sent again after the next search
+ *     '-- lost <---'   in-flight requests are resent after the next search
  *
  * A snapshot never changes.  So requests may be reordered or repeated, and may
  * go to any node that has the snapshot with the same id.  The node that does
@@ -73,8 +74,10 @@ end_requests (struct proxy_snapshot *snapshot, int error, bool only_dropped)
   }
 }
 
-/* Reports that no node has the snapshot.  If a node is unreachable, it may
- * still have the snapshot: then a client that is already reading waits.
+/* Handles a search that did not find the snapshot.  Reports an error to the
+ * client, except in two cases, in which the client waits for the next search.
+ * The first is that no node answered.  The second is that the client is already
+ * reading, and an unreachable node may still have the snapshot.
  */
 static void
 on_missing (struct proxy_snapshot *snapshot, const struct search *search)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * status.c: the status of a proxy, also as JSON.
+ * status.c: collects the status of a proxy, and formats it as JSON.
  */
 #include <string.h>
 

@@ -30,7 +30,7 @@ struct proxy_status {
   uint64_t size_bytes; /* size of the volume; 0: unknown */
   uint64_t turn;       /* fencing token (turns.h); 0: none */
   struct proxy_holder holder;
-  /* Process ids of the fenced programs; 0: connected over TCP. */
+  /* Process ids of the fenced clients; 0: connected over TCP. */
   uint64_t fenced[TURNS_PROGRAMS];
   uint32_t fenced_count;
   uint64_t reconnects, replays;

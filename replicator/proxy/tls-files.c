@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * tls-files.c: reads the keys for the TLS of NBD connections.
+ * tls-files.c: reads the TLS keys for NBD connections.
  *
  * Both client and server put AES first in their cipher priority list.
  * Otherwise GnuTLS would choose ChaCha20 when a pre-shared key is used.
@@ -197,7 +197,9 @@ load (struct tls_context *context, const struct tls_files *files,
   context->verify_peer = files->verify_peer;
   if (is_client) {
     if (folder == NULL && !find_folder (found))
-      /* Without an authority, any server is accepted, as in libnbd. */
+      /* Without a certificate folder, there is no CA certificate to verify the
+       * server against.  So any server is accepted, as in libnbd.
+       */
       return 0;
     if (folder == NULL)
       folder = found;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * tls-files.h: reads the keys for the TLS of NBD connections.  The files have
- * the same names and formats as in nbdkit and libnbd.
+ * tls-files.h: reads the TLS keys for NBD connections.  The files have the same
+ * names and formats as in nbdkit and libnbd.
  */
 #ifndef DUET_TLS_FILES_H
 #define DUET_TLS_FILES_H

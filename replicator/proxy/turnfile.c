@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * turnfile.c: a text file with the programs that use a proxy, and their turn
+ * turnfile.c: a text file that lists a proxy's client processes and their turn
  * (the fencing token; see turns.h).
  *
  *   duetproxy-turn 1

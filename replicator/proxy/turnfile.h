@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * turnfile.h: the file with the programs that use a proxy, for volumes with
- * clients=one (turns.h).  It is separate from the file of state=, because older
- * releases must still be able to read that file.
+ * turnfile.h: the turn file, which lists a proxy's client processes if the
+ * volume has clients=one (turns.h).  The list is not part of the state file
+ * (state=), because older releases must still be able to read the state file.
  */
 #ifndef DUET_TURNFILE_H
 #define DUET_TURNFILE_H

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * unflushed.c: copies of unflushed writes, for nodes with durability=flush.  If
- * a session begins at another node, or at one that was restarted, they are sent
- * again.  core/unflushed.h has the rules.
+ * a session begins at another node, or at one that was restarted, the proxy
+ * resends these writes.  core/unflushed.h has the rules.
  *
  * A copy is made before the write is sent.  The copy joins the list of
- * unflushed writes at the moment when the write counts as answered, so the next
- * session finds it.  No copy is made if the write is too long or memory runs
- * out.  In that case, the node process that acknowledged the write must also
- * complete a flush before the client gets its answer.
+ * unflushed writes at the moment when the write counts as answered.  So if the
+ * session is lost right afterwards, the write can still be resent.  No copy is
+ * made if the write is too long or memory runs out.  In that case, the node
+ * process that acknowledged the write must also complete a flush before the
+ * client gets its answer.
  *
  * The writes are sent again on the first connection of the live session, while
  * all other requests wait.  The proxy also sends a flush by itself when the

@@ -47,8 +47,8 @@ fail (struct opening *opening, const char *format, ...)
 static void
 fail_ended (struct opening *opening, const char *why)
 {
-  /* nbdkit closes the connection without an explanation if it has too many, or
-   * if it is ending.
+  /* If nbdkit has too many connections or is shutting down, it closes a new
+   * connection without an explanation.
    */
   if (opening->stage == UPSTREAM_GREETING)
     why =

@@ -21,8 +21,9 @@
 
 enum {
   UPSTREAM_MESSAGE_MAX = 640,
-  UPSTREAM_PAYLOAD_MAX = 32 << 20, /* if the node reports no limit */
-  UPSTREAM_REPLY_MAX = 64 << 20,   /* longest reply in one piece */
+  /* Maximum payload of a request, unless the node reports a lower limit. */
+  UPSTREAM_PAYLOAD_MAX = 32 << 20,
+  UPSTREAM_REPLY_MAX = 64 << 20, /* longest reply in one piece */
 };
 
 /* Feature flags of a server. */

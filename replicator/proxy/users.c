@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * users.c: which programs may use the volume, if the nodes have
- * clients=one.  turns.h has the rules.
+ * users.c: decides which client processes ("programs") may use the volume, if
+ * the nodes have clients=one.  turns.h has the rules.
  *
  * The turn (a fencing token) and the claim (a request to take or release the
  * volume) are part of the handshake.  They change when a program connects and
@@ -111,7 +111,7 @@ users_wrote (struct proxy *proxy)
 
 /* ------------------------------------------------------------------ idle */
 
-/* The proxy becomes idle only IDLE_MS after its last client has left.
+/* The proxy does not count as idle until it has had no clients for IDLE_MS.
  * Otherwise, every short-lived client would cause a new session.
  */
 bool
@@ -121,8 +121,9 @@ proxy_is_idle (const struct proxy *proxy)
 }
 
 /* Is the idle flag in the handshake of the live session outdated?  The result
- * is false until the session's first answer, because replacing the session
- * before that answer would create another generation.
+ * is false until the node has answered a request in the session's generation.
+ * Before that answer, a new handshake would still name the previous generation,
+ * which could make the node create yet another one.
  */
 static bool
 is_idle_flag_stale (const struct proxy *proxy)
@@ -158,7 +159,7 @@ users_adopted_locked (struct proxy *proxy, struct session *session)
   save_if_due (proxy);
 }
 
-/* Logs which programs have lost the volume, if there are any. */
+/* Logs the connected client processes that are fenced, if there are any. */
 static void
 log_fenced (struct proxy *proxy)
 {
@@ -203,8 +204,9 @@ users_refused_locked (struct proxy *proxy, const struct session *session,
   proxy_kick (proxy->kick);
 }
 
-/* Replaces the session, to send the node a changed fencing token, take or
- * release request, or idle flag.  Only a handshake can carry these values.
+/* Replaces the session, because a value changed that only a handshake can carry
+ * to the node.  These values are the fencing token, the idle flag, and the
+ * request to take or release the volume.
  */
 static void
 renew (struct proxy *proxy)

@@ -5,7 +5,7 @@
  *
  * Mounting a file system changes its superblock.  So the metadata contains
  * hashes of the blocks with superblocks, labels and partition tables
- * (signatures.c).  These are the "observed" blocks, and their hashes are the
+ * (signatures.c).  These are the "monitored" blocks, and their hashes are the
  * "fingerprint".  Before the node writes such a block, it saves the new hash
  * next to the block's previous hashes.  So after a crash at any moment, one of
  * the saved hashes matches the block.
@@ -55,9 +55,9 @@ enum {
 _Static_assert((int) SIGNATURE_BLOCK == (int) FINGERPRINT_BLOCK_BYTES,
                "a block is a block");
 
-/* The blocks that are observed for changes (superblocks, labels and partition
- * tables), in ascending order.  This list does not change after it was
- * published.
+/* The blocks that are monitored for changes (superblocks, labels and partition
+ * tables), in ascending order.  Once other threads can see this list, it never
+ * changes.
  */
 struct blocks {
   /* The previous list, which other threads may still read. */
@@ -298,9 +298,9 @@ choose_blocks (struct change_detector *detector, uint64_t size)
   return 0;
 }
 
-/* Computes the hashes that are missing from the fingerprint.  Nothing writes to
- * those blocks meanwhile: either the caller holds the lock, or the node is
- * starting or stopping.
+/* Reads and hashes each monitored block whose hash is missing from the
+ * fingerprint.  No thread can write to these blocks meanwhile: either the
+ * caller holds the lock, or the node is starting or stopping.
  */
 static void
 read_unknown (struct change_detector *detector)
@@ -388,7 +388,7 @@ detector_free (struct change_detector *detector)
   free (detector);
 }
 
-/* Returns the index of the first observed block that ends after OFFSET. */
+/* Returns the index of the first block in BLOCKS that ends after OFFSET. */
 static uint32_t
 first_ending_after (const struct blocks *blocks, uint64_t offset)
 {
@@ -484,7 +484,7 @@ detector_after_write (struct change_detector *detector)
   pthread_mutex_unlock (&detector->lock);
 }
 
-/* Syncs the data, then drops all but the newest hash of each observed block.
+/* Syncs the data, then drops all but the newest hash of each monitored block.
  * Otherwise, another program could restore a block's earlier content without
  * being detected.  The caller holds the lock.
  */

@@ -33,16 +33,16 @@ enum detector_result detector_check (const struct store *store, uint64_t size,
 /* Is FD the file that the node's previous run used, and not a copy of it? */
 bool detector_is_same_file (int fd, const struct metafile *meta);
 
-/* Hashes the blocks that are observed for changes: superblocks, labels and
+/* Hashes the blocks that are monitored for changes: superblocks, labels and
  * partition tables.  This function writes nothing, because the node may still
  * refuse to start.  Returns NULL with errno set if it fails.
  */
 struct change_detector *detector_new (int fd, bool is_device, uint64_t size,
                                       struct metafile *meta);
-/* Starts to keep the hashes of superblocks, labels and partition tables up to
- * date.  From now on, the saved mtime is invalid.  Call this before any write
- * to the data or metadata.  Returns 0, or -1 with errno set.  Any thread may
- * call it, also several times.
+/* Call this before any write to the data or metadata.  From then on, the
+ * detector maintains the hashes of superblocks, labels and partition tables,
+ * and the saved mtime is invalid.  Returns 0, or -1 with errno set.  Any thread
+ * may call this function, and repeated calls are harmless.
  */
 int detector_begin_writes (struct change_detector *detector);
 /* Call this when the node stops, after the data is durable.  Saves the
@@ -61,8 +61,10 @@ bool detector_before_write (struct change_detector *detector,
                             uint64_t length);
 void detector_after_write (struct change_detector *detector);
 
-/* Updates the fingerprint.  One thread calls this about every second.  COMMIT
- * syncs the data.
+/* Updates the data's fingerprint (the hashes of its superblocks, labels and
+ * partition tables), and makes the fingerprint durable.  Before this function
+ * drops outdated hashes, it syncs the data through COMMIT.  One thread calls it
+ * about every second.
  */
 void detector_poll (struct change_detector *detector, struct commit *commit,
                     uint64_t size, uint64_t now_ms);

@@ -175,7 +175,9 @@ identity_note_write (struct store *store, uint64_t offset, uint64_t length)
   }
 }
 
-/* Removes the samples for which FORGET is true.  The lock is held. */
+/* Removes the samples (block hashes) for which FORGET is true.  The lock is
+ * held.
+ */
 static bool
 drop_samples (struct disk_identity *known, const bool forget[META_SAMPLES])
 {
@@ -195,8 +197,8 @@ drop_samples (struct disk_identity *known, const bool forget[META_SAMPLES])
   return true;
 }
 
-/* Saves the samples in the superblock; they are durable when this returns 0.
- * The lock is held.
+/* Saves the disk's name and the hashes of the sampled blocks in the superblock.
+ * They are durable when this returns 0.  The caller holds the lock.
  */
 static int
 save (struct store *store)
@@ -382,9 +384,11 @@ make_room (struct disk_identity *known)
   drop_samples (known, forget);
 }
 
-/* If there is a sample at OFFSET, marks it as recently written and returns
- * true.  CLEAR is the sequence number that was assigned when the region's dirty
- * bit was cleared; a higher number means a newer sample.  The lock is held.
+/* If the block at OFFSET already has a sample (a saved hash), marks the sample
+ * as recently written and returns true.  CLEAR tells how recent the write was.
+ * It is the value of the counter known->clears when the block's region became
+ * clean after the write, so a higher value means a newer sample.  The caller
+ * holds the lock.
  */
 static bool
 refresh_sample (struct disk_identity *known, uint64_t offset, uint64_t clear)
@@ -397,7 +401,7 @@ refresh_sample (struct disk_identity *known, uint64_t offset, uint64_t clear)
   return false;
 }
 
-/* Takes samples of the blocks that were written last. */
+/* Takes samples (hashes) of the most recently written blocks. */
 static void
 sample_recent (struct store *store)
 {
@@ -455,8 +459,9 @@ sample_part (struct store *store, uint64_t begin, uint64_t end)
   pthread_mutex_unlock (&known->lock);
 }
 
-/* Takes a sample in each part of the volume that has none.  Only this thread
- * adds samples, so no part gains one while the lock is released.
+/* Divides the volume into META_SAMPLES equal parts.  If a part has no sample
+ * (the hash of one of its blocks) yet, takes one.  Only this thread adds
+ * samples, so no part gains one while the lock is released.
  */
 static void
 search (struct store *store)

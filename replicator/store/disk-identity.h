@@ -16,23 +16,28 @@ struct store;
 
 enum identity_result {
   IDENTITY_MATCHES,
-  IDENTITY_EDITED,     /* the same disk or file, but some blocks have changed */
-  IDENTITY_OTHER_DISK, /* another disk, and no sample confirms the data */
+  IDENTITY_EDITED, /* the same disk or file, but some blocks have changed */
+  /* The disk's persistent name changed, and no saved block hash proves that the
+   * disk still holds this node's data.
+   */
+  IDENTITY_OTHER_DISK,
   /* Some blocks changed, and unlike with IDENTITY_EDITED, it is not certain
    * that this is still the node's own copy.
    */
   IDENTITY_OTHER_DATA,
 };
 
-/* Compares the data with the samples in the metadata.  The region map must
- * already be loaded.  TEXT explains a difference.
+/* Compares the data with the block hashes (samples) that are saved in the
+ * metadata.  The region map must already be loaded.  TEXT explains a
+ * difference.
  */
 enum identity_result identity_check (struct store *store,
                                      const struct gen_record *record,
                                      char *text, size_t text_size);
 
-/* Accepts the data as it is now.  If KEEP is false, the saved samples are
- * discarded.
+/* Accepts the current disk as this node's copy, and records the disk's name for
+ * later calls of identity_check.  If KEEP is false, discards the saved block
+ * hashes (samples).
  */
 void identity_adopt (struct store *store, bool keep);
 

@@ -18,8 +18,8 @@ struct fingerprint_file {
   int fd;
   struct fingerprint found; /* does not change after fingerprint_file_read */
 
-  /* Guards the following fields and the writes.  No other lock is taken while
-   * it is held.
+  /* Guards the following fields and serializes writes to the fingerprint slots
+   * on disk.  No other lock is taken while this one is held.
    */
   pthread_mutex_t lock;
   unsigned slot; /* the slot with the newest fingerprint */

@@ -14,8 +14,9 @@
 
 struct fingerprint_file;
 
-/* Creates the state for the metadata file FD, which the caller closes.  Returns
- * NULL if there is no memory.
+/* Creates a handle for reading and writing the fingerprint in the metadata file
+ * FD.  The caller remains responsible for closing FD.  Returns NULL if there is
+ * no memory.
  */
 struct fingerprint_file *fingerprint_file_new (int fd);
 void fingerprint_file_free (struct fingerprint_file *file);
@@ -36,20 +37,22 @@ fingerprint_file_found (const struct fingerprint_file *file, uint32_t counted);
 
 /* Writes FINGERPRINT, together with the superblock's current sequence number
  * and the write counter from the region map.  The fingerprint survives the end
- * of the process.  It survives a power failure only after the metadata file was
+ * of the process.  It survives a power failure only after the metadata file is
  * synced.  Returns 0, or -1 with errno set.  Any thread may call it.
  */
 int fingerprint_file_write (struct fingerprint_file *file,
                             const struct fingerprint *fingerprint);
 
 /* Call this when a superblock with the number SEQUENCE is written.  Updates the
- * fingerprint, if there is one.  The caller syncs both.
+ * fingerprint, if there is one.  The caller then syncs the metadata file, which
+ * holds both the superblock and the fingerprint.
  */
 void fingerprint_file_on_superblock (struct fingerprint_file *file,
                                      uint64_t sequence);
 /* Call this when the region map is written.  COUNTED is the node's write
  * counter, which is stored in that map.  Updates the fingerprint, if there is
- * one.  The caller syncs both.
+ * one.  The caller then syncs the metadata file, which holds both the map and
+ * the fingerprint.
  */
 void fingerprint_file_on_map (struct fingerprint_file *file, uint32_t counted);
 

@@ -17,7 +17,8 @@
 #include "store-internal.h"
 #include "store.h"
 
-/* Maximum number of pieces in a batch that copies old content (32 MiB). */
+/* Maximum number of 64 KiB pieces in a batch that copies old content (32 MiB).
+ */
 enum { CONTENT_PIECES = 512 };
 
 /* A range whose old content must be copied.  The waiting thread owns the
@@ -29,7 +30,8 @@ struct copy_waiter {
   bool done;
 };
 
-/* The source of old content.  Remembers where the volume has a hole, so that
+/* State for reading the live volume, whose content is copied to a snapshot
+ * before it is overwritten.  Remembers where the volume has a hole, so that
  * zeros need not be read.
  */
 struct live {
@@ -74,8 +76,8 @@ read_live (void *opaque, uint64_t offset, uint64_t length, void *buffer)
   return store_read (store, buffer, offset, length);
 }
 
-/* Moves WAITER to its next piece that is neither in the snapshot nor in the
- * present batch.
+/* Moves WAITER to its next 64 KiB piece that is neither in the snapshot nor in
+ * the present batch.
  */
 static void
 skip_copied (const struct snapshots *snapshots, struct snapshot_file *file,
@@ -146,7 +148,9 @@ copy_batch_locked (struct snapshots *snapshots, uint64_t *pieces)
   }
 }
 
-/* Queues COUNT waiters, and returns when all their pieces are copied. */
+/* Queues COUNT waiters, and returns when the old content of all their ranges is
+ * copied to the snapshot.
+ */
 static void
 copy (struct snapshots *snapshots, struct copy_waiter *waiters, uint32_t count)
 {
@@ -175,9 +179,9 @@ copy (struct snapshots *snapshots, struct copy_waiter *waiters, uint32_t count)
   free (pieces);
 }
 
-/* Returns the first piece in the range that the newest snapshot does not have.
- * Sets *END to the end (exclusive) of the pieces to check.  If no piece is
- * missing, the result is not below *END.  The caller holds the "list" lock.
+/* Returns the first 64 KiB piece in the range that the newest snapshot does not
+ * have.  Sets *END to the end (exclusive) of the pieces to check.  If no piece
+ * is missing, the result is not below *END.  The caller holds the "list" lock.
  */
 static uint64_t
 first_missing (const struct snapshots *snapshots, uint64_t offset,

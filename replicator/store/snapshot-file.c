@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot-file.c: the file of a snapshot.  It has the pieces that were written
- * since the snapshot was made, with their old content.
+ * snapshot-file.c: the file of a snapshot.  The volume is divided into "pieces"
+ * of 64 KiB.  The file holds the old content of the pieces that were written
+ * since the snapshot was made.  Pieces are added in batches, and one fdatasync
+ * makes a whole batch durable.
  *
  * The file begins with a journal: one record of RECORD bytes for each piece, in
  * the order in which they were added.  There is room for all pieces of the
@@ -10,9 +12,9 @@
  *
  *     0  u64 id          of the snapshot
  *     8  u64 piece       its number in the volume
- *    16  u32 batch       from 1; a batch became durable by one fdatasync
+ *    16  u32 batch       number of the piece's batch, starting at 1
  *    20  u32 kind        0: content, 1: zeros, 2: content was not needed
- *    24  u32 content_crc CRC32C of the content, else 0
+ *    24  u32 content_crc CRC32C of the content if kind is 0, otherwise 0
  *    28  u32 crc         CRC32C of bytes 0..27
  *
  * The volume is written only after the batch is durable.  So after a crash,
@@ -56,7 +58,7 @@ struct record {
 struct snapshot_file {
   int fd;
   uint64_t id, size, pieces;
-  /* Where the content of the volume's first byte is in the file. */
+  /* File offset of the content area, which follows the journal. */
   uint64_t content_at;
   /* One bit for each 64 KiB piece of the volume.  The bit is set when the
    * piece's old content is durable in this file.  A thread may read a piece
@@ -403,8 +405,8 @@ seek (const struct snapshot_file *file, uint64_t offset, uint64_t end,
 {
   off_t at = lseek (file->fd, (off_t) (file->content_at + offset), whence);
 
-  /* ENXIO means that the rest of the file is a hole.  After another error, the
-   * range is treated as data.
+  /* ENXIO means that the rest of the file is a hole.  After any other error,
+   * the range is treated as data.
    */
   if (at == -1)
     return whence == SEEK_DATA && errno != ENXIO ? offset : end;

@@ -48,14 +48,17 @@ uint64_t snapshot_file_count (const struct snapshot_file *file);
 uint64_t snapshot_file_disk_bytes (const struct snapshot_file *file);
 bool snapshot_file_has (const struct snapshot_file *file, uint64_t piece);
 
-/* Adds COUNT pieces that are not in the file, with their old content from
- * SOURCE.  SOURCE is NULL if only their numbers are needed.  They are durable
- * when this returns 0.  After an error, nothing can be added any more.
+/* Adds COUNT new 64 KiB pieces to the file, and reads their old content from
+ * SOURCE.  If SOURCE is NULL, the file records only that these pieces changed.
+ * The additions are durable when this returns 0.  After an error, nothing can
+ * be added any more.
  */
 int snapshot_file_add (struct snapshot_file *file, const uint64_t *pieces,
                        uint32_t count, snapshot_source *source, void *opaque);
 
-/* Reads a range of the volume.  All pieces of the range must be in the file. */
+/* Reads the old content of a range of the volume.  The file must contain every
+ * 64 KiB piece that the range touches.
+ */
 int snapshot_file_read (struct snapshot_file *file, void *buffer,
                         uint64_t length, uint64_t offset);
 /* Returns the first offset at or after OFFSET that may have data, or END. */
@@ -65,7 +68,9 @@ uint64_t snapshot_file_next_data (const struct snapshot_file *file,
 uint64_t snapshot_file_next_hole (const struct snapshot_file *file,
                                   uint64_t offset, uint64_t end);
 
-/* Frees the space of all content. */
+/* Frees the disk space of the old volume content in the file.  The journal,
+ * which records where the volume changed, is kept.
+ */
 void snapshot_file_drop_content (struct snapshot_file *file);
 /* Truncates the file, which is not used any more.  If DURABLE is true, also
  * syncs the truncation.

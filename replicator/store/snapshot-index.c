@@ -73,8 +73,9 @@ slot_sequence (uint8_t *slot)
     : 0;
 }
 
-/* Is NEXT consistent with the snapshots before it?  A list that this program
- * has written always is, and other functions rely on it.
+/* Returns true if NEXT is consistent with the snapshots before it in the list.
+ * duet writes only consistent lists, and other functions assume that the list
+ * is consistent.
  */
 static bool
 fits (const struct snapshots *snapshots, const struct snapshot *next)

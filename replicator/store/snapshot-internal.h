@@ -13,10 +13,10 @@
  *   snapshot-read.c    read a snapshot, and what has changed since
  *
  * Locks are taken in this order: "command", "list", then "copy_lock" or
- * "index_lock".  Threads that write to the volume or read a snapshot hold
- * "list" for reading, also during system calls.  A thread that changes the list
- * holds it for writing, and the others wait at most for one fdatasync of the
- * index.
+ * "index_lock".  Threads that write to the volume or read a snapshot hold a
+ * read lock on "list", even during system calls.  A thread that changes the
+ * list of snapshots takes the write lock.  It blocks the other threads for at
+ * most one fdatasync of the index file.
  */
 #ifndef DUET_SNAPSHOT_INTERNAL_H
 #define DUET_SNAPSHOT_INTERNAL_H
@@ -36,9 +36,10 @@ struct snapshot {
   /* NULL if the snapshot was lost before its file was opened. */
   struct snapshot_file *file;
   atomic_uint readers;
-  bool emptied; /* the old content was freed; guarded by "command" */
+  /* The old content was freed.  Guarded by the "command" mutex. */
+  bool emptied;
   /* True while new readers are refused, see snapshots_block_readers.  Guarded
-   * by "list".
+   * by the "list" lock.
    */
   bool closed;
 };
@@ -57,8 +58,9 @@ struct snapshots {
   char *folder;
   uint64_t node;
 
-  pthread_mutex_t command;   /* held while the list is changed */
-  struct snapshot *prepared; /* made by snapshots_prepare; under "command" */
+  pthread_mutex_t command; /* held while the list is changed */
+  /* Made by snapshots_prepare.  Guarded by the "command" mutex. */
+  struct snapshot *prepared;
 
   pthread_rwlock_t list;
   /* Oldest first.  Old content is copied only to the newest one. */
@@ -74,7 +76,8 @@ struct snapshots {
   pthread_cond_t copied;
   bool copying;
   struct copy_waiter *first_waiter, **last_waiter;
-  /* Bitmap of the pieces that were assigned to a batch for the newest snapshot.
+  /* One bit for each 64 KiB piece of the volume.  The bit is set once the
+   * piece's old content is scheduled to be copied to the newest snapshot.
    */
   uint64_t *claimed;
 
@@ -82,12 +85,12 @@ struct snapshots {
    */
   pthread_mutex_t index_lock;
   int index; /* descriptor of the index file; -1: no file yet */
-  /* Id of the snapshot of an unfinished rollback, or 0; changed under
-   * "command".
+  /* Id of the target snapshot of an unfinished rollback, or 0.  To change this
+   * field, hold the "command" mutex instead of index_lock.
    */
   _Atomic uint64_t rollback;
-  /* Size of the volume if that is less than the data file, else 0; changed
-   * under "command".
+  /* Size of the volume if it is smaller than the data file, else 0.  To change
+   * this field, hold the "command" mutex instead of index_lock.
    */
   _Atomic uint64_t limit;
   uint64_t sequence; /* number of the newest list on disk */
@@ -102,8 +105,9 @@ struct snapshots {
 int snapshot_index_open (struct snapshots *snapshots);
 int snapshot_make_folder (const struct snapshots *snapshots);
 int snapshot_index_create (struct snapshots *snapshots);
-/* Writes the list; it is durable when this returns 0.  The caller holds the
- * "list" lock.
+/* Both functions write the list of snapshots to the index file, and return 0
+ * once it is durable.  The caller holds the "list" lock.  The caller of the
+ * _locked variant also holds index_lock.
  */
 int snapshot_index_save (struct snapshots *snapshots);
 int snapshot_index_save_locked (struct snapshots *snapshots);
@@ -133,7 +137,7 @@ void snapshot_missed_write (const struct snapshots *snapshots, uint8_t *to);
 int snapshot_save_missed (struct snapshots *snapshots,
                           const struct snapshot_label *label);
 
-/* From snapshot.c; the caller holds "list": */
+/* From snapshot.c; the caller holds the "list" lock: */
 /* Is the old content in snapshot number I needed, because that snapshot or an
  * older one can still be read?
  */
@@ -172,7 +176,7 @@ snapshot_is_alive (const struct snapshot *snapshot)
  */
 int snapshots_new_claimed (struct snapshots *snapshots, uint64_t size);
 
-/* From snapshot-read.c; the caller holds "list": */
+/* From snapshot-read.c; the caller holds the "list" lock: */
 /* Was PIECE written between the snapshots FROM and TO? */
 bool snapshot_is_changed (const struct snapshots *snapshots, uint32_t from,
                           uint32_t to, uint64_t piece);

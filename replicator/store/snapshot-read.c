@@ -2,12 +2,12 @@
 /*
  * snapshot-read.c: reads a snapshot, and what has changed since.
  *
- * The old content of a piece is in the file of this snapshot, or of the next
- * newer one that has the piece.  If no file has it, the piece is unchanged in
- * the volume.  A client may overwrite the piece while it is being read from the
- * volume.  But such a write first copies the old content to the newest file.
- * So after reading from the volume, the files are checked again: if none has
- * the piece, the result is right.
+ * The old content of a piece (64 KiB of the volume) is in the file of this
+ * snapshot, or of the next newer one that has the piece.  If no file has it,
+ * the piece is unchanged in the volume.  A client may overwrite the piece while
+ * it is being read from the volume.  But such a write first copies the old
+ * content to the newest file.  So after reading from the volume, the files are
+ * checked again: if none has the piece, the result is right.
  */
 #include <assert.h>
 #include <errno.h>
@@ -17,8 +17,10 @@
 
 enum { EXTENTS = 64 }; /* extents of the volume that are reported together */
 
-/* Returns the file that has the piece, or NULL if it is in the volume.  The
- * caller holds the "list" lock.
+/* Finds the content that PIECE (64 KiB of the volume) has in snapshot number I.
+ * Searches the files of that snapshot and all newer ones, and returns the first
+ * file that contains the piece.  Returns NULL if the piece is unchanged, and
+ * must be read from the volume.  The caller holds the "list" lock.
  */
 static struct snapshot_file *
 file_with_piece (const struct snapshots *snapshots, uint32_t i, uint64_t piece)
@@ -30,8 +32,9 @@ file_with_piece (const struct snapshots *snapshots, uint32_t i, uint64_t piece)
   return NULL;
 }
 
-/* Returns how many bytes, starting at OFFSET, are in the same file, at most
- * LENGTH.
+/* Sets *FILE to the snapshot file that holds the content at OFFSET, or to NULL
+ * if the volume holds it.  Returns how many consecutive bytes can be read from
+ * there.  The result is at most LENGTH.
  */
 static uint64_t
 run_length (const struct snapshots *snapshots, uint32_t i, uint64_t offset,

@@ -10,7 +10,7 @@
  */
 #include "snapshot-internal.h"
 
-enum { PIECES = 256 }; /* pieces that are moved in one step */
+enum { PIECES = 256 }; /* 64 KiB pieces that are moved in one step */
 
 /* Removes snapshot number I, which is no longer needed.  The caller holds the
  * "command" mutex.
@@ -45,9 +45,10 @@ read_file (void *opaque, uint64_t offset, uint64_t length, void *buffer)
   return snapshot_file_read (opaque, buffer, length, offset);
 }
 
-/* Copies a batch of pieces from snapshot number I to the next older one.
- * Returns true if there may be more to copy.  Sets *FAILED after an error.  The
- * caller holds the "command" mutex.
+/* Copies saved volume content from snapshot number I to the next older
+ * snapshot.  One call copies at most PIECES * 64 KiB.  Returns true if there
+ * may be more to copy.  Sets *FAILED after an error.  The caller holds the
+ * "command" mutex.
  */
 static bool
 merge (struct snapshots *snapshots, uint32_t i, bool *failed)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: makes, deletes and releases snapshots, and lists them.
+ * snapshot.c: makes, lists, deletes and releases snapshots.  Releasing a
+ * snapshot frees its content, but keeps the record of where the volume changed.
  */
 #include "snapshot.h"
 
@@ -433,8 +434,9 @@ snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id)
 
 /* ------------------------------------------------------------- rollback */
 
-/* How many bytes of old content would a rollback to snapshot number I copy to
- * the newest one?  The caller holds the "list" lock.
+/* A rollback overwrites the volume, so like any write, it first copies the old
+ * content to the newest snapshot.  Returns the number of bytes to copy for a
+ * rollback to snapshots->all[I].  The caller holds the "list" lock.
  */
 static uint64_t
 rollback_bytes (const struct snapshots *snapshots, uint32_t i)
@@ -448,8 +450,9 @@ rollback_bytes (const struct snapshots *snapshots, uint32_t i)
   return count * SNAPSHOT_PIECE;
 }
 
-/* Saves the id of the rollback.  The caller holds the "command" mutex and the
- * "list" lock.
+/* Records durably that the volume is being rolled back to the snapshot with
+ * this ID.  If ID is 0, records that the rollback ended.  The caller holds the
+ * "command" mutex and the "list" lock.
  */
 static int
 note_rollback (struct snapshots *snapshots, uint64_t id, uint64_t limit)

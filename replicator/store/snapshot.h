@@ -3,9 +3,9 @@
  * snapshot.h: the volume as it was at certain times, and what has changed
  * since.
  *
- * Before a piece of the volume is written for the first time after the newest
- * snapshot, its old content is copied to the file of that snapshot.  So a
- * snapshot is read from its own file, from those of all newer ones, and from
+ * Before a 64 KiB piece of the volume is written for the first time after the
+ * newest snapshot, its old content is copied to the file of that snapshot.  So
+ * a snapshot is read from its own file, from those of all newer ones, and from
  * the volume.  docs/disk-format.md describes the files.
  *
  * A snapshot never harms the volume: if the disk of the snapshots is full or
@@ -44,7 +44,7 @@ struct snapshot_label {
 
 enum snapshot_state {
   SNAPSHOT_KEPT,     /* the snapshot can be read */
-  SNAPSHOT_RELEASED, /* only the list of changed pieces is kept */
+  SNAPSHOT_RELEASED, /* only the list of changed ranges is kept */
   SNAPSHOT_LOST,     /* unusable after a disk error or a full disk */
   SNAPSHOT_DELETED,  /* not listed; older snapshots need its content */
 };
@@ -99,7 +99,7 @@ int snapshots_prepare (struct snapshots *snapshots, uint64_t id);
  */
 int snapshots_delete (struct snapshots *snapshots, uint64_t id);
 /* Frees the content of a snapshot, durably, but keeps the list of changed
- * pieces.  Fails like snapshots_delete, or with ENODATA if the snapshot is
+ * ranges.  Fails like snapshots_delete, or with ENODATA if the snapshot is
  * lost.
  */
 int snapshots_release (struct snapshots *snapshots, uint64_t id);
@@ -119,7 +119,9 @@ void snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id);
 uint32_t snapshots_missed (struct snapshots *snapshots, uint64_t *ids);
 void snapshots_forget_missed (struct snapshots *snapshots, const uint64_t *ids,
                               uint32_t count);
-/* Remembers the deletion of a snapshot that this node does not have. */
+/* Records that the peer must still delete a snapshot that this node does not
+ * have.  The snapshot's id then appears in snapshots_missed.
+ */
 int snapshots_delete_at_peer (struct snapshots *snapshots,
                               const struct snapshot_label *label);
 
@@ -196,7 +198,8 @@ bool snapshots_make_room (struct snapshots *snapshots);
 bool snapshots_nearly_full (const struct snapshots *snapshots,
                             uint64_t *free_bytes);
 
-/* Returns true if a snapshot exists that writes have to preserve. */
+/* Returns true if there is a snapshot to preserve when the volume is written.
+ */
 bool snapshots_any (const struct snapshots *snapshots);
 /* Returns true if a write to this range must copy the old content first. */
 bool snapshots_would_copy (struct snapshots *snapshots, uint64_t offset,

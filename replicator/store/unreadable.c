@@ -11,8 +11,8 @@
  * store_invalidate reports success.  The range is removed only after its new
  * content is durable.  So after a crash, wrong content never looks valid.
  *
- * A file that is too short, or a disk with errors everywhere, must not count as
- * a disk with bad sectors.
+ * If the data file is too short, or the disk has errors everywhere, the whole
+ * disk counts as failed.  Repairing single blocks would only hide such a fault.
  */
 #include "unreadable.h"
 
@@ -31,8 +31,9 @@ enum {
   HOUR_MS = 3600 * 1000,
 };
 
-/* What an invalid range is filled with.  Zeros could become holes, and holes
- * are reported to clients as zeros.
+/* The pattern that fills an invalid range.  Reads of such a range must fail.
+ * If the range were filled with zeros, it could become a hole.  Clients would
+ * then be told that the range is zero, and might never see the error.
  */
 static const char filling[32] = "duet: no copy could read this.\n";
 

@@ -28,7 +28,9 @@ struct unreadable {
   uint64_t hour_ms, found;
 };
 
-/* Reads the list from the superblock.  The metadata is open. */
+/* Loads the list of unreadable ranges from the superblock.  The metadata file
+ * must already be open.
+ */
 void unreadable_load (struct store *store);
 /* Returns true if a part of the range is marked invalid: the volume's content
  * there is lost, so reads must fail.

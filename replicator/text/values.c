@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * values.c: parses and writes a number, perhaps with a fraction, and its unit.
+ * values.c: parses and formats numbers with units.  A number may have a
+ * fractional part.
  */
 #include <inttypes.h>
 #include <stdbool.h>

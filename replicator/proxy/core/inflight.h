@@ -2,17 +2,18 @@
 /*
  * inflight.h: the requests in flight.
  *
- * The table has each request from its arrival until its answer was passed on,
- * perhaps over several sessions.  It decides which requests may be sent.  If
- * two requests overlap and one is a write, the newer one waits until the older
- * one has ended.  Otherwise, a write that is sent again could replace a newer
- * one.  After a session was lost, requests that were sent before come first.
+ * A request stays in the table from its arrival until its answer is passed to
+ * the client.  This period can span several sessions.  The table decides which
+ * requests may be sent.  If two requests overlap and one is a write, the newer
+ * one waits until the older one has ended.  Otherwise, a write that is sent
+ * again could replace a newer one.  When a session is lost, its unanswered
+ * requests are resent ahead of all others.
  *
  * Each time a request is sent, it gets a new tag.  So an answer from an earlier
  * session is recognized.
  *
- * Makes no system call.  One thread at a time may use the table.  The simulator
- * runs the same code.
+ * This module makes no system calls.  One thread at a time may use the table.
+ * The simulator runs the same code.
  */
 #ifndef DUET_INFLIGHT_H
 #define DUET_INFLIGHT_H
@@ -41,8 +42,8 @@ bool inflight_begin (struct inflight *table, enum inflight_kind kind,
                      uint64_t offset, uint64_t length, uint32_t *slot);
 
 /* May the request be sent now?  A request of a lost session may always be sent
- * again.  Any other one needs its range lock, and waits until all requests of
- * the lost session were sent again.
+ * again.  Any other request needs its range lock, and waits until all requests
+ * of the lost session have been resent.
  */
 bool inflight_may_send (const struct inflight *table, uint32_t slot);
 
@@ -51,9 +52,9 @@ bool inflight_may_send (const struct inflight *table, uint32_t slot);
  */
 uint64_t inflight_sent (struct inflight *table, uint32_t slot, uint64_t now_ms);
 
-/* Records an answer.  Returns false if the tag is from an earlier session.  The
- * request stays in the table.  It may be sent again, for its next part, or be
- * ended.
+/* Records an answer.  Returns false if the tag is from an earlier session.  In
+ * either case, the request stays in the table.  After a valid answer, the
+ * caller either sends the next part of the request or ends the request.
  */
 bool inflight_answered (struct inflight *table, uint64_t tag, uint32_t *slot);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * nbd-client.h: the client side of NBD's transmission phase: creates requests
- * and parses replies.  Makes no system call.
+ * and parses replies.  This module makes no system calls.
  */
 #ifndef DUET_NBD_CLIENT_H
 #define DUET_NBD_CLIENT_H
@@ -37,8 +37,8 @@ struct nbd_reply {
   bool done; /* this is the last part of the reply */
 };
 
-/* Parses the header of a reply.  Returns 1, or 0 if it is not complete, or -1
- * if it is invalid.
+/* Parses the header of a reply.  Returns 1 on success, 0 if the header is
+ * incomplete, or -1 if it is invalid.
  */
 int nbd_client_parse (const uint8_t *bytes, size_t count,
                       struct nbd_reply *reply);

@@ -7,7 +7,7 @@
  *   server: [ACK]       client: STRUCTURED_REPLY, SET_META_CONTEXT, GO
  *   server: an answer to each; the answer to GO accepts or refuses the client
  *
- * Makes no system call.
+ * This module makes no system calls.
  */
 #ifndef DUET_NBD_HANDSHAKE_H
 #define DUET_NBD_HANDSHAKE_H
@@ -32,8 +32,11 @@ _Static_assert((int) NBD_HANDSHAKE_NAME_MAX >= (int) EXPORTNAME_MAX,
 
 /* What the server has reported about the export. */
 struct nbd_handshake {
-  uint32_t option; /* the option whose answer is expected last */
-  uint32_t error;  /* NBD_REP_ERR_* if this option was refused */
+  /* The last option that was sent.  Several options can be sent at once, and
+   * the reply to the last one completes the exchange.
+   */
+  uint32_t option;
+  uint32_t error; /* NBD_REP_ERR_* if this option was refused */
   uint64_t size_bytes;
   uint16_t flags; /* NBD_FLAG_* of the transmission */
   bool has_extents;

@@ -3,7 +3,8 @@
  * nbd-list.h: the exports of several servers, without duplicates.
  *
  * Each list entry is encoded as in a reply to NBD_OPT_LIST: the length of the
- * export's name, the name, and the description.  Makes no system call.
+ * export's name, the name, and the description.  This module makes no system
+ * calls.
  */
 #ifndef DUET_NBD_LIST_H
 #define DUET_NBD_LIST_H

@@ -196,7 +196,8 @@ export_flags (const struct nbd_server *server, const struct nbd_export *export)
 }
 
 /* Parses the data of INFO and GO: a name and a list of information requests.
- * Writes the information.  Returns false if the data is invalid.
+ * Appends NBD_REP_INFO replies to ANSWER, with the export's size and flags and
+ * the requested details.  Returns false if the data is invalid.
  */
 static bool
 put_infos (const struct nbd_server *server, struct answer *answer,

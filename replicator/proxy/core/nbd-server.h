@@ -5,9 +5,9 @@
  *
  *   NBD_CLIENT_FLAGS --flags--> NBD_OPTIONS --GO, EXPORT_NAME--> NBD_SERVING
  *
- * Makes no system call and allocates no memory.  A client may send any bytes.
- * If they are invalid, the result is NBD_BROKEN, and the connection cannot be
- * used any more.
+ * This module makes no system calls and allocates no memory.  A client may send
+ * any bytes.  If they are invalid, the result is NBD_BROKEN, and the connection
+ * cannot be used any more.
  */
 #ifndef DUET_NBD_SERVER_H
 #define DUET_NBD_SERVER_H
@@ -140,10 +140,11 @@ int nbd_server_check (const struct nbd_server *server,
                       const struct nbd_message *message,
                       const struct nbd_export *export);
 
-/* Builds a reply header in the buffer HEAD, which must have room for
- * NBD_HEAD_MAX bytes.  Returns the header's length.  The caller sends the
- * header and then the payload: the data of a read, or EXTENTS block status
- * descriptors.  If ERROR is not 0, there is no payload.
+/* nbd_server_reply builds a reply header in the buffer HEAD, which must have
+ * room for NBD_HEAD_MAX bytes.  Returns the header's length.  The caller sends
+ * the header and then the payload: the data of a read, or the descriptors of a
+ * block status reply.  EXTENTS is the number of these descriptors.  If ERROR is
+ * not 0, there is no payload.
  */
 enum { NBD_HEAD_MAX = 32, NBD_EXTENT_BYTES = 8 };
 

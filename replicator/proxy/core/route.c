@@ -32,7 +32,9 @@ next_random (struct route *route)
   return route->random * 0x2545f4914f6cdd1d;
 }
 
-/* Returns the pause before the next round.  Half of it is random. */
+/* Returns how long to pause before the next round of connection attempts.  Half
+ * of the pause is random.
+ */
 static uint64_t
 pause_ms (struct route *route)
 {
@@ -114,7 +116,9 @@ is_stalled (const struct route *route, uint64_t now_ms, uint64_t sent_ms)
     now_ms - sent_ms >= stall_ms (route);
 }
 
-/* Resets the results of all nodes and the pause between rounds. */
+/* Forgets the result of the last connection attempt to each node, and resets
+ * the backoff.  The next round of attempts may then begin at once.
+ */
 static void
 reset_rounds (struct route *route, uint64_t now_ms)
 {
@@ -266,7 +270,10 @@ end_probing (struct route *route, uint64_t now_ms)
   reset_rounds (route, now_ms);
 }
 
-/* Asks the next node of the round.  Returns false if there is none left. */
+/* Asks the next node in this round of connection attempts for a session.  A
+ * node that already has the live session is only pinged, if a ping is due.
+ * Returns false if no node is left in the round.
+ */
 static bool
 ask_next (struct route *route, const struct route_event *event,
           struct route_step *step)
@@ -286,8 +293,8 @@ ask_next (struct route *route, const struct route_event *event,
   return false;
 }
 
-/* Starts an attempt at the next node, if one is due.  Called only while no
- * attempt is in progress.
+/* Starts the next connection attempt or ping when it is due.  Called only while
+ * no attempt is in progress.
  */
 static void
 advance (struct route *route, const struct route_event *event,
@@ -369,8 +376,8 @@ route_check (const struct route *route)
   assert (route->round_next <= route->round_count);
   if (route->ask != ROUTE_ASK_NONE)
     assert (route->ask_node < route->config.nodes);
-  /* Only the node of the live session is ever pinged, and only other nodes are
-   * asked for a new session while it lasts.
+  /* While a session is live, only its node is pinged, and only the other nodes
+   * are asked for a new session.  Without a live session, no node is pinged.
    */
   if (route->ask == ROUTE_ASK_PING)
     assert (route->live && route->ask_node == route->node);

@@ -29,8 +29,8 @@
  * newer generation than the probe has named, and the other node could take over
  * without this generation.
  *
- * Makes no system call.  Random numbers come from the seed.  The simulator runs
- * the same code.
+ * This module makes no system calls.  Random numbers come from the seed.  The
+ * simulator runs the same code.
  */
 #ifndef DUET_ROUTE_H
 #define DUET_ROUTE_H
@@ -40,9 +40,12 @@
 
 enum {
   ROUTE_NODES_MAX = 16,
-  ROUTE_OPEN_MS = 3000,      /* time limit for opening a session */
-  ROUTE_PING_MIN_MS = 250,   /* shortest time limit for a ping */
-  ROUTE_PAUSE_MIN_MS = 10,   /* pause after the first failed round */
+  ROUTE_OPEN_MS = 3000,    /* time limit for opening a session */
+  ROUTE_PING_MIN_MS = 250, /* shortest time limit for a ping */
+  /* Initial pause between rounds of connection attempts.  A round tries each
+   * node once.
+   */
+  ROUTE_PAUSE_MIN_MS = 10,
   ROUTE_PAUSE_MAX_MS = 1000, /* longest pause, without jitter */
   /* Pause between the first probes, without jitter. */
   ROUTE_PROBE_PAUSE_MS = 100,
@@ -86,7 +89,10 @@ struct route_event {
   uint64_t attempt; /* for results: the attempt that they belong to */
   /* When the oldest request in flight was sent, or ROUTE_NEVER. */
   uint64_t sent_ms;
-  /* The live session has not answered yet, so its generation is not saved. */
+  /* True if the node has not yet answered a request of this proxy in the live
+   * session's generation.  The proxy records a generation only after such an
+   * answer (last-served.h), so its handshakes still name the previous one.
+   */
   bool fresh;
 };
 
@@ -128,7 +134,9 @@ struct route {
   uint32_t ask_node;
   uint64_t ask_until_ms;
   uint64_t attempt; /* number of the newest attempt */
-  /* A round asks each node once, in the order of "round". */
+  /* One round of connection attempts tries each node once, in the order of the
+   * array "round".
+   */
   bool in_round;
   uint32_t round[ROUTE_NODES_MAX];
   uint32_t round_count;

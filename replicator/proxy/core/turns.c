@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * turns.c: which programs may use a volume with clients=one through this proxy.
+ * turns.c: decides which client processes ("programs") may use a volume with
+ * clients=one through this proxy.
  */
 #include <assert.h>
 #include <string.h>
@@ -58,8 +59,8 @@ turns_restore (struct turns *turns, struct program_id id, bool fenced)
   return true;
 }
 
-/* Is the current turn (the fencing token) still in use?  It is if any program
- * that is not fenced is connected or may reconnect.
+/* Returns true if the current turn (the fencing token) is still in use: an
+ * unfenced client process is connected or may reconnect.
  */
 static bool
 is_used (const struct turns *turns)
@@ -174,8 +175,10 @@ turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
   turns->turn_seq = ++turns->change;
 }
 
-/* A program that has not read or written yet cannot have outdated data.  So it
- * is not fenced, and continues with the proxy's next fencing token (turn).
+/* Fences the client processes that have read or written, and requests a new
+ * fencing token (turn).  A process that has done neither cannot have outdated
+ * data, so it continues with the new token.  turns.h describes the return
+ * value.
  */
 bool
 turns_fenced (struct turns *turns, uint64_t version)

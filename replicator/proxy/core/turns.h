@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * turns.h: which programs may use a volume with clients=one through this proxy.
+ * turns.h: decides which client processes ("programs") may use a volume with
+ * clients=one through this proxy.
  *
  * A turn is a period in which programs use the proxy without a break.  Its
  * number works as a fencing token.  The nodes number the turns
@@ -10,11 +11,11 @@
  *
  * Once a client with a newer turn writes, the nodes permanently refuse all
  * older turns.  The programs that used an older turn are then fenced: their
- * requests fail until they close the disk and open it again.  If a fenced
- * program connects again, it is recognized by its process, and stays fenced.
- * This must also hold after a restart of the proxy.  So the first request of a
- * program is sent only when the program is recorded in the turn file
- * (turnfile.h).
+ * requests fail until they close the disk cleanly (NBD_CMD_DISC) and open it
+ * again.  If a fenced program merely loses its connection and reconnects, the
+ * proxy recognizes its process id, and the program stays fenced.  This must
+ * also hold after a restart of the proxy.  So the first request of a program is
+ * sent only when the program is recorded in the turn file (turnfile.h).
  *
  * The caller writes the file, and reports when that is done.  The simulator
  * runs the same code.
@@ -53,8 +54,9 @@ struct program {
 
 struct turns {
   uint64_t turn; /* fencing token for the handshake; 0: request a new one */
-  /* Increases when the handshake must send another value of "turn" or "claim".
-   * A session with an older version must be replaced.
+  /* Increases when "turn" or "claim" changes in a way that requires a new
+   * handshake.  A session that was opened with an older version must be
+   * replaced.
    */
   uint64_t version;
   /* Whether the next handshake takes or releases the volume. */
@@ -77,9 +79,9 @@ struct turns {
  * (turnfile.h).  If it is false, every update counts as already saved.
  */
 void turns_init (struct turns *turns, bool has_file);
-/* Adds a program that the proxy saved before its restart (turnfile.h).  The
- * program counts as one that may reconnect.  Call this directly after
- * turns_init.  Returns false if there is no free entry.
+/* After a restart of the proxy, restores the entry of a client process from the
+ * turn file (turnfile.h).  The process counts as one that may reconnect.  Call
+ * this directly after turns_init.  Returns false if there is no free entry.
  */
 bool turns_restore (struct turns *turns, struct program_id id, bool fenced);
 
@@ -97,25 +99,27 @@ struct program *turns_attach (struct turns *turns, struct program_id id);
  * program has sent NBD_CMD_DISC.
  */
 void turns_detach (struct turns *turns, struct program *program, bool closed);
-/* Forgets programs that have no connection and do not run any more.  Call this
- * before turns_attach.
+/* Forgets client processes that have exited and have no connection left.  Call
+ * this before turns_attach.
  */
 void turns_forget_ended (struct turns *turns,
                          bool (*is_alive) (struct program_id id));
 
-/* Returns a program that is connected and not fenced, or NULL. */
+/* Returns a client process that is connected and not fenced, or NULL. */
 const struct program *turns_user (const struct turns *turns);
 
-/* May a request of the program be sent?  The caller must also check that the
- * live session was opened with the current turns->version.
+/* May a request of the client process PROGRAM be sent?  The caller must also
+ * check that the live session was opened with the current turns->version.
  */
 bool turns_may_send (const struct turns *turns, const struct program *program);
 
-/* Requests a change of the holder (the host that may write) with the next
- * session.  With TAKE and FENCE, the programs that are not fenced get a new
- * turn (fencing token).  Programs whose process id is unknown, such as TCP
- * clients, share one entry.  If none of them is still connected, this call
- * forgets them: they are not expected to reconnect.
+/* Requests a change of the holder (the host that may write).  The request is
+ * sent in the next handshake.  If CLAIM is TAKE or FENCE, this proxy's unfenced
+ * client processes get a new turn (fencing token).
+ *
+ * Clients whose process id is unknown, such as TCP clients, share the entry
+ * turns->programs[0].  If none of them is still connected, this call frees that
+ * entry, because they are not expected to reconnect.
  */
 void turns_claim (struct turns *turns, enum export_claim claim);
 
@@ -126,14 +130,16 @@ uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
  * the node does not use clients=one.
  */
 void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
-/* Records that a node permanently refused the turn (fencing token) sent with
- * VERSION, and fences the programs that have read or written.  Returns false
- * and does nothing if VERSION is outdated or the proxy has no turn.
+/* Records that a node permanently refused the proxy's turn (fencing token).
+ * Fences all client processes of this proxy that have read or written.  VERSION
+ * is what turns_ask returned for the refused handshake.  Returns false and does
+ * nothing if VERSION is outdated or the proxy has no turn.
  */
 bool turns_fenced (struct turns *turns, uint64_t version);
 
-/* If turns_is_due is true, write the file.  Call turns_saved when the change
- * NUMBER is durable.
+/* If turns_is_due returns true, the caller must write the turn file
+ * (turnfile.h).  Once the file is durable, call turns_saved.  NUMBER is the
+ * value of turns->change in the state that was written.
  */
 bool turns_is_due (const struct turns *turns);
 void turns_saved (struct turns *turns, uint64_t number);

@@ -11,8 +11,9 @@
  * same range is resent, it can overwrite data that the failed write left there.
  * This is possible until the range is written again or a flush is acknowledged.
  *
- * Makes no system call, and never sees the data.  The caller's pointer for each
- * write comes back unchanged.  One thread at a time may use it.
+ * This module makes no system calls, and never sees the data.  It stores the
+ * caller's pointer for each write, and returns that pointer unchanged.  Only
+ * one thread at a time may use the list of writes.
  */
 #ifndef DUET_UNFLUSHED_H
 #define DUET_UNFLUSHED_H
