@@ -5,8 +5,10 @@ Whether the old content of a piece (64 KiB) has to be kept first is what a write
 depends on, so first writes and later ones are measured apart.
 """
 
+import contextlib
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import tempfile
@@ -41,10 +43,15 @@ class Snapshots:
         return json.loads(self.run('snapshot', what, name, '--json'))
 
     def kept_bytes(self) -> int:
-        """On the disk, at both nodes."""
-        return sum(os.stat(entry).st_blocks * 512 for node in 'ab' for entry
-                   in os.scandir(self.pair.path(node, 'img.snapshots'))
-                   if entry.name.endswith('.old'))
+        """Returns the disk space that snapshots take on both nodes."""
+        total = 0
+        for node in 'ab':
+            folder = pathlib.Path(self.pair.path(node, 'img.snapshots'))
+            for file in folder.glob('*.old'):
+                # The node deletes files in the background.
+                with contextlib.suppress(FileNotFoundError):
+                    total += file.stat().st_blocks * 512
+        return total
 
     def backup(self, folder: str, name: str, node: str,
                *args: str) -> dict[str, float]:
