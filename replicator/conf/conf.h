@@ -33,7 +33,9 @@ struct conf_node {
   unsigned line;
 };
 
-/* A line KEY=VALUE, without blanks, quotes and comment. */
+/* A parsed KEY=VALUE line.  Surrounding blanks, quotes and any comment have
+ * been stripped.
+ */
 struct conf_line {
   const char *key, *value; /* the key is in lower case */
   unsigned line;

@@ -19,7 +19,8 @@ struct bitmaps {
   uint64_t regions;
   uint32_t pages;
 
-  uint64_t *block_map;     /* one word per chunk */
+  /* One dirty bit per block.  Each word holds the 64 bits of one chunk. */
+  uint64_t *block_map;
   uint64_t *compare_map;   /* one bit per chunk: it must be compared */
   uint64_t *marked_map;    /* one bit per chunk: dirty, or to be compared */
   uint64_t compare_chunks; /* number of bits set in compare_map */

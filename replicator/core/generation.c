@@ -229,9 +229,13 @@ gen_joined_since (const struct gen_record *record, struct gen_id gen)
 struct branch {
   const struct gen_record *record;
   uint32_t count; /* number of these generations */
-  bool quiet;     /* all are joins or switchovers */
+  /* True if each generation was created by a finished resync (GEN_JOIN) or by a
+   * switchover (GEN_SWITCH).
+   */
+  bool quiet;
   /* If the same client caused each of these generations, that client's id;
-   * otherwise 0.  Joins and switchovers are ignored.
+   * otherwise 0.  Generations created by a finished resync or a switchover are
+   * ignored.
    */
   uint64_t client;
 };

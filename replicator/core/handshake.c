@@ -74,10 +74,11 @@ become_target (struct core *core)
   if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
     bitmaps_compare_all (core->bitmaps);
   /* The histories forked, and this copy is discarded because it served no
-   * client after the fork.  At some time since the fork, however, this copy may
-   * have been in sync with a replacement or clone of the peer.  That would have
-   * cleared the bits of regions that still differ from this peer's copy.  So
-   * compare all regions.
+   * client after the fork.  Its dirty bits may be incomplete, so compare all
+   * regions.  For example, this node (A) now connects to B, but since the fork
+   * it was in sync with C, a replacement or clone of B.  A then cleared its
+   * dirty bits because it matched C, even in regions where it still differs
+   * from B.
    */
   if (core->record.idle > 0 &&
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))

@@ -199,8 +199,9 @@ on_correction (struct core *core, const struct gen_holder *reported)
 
 /* Handles a HOLDER frame: the peer's record of which client may write.  The
  * target of a resync always adopts the source's holder, because its own copy is
- * outdated.  If the nodes are in sync, the newer record wins, even if it is not
- * the primary's.  The primary's files may have been restored to an older state.
+ * outdated.  If the nodes are in sync, the newer record wins.  That can be the
+ * backup's record, because the primary's files may have been restored to an
+ * older state.
  */
 void
 on_holder (struct core *core, const struct core_event *event)

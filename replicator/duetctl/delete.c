@@ -254,8 +254,8 @@ other_node (const struct volume_conf *conf)
                                                     : NULL;
 }
 
-/* Deletes a volume that exists only on the other node, because a command was
- * interrupted.
+/* Deletes a volume that exists only on the other node.  An interrupted command
+ * can leave such a volume behind.
  */
 static int
 delete_there (const struct volume_request *request,

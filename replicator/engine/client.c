@@ -500,8 +500,9 @@ count_request (struct engine *engine, enum engine_kind kind, uint64_t began_us,
  * a hung disk.  A read also goes through the core if the core's deadline has
  * passed, because this process may have been suspended for a long time.
  *
- * fast_read_period must be loaded after the data.  The kernel's copy ends with
- * an atomic operation on the page, which ensures this order.
+ * The second load of fast_read_period must not be reordered before the read of
+ * the data.  The kernel ensures this order: after it copies the data into
+ * BUFFER, it performs an atomic operation on the cached page.
  */
 static bool
 read_fast_path (struct engine_conn *conn, void *buffer, uint64_t length,

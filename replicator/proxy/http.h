@@ -12,9 +12,11 @@
 struct http;
 struct proxy;
 
-/* Creates the server of PROXY at ADDRESS (HOST:PORT).  Start and free it as
- * admin/http.h says, and stop it before the proxy.  EXPOSE: other machines may
- * connect.  Returns NULL with a message in ERROR if it fails.
+/* Creates an HTTP server that listens on ADDRESS (HOST:PORT) and reports
+ * PROXY's metrics, status and health.  Start and free the server as
+ * admin/http.h describes, and stop it before you stop the proxy.  If EXPOSE is
+ * true, ADDRESS may be reachable from other machines.  On failure, returns NULL
+ * with a message in ERROR.
  */
 struct http *proxy_http_new (struct proxy *proxy, const char *address,
                              bool expose, char *error, size_t error_size);

@@ -137,8 +137,10 @@ wait_stage (struct node *node, struct opening *opening,
   }
 }
 
-/* Fills SESSION with a new session number and the other values for its export
- * name.  Returns false if the number cannot be reserved in the state file.
+/* Gives SESSION a new session number.  Also fills in session->ask, which the
+ * proxy sends to the node as the NBD export name: the client id, the last
+ * generation, the fencing token and so on (exportname.h).  Returns false if the
+ * session number cannot be reserved in the state file.
  */
 static bool
 prepare_session (struct node *node, const struct node_task *task,

@@ -41,7 +41,8 @@ struct proxy;
 struct proxy_saved {
   uint64_t client, session, volume;
   /* The fencing token and the client processes that use the volume, in the
-   * format of turnfile.c; "": unknown.
+   * format of turnfile.c.  The string is empty if the old program did not pass
+   * this information on.
    */
   char turns[TURNFILE_MAX];
   struct gen_id generation;

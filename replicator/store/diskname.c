@@ -2,8 +2,8 @@
 /*
  * diskname.c: finds the permanent name of a disk or partition.  The name of a
  * disk comes from sysfs.  The name of a partition comes from the partition
- * table.  A name that another disk may have after the next boot must not be
- * used, for example sdb or the number of a loop device.
+ * table.  Names such as sdb or loop0 must not be used, because they may belong
+ * to another disk after the next boot.
  */
 #include "diskname.h"
 

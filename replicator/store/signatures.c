@@ -34,7 +34,7 @@ static const struct {
   { 1024, false },
   { 64 * 1024, false }, /* btrfs */
   { 4096, false },      /* md 1.2, LVM's metadata header, bcache */
-  { 1, true },          /* copy of the GPT, DDF */
+  { 1, true },          /* backup GPT header; DDF RAID metadata */
   { 8 * 1024, true },   /* md 1.0 */
   { 16 * 1024, false }, /* ZFS: state of the pool */
 };
