@@ -29,7 +29,7 @@ const struct duetctl_command duetctl_commands[] = {
     GROUP_VOLUMES, SCOPE_VOLUMES, "", run_finish },
   { "resize", "SIZE [VOLUME]", "enlarge a volume while it is in use",
     GROUP_VOLUMES, SCOPE_PRIMARY, "json", run_resize },
-  { "take", "VOLUME", "take a volume for this host, from any other",
+  { "take", "VOLUME", "make this host the only writer of a volume",
     GROUP_VOLUMES, SCOPE_VOLUMES, "fence", run_take },
   { "release", "VOLUME", "release a volume that this host has used",
     GROUP_VOLUMES, SCOPE_VOLUMES, "", run_release },
@@ -78,7 +78,7 @@ const struct duetctl_command duetctl_commands[] = {
   { "verify", "--stop [VOLUME]", "stop the comparison", GROUP_NONE, SCOPE_NODE,
     "stop json", run_verify_stop },
 
-  { "promote", "[VOLUME]", "make a node serve that has lost its peer: --force",
+  { "promote", "[VOLUME]", "make a node serve without its peer: --force",
     GROUP_RECOVERY, SCOPE_NODE, "force json", run_promote },
   { "discard", "[VOLUME]", "discard this copy after both have diverged",
     GROUP_RECOVERY, SCOPE_NODE, "yes json", run_discard },
