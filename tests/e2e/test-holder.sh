@@ -92,7 +92,7 @@ hosts 'assert alpha.open ("a") is None' 'assert alpha.write (3)' \
   'assert beta.open ("a") is None' 'assert beta.write (4)' \
   'assert not alpha.write (4)' 'assert beta.reads (4, "beta")' \
   'why = alpha.open ("a")' 'assert " fenced " in why, why' \
-  'assert "beta_holds_it_since" in why, why'
+  'assert "held_by_beta_since" in why, why'
 holder beta alpha
 
 # Neither a restart nor the loss of a node makes them forget.
