@@ -667,9 +667,11 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
   assert (client->table != NULL);
   client->keeper.again_count = 0;
   if (flush_mode (sim)) {
-    client->keeper.unflushed = unflushed_new (2 * SIM_OUTSTANDING +
-                                                (uint32_t) sim_below (sim, 64),
-                                              1000 + sim_below (sim, 20000));
+    /* Not in the call: compilers evaluate arguments in different orders. */
+    uint64_t bytes = 1000 + sim_below (sim, 20000);
+    uint32_t writes = 2 * SIM_OUTSTANDING + (uint32_t) sim_below (sim, 64);
+
+    client->keeper.unflushed = unflushed_new (writes, bytes);
     assert (client->keeper.unflushed != NULL);
   }
   config.timeout_ms = 300 + sim_below (sim, 3000);

@@ -29,8 +29,8 @@ choose_range (struct sim *sim, const struct client *client, struct op *op)
   uint32_t first, count;
 
   if (dice < 75) {
-    first = sim->hot[sim_below (sim, 4)] +
-      (uint32_t) sim_below (sim, sim->hot_width);
+    first = sim->hot[sim_below (sim, 4)];
+    first += (uint32_t) sim_below (sim, sim->hot_width);
     count = 1 + (uint32_t) sim_below (sim, 32);
   }
   else if (dice < 93) {
