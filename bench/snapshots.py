@@ -8,7 +8,6 @@ depends on, so first writes and later ones are measured apart.
 import contextlib
 import json
 import os
-import pathlib
 import shutil
 import subprocess
 import tempfile
@@ -46,8 +45,9 @@ class Snapshots:
         """Returns the disk space that snapshots take on both nodes."""
         total = 0
         for node in 'ab':
-            folder = pathlib.Path(self.pair.path(node, 'img.snapshots'))
-            for file in folder.glob('*.old'):
+            for file in os.scandir(self.pair.path(node, 'img.snapshots')):
+                if not file.name.endswith('.old'):
+                    continue
                 # The node deletes files in the background.
                 with contextlib.suppress(FileNotFoundError):
                     total += file.stat().st_blocks * 512

@@ -47,4 +47,4 @@ done < <(sed '/^<!-- From /,/^$/d' $document | grep -oP '^\| `\K[^`]+(?=` \|)')
 while read -r name; do
   [ -e "tests/e2e/$name.sh" ] || [ -e "tests/unit/$name.c" ] ||
     [ -e "tests/sim/stories/$name.txt" ] || fail "there is no test $name"
-done < <(grep -oP '(\btest-|\bcheck-|[|,] story \K)[a-z0-9-]+' $document)
+done < <(grep -oP '\b(test-|check-|story \K)[a-z0-9-]+' $document)
