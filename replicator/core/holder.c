@@ -364,7 +364,7 @@ holder_refusal (const struct core *core, const struct core_open *open)
 /* May this client make the node serve alone?  If one client has the exclusive
  * right to write, only that client may.  Otherwise a second client could
  * activate this node while the writer uses the peer.  While the right passes to
- * another client, the nodes may disagree on who has it.  Then only the backup
+ * another client, the nodes may disagree on the holder.  Then only the backup
  * may serve alone.
  */
 bool
