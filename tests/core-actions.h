@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * core-actions.h: what the simulator, the exhaustive search and the fuzzer
- * share about the core's actions and events: the event that reports an action
- * as carried out, and the text that a trace shows.
+ * core-actions.h: helpers for the core's actions and events, shared by the
+ * simulator, the exhaustive search and the fuzzer.  They map each action to its
+ * completion event, and format actions and events for traces.
  *
  * To add an action, add a line to CORE_ACTIONS, and carry it out in
  * sim-shell.c.  The search and the fuzzer report it as carried out, without
@@ -68,7 +68,7 @@ is_heartbeat (const struct wire_frame *frame)
   return frame->type == WIRE_PING || frame->type == WIRE_PONG;
 }
 
-/* Writes what a trace shows of ACTION.  Returns false if it shows nothing. */
+/* Formats ACTION for a trace.  Returns false if the trace should omit it. */
 static inline bool
 core_action_text (const struct core *core, const struct core_action *action,
                   char *text, size_t size)
@@ -141,7 +141,7 @@ core_event_name (enum core_event_type type)
   return "";
 }
 
-/* Writes what a trace shows of EVENT.  Returns false if it shows nothing. */
+/* Formats EVENT for a trace.  Returns false if the trace should omit it. */
 static inline bool
 core_event_text (const struct core_event *event, char *text, size_t size)
 {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fake-engine.h: what the control socket asks an engine for and no test of it
- * changes.  To be included by one file of a program, which has engine_status
- * and engine_admin of its own.
+ * fake-engine.h: engine stubs with fixed results, for tests of the control
+ * socket.  Include this header in only one file of a program.  That program
+ * must define engine_status and engine_admin.
  */
 #ifndef DUET_FAKE_ENGINE_H
 #define DUET_FAKE_ENGINE_H
@@ -23,7 +23,7 @@ engine_kind_name (enum engine_kind kind)
   return names[kind];
 }
 
-/* Two snapshots, one of them at the peer alone. */
+/* Lists two snapshots.  The second exists only on the peer. */
 uint32_t
 engine_snapshots (struct engine *engine, struct engine_snapshot *list)
 {
@@ -63,7 +63,7 @@ engine_snapshot (struct engine *engine,
   return engine_admin (engine, &command, reason, reason_size);
 }
 
-/* More ranges than go into one answer. */
+/* Reports more changed ranges than fit into one reply. */
 int
 engine_changes (struct engine *engine, struct engine_interval *interval,
                 uint64_t offset,
@@ -89,7 +89,9 @@ engine_event_name (enum engine_event_kind kind)
   return kind == EVENT_START ? "start" : "state";
 }
 
-/* Two, if they are not known yet. */
+/* The history has two events.  Lists those after number AFTER, or both if AFTER
+ * is out of range.
+ */
 uint64_t
 engine_events (struct engine *engine, uint64_t after, struct engine_event *list,
                uint32_t *count, uint64_t *boot)

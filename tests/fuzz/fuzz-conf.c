@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fuzz-conf.c: files that somebody saved as VOLUME.conf.  What is taken has
- * two nodes, and says the same when it is written out plainly and read again;
- * what is refused is refused with the file's name.
+ * fuzz-conf.c: parses arbitrary bytes as VOLUME.conf.  In an accepted file,
+ * each node must have a name and an address.  Its values must stay the same
+ * when they are written out and parsed again.  If the file is rejected, the
+ * error message must begin with the file's name.
  */
 #include "conf/conf.h"
 #include "fuzz.h"
 #include "text/textfile.h"
 
-/* Quotes keep what would be a comment; one that has both cannot be written. */
+/* Writes CONF with quoted values, so that no part of a value is parsed as a
+ * comment.  Returns false if a value contains both kinds of quotes.
+ */
 static bool
 write_plain (const struct volume_conf *conf, FILE *out)
 {
@@ -28,7 +31,7 @@ write_plain (const struct volume_conf *conf, FILE *out)
 }
 
 static void
-try_again (const struct volume_conf *conf)
+check_round_trip (const struct volume_conf *conf)
 {
   char error[CONF_ERROR], *text = NULL;
   struct volume_conf *again;
@@ -63,7 +66,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
 
   if (conf == NULL) {
     assert (strncmp (error, "disk.conf:", 10) == 0);
-    /* JSON and terminals get it. */
+    /* The message must be safe for JSON and for terminals. */
     assert (textfile_is_utf8 (error));
     for (const char *at = error; *at != '\0'; at++)
       assert ((unsigned char) *at >= ' ' || *at == '\t');
@@ -73,7 +76,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
     assert (conf->nodes[i].name[0] != '\0');
     assert (conf->nodes[i].address[0] != '\0');
   }
-  try_again (conf);
+  check_round_trip (conf);
   conf_free (conf);
   return 0;
 }

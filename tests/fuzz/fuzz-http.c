@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fuzz-http.c: requests to the HTTP server of a node or a proxy, in some
- * pieces.  Only a GET or HEAD is told anything, and a connection that ends
- * leaves nothing behind.
+ * fuzz-http.c: sends arbitrary requests, split into pieces, to the HTTP server
+ * of a node or a proxy.  Only GET and HEAD may get status 200.  The server must
+ * free each client after its connection is closed.
  */
 #include "fuzz-socket.h"
 
-/* clang-format off: it includes what is above */
+/* clang-format off: this include must come last */
 #include "admin/http.c"
 /* clang-format on */
 
@@ -15,15 +15,15 @@ enum {
   ANSWER_MAX = 65536,
   BACKLOG = 8,
   PIECES = 4,
-  RUNS = 8, /* to accept, read all pieces, answer and end */
+  RUNS = 8, /* calls of MHD_run: enough to accept, read, reply and close */
 };
 
 static char path[FUZZ_PATH];
 static struct http server = { .listener = -1 };
 
 static void
-tell (void *opaque, const struct http_request *request,
-      struct http_answer *answer)
+handle_request (void *opaque, const struct http_request *request,
+                struct http_answer *answer)
 {
   (void) opaque;
   assert (request->path != NULL && request->after <= INT64_MAX);
@@ -32,16 +32,16 @@ tell (void *opaque, const struct http_request *request,
   http_say (answer, "text/plain", strdup ("told\n"), 5);
 }
 
-/* As http_new does, at another socket. */
+/* Starts the server like http_new, but on a unix socket. */
 static void
-begin (void)
+start_server (void)
 {
   fuzz_make_folder ();
   fuzz_put_path (path, "http");
 
   const struct sockaddr_un address = fuzz_address (path);
 
-  server.config.answer = tell;
+  server.config.answer = handle_request;
   server.listener = socket (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK,
                             0);
   assert (bind (server.listener, (const struct sockaddr *) &address,
@@ -52,9 +52,12 @@ begin (void)
   assert (started == 0);
 }
 
-/* Without the server's thread, which would wait for the rest of a request. */
+/* Sends DATA and returns the length of the response.  Runs the server in this
+ * thread, because a server thread would wait for the rest of an incomplete
+ * request.
+ */
 static size_t
-ask (const uint8_t *data, size_t size, char answer[ANSWER_MAX])
+send_request (const uint8_t *data, size_t size, char answer[ANSWER_MAX])
 {
   size_t piece = size > 0 ? size / (data[size - 1] % PIECES + 1u) + 1 : 0;
   int fd = fuzz_dial (path);
@@ -87,8 +90,8 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
   if (size > INPUT_MAX)
     return 0;
   if (server.daemon == NULL)
-    begin ();
-  size_t length = ask (data, size, answer);
+    start_server ();
+  size_t length = send_request (data, size, answer);
 
   answer[length] = '\0';
   assert (length == 0 || strncmp (answer, "HTTP/1.", 7) == 0);

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fuzz-nbd.c: what a client of the proxy may send, from its first byte on,
- * and what a node may answer (nbd-server.c, nbd-handshake.c, nbd-client.c).
+ * fuzz-nbd.c: parses arbitrary bytes as the NBD stream from a client of the
+ * proxy, and as the replies of a node (nbd-server.c, nbd-handshake.c,
+ * nbd-client.c).  The input is:
  *
  *   0  u8  0x01 read-only, 0x02 extents, 0x0c TLS: off, on, required, 0x10
  *          there is no such export
  *   1  the client's bytes
  *
- * A message that is whole must be the same however much comes behind it, and
- * each answer to a request must be one that a client reads back.
+ * The bytes after a complete message must not affect how it is parsed.  The
+ * client's parser must accept each reply that the server builds.
  */
 #include <errno.h>
 
@@ -19,7 +20,7 @@
 
 enum { ALL_FLAGS = 0xdff };
 
-static struct nbd_list list; /* that the node has sent */
+static struct nbd_list list; /* the exports that the node has listed */
 
 static void
 try_request (const struct nbd_server *server, const struct nbd_message *request,
@@ -88,7 +89,7 @@ try_client (const uint8_t *bytes, size_t size, unsigned how)
   }
 }
 
-/* The bytes of a node that was asked for an export. */
+/* Parses BYTES as a node's replies to NBD_OPT_GO. */
 static void
 try_node (const uint8_t *bytes, size_t size)
 {

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fuzz-snapshot.c: the files of a volume's snapshots, as a node finds them:
- * the list, and what writes replaced.  Whatever they say, the volume opens and
- * takes writes; and a snapshot that can be read can be read to its end.
+ * fuzz-snapshot.c: opens snapshot files with arbitrary content: the index, and
+ * the files that hold overwritten data.  The volume must always open and accept
+ * writes.  If a snapshot accepts a reader, all of it must be readable.
  *
- * The files are mostly zeros, so the input says only what is not:
+ * The files are mostly zeros, so the input lists only the other bytes:
  *
  *    0  u8  SIGN or not
- *    1  pieces: u8 file (0: the list, else the snapshot of that number),
- *               u16 place (in units of 8 bytes), u8 length, the bytes
+ *    1  pieces: u8 file (0: the index, else the snapshot of that number),
+ *               u16 offset (in units of 8 bytes), u8 length, the bytes
  *
- * With SIGN the checksums are made right, and the ids are those of the files,
- * so that what lies behind them is reached.
+ * With SIGN, the checksums and ids are corrected, so that the fuzzer reaches
+ * the code after these checks.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -116,7 +116,7 @@ write_files (void)
   }
 }
 
-/* The volume itself stays as it is. */
+/* Creates the store.  All inputs share it, because its data never changes. */
 static struct store *
 make_store (void)
 {
@@ -136,7 +136,7 @@ make_store (void)
 }
 
 static int
-see_changed (void *opaque, uint64_t offset, uint64_t length)
+check_changed_range (void *opaque, uint64_t offset, uint64_t length)
 {
   uint64_t *end = opaque;
 
@@ -147,10 +147,10 @@ see_changed (void *opaque, uint64_t offset, uint64_t length)
 }
 
 static int
-see_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
+check_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
 {
   (void) hole;
-  return see_changed (opaque, offset, length);
+  return check_changed_range (opaque, offset, length);
 }
 
 static void
@@ -162,14 +162,14 @@ try_snapshot (struct snapshots *all, const struct snapshot_info *info)
   assert (info->size <= VOLUME_BYTES);
   assert ((info->state == SNAPSHOT_LOST) == (info->error != 0));
   if (snapshots_changes (all, (struct snapshot_interval){ id, 0 }, 0,
-                         see_changed, &end) == -1)
+                         check_changed_range, &end) == -1)
     assert (info->state == SNAPSHOT_LOST);
   if (snapshots_add_reader (all, id) == -1)
     return;
   end = 0;
   assert (snapshots_read (all, id, content, info->size, 0) == 0);
   assert (snapshots_extents (all, id, (struct snapshot_range){ 0, info->size },
-                             see_extent, &end) == 0);
+                             check_extent, &end) == 0);
   assert (end == info->size);
   snapshots_remove_reader (all, id);
 }
@@ -209,11 +209,11 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
       ;
     try_all (all);
   }
-  else /* of that name or number */
+  else /* a snapshot already has this name or id */
     assert (errno == EEXIST);
   snapshots_close (all);
 
-  /* What it has written itself it can read. */
+  /* The files that the snapshot code wrote must open without an error. */
   all = snapshots_open (store, folder, NODE, why, sizeof why);
   assert (all != NULL && why[0] == '\0');
   assert (snapshots_find (all, "new", &info) == 0);

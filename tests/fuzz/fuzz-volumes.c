@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * fuzz-volumes.c: the list of volumes, as duetctl and a node's page show it.
- * The input is the configuration of one, a zero byte, and what its node
- * answers.  Whatever these say, the volume is in the list.
+ * fuzz-volumes.c: builds the list of volumes that duetctl and a node's web page
+ * show.  The input is one volume's configuration, a zero byte, and the reply of
+ * the volume's node.  The volume must appear in the list for any input.
  */
 #include <jansson.h>
 #include <sys/socket.h>
@@ -16,9 +16,9 @@ enum { ANSWER_MAX = 65536 };
 static const uint8_t *node_says;
 static size_t node_says_length;
 
-/* A node that has answered already, and hung up. */
+/* Returns a socket on which the node has already replied and disconnected. */
 static int
-answered (void)
+connect_fake_node (void)
 {
   int ends[2];
 
@@ -30,11 +30,11 @@ answered (void)
   return ends[0];
 }
 
-/* The request is not taken, since nobody is there: it counts as sent. */
-#define socketfile_connect(path)       answered ()
+/* The other end of the socket is closed, so send only pretends to succeed. */
+#define socketfile_connect(path)       connect_fake_node ()
 #define send(fd, bytes, length, flags) ((ssize_t) (length))
 #define conf_this_node(conf, host)     ((void) (host), 0)
-/* clang-format off: the macros are for what stands above */
+/* clang-format off: this include must follow the macros */
 #include "conf/volumes-status.c"
 /* clang-format on */
 
@@ -52,13 +52,13 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
     return 0;
   volume.conf = conf_parse ("disk.conf", data, length, volume.error);
 
-  json_t *list = volumes_json (&volumes, -1), *told = json_array_get (list, 0);
+  json_t *list = volumes_json (&volumes, -1), *entry = json_array_get (list, 0);
 
   assert (json_array_size (list) == 1);
-  assert (
-    strcmp (json_string_value (json_object_get (told, "volume")), "disk") == 0);
+  assert (strcmp (json_string_value (json_object_get (entry, "volume")),
+                  "disk") == 0);
   if (volume.conf == NULL)
-    assert (json_is_string (json_object_get (told, "problem")));
+    assert (json_is_string (json_object_get (entry, "problem")));
   json_decref (list);
   conf_free (volume.conf);
   return 0;
