@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-core-clear.c: regions that a node wrote before it handed the primary
- * role over.
+ * check-core-clear.c: when a former primary clears the dirty bits of regions
+ * that it wrote before a switchover.
  */
 #include <check.h>
 #include <stdlib.h>
@@ -11,11 +11,13 @@
 #define OWNED
 #include "core/internal.h"
 
-enum { ME = 1, PEER, WROTE_MS = 1000, HANDED_MS = 1100 };
+enum { ME = 1, PEER, WROTE_MS = 1000, SWITCHOVER_MS = 1100 };
 
 static struct core *core;
 
-/* The last write is durable on both nodes, and not counted yet. */
+/* The last write is durable on both nodes, but the write counter does not cover
+ * it yet.
+ */
 static void
 setup (void)
 {
@@ -26,7 +28,7 @@ setup (void)
   bitmaps_set_regions (core->bitmaps, 0, BITMAPS_BLOCK);
   bitmaps_note_write (core->bitmaps, 0, BITMAPS_BLOCK, WROTE_MS);
   record_load (core, &(struct gen_record){ .node = ME, .primary = PEER });
-  core->now_ms = HANDED_MS;
+  core->now_ms = SWITCHOVER_MS;
   clear_switched (core);
   core->this_link.counting = core->counters.peer_counts = true;
   core->counters.wrote_ms = WROTE_MS;
@@ -40,22 +42,23 @@ teardown (void)
 }
 
 static bool
-is_marked_at (uint64_t ms)
+is_dirty_at (uint64_t ms)
 {
   core->now_ms = ms;
   clear_tick (core);
   return (bitmaps_map (core->bitmaps)[0] & 1) != 0;
 }
 
-/* Until then the new primary may be restored to a moment before the write, and
- * nothing else would tell of it.
+/* The dirty bit stays set until the increased write counter is durable.  Before
+ * that, the new primary could be restored to a state without the write, and
+ * only the dirty bit would reveal the difference.
  */
-START_TEST (a_handed_region_stays_until_it_is_counted)
+START_TEST (a_region_stays_dirty_until_its_write_is_counted)
 {
-  ck_assert (is_marked_at (3000));
-  ck_assert (is_marked_at (5000));
-  core->counters.counting_ms = 0; /* the count is durable */
-  ck_assert (!is_marked_at (7000));
+  ck_assert (is_dirty_at (3000));
+  ck_assert (is_dirty_at (5000));
+  core->counters.counting_ms = 0; /* the write counter is durable */
+  ck_assert (!is_dirty_at (7000));
 }
 END_TEST
 
@@ -66,7 +69,7 @@ main (void)
   TCase *tcase = tcase_create ("core-clear");
 
   tcase_add_checked_fixture (tcase, setup, teardown);
-  tcase_add_test (tcase, a_handed_region_stays_until_it_is_counted);
+  tcase_add_test (tcase, a_region_stays_dirty_until_its_write_is_counted);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -12,15 +12,15 @@ connect_peer (struct wire_hello hello, uint64_t can, uint8_t regions)
 {
   uint8_t page[BITMAPS_PAGE_BYTES] = { regions };
   struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = can };
-  struct wire_frame marks = { .type = WIRE_MARKS,
-                              .arg = 1,
-                              .payload_length = BITMAPS_PAGE_BYTES };
+  struct wire_frame map_frame = { .type = WIRE_MARKS,
+                                  .arg = 1,
+                                  .payload_length = BITMAPS_PAGE_BYTES };
 
   link_up ();
   step ((struct core_event){
     .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
   step ((struct core_event){
-    .type = EV_FRAME, .link = w.link, .frame = &marks, .payload = page });
+    .type = EV_FRAME, .link = w.link, .frame = &map_frame, .payload = page });
 }
 
 /* A clone may have replaced the peer for a while, with a similar counter. */
@@ -53,7 +53,7 @@ START_TEST (a_full_resync_is_confirmed_when_the_map_is_durable)
 END_TEST
 
 /* The link is lost while a read fetches a bad block from the peer.  If the peer
- * returns with the region marked, the read waits for the reconcile.
+ * returns with the region's dirty bit set, the read waits for the reconcile.
  */
 START_TEST (a_repeated_read_waits_for_the_reconcile)
 {

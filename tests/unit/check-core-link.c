@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-core-link.c: when one node takes its link for dead, and how long it
- * tries to make a new one, on lines that are slow, distant or interrupted.
+ * check-core-link.c: when a node declares its link dead, and how long it waits
+ * for a new connection.  The network is slow, has a high latency, or is
+ * interrupted.
  */
 #include "check-etcd.h"
 #include "check-suite.h"
@@ -12,49 +13,51 @@ linked (void)
   return view ().linked;
 }
 
-/* Time goes on by MS; at its end TCP knows of PATH. */
+/* Advances the time by MS.  Then sends a tick with PATH, the TCP state. */
 static void
-look (uint64_t ms, struct core_path path)
+tick_after (uint64_t ms, struct core_path path)
 {
   w.now += ms;
   step ((struct core_event){ .type = EV_TICK, .path = path });
 }
 
-START_TEST (bytes_are_a_sign_of_life)
+START_TEST (received_bytes_keep_the_link_alive)
 {
   begin (PEER);
   join_up ();
-  look (DEAD - 1, (struct core_path){ 0 });
+  tick_after (DEAD - 1, (struct core_path){ 0 });
   ck_assert (linked ());
-  look (1, (struct core_path){ .received_ms = w.now - 10 });
+  tick_after (1, (struct core_path){ .received_ms = w.now - 10 });
   ck_assert (linked ());
-  look (DEAD - 12, (struct core_path){ 0 });
+  tick_after (DEAD - 12, (struct core_path){ 0 });
   ck_assert (linked ());
-  look (DEAD, (struct core_path){ 0 });
+  tick_after (DEAD, (struct core_path){ 0 });
   ck_assert (!linked ());
   end ();
 }
 END_TEST
 
-/* TCP sends again later than the way is back; but not for ever. */
-START_TEST (an_outage_has_its_aftermath)
+/* After an outage, TCP retransmits with a delay.  So the timeout restarts when
+ * the network works again, but it is not extended indefinitely.
+ */
+START_TEST (the_timeout_restarts_after_an_outage)
 {
   uint64_t back_ms;
 
   begin (PEER);
   join_up ();
   back_ms = w.now + DEAD - 100;
-  look (DEAD, (struct core_path){ .back_ms = back_ms });
+  tick_after (DEAD, (struct core_path){ .back_ms = back_ms });
   ck_assert (linked ());
-  look (DEAD - 101, (struct core_path){ .back_ms = w.now });
+  tick_after (DEAD - 101, (struct core_path){ .back_ms = w.now });
   ck_assert (linked ());
-  look (1, (struct core_path){ .back_ms = w.now });
+  tick_after (1, (struct core_path){ .back_ms = w.now });
   ck_assert (!linked ());
   end ();
 }
 END_TEST
 
-START_TEST (attempts_follow_the_round_trip)
+START_TEST (connect_timeout_depends_on_the_round_trip)
 {
   begin (ME);
   join_up ();
@@ -67,9 +70,11 @@ START_TEST (attempts_follow_the_round_trip)
 }
 END_TEST
 
-/* A client's write in a place of its own; was it begun? */
+/* Submits a client's write to a range that no other slot uses.  Returns true if
+ * the core has started the write.
+ */
 static bool
-writes (uint32_t slot, uint64_t length)
+try_write (uint32_t slot, uint64_t length)
 {
   forget_actions ();
   step ((struct core_event){ .type = EV_REQUEST,
@@ -92,7 +97,9 @@ ack (uint64_t seq)
   step ((struct core_event){ .type = EV_FRAME, .link = w.link, .frame = &in });
 }
 
-/* On a slow line pings must not stand behind more than a lease can wait. */
+/* On a slow link, the core limits the queued writes.  Otherwise pings would
+ * wait behind them until the lease expires.
+ */
 START_TEST (a_lease_keeps_the_queue_short)
 {
   enum { LENGTH = 128 * 1024, TOOK_MS = 500 };
@@ -102,26 +109,27 @@ START_TEST (a_lease_keeps_the_queue_short)
   frame (WIRE_PONG, w.ping);
   step ((struct core_event){ .type = EV_OPEN, .slot = 3 });
   ck_assert (w.opened);
-  ck_assert (writes (1, LENGTH));
+  ck_assert (try_write (1, LENGTH));
   w.now += TOOK_MS;
   frame (WIRE_PONG, w.ping);
   ack (1);
-  ck_assert (writes (2, LENGTH));
-  ck_assert (writes (3, LENGTH));
-  ck_assert (!writes (4, LENGTH));
+  ck_assert (try_write (2, LENGTH));
+  ck_assert (try_write (3, LENGTH));
+  ck_assert (!try_write (4, LENGTH));
   ack (2);
   ck_assert_uint_eq (w.local, 4 + 1);
   end ();
 }
 END_TEST
 
-/* The peer, a member, has a lower count than it had: it was restored.  It may
- * lose the link before it reads that, and comes back as it was.
+/* The peer is a member whose write counter has decreased, so it was restored to
+ * an older state.  The link may be lost before the peer receives this verdict.
+ * So each new handshake must detect the restore again.
  */
-START_TEST (a_member_that_is_behind_is_told_until_it_knows)
+START_TEST (a_restored_member_is_detected_on_every_link)
 {
   static const uint8_t page[BITMAPS_PAGE_BYTES];
-  struct wire_frame marks = {
+  struct wire_frame map_frame = {
     .type = WIRE_MARKS, .arg = 1, .seq = 5, .payload_length = BITMAPS_PAGE_BYTES
   };
   struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
@@ -136,7 +144,7 @@ START_TEST (a_member_that_is_behind_is_told_until_it_knows)
       .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
     ck_assert (!w.bye);
     step ((struct core_event){
-      .type = EV_FRAME, .link = w.link, .frame = &marks, .payload = page });
+      .type = EV_FRAME, .link = w.link, .frame = &map_frame, .payload = page });
     ck_assert (w.bye);
     link_down (true);
   }
@@ -144,10 +152,11 @@ START_TEST (a_member_that_is_behind_is_told_until_it_knows)
 }
 END_TEST
 
-/* A backup that was restored shows its count.  The link may be lost before the
- * peer has looked at it: the next one must show the same.
+/* A restored backup sends its write counter.  The link may be lost before the
+ * peer has checked the counter.  So the backup must send the same value on the
+ * next link.
  */
-START_TEST (a_backup_counts_when_the_peer_knows_its_count)
+START_TEST (a_backup_keeps_its_counter_until_it_is_checked)
 {
   struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
   struct wire_hello hello;
@@ -178,12 +187,12 @@ main (void)
   Suite *suite = suite_create ("core-link");
   TCase *tests = tcase_create ("core-link");
 
-  tcase_add_test (tests, bytes_are_a_sign_of_life);
-  tcase_add_test (tests, an_outage_has_its_aftermath);
-  tcase_add_test (tests, attempts_follow_the_round_trip);
+  tcase_add_test (tests, received_bytes_keep_the_link_alive);
+  tcase_add_test (tests, the_timeout_restarts_after_an_outage);
+  tcase_add_test (tests, connect_timeout_depends_on_the_round_trip);
   tcase_add_test (tests, a_lease_keeps_the_queue_short);
-  tcase_add_test (tests, a_member_that_is_behind_is_told_until_it_knows);
-  tcase_add_test (tests, a_backup_counts_when_the_peer_knows_its_count);
+  tcase_add_test (tests, a_restored_member_is_detected_on_every_link);
+  tcase_add_test (tests, a_backup_keeps_its_counter_until_it_is_checked);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

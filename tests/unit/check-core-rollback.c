@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-core-rollback.c: the note that the volume is on its way back to a
- * snapshot, while the primary role moves.
+ * check-core-rollback.c: how both nodes record a rollback to a snapshot, also
+ * during a switchover.
  */
 #include "check-etcd.h"
 #include "check-suite.h"
 
 enum { SNAPSHOT = 7 };
 
-/* Both nodes know snapshots, and neither has noted a rollback. */
+/* Connects two nodes that support snapshots and have no rollback recorded. */
 static void
 pair_with_snapshots (void)
 {
   static const uint8_t page[BITMAPS_PAGE_BYTES];
-  struct wire_frame marks = { .type = WIRE_MARKS,
-                              .arg = 1,
-                              .payload_length = BITMAPS_PAGE_BYTES };
+  struct wire_frame map_frame = { .type = WIRE_MARKS,
+                                  .arg = 1,
+                                  .payload_length = BITMAPS_PAGE_BYTES };
   struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_SNAPSHOT };
   struct arbiter_value value;
   struct wire_hello hello;
@@ -28,7 +28,7 @@ pair_with_snapshots (void)
   step ((struct core_event){
     .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
   step ((struct core_event){
-    .type = EV_FRAME, .link = w.link, .frame = &marks, .payload = page });
+    .type = EV_FRAME, .link = w.link, .frame = &map_frame, .payload = page });
   frame (WIRE_SNAPSHOTS, 0);
 }
 
@@ -42,7 +42,7 @@ ask_for_rollback (void)
                                           .id = SNAPSHOT } });
 }
 
-START_TEST (both_nodes_note_it)
+START_TEST (both_nodes_record_the_rollback)
 {
   pair_with_snapshots ();
   ask_for_rollback ();
@@ -68,14 +68,14 @@ end_rollback (uint64_t size)
                                           .size = size } });
 }
 
-/* This node's store has noted LIMIT. */
+/* Reports that this node's store has recorded the size limit LIMIT. */
 static void
-noted (uint64_t limit)
+report_size_limit (uint64_t limit)
 {
   step ((struct core_event){ .type = EV_SNAPSHOTS, .bytes = limit });
 }
 
-/* The copies stay as large as they are, and the peer is told the same. */
+/* The data files keep their size.  The size limit is also sent to the peer. */
 START_TEST (the_volume_has_the_size_of_the_snapshot)
 {
   uint64_t all;
@@ -85,7 +85,7 @@ START_TEST (the_volume_has_the_size_of_the_snapshot)
   end_rollback (all / 2);
   ck_assert (sent (WIRE_SNAPSHOT));
   ck_assert_uint_eq (core_size (w.core), all);
-  noted (all / 2);
+  report_size_limit (all / 2);
   ck_assert_uint_eq (core_size (w.core), all / 2);
   ck_assert_uint_eq (core_record (w.core)->size, all);
   step ((struct core_event){ .type = EV_SNAPSHOT, .slot = SNAPSHOT_FOR_ME });
@@ -93,32 +93,34 @@ START_TEST (the_volume_has_the_size_of_the_snapshot)
   ck_assert (w.told);
   ck_assert_int_eq (w.error, 0);
 
-  /* A resize only has to raise that. */
+  /* A resize to the old size only has to remove the limit. */
   forget_actions ();
   step ((struct core_event){
     .type = EV_ADMIN, .command = { .kind = ADMIN_RESIZE, .size = all } });
   ck_assert_int_eq (w.error, 0);
   ck_assert (sent (WIRE_SNAPSHOT));
   ck_assert (!sent (WIRE_RESIZE));
-  noted (0);
+  report_size_limit (0);
   ck_assert_uint_eq (core_size (w.core), all);
   end ();
 }
 END_TEST
 
-/* One that was away, or of which the store has lost its notes. */
+/* The peer was disconnected, or its store has lost the size limit. */
 START_TEST (a_peer_with_another_size_is_corrected)
 {
   pair_with_snapshots ();
   forget_actions ();
-  noted (4096);
+  report_size_limit (4096);
   ck_assert (sent (WIRE_SNAPSHOT));
   end ();
 }
 END_TEST
 
-/* The next primary has noted none itself, and would have it forgotten here. */
-START_TEST (it_waits_while_the_role_moves)
+/* A rollback must not start during a switchover.  The new primary would have no
+ * record of the rollback, and would erase the record on this node.
+ */
+START_TEST (a_rollback_waits_during_a_switchover)
 {
   struct wire_frame in = { .type = WIRE_ADOPT, .arg = GEN_SWITCH };
   struct wire_hello hello;
@@ -147,7 +149,7 @@ START_TEST (it_waits_while_the_role_moves)
 }
 END_TEST
 
-START_TEST (it_waits_for_an_earlier_command_of_the_peer)
+START_TEST (a_rollback_waits_for_an_earlier_peer_command)
 {
   struct wire_frame in = { .type = WIRE_SNAPSHOT,
                            .offset = WIRE_SNAPSHOT_ROLLBACK };
@@ -170,11 +172,11 @@ main (void)
   Suite *suite = suite_create ("core-rollback");
   TCase *tests = tcase_create ("core-rollback");
 
-  tcase_add_test (tests, both_nodes_note_it);
-  tcase_add_test (tests, it_waits_while_the_role_moves);
+  tcase_add_test (tests, both_nodes_record_the_rollback);
+  tcase_add_test (tests, a_rollback_waits_during_a_switchover);
   tcase_add_test (tests, the_volume_has_the_size_of_the_snapshot);
   tcase_add_test (tests, a_peer_with_another_size_is_corrected);
-  tcase_add_test (tests, it_waits_for_an_earlier_command_of_the_peer);
+  tcase_add_test (tests, a_rollback_waits_for_an_earlier_peer_command);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * check-engine-sync.c: when the peer's writes are made durable, by which
- * thread, and what is reported to the core.  engine/sync.c is included; the
- * store, the jobs and the core are this file's.
+ * thread, and what is reported to the core.  This file includes engine/sync.c,
+ * and has stubs for the store, the jobs and the core.
  */
 #include "engine/sync.c"
 #include "check-suite.h"
@@ -13,15 +13,15 @@ enum { LINK = 7 };
 
 static struct engine *engine;
 static int syncs;     /* calls of store_sync */
-static int fail_sync; /* this one fails, from 1 */
-static bool synced;   /* all that was written */
+static int fail_sync; /* number of the call that fails, from 1 */
+static bool synced;   /* no write is waiting for a sync */
 static void (*job) (void *owner, void *job);
 static uint64_t reported_seq;
 static int reported_error, reported_count;
-static uint64_t write_meanwhile; /* written while a job syncs: up to this */
+static uint64_t write_during_sync; /* frame to write during the next sync */
 
-/* Frame SEQ is written, and DURABLE: it has to be durable.  MORE: the next one
- * has arrived.
+/* Reports frame SEQ as written.  DURABLE is true if the frame needs a sync.
+ * MORE is true if the next frame has already arrived.
  */
 static void
 write_frame (uint64_t seq, bool durable, bool more)
@@ -41,10 +41,10 @@ store_sync (struct store *store)
     return -1;
   }
   synced = true;
-  if (write_meanwhile != 0) {
-    uint64_t seq = write_meanwhile;
+  if (write_during_sync != 0) {
+    uint64_t seq = write_during_sync;
 
-    write_meanwhile = 0;
+    write_during_sync = 0;
     write_frame (seq, true, false);
   }
   return 0;
@@ -110,7 +110,7 @@ teardown (void)
   free (engine);
 }
 
-START_TEST (the_receiver_does_it_when_nothing_else_is_there)
+START_TEST (the_receiver_syncs_if_no_frame_is_waiting)
 {
   write_frame (3, true, false);
   ck_assert (job == NULL);
@@ -120,7 +120,7 @@ START_TEST (the_receiver_does_it_when_nothing_else_is_there)
 }
 END_TEST
 
-START_TEST (the_receiver_goes_on_when_there_is_more)
+START_TEST (a_job_syncs_if_more_frames_are_waiting)
 {
   write_frame (1, true, true);
   ck_assert_int_eq (syncs, 0);
@@ -132,11 +132,11 @@ START_TEST (the_receiver_goes_on_when_there_is_more)
 }
 END_TEST
 
-/* What is written while the job syncs may have missed that fdatasync. */
-START_TEST (what_comes_meanwhile_has_a_round_of_its_own)
+/* A frame that is written during the job's fdatasync needs another one. */
+START_TEST (a_write_during_a_sync_gets_another_sync)
 {
   write_frame (1, true, true);
-  write_meanwhile = 5;
+  write_during_sync = 5;
   run_job ();
   ck_assert_int_eq (syncs, 2);
   ck_assert (synced);
@@ -145,10 +145,10 @@ START_TEST (what_comes_meanwhile_has_a_round_of_its_own)
 }
 END_TEST
 
-/* Frames are reported to the core in order: one that need not be durable waits
- * for those before it that are not durable yet.
+/* Frames are reported to the core in order.  A frame that needs no sync waits
+ * until the earlier frames are durable.
  */
-START_TEST (nothing_overtakes_the_job)
+START_TEST (frames_are_reported_in_order)
 {
   write_frame (1, true, true);
   write_frame (2, false, false);
@@ -179,10 +179,10 @@ main (void)
   TCase *tcase = tcase_create ("engine-sync");
 
   tcase_add_checked_fixture (tcase, setup, teardown);
-  tcase_add_test (tcase, the_receiver_does_it_when_nothing_else_is_there);
-  tcase_add_test (tcase, the_receiver_goes_on_when_there_is_more);
-  tcase_add_test (tcase, what_comes_meanwhile_has_a_round_of_its_own);
-  tcase_add_test (tcase, nothing_overtakes_the_job);
+  tcase_add_test (tcase, the_receiver_syncs_if_no_frame_is_waiting);
+  tcase_add_test (tcase, a_job_syncs_if_more_frames_are_waiting);
+  tcase_add_test (tcase, a_write_during_a_sync_gets_another_sync);
+  tcase_add_test (tcase, frames_are_reported_in_order);
   tcase_add_loop_test (tcase, a_failure_is_reported_and_not_tried_again, 0, 2);
   suite_add_tcase (suite, tcase);
   return run_suite (suite);

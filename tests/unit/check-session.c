@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-session.c: which of a client's sessions a node accepts, and which of
- * two proxies that have the same memory.
+ * check-session.c: which of a client's sessions a node accepts, and which proxy
+ * it serves if two proxies have the same client id (clones).
  */
 #include <check.h>
 #include <stdlib.h>
@@ -30,7 +30,7 @@ teardown (void)
 }
 
 static struct core_open
-ask (uint64_t client, uint64_t count, uint32_t started_s)
+make_open (uint64_t client, uint64_t count, uint32_t started_s)
 {
   return (struct core_open){
     .proxied = true,
@@ -39,11 +39,13 @@ ask (uint64_t client, uint64_t count, uint32_t started_s)
   };
 }
 
-/* NONE: it is served from now on. */
+/* Opens a session.  Returns the reason for a refusal, or REASON_NONE if the
+ * session is now served.
+ */
 static enum reason
-opens (uint64_t client, uint64_t count, uint32_t started_s)
+open_session (uint64_t client, uint64_t count, uint32_t started_s)
 {
-  struct core_open open = ask (client, count, started_s);
+  struct core_open open = make_open (client, count, started_s);
   enum reason reason = session_note (core, &open, &newest);
 
   if (reason == REASON_NONE)
@@ -53,62 +55,62 @@ opens (uint64_t client, uint64_t count, uint32_t started_s)
 
 START_TEST (older_sessions_are_refused)
 {
-  ck_assert_uint_eq (opens (ME, 5, 100), REASON_NONE);
-  /* A further connection. */
-  ck_assert_uint_eq (opens (ME, 5, 100), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 4, 100), REASON_SESSION_OLD);
+  ck_assert_uint_eq (open_session (ME, 5, 100), REASON_NONE);
+  /* A second connection of the same session. */
+  ck_assert_uint_eq (open_session (ME, 5, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 4, 100), REASON_SESSION_OLD);
   ck_assert_uint_eq (newest, UINT64_C (5) << 32 | 100);
-  ck_assert_uint_eq (opens (OTHER, 1, 100), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 6, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (OTHER, 1, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 6, 100), REASON_NONE);
   ck_assert (!session_is_cloned (core));
 }
 END_TEST
 
-/* Each start has the same memory and a time of its own. */
+/* After each restart, the proxy has the same client id and a new start time. */
 START_TEST (a_proxy_may_be_restarted)
 {
   for (uint32_t i = 1; i < 50; i++) {
-    ck_assert_uint_eq (opens (ME, 2 * i, 100 + i), REASON_NONE);
-    ck_assert_uint_eq (opens (ME, 2 * i + 1, 100 + i), REASON_NONE);
+    ck_assert_uint_eq (open_session (ME, 2 * i, 100 + i), REASON_NONE);
+    ck_assert_uint_eq (open_session (ME, 2 * i + 1, 100 + i), REASON_NONE);
   }
-  /* What the last one but one had sent before it ended comes late. */
-  ck_assert_uint_eq (opens (ME, 97, 148), REASON_SESSION_OLD);
-  ck_assert_uint_eq (opens (ME, 100, 149), REASON_NONE);
+  /* A delayed handshake from the previous process arrives after its exit. */
+  ck_assert_uint_eq (open_session (ME, 97, 148), REASON_SESSION_OLD);
+  ck_assert_uint_eq (open_session (ME, 100, 149), REASON_NONE);
   ck_assert (!session_is_cloned (core));
 }
 END_TEST
 
-START_TEST (the_first_of_two_is_served)
+START_TEST (the_first_of_two_clones_is_served)
 {
-  ck_assert_uint_eq (opens (ME, 1, 100), REASON_NONE);
-  /* A restart, as far as is known; but the old one lives. */
-  ck_assert_uint_eq (opens (ME, 2, 200), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 3, 100), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 4, 200), REASON_SESSION_CLONE);
+  ck_assert_uint_eq (open_session (ME, 1, 100), REASON_NONE);
+  /* This looks like a restart, but the first proxy is still running. */
+  ck_assert_uint_eq (open_session (ME, 2, 200), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 3, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 4, 200), REASON_SESSION_CLONE);
   ck_assert (session_is_cloned (core));
-  ck_assert_uint_eq (opens (ME, 3, 100), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 5, 100), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 9, 200), REASON_SESSION_CLONE);
+  ck_assert_uint_eq (open_session (ME, 3, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 5, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 9, 200), REASON_SESSION_CLONE);
 
-  /* The first has gone for good. */
+  /* The first proxy has been absent for longer than CLONE_MS. */
   core->now_ms += 100000;
-  ck_assert_uint_eq (opens (ME, 10, 200), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 10, 200), REASON_NONE);
   ck_assert (!session_is_cloned (core));
 }
 END_TEST
 
-/* The younger one came first, as after a failover. */
-START_TEST (the_older_one_wins_in_any_order)
+/* The proxy that was started later connects first, as after a failover. */
+START_TEST (the_older_clone_wins_in_any_order)
 {
-  ck_assert_uint_eq (opens (ME, 1, 200), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 2, 100), REASON_NONE);
-  ck_assert_uint_eq (opens (ME, 3, 200), REASON_SESSION_CLONE);
-  ck_assert_uint_eq (opens (ME, 4, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 1, 200), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 2, 100), REASON_NONE);
+  ck_assert_uint_eq (open_session (ME, 3, 200), REASON_SESSION_CLONE);
+  ck_assert_uint_eq (open_session (ME, 4, 100), REASON_NONE);
 }
 END_TEST
 
-/* Proxies of the first release count by ones. */
-START_TEST (numbers_without_a_time_say_nothing)
+/* Proxies of the first release put no start time into the session number. */
+START_TEST (sessions_without_a_start_time_are_not_clones)
 {
   for (uint64_t i = 1; i < 20; i++) {
     struct core_open open = { .proxied = true, .client = ME, .session = i };
@@ -129,9 +131,9 @@ main (void)
   tcase_add_checked_fixture (tcase, setup, teardown);
   tcase_add_test (tcase, older_sessions_are_refused);
   tcase_add_test (tcase, a_proxy_may_be_restarted);
-  tcase_add_test (tcase, the_first_of_two_is_served);
-  tcase_add_test (tcase, the_older_one_wins_in_any_order);
-  tcase_add_test (tcase, numbers_without_a_time_say_nothing);
+  tcase_add_test (tcase, the_first_of_two_clones_is_served);
+  tcase_add_test (tcase, the_older_clone_wins_in_any_order);
+  tcase_add_test (tcase, sessions_without_a_start_time_are_not_clones);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

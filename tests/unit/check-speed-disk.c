@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-speed-disk.c: how many chunks of a resync may be in flight
- * beside clients that do not wait for them, on modelled machines: each chunk
- * makes their writes longer, or does not.
+ * check-speed-disk.c: how many resync chunks may be in flight while clients'
+ * writes wait only for the local disk.  The machines are modelled: each chunk
+ * in flight adds a fixed time, possibly zero, to a client's write.
  */
 #include <check.h>
 #include <stdlib.h>
@@ -16,10 +16,10 @@ static struct disk_window window;
 static uint64_t now_ms;
 
 struct machine {
-  uint32_t write_us;    /* a client's write */
-  uint32_t chunk_us;    /* longer for each chunk that is in flight */
-  uint32_t chunk_ms;    /* that one takes */
-  uint32_t base_rtt_ms; /* of that, the round trip */
+  uint32_t write_us;    /* latency of a client's write without a resync */
+  uint32_t chunk_us;    /* added latency per chunk in flight */
+  uint32_t chunk_ms;    /* duration of one chunk */
+  uint32_t base_rtt_ms; /* the round trip's part of chunk_ms */
 };
 
 static void
@@ -29,40 +29,40 @@ set_up (void)
   disk_window_new (&window, now_ms);
 }
 
-/* A client writes for so long, while nobody resyncs. */
+/* A client writes for MS milliseconds, without a resync. */
 static void
-alone (const struct machine *machine, uint64_t ms)
+write_without_resync (const struct machine *machine, uint64_t ms)
 {
   for (; ms > 0; ms--)
     disk_window_wrote (&window, ++now_ms, machine->write_us, false);
 }
 
-/* A resync for so long, and a write every EVERY_MS (0: none); how many chunks
- * there were.
+/* Runs a resync for MS milliseconds, with a client's write every EVERY_MS (0:
+ * no writes).  Returns the number of finished chunks.
  */
 static uint64_t
 resync (const struct machine *machine, uint64_t ms, uint32_t every_ms)
 {
-  uint32_t ends[CORE_CHUNKS_MAX] = { 0 }, moving = 0, i;
+  uint32_t ends[CORE_CHUNKS_MAX] = { 0 }, in_flight = 0, i;
   uint64_t chunks = 0;
 
   for (; ms > 0; ms--) {
     now_ms++;
     for (i = 0; i < CORE_CHUNKS_MAX; i++)
       if (ends[i] > 0 && --ends[i] == 0) {
-        moving--;
+        in_flight--;
         chunks++;
         disk_window_chunk_done (&window, now_ms, machine->base_rtt_ms);
       }
     for (i = 0; i < CORE_CHUNKS_MAX; i++)
-      if (ends[i] == 0 && moving < disk_window_chunks (&window, now_ms)) {
+      if (ends[i] == 0 && in_flight < disk_window_chunks (&window, now_ms)) {
         ends[i] = machine->chunk_ms;
-        moving++;
+        in_flight++;
       }
     if (every_ms > 0 && ms % every_ms == 0)
       disk_window_wrote (&window, now_ms,
-                         machine->write_us + moving * machine->chunk_us,
-                         moving > 0);
+                         machine->write_us + in_flight * machine->chunk_us,
+                         in_flight > 0);
   }
   return chunks;
 }
@@ -73,7 +73,7 @@ START_TEST (all_chunks_while_no_client_writes)
 
   disk_window_start (&window);
   ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
-  alone (&machine, 100);
+  write_without_resync (&machine, 100);
   ck_assert_uint_lt (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
   now_ms += DISK_WINDOW_IDLE_MS;
   ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
@@ -85,7 +85,7 @@ START_TEST (few_chunks_if_each_delays_clients)
 {
   const struct machine shared = { 200, 300, 1, 0 }, wider = { 200, 70, 1, 0 };
 
-  alone (&shared, 100);
+  write_without_resync (&shared, 100);
   disk_window_start (&window);
   resync (&shared, 500, 1);
   ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
@@ -100,7 +100,7 @@ START_TEST (all_chunks_if_none_delays_clients)
 {
   const struct machine distant = { 200, 0, 50, 0 };
 
-  alone (&distant, 100);
+  write_without_resync (&distant, 100);
   disk_window_start (&window);
   resync (&distant, 500, 1);
   ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
@@ -108,13 +108,13 @@ START_TEST (all_chunks_if_none_delays_clients)
 END_TEST
 
 /* Chunks on a long link do not delay clients. */
-START_TEST (a_distance_does_not_make_it_slow)
+START_TEST (a_long_round_trip_widens_the_window)
 {
   const struct machine near = { 200, 1000, 1, 0 };
   const struct machine far = { 200, 1000, 41, 40 };
   uint64_t chunks;
 
-  alone (&near, 100);
+  write_without_resync (&near, 100);
   disk_window_start (&window);
   chunks = resync (&near, 1000, 1);
   ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
@@ -140,7 +140,7 @@ START_TEST (the_baseline_follows_the_load)
 {
   const struct machine light = { 200, 0, 5, 0 }, heavy = { 3000, 0, 5, 0 };
 
-  alone (&light, 100);
+  write_without_resync (&light, 100);
   disk_window_start (&window);
   resync (&heavy, 500, 1);
   ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
@@ -149,8 +149,10 @@ START_TEST (the_baseline_follows_the_load)
 }
 END_TEST
 
-/* Also if the client writes too rarely for a median during a pause. */
-START_TEST (little_time_is_lost)
+/* The pauses for measuring cost at most 5 % of the resync's time.  This also
+ * holds if the client writes too rarely to give a median during a pause.
+ */
+START_TEST (pauses_cost_little_time)
 {
   const struct machine shared = { 200, 1000, 1, 0 };
   const uint32_t every_ms[] = { 1, 10, 30, 90 };
@@ -184,10 +186,10 @@ main (void)
   tcase_add_test (tcase, all_chunks_while_no_client_writes);
   tcase_add_test (tcase, few_chunks_if_each_delays_clients);
   tcase_add_test (tcase, all_chunks_if_none_delays_clients);
-  tcase_add_test (tcase, a_distance_does_not_make_it_slow);
+  tcase_add_test (tcase, a_long_round_trip_widens_the_window);
   tcase_add_test (tcase, the_baseline_is_measured_in_a_pause);
   tcase_add_test (tcase, the_baseline_follows_the_load);
-  tcase_add_test (tcase, little_time_is_lost);
+  tcase_add_test (tcase, pauses_cost_little_time);
   tcase_add_test (tcase, an_unknown_latency_is_ignored);
   suite_add_tcase (suite, tcase);
 

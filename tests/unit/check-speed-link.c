@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-speed-link.c: how many chunks of a resync may be in flight, on
- * queues that are modelled: an ack takes what the path takes in any case,
- * and the time that the bytes in the queue take at the disk's rate.
+ * check-speed-link.c: how many resync chunks may be in flight while clients'
+ * writes queue behind them.  The queue is modelled: an ack takes the path's
+ * base latency, plus the time to write the queued bytes at the disk's rate.
  */
 #include <check.h>
 #include <stdlib.h>
@@ -16,7 +16,7 @@ enum { KIB = 1024, MIB = 1024 * KIB };
 static struct link_window window;
 static uint64_t now_ms;
 
-/* A path to the peer's disk, and what clients keep in it. */
+/* A path to the peer's disk, and the bytes that clients have queued on it. */
 struct path {
   uint64_t base_ms;
   uint64_t bytes_per_ms;
@@ -24,13 +24,13 @@ struct path {
 };
 
 static uint64_t
-took (const struct path *path, uint64_t chunks)
+ack_latency_ms (const struct path *path, uint64_t chunks)
 {
   return path->base_ms +
     (path->client_bytes + chunks * BITMAPS_CHUNK) / path->bytes_per_ms;
 }
 
-/* One whole window after the other, COUNT times. */
+/* Sends and acknowledges a full window of chunks, COUNT times. */
 static void
 rounds (const struct path *path, unsigned count)
 {
@@ -38,9 +38,9 @@ rounds (const struct path *path, unsigned count)
 
   while (count-- > 0) {
     chunks = window.chunks;
-    now_ms += took (path, chunks);
+    now_ms += ack_latency_ms (path, chunks);
     for (i = 0; i < chunks; i++) {
-      link_window_acked (&window, now_ms, took (path, chunks),
+      link_window_acked (&window, now_ms, ack_latency_ms (path, chunks),
                          path->client_bytes);
       ck_assert_uint_ge (window.chunks, 1);
       ck_assert_uint_le (window.chunks, CORE_CHUNKS_MAX);
@@ -64,8 +64,8 @@ START_TEST (a_fast_path_is_filled)
 }
 END_TEST
 
-/* 50 ms there and back are no reason to send one chunk at a time. */
-START_TEST (a_distant_peer_is_no_slow_one)
+/* A round trip of 50 ms must not shrink the window. */
+START_TEST (a_distant_peer_gets_the_full_window)
 {
   const struct path distant = { 50, 1024 * KIB, 0 };
 
@@ -89,7 +89,7 @@ START_TEST (a_slow_disk_gets_one_chunk)
 }
 END_TEST
 
-/* Clients keep 4 MiB in flight; what they wait for is mostly their own. */
+/* Clients keep 4 MiB in flight, so they mostly wait for their own writes. */
 START_TEST (busy_clients_leave_a_share)
 {
   struct path idle = { 2, 100 * KIB, 0 }, busy = { 2, 10 * KIB, 4 * MIB };
@@ -119,7 +119,8 @@ START_TEST (writing_clients_wait_twice_as_long_at_most)
     link_window_client (&window, now_ms);
     rounds (&small, 1);
     if (i > 4)
-      ck_assert_uint_le (took (&small, window.chunks), 2 * (2 + 1) + 1);
+      ck_assert_uint_le (ack_latency_ms (&small, window.chunks),
+                         2 * (2 + 1) + 1);
   }
   now_ms += LINK_WINDOW_IDLE_MS;
   rounds (&quiet, CORE_CHUNKS_MAX);
@@ -130,7 +131,7 @@ END_TEST
 /* The resync has at least a fifth of the queue.  If the queue is slow, the
  * resync has at most half as much as the clients.
  */
-START_TEST (the_share_is_kept)
+START_TEST (the_resync_gets_its_share_of_the_queue)
 {
   uint64_t client, chunks;
   unsigned i;
@@ -153,7 +154,7 @@ START_TEST (the_share_is_kept)
 END_TEST
 
 /* A machine that has become slower gets a new baseline. */
-START_TEST (the_baseline_is_forgotten)
+START_TEST (an_old_baseline_expires)
 {
   const struct path fast = { 1, 1024 * KIB, 0 }, later = { 300, 1024 * KIB, 0 };
 
@@ -196,12 +197,12 @@ main (void)
 
   tcase_add_checked_fixture (tcase, set_up, NULL);
   tcase_add_test (tcase, a_fast_path_is_filled);
-  tcase_add_test (tcase, a_distant_peer_is_no_slow_one);
+  tcase_add_test (tcase, a_distant_peer_gets_the_full_window);
   tcase_add_test (tcase, a_slow_disk_gets_one_chunk);
   tcase_add_test (tcase, busy_clients_leave_a_share);
   tcase_add_test (tcase, writing_clients_wait_twice_as_long_at_most);
-  tcase_add_test (tcase, the_share_is_kept);
-  tcase_add_test (tcase, the_baseline_is_forgotten);
+  tcase_add_test (tcase, the_resync_gets_its_share_of_the_queue);
+  tcase_add_test (tcase, an_old_baseline_expires);
   tcase_add_test (tcase, up_by_one_and_down_by_half);
   suite_add_tcase (suite, tcase);
 
