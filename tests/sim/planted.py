@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Does the text of each planted bug still match one place in the sources?
+"""Checks that each planted bug (mutant) matches one place in the sources.
 
-planted.py MUTANTS SOURCE...: `make tidy` runs it, because planting them all
-takes minutes.  Names those that do not apply; the exit status is 1 then.
+Usage: planted.py MUTANTS SOURCE...
+
+Lists the mutants that no longer apply, and exits with 1 if there are any.
+`make tidy` runs this check, because building all mutants takes minutes.
 """
 
 import sys
 
 
 def hunks(lines):
-    """The (old, new) texts of one mutant's change."""
+    """Yield the (old, new) text of each hunk of one mutant."""
     old = new = "\n"
     for line in [*lines, "@@"]:
         kind, text = line[:1], line[1:] + "\n"
@@ -23,7 +25,7 @@ def hunks(lines):
             old = new = "\n"
 
 
-def trouble(sources, lines):
+def apply_error(sources, lines):
     """Return why the change does not apply, or None."""
     sources = dict(sources)
     for old, new in hunks(lines):
@@ -53,7 +55,7 @@ def main():
                 mutants[name].append(line)
     faults = 0
     for name, lines in mutants.items():
-        why = trouble(sources, lines)
+        why = apply_error(sources, lines)
         if why:
             faults += 1
             print("%s: planted bug %s: %s" % (sys.argv[1], name, why))

@@ -10,7 +10,7 @@
  * saved state of any age.
  *
  * The rule that is checked: once a client has written, clients that were
- * attached earlier get no answers, and their writes are not carried out.
+ * attached earlier get no successful replies, and their writes are not applied.
  */
 #include <assert.h>
 
@@ -40,19 +40,19 @@ host_event (const struct client *client, sim_handler *run)
   };
 }
 
-/* --- the proxy's file --------------------------------------------------- */
+/* --- the proxy's turn file ---------------------------------------------- */
 
 static void
 on_saved (struct sim *sim, const struct sim_event *event)
 {
   struct client *client = &sim->clients[event->a];
-  const struct turns *then = event->data;
+  const struct turns *saved = event->data;
 
   if (!client->alive || client->life != event->b)
     return;
   client->host.saving = false;
-  client->host.files[client->host.file_count++ % SIM_TURN_FILES] = *then;
-  turns_saved (&client->host.turns, then->change);
+  client->host.files[client->host.file_count++ % SIM_TURN_FILES] = *saved;
+  turns_saved (&client->host.turns, saved->change);
   hosts_step (sim, client);
   proxy_pump (sim, client);
 }
@@ -84,7 +84,7 @@ hosts_step (struct sim *sim, struct client *client)
     proxy_reopen (sim, client);
 }
 
-/* --- the machine -------------------------------------------------------- */
+/* --- the virtual machine ------------------------------------------------ */
 
 static void
 machine_attach (struct sim *sim, struct client *client)
@@ -201,9 +201,10 @@ hosts_may_send (const struct client *client)
     turns_may_send (&host->turns, host->program);
 }
 
-/* Records the turn in which OP is sent.  OP is sent again in a newer one if the
- * program has taken the volume meanwhile.  If the client has left a node that
- * served alone, the other node may have given it an older turn.
+/* Records the turn (fencing token) with which OP is sent.  If the program has
+ * taken the volume meanwhile, OP is resent with a newer turn.  If the client
+ * has failed over from a solo node, the other node may have assigned an older
+ * turn.
  */
 void
 hosts_sent (struct sim *sim, struct client *client, struct op *op)
@@ -219,7 +220,7 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
 {
   struct host *host = host_of (client);
   const struct turns *file;
-  uint32_t back = 0, i;
+  uint32_t age = 0, i;
 
   turns_init (&host->turns, true);
   host->program = NULL;
@@ -228,12 +229,12 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
     host->file_count = 0;
   if (host->file_count == 0)
     return;
-  /* Now and then the machine was restored from a backup. */
+  /* Sometimes the host was restored from a backup, with an older turn file. */
   if (sim_chance (sim, 6))
-    back = (uint32_t) sim_below (
+    age = (uint32_t) sim_below (
       sim,
       host->file_count < SIM_TURN_FILES ? host->file_count : SIM_TURN_FILES);
-  file = &host->files[(host->file_count - 1 - back) % SIM_TURN_FILES];
+  file = &host->files[(host->file_count - 1 - age) % SIM_TURN_FILES];
   host->turns.turn = file->turn;
   /* The virtual machine may have survived the restart of the proxy. */
   for (i = 1; i < TURNS_PROGRAMS && sim_chance (sim, 2); i++)
@@ -250,7 +251,7 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
     }
 }
 
-/* --- the manager -------------------------------------------------------- */
+/* --- the cluster manager ------------------------------------------------ */
 
 static struct client *
 other_host (struct sim *sim, const struct client *client)
@@ -266,7 +267,7 @@ other_host (struct sim *sim, const struct client *client)
  * cancelled.
  */
 static void
-move (struct sim *sim, const struct sim_event *event)
+poll_migration (struct sim *sim, const struct sim_event *event)
 {
   struct client *from = &sim->clients[event->a & 0xff];
   struct client *to = &sim->clients[event->a >> 8];
@@ -300,7 +301,7 @@ move (struct sim *sim, const struct sim_event *event)
 static void
 migrate (struct sim *sim, struct client *from, struct client *to)
 {
-  struct sim_event event = host_event (to, move);
+  struct sim_event event = host_event (to, poll_migration);
 
   if (!to->alive || to->host.program != NULL)
     return;
@@ -313,7 +314,7 @@ migrate (struct sim *sim, struct client *from, struct client *to)
  * Starts the machine on TO meanwhile.
  */
 static void
-hang (struct sim *sim, struct client *from, struct client *to)
+freeze_host (struct sim *sim, struct client *from, struct client *to)
 {
   uint64_t until = sim->now_us + 50 * SIM_MS + sim_below (sim, 2000 * SIM_MS);
   struct node *node = &sim->nodes[from->index % SIM_NODES];
@@ -330,7 +331,7 @@ hang (struct sim *sim, struct client *from, struct client *to)
  * until the host's node is linked, because the peer may have a newer holder.
  */
 static void
-client_on (struct sim *sim, const struct sim_event *event)
+restart_client (struct sim *sim, const struct sim_event *event)
 {
   struct client *client = &sim->clients[event->a];
   const struct node *node = &sim->nodes[client->index % SIM_NODES];
@@ -369,16 +370,17 @@ switch_on (struct sim *sim, const struct sim_event *event)
   node->off = false;
   if (!node->alive)
     node_start (sim, node);
-  client_on (sim,
-             &(struct sim_event){
-               .run = client_on, .node = -1, .a = (uint32_t) off->index });
+  restart_client (sim,
+                  &(struct sim_event){ .run = restart_client,
+                                       .node = -1,
+                                       .a = (uint32_t) off->index });
 }
 
 /* Without etcd, a host may be switched off only while both nodes are in sync.
  * Otherwise the other node could take over with an outdated copy.
  */
 static bool
-may_go_off (const struct sim *sim, const struct node *node)
+may_switch_off (const struct sim *sim, const struct node *node)
 {
   struct core_view view;
 
@@ -389,7 +391,7 @@ may_go_off (const struct sim *sim, const struct node *node)
     (view.state == STATE_PRIMARY || view.state == STATE_BACKUP);
 }
 
-/* The manager switches the host off, and takes the volume. */
+/* Fences the host OFF by switching it off.  The host TO takes the volume. */
 static void
 fence_host (struct sim *sim, struct client *off, struct client *to)
 {
@@ -397,7 +399,7 @@ fence_host (struct sim *sim, struct client *off, struct client *to)
   struct sim_event event = host_event (to, switch_on);
 
   if (!off->alive || !to->alive || !node->alive || sim->repairs > 0 ||
-      !may_go_off (sim, node))
+      !may_switch_off (sim, node))
     return;
   sim_trace (sim, "client %d: its host is switched off", off->index);
   load_crash (sim, off);
@@ -418,7 +420,7 @@ manage (struct sim *sim, const struct sim_event *event)
 {
   struct client *at = &sim->clients[sim->hosts.at];
   struct client *to = other_host (sim, at);
-  uint64_t dice = sim_below (sim, 10);
+  uint64_t choice = sim_below (sim, 10);
 
   sim_after (sim, sim_delay (sim, MANAGER_US), *event);
   /* Wait for the first write.  Until the volume has a holder, the nodes cannot
@@ -434,13 +436,13 @@ manage (struct sim *sim, const struct sim_event *event)
     return;
   if (!at->host.runs)
     hosts_run (sim, at);
-  else if (dice < 4)
+  else if (choice < 4)
     migrate (sim, at, to);
-  else if (dice < 6)
-    hang (sim, at, to);
-  else if (dice < 7)
+  else if (choice < 6)
+    freeze_host (sim, at, to);
+  else if (choice < 7)
     fence_host (sim, at, to);
-  else if (dice < 8) { /* the machine is started twice by mistake */
+  else if (choice < 8) { /* the machine is started twice by mistake */
     sim->hosts.at = to->index;
     hosts_run (sim, to);
   }
@@ -458,7 +460,8 @@ hosts_begin (struct sim *sim)
  * Only etcd prevents that.
  */
 static void
-note_others (struct sim *sim, const struct node *node, const struct nbd *nbd)
+allow_split_if_other_client (struct sim *sim, const struct node *node,
+                             const struct nbd *nbd)
 {
   const struct gen_record *record = core_record (node->core);
   int i;
@@ -490,7 +493,7 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
   }
   if (action->error != 0)
     return;
-  note_others (sim, node, nbd);
+  allow_split_if_other_client (sim, node, nbd);
   if (nbd->turn == nbd->open.turn)
     return;
   if (nbd->turn <= nbd->given && !sim->may_split)
@@ -503,9 +506,9 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
       sim->hosts.given[i] = nbd->turn;
 }
 
-/* Both copies are equal.  From now on, each node knows the turns that the other
- * one has given alone.  Until then, both may give the same turn, which does no
- * harm (core/holder.c).
+/* Called when both copies are equal.  From now on, each node knows the turns
+ * that its peer assigned while solo.  Before that, both nodes may assign the
+ * same turn, which is harmless (core/holder.c).
  */
 void
 hosts_equal (struct sim *sim)
@@ -535,8 +538,8 @@ hosts_check_local (struct sim *sim, struct node *node, const struct op *op)
   node->written_turn = op->turn;
 }
 
-/* OP is about to be answered.  From now on, a write with an older turn that has
- * no answer cannot happen any more.
+/* Called just before OP succeeds.  If OP is a write, in-flight or failed writes
+ * with an older turn must not take effect after this moment.
  */
 void
 hosts_end_older (struct sim *sim, const struct op *op)
@@ -554,7 +557,7 @@ hosts_end_older (struct sim *sim, const struct op *op)
   }
 }
 
-/* Checks that the answered OP is not from a fenced client.  Without etcd, a
+/* Checks that the successful OP is not from a fenced client.  Without etcd, a
  * primary that was suspended answers reads until it notices the takeover.  The
  * data of such reads is not checked.
  */

@@ -27,7 +27,7 @@
 enum { COUNTERS_SYNCED_MS = 3000 };
 
 static bool
-is_possible (const struct sim *sim)
+run_allows_images (const struct sim *sim)
 {
   return sim->options.script == NULL && sim->options.seed % 2 == 0 &&
     !sim->model->force && !sim->model->split && !sim->may_split;
@@ -37,14 +37,15 @@ is_possible (const struct sim *sim)
 static bool
 is_restore_due (const struct sim *sim)
 {
-  return is_possible (sim) && sim->options.seed % 4 == 2 && sim->restores < 2;
+  return run_allows_images (sim) && sim->options.seed % 4 == 2 &&
+    sim->restores < 2;
 }
 
 /* Does NODE's image belong to the present pair and size?  Other images are not
  * restored.
  */
 static bool
-is_of_pair (const struct sim *sim, int node)
+image_matches_pair (const struct sim *sim, int node)
 {
   const struct gen_record *then = &sim->images[node].record;
   const struct gen_record *now = &sim->nodes[node].disk.record;
@@ -64,7 +65,8 @@ take_image (const struct disk *disk, struct image *image)
   memcpy (image->tags, disk->durable, sizeof image->tags);
 }
 
-/* Is the generation of NOW the one that THEN had, or had requested from etcd?
+/* Returns true if the record NOW has the generation that the older record THEN
+ * had, or had requested from etcd.
  */
 static bool
 same_generation (const struct gen_record *now, const struct gen_record *then)
@@ -74,7 +76,7 @@ same_generation (const struct gen_record *now, const struct gen_record *then)
 }
 
 static void
-put_image (struct sim *sim, struct node *node, const struct image *image)
+restore_image (struct sim *sim, struct node *node, const struct image *image)
 {
   struct disk *disk = &node->disk;
   uint32_t cell;
@@ -104,7 +106,7 @@ restore_take (struct sim *sim, int node)
 void
 restore_put (struct sim *sim, int node)
 {
-  put_image (sim, &sim->nodes[node], &sim->images[node]);
+  restore_image (sim, &sim->nodes[node], &sim->images[node]);
 }
 
 /* Called when NODE creates a generation or accepts a client.  Records whether a
@@ -129,7 +131,7 @@ restore_over (struct sim *sim)
   sim->nodes[0].old = sim->nodes[1].old = false;
 }
 
-/* Now and then, while clients write, a snapshot is taken of a node. */
+/* Occasionally takes an image of a node's disk while clients write. */
 void
 restore_note (struct sim *sim)
 {
@@ -138,7 +140,7 @@ restore_note (struct sim *sim)
   struct image *image = &sim->images[node];
   uint32_t one_in = sim->options.seed % 8 == 0 ? 4 : 32;
 
-  if (!is_possible (sim) || (image->taken && !sim_chance (sim, one_in)))
+  if (!run_allows_images (sim) || (image->taken && !sim_chance (sim, one_in)))
     return;
   take_image (disk, image);
 }
@@ -167,7 +169,8 @@ restart (struct sim *sim, const struct sim_event *event)
 }
 
 static void
-later (struct sim *sim, uint64_t longest_ms, sim_handler *run, int node)
+schedule_repair (struct sim *sim, uint64_t longest_ms, sim_handler *run,
+                 int node)
 {
   sim->repairs++;
   sim_after (
@@ -175,11 +178,11 @@ later (struct sim *sim, uint64_t longest_ms, sim_handler *run, int node)
     (struct sim_event){ .run = run, .node = -1, .a = (uint32_t) node });
 }
 
-/* Does etcd's key show that IMAGE is outdated?  Not if IMAGE has an open
+/* Does etcd's key show that IMAGE is outdated?  Not if IMAGE has a pending
  * request for a generation, because the key may hold that generation.
  */
 static bool
-is_in_key (const struct sim *sim, const struct image *image)
+etcd_shows_outdated (const struct sim *sim, const struct image *image)
 {
   const struct gen_record *now = core_record (sim->nodes[0].core);
 
@@ -198,7 +201,7 @@ restore_node (struct sim *sim)
   struct node *n = &sim->nodes[node];
   const struct image *image = &sim->images[node];
 
-  if (!is_restore_due (sim) || !image->taken || !is_of_pair (sim, node))
+  if (!is_restore_due (sim) || !image->taken || !image_matches_pair (sim, node))
     return false;
   if (sim->settled_us == 0)
     sim->settled_us = sim->now_us;
@@ -207,13 +210,13 @@ restore_node (struct sim *sim)
     return true;
   sim->settled_us = 0;
   sim->restores++;
-  if (is_in_key (sim, image) && sim_chance (sim, 2)) {
+  if (etcd_shows_outdated (sim, image) && sim_chance (sim, 2)) {
     node_crash (sim, &sim->nodes[1 - node], sim_chance (sim, 2));
-    later (sim, 5000, restart, 1 - node);
+    schedule_repair (sim, 5000, restart, 1 - node);
   }
   node_crash (sim, n, true);
   sim_trace (sim, "%c: its machine is restored from a snapshot", 'A' + node);
-  put_image (sim, n, image);
+  restore_image (sim, n, image);
   node_start (sim, n);
   sim->phase_us = sim->now_us;
   /* Clients try the restored node at once. */
@@ -231,14 +234,14 @@ may_clone (struct sim *sim)
 {
   const char *why;
 
-  return is_possible (sim) && sim->options.seed % 4 == 0 &&
+  return run_allows_images (sim) && sim->options.seed % 4 == 0 &&
     !sim->model->store && !sim->clone.made &&
     sim->op_count > sim->op_limit / 4 && sim->repairs == 0 &&
     check_converged (sim, &why);
 }
 
-/* Is NODE's write counter higher than its peer knows?  Then a clone may reach
- * the same counter with different data.
+/* Is NODE's write counter higher than the value that it has reported to its
+ * peer?  Then a clone may reach the same counter with different data.
  */
 static bool
 has_unreported_count (const struct sim *sim, int node)
@@ -289,23 +292,23 @@ end_clone (struct sim *sim, const struct sim_event *event)
   if (other->disk.record.data != DATA_CURRENT ||
       node->disk.record.attempt.kind != GEN_NONE ||
       !gen_knows (&other->disk.record, gen_current (&node->disk.record))) {
-    later (sim, 100, end_clone, node->index);
-    return; /* the clone has the only whole copy */
+    schedule_repair (sim, 100, end_clone, node->index);
+    return; /* the clone has the only complete copy */
   }
   clone->runs = false;
   if (clone->first.record.size != node->disk.record.size)
     return; /* the volume has grown, so the clone replaces the original */
   node_crash (sim, node, true);
   sim_trace (sim, "%c: its clone is ended", 'A' + node->index);
-  put_image (sim, node, &clone->first);
-  node->old = false; /* the peer's refusal warns the original */
+  restore_image (sim, node, &clone->first);
+  node->old = false; /* the original finds out when the peer refuses it */
   node->replaced = clone->linked;
   if (was_alive)
     node_start (sim, node);
   if (!other->alive || !clone->linked || sim_chance (sim, 3))
     return;
   node_crash (sim, other, sim_chance (sim, 2));
-  later (sim, 3000, restart, other->index);
+  schedule_repair (sim, 3000, restart, other->index);
 }
 
 /* Is NODE replaced by a clone, which clients cannot reach? */
@@ -315,8 +318,8 @@ clone_hides (const struct sim *sim, int node)
   return sim->clone.runs && sim->clone.node == node;
 }
 
-/* Called when a link is up.  If the clone has it, the peer refuses the
- * original.
+/* Called when a link is up.  Once the clone has linked to the peer, the peer
+ * refuses the original.
  */
 void
 clone_linked (struct sim *sim)
@@ -346,11 +349,11 @@ clone_look (struct sim *sim)
   take_image (&node->disk, &clone->first);
   sim_trace (sim, "%c: has a clone, which is linked in its place",
              'A' + clone->node);
-  if (is_old && is_of_pair (sim, clone->node))
-    put_image (sim, node, &sim->images[clone->node]);
+  if (is_old && image_matches_pair (sim, clone->node))
+    restore_image (sim, node, &sim->images[clone->node]);
   sim->spoilt = true;
   node_start (sim, node);
-  later (sim, 3000, end_clone, clone->node);
+  schedule_repair (sim, 3000, end_clone, clone->node);
 }
 
 /* Called when a write counter has increased.  No clone starts after PHASE_HEAL,

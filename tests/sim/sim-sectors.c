@@ -3,7 +3,8 @@
  * sim-sectors.c: unreadable sectors.  A write makes them readable again.
  *
  * In a random run, a sector also recovers if the peer cannot supply its
- * content, so that no data is lost.  In a story, the sector stays unreadable.
+ * content, so that no data is lost.  In a scripted run (a story), the sector
+ * stays unreadable.
  */
 #include <errno.h>
 
@@ -66,13 +67,14 @@ resume_read (struct sim *sim, struct sector_ask *ask, enum sector_answer answer)
   sim_after (sim, sim_below (sim, 30), ask->then);
 }
 
-/* Was the peer's machine restored, and does its copy lack what NODE cannot
- * read?  Then no copy has that content.  If the peer lacks only writes of the
- * last second, the nodes do not notice it, and NODE would take the old content.
+/* Returns true if the peer's machine was restored, and its copy is stale in a
+ * cell that NODE cannot read.  Then neither copy can supply the content.  If
+ * the restore lost only the writes of the last second, the nodes do not detect
+ * it, and NODE would repair the cell with stale data.
  */
 static bool
-is_in_no_copy (const struct sim *sim, const struct node *node, uint32_t first,
-               uint32_t count)
+is_stale_on_peer (const struct sim *sim, const struct node *node,
+                  uint32_t first, uint32_t count)
 {
   const struct node *peer = &sim->nodes[1 - node->index];
   uint32_t i;
@@ -99,7 +101,7 @@ sectors_read (struct sim *sim, struct node *node, const struct sim_event *event,
   if (link == 0 && sim->options.script != NULL)
     return SECTORS_ALONE;
   if (sim->options.script == NULL &&
-      (link == 0 || is_in_no_copy (sim, node, first, count))) {
+      (link == 0 || is_stale_on_peer (sim, node, first, count))) {
     sectors_set (&node->disk, first, count, false);
     return SECTORS_READ;
   }

@@ -10,12 +10,13 @@
  *
  * No client is accepted after a rollback has begun, until it ends.
  *
- * A deleted snapshot is finally on neither node, even if one node was away.
+ * A deleted snapshot is eventually removed from both nodes, even if one node
+ * was down.
  *
  * A snapshot shows the whole volume at one moment between the command and its
- * answer.  That moment is after the start of each write that the snapshot has,
- * and before the acknowledgement of each write that it is missing.  The end of
- * the run checks that such a moment exists.
+ * reply.  That moment is after the start of each write that the snapshot
+ * contains, and before the acknowledgement of each write that it is missing.
+ * The end of the run checks that such a moment exists.
  */
 #include <errno.h>
 #include <string.h>
@@ -76,19 +77,21 @@ check_same (struct sim *sim, const struct cut *cut)
 
 /* Applies a snapshot operation to NODE's store.  Returns an errno, or 0. */
 static int
-apply_to_store (struct sim *sim, struct node *node, uint64_t id, uint32_t what,
-                bool for_peer)
+apply_to_store (struct sim *sim, struct node *node, uint64_t id,
+                uint32_t encoded_op, bool for_peer)
 {
-  uint64_t op = what % (1 << OP_BITS);
-  uint64_t limit = (uint64_t) (what >> OP_BITS) * BITMAPS_BLOCK;
-  struct core_event noted = { .type = EV_SNAPSHOTS, .seq = id, .bytes = limit };
+  uint64_t op = encoded_op % (1 << OP_BITS);
+  uint64_t limit = (uint64_t) (encoded_op >> OP_BITS) * BITMAPS_BLOCK;
+  struct core_event recorded = { .type = EV_SNAPSHOTS,
+                                 .seq = id,
+                                 .bytes = limit };
 
   if (op == WIRE_SNAPSHOT_ROLLBACK) {
     if (node->disk.sync_failed)
       return EIO;
     node->disk.rollback = id;
     node->disk.limit = limit;
-    node_step (sim, node, &noted);
+    node_step (sim, node, &recorded);
     return 0;
   }
   struct cut *cut = snapshot_find (sim, id);
@@ -124,7 +127,7 @@ is_writing (const struct sim *sim, const struct node *node)
 }
 
 static void
-done_here (struct sim *sim, const struct sim_event *event)
+on_local_done (struct sim *sim, const struct sim_event *event)
 {
   struct node *node = &sim->nodes[event->node];
   struct core_event done = { .type = EV_SNAPSHOT,
@@ -138,7 +141,7 @@ done_here (struct sim *sim, const struct sim_event *event)
 }
 
 static void
-done_for_peer (struct sim *sim, const struct sim_event *event)
+on_done_for_peer (struct sim *sim, const struct sim_event *event)
 {
   struct node *node = &sim->nodes[event->node];
   struct core_event done = { .type = EV_SNAPSHOT,
@@ -152,7 +155,7 @@ done_for_peer (struct sim *sim, const struct sim_event *event)
 }
 
 static uint32_t
-event_of (uint64_t op, uint64_t limit)
+encode_op (uint64_t op, uint64_t limit)
 {
   return (uint32_t) (op | limit / BITMAPS_BLOCK << OP_BITS);
 }
@@ -161,9 +164,9 @@ void
 snapshot_act (struct sim *sim, struct node *node,
               const struct core_action *action)
 {
-  struct sim_event event = node_event (node, done_here);
+  struct sim_event event = node_event (node, on_local_done);
 
-  event.a = event_of (action->version, action->length);
+  event.a = encode_op (action->version, action->length);
   event.c = action->seq;
   if (action->version == WIRE_SNAPSHOT_MAKE && is_writing (sim, node))
     sim_fail (sim, "%c makes a snapshot while a write runs", 'A' + node->index);
@@ -175,17 +178,17 @@ void
 snapshot_apply (struct sim *sim, struct node *node,
                 const struct wire_frame *frame)
 {
-  struct sim_event event = node_event (node, done_for_peer);
+  struct sim_event event = node_event (node, on_done_for_peer);
 
-  event.a = event_of (frame->offset, frame->seq);
+  event.a = encode_op (frame->offset, frame->seq);
   event.b = node->pipe->id;
   event.c = frame->arg;
   sim_after (sim, sim_delay (sim, 1000) + node->disk.slow_us, event);
 }
 
-/* --- what the peer has missed -------------------------------------------- */
+/* --- deletions that the peer has missed --------------------------------- */
 
-/* A snapshot that NODE has deleted and its peer has; NULL: there is none. */
+/* Returns a snapshot that NODE has deleted and its peer still has, or NULL. */
 static struct cut *
 missed_by_peer (struct sim *sim, int node)
 {
@@ -199,7 +202,7 @@ missed_by_peer (struct sim *sim, int node)
  * list that the peer has sent; the simulator reads the peer's state directly.
  */
 static void
-offer_missed (struct sim *sim, const struct sim_event *event)
+report_missed (struct sim *sim, const struct sim_event *event)
 {
   struct core_event missed = { .type = EV_SNAPSHOT_MISSED,
                                .version = WIRE_SNAPSHOT_DELETE };
@@ -229,7 +232,7 @@ snapshot_settled (struct sim *sim)
 /* --- the operator ------------------------------------------------------- */
 
 static void
-ask (struct sim *sim, const struct sim_event *event)
+request_snapshot (struct sim *sim, const struct sim_event *event)
 {
   struct node *node = &sim->nodes[sim_below (sim, SIM_NODES)];
   struct core_command wanted = { .kind = ADMIN_SNAPSHOT };
@@ -259,7 +262,7 @@ ask (struct sim *sim, const struct sim_event *event)
 
 /* Asks the serving node to record a rollback to snapshot ID.  ID 0 ends it. */
 static void
-note_rollback (struct sim *sim, uint64_t id)
+request_rollback (struct sim *sim, uint64_t id)
 {
   struct core_command wanted = { .kind = ADMIN_SNAPSHOT,
                                  .snapshot = WIRE_SNAPSHOT_ROLLBACK,
@@ -289,7 +292,7 @@ note_rollback (struct sim *sim, uint64_t id)
 }
 
 static uint64_t
-any_rollback (struct sim *sim)
+choose_rollback_id (struct sim *sim)
 {
   return sim->phase == PHASE_RUN && sim->rollback == 0
     ? ROLLBACK + sim_below (sim, 1000)
@@ -300,25 +303,25 @@ any_rollback (struct sim *sim)
  * ends eventually.
  */
 static void
-ask_rollback (struct sim *sim, const struct sim_event *event)
+toggle_rollback (struct sim *sim, const struct sim_event *event)
 {
-  uint64_t id = any_rollback (sim);
+  uint64_t id = choose_rollback_id (sim);
 
   sim_after (sim,
              id != 0 ? sim_below (sim, 300 * SIM_MS)
                      : 50 * SIM_MS + sim_below (sim, 900 * SIM_MS),
              *event);
-  note_rollback (sim, id);
+  request_rollback (sim, id);
 }
 
 static void
-ask_beside_switch (struct sim *sim, const struct sim_event *event)
+rollback_during_switchover (struct sim *sim, const struct sim_event *event)
 {
-  uint64_t id = any_rollback (sim);
+  uint64_t id = choose_rollback_id (sim);
 
   (void) event;
   if (id != 0)
-    note_rollback (sim, id);
+    request_rollback (sim, id);
 }
 
 static bool
@@ -333,8 +336,9 @@ void
 snapshot_beside_switch (struct sim *sim)
 {
   if (has_rollbacks (sim))
-    sim_after (sim, 50 + sim_below (sim, 500),
-               (struct sim_event){ .run = ask_beside_switch, .node = -1 });
+    sim_after (
+      sim, 50 + sim_below (sim, 500),
+      (struct sim_event){ .run = rollback_during_switchover, .node = -1 });
 }
 
 /* Checks that NODE has not accepted a client during a rollback.  A node that
@@ -359,13 +363,13 @@ snapshot_begin_run (struct sim *sim)
 {
   if (has_rollbacks (sim))
     sim_after (sim, sim_below (sim, 600 * SIM_MS),
-               (struct sim_event){ .run = ask_rollback, .node = -1 });
+               (struct sim_event){ .run = toggle_rollback, .node = -1 });
   if (!sim->snapshots)
     return;
   sim_after (sim, sim_below (sim, 600 * SIM_MS),
-             (struct sim_event){ .run = ask, .node = -1 });
+             (struct sim_event){ .run = request_snapshot, .node = -1 });
   sim_after (sim, sim_below (sim, 100 * SIM_MS),
-             (struct sim_event){ .run = offer_missed, .node = -1 });
+             (struct sim_event){ .run = report_missed, .node = -1 });
 }
 
 /* Checks the result of a snapshot command that has succeeded on NODE. */
@@ -379,23 +383,23 @@ snapshot_granted (struct sim *sim, const struct node *node)
   struct gen_id there = gen_current (&peer->disk.record);
   struct core_view view;
 
-  /* A node that is alone may not know that its peer went on. */
-  bool counts = record->both ||
+  /* A solo node may not know that its peer has started another generation. */
+  bool is_authoritative = record->both ||
     (record->answered &&
      (there.epoch < gen.epoch || gen_id_equal (there, gen)));
 
   /* Both nodes are members, and were linked all the time. */
   core_view (node->core, &view);
-  bool together = view.linked && record->both &&
+  bool both_members = view.linked && record->both &&
     gen_id_equal (node->wanted_gen, gen) &&
     gen_id_equal (gen_current (&peer->disk.record), gen) &&
     node->link_up_us < node->wanted_us;
 
   if (node->wanted.snapshot == WIRE_SNAPSHOT_ROLLBACK) {
-    if (together && peer->disk.limit != node->disk.limit)
+    if (both_members && peer->disk.limit != node->disk.limit)
       sim_fail (sim, "%c has not noted the size after a rollback",
                 'B' - node->index);
-    sim->rollback = counts ? node->wanted.id : 0;
+    sim->rollback = is_authoritative ? node->wanted.id : 0;
     sim->rollback_gen = gen;
     return;
   }
@@ -409,18 +413,18 @@ snapshot_granted (struct sim *sim, const struct node *node)
     cut->gone = true;
     return;
   }
-  if (counts)
+  if (is_authoritative)
     cut->answered = ++sim->order;
   if (cut->deleted)
     return;
   if (!a && !b)
     sim_fail (sim, "%c has made a snapshot that nobody has", 'A' + node->index);
-  if (together && !(a && b))
+  if (both_members && !(a && b))
     sim_fail (sim, "%c has made a snapshot that only one member has",
               'A' + node->index);
 }
 
-/* --- one moment --------------------------------------------------------- */
+/* --- point-in-time consistency ------------------------------------------ */
 
 /* Returns the write that produced CELL of a snapshot, or NULL if unknown. */
 static const struct op *
@@ -443,7 +447,7 @@ shows_older (const struct sim *sim, const uint32_t *tags, uint32_t cell,
 }
 
 static void
-check_moment (struct sim *sim, const struct cut *cut, int n)
+check_point_in_time (struct sim *sim, const struct cut *cut, int n)
 {
   const uint32_t *tags = cut->tags[n];
   uint32_t after = cut->asked, before = cut->answered, i, cell;
@@ -490,5 +494,5 @@ snapshot_check_end (struct sim *sim)
   for (i = 0; i < sim->cut_count; i++)
     for (n = 0; n < SIM_NODES; n++)
       if (sim->cuts[i].answered != 0 && sim->cuts[i].tags[n] != NULL)
-        check_moment (sim, &sim->cuts[i], n);
+        check_point_in_time (sim, &sim->cuts[i], n);
 }
