@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""acceptance.py PACKAGES [--only=WORD]: duet's packages and its storage plugin
-under the storage code of Proxmox VE, on two hosts.
+"""acceptance.py PACKAGES [--only=WORD]: tests duet's packages and its storage
+plugin with the storage code of Proxmox VE, on two hosts.
 
 PVE_SRC names a folder with clones of the repositories pve-storage, pve-common,
 pve-cluster and pve-guest-common of github.com/proxmox.  PACKAGES is the folder
-with what `make deb` has built.  With --only, only checks with this word in
+with the output of `make deb`.  With --only, only checks with this word in
 their description are run, after those that prepare the hosts and the disks."""
 import glob
 import json
@@ -26,16 +26,16 @@ from vm import VM                                               # noqa: E402
 
 Json = Dict[str, Any]
 MIB = 1 << 20
-DISK_MIB = 1024                 # of each host, for volumes
+DISK_MIB = 1024                 # space for volumes on each host
 STORE = "shop"
 PLUGIN = host.HERE + "/../../docs/packaging/proxmox/DuetPlugin.pm"
 SNAPSHOT = "Before_Update-2"
 checks: List[Tuple[str, bool, Callable[[], None]]] = []
-notes: List[str] = []           # what the running check reports
+notes: List[str] = []           # printed with the result of the running check
 
 
 class Refused(Exception):
-    """A function of PVE::Storage has ended with an error."""
+    """A function of PVE::Storage has failed."""
 
 
 def check(text: str, prepares: bool = False) \
@@ -48,7 +48,8 @@ def check(text: str, prepares: bool = False) \
 
 def call(at: host.Host, function: str, *arguments: Any,
          scalar: bool = False) -> Any:
-    """What it returns: a list if it is not exactly one value."""
+    """Calls FUNCTION of PVE::Storage on the host AT.  Returns its result, as a
+    list unless it is exactly one value."""
     request = json.dumps([function, scalar, *arguments])
     with open(log, "a") as errors:
         done = at.run("pve-call", input=request, check=False, timeout=150,
@@ -95,13 +96,14 @@ def listed(at: host.Host, *arguments: Any) -> Dict[str, Json]:
 
 
 def drive(at: host.Host, one: str, snapshot: Any = None) -> Json:
-    """The format of the volume above its path."""
+    """Returns the volume's format and path, for QEMU's -drive."""
     return {"driver": call(at, "parse_volname", one)[6],
             "file": call(at, "path", one, snapshot, scalar=True)}
 
 
 def blockdev(at: host.Host, one: str, snapshot: Any = None) -> Json:
-    """The format of the volume above its connection."""
+    """Returns the volume's format and protocol options, for QEMU's -blockdev.
+    Falls back to drive() if this Proxmox VE does not use -blockdev."""
     if not has_blockdev:
         return drive(at, one, snapshot)
     options = {"snapshot-name": snapshot} if snapshot else {}
@@ -111,7 +113,7 @@ def blockdev(at: host.Host, one: str, snapshot: Any = None) -> Json:
 
 def io(at: host.Host, one: str, command: str, snapshot: Any = None,
        timeout: int = 60) -> None:
-    """A command of qemu-io, with the volume opened as for a machine."""
+    """Runs a qemu-io command.  Opens the volume as a virtual machine would."""
     call(at, "activate_volumes", [one], snapshot)
     disk = blockdev(at, one, snapshot)
     image = "'json:%s'" % json.dumps(disk) if has_blockdev \
@@ -187,7 +189,7 @@ def _() -> None:
     beta.run("rm /var/lib/duet/other")
 
 
-@check("disks have the names that Proxmox VE gives, and at least their size")
+@check("disks get Proxmox VE's names, and at least the requested size")
 def _() -> None:
     for rest, kib in ("state-" + SNAPSHOT, 1 << 20), ("cloudinit", 4096), \
             ("fleece-0", 1), ("disk-9", 528), ("disk-10", 4097):
@@ -201,7 +203,7 @@ def _() -> None:
         free(alpha, one)
 
 
-@check("wrong names, formats and machines are refused")
+@check("invalid names, formats and VM ids are refused")
 def _() -> None:
     for arguments in (100, "raw", "../vm-100-disk-5", 4096), \
             (100, "vmdk", None, 4096), ("x", "raw", None, 4096), \
@@ -272,18 +274,19 @@ def _() -> None:
 
 
 def enlarge_in_machines(one: str, mib: int) -> None:
-    """Three times by 8 MiB.  A paused machine must stay paused."""
+    """Enlarges a disk three times by 8 MiB while a virtual machine has it open.
+    A paused machine must stay paused."""
     vmid = int(call(beta, "parse_volname", one)[2])
     for disk, runs in (blockdev, True), (drive, True), (drive, False):
         mib += 8
         with VM(beta, vmid, disk(beta, one)) as machine:
-            machine.ask("cont" if runs else "stop")
+            machine.qmp("cont" if runs else "stop")
             machine.io("write -P 4 8M 1M")
             call(beta, "volume_resize", one, mib * MIB, 1)
-            machine.ask("block_resize", size=mib * MIB,
+            machine.qmp("block_resize", size=mib * MIB,
                         **{"node-name": machine.node})
             same(machine.size(), mib * MIB, "the machine's disk")
-            same(machine.ask("query-status")["running"], runs, "running")
+            same(machine.qmp("query-status")["running"], runs, "running")
             machine.io("write -P 4 %dM 4M" % (mib - 4))
             machine.io("read -P 4 8M 1M")
 
@@ -343,7 +346,7 @@ def _() -> None:
     free(alpha, base)
 
 
-@check("a disk is given to another machine")
+@check("a disk is reassigned to another machine")
 def _() -> None:
     one = alloc(alpha, 16, vmid=104)
     renamed = call(alpha, "rename_volume", one, 105)
@@ -381,7 +384,7 @@ def _() -> None:
     call(beta, "volume_snapshot_delete", one, "cloned")
     alpha.run("ls /mnt/lost+found && umount /mnt")
     call(alpha, "volume_snapshot_delete", one, "vzdump")
-    same(alpha.run("ls /run/duet-files").stdout, "", "what is mapped")
+    same(alpha.run("ls /run/duet-files").stdout, "", "the list of mappings")
     free(alpha, one)
 
 
@@ -394,8 +397,8 @@ def _() -> None:
     with VM(beta, 100, blockdev(beta, one), incoming=target) as new:
         with VM(alpha, 100, blockdev(alpha, one)) as old:
             old.io("write -P 13 0 1M")
-            old.ask("migrate", uri=target)
-            within(60, lambda: same(old.ask("query-migrate")["status"],
+            old.qmp("migrate", uri=target)
+            within(60, lambda: same(old.qmp("query-migrate")["status"],
                                     "completed", "the migration"))
         call(alpha, "deactivate_volumes", [one])
         new.io("read -P 13 0 1M")
@@ -429,7 +432,7 @@ def _() -> None:
             call(alpha, command, *arguments)
             assert time.time() - begin < 60, "%s is slow" % command
     finally:
-        beta.give_power()
+        beta.power_on()
     within(60, lambda: same(set(listed(alpha)), set(listed(beta))))
     io(beta, one, "read -P 20 0 1M")
 
@@ -443,7 +446,7 @@ def _() -> None:
         io(alpha, one, "read -P 21 0 1M")
         io(alpha, one, "write -P 22 0 1M")
     finally:
-        beta.give_power()
+        beta.power_on()
     within(60, lambda: io(beta, one, "read -P 22 0 1M"))
     free(alpha, one)
 
@@ -457,29 +460,29 @@ def _() -> None:
     try:
         with VM(beta, 111, blockdev(beta, one)) as machine:
             machine.io("read -P 23 0 1M")
-            alpha.cable("down")
+            alpha.set_link("down")
             machine.io("write -P 24 0 1M")
             try:
                 io(alpha, one, "write -P 25 0 1M", timeout=20)
             except (AssertionError, Refused):
                 pass
             else:
-                raise AssertionError("it was written on both sides")
-            alpha.cable("up")
+                raise AssertionError("the disk was written on both hosts")
+            alpha.set_link("up")
             machine.io("read -P 24 0 1M")
         call(beta, "deactivate_volumes", [one])
         within(60, lambda: io(alpha, one, "read -P 24 0 1M"))
     finally:
-        alpha.cable("up")
+        alpha.set_link("up")
     free(alpha, one)
 
 
-@check("nothing is left of deleted disks, and setup can be undone")
+@check("deleted disks free their space, and setup can be undone")
 def _() -> None:
     free(alpha, *listed(alpha))
     for at in both:
         same(listed(at), {})
-        call(at, "storage_info")    # the other host learns its free space
+        call(at, "storage_info")    # broadcasts this host's free space
     for at in both:
         used = call(at, "storage_info")[STORE]["used"]
         assert used < 8 * MIB, "%s: %d bytes are used" % (at.name, used)
@@ -489,7 +492,7 @@ def _() -> None:
         at.run("! ls /etc/duet/pair.*")
 
 
-# -------------------------------------------------------------------- all of it
+# ------------------------------------------------------------------------- main
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
 source = os.environ.get("PVE_SRC")

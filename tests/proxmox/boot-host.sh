@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# boot-host.sh NAME FOLDER: becomes the first process of a host, which is
-# systemd.  host.py starts this script in namespaces of its own.  The host's
-# files are an overlay over this machine's; what it writes is in FOLDER.
+# boot-host.sh NAME FOLDER: sets up a test host and executes systemd as its
+# PID 1.  host.py starts this script in new namespaces.  The host's root file
+# system is an overlay on this machine's.  Its changes are stored in FOLDER.
 set -euo pipefail
 name=$1 here=$2 root=$2/root
 
@@ -29,8 +29,8 @@ mount -t devpts -o newinstance,ptmxmode=0666 devpts "$root/dev/pts"
 ln -s pts/ptmx "$root/dev/ptmx"
 ln -s /proc/self/fd "$root/dev/fd"
 
-# Both hosts have the same /etc/pve.  The others are their own, and outlive a
-# power failure.
+# Both hosts share /etc/pve.  The other folders are private to each host, and
+# survive a power failure.
 mkdir -p "$root"/{etc/pve,etc/duet,var/lib/duet}
 mount --bind "$here/../pve" "$root/etc/pve"
 mount --bind "$here/disk" "$root/var/lib/duet"

@@ -15,14 +15,14 @@ my (@warnings, $answer);
 BEGIN {
     $ENV{PATH} = '/sbin:/bin:/usr/sbin:/usr/bin';
     delete @ENV{qw(IFS CDPATH ENV BASH_ENV)};
-    # What programs print must not be mixed with the answer.
+    # Keep the output of child processes separate from the JSON result.
     open($answer, '>&', \*STDOUT);
     open(STDOUT, '>&', \*STDERR);
     $SIG{__WARN__} = sub { push @warnings, $_[0]; print STDERR $_[0] };
 }
 use PVE::Storage;
 
-# The API has checked the arguments.
+# In Proxmox VE, the API validates the arguments, which untaints them.
 sub untainted {
     my ($value) = @_;
     return [map { untainted($_) } @$value] if ref($value) eq 'ARRAY';

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Two hosts of a Proxmox VE cluster, without its kernel and its cluster file
 system.  Each has a network namespace, a real systemd and a real sshd, and
-Proxmox VE's storage code.  /etc/pve is a plain folder that both use."""
+Proxmox VE's storage code.  /etc/pve is a plain folder that both share."""
 import atexit
 import json
 import os
@@ -14,11 +14,11 @@ ADDRESSES = {"alpha": "192.0.2.1", "beta": "192.0.2.2"}
 HERE = os.path.dirname(os.path.realpath(__file__))
 PERL = "usr/share/perl5/PVE"
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
-FAILED = (124, 137)             # timeout(1): the command took too long
+TIMED_OUT = (124, 137)          # timeout(1): the command took too long
 
 
 def shell(command: str, *arguments: str) -> str:
-    """Run it with $1 and so on; its output."""
+    """Runs COMMAND in bash with ARGUMENTS as $1, $2...  Returns its output."""
     return subprocess.run(
         ["bash", "-e", "-o", "pipefail", "-c", command, "-", *arguments],
         check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
@@ -32,7 +32,7 @@ class Host:
         mounted = shell("findmnt -t cgroup2 -n -o TARGET | head -n 1")
         self.cgroup = "%s/%s" % (mounted, self.network)
         self.process: Optional[subprocess.Popen[bytes]] = None
-        self.first = ""         # its first process
+        self.init_pid = ""      # the host's PID 1, as seen from outside
         atexit.register(self.remove)
         shell("""mkdir -p "$1"/{upper,work,root,disk,conf,home/.ssh}
             ip netns add "$2"
@@ -54,9 +54,9 @@ class Host:
         end = time.time() + 120
         while time.time() < end and self.process.poll() is None:
             with open(children) as file:
-                self.first = file.read().strip()
-            if self.first and self.run("systemctl is-active -q ssh",
-                                       check=False).returncode == 0:
+                self.init_pid = file.read().strip()
+            if self.init_pid and self.run("systemctl is-active -q ssh",
+                                          check=False).returncode == 0:
                 return
             time.sleep(0.1)
         with open(self.folder + "/boot.log") as file:
@@ -64,48 +64,49 @@ class Host:
 
     def run(self, command: str, check: bool = True, timeout: int = 100,
             **options: Any) -> "subprocess.CompletedProcess[str]":
-        """As root.  Errors are in .stdout too, unless stderr is given."""
+        """Runs COMMAND as root on this host.  Error output goes to .stdout too,
+        unless the option stderr is given."""
         options.setdefault("stderr", subprocess.STDOUT)
         done = subprocess.run(
-            ["nsenter", "-t", self.first, "-m", "-u", "-i", "-n", "-p", "-r",
+            ["nsenter", "-t", self.init_pid, "-m", "-u", "-i", "-n", "-p", "-r",
              "-w", "env", "-i", "-C", "/root", "HOME=/root", "LC_ALL=C",
              "PATH=" + PATH, "timeout", "-k", "2", str(timeout),
              "bash", "-c", command],
             stdout=subprocess.PIPE, text=True, **options)
-        assert done.returncode not in FAILED, \
+        assert done.returncode not in TIMED_OUT, \
             "%s: not done within %d s: %s" % (self.name, timeout, command)
         assert not check or done.returncode == 0, \
             "%s: %s: %s" % (self.name, command, done.stdout.strip()[-700:])
         return done
 
     def path(self, path: str) -> str:
-        """A file of this host, seen from outside."""
-        return "/proc/%s/root%s" % (self.first, path)
+        """Returns the path by which the test can reach a file of this host."""
+        return "/proc/%s/root%s" % (self.init_pid, path)
 
-    def cable(self, state: str) -> None:
+    def set_link(self, state: str) -> None:
         shell('ip -n "$1" link set eth0 "$2"', self.network, state)
 
     def cut_power(self) -> None:
         """The cluster fences the host and knows that it is off."""
-        self.cable("down")
+        self.set_link("down")
         self.stop()
-        self.report("unknown")
+        self.set_ha_state("unknown")
 
-    def give_power(self) -> None:
-        self.cable("up")
+    def power_on(self) -> None:
+        self.set_link("up")
         self.boot()
-        self.report("online")
+        self.set_ha_state("online")
 
     def stop(self) -> None:
-        if self.first and os.path.exists("/proc/" + self.first):
-            os.kill(int(self.first), 9)
-        while self.first and os.path.exists("/proc/" + self.first):
+        if self.init_pid and os.path.exists("/proc/" + self.init_pid):
+            os.kill(int(self.init_pid), 9)
+        while self.init_pid and os.path.exists("/proc/" + self.init_pid):
             time.sleep(0.1)
         if self.process:
             self.process.wait()
 
-    def report(self, state: str) -> None:
-        """In the file of the cluster's HA manager."""
+    def set_ha_state(self, state: str) -> None:
+        """Writes this host's STATE to the status file of the HA manager."""
         states = dict({name: "online" for name in ADDRESSES},
                       **{self.name: state})
         folder = self.folder + "/../pve/ha"
@@ -125,8 +126,8 @@ class Host:
 
 
 def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
-    """Proxmox VE's code where its packages would put it, with the stand-ins
-    over it; the plugin, and duet's packages in root's home."""
+    """Installs Proxmox VE's code where its packages would put it, then the mock
+    modules and the plugin.  Copies duet's packages to root's home."""
     perl = "%s/upper/%s" % (host.folder, PERL)
     programs = host.folder + "/upper/usr/sbin"
     os.makedirs(perl + "/Storage/Custom")
@@ -144,7 +145,7 @@ def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
 
 def pair(source: str, plugin: str, packages: List[str],
          disk_mib: int) -> List[Host]:
-    """alpha and beta, connected and booted."""
+    """Creates, connects and boots the hosts alpha and beta."""
     folder = "/tmp/duet-pve-%d" % os.getpid()
     os.makedirs(folder)
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
@@ -154,8 +155,8 @@ def pair(source: str, plugin: str, packages: List[str],
     shell('ip -n "$1" link add eth0 type veth peer name eth0 netns "$2"',
           *(host.network for host in hosts))
     for host in hosts:
-        # Root may log in.  As in a real cluster, the key of a host is in a file
-        # of the cluster, by its name.
+        # Root may log in with ssh.  As in a real cluster, each host key is
+        # stored below /etc/pve, under the name of the host.
         shell("""ip -n "$1" addr add "$2/24" dev eth0
             ip -n "$1" link set eth0 up
             cd "$3"

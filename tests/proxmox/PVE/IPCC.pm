@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 package PVE::IPCC;
 
-# Stands in for the module of pve-cluster that talks to pmxcfs.  Both hosts have
-# the same folder /etc/pve, so that PVE::Cluster works with its real locks.  A
-# host is offline if the HA manager's file does not call it online.
+# Mock of the pve-cluster module that talks to pmxcfs.  Both hosts share the
+# folder /etc/pve, so that PVE::Cluster works with its real locks.  A host is
+# offline if the HA manager's status file gives it a state other than "online".
 use strict;
 use warnings;
 
@@ -44,7 +44,7 @@ sub members {
     return { version => time, nodelist => \%nodes, cluster => $cluster };
 }
 
-# Values that a host gives to the others.
+# Returns the file for a value that a host broadcasts to the cluster.
 sub value_file {
     my ($node, $key) = @_;
     mkdir "$folder/.values";
@@ -53,24 +53,24 @@ sub value_file {
 }
 
 sub ipcc_send_rec {
-    my ($question, $data) = @_;
+    my ($request, $data) = @_;
     $! = 0;
-    if ($question == CFS_IPC_GET_FS_VERSION) {
+    if ($request == CFS_IPC_GET_FS_VERSION) {
         my %versions = map { $_ => time } qw(clinfo vmlist storage.cfg);
         return encode_json({ starttime => 1, %versions });
     }
-    return encode_json(members()) if $question == CFS_IPC_GET_CLUSTER_INFO;
-    return encode_json(guests()) if $question == CFS_IPC_GET_GUEST_LIST;
-    if ($question == CFS_IPC_GET_CONFIG) {
+    return encode_json(members()) if $request == CFS_IPC_GET_CLUSTER_INFO;
+    return encode_json(guests()) if $request == CFS_IPC_GET_GUEST_LIST;
+    if ($request == CFS_IPC_GET_CONFIG) {
         my $text = content(unpack('Z*', $data));
         $! = defined($text) ? 0 : ENOENT;
         return $text;
     }
     my ($key, $rest) = unpack('Z[256]Z*', $data);
-    if ($question == CFS_IPC_SET_STATUS) {
+    if ($request == CFS_IPC_SET_STATUS) {
         my $node = PVE::INotify::nodename();
         PVE::Tools::file_set_contents(value_file($node, $key), $rest);
-    } elsif ($question == CFS_IPC_GET_STATUS) {
+    } elsif ($request == CFS_IPC_GET_STATUS) {
         my $file = value_file($rest, $key);
         return -e $file ? PVE::Tools::file_get_contents($file) : '';
     }

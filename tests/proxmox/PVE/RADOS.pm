@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-3-Clause
 package PVE::RADOS;
 
-# Stands in for the module of librados2-perl.  No test uses Ceph.
+# Stub for the module of librados2-perl.  No test uses Ceph.
 1;

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 package PVE::RPCEnvironment;
 
-# Stands in for the module of pve-access-control: the only user is root, who may
-# do everything, and a background task runs at once.
+# Mock of the pve-access-control module.  The only user is root, who has all
+# permissions.  Background tasks run synchronously.
 use strict;
 use warnings;
 

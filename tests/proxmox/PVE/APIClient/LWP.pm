@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 package PVE::APIClient::LWP;
 
-# Stands in for the module of libpve-apiclient-perl.  No test uses Proxmox
-# Backup Server.
+# Stub for the module of libpve-apiclient-perl.  No test uses Proxmox Backup
+# Server.
 1;

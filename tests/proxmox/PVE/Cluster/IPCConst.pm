@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 package PVE::Cluster::IPCConst;
 
-# The questions that PVE::Cluster asks, with the numbers that the stand-in for
-# PVE::IPCC knows.
+# The IPC request types that PVE::Cluster sends to the mock of PVE::IPCC.
 use strict;
 use warnings;
 
