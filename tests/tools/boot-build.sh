@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# boot-build.sh SUITE PACKAGES GUEST: make GUEST, a machine of that release of
-# Debian with systemd, its own kernel, nbd-client and the packages in the
-# folder PACKAGES; what boot.sh boots.
+# boot-build.sh SUITE PACKAGES GUEST: builds the virtual machine that boot.sh
+# boots, in the folder GUEST.  It has the Debian release SUITE with systemd, its
+# own kernel, nbd-client and the packages from the folder PACKAGES.
 #
-#   GUEST/vmlinux, GUEST/initrd   its kernel, unpacked: it starts seconds
-#                                 earlier then; what finds the root
-#   GUEST/root.img                ext4: the system
-#   GUEST/missing                 only if there is none: why, in one line
+#   GUEST/vmlinux    the kernel, uncompressed so that it boots seconds faster
+#   GUEST/initrd     mounts the root file system
+#   GUEST/root.img   the root file system (ext4)
+#   GUEST/missing    only if the guest cannot be built: the reason, in one line
 #
-# The system without our packages is made once by debootstrap, which needs
-# root and the network, below build-deps/machines.  Besides what Debian
-# installs it has one service, which carries out what the test says over the
-# second serial line, as kernel-init.sh does.
+# debootstrap builds the base system without duet's packages once, below
+# build-deps/machines.  That needs root and the network.  The guest has one
+# additional service.  Like kernel-init.sh, it runs the commands that the test
+# sends over the second serial port.
 set -eu -o pipefail
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive PATH=$PATH:/usr/sbin:/sbin
 
@@ -35,11 +35,12 @@ die ()
   exit 1
 }
 
-[ "$(id -u)" = 0 ] || die 'root is needed to make a system'
+[ "$(id -u)" = 0 ] || die 'root is needed to build the guest'
 [ "$(uname -m)" = x86_64 ] || die 'the guest is for x86_64 only'
-command -v debootstrap > /dev/null || die 'no debootstrap here'
+command -v debootstrap > /dev/null || die 'debootstrap is not installed'
 
-# in_system ROOT COMMAND: there, with processes and mounts of its own.
+# in_system ROOT COMMAND: runs COMMAND in a chroot at ROOT, in new PID and mount
+# namespaces.
 in_system ()
 {
   unshare --mount --pid --fork --kill-child --propagation private bash -e -c '
@@ -51,10 +52,11 @@ in_system ()
     exec chroot "$1" bash -e -c "$3"' - "$1" "$packages" "$2" < /dev/null
 }
 
-# The packages are installed for what they need, and removed again.
+# Builds the base system.  duet's packages are installed to pull in their
+# dependencies, and then removed again.
 make_system ()
 {
-  # One that was interrupted may have left /proc there.
+  # An interrupted build may have left /proc mounted there.
   rm -rf --one-file-system "${cache:?}/$suite"
   debootstrap --variant=minbase --include="$system" \
     "$suite" "$cache/$suite" "$mirror"
@@ -74,7 +76,7 @@ if [ "$(cat "$cache/$suite.complete" 2> /dev/null)" != "$system" ]; then
   (set -e; make_system) > "$cache/$suite.log" 2>&1
   rc=$?
   set -e
-  [ "$rc" -eq 0 ] || die "no system of $suite can be had: $cache/$suite.log"
+  [ "$rc" -eq 0 ] || die "cannot build Debian $suite, see $cache/$suite.log"
 fi
 
 # ------------------------------------------------------------ the machine
@@ -93,7 +95,7 @@ printf '%s\n' 'auto lo' 'iface lo inet loopback' 'auto eth0' \
   'iface eth0 inet static' ' address 10.77.0.21/24' \
   > etc/network/interfaces
 mkdir -p var/log/journal etc/systemd/system/sysinit.target.wants
-# What costs an emulated processor seconds and has no part in this.
+# Mask units that the test does not need.  They take seconds under emulation.
 for name in e2scrub_reap.service getty.target serial-getty@ttyS0.service \
             systemd-{binfmt,random-seed,sysctl,sysusers}.service \
             systemd-update-utmp{,-runlevel}.service kmod-static-nodes.service \
@@ -118,7 +120,7 @@ while read -r number command <&3; do
 done
 END
 chmod +x usr/local/sbin/listen-to-test
-# From early in the boot to the last moment of a shutdown.
+# The service runs from early in the boot until the end of the shutdown.
 cat > etc/systemd/system/listen-to-test.service << 'END'
 [Unit]
 DefaultDependencies=no
@@ -129,14 +131,15 @@ Environment=HOME=/root LC_ALL=C
 END
 ln -s ../listen-to-test.service etc/systemd/system/sysinit.target.wants/
 
-# little_endian OFFSET: a number of four bytes in the kernel's image.
+# little_endian OFFSET: prints the 32-bit number at OFFSET in the kernel image.
 little_endian ()
 {
   od -A n -t u4 -j "$1" -N 4 boot/vmlinuz-* | tr -d ' '
 }
 
-# The header of a bzImage (Documentation/x86/boot.rst of Linux) says where the
-# compressed kernel lies; its length stands behind it.
+# The header of a bzImage (Documentation/x86/boot.rst of Linux) has the offset
+# and length of the compressed kernel.  The last four bytes of that range are
+# the uncompressed size, and are left out.
 make_kernel ()
 {
   local offset length sectors unpack
@@ -154,8 +157,8 @@ make_kernel ()
   rm run/packed
 }
 
-# The modules that have a part in this: to load all that an emulated machine
-# could use takes a minute.
+# Keeps only the kernel modules that the test needs.  Loading all modules that
+# an emulated machine could use takes a minute.
 keep_modules ()
 {
   local modules=$1 wanted file

@@ -3,14 +3,16 @@
 """daily.py: months of daily operation in minutes, compared with a model.
 
 A pair of nodes and a proxy serve a small volume.  Random steps write, trim,
-resize, kill and stop nodes, make, delete and roll back to snapshots, back up
-(interrupted and resumed, too), run the nightly example with a clock that
-jumps, and restore.  The model is the content of the volume and of each
-snapshot as bytes.  Every read, every restored file and every rollback must
-match it, and no backup may be refused whose conditions are met.
+resize, and kill or stop nodes.  They create, delete and roll back to snapshots.
+They make, interrupt, resume and restore backups, and run the example script for
+nightly backups with a clock that jumps.
 
-One seed decides all steps; how far an interrupted command came is up to the
-machine.  tests/e2e/test-daily.sh prepares what this program needs.
+The model is the content of the volume and of each snapshot as bytes.  Every
+read, every restored file and every rollback must match the model.  A backup
+must succeed if its preconditions are met.
+
+The seed determines all steps.  The progress of an interrupted command depends
+on timing.  tests/e2e/test-daily.sh prepares the environment for this program.
 """
 
 import argparse
@@ -45,7 +47,7 @@ class Pair:
         return os.path.join(self.options.folder, name)
 
     def environment(self, preload=()):
-        """A process with the jumped clock, and what PRELOAD adds."""
+        """Returns an environment with the clock offset and PRELOAD applied."""
         clock = os.path.join(self.options.build, "tests", "preload-clock.so")
         environment = dict(os.environ)
         environment["CLOCK_OFFSET"] = str(self.clock_offset)
@@ -54,20 +56,20 @@ class Pair:
         environment["PATH"] = self.options.build + ":" + environment["PATH"]
         return environment
 
-    def start(self, name, words, preload=()):
+    def start(self, name, argv, preload=()):
         ready = self.path(name + ".pid")
         if os.path.exists(ready):
             os.unlink(ready)
         with open(self.path(name + ".log"), "a", encoding="utf-8") as log:
             process = subprocess.Popen(
-                [words[0], "-f", "--exit-with-parent", "-P", ready, *words[1:]],
+                [argv[0], "-f", "--exit-with-parent", "-P", ready, *argv[1:]],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env=self.environment(preload))
         self.processes[name] = process
         self.wait(20, f"{name} to start", lambda: os.path.exists(ready) and
                   os.path.getsize(ready) > 0 or process.poll() is not None)
         if process.poll() is not None:
-            raise Failure(f"{name} ended at its start, see {name}.log")
+            raise Failure(f"{name} exited during startup, see {name}.log")
 
     def start_node(self, name):
         options = self.options
@@ -93,9 +95,9 @@ class Pair:
             "state=" + self.path("proxy.state"),
             f"timeout={1000 * self.options.patience}"])
 
-    def end(self, name, sign=signal.SIGTERM):
+    def end(self, name, signum=signal.SIGTERM):
         process = self.processes.pop(name)
-        process.send_signal(sign)
+        process.send_signal(signum)
         process.wait(60 * self.options.patience)
 
     def uri(self, name):
@@ -110,23 +112,23 @@ class Pair:
                     f"{self.status(name).get('reason')}" for name in "ab"))
             time.sleep(0.03)
 
-    def run(self, *words, timeout=120):
-        """Exit status and output of a command, by the jumped clock."""
+    def run(self, *argv, timeout=120):
+        """Runs a command with the clock offset.  Returns (status, output)."""
         done = subprocess.run(
-            words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+            argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, env=self.environment(), check=False,
             timeout=timeout * self.options.patience, text=True,
             errors="replace")
         return done.returncode, done.stdout.strip()
 
-    def ctl(self, name, *words):
-        return self.run("duetctl", "-s", self.path(name + ".ctl"), *words)
+    def ctl(self, name, *argv):
+        return self.run("duetctl", "-s", self.path(name + ".ctl"), *argv)
 
     def status(self, name):
         if name not in self.processes:
             return {}
-        status, said = self.ctl(name, "status", "--json")
-        return json.loads(said) if status == 0 else {}
+        status, output = self.ctl(name, "status", "--json")
+        return json.loads(output) if status == 0 else {}
 
     def is_insync(self):
         status = [self.status(name) for name in "ab"]
@@ -154,8 +156,8 @@ class Daily:
         self.random = random.Random(seed)
         self.volume = bytearray(16 * MIB)
         self.snapshots = {}       # name -> bytes
-        self.chain = []           # (name, bytes) of incremental backups
-        self.chain_base = None    # name of the snapshot it goes on from
+        self.chain = []           # files of the incremental backup chain
+        self.chain_base = None    # base snapshot of the next incremental backup
         self.numbers = 0
         self.h = None
         self.done = {}
@@ -165,16 +167,17 @@ class Daily:
     def say(self, *words):
         print(*words, flush=True)
 
-    def expect(self, said, *what):
-        status, output = said
+    def expect(self, result, *what):
+        status, output = result
         if status != 0:
             raise Failure(f"{' '.join(what)} was refused: {output}")
         return output
 
     def client(self):
-        """A client of the proxy, which sees a new size after a moment."""
+        """Returns a client of the proxy.  After a resize, reconnects until the
+        proxy advertises the new size."""
         if self.h is None:
-            self.pair.wait(20, f"the size of {len(self.volume)}",
+            self.pair.wait(20, f"a volume size of {len(self.volume)} bytes",
                            self.connect)
         return self.h
 
@@ -192,18 +195,18 @@ class Daily:
             self.h.shutdown()
             self.h = None
 
-    def whole_pair(self):
-        """Both nodes are there and in sync."""
+    def ensure_insync(self):
+        """Starts any stopped node, and waits until the pair is in sync."""
         for name in "ab":
             if name not in self.pair.processes:
                 self.pair.start_node(name)
         if not self.pair.is_insync():
-            self.client().pread(1, 0)   # a first client decides who serves
+            self.client().pread(1, 0)   # makes one node the primary
             self.pair.wait(60, "the pair to be in sync", self.pair.is_insync)
 
     def serving(self):
         self.client().pread(1, 0)
-        self.pair.wait(20, "a node that serves", self.pair.primary)
+        self.pair.wait(20, "a serving node", self.pair.primary)
         return self.pair.primary()
 
     def range(self, most=MIB):
@@ -250,7 +253,7 @@ class Daily:
         self.volume[offset:offset + length] = bytes(length)
 
     def trim_many(self):
-        """As fstrim does on a file system with many small files."""
+        """Trims many blocks, like fstrim on a file system with small files."""
         step = self.random.choice([8192, 12288, 65536])
         start = self.random.randrange(0, len(self.volume) - 4 * MIB, 4096)
         for offset in range(start, start + 4 * MIB, step):
@@ -265,23 +268,23 @@ class Daily:
             self.write()
 
     def kill_both(self):
-        self.whole_pair()
+        self.ensure_insync()
         for name in "ab":
             self.pair.end(name, signal.SIGKILL)
-        self.whole_pair()
+        self.ensure_insync()
 
     def revive(self):
-        self.whole_pair()
+        self.ensure_insync()
 
     def switch(self):
-        self.whole_pair()
+        self.ensure_insync()
         self.expect(self.pair.ctl("a", "switchover"), "switchover")
 
     def resize(self):
         size = len(self.volume) + self.random.randrange(1, 6 * MIB)
         if size > LARGEST:
             return
-        self.whole_pair()
+        self.ensure_insync()
         self.expect(self.pair.ctl(self.serving(), "resize", str(size)),
                     "resize")
         self.volume.extend(bytes(size - len(self.volume)))
@@ -297,19 +300,20 @@ class Daily:
         self.snapshots[name] = bytes(self.volume)
 
     def snapshot(self):
-        """A fixed name: last week's is deleted, also while a node is away."""
+        """Creates a snapshot with a reused name.  An older snapshot of that
+        name is deleted first, even while a node is down."""
         name = self.random.choice(FIXED_NAMES)
         if name in self.snapshots:
             self.delete_snapshot(name)
         self.make_snapshot(name)
 
     def delete_snapshot(self, name):
-        """If only the node that is away has it, that one is needed."""
-        said = self.pair.ctl(self.serving(), "snapshot", "delete", name)
-        if "no such snapshot" in said[1] and len(self.pair.processes) < 3:
-            self.whole_pair()
-            said = self.pair.ctl(self.serving(), "snapshot", "delete", name)
-        self.expect(said, "deleting", name)
+        """If only the stopped node has the snapshot, starts that node first."""
+        result = self.pair.ctl(self.serving(), "snapshot", "delete", name)
+        if "no such snapshot" in result[1] and len(self.pair.processes) < 3:
+            self.ensure_insync()
+            result = self.pair.ctl(self.serving(), "snapshot", "delete", name)
+        self.expect(result, "deleting", name)
         del self.snapshots[name]
 
     def read_snapshot(self):
@@ -336,15 +340,15 @@ class Daily:
         if len(self.pair.processes) == 3 and not found:
             raise Failure(f"no node has the snapshot {name}")
 
-    def backup_words(self, name, file, since=None):
-        words = ["duetctl", "backup", "--from=" + self.pair.uri("a"),
-                 "--from=" + self.pair.uri("b"), name, file]
-        return words + (["--since=" + since] if since else [])
+    def backup_argv(self, name, file, since=None):
+        argv = ["duetctl", "backup", "--from=" + self.pair.uri("a"),
+                "--from=" + self.pair.uri("b"), name, file]
+        return argv + (["--since=" + since] if since else [])
 
-    def backup_interrupted(self, words):
-        """Killed at some moment; the volume changes before it is resumed."""
+    def backup_interrupted(self, argv):
+        """Kills a backup at a random moment, then changes the volume."""
         process = subprocess.Popen(
-            words + ["--rate=24M"], stdin=subprocess.DEVNULL,
+            argv + ["--rate=24M"], stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             env=self.pair.environment())
         try:
@@ -357,26 +361,26 @@ class Daily:
 
     def backup(self, folder, name, since=None):
         file = self.pair.path(os.path.join(folder, name + ".qcow2"))
-        words = self.backup_words(name, file, since)
+        argv = self.backup_argv(name, file, since)
         if self.random.random() < 0.5:
-            self.backup_interrupted(words)
+            self.backup_interrupted(argv)
         if not os.path.exists(file):
-            self.expect(self.pair.run(*words), *words)
+            self.expect(self.pair.run(*argv), *argv)
         self.compare_file(f"backup of {name}", file, self.snapshots[name])
         return file
 
     def backup_full(self):
-        self.whole_pair()
+        self.ensure_insync()
         if self.snapshots:
             os.unlink(self.backup(
                 "full", self.random.choice(sorted(self.snapshots))))
 
     def backup_increment(self):
-        """One more link of a chain, or a new one when it is long."""
-        self.whole_pair()
+        """Adds an incremental backup.  Starts a new chain after 7 backups."""
+        self.ensure_insync()
         name = self.new_name("link")
         self.make_snapshot(name)
-        self.whole_pair()
+        self.ensure_insync()
         if len(self.chain) > 6:
             for old in self.chain:
                 os.unlink(old)
@@ -388,54 +392,57 @@ class Daily:
         self.chain_base = name
 
     def nightly(self):
-        """The example script, at times cut off by a loss of power."""
-        self.whole_pair()
+        """Runs the example backup script.  Sometimes a first run is killed, as
+        by a power failure."""
+        self.ensure_insync()
         self.pair.clock_offset += 86400
         folder = self.pair.path("nightly")
         before = files_of(folder)
-        words = ["docs/packaging/examples/duet-backup", "disk", folder]
+        argv = ["docs/packaging/examples/duet-backup", "disk", folder]
         if self.random.random() < 0.3:
             process = subprocess.Popen(
-                words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                argv, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL, env=self.pair.environment(),
                 start_new_session=True)
             time.sleep(self.random.uniform(0.05, 1))
             os.killpg(process.pid, signal.SIGKILL)
             process.wait()
             before = files_of(folder)
-        self.expect(self.pair.run(*words), "the nightly backup")
+        self.expect(self.pair.run(*argv), "the nightly backup")
         after = files_of(folder)
         new = sorted(set(after) - set(before), key=after.get)
         if len(new) != 1:
-            raise Failure(f"the nightly backup made {new}")
+            raise Failure(f"expected one new nightly backup, found {new}")
         if before and len(after) < min(len(before), 3):
-            raise Failure(f"of {sorted(before)} only {sorted(after)} are left")
-        self.compare_file("last night", new[0], self.volume)
+            raise Failure("too many nightly backups were deleted: before "
+                          f"{sorted(before)}, after {sorted(after)}")
+        self.compare_file("the nightly backup", new[0], self.volume)
 
     def rollback(self):
-        """To a fixed name, with no client connected."""
+        """Disconnects all clients, and rolls back to one of FIXED_NAMES."""
         names = [name for name in FIXED_NAMES if name in self.snapshots]
         if not names:
             return
         name = self.random.choice(names)
-        self.whole_pair()
+        self.ensure_insync()
         node = self.serving()
         self.disconnect()
         self.pair.end("proxy")
         self.pair.wait(20, "the proxy's sessions to end", lambda:
                        self.pair.status(node).get("connections") == 0)
-        said = self.expect(self.pair.ctl(
+        result = self.expect(self.pair.ctl(
             node, "snapshot", "rollback", name, "--from=" + self.pair.uri("a"),
             "--from=" + self.pair.uri("b")), "rollback to", name)
         old = self.snapshots[name]
-        safety = said.rsplit(" ", 1)[-1]
+        safety = result.rsplit(" ", 1)[-1]
         self.expect(self.pair.ctl(node, "snapshot", "delete", safety),
                     "deleting", safety)
         self.volume[:] = old + bytes(len(self.volume) - len(old))
         self.pair.start_proxy()
 
-    def look(self):
-        """The whole volume, and both copies when they are in sync."""
+    def verify(self):
+        """Compares the volume with the model.  If the pair is in sync, also
+        compares both data files."""
         got = b"".join(bytes(self.client().pread(
             min(MIB, len(self.volume) - i), i))
             for i in range(0, len(self.volume), MIB))
@@ -451,7 +458,7 @@ class Daily:
     STEPS = {
         write: 8, trim: 4, trim_many: 2, kill: 4, kill_both: 1, revive: 3,
         switch: 1, resize: 1, clock: 1, snapshot: 4, read_snapshot: 3,
-        backup_full: 2, backup_increment: 4, nightly: 3, rollback: 2, look: 3,
+        backup_full: 2, backup_increment: 4, nightly: 3, rollback: 2, verify: 3,
     }
 
     def run(self, seconds, steps):
@@ -464,13 +471,13 @@ class Daily:
             self.say(f"{time.strftime('%H:%M:%S')} {step.__name__}")
             step(self)
             self.done[step.__name__] = self.done.get(step.__name__, 0) + 1
-        self.whole_pair()
-        self.look()
+        self.ensure_insync()
+        self.verify()
         self.disconnect()
 
 
 def files_of(folder):
-    """Finished backups below FOLDER, with the time of each."""
+    """Returns {path: mtime} of the finished backups below FOLDER."""
     return {os.path.join(where, name): os.stat(os.path.join(where,
                                                             name)).st_mtime_ns
             for where, _, names in os.walk(folder) for name in names

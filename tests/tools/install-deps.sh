@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # install-deps.sh PACKAGE...: install those of these Debian packages that are
-# missing; without root, say how.  Nothing is started on this machine, now or
-# at its next boot: servers that are here for tests or benchmarks would be.
+# missing.  Without root, print the command to run.  Some packages contain
+# servers that only tests or benchmarks use.  Their services are not started,
+# neither now nor at the next boot.
 set -euo pipefail
 
 keyring=/usr/share/keyrings/debian-archive-trixie-stable.gpg
@@ -21,7 +22,7 @@ for package; do
 done
 [ ${#missing[@]} -gt 0 ] || exit 0
 
-# What runs as root.
+# This script runs as root.
 install='
   set -e
   export DEBIAN_FRONTEND=noninteractive

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * load-generator.h: what tool-writer and tool-history share: options, and the
- * work of several libnbd handles in one thread.
+ * load-generator.h: code shared by tool-writer and tool-history: option
+ * parsing, and an event loop for several libnbd handles in one thread.
  */
 #ifndef DUET_LOAD_GENERATOR_H
 #define DUET_LOAD_GENERATOR_H
@@ -14,14 +14,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LOAD_CONNECTIONS_MAX = 16, LOAD_TURN_MS = 100 };
+enum { LOAD_CONNECTIONS_MAX = 16, LOAD_POLL_MS = 100 };
 
 struct load_option {
   const char *name;
   uint64_t *value, min, max;
 };
 
-/* TEXT is NAME=VALUE; false: it is none of the COUNT OPTIONS, or out of range.
+/* Parses TEXT as NAME=VALUE.  Returns false if NAME is not one of the COUNT
+ * OPTIONS, or if VALUE is invalid or out of range.
  */
 static inline bool
 load_set_option (const struct load_option *options, size_t count,
@@ -40,8 +41,8 @@ load_set_option (const struct load_option *options, size_t count,
   return false;
 }
 
-/* Wait for something to come, and let libnbd work.  False: a connection is
- * broken, and nbd_get_error says why.
+/* Runs one iteration of the event loop: polls the sockets and notifies libnbd.
+ * Returns false if a connection is broken.  nbd_get_error has the reason.
  */
 static inline bool
 load_turn (struct nbd_handle *const *handles, unsigned count)
@@ -59,7 +60,7 @@ load_turn (struct nbd_handle *const *handles, unsigned count)
     if ((direction & LIBNBD_AIO_DIRECTION_WRITE) != 0)
       fds[i].events |= POLLOUT;
   }
-  ready = poll (fds, count, LOAD_TURN_MS);
+  ready = poll (fds, count, LOAD_POLL_MS);
   for (unsigned i = 0; ready > 0 && i < count; i++) {
     if ((fds[i].revents & (POLLIN | POLLHUP | POLLERR)) != 0 &&
         (fds[i].events & POLLIN) != 0) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * preload-timer.c: timers never ring.  What a program does under this it did
- * because something had happened, not because it looked round now and then.
+ * preload-timer.c: timerfd timers never expire.  A test preloads this to check
+ * that a program reacts to events, and does not depend on periodic polling.
  */
 #include <stddef.h>
 #include <sys/timerfd.h>

@@ -1,27 +1,28 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# stand-in-make.sh ARG...: make, in a copy of the sources (copy_sources); but
-# what `make deb` has made there is kept beside the build, for the next test.
+# stand-in-make.sh ARG...: wraps make in a copy of the sources (copy_sources).
+# The packages from `make deb` are cached in the real build folder, so that the
+# next test can reuse them.
 set -euo pipefail
 
 make=$(PATH=${PATH#*:} command -v make)
 [ "$*" = deb ] || exec "$make" "$@"
 
-# The copy's build folder is full of links to the real one.
-kept=$(dirname "$(realpath build/duetctl)")/packages
-exec 9> "$kept.lock"
+# The copy's build folder contains symbolic links into the real build folder.
+cache=$(dirname "$(realpath build/duetctl)")/packages
+exec 9> "$cache.lock"
 flock 9
-made_of=$(find -L Makefile LICENSE README.md version docs nbdkit-plugin \
+inputs_hash=$(find -L Makefile LICENSE README.md version docs nbdkit-plugin \
             build/{duetctl,duetproxy,nbdkit} build/*.so -type f \
             -exec sha256sum {} + | sha256sum)
-if [ "$(cat "$kept/made-of" 2> /dev/null)" = "$made_of" ]; then
+if [ "$(cat "$cache/made-of" 2> /dev/null)" = "$inputs_hash" ]; then
   mkdir -p build/deb
 else
   "$make" deb
-  rm -rf "$kept"
-  mkdir "$kept"
-  cp build/deb/*.deb "$kept/"
-  echo "$made_of" > "$kept/made-of"
+  rm -rf "$cache"
+  mkdir "$cache"
+  cp build/deb/*.deb "$cache/"
+  echo "$inputs_hash" > "$cache/made-of"
 fi
-cp "$kept"/*.deb build/deb/
+cp "$cache"/*.deb build/deb/

@@ -5,10 +5,10 @@
 # and print what it returns as a JSON array.  Like Proxmox VE's services, it
 # runs in taint mode.
 #
-# The WORD "conf" becomes the storage's configuration, "undef" is undefined.
-# Standard input and output are given for "input" and "output".
+# The WORD "conf" becomes the storage's configuration, and "undef" becomes
+# undef.  "input" and "output" become the handles of standard input and output.
 #
-# This file stands in for the parts of Proxmox VE that the plugin uses:
+# This file mocks the parts of Proxmox VE that the plugin uses:
 #
 #   PVE::Storage           the version of the API, as in Proxmox VE 8.4
 #   PVE::Storage::Plugin   the base class of all plugins
@@ -16,7 +16,7 @@
 #   PVE::Cluster           the files below /etc/pve, which here are plain files:
 #                          offline    names of hosts that are not in the cluster
 #                          guests     lines "VMID HOST"
-#                          kv-KEY     what this host has told the cluster
+#                          kv-KEY     a value that this host has broadcast
 #   PVE::SSHInfo           options for ssh to another host
 use strict;
 use warnings;
@@ -36,13 +36,13 @@ package PVE::Storage::Plugin;
 
 our @SHARED_STORAGE;
 
-# The real one holds a lock of the cluster.
+# The real method holds a cluster-wide lock.
 sub cluster_lock_storage {
     my ($class, $storeid, $shared, $timeout, $function, @arguments) = @_;
     return $function->(@arguments);
 }
 
-# The first name that no disk of the guest has.
+# Returns the first unused disk name of the guest.
 sub find_free_diskname {
     my ($class, $storeid, $scfg, $vmid) = @_;
     my %taken = map { $_->{volid} => 1 }
@@ -146,7 +146,7 @@ sub broadcast_node_kv {
     PVE::Tools::file_set_contents("/etc/pve/kv-$key", "$value\n");
 }
 
-# What the other host has told is in a file of its name.
+# A value that another host has broadcast is in the file kv-KEY-HOST.
 sub get_node_kv {
     my ($key, $node) = @_;
     my ($value) = lines("kv-$key-$node");

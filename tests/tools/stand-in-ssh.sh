@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# stand-in-ssh.sh ADDRESS COMMAND...: what duetctl needs of ssh, on machines of
-# tests/e2e/guide-functions.sh.  Options -o are ignored.  Called as "sshd" it
-# serves one connection of socat, which listens there.  libvirt calls it with
-# options that end with --, and wants to talk to the other libvirt, which is
-# behind port 23.
+# stand-in-ssh.sh ADDRESS COMMAND...: a minimal ssh for duetctl, on the machines
+# of tests/e2e/guide-functions.sh.  Options -o are ignored.
+#
+# If called as "sshd", the script serves one connection that socat has accepted.
+# libvirt calls the script with options that end with --.  The script then
+# connects it to libvirt on the other machine, through port 23.
 if [ "${0##*/}" = sshd ]; then
   read -r command
   bash -c "$command" 2>&1 < /dev/null
@@ -24,6 +25,6 @@ if [ "${1#-}" != "$1" ]; then
 fi
 address=$1
 shift
-said=$(echo "$*" | socat -t 300 - "TCP:$address:22") || exit 255
-sed '$d' <<< "$said"
-exit "${said##*status }"
+output=$(echo "$*" | socat -t 300 - "TCP:$address:22") || exit 255
+sed '$d' <<< "$output"
+exit "${output##*status }"

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * tool-attach.c: a volume is attached to a pretended kernel, which does what
- * Linux' NBD driver does, and checks the netlink messages as that does.
+ * tool-attach.c: attaches a volume to a mock of the Linux NBD driver.  The mock
+ * sends requests and validates netlink messages like the real driver.
  *
  *   tool-attach VOLUME PROXY-SOCKET FOLDER
  *
- * FOLDER stands for /sys/block.  Requests come on standard input, and each is
- * reported when it is answered, however long that takes:
+ * FOLDER replaces /sys/block.  Commands are read from standard input.  Each
+ * read or write is reported when its reply arrives.  There is no timeout.
  *
  *   write BLOCK LETTER   fill a block with the letter
- *   read BLOCK           report its letter; "?" if they differ
- *   resend               send again what a lost connection has not answered, as
- *                        Linux does after io_timeout
+ *   read BLOCK           report the block's letter, or "?" if its bytes differ
+ *   resend               resend the requests that were in flight on a lost
+ *                        connection, as Linux does after io_timeout
  *   detach
  *
  * New requests wait for a connection.  The tool ends when the volume was
@@ -37,7 +37,7 @@
 
 enum { BLOCK = 4096, REQUESTS = 64, FAMILY = 77, SIMPLE_MAGIC = 0x67446698 };
 
-enum stage { FREE, WAITS, SENT, LOST };
+enum stage { FREE, QUEUED, SENT, LOST };
 
 static struct {
   enum stage stage;
@@ -46,13 +46,13 @@ static struct {
   char letter;
 } requests[REQUESTS];
 
-/* Also for standard output. */
+/* Protects the requests, the connection and standard output. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static int connection = -1;
 static int wake[2];
 static const char *folder;
-static int outcome;           /* of the last message */
-static struct nlmsghdr asked; /* its header */
+static int last_error; /* errno for the last netlink message, or 0 */
+static struct nlmsghdr last_header; /* header of that message */
 
 /* --------------------------------------------------------------- /sys/block */
 
@@ -97,7 +97,7 @@ set_size (uint32_t index, uint64_t bytes)
 
 /* --------------------------------------------------------------- the driver */
 
-/* Those of the kernel (nbd_attr_policy). */
+/* The attribute types that the kernel requires (nbd_attr_policy). */
 static struct nla_policy policy[NBD_ATTR_MAX + 1] = {
   [NBD_ATTR_INDEX] = { .type = NLA_U32 },
   [NBD_ATTR_SIZE_BYTES] = { .type = NLA_U64 },
@@ -110,9 +110,11 @@ static struct nla_policy policy[NBD_ATTR_MAX + 1] = {
   [NBD_ATTR_BACKEND_IDENTIFIER] = { .type = NLA_STRING },
 };
 
-/* Of the only one in SOCKETS, as the kernel's own. */
+/* Duplicates the only socket in SOCKETS, because the kernel takes its own
+ * reference too.  Returns the new descriptor, or -1.
+ */
 static int
-take_socket (struct nlattr *sockets)
+dup_socket (struct nlattr *sockets)
 {
   struct nlattr *items[NBD_SOCK_ITEM_MAX + 1], *values[NBD_SOCK_MAX + 1];
 
@@ -134,7 +136,7 @@ connect_device (struct nlattr **values, uint32_t index)
     return EBUSY;
   if (values[NBD_ATTR_SIZE_BYTES] == NULL || values[NBD_ATTR_SOCKETS] == NULL)
     return EINVAL;
-  connection = take_socket (values[NBD_ATTR_SOCKETS]);
+  connection = dup_socket (values[NBD_ATTR_SOCKETS]);
   snprintf (pid, sizeof pid, "%d", (int) getpid ());
   set_value (index, "pid", pid);
   set_value (index, "backend", backend);
@@ -153,11 +155,11 @@ change_device (struct nlattr **values, uint32_t index)
     set_size (index, nla_get_u64 (values[NBD_ATTR_SIZE_BYTES]));
   }
   if (values[NBD_ATTR_SOCKETS] != NULL && connection == -1)
-    connection = take_socket (values[NBD_ATTR_SOCKETS]);
+    connection = dup_socket (values[NBD_ATTR_SOCKETS]);
   return 0;
 }
 
-/* Instead of sending it. */
+/* Replaces libnl's send function: handles MESSAGE as the driver would. */
 static int
 on_message (struct nl_sock *socket, struct nl_msg *message)
 {
@@ -170,11 +172,11 @@ on_message (struct nl_sock *socket, struct nl_msg *message)
       values[NBD_ATTR_INDEX] == NULL ||
       values[NBD_ATTR_BACKEND_IDENTIFIER] == NULL ||
       header->nlmsg_type != FAMILY)
-    errx (1, "a message that Linux refuses");
+    errx (1, "Linux would refuse this netlink message");
   index = nla_get_u32 (values[NBD_ATTR_INDEX]);
-  asked = *header;
+  last_header = *header;
   pthread_mutex_lock (&lock);
-  outcome = genlmsg_hdr (header)->cmd == NBD_CMD_CONNECT
+  last_error = genlmsg_hdr (header)->cmd == NBD_CMD_CONNECT
     ? connect_device (values, index)
     : change_device (values, index);
   pthread_mutex_unlock (&lock);
@@ -183,7 +185,7 @@ on_message (struct nl_sock *socket, struct nl_msg *message)
   return (int) header->nlmsg_len;
 }
 
-/* Instead of receiving one: the answer to the last message. */
+/* Replaces libnl's receive function: returns the reply to the last message. */
 static int
 on_receive (struct nl_sock *socket, struct sockaddr_nl *from,
             unsigned char **bytes, struct ucred **sender)
@@ -194,9 +196,9 @@ on_receive (struct nl_sock *socket, struct sockaddr_nl *from,
   } answer = {
     .header = { .nlmsg_len = sizeof answer,
                 .nlmsg_type = NLMSG_ERROR,
-                .nlmsg_seq = asked.nlmsg_seq,
+                .nlmsg_seq = last_header.nlmsg_seq,
                 .nlmsg_pid = nl_socket_get_local_port (socket) },
-    .error = { .error = -outcome, .msg = asked },
+    .error = { .error = -last_error, .msg = last_header },
   };
 
   (void) sender;
@@ -209,7 +211,7 @@ on_receive (struct nl_sock *socket, struct sockaddr_nl *from,
 }
 
 static void
-pretend (struct driver *driver)
+init_mock_driver (struct driver *driver)
 {
   struct nl_cb *callbacks;
 
@@ -224,7 +226,7 @@ pretend (struct driver *driver)
 
 /* ----------------------------------------------------------------- requests */
 
-/* With LOCK held, as all below. */
+/* The caller of each function in this section must hold LOCK. */
 static void
 lose_connection (void)
 {
@@ -260,11 +262,11 @@ static void
 send_all (void)
 {
   for (size_t i = 0; i < REQUESTS && connection != -1; i++)
-    if (requests[i].stage == WAITS)
+    if (requests[i].stage == QUEUED)
       send_request (i);
 }
 
-/* False: the connection has ended. */
+/* Returns false if the connection has ended. */
 static bool
 receive_all (void *bytes, size_t length)
 {
@@ -272,7 +274,7 @@ receive_all (void *bytes, size_t length)
 }
 
 static void
-report_answer (size_t i, uint64_t error, const char *data)
+report_reply (size_t i, uint64_t error, const char *data)
 {
   char letter = requests[i].is_write ? requests[i].letter : data[0];
 
@@ -289,7 +291,7 @@ report_answer (size_t i, uint64_t error, const char *data)
 }
 
 static void
-take_answer (void)
+receive_reply (void)
 {
   uint8_t head[NBD_SIMPLE_BYTES];
   char data[BLOCK] = "";
@@ -303,11 +305,11 @@ take_answer (void)
   i = nbd_get (head + 8, 8);
   if (nbd_get (head, 4) != SIMPLE_MAGIC || i >= REQUESTS ||
       requests[i].stage != SENT)
-    errx (1, "an answer that Linux does not understand");
+    errx (1, "Linux would refuse this NBD reply");
   if (error == 0 && !requests[i].is_write && !receive_all (data, BLOCK))
     lose_connection ();
   else
-    report_answer (i, error, data);
+    report_reply (i, error, data);
 }
 
 static void
@@ -315,7 +317,7 @@ add_request (bool is_write, unsigned block, char letter)
 {
   for (size_t i = 0; i < REQUESTS; i++)
     if (requests[i].stage == FREE) {
-      requests[i].stage = WAITS;
+      requests[i].stage = QUEUED;
       requests[i].is_write = is_write;
       requests[i].block = block;
       requests[i].letter = letter;
@@ -325,9 +327,9 @@ add_request (bool is_write, unsigned block, char letter)
 }
 
 static void
-take_command (const char *line)
+run_command (const char *line)
 {
-  uint8_t goodbye[NBD_REQUEST_BYTES];
+  uint8_t disconnect[NBD_REQUEST_BYTES];
   unsigned block;
   char letter;
 
@@ -338,20 +340,20 @@ take_command (const char *line)
   else if (strcmp (line, "resend\n") == 0) {
     for (size_t i = 0; i < REQUESTS; i++)
       if (requests[i].stage == LOST)
-        requests[i].stage = WAITS;
+        requests[i].stage = QUEUED;
   }
   else if (strcmp (line, "detach\n") == 0) {
     for (uint32_t index = 0; index < 2; index++) {
       remove_value (index, "backend");
       remove_value (index, "pid");
     }
-    nbd_client_disconnect (goodbye);
-    if (send (connection, goodbye, sizeof goodbye, MSG_NOSIGNAL) == -1)
-      warn ("goodbye");
+    nbd_client_disconnect (disconnect);
+    if (send (connection, disconnect, sizeof disconnect, MSG_NOSIGNAL) == -1)
+      warn ("cannot send NBD_CMD_DISC");
     shutdown (connection, SHUT_RDWR);
   }
   else
-    errx (1, "what is %s", line);
+    errx (1, "unknown command: %s", line);
 }
 
 /* --------------------------------------------------------------------- main */
@@ -372,11 +374,11 @@ work (void *opaque)
     if (fds[1].revents != 0 && read (wake[0], &byte, 1) != 1)
       err (1, "read");
     if (fds[2].revents != 0 && fds[2].fd == connection)
-      take_answer ();
+      receive_reply ();
     if (fds[0].revents != 0) {
       if (fgets (line, sizeof line, stdin) == NULL)
         exit (0);
-      take_command (line);
+      run_command (line);
     }
     send_all ();
     pthread_mutex_unlock (&lock);
@@ -404,7 +406,7 @@ main (int argc, char **argv)
   if (pipe2 (wake, O_CLOEXEC) == -1 ||
       pthread_create (&thread, NULL, work, NULL) != 0)
     err (1, "cannot start");
-  pretend (&driver);
+  init_mock_driver (&driver);
   if (!attachment_keep (&attachment, error))
     errx (1, "%s", error);
   driver_close (&driver);
