@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What volumes cost that nobody uses: many pairs, then a proxy for each.
+"""Resource use of idle volumes: many pairs, then a proxy for each.
 
-Memory is what a process alone has, and its share of what several have (PSS);
-beside it what the kernel needs for all of them (stacks of threads, page
-tables, sockets).  Processor time and wake-ups are those of all threads.
+The memory of a process is its private memory plus its share of shared memory
+(PSS).  Kernel memory (thread stacks, page tables, sockets) is reported
+separately.  Processor time and wake-ups are summed over all threads.
 """
 
 import os
@@ -12,8 +12,8 @@ from typing import Any
 
 KIB, GIB = 1 << 10, 1 << 30
 KERNEL = ('KernelStack', 'PageTables', 'SUnreclaim')
-SETTLE_S = 1
-NBDKITS_THREADS = 16  # of a connection, unless it is told otherwise
+WARM_UP_S = 1
+NBDKIT_THREADS = 16  # nbdkit's default for each connection
 LABELS = {'node': 'node, no client yet', 'serving': 'node, an idle proxy',
           'proxy': 'the idle proxy'}
 
@@ -24,8 +24,8 @@ def kib_of(path: str, keys: tuple[str, ...]) -> int:
                    if line.partition(':')[0] in keys)
 
 
-def used(pid: int) -> tuple[int, int, int]:
-    """(nanoseconds on a processor, wake-ups, threads)."""
+def usage_of(pid: int) -> tuple[int, int, int]:
+    """Returns (processor time in ns, wake-ups, threads) of a process."""
     ran = woken = 0
     tasks = os.listdir(f'/proc/{pid}/task')
     for task in tasks:
@@ -37,14 +37,17 @@ def used(pid: int) -> tuple[int, int, int]:
 
 
 def measure(bench: Any, pids: list[int], kernel_kib: int) -> dict[str, float]:
-    """Of one process, on average; KERNEL_KIB: what the kernel had before."""
-    time.sleep(SETTLE_S)
-    kernel = kib_of('/proc/meminfo', KERNEL) - kernel_kib
-    begun, before = time.monotonic(), [used(pid) for pid in pids]
-    time.sleep(bench.scale.idle_s)
-    seconds, after = time.monotonic() - begun, [used(pid) for pid in pids]
+    """Returns the average resource use of the processes PIDS.
 
-    def grown(field: int) -> float:
+    KERNEL_KIB is the kernel's memory use before they were started.
+    """
+    time.sleep(WARM_UP_S)
+    kernel = kib_of('/proc/meminfo', KERNEL) - kernel_kib
+    begun, before = time.monotonic(), [usage_of(pid) for pid in pids]
+    time.sleep(bench.scale.idle_s)
+    seconds, after = time.monotonic() - begun, [usage_of(pid) for pid in pids]
+
+    def rate_of(field: int) -> float:
         return sum(new[field] - old[field] for old, new
                    in zip(before, after)) / seconds / len(pids)
 
@@ -53,8 +56,8 @@ def measure(bench: Any, pids: list[int], kernel_kib: int) -> dict[str, float]:
         'bytes': sum(kib_of(f'/proc/{pid}/smaps_rollup', ('Pss',))
                      for pid in pids) * KIB / len(pids),
         'kernel_bytes': kernel * KIB / len(pids),
-        'processor_percent': grown(0) / 1e9 * 100,
-        'wakeups_per_second': grown(1),
+        'processor_percent': rate_of(0) / 1e9 * 100,
+        'wakeups_per_second': rate_of(1),
         'threads': sum(one[2] for one in after) / len(pids),
     }
 
@@ -63,11 +66,11 @@ def run(bench: Any) -> dict[str, Any]:
     count = bench.scale.volumes
     kernel = kib_of('/proc/meminfo', KERNEL)
     pairs = [bench.tools.pair(f'idle{i}', 10 * GIB, patient=False,
-                              threads=NBDKITS_THREADS) for i in range(count)]
+                              threads=NBDKIT_THREADS) for i in range(count)]
     bench.say(f'idle: {count} volumes')
     for pair in pairs:
         pair.start()
-    # As after a boot of one of the two machines.
+    # Restart one node of each pair, as after a reboot of its machine.
     for pair in pairs:
         pair.kill_node('a')
     begun = time.monotonic()
@@ -80,7 +83,7 @@ def run(bench: Any) -> dict[str, Any]:
         'start_s': started_s, 'insync_s': time.monotonic() - begun}
     nodes = [pair.nodes['a'].process.pid for pair in pairs]
     results['node'] = measure(bench, nodes, kernel)
-    # The peers are here, too.
+    # The peers run on this machine too, and use half of the kernel memory.
     results['node']['kernel_bytes'] /= 2
     kernel = kib_of('/proc/meminfo', KERNEL)
     for pair in pairs:
@@ -92,7 +95,7 @@ def run(bench: Any) -> dict[str, Any]:
     results['serving'] = measure(
         bench, [pair.nodes[pair.primary()[0]].process.pid for pair in pairs],
         kernel)
-    # Counted with the proxy.
+    # The additional kernel memory was already counted for the proxy.
     results['serving']['kernel_bytes'] = results['node']['kernel_bytes']
     bench.stop_all()
     return results

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Processor time of a durable write, if each server has a disk of its own.
 
-On one machine, both copies share a disk, and the file system's work hides
-that of a node.  So here the files are in memory, and fdatasync only sleeps.
+On one machine, both copies share a disk, and the file system uses so much
+processor time that a node's own share is hidden.  So this benchmark keeps the
+files in memory, and fdatasync only sleeps.
 """
 
 import os

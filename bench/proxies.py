@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What a proxy costs: several in front of the same primary, in turns.
+"""Proxy overhead: several proxies for the same primary, measured in rotation.
 
-HAProxy in TCP mode passes bytes on and knows nothing of them, nbdkit's nbd
-plugin speaks NBD on both sides; neither survives the primary.  nbdkit's file
-plugin, which keeps one copy, makes each write durable as a node does.
-Processor time is that of the process, user and system, for one request.
+HAProxy in TCP mode forwards bytes without parsing them.  nbdkit's nbd plugin
+speaks NBD on both sides.  Neither fails over if the primary dies.  nbdkit's
+file plugin stores one copy, and makes each write durable as a node does.
+Processor time is the user and system time of a process, per request.
 """
 
 import os
@@ -47,14 +47,14 @@ listen nbd
 
 
 def seconds_used(pid: int) -> float:
-    """By all threads of the process, with those that have ended."""
+    """Returns the processor time of PID, including threads that have exited."""
     with open(f'/proc/{pid}/stat', encoding='utf-8') as stat:
         fields = stat.read().rpartition(')')[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
 
 
 def seconds_of_children() -> float:
-    """Of those that have ended: the clients."""
+    """Returns the processor time of exited children, which are the clients."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     return used.ru_utime + used.ru_stime
 
@@ -74,7 +74,7 @@ def measure(bench: Any, pids: dict[str, int], uri: str,
 
 
 def start_servers(bench: Any, tools: Any) -> Contestants:
-    """A pair with duetproxy, and nbdkit's file plugin."""
+    """Starts a pair with duetproxy, and nbdkit's file plugin."""
     area = bench.scale.area
     pair = tools.pair('proxies', area).start()
     bench.fill(pair.uri('a'), area)

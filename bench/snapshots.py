@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""What snapshots and backups cost: a pair with them beside one without.
+"""Cost of snapshots and backups: compares a pair with them to one without.
 
-Whether the old content of a piece (64 KiB) has to be kept first is what a write
-depends on, so first writes and later ones are measured apart.
+After a snapshot, the first write to a piece (64 KiB) has to save the old
+content (copy-on-write).  So first writes and later writes are measured
+separately.
 """
 
 import contextlib
@@ -23,11 +24,11 @@ STATES = {
     'noted': 'a snapshot, released: first write to a piece',
     'released': 'a snapshot, released: later writes',
 }
-PAUSES = 5  # snapshots in a round
+PAUSES = 5  # snapshots per round in pauses()
 
 
 class Snapshots:
-    """Those of one pair."""
+    """Runs duetctl's snapshot and backup commands on one pair."""
 
     def __init__(self, pair: Any) -> None:
         self.pair = pair
@@ -38,11 +39,11 @@ class Snapshots:
             [self.program, '-s', self.pair.path('a', 'ctl'), *args],
             stdout=subprocess.PIPE, text=True, check=True).stdout
 
-    def take(self, what: str, name: str) -> Any:
-        return json.loads(self.run('snapshot', what, name, '--json'))
+    def command(self, action: str, name: str) -> Any:
+        return json.loads(self.run('snapshot', action, name, '--json'))
 
-    def kept_bytes(self) -> int:
-        """Returns the disk space that snapshots take on both nodes."""
+    def used_bytes(self) -> int:
+        """Returns the disk space that snapshots command on both nodes."""
         total = 0
         for node in 'ab':
             for file in os.scandir(self.pair.path(node, 'img.snapshots')):
@@ -64,19 +65,21 @@ class Snapshots:
 
 def compare(bench: Any, plain: Any, pair: Any, first: bool,
             seed: int) -> dict[int, list[Any]]:
-    """{depth: [figures without, figures with]}; FIRST: as many writes as meet
-    hardly a piece twice, else as many as there is time for.
+    """Returns {depth: [figures without snapshots, figures with snapshots]}.
+
+    If FIRST is true, the writes are so few that a piece is rarely written
+    twice.  Otherwise the load runs for a fixed time.
     """
     area = bench.scale.area
-    much: dict[str, Any] = ({'count': max(area // PIECE // 16, 32)} if first
-                            else {'seconds': bench.scale.slice_s})
+    limit: dict[str, Any] = ({'count': max(area // PIECE // 16, 32)} if first
+                             else {'seconds': bench.scale.slice_s})
     result = {}
     for depth in DEPTHS:
         figures = {}
         for which in (plain, pair) if seed % 2 else (pair, plain):
             figures[which] = bench.meter.load(
                 which.uri('a'), rw='write', area=area, depth=depth,
-                seed=seed * 100 + depth, **much)
+                seed=seed * 100 + depth, **limit)
         result[depth] = [figures[plain], figures[pair]]
     return result
 
@@ -89,32 +92,33 @@ def writes(bench: Any, plain: Any, pair: Any) -> dict[str, Any]:
     for turn in range(1, bench.scale.rounds + 1):
         bench.say(f'snapshots: round {turn} of {bench.scale.rounds}')
 
-        def note(state: str, seed: int = turn) -> None:
+        def measure(state: str, seed: int = turn) -> None:
             figures = compare(bench, plain, pair, state in ('first', 'noted'),
                               seed)
             for depth, both in figures.items():
                 results[state][depth].append(both)
 
-        snapshots.take('create', 'one')
-        note('first')
+        snapshots.command('create', 'one')
+        measure('first')
         bench.fill(pair.uri('a'), bench.scale.area)
-        note('kept')
-        snapshots.take('release', 'one')
-        bench.wait_for('the space is given back', lambda:
-                       snapshots.kept_bytes() < bench.scale.area // 8)
-        note('released')
-        snapshots.take('create', 'two')
-        snapshots.take('release', 'two')
-        note('noted')
-        snapshots.take('delete', 'two')
-        snapshots.take('delete', 'one')
-        bench.wait_for('nothing is left', lambda: snapshots.kept_bytes() == 0)
-        note('deleted')
+        measure('kept')
+        snapshots.command('release', 'one')
+        bench.wait_for("the snapshot's space is freed", lambda:
+                       snapshots.used_bytes() < bench.scale.area // 8)
+        measure('released')
+        snapshots.command('create', 'two')
+        snapshots.command('release', 'two')
+        measure('noted')
+        snapshots.command('delete', 'two')
+        snapshots.command('delete', 'one')
+        bench.wait_for('all snapshot space is freed',
+                       lambda: snapshots.used_bytes() == 0)
+        measure('deleted')
     return results
 
 
 def pauses(bench: Any, pair: Any, depth: int) -> list[float]:
-    """The longest write, in ms, of a client while each snapshot is made."""
+    """Returns the longest write latency (ms) during each snapshot creation."""
     snapshots = Snapshots(pair)
     load = bench.meter.begin_load(
         pair.uri('a'), pair.tools.path('log'), rw='write', depth=depth,
@@ -123,9 +127,9 @@ def pauses(bench: Any, pair: Any, depth: int) -> list[float]:
     for number in range(PAUSES * bench.scale.rounds):
         time.sleep(0.05)
         begun = time.monotonic()
-        snapshots.take('create', f'p{number}')
+        snapshots.command('create', f'p{number}')
         moments.append((begun, time.monotonic()))
-        snapshots.take('delete', f'p{number}')
+        snapshots.command('delete', f'p{number}')
     requests = load.end()[1]
     return [max(took for at, took, _ in requests
                 if at <= end and at + took / 1e3 >= begin)
@@ -138,16 +142,17 @@ def p99_ms(load: Any) -> float:
 
 
 def backups(bench: Any, pair: Any, folder: str) -> dict[str, Any]:
-    """A full one, and one of what changed when a hundredth of the pieces was
-    written; and a client before it, and beside it.
+    """Measures a full backup, and an incremental backup after 1% of the pieces
+    were written.  Also measures a client's latency before and during a backup.
     """
     snapshots = Snapshots(pair)
     log = pair.tools.path('log')
     client = {'rw': 'write', 'area': bench.scale.area, 'depth': 4,
               'seconds': 600}
     p99 = {}
-    snapshots.take('create', 'day1')
-    bench.fill(pair.uri('a'), bench.scale.area)  # or first writes would count
+    snapshots.command('create', 'day1')
+    # Write each piece once, so that copy-on-write does not affect the latency.
+    bench.fill(pair.uri('a'), bench.scale.area)
     load = bench.meter.begin_load(pair.uri('a'), log, **client)
     time.sleep(bench.scale.slice_s * 4)
     p99['idle'] = p99_ms(load)
@@ -156,12 +161,12 @@ def backups(bench: Any, pair: Any, folder: str) -> dict[str, Any]:
         snapshots.backup(folder, 'day1', node)
         p99[name] = p99_ms(load)
         os.unlink(os.path.join(folder, 'day1.qcow2'))
-    snapshots.take('delete', 'day1')
-    snapshots.take('create', 'day1')
+    snapshots.command('delete', 'day1')
+    snapshots.command('create', 'day1')
     full = snapshots.backup(folder, 'day1', 'b')
     pieces = pair.size // PIECE
     bench.meter.load(pair.uri('a'), rw='write', count=max(pieces // 100, 1))
-    snapshots.take('create', 'day2')
+    snapshots.command('create', 'day2')
     part = snapshots.backup(folder, 'day2', 'b', '--since=day1')
     return {'size': pair.size, 'full': full, 'part': part, 'p99_ms': p99}
 
@@ -180,7 +185,7 @@ def run(bench: Any) -> dict[str, Any]:
     bench.say('snapshots: backups')
     pair = tools.pair('backup', 4 * scale.area).start()
     bench.fill(pair.uri('a'), pair.size)
-    # Into memory if there is room: their disk is another machine's.
+    # Real backups go to another machine's disk, so use memory if there is room.
     memory = '/dev/shm'
     if not os.access(memory, os.W_OK) or (
             shutil.disk_usage(memory).free < 2 * pair.size):
