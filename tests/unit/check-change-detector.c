@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-change-detector.c: a node notices that its data was changed while it
- * was stopped, and takes none of its own writes for that.
+ * check-change-detector.c: a node detects that its data was changed while it
+ * was stopped.  It never mistakes its own writes for such a change.
  */
 #include <sys/wait.h>
 #include <time.h>
@@ -16,7 +16,7 @@ enum { SIZE = 160 * MIB, PARTITION = 64 * MIB };
 
 static const struct meta_count counts = { 7, 8 };
 
-/* A disk with one partition, in use and at rest. */
+/* Creates a volume with one partition, current data and no dirty regions. */
 static void
 make_volume (void)
 {
@@ -46,9 +46,9 @@ stop (void)
   store = NULL;
 }
 
-/* It opens, and takes the data for unchanged. */
+/* Opens the store and checks that no change is detected. */
 static void
-unchanged (void)
+assert_unchanged (void)
 {
   uint64_t bytes;
 
@@ -59,9 +59,11 @@ unchanged (void)
   ck_assert_uint_eq (store_count (store).own, counts.own);
 }
 
-/* It opens, and all is to be compared. */
+/* Opens the store and checks that a change is detected: the reason contains
+ * WORD, and all regions are dirty.  CACHED is the expected record.cached.
+ */
 static void
-noticed (const char *word, bool cached)
+assert_change_detected (const char *word, bool cached)
 {
   uint64_t bytes;
 
@@ -90,7 +92,7 @@ set_time (struct timespec time)
     utimensat (AT_FDCWD, file, (struct timespec[]){ time, time }, 0), 0);
 }
 
-/* One byte changes, and the file's time does not. */
+/* Changes one byte of the data file, but preserves the file's mtime. */
 static void
 change_byte (uint64_t offset)
 {
@@ -100,10 +102,11 @@ change_byte (uint64_t offset)
   set_time (time);
 }
 
-/* Where a mount, an array, a volume group or a new table writes. */
-START_TEST (signatures_are_followed)
+/* Changes the bytes that a mount, md, LVM or a partitioning tool would write.
+ */
+START_TEST (changed_signatures_are_detected)
 {
-  static const uint64_t places[] = {
+  static const uint64_t offsets[] = {
     1024 + 0x34,             /* ext4: count of mounts */
     512,                     /* GPT, LVM's label */
     4096,                    /* LVM's metadata header, md 1.2 */
@@ -116,14 +119,14 @@ START_TEST (signatures_are_followed)
 
   make_volume ();
   stop ();
-  unchanged ();
+  assert_unchanged ();
   stop ();
-  change_byte (places[_i]);
-  noticed ("has changed", true);
+  change_byte (offsets[_i]);
+  assert_change_detected ("has changed", true);
 }
 END_TEST
 
-START_TEST (file_times_are_noticed)
+START_TEST (a_changed_mtime_is_detected)
 {
   struct timespec time;
 
@@ -131,33 +134,33 @@ START_TEST (file_times_are_noticed)
   stop ();
   time = changed_at ();
 
-  /* Nobody has written. */
+  /* chmod does not count as a change. */
   ck_assert_int_eq (chmod (file, 0640), 0);
-  unchanged ();
+  assert_unchanged ();
   stop ();
 
-  /* A copy of a program that keeps whole seconds. */
+  /* Some programs copy the mtime without the fraction of a second. */
   time = changed_at ();
   time.tv_nsec = 0;
   set_time (time);
-  unchanged ();
+  assert_unchanged ();
   stop ();
 
-  /* Somewhere in the data.  It is not known that it differs, so the copy may be
-   * served without the peer.
+  /* A write outside the monitored blocks shows only in the mtime.  The change
+   * is not certain, so the copy may be served without the peer.
    */
   write_file (file, 33 * MIB, "?", 1);
-  noticed ("may have changed", false);
+  assert_change_detected ("may have changed", false);
 }
 END_TEST
 
-/* A node that is killed at any moment of its own writes to signatures.  The
- * region that it writes to is marked, as always.
+/* The node is killed at various moments while it writes to monitored blocks.
+ * As in normal operation, it sets the region's dirty bit first.
  */
-START_TEST (own_writes_after_a_crash_are_no_change)
+START_TEST (own_writes_before_a_crash_are_not_reported)
 {
   static const uint8_t none[BITMAPS_PAGE_BYTES];
-  static const uint8_t marked[BITMAPS_PAGE_BYTES] = { [2] = 1 };
+  static const uint8_t dirty[BITMAPS_PAGE_BYTES] = { [2] = 1 };
 
   make_volume ();
   stop ();
@@ -167,8 +170,8 @@ START_TEST (own_writes_after_a_crash_are_no_change)
     if (child == 0) {
       uint8_t bytes[3000];
 
-      unchanged ();
-      store_save_pages (store, 0, 1, marked, counts);
+      assert_unchanged ();
+      store_save_pages (store, 0, 1, dirty, counts);
       for (unsigned i = 0;; i++) {
         memset (bytes, (int) (i + round), sizeof bytes);
         store_write (store, bytes, PARTITION + 1000 * (i % 5), sizeof bytes);
@@ -190,7 +193,7 @@ START_TEST (own_writes_after_a_crash_are_no_change)
 }
 END_TEST
 
-/* After a crash, too, a mount shows. */
+/* A mount is also detected if the node had crashed. */
 START_TEST (a_change_after_a_crash_is_noticed)
 {
   pid_t child;
@@ -205,13 +208,11 @@ START_TEST (a_change_after_a_crash_is_noticed)
   }
   ck_assert_int_eq (waitpid (child, NULL, 0), child);
   change_byte (PARTITION + 1024 + 0x34);
-  noticed ("has changed", true);
+  assert_change_detected ("has changed", true);
 }
 END_TEST
 
-/* The peer's content has replaced a change, and the same change is made
- * again.
- */
+/* A resync undoes an external change.  Then the same change is made again. */
 START_TEST (the_same_change_is_noticed_again)
 {
   static const uint8_t none[BITMAPS_PAGE_BYTES];
@@ -223,7 +224,7 @@ START_TEST (the_same_change_is_noticed_again)
     change_byte (PARTITION + 1024 + 0x34);
     pid_t child = fork ();
     if (child == 0) {
-      noticed ("has changed", true);
+      assert_change_detected ("has changed", true);
       fill (PARTITION, 5000, 1);
       store_poll (store, 20000);
       store_save_pages (store, 0, 1, none, counts);
@@ -249,8 +250,8 @@ read_fingerprint (struct fingerprint *fingerprint, unsigned *slot)
   ck_assert (fingerprint_newest (slots, fingerprint, slot));
 }
 
-/* The machine lost its power while the node ran: another boot, and the last
- * write to a superblock is in no fingerprint.
+/* Simulates a power cut while the node was running.  The boot id differs, and
+ * the fingerprint misses the last write to a superblock.
  */
 static void
 cut_power (void)
@@ -279,17 +280,18 @@ START_TEST (power_cut)
   clock_gettime (CLOCK_REALTIME, &now);
   clock_gettime (CLOCK_BOOTTIME, &up);
   if (_i == 0) { /* written since the machine was started */
-    noticed ("may have changed", false);
+    assert_change_detected ("may have changed", false);
     return;
   }
-  /* As long before that as this machine runs. */
+  /* Set the mtime to 10 seconds before this machine was booted. */
   now.tv_sec -= up.tv_sec + 10;
   set_time (now);
-  unchanged ();
+  assert_unchanged ();
 }
 END_TEST
 
-/* A release that does not know fingerprints has run on the volume. */
+/* An older release, which does not update the fingerprint, has used the volume.
+ */
 START_TEST (an_old_fingerprint_is_ignored)
 {
   uint8_t old[FINGERPRINT_SLOTS * FINGERPRINT_SLOT];
@@ -301,7 +303,7 @@ START_TEST (an_old_fingerprint_is_ignored)
   ck_assert_int_eq (pread (fd, old, sizeof old, FINGERPRINT_OFFSET),
                     sizeof old);
   close (fd);
-  /* It has written superblocks, or has counted. */
+  /* That release saved the record (round 0) or the write counter (round 1). */
   for (unsigned round = 0; round < 2; round++) {
     must_open (0);
     fill (PARTITION, 5000, (uint8_t) (3 + round));
@@ -319,7 +321,7 @@ START_TEST (an_old_fingerprint_is_ignored)
     stop ();
   }
 
-  /* And one that was never there, or is damaged. */
+  /* A missing or damaged fingerprint is ignored, too. */
   memset (old, 0, sizeof old);
   write_file (meta, FINGERPRINT_OFFSET, old, sizeof old);
   write_file (file, PARTITION, "?", 1);
@@ -328,7 +330,7 @@ START_TEST (an_old_fingerprint_is_ignored)
 }
 END_TEST
 
-START_TEST (partitions_made_meanwhile_are_followed)
+START_TEST (new_partitions_are_monitored)
 {
   uint8_t entry[16] = {
     [4] = 0x83, [10] = 128 * MIB / 512 >> 16, [14] = 32 * MIB / 512 >> 16
@@ -340,28 +342,28 @@ START_TEST (partitions_made_meanwhile_are_followed)
   fill (128 * MIB, 5000, 3);
   store_poll (store, 40000);
   stop ();
-  unchanged ();
+  assert_unchanged ();
   stop ();
   change_byte (128 * MIB + 1024 + 0x34);
-  noticed ("has changed", true);
+  assert_change_detected ("has changed", true);
 }
 END_TEST
 
 int
 main (void)
 {
-  Suite *suite = suite_create ("outside");
-  TCase *tcase = tcase_create ("outside");
+  Suite *suite = suite_create ("change-detector");
+  TCase *tcase = tcase_create ("change-detector");
 
   tcase_add_checked_fixture (tcase, setup, teardown);
-  tcase_add_loop_test (tcase, signatures_are_followed, 0, 8);
-  tcase_add_test (tcase, file_times_are_noticed);
-  tcase_add_test (tcase, own_writes_after_a_crash_are_no_change);
+  tcase_add_loop_test (tcase, changed_signatures_are_detected, 0, 8);
+  tcase_add_test (tcase, a_changed_mtime_is_detected);
+  tcase_add_test (tcase, own_writes_before_a_crash_are_not_reported);
   tcase_add_test (tcase, a_change_after_a_crash_is_noticed);
   tcase_add_test (tcase, the_same_change_is_noticed_again);
   tcase_add_loop_test (tcase, power_cut, 0, 2);
   tcase_add_test (tcase, an_old_fingerprint_is_ignored);
-  tcase_add_test (tcase, partitions_made_meanwhile_are_followed);
+  tcase_add_test (tcase, new_partitions_are_monitored);
   tcase_set_timeout (tcase, 60);
   suite_add_tcase (suite, tcase);
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-conf.c: one volume's file, written again as people and their editors
- * write and save it, is the same file; what cannot be is refused with file,
- * line, value and a valid form.
+ * check-conf.c: parsing of a volume's configuration file.  Differences in
+ * spacing, quoting, line endings and encoding do not change the result.  The
+ * error for an invalid file shows the file, the line, the value and a valid
+ * example.
  */
 #include <check.h>
 #include <stdio.h>
@@ -23,7 +24,7 @@ parse (const char *text, char error[CONF_ERROR])
 }
 
 static void
-assert_clean (const struct volume_conf *conf, const char *error)
+assert_expected_conf (const struct volume_conf *conf, const char *error)
 {
   ck_assert_msg (conf != NULL, "%s", error);
   ck_assert_str_eq (conf->nodes[0].name, "alpha");
@@ -50,37 +51,39 @@ static const char *const same[] = {
         "7200\nsize=64M\xe2\x80\x8b\nfile=/srv/a b.img\n# caf\xe9\n",
 };
 
-START_TEST (the_same_however_it_is_written)
+START_TEST (formatting_does_not_change_the_result)
 {
   char error[CONF_ERROR] = "";
   struct volume_conf *conf = parse (same[_i], error);
 
-  assert_clean (conf, error);
+  assert_expected_conf (conf, error);
   conf_free (conf);
 }
 END_TEST
 
-/* As Windows saves "Unicode": with its mark or without, in both orders. */
-START_TEST (the_same_in_utf16)
+/* UTF-16, which Windows calls "Unicode": both byte orders, with and without a
+ * byte order mark (BOM).
+ */
+START_TEST (utf16_is_accepted)
 {
-  bool big = (_i & 1) != 0, marked = (_i & 2) != 0;
+  bool big = (_i & 1) != 0, has_bom = (_i & 2) != 0;
   size_t length = strlen (same[0]), size = 0;
   char bytes[1024], error[CONF_ERROR] = "";
   struct volume_conf *conf;
 
-  if (marked)
+  if (has_bom)
     memcpy (bytes, big ? "\xfe\xff" : "\xff\xfe", size = 2);
   for (size_t i = 0; i < length; i++) {
     bytes[size++] = big ? '\0' : same[0][i];
     bytes[size++] = big ? same[0][i] : '\0';
   }
   conf = conf_parse ("disk.conf", bytes, size, error);
-  assert_clean (conf, error);
+  assert_expected_conf (conf, error);
   conf_free (conf);
 }
 END_TEST
 
-/* What the message must say. */
+/* Invalid files, and strings that the error message must contain. */
 static const struct {
   const char *text;
   const char *says[3];
@@ -120,19 +123,19 @@ static const struct {
   { "", { "disk.conf: two lines node=" } },
 };
 
-START_TEST (the_message_says_where_and_how)
+START_TEST (errors_show_the_line_and_the_fix)
 {
   char error[CONF_ERROR] = "";
   struct volume_conf *conf = parse (wrong[_i].text, error);
 
-  ck_assert_msg (conf == NULL, "%s: taken", wrong[_i].text);
+  ck_assert_msg (conf == NULL, "%s: wrongly accepted", wrong[_i].text);
   for (int i = 0; i < 3 && wrong[_i].says[i] != NULL; i++)
     ck_assert_msg (strstr (error, wrong[_i].says[i]) != NULL,
-                   "\"%s\" does not say \"%s\"", error, wrong[_i].says[i]);
+                   "\"%s\" does not contain \"%s\"", error, wrong[_i].says[i]);
 }
 END_TEST
 
-START_TEST (bytes_that_are_no_text_are_refused)
+START_TEST (binary_and_unreadable_files_are_refused)
 {
   char error[CONF_ERROR];
 
@@ -163,7 +166,7 @@ START_TEST (a_filter_may_have_keys_of_its_own)
 END_TEST
 
 static const struct {
-  const char *first, *second; /* lines */
+  const char *first, *second; /* values of the two node= lines */
   const char *host;
   int node;
 } machines[] = {
@@ -178,7 +181,7 @@ static const struct {
   { "192.0.2.1 alpha", "[2001:db8::2] beta", "beta", 1 },
 };
 
-START_TEST (a_machine_knows_its_node)
+START_TEST (the_host_name_selects_the_node)
 {
   char text[256], error[CONF_ERROR] = "", host[CONF_HOST];
   struct volume_conf *conf;
@@ -196,7 +199,7 @@ START_TEST (a_machine_knows_its_node)
 }
 END_TEST
 
-START_TEST (letters_are_utf8_or_not)
+START_TEST (utf8_is_validated)
 {
   ck_assert (textfile_is_utf8 ("a\xc3\xa9\xe2\x82\xac\xf0\x9f\x92\xbe"));
   ck_assert (!textfile_is_utf8 ("caf\xe9"));
@@ -214,12 +217,15 @@ main (void)
   TCase *tcase = tcase_create ("conf");
 
   suite_add_tcase (suite, tcase);
-  tcase_add_loop_test (tcase, the_same_however_it_is_written, 0, COUNT (same));
-  tcase_add_loop_test (tcase, the_same_in_utf16, 0, 4);
-  tcase_add_loop_test (tcase, the_message_says_where_and_how, 0, COUNT (wrong));
-  tcase_add_test (tcase, bytes_that_are_no_text_are_refused);
+  tcase_add_loop_test (tcase, formatting_does_not_change_the_result, 0,
+                       COUNT (same));
+  tcase_add_loop_test (tcase, utf16_is_accepted, 0, 4);
+  tcase_add_loop_test (tcase, errors_show_the_line_and_the_fix, 0,
+                       COUNT (wrong));
+  tcase_add_test (tcase, binary_and_unreadable_files_are_refused);
   tcase_add_test (tcase, a_filter_may_have_keys_of_its_own);
-  tcase_add_loop_test (tcase, a_machine_knows_its_node, 0, COUNT (machines));
-  tcase_add_test (tcase, letters_are_utf8_or_not);
+  tcase_add_loop_test (tcase, the_host_name_selects_the_node, 0,
+                       COUNT (machines));
+  tcase_add_test (tcase, utf8_is_validated);
   return run_suite (suite);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-dial.c: a host with several addresses, of which some refuse and
- * some say nothing.
+ * check-dial.c: connecting to a host with several addresses.  Some addresses
+ * refuse the connection, and some do not respond.
  */
 #include <arpa/inet.h>
 #include <check.h>
@@ -28,7 +28,8 @@ address_of (const char *host, in_port_t port)
   return address;
 }
 
-/* A socket bound to HOST, listening or not, and its address. */
+/* Returns a socket that is bound to HOST, and stores its address in *ADDRESS.
+ */
 static int
 bind_to (const char *host, bool listens, struct lookup_address *address)
 {
@@ -46,7 +47,7 @@ bind_to (const char *host, bool listens, struct lookup_address *address)
 }
 
 static int
-dial_on (struct dial *dial)
+wait_for_dial (struct dial *dial)
 {
   struct pollfd polls[LOOKUP_ADDRESSES];
   int fd;
@@ -73,7 +74,7 @@ assert_peer (int fd, const struct lookup_address *expected)
   close (fd);
 }
 
-START_TEST (whoever_answers_is_taken)
+START_TEST (the_responding_address_is_used)
 {
   struct lookup_address addresses[3];
   struct dial dial;
@@ -82,7 +83,7 @@ START_TEST (whoever_answers_is_taken)
   int good = bind_to ("127.0.0.3", true, &addresses[2]);
   int full[4];
 
-  /* Who has no room for another connection does not answer. */
+  /* Fill the listen backlog, so that this address stops responding. */
   for (size_t i = 0; i < 4; i++) {
     full[i] = socket (AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
     connect (full[i], (struct sockaddr *) &addresses[1].sockaddr,
@@ -91,14 +92,16 @@ START_TEST (whoever_answers_is_taken)
   uint64_t begin_ms = clock_ms ();
 
   dial_begin (&dial, addresses, 3, begin_ms + PATIENCE_MS);
-  assert_peer (dial_on (&dial), &addresses[2]);
+  assert_peer (wait_for_dial (&dial), &addresses[2]);
   ck_assert_uint_lt (clock_ms () - begin_ms, PATIENCE_MS / 2);
   ck_assert (dial_has_more (&dial));
 
-  /* It comes to nothing: the others again, and then why. */
+  /* The caller rejects the connection.  The other addresses then fail, and the
+   * caller's reason is reported.
+   */
   dial_reject (&dial, "not the one");
   dial.until_ms = clock_ms () + 50;
-  ck_assert_int_eq (dial_on (&dial), -1);
+  ck_assert_int_eq (wait_for_dial (&dial), -1);
   ck_assert_str_eq (dial_best (&dial)->why, "not the one");
   for (size_t i = 0; i < 4; i++)
     close (full[i]);
@@ -108,7 +111,7 @@ START_TEST (whoever_answers_is_taken)
 }
 END_TEST
 
-START_TEST (refusals_end_it_at_once)
+START_TEST (dial_fails_at_once_if_all_addresses_refuse)
 {
   struct lookup_address addresses[2];
   struct dial dial;
@@ -117,7 +120,7 @@ START_TEST (refusals_end_it_at_once)
   uint64_t begin_ms = clock_ms ();
 
   dial_begin (&dial, addresses, 2, begin_ms + PATIENCE_MS);
-  ck_assert_int_eq (dial_on (&dial), -1);
+  ck_assert_int_eq (wait_for_dial (&dial), -1);
   ck_assert_uint_lt (clock_ms () - begin_ms, PATIENCE_MS / 2);
   ck_assert_str_eq (dial_best (&dial)->why, strerrordesc_np (ECONNREFUSED));
   close (one);
@@ -125,13 +128,13 @@ START_TEST (refusals_end_it_at_once)
 }
 END_TEST
 
-START_TEST (what_worked_comes_first)
+START_TEST (a_known_address_needs_no_dns)
 {
   struct lookup_address found[LOOKUP_ADDRESSES];
   struct lookup_address peer = address_of ("127.0.0.9", htons (4711));
   struct lookup *lookup = lookup_new ("no-such-name.invalid", "7100");
 
-  /* The name was never known, but its host has been here. */
+  /* The name does not resolve, but the peer's address is known to work. */
   ck_assert_uint_eq (lookup_addresses (lookup, found), 0);
   lookup_prefer (lookup, &peer);
   ck_assert_uint_eq (lookup_addresses (lookup, found), 1);
@@ -153,9 +156,9 @@ main (void)
   Suite *suite = suite_create ("dial");
   TCase *tests = tcase_create ("dial");
 
-  tcase_add_test (tests, whoever_answers_is_taken);
-  tcase_add_test (tests, refusals_end_it_at_once);
-  tcase_add_test (tests, what_worked_comes_first);
+  tcase_add_test (tests, the_responding_address_is_used);
+  tcase_add_test (tests, dial_fails_at_once_if_all_addresses_refuse);
+  tcase_add_test (tests, a_known_address_needs_no_dns);
   tcase_set_timeout (tests, 30);
   suite_add_tcase (suite, tests);
   return run_suite (suite);

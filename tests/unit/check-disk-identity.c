@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-disk-identity.c: what a node takes for its data: not another disk, nor
- * one that holds something, nor a file that was to be a device.
+ * check-disk-identity.c: which disks and files a node accepts as its data.  It
+ * refuses a swapped disk, a disk that already holds other data, and a misspelt
+ * device name.
  */
 #include <linux/loop.h>
 #include <sys/ioctl.h>
@@ -15,7 +16,7 @@ enum { SIZE = 64 * MIB, REGION = 4 * MIB };
 static const struct meta_count no_counts = { 0, 0 };
 static struct store_config config = { .file = file };
 
-/* A volume that is in use, of random bytes, and was looked at. */
+/* Creates a volume with current, pseudo-random data, and samples its blocks. */
 static void
 make_volume (void)
 {
@@ -36,32 +37,32 @@ make_volume (void)
 }
 
 static void
-end (void)
+close_store (void)
 {
   store_close (store);
   store = NULL;
 }
 
 static void
-opens (void)
+assert_opens (void)
 {
-  end ();
+  close_store ();
   store = store_open (&config, &record, message, sizeof message);
   ck_assert_msg (store != NULL, "%s", message);
 }
 
 static void
-refuses (const char *word, const char *other_word)
+assert_refused (const char *word, const char *other_word)
 {
-  end ();
+  close_store ();
   ck_assert_ptr_null (store_open (&config, &record, message, sizeof message));
   ck_assert_msg (strstr (message, word) != NULL, "%s", message);
   ck_assert_msg (strstr (message, other_word) != NULL, "%s", message);
 }
 
-/* The bits of the regions FIRST to LAST are set, all others are not. */
+/* Sets the dirty bits of the regions FIRST to LAST, and clears all others. */
 static void
-mark (unsigned first, unsigned last)
+set_dirty (unsigned first, unsigned last)
 {
   uint8_t bits[BITMAPS_PAGE_BYTES] = { 0 };
 
@@ -71,7 +72,7 @@ mark (unsigned first, unsigned last)
 }
 
 static void
-mark_none (void)
+clear_dirty (void)
 {
   ck_assert_int_eq (store_save_pages (store, 0, 1,
                                       (const uint8_t[BITMAPS_PAGE_BYTES]){ 0 },
@@ -79,67 +80,69 @@ mark_none (void)
                     0);
 }
 
-START_TEST (own_writes_are_no_change)
+START_TEST (own_writes_are_not_reported)
 {
   uint64_t now_ms = 1;
 
   config.size = SIZE;
   make_volume ();
-  opens ();
+  assert_opens ();
   for (unsigned round = 0; round < 20; round++) {
     unsigned region = round % 16;
 
-    /* With and without a look while it is marked, ended at any point. */
-    mark (region, region);
+    /* Vary whether the store is polled while the region is dirty, and at which
+     * point the store is reopened.
+     */
+    set_dirty (region, region);
     fill ((uint64_t) region * REGION, REGION, (uint8_t) (round + 1));
     ck_assert_int_eq (store_sync (store), 0);
     if (round % 3 == 0)
-      opens ();
+      assert_opens ();
     if (round % 2 == 0)
       store_poll (store, now_ms += 70000);
-    mark_none ();
+    clear_dirty ();
     if (round % 5 < 3)
       store_poll (store, now_ms += 70000);
-    opens ();
+    assert_opens ();
   }
 }
 END_TEST
 
-/* The data alone is restored from a backup, in place.  What the node has
- * written since are a few bytes in WRITES regions, and it goes on in the last
- * HOT of them.
+/* The data file is restored in place from a backup, but the metadata is not.
+ * After the backup, the node made WRITES small writes to various regions.  The
+ * first HOT regions are still dirty.
  */
 START_TEST (restored_data_is_noticed)
 {
   static const struct {
     unsigned writes, hot;
-  } lives[] = { { 1, 0 }, { 3, 2 }, { 9, 1 }, { 16, 7 }, { 40, 15 } };
-  const unsigned writes = lives[_i].writes, hot = lives[_i].hot;
-  static uint8_t kept[SIZE];
+  } cases[] = { { 1, 0 }, { 3, 2 }, { 9, 1 }, { 16, 7 }, { 40, 15 } };
+  const unsigned writes = cases[_i].writes, hot = cases[_i].hot;
+  static uint8_t backup[SIZE];
   uint64_t now_ms = 1;
 
   config.size = SIZE;
   make_volume ();
-  ck_assert_int_eq (store_read (store, kept, 0, SIZE), 0);
+  ck_assert_int_eq (store_read (store, backup, 0, SIZE), 0);
   for (unsigned i = 0; i < writes; i++) {
     unsigned region = i * 7 % 16;
 
-    mark (region, region);
+    set_dirty (region, region);
     fill (region * (uint64_t) REGION + i * 100001, 1000, (uint8_t) (i + 1));
     ck_assert_int_eq (store_sync (store), 0);
     store_poll (store, now_ms += 1000);
   }
-  mark_none ();
+  clear_dirty ();
   store_poll (store, now_ms += 10000);
   if (hot > 0)
-    mark (0, hot - 1);
+    set_dirty (0, hot - 1);
   store_poll (store, now_ms += 10000);
-  opens (); /* as it is, all is well */
+  assert_opens (); /* before the restore, no change is detected */
   ck_assert_str_eq (store_changed_why (store), "");
-  end ();
-  write_file (file, 0, kept, SIZE);
+  close_store ();
+  write_file (file, 0, backup, SIZE);
   store = store_open (&config, &record, message, sizeof message);
-  if (store != NULL) { /* the same file, and enough in it is the same */
+  if (store != NULL) { /* same file, and enough samples still match */
     uint64_t bytes;
 
     ck_assert (record.cached);
@@ -147,31 +150,31 @@ START_TEST (restored_data_is_noticed)
     ck_assert_ptr_nonnull (strstr (store_changed_why (store), "has changed"));
   }
   else
-    refuses ("sampled blocks have changed", file);
+    assert_refused ("sampled blocks have changed", file);
 }
 END_TEST
 
-/* The same, but the old data is another file: it could be of another volume
- * that was made from the same image.
+/* As above, but the old data is in a new file.  That file could belong to
+ * another volume that was created from the same image.
  */
 START_TEST (another_file_is_refused)
 {
-  static uint8_t kept[SIZE];
+  static uint8_t backup[SIZE];
   uint64_t now_ms = 1;
 
   config.size = SIZE;
   make_volume ();
-  ck_assert_int_eq (store_read (store, kept, 0, SIZE), 0);
-  mark (3, 3);
+  ck_assert_int_eq (store_read (store, backup, 0, SIZE), 0);
+  set_dirty (3, 3);
   fill (3 * REGION, 1000, 9);
   ck_assert_int_eq (store_sync (store), 0);
   store_poll (store, now_ms += 1000);
-  mark_none ();
+  clear_dirty ();
   store_poll (store, now_ms += 10000);
-  end ();
+  close_store ();
   unlink (file);
-  write_file (file, 0, kept, SIZE);
-  refuses ("sampled blocks have changed", file);
+  write_file (file, 0, backup, SIZE);
+  assert_refused ("sampled blocks have changed", file);
 }
 END_TEST
 
@@ -181,23 +184,25 @@ START_TEST (other_data_is_refused)
 
   config.size = SIZE;
   make_volume ();
-  /* Somebody writes where this node has not. */
+  /* Overwrite regions whose dirty bits are clear, as another program would. */
   fill (0, SIZE, 0);
-  refuses ("sampled blocks have changed", file);
+  assert_refused ("sampled blocks have changed", file);
 
-  /* Where it has written itself, and nowhere else, anything may be. */
+  /* With moved=yes, the data is accepted and all regions become dirty.  Dirty
+   * regions may have any content.
+   */
   ck_assert (!record.cached);
   config.moved = true;
-  opens ();
+  assert_opens ();
   config.moved = false;
-  ck_assert (record.cached); /* it may lack what was answered */
+  ck_assert (record.cached); /* acknowledged writes may be missing */
   ck_assert (all (store_map (store, &bytes), 2, 0xff));
   ck_assert (all (store_map (store, &bytes) + 2, BITMAPS_PAGE_BYTES - 2, 0));
-  opens ();
+  assert_opens ();
   ck_assert (record.cached);
   ck_assert (all (store_map (store, &bytes), 2, 0xff));
   fill (0, SIZE, 9);
-  opens ();
+  assert_opens ();
 }
 END_TEST
 
@@ -207,18 +212,20 @@ START_TEST (a_file_may_be_moved)
 
   config.size = SIZE;
   make_volume ();
-  end ();
+  close_store ();
   snprintf (other, sizeof other, "%s/other", folder);
   ck_assert_int_eq (rename (file, other), 0);
   config.file = other;
   config.meta = meta;
-  opens ();
+  assert_opens ();
   config.file = file;
   config.meta = NULL;
 }
 END_TEST
 
-/* A loop device over PATH that ends with its last user; -1: not here. */
+/* Opens a loop device over PATH that is detached at its last close.  Returns -1
+ * if loop devices are not available.
+ */
 static int
 make_loop (const char *path, char device[PATH_BYTES])
 {
@@ -243,7 +250,7 @@ make_loop (const char *path, char device[PATH_BYTES])
   return loop;
 }
 
-/* Two disks of one size have got each other's names. */
+/* Two disks of the same size have swapped their device names. */
 START_TEST (another_disk_is_refused)
 {
   char device[PATH_BYTES], other_device[PATH_BYTES], other[PATH_BYTES];
@@ -258,30 +265,30 @@ START_TEST (another_disk_is_refused)
   store = store_open (&config, &record, message, sizeof message);
   ck_assert_msg (store != NULL, "%s", message);
   config.file = other_device;
-  refuses ("is not the disk that", "disk.img");
+  assert_refused ("is not the disk that", "disk.img");
   ck_assert_ptr_nonnull (strstr (message, "moved=yes"));
   config.moved = true;
-  opens ();
+  assert_opens ();
   config.moved = false;
   config.file = device;
-  refuses ("is not the disk that", other);
+  assert_refused ("is not the disk that", other);
   config.moved = true;
-  opens ();
+  assert_opens ();
   config.moved = false;
   config.file = device;
-  opens ();
+  assert_opens ();
 
-  /* Data that is known again may be on any disk. */
-  mark_none ();
-  end ();
+  /* If the samples match, the data is accepted on any disk. */
+  clear_dirty ();
+  close_store ();
   make_volume ();
-  end ();
+  close_store ();
   static uint8_t bytes[SIZE];
   ck_assert_int_eq (pread (loop, bytes, SIZE, 0), SIZE);
   ck_assert_int_eq (pwrite (other_loop, bytes, SIZE, 0), SIZE);
   config.file = other_device;
-  opens ();
-  end ();
+  assert_opens ();
+  close_store ();
   config = (struct store_config){ .file = file };
   close (loop);
   close (other_loop);
@@ -303,12 +310,12 @@ START_TEST (images_are_not_raw_data)
     write_file (file, MIB - 1, "", 1);
     write_file (file, images[i].offset, images[i].magic,
                 strlen (images[i].magic));
-    refuses (images[i].word, "qemu-img convert");
+    assert_refused (images[i].word, "qemu-img convert");
     ck_assert (!exists (meta));
     config.existing = true;
-    opens ();
+    assert_opens ();
     ck_assert (record.has_data);
-    end ();
+    close_store ();
     config.existing = false;
     unlink (meta);
     unlink (file);
@@ -316,7 +323,7 @@ START_TEST (images_are_not_raw_data)
 }
 END_TEST
 
-START_TEST (a_disk_in_use_is_not_taken)
+START_TEST (a_disk_with_a_file_system_is_refused)
 {
   char device[PATH_BYTES], command[2 * PATH_BYTES];
   int loop = make_loop (file, device);
@@ -326,25 +333,25 @@ START_TEST (a_disk_in_use_is_not_taken)
   snprintf (command, sizeof command, "/sbin/mke2fs -q -t ext4 %s", device);
   ck_assert_int_eq (system (command), 0);
   config = (struct store_config){ .file = device, .meta = meta };
-  refuses ("a file system (ext4)", "existing=yes");
+  assert_refused ("a file system (ext4)", "existing=yes");
   ck_assert (!exists (meta));
   config.existing = true;
-  opens ();
+  assert_opens ();
   ck_assert (record.has_data);
   config.existing = false;
-  opens ();
-  end ();
+  assert_opens ();
+  close_store ();
   unlink (meta);
   close (loop);
 
-  /* The same in a file is how an image comes into a volume. */
+  /* A regular file with a file system is accepted, to import an image. */
   config = (struct store_config){ .file = file };
-  opens ();
+  assert_opens ();
   ck_assert (record.has_data);
 }
 END_TEST
 
-START_TEST (a_misspelt_device_is_no_file)
+START_TEST (a_misspelt_device_is_not_created_as_a_file)
 {
   static const char *const paths[] = {
     "/dev/sdzz", "/dev/shm/../sdzz", "/proc/sdzz", "/sys/sdzz", "/run/sdzz",
@@ -353,13 +360,13 @@ START_TEST (a_misspelt_device_is_no_file)
   config.meta = meta;
   for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
     config.file = paths[i];
-    refuses (paths[i], "check the name");
+    assert_refused (paths[i], "check the name");
     ck_assert (!exists (paths[i]));
     ck_assert (!exists (meta));
   }
   config.file = file;
   config.meta = "/dev/sdzz.duet";
-  refuses ("meta=/dev/sdzz.duet", "check the name");
+  assert_refused ("meta=/dev/sdzz.duet", "check the name");
   ck_assert (!exists (file));
 }
 END_TEST
@@ -374,19 +381,19 @@ reset (void)
 int
 main (void)
 {
-  Suite *suite = suite_create ("recognise");
-  TCase *tcase = tcase_create ("recognise");
+  Suite *suite = suite_create ("disk-identity");
+  TCase *tcase = tcase_create ("disk-identity");
 
   tcase_add_checked_fixture (tcase, reset, teardown);
-  tcase_add_test (tcase, own_writes_are_no_change);
+  tcase_add_test (tcase, own_writes_are_not_reported);
   tcase_add_loop_test (tcase, restored_data_is_noticed, 0, 5);
   tcase_add_test (tcase, another_file_is_refused);
   tcase_add_test (tcase, other_data_is_refused);
   tcase_add_test (tcase, a_file_may_be_moved);
   tcase_add_test (tcase, another_disk_is_refused);
   tcase_add_test (tcase, images_are_not_raw_data);
-  tcase_add_test (tcase, a_disk_in_use_is_not_taken);
-  tcase_add_test (tcase, a_misspelt_device_is_no_file);
+  tcase_add_test (tcase, a_disk_with_a_file_system_is_refused);
+  tcase_add_test (tcase, a_misspelt_device_is_not_created_as_a_file);
   tcase_set_timeout (tcase, 30);
   suite_add_tcase (suite, tcase);
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-extents.c: what a client is told of the extents of a volume and its
- * snapshots, against a plain model.  nbdkit refuses a reply with a gap, and a
- * backup skips what is reported as unchanged or as zeros: so extents follow
- * each other, each reply makes progress, and none hides data.
+ * check-extents.c: compares the reported extents of a volume and its snapshots
+ * with a simple model.  nbdkit refuses a reply with a gap.  A backup skips
+ * ranges that are reported as unchanged or as zeros.  So extents must be
+ * contiguous, each reply must make progress, and no extent may hide data.
  */
 #include "check-store.h"
 #include "check-suite.h"
@@ -12,7 +12,7 @@
 
 enum {
   PIECE = SNAPSHOT_PIECE,
-  BLOCK = 4096, /* what a file can have a hole of */
+  BLOCK = 4096, /* the smallest hole in a file */
   PIECES = 96,
   SIZE = PIECES * PIECE - 1000,
   SEEDS = 12,
@@ -64,8 +64,8 @@ change (uint64_t offset, uint64_t length, uint8_t value)
     written[piece] = true;
 }
 
-/* Every other block of a range is given back, as an fstrim does with many small
- * files: a range with as many extents as it has blocks.
+/* Discards every other block of a range, as fstrim does with many small files.
+ * The range then has as many extents as blocks.
  */
 static void
 trim_every_other (uint64_t offset, uint64_t blocks)
@@ -102,7 +102,7 @@ make_snapshot (uint64_t id)
 /* ----------------------------------------------------------- the replies */
 
 struct reply {
-  const uint8_t *bytes; /* what the export holds */
+  const uint8_t *bytes; /* the expected content of the export */
   uint64_t next, end, holes;
   bool compares;
 };
@@ -116,19 +116,19 @@ assert_follows (struct reply *reply, uint64_t offset, uint64_t length)
   ck_assert_uint_le (reply->next, reply->end);
 }
 
-/* Was all of the range written between the snapshots, or none of it? */
+/* Returns true if "written" equals EXPECTED for each piece of the range. */
 static bool
-all_are (uint64_t offset, uint64_t length, bool so)
+all_written_equal (uint64_t offset, uint64_t length, bool expected)
 {
   for (uint64_t piece = offset / PIECE; piece * PIECE < offset + length;
        piece++)
-    if (written[piece] != so)
+    if (written[piece] != expected)
       return false;
   return true;
 }
 
 static int
-take_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
+check_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
 {
   struct reply *reply = opaque;
 
@@ -136,26 +136,28 @@ take_extent (void *opaque, uint64_t offset, uint64_t length, bool hole)
   if (hole)
     ck_assert (all (reply->bytes + offset, length, 0));
   if (reply->compares)
-    ck_assert (all_are (offset, length, true));
+    ck_assert (all_written_equal (offset, length, true));
   reply->holes += hole;
   return 0;
 }
 
 static int
-take_unchanged (void *opaque, uint64_t offset, uint64_t length)
+check_unchanged (void *opaque, uint64_t offset, uint64_t length)
 {
   struct reply *reply = opaque;
 
   assert_follows (reply, offset, length);
-  ck_assert (all_are (offset, length, false));
+  ck_assert (all_written_equal (offset, length, false));
   return 0;
 }
 
-/* As a client does: asks for the rest until there is none. */
+/* Repeats the query until the whole range is covered, as a client does.
+ * Returns the number of holes.
+ */
 static uint64_t
-ask_all (struct engine_conn *conn, struct reply reply, uint64_t length)
+query_range (struct engine_conn *conn, struct reply reply, uint64_t length)
 {
-  const struct engine_extent_calls calls = { take_extent, take_unchanged,
+  const struct engine_extent_calls calls = { check_extent, check_unchanged,
                                              &reply };
 
   reply.end = reply.next + length;
@@ -163,8 +165,9 @@ ask_all (struct engine_conn *conn, struct reply reply, uint64_t length)
     uint64_t before = reply.next, left = reply.end - before;
 
     ck_assert_int_eq (
-      reply.compares ? engine_changed_extents (conn, left, before, &calls)
-                     : engine_extents (conn, left, before, take_extent, &reply),
+      reply.compares
+        ? engine_changed_extents (conn, left, before, &calls)
+        : engine_extents (conn, left, before, check_extent, &reply),
       0);
     ck_assert_uint_gt (reply.next, before);
   }
@@ -172,14 +175,14 @@ ask_all (struct engine_conn *conn, struct reply reply, uint64_t length)
 }
 
 static void
-ask_at_random (uint64_t *random, struct engine_conn *conn, bool compares)
+query_at_random (uint64_t *random, struct engine_conn *conn, bool compares)
 {
   struct reply reply = { .bytes = then, .compares = compares };
 
-  ask_all (conn, reply, SIZE);
+  query_range (conn, reply, SIZE);
   for (unsigned i = 0; i < 10; i++) {
     reply.next = splitmix_next (random) % SIZE;
-    ask_all (conn, reply, 1 + splitmix_next (random) % (SIZE - reply.next));
+    query_range (conn, reply, 1 + splitmix_next (random) % (SIZE - reply.next));
   }
 }
 
@@ -196,23 +199,23 @@ START_TEST (extents_of_any_snapshot)
   change_at_random (&random, (unsigned) _i);
   make_snapshot (2);
   memcpy (then, now, SIZE);
-  ask_at_random (&random, &conn, false);
+  query_at_random (&random, &conn, false);
   conn.since = 1;
-  ask_at_random (&random, &conn, true);
+  query_at_random (&random, &conn, true);
 
-  /* What is written from now on is none of the newer snapshot's. */
+  /* Later writes must not affect the extents of the newer snapshot. */
   bool between[PIECES];
 
   memcpy (between, written, sizeof between);
   change_at_random (&random, 6);
   memcpy (written, between, sizeof between);
-  ask_at_random (&random, &conn, true);
+  query_at_random (&random, &conn, true);
   conn.since = 0;
-  ask_at_random (&random, &conn, false);
+  query_at_random (&random, &conn, false);
 
   struct reply volume = { .bytes = now, .end = SIZE };
 
-  ck_assert_int_eq (store_extents (store, 0, SIZE, take_extent, &volume), 0);
+  ck_assert_int_eq (store_extents (store, 0, SIZE, check_extent, &volume), 0);
   ck_assert_uint_eq (volume.next, SIZE);
 }
 END_TEST
@@ -231,7 +234,8 @@ START_TEST (a_changed_range_with_many_holes)
   make_snapshot (2);
   memcpy (then, now, SIZE);
   ck_assert_uint_eq (
-    ask_all (&conn, (struct reply){ .bytes = then, .compares = true }, SIZE),
+    query_range (&conn, (struct reply){ .bytes = then, .compares = true },
+                 SIZE),
     HOLES);
 }
 END_TEST

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-limiter.c: lines that come again and again are left out.
+ * check-limiter.c: rate limiting of repeated log lines.
  */
 #include <check.h>
 #include <stdio.h>
@@ -11,17 +11,17 @@
 static struct limiter limiter;
 static uint32_t left_out;
 
-START_TEST (a_few_then_one_at_a_time)
+START_TEST (a_burst_then_one_line_per_interval)
 {
   uint64_t now_ms = 5;
   char line[64];
-  unsigned said = 0, i;
+  unsigned logged = 0, i;
 
   for (i = 0; i < 1000; i++) {
     snprintf (line, sizeof line, "link to 192.0.2.1:%u closed", i);
-    said += limiter_admit (&limiter, line, now_ms, &left_out);
+    logged += limiter_admit (&limiter, line, now_ms, &left_out);
   }
-  ck_assert_uint_eq (said, LIMITER_BURST);
+  ck_assert_uint_eq (logged, LIMITER_BURST);
   ck_assert (limiter_admit (&limiter, "another line", now_ms, &left_out));
 
   now_ms += LIMITER_PAUSE_MS;
@@ -38,7 +38,9 @@ START_TEST (a_few_then_one_at_a_time)
 }
 END_TEST
 
-/* More kinds than are remembered: none is silent for that. */
+/* If there are more kinds of lines than the limiter tracks, the first line of
+ * each kind is still logged.
+ */
 START_TEST (many_kinds)
 {
   char line[8] = "x     ";
@@ -58,7 +60,7 @@ main (void)
   Suite *suite = suite_create ("limiter");
   TCase *tcase = tcase_create ("limiter");
 
-  tcase_add_test (tcase, a_few_then_one_at_a_time);
+  tcase_add_test (tcase, a_burst_then_one_line_per_interval);
   tcase_add_test (tcase, many_kinds);
   suite_add_tcase (suite, tcase);
 

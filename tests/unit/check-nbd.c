@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-nbd.c: the proxy's side of NBD, byte by byte, as the protocol has it.
+ * check-nbd.c: checks the proxy's NBD messages against the protocol, byte by
+ * byte.
  */
 #include <errno.h>
 #include <string.h>
@@ -34,7 +35,7 @@ setup (void)
 }
 
 static enum nbd_next
-ask (uint32_t option, const void *data, uint32_t data_length)
+send_option (uint32_t option, const void *data, uint32_t data_length)
 {
   uint8_t bytes[512], *at = bytes;
   struct nbd_message message;
@@ -53,7 +54,7 @@ ask (uint32_t option, const void *data, uint32_t data_length)
     &length);
 }
 
-/* The type of the reply that begins at *AT of the answer, which moves on. */
+/* Returns the type of the reply at offset *AT in "answer", and advances *AT. */
 static uint32_t
 next_reply (size_t *at)
 {
@@ -66,12 +67,12 @@ next_reply (size_t *at)
   return type;
 }
 
-START_TEST (go_tells_size_and_blocks)
+START_TEST (go_reports_export_size_and_block_sizes)
 {
   static const uint8_t data[] = "\0\0\0\1x\0\2\0\3\0\3";
   size_t at = 0;
 
-  ck_assert_int_eq (ask (NBD_OPT_GO, data, 11), NBD_GO_ON);
+  ck_assert_int_eq (send_option (NBD_OPT_GO, data, 11), NBD_GO_ON);
   ck_assert_int_eq (server.phase, NBD_SERVING);
   ck_assert_uint_eq (nbd_get (answer + 22, 8), SIZE);
   ck_assert_uint_eq (nbd_get (answer + 30, 2), export.flags);
@@ -82,7 +83,9 @@ START_TEST (go_tells_size_and_blocks)
   ck_assert_uint_eq (at, length);
 }
 
-/* It knows no flags, and gets the zeroes that came with the first newstyle. */
+/* A client that sets no flags gets the 124 bytes of zero padding of the
+ * original newstyle handshake.
+ */
 START_TEST (old_client)
 {
   static const uint8_t flags[4] = { 0 };
@@ -95,13 +98,13 @@ START_TEST (old_client)
                      &(struct nbd_query){ &message, flags, NULL, NULL }, answer,
                      &length);
   ck_assert_uint_eq (length, 0);
-  ck_assert_int_eq (ask (NBD_OPT_EXPORT_NAME, "x", 1), NBD_GO_ON);
+  ck_assert_int_eq (send_option (NBD_OPT_EXPORT_NAME, "x", 1), NBD_GO_ON);
   ck_assert_int_eq (server.phase, NBD_SERVING);
   ck_assert_uint_eq (nbd_get (answer, 8), SIZE);
   ck_assert_uint_eq (length, 8 + 2 + 124);
 }
 
-START_TEST (options_that_are_none)
+START_TEST (invalid_options_are_refused)
 {
   static const struct {
     uint32_t option, length, type;
@@ -119,55 +122,55 @@ START_TEST (options_that_are_none)
   for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
     size_t at = 0;
 
-    ck_assert_int_eq (ask (cases[i].option, cases[i].data, cases[i].length),
-                      NBD_GO_ON);
+    ck_assert_int_eq (
+      send_option (cases[i].option, cases[i].data, cases[i].length), NBD_GO_ON);
     ck_assert_uint_eq (next_reply (&at), cases[i].type);
     ck_assert_uint_eq (at, length);
     ck_assert_int_eq (server.phase, NBD_OPTIONS);
   }
 }
 
-START_TEST (tls_comes_first)
+START_TEST (required_tls_precedes_other_options)
 {
   size_t at = 0;
 
   server.tls = NBD_TLS_REQUIRE;
-  ask (NBD_OPT_GO, "\0\0\0\0\0", 6);
+  send_option (NBD_OPT_GO, "\0\0\0\0\0", 6);
   ck_assert_uint_eq (next_reply (&at), NBD_REP_ERR_TLS_REQD);
-  ck_assert_int_eq (ask (NBD_OPT_EXPORT_NAME, "", 0), NBD_HANG_UP);
+  ck_assert_int_eq (send_option (NBD_OPT_EXPORT_NAME, "", 0), NBD_HANG_UP);
   ck_assert_uint_eq (length, 0);
-  ask (NBD_OPT_STRUCTURED_REPLY, "", 0);
+  send_option (NBD_OPT_STRUCTURED_REPLY, "", 0);
   ck_assert (!server.structured);
-  ck_assert_int_eq (ask (NBD_OPT_STARTTLS, "", 0), NBD_START_TLS);
+  ck_assert_int_eq (send_option (NBD_OPT_STARTTLS, "", 0), NBD_START_TLS);
   server.secure = true;
-  ask (NBD_OPT_GO, "\0\0\0\0\0", 6);
+  send_option (NBD_OPT_GO, "\0\0\0\0\0", 6);
   ck_assert_int_eq (server.phase, NBD_SERVING);
 }
 
-START_TEST (extents_are_chosen)
+START_TEST (base_allocation_is_negotiated)
 {
   static const char query[] = "\0\0\0\0\0\0\0\2\0\0\0\3foo\0\0\0\17"
                               "base:allocation";
   size_t at = 0;
 
-  ask (NBD_OPT_STRUCTURED_REPLY, "", 0);
-  ask (NBD_OPT_SET_META_CONTEXT, query, sizeof query - 1);
+  send_option (NBD_OPT_STRUCTURED_REPLY, "", 0);
+  send_option (NBD_OPT_SET_META_CONTEXT, query, sizeof query - 1);
   ck_assert (server.extents);
   ck_assert_uint_eq (nbd_get (answer + 20, 4), NBD_EXTENTS_CONTEXT);
   ck_assert_uint_eq (next_reply (&at), NBD_REP_META_CONTEXT);
   ck_assert_uint_eq (next_reply (&at), NBD_REP_ACK);
-  /* What is asked for last counts. */
-  ask (NBD_OPT_SET_META_CONTEXT, query, 0);
+  /* Each NBD_OPT_SET_META_CONTEXT cancels the previous selection. */
+  send_option (NBD_OPT_SET_META_CONTEXT, query, 0);
   ck_assert (!server.extents);
 }
 
-/* INFO and EXPORT_NAME of one connection. */
+/* Checks that both NBD_OPT_INFO and NBD_OPT_EXPORT_NAME advertise FLAGS. */
 static void
 assert_offered (uint16_t flags)
 {
-  ask (NBD_OPT_INFO, "\0\0\0\0\0", 6);
+  send_option (NBD_OPT_INFO, "\0\0\0\0\0", 6);
   ck_assert_uint_eq (nbd_get (answer + 30, 2), flags);
-  ask (NBD_OPT_EXPORT_NAME, "", 0);
+  send_option (NBD_OPT_EXPORT_NAME, "", 0);
   ck_assert_uint_eq (nbd_get (answer + 8, 2), flags);
 }
 
@@ -178,7 +181,7 @@ START_TEST (no_unfragmented_reads_without_structured_replies)
   export.flags |= NBD_FLAG_SEND_DF;
   assert_offered (without);
   server = (struct nbd_server){ .phase = NBD_OPTIONS };
-  ask (NBD_OPT_STRUCTURED_REPLY, "", 0);
+  send_option (NBD_OPT_STRUCTURED_REPLY, "", 0);
   assert_offered (export.flags);
 }
 
@@ -195,7 +198,7 @@ START_TEST (no_fast_zeroes_without_zeroes)
   export.flags &= (uint16_t) ~NBD_FLAG_SEND_WRITE_ZEROES;
   assert_offered (export.flags & (uint16_t) ~NBD_FLAG_SEND_FAST_ZERO);
 
-  /* "Not supported" is for a request that must be fast. */
+  /* ENOTSUP is only allowed for a request with NBD_CMD_FLAG_FAST_ZERO. */
   size = nbd_server_reply (&server, &request, ENOTSUP, 0, head);
   ck_assert_int_eq (nbd_client_parse (head, size, &reply), 1);
   ck_assert_uint_eq (reply.error, EINVAL);
@@ -205,8 +208,8 @@ START_TEST (no_fast_zeroes_without_zeroes)
   ck_assert_uint_eq (reply.error, ENOTSUP);
 }
 
-/* Have SERVER answer SENT, and the client parse the answers with each of them
- * cut anywhere.
+/* Passes the options in SENT to the server, and its replies to the client's
+ * parser.  Also checks that each truncated reply is parsed as incomplete.
  */
 static enum nbd_handshake_progress
 negotiate (struct nbd_handshake *handshake, const uint8_t *sent,
@@ -238,13 +241,13 @@ negotiate (struct nbd_handshake *handshake, const uint8_t *sent,
   return progress;
 }
 
-/* With the reason as its message. */
+/* Checks that OPTION is refused, with export.refusal as the error message. */
 static void
 assert_refused (uint32_t option, const void *data, uint32_t data_length)
 {
   size_t at = 0;
 
-  ask (option, data, data_length);
+  send_option (option, data, data_length);
   ck_assert_uint_eq (next_reply (&at), NBD_REP_ERR_UNKNOWN);
   ck_assert_uint_eq (at, length);
   ck_assert_uint_eq (length, 20 + strlen (export.refusal));
@@ -258,16 +261,17 @@ START_TEST (an_export_that_does_not_exist)
                               "base:allocation";
 
   export.refusal = "there is none";
-  ask (NBD_OPT_STRUCTURED_REPLY, "", 0);
+  send_option (NBD_OPT_STRUCTURED_REPLY, "", 0);
   assert_refused (NBD_OPT_SET_META_CONTEXT, query, sizeof query - 1);
   ck_assert (!server.extents);
   assert_refused (NBD_OPT_INFO, "\0\0\0\12snapshot/x\0\0", 16);
   assert_refused (NBD_OPT_GO, "\0\0\0\12snapshot/x\0\0", 16);
-  ck_assert_int_eq (ask (NBD_OPT_EXPORT_NAME, "snapshot/x", 10), NBD_HANG_UP);
+  ck_assert_int_eq (send_option (NBD_OPT_EXPORT_NAME, "snapshot/x", 10),
+                    NBD_HANG_UP);
   ck_assert_uint_eq (length, 0);
 }
 
-START_TEST (the_name_of_a_snapshot)
+START_TEST (snapshot_names_are_parsed)
 {
   static const struct {
     uint32_t option, length;
@@ -296,8 +300,8 @@ START_TEST (the_name_of_a_snapshot)
   }
 }
 
-/* Two nodes list the same snapshot, and volumes, which the proxy has its own
- * name for.
+/* Two nodes list the same snapshot, which must appear once.  The nodes' entries
+ * for the volume are dropped, because the proxy lists the volume itself.
  */
 START_TEST (exports_are_listed_once)
 {
@@ -312,7 +316,7 @@ START_TEST (exports_are_listed_once)
   ck_assert (nbd_list_add (&list, (const uint8_t *) x, sizeof x - 4));
   ck_assert (nbd_list_add (&list, (const uint8_t *) y, sizeof y - 1));
   ck_assert (!nbd_list_add (&list, (const uint8_t *) y, 5));
-  ask (NBD_OPT_LIST, "", 0);
+  send_option (NBD_OPT_LIST, "", 0);
   ck_assert_uint_eq (next_reply (&at), NBD_REP_SERVER);
   ck_assert_uint_eq (at, 24);
   ck_assert_uint_eq (next_reply (&at), NBD_REP_SERVER);
@@ -321,7 +325,7 @@ START_TEST (exports_are_listed_once)
   ck_assert_uint_eq (next_reply (&at), NBD_REP_ACK);
   ck_assert_uint_eq (at, length);
 
-  /* A client reads the volume's name only, if there is nothing else. */
+  /* Without snapshots, a client receives only the volume's entry. */
   list.count = 0;
   ck_assert_int_eq (
     negotiate (&handshake, sent,
@@ -330,8 +334,10 @@ START_TEST (exports_are_listed_once)
   ck_assert_uint_eq (list.count, 8);
 }
 
-/* What has no room is left out; all that is in it can be listed. */
-START_TEST (a_list_without_end)
+/* A full list ignores further exports.  All stored exports fit into the reply
+ * to NBD_OPT_LIST.
+ */
+START_TEST (the_export_list_is_bounded)
 {
   uint8_t one[13 + 4] = "\0\0\0\15snapshot/";
   size_t at = 0, replies = 0;
@@ -342,13 +348,13 @@ START_TEST (a_list_without_end)
   }
   ck_assert_uint_le (list.count, NBD_LIST_MAX);
   ck_assert_uint_gt (list.count, NBD_LIST_MAX - sizeof one - 4);
-  ask (NBD_OPT_LIST, "", 0);
+  send_option (NBD_OPT_LIST, "", 0);
   for (; at < length; replies++)
     next_reply (&at);
   ck_assert_uint_eq (replies, 2 + list.count / (sizeof one + 4));
 }
 
-START_TEST (requests_within_the_volume)
+START_TEST (requests_are_validated)
 {
   static const struct {
     enum nbd_command command;
@@ -392,7 +398,7 @@ START_TEST (requests_within_the_volume)
   }
 }
 
-START_TEST (requests_and_replies_as_the_protocol_has_them)
+START_TEST (requests_and_replies_follow_the_protocol)
 {
   uint8_t bytes[NBD_REQUEST_BYTES + 3];
   struct nbd_message request;
@@ -429,7 +435,7 @@ START_TEST (requests_and_replies_as_the_protocol_has_them)
   ck_assert_uint_eq (reply.length, 8 + 3);
   ck_assert_uint_eq (nbd_get (head + reply.header, 8), 4096);
 
-  /* No NBD, and more than anybody may send. */
+  /* Another protocol and an oversized write are both protocol errors. */
   ck_assert_int_eq (
     nbd_server_parse (&server, (const uint8_t *) "GET /", 5, &request),
     NBD_BROKEN);
@@ -475,14 +481,14 @@ START_TEST (handshake_of_both_sides)
   ck_assert (server.structured);
 }
 
-/* Answers to GO that no server may give. */
-START_TEST (answers_that_are_none)
+/* Replies to NBD_OPT_GO that violate the protocol. */
+START_TEST (invalid_replies_are_rejected)
 {
   static const struct {
     uint32_t type, length;
     const char *data;
   } cases[] = {
-    { NBD_REP_ACK, 0, "" }, /* without a word about the export */
+    { NBD_REP_ACK, 0, "" }, /* no NBD_INFO_EXPORT before it */
     { NBD_REP_INFO, 11, "\0\0\0\0\0\0\0\0\0\0\0" },
     { NBD_REP_INFO, 1, "" },
     { NBD_REP_INFO, 4, "\0\3\0\1" },
@@ -519,21 +525,21 @@ main (void)
   TCase *cases = tcase_create ("all");
 
   tcase_add_checked_fixture (cases, setup, NULL);
-  tcase_add_test (cases, go_tells_size_and_blocks);
+  tcase_add_test (cases, go_reports_export_size_and_block_sizes);
   tcase_add_test (cases, old_client);
-  tcase_add_test (cases, options_that_are_none);
-  tcase_add_test (cases, tls_comes_first);
-  tcase_add_test (cases, extents_are_chosen);
+  tcase_add_test (cases, invalid_options_are_refused);
+  tcase_add_test (cases, required_tls_precedes_other_options);
+  tcase_add_test (cases, base_allocation_is_negotiated);
   tcase_add_test (cases, no_unfragmented_reads_without_structured_replies);
   tcase_add_test (cases, no_fast_zeroes_without_zeroes);
   tcase_add_test (cases, an_export_that_does_not_exist);
-  tcase_add_test (cases, the_name_of_a_snapshot);
+  tcase_add_test (cases, snapshot_names_are_parsed);
   tcase_add_test (cases, exports_are_listed_once);
-  tcase_add_test (cases, a_list_without_end);
-  tcase_add_test (cases, requests_within_the_volume);
-  tcase_add_test (cases, requests_and_replies_as_the_protocol_has_them);
+  tcase_add_test (cases, the_export_list_is_bounded);
+  tcase_add_test (cases, requests_are_validated);
+  tcase_add_test (cases, requests_and_replies_follow_the_protocol);
   tcase_add_test (cases, handshake_of_both_sides);
-  tcase_add_test (cases, answers_that_are_none);
+  tcase_add_test (cases, invalid_replies_are_rejected);
   suite_add_tcase (suite, cases);
   return run_suite (suite);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-snapshot.c: snapshots of an open store: each reads as the volume was,
- * whatever is written, deleted or started again since; and what becomes of
- * them when their files are damaged or cannot grow.
+ * check-snapshot.c: snapshots of an open store.  A snapshot keeps its content
+ * across writes, deletions of other snapshots, and restarts.  Further tests
+ * cover snapshot files that are damaged or cannot grow.
  */
 #include <pthread.h>
 #include <signal.h>
@@ -78,7 +78,7 @@ old_file (uint64_t id)
   return path;
 }
 
-/* Snapshot ID is lost, and the volume takes writes all the same. */
+/* Checks that snapshot ID is lost, and that the volume still accepts writes. */
 static void
 assert_lost (uint64_t id, int error)
 {
@@ -118,7 +118,7 @@ START_TEST (a_snapshot_stays_as_it_was)
 }
 END_TEST
 
-START_TEST (names_and_numbers)
+START_TEST (names_ids_and_count_are_checked)
 {
   struct snapshot_label label = { .id = 1, .name = "-x" };
   struct snapshot_info list[SNAPSHOTS_MAX];
@@ -146,7 +146,7 @@ START_TEST (names_and_numbers)
 }
 END_TEST
 
-START_TEST (one_that_is_read_is_not_deleted)
+START_TEST (a_snapshot_with_a_reader_is_not_deleted)
 {
   must_open (SIZE);
   ck_assert_int_eq (make (1), 0);
@@ -172,7 +172,7 @@ count_data (void *opaque, uint64_t offset, uint64_t length, bool hole)
   return 0;
 }
 
-START_TEST (extents_are_those_of_then)
+START_TEST (extents_show_the_state_at_creation)
 {
   uint64_t sums[3] = { 0 };
 
@@ -262,7 +262,7 @@ change (uint64_t *random, uint64_t newest)
       note_change (touched[id][to % (MODELS + 1)], offset, length);
 }
 
-START_TEST (any_order_of_things)
+START_TEST (random_operations_match_the_model)
 {
   uint64_t random = (uint64_t) _i, newest = 0;
 
@@ -308,7 +308,7 @@ START_TEST (any_order_of_things)
 }
 END_TEST
 
-/* --- many at a time ---------------------------------------------------- */
+/* --- concurrency ------------------------------------------------------- */
 
 static void *
 write_all (void *opaque)
@@ -343,15 +343,15 @@ START_TEST (writers_and_readers)
 }
 END_TEST
 
-/* --- harm -------------------------------------------------------------- */
+/* --- failures ---------------------------------------------------------- */
 
-/* A crash while a piece was copied: the write that waited for it never was,
- * and what the file has of it counts for nothing.
+/* The node crashes while it copies a piece to the snapshot.  The write that
+ * waited for the copy never reached the volume.  The torn copy must be ignored.
  */
 START_TEST (a_copy_that_was_not_finished)
 {
   static uint8_t old[PIECE];
-  const uint64_t content_at = PIECE; /* behind the journal */
+  const uint64_t content_at = PIECE; /* after the journal */
 
   memset (old, 1, sizeof old);
   must_open (SIZE);
@@ -372,7 +372,7 @@ START_TEST (a_copy_that_was_not_finished)
 }
 END_TEST
 
-START_TEST (a_damaged_list)
+START_TEST (a_damaged_index)
 {
   uint8_t bytes[60000];
 
@@ -396,7 +396,7 @@ START_TEST (a_damaged_list)
 }
 END_TEST
 
-/* Older ones need the files of the newer. */
+/* Older snapshots are lost too, because they need the files of newer ones. */
 START_TEST (a_missing_file)
 {
   must_open (SIZE);
@@ -417,7 +417,7 @@ START_TEST (a_missing_file)
 }
 END_TEST
 
-START_TEST (another_copy)
+START_TEST (snapshots_of_another_copy_are_ignored)
 {
   must_open (SIZE);
   ck_assert_int_eq (make (1), 0);
@@ -430,7 +430,9 @@ START_TEST (another_copy)
 }
 END_TEST
 
-/* The file cannot take the old content: the snapshot ends, not the volume. */
+/* The snapshot's file has no room for the old content.  The snapshot is lost,
+ * but the write succeeds.
+ */
 START_TEST (no_room)
 {
   struct rlimit limit, lower;
@@ -457,7 +459,7 @@ START_TEST (no_room)
 }
 END_TEST
 
-/* Noted for good; a node without snapshots notes it, too. */
+/* A rollback is recorded durably, even on a node that has no snapshots. */
 START_TEST (rollback_is_remembered)
 {
   must_open (SIZE);
@@ -475,7 +477,7 @@ START_TEST (rollback_is_remembered)
 }
 END_TEST
 
-/* Also for snapshots that are made meanwhile. */
+/* The size limit also applies to snapshots that are created while it is set. */
 START_TEST (size_after_a_rollback_is_remembered)
 {
   static struct snapshot_info list[SNAPSHOTS_MAX];
@@ -509,11 +511,13 @@ is_missed (uint64_t id)
   return false;
 }
 
-/* Until it is said that the peer knows; also what only the peer had. */
+/* Deletions and releases are remembered until the peer has confirmed them.
+ * This includes snapshots that only the peer had.
+ */
 START_TEST (deletions_are_remembered)
 {
   const struct snapshot_label there = { .id = 9, .made_ms = 9000 };
-  uint64_t told = 1;
+  uint64_t confirmed = 1;
 
   must_open (SIZE);
   ck_assert_int_eq (snapshots_delete_at_peer (all_snapshots (), &there), 0);
@@ -525,14 +529,16 @@ START_TEST (deletions_are_remembered)
     continue;
   reopen ();
   ck_assert (is_missed (1) && is_missed (2) && !is_missed (3) && is_missed (9));
-  snapshots_forget_missed (all_snapshots (), &told, 1);
+  snapshots_forget_missed (all_snapshots (), &confirmed, 1);
   reopen ();
   ck_assert (!is_missed (1) && is_missed (2) && is_missed (9));
 }
 END_TEST
 
-/* Those that an absent peer may have are the oldest. */
-START_TEST (the_youngest_deletion_is_forgotten)
+/* A full list drops the newest snapshot, because a disconnected peer can only
+ * have the oldest ones.
+ */
+START_TEST (a_full_deletion_list_drops_the_newest)
 {
   uint64_t ids[SNAPSHOTS_MISSED], id;
 
@@ -550,7 +556,7 @@ START_TEST (the_youngest_deletion_is_forgotten)
 }
 END_TEST
 
-START_TEST (a_closed_one_gets_no_reader)
+START_TEST (a_blocked_snapshot_refuses_readers)
 {
   must_open (SIZE);
   ck_assert_int_eq (make (1), 0);
@@ -578,21 +584,21 @@ snapshot_suite (void)
   tcase_add_checked_fixture (tests, setup_snapshots, teardown_snapshots);
   tcase_set_timeout (tests, 60);
   tcase_add_test (tests, a_snapshot_stays_as_it_was);
-  tcase_add_test (tests, names_and_numbers);
-  tcase_add_test (tests, one_that_is_read_is_not_deleted);
-  tcase_add_test (tests, extents_are_those_of_then);
-  tcase_add_loop_test (tests, any_order_of_things, 0, 16);
+  tcase_add_test (tests, names_ids_and_count_are_checked);
+  tcase_add_test (tests, a_snapshot_with_a_reader_is_not_deleted);
+  tcase_add_test (tests, extents_show_the_state_at_creation);
+  tcase_add_loop_test (tests, random_operations_match_the_model, 0, 16);
   tcase_add_test (tests, writers_and_readers);
   tcase_add_test (tests, a_copy_that_was_not_finished);
-  tcase_add_test (tests, a_damaged_list);
+  tcase_add_test (tests, a_damaged_index);
   tcase_add_test (tests, a_missing_file);
-  tcase_add_test (tests, another_copy);
+  tcase_add_test (tests, snapshots_of_another_copy_are_ignored);
   tcase_add_test (tests, no_room);
   tcase_add_test (tests, rollback_is_remembered);
   tcase_add_test (tests, size_after_a_rollback_is_remembered);
   tcase_add_test (tests, deletions_are_remembered);
-  tcase_add_test (tests, the_youngest_deletion_is_forgotten);
-  tcase_add_test (tests, a_closed_one_gets_no_reader);
+  tcase_add_test (tests, a_full_deletion_list_drops_the_newest);
+  tcase_add_test (tests, a_blocked_snapshot_refuses_readers);
   suite_add_tcase (suite, tests);
   return suite;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-suite.h: the end of each unit test's main ().
+ * check-suite.h: runs a test suite.  Each unit test's main () ends with this.
  */
 #ifndef DUET_CHECK_SUITE_H
 #define DUET_CHECK_SUITE_H
@@ -8,7 +8,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-/* Runs SUITE and frees it; the exit status. */
+/* Runs SUITE and frees it.  Returns the exit status. */
 static inline int
 run_suite (Suite *suite)
 {

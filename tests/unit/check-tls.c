@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-tls.c: TLS on one connection, with a pre-shared key: handshakes cut
- * and spoiled anywhere, records of all sizes through small sockets, key
- * updates while two threads use a session, changed bytes, and what may
- * stand in a file of keys; then a pair of links.  Certificates are a matter
- * of test-link-tls-x509.sh and test-link-tls-refused.sh.
+ * check-tls.c: TLS with a pre-shared key.  The tests cover key files,
+ * fragmented and corrupted handshakes, corrupted records, records of all sizes
+ * through small socket buffers, and key updates while two threads use a
+ * session.  The last tests connect two links.  For certificates, see
+ * test-link-tls-x509.sh and test-link-tls-refused.sh.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +21,7 @@
 
 /* ----------------------------------------------------------------- keys */
 
-/* A context of a file with TEXT in it and MODE. */
+/* Creates a TLS context from a key file with content TEXT and mode MODE. */
 static struct tls_context *
 context_of_mode (const char *text, mode_t mode, char *error, size_t error_size)
 {
@@ -50,7 +50,7 @@ context_of (const char *text)
   return context;
 }
 
-START_TEST (bad_key_files_are_named)
+START_TEST (bad_key_files_are_explained)
 {
   static const struct {
     const char *text, *wrong;
@@ -93,10 +93,10 @@ START_TEST (bad_key_files_are_named)
 }
 END_TEST
 
-/* ---------------------------------------------------- two ends, in hand */
+/* ---------------------------------------- two ends, relayed by the test */
 
-/* A and B are the two ends of a TLS connection; what each sends comes out
- * of its wire and is carried to the other one's by the test.
+/* A and B are the two ends of a TLS connection.  The test reads the output of
+ * each end from its "wire" socket, and relays it to the other end.
  */
 struct two {
   struct tls_context *context_a, *context_b;
@@ -144,21 +144,22 @@ two_close (struct two *two)
   tls_context_free (two->context_b);
 }
 
-/* Carry at most LENGTH bytes; byte number SPOILED is changed, counting
- * down.  How many there were.
+/* Relays at most LENGTH bytes, and returns their number.  Corrupts the byte at
+ * offset *CORRUPT_AT, if there is one.  Then subtracts the number of bytes from
+ * *CORRUPT_AT.
  */
 static size_t
-carry (int from, int to, size_t length, long *spoiled)
+relay (int from, int to, size_t length, long *corrupt_at)
 {
   uint8_t bytes[4096];
   ssize_t count = recv (from, bytes, length < 4096 ? length : 4096, 0);
 
   if (count <= 0)
     return 0;
-  if (*spoiled >= 0 && *spoiled < count)
-    bytes[*spoiled] ^= 0x21;
-  *spoiled -= count;
-  /* an end that is over has closed nothing yet */
+  if (*corrupt_at >= 0 && *corrupt_at < count)
+    bytes[*corrupt_at] ^= 0x21;
+  *corrupt_at -= count;
+  /* This cannot fail: an end keeps its socket open after a TLS error. */
   ck_assert_int_eq (send (to, bytes, (size_t) count, MSG_NOSIGNAL), count);
   return (size_t) count;
 }
@@ -169,9 +170,11 @@ struct outcome {
   size_t bytes;
 };
 
-/* Shake hands, STEP bytes at a time, until nothing moves. */
+/* Runs the handshake, relaying STEP bytes at a time, until both ends stop
+ * sending.  Corrupts the byte at offset CORRUPT_AT, unless that is -1.
+ */
 static struct outcome
-shake (struct two *two, size_t step, long spoiled)
+run_handshake (struct two *two, size_t step, long corrupt_at)
 {
   struct outcome o = { CHANNEL_AGAIN, CHANNEL_AGAIN, NULL, NULL, 0 };
   size_t moved;
@@ -179,22 +182,22 @@ shake (struct two *two, size_t step, long spoiled)
   do {
     if (o.a == CHANNEL_AGAIN)
       o.a = channel_handshake (&two->a, &o.why_a);
-    moved = carry (two->wire_a, two->wire_b, step, &spoiled);
+    moved = relay (two->wire_a, two->wire_b, step, &corrupt_at);
     if (o.b == CHANNEL_AGAIN)
       o.b = channel_handshake (&two->b, &o.why_b);
-    moved += carry (two->wire_b, two->wire_a, step, &spoiled);
+    moved += relay (two->wire_b, two->wire_a, step, &corrupt_at);
     o.bytes += moved;
   } while (moved > 0);
   return o;
 }
 
-START_TEST (handshakes_survive_any_cut)
+START_TEST (fragmented_handshakes_succeed)
 {
   struct two two;
 
   for (size_t step = 1; step < 2000; step = step * 2 + 1) {
-    two_open (&two, KEY, OTHER "\n" KEY); /* it takes any of its keys */
-    struct outcome o = shake (&two, step, -1);
+    two_open (&two, KEY, OTHER "\n" KEY); /* B accepts any of its keys */
+    struct outcome o = run_handshake (&two, step, -1);
     ck_assert_int_eq (o.a, CHANNEL_READY);
     ck_assert_int_eq (o.b, CHANNEL_READY);
     two_close (&two);
@@ -202,21 +205,22 @@ START_TEST (handshakes_survive_any_cut)
 }
 END_TEST
 
-/* One byte of it changed: never agreed on both sides unless that byte says
- * nothing (the version in a record's head), no crash, and a reason.
+/* Corrupts each byte of the handshake in turn.  The handshake may only succeed
+ * for a few bytes that TLS ignores, such as the version in a record header.  An
+ * end that fails must give a reason.
  */
-START_TEST (spoiled_handshakes_fail)
+START_TEST (corrupted_handshakes_fail)
 {
   struct two two;
   size_t length;
   int harmless = 0;
 
   two_open (&two, KEY, KEY);
-  length = shake (&two, 4096, -1).bytes;
+  length = run_handshake (&two, 4096, -1).bytes;
   two_close (&two);
   for (size_t at = 0; at < length; at++) {
     two_open (&two, KEY, KEY);
-    struct outcome o = shake (&two, 4096, (long) at);
+    struct outcome o = run_handshake (&two, 4096, (long) at);
     if (o.a == CHANNEL_READY && o.b == CHANNEL_READY)
       harmless++;
     ck_assert (o.a != CHANNEL_ENDED || o.why_a != NULL);
@@ -227,7 +231,7 @@ START_TEST (spoiled_handshakes_fail)
 }
 END_TEST
 
-START_TEST (wrong_keys_are_refused_by_name)
+START_TEST (wrong_keys_are_refused_with_a_reason)
 {
   static const struct {
     const char *a, *b;
@@ -239,7 +243,7 @@ START_TEST (wrong_keys_are_refused_by_name)
 
   for (size_t i = 0; i < 2; i++) {
     two_open (&two, cases[i].a, cases[i].b);
-    struct outcome o = shake (&two, 4096, -1);
+    struct outcome o = run_handshake (&two, 4096, -1);
     ck_assert_int_eq (o.a, CHANNEL_ENDED);
     ck_assert_int_eq (o.b, CHANNEL_ENDED);
     ck_assert_msg (strstr (o.why_b, "it has another key") != NULL, "%s",
@@ -251,38 +255,41 @@ START_TEST (wrong_keys_are_refused_by_name)
 }
 END_TEST
 
-/* What SENT, of LENGTH bytes, makes the acceptor say. */
+/* Sends LENGTH bytes to the accepting end, and checks that it fails with WHY.
+ */
 static void
-expect_words (const void *sent, size_t length, const char *why)
+expect_refusal (const void *sent, size_t length, const char *why)
 {
   struct two two;
-  const char *said;
+  const char *reason;
   char answer[16];
 
   two_open (&two, KEY, KEY);
   raw_send (two.wire_b, sent, length);
-  ck_assert_int_eq (channel_handshake (&two.b, &said), CHANNEL_ENDED);
-  ck_assert_str_eq (said, why);
-  /* in TLS's words: an alert, fatal */
+  ck_assert_int_eq (channel_handshake (&two.b, &reason), CHANNEL_ENDED);
+  ck_assert_str_eq (reason, why);
+  /* The response is a fatal TLS alert. */
   ck_assert_int_eq (recv (two.wire_b, answer, sizeof answer, 0), 7);
   ck_assert_int_eq (answer[0], 21);
   ck_assert_int_eq (answer[5], 2);
   two_close (&two);
 }
 
-START_TEST (what_is_not_tls_is_named)
+START_TEST (plain_text_is_refused_with_a_reason)
 {
-  expect_words ("DUET\1\0", 6,
-                "it does not use TLS, and this node has tls- parameters");
-  expect_words ("DU", 2,
-                "it does not use TLS, and this node has tls- parameters");
-  expect_words ("DUDU", 4, "what it sent is not TLS");
-  expect_words ("GET / HTTP/1.1\r\n\r\n", 18, "what it sent is not TLS");
+  expect_refusal ("DUET\1\0", 6,
+                  "it does not use TLS, and this node has tls- parameters");
+  expect_refusal ("DU", 2,
+                  "it does not use TLS, and this node has tls- parameters");
+  expect_refusal ("DUDU", 4, "what it sent is not TLS");
+  expect_refusal ("GET / HTTP/1.1\r\n\r\n", 18, "what it sent is not TLS");
 }
 END_TEST
 
-/* A record that was changed on its way ends it, and gives out nothing. */
-START_TEST (changed_records_end_it)
+/* A record that was corrupted in transit ends the connection.  None of its data
+ * is delivered.
+ */
+START_TEST (corrupted_records_end_the_connection)
 {
   static const char text[] = "a frame, or so";
   const struct iovec iov = { (void *) (uintptr_t) text, sizeof text };
@@ -291,18 +298,18 @@ START_TEST (changed_records_end_it)
   struct two two;
 
   for (long at = 5; at < 30; at++) {
-    long spoiled = at;
+    long corrupt_at = at;
     long none = -1;
 
     two_open (&two, KEY, KEY);
-    ck_assert_int_eq (shake (&two, 4096, -1).b, CHANNEL_READY);
+    ck_assert_int_eq (run_handshake (&two, 4096, -1).b, CHANNEL_READY);
     ck_assert_int_eq (channel_send (&two.a, &iov, 1), sizeof text);
-    carry (two.wire_a, two.wire_b, 4096, &none);
+    relay (two.wire_a, two.wire_b, 4096, &none);
     ck_assert_int_eq (channel_receive (&two.b, got, sizeof got, &why),
                       sizeof text);
     ck_assert_int_eq (memcmp (got, text, sizeof text), 0);
     ck_assert_int_eq (channel_send (&two.a, &iov, 1), sizeof text);
-    carry (two.wire_a, two.wire_b, 4096, &spoiled);
+    relay (two.wire_a, two.wire_b, 4096, &corrupt_at);
     ck_assert_int_eq (channel_receive (&two.b, got, sizeof got, &why), -1);
     ck_assert_int_eq (errno, EPROTO);
     ck_assert_int_eq (channel_receive (&two.b, got, sizeof got, &why), -1);
@@ -311,8 +318,8 @@ START_TEST (changed_records_end_it)
 }
 END_TEST
 
-/* A closed connection is no error, also when only TLS tells. */
-START_TEST (the_end_is_announced)
+/* A TLS close_notify counts as a clean close, even if the socket stays open. */
+START_TEST (close_notify_is_a_clean_close)
 {
   const char *why;
   char byte;
@@ -320,9 +327,9 @@ START_TEST (the_end_is_announced)
   struct two two;
 
   two_open (&two, KEY, KEY);
-  ck_assert_int_eq (shake (&two, 4096, -1).b, CHANNEL_READY);
+  ck_assert_int_eq (run_handshake (&two, 4096, -1).b, CHANNEL_READY);
   channel_close (&two.a);
-  ck_assert_uint_gt (carry (two.wire_a, two.wire_b, 4096, &none), 0);
+  ck_assert_uint_gt (relay (two.wire_a, two.wire_b, 4096, &none), 0);
   errno = EIO;
   ck_assert_int_eq (channel_receive (&two.b, &byte, 1, &why), -1);
   ck_assert_int_eq (errno, 0);
@@ -335,7 +342,7 @@ END_TEST
 
 enum { BULK = 48 * 1024 * 1024, PIECES = 128 };
 
-/* Byte number AT of what is sent. */
+/* Returns the byte at offset AT of the test stream. */
 static uint8_t
 byte_at (size_t at)
 {
@@ -379,7 +386,7 @@ send_main (void *argument)
   return NULL;
 }
 
-/* Receive BULK bytes and look at each. */
+/* Receive BULK bytes and verify each. */
 static void *
 receive_main (void *argument)
 {
@@ -395,7 +402,7 @@ receive_main (void *argument)
     ck_assert_msg (count >= 0, "%s after %zu", why, seen);
     for (ssize_t i = 0; i < count; i++)
       if (buffer[i] != byte_at (seen + (size_t) i))
-        ck_abort_msg ("another byte at %zu", seen + (size_t) i);
+        ck_abort_msg ("wrong byte at %zu", seen + (size_t) i);
     seen += (size_t) count;
   }
   return NULL;
@@ -465,13 +472,13 @@ START_TEST (data_after_a_key_update_is_received)
 }
 END_TEST
 
-/* The other side: GnuTLS itself, one thread, which sends back what it gets
- * and updates the keys of both sides as often as GnuTLS allows.
+/* A single-threaded echo client that uses GnuTLS directly.  It updates the keys
+ * of both sides as often as GnuTLS allows.  Returns the number of key updates.
  */
 static unsigned
 echo_with_updates (int fd)
 {
-  static uint8_t kept[1 << 20];
+  static uint8_t pending[1 << 20];
   size_t start = 0, end = 0, echoed = 0;
   unsigned updates = 0;
   uint64_t next_ms;
@@ -489,16 +496,16 @@ echo_with_updates (int fd)
 
     if (start == end)
       start = end = 0;
-    if (end < sizeof kept) {
-      count = gnutls_record_recv (session, kept + end, sizeof kept - end);
+    if (end < sizeof pending) {
+      count = gnutls_record_recv (session, pending + end, sizeof pending - end);
       ck_assert_msg (count > 0 || count == GNUTLS_E_AGAIN, "%s",
                      gnutls_strerror ((int) count));
       end += count > 0 ? (size_t) count : 0;
       moved = count > 0;
     }
     if (end > start) {
-      /* What is half sent must be sent before anything else is done. */
-      count = gnutls_record_send (session, kept + start, end - start);
+      /* A partly sent record must be finished before any other call. */
+      count = gnutls_record_send (session, pending + start, end - start);
       while (count == GNUTLS_E_AGAIN) {
         wait_for_room (fd);
         count = gnutls_record_send (session, NULL, 0);
@@ -516,9 +523,9 @@ echo_with_updates (int fd)
       next_ms = clock_ms () + 150;
     }
     if (!moved) {
-      struct pollfd news = { .fd = fd, .events = POLLIN | POLLOUT };
+      struct pollfd polled = { .fd = fd, .events = POLLIN | POLLOUT };
 
-      poll (&news, 1, 1);
+      poll (&polled, 1, 1);
     }
   }
   gnutls_deinit (session);
@@ -586,7 +593,7 @@ START_TEST (links_connect_with_tls)
   for (int round = 0; round < 6; round++) {
     pair_start (&a, &b);
     a.in_order = b.in_order = true;
-    /* both at once, or one of them */
+    /* Both nodes connect at once, or only one of them connects. */
     if (round % 3 != 0)
       link_connect (a.link, PATIENCE_MS);
     if (round % 3 != 1)
@@ -609,8 +616,10 @@ START_TEST (links_connect_with_tls)
 }
 END_TEST
 
-/* One with TLS, one without, and who only speaks TLS's first byte. */
-START_TEST (links_name_the_difference)
+/* Only one of two nodes uses TLS.  Then a client sends only the first byte of a
+ * TLS record.
+ */
+START_TEST (links_report_a_tls_mismatch)
 {
   struct tls_context *context = context_of (KEY);
   uint16_t port_a = free_port ();
@@ -653,19 +662,19 @@ main (void)
   TCase *links = tcase_create ("links");
 
   tcase_set_timeout (one, 60);
-  tcase_add_test (one, bad_key_files_are_named);
-  tcase_add_test (one, handshakes_survive_any_cut);
-  tcase_add_test (one, spoiled_handshakes_fail);
-  tcase_add_test (one, wrong_keys_are_refused_by_name);
-  tcase_add_test (one, what_is_not_tls_is_named);
-  tcase_add_test (one, changed_records_end_it);
-  tcase_add_test (one, the_end_is_announced);
+  tcase_add_test (one, bad_key_files_are_explained);
+  tcase_add_test (one, fragmented_handshakes_succeed);
+  tcase_add_test (one, corrupted_handshakes_fail);
+  tcase_add_test (one, wrong_keys_are_refused_with_a_reason);
+  tcase_add_test (one, plain_text_is_refused_with_a_reason);
+  tcase_add_test (one, corrupted_records_end_the_connection);
+  tcase_add_test (one, close_notify_is_a_clean_close);
   tcase_add_test (one, data_after_a_key_update_is_received);
   tcase_add_test (one, two_threads_and_key_updates);
   suite_add_tcase (suite, one);
   tcase_set_timeout (links, 60);
   tcase_add_test (links, links_connect_with_tls);
-  tcase_add_test (links, links_name_the_difference);
+  tcase_add_test (links, links_report_a_tls_mismatch);
   suite_add_tcase (suite, links);
 
   return run_suite (suite);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-turnfile.c: a proxy finds the programs again that it has written down,
- * and refuses a file that it would not have written.
+ * check-turnfile.c: a proxy saves its turn (fencing token) and its client
+ * processes to the turn file, and restores them.  It refuses a malformed file.
  */
 #include <check.h>
 #include <errno.h>
@@ -17,7 +17,9 @@ enum { CLIENT = 0xc1 };
 
 static const struct program_id qemu = { 100, 5000 }, other = { 101, 6000 };
 
-/* A turn with two programs, of which one is fenced, and one over TCP. */
+/* Sets up a turn with two local programs and one TCP client.  The first program
+ * is fenced.
+ */
 static void
 fill (struct turns *turns)
 {
@@ -69,7 +71,7 @@ START_TEST (survives_a_restart)
 }
 END_TEST
 
-START_TEST (processes_end_with_the_boot)
+START_TEST (process_ids_are_dropped_after_a_reboot)
 {
   char text[TURNFILE_MAX], *boot;
   struct turns turns;
@@ -107,7 +109,7 @@ static const struct {
   { "duetproxy-turn 2\nclient 00000000000000c1\nboot x\nturn 7\nend\n", false },
 };
 
-START_TEST (only_what_it_would_write)
+START_TEST (only_well_formed_files_are_accepted)
 {
   const char *text = texts[_i].text;
   struct turns turns;
@@ -127,8 +129,8 @@ main (void)
 
   suite_add_tcase (suite, tcase);
   tcase_add_test (tcase, survives_a_restart);
-  tcase_add_test (tcase, processes_end_with_the_boot);
-  tcase_add_loop_test (tcase, only_what_it_would_write, 0,
+  tcase_add_test (tcase, process_ids_are_dropped_after_a_reboot);
+  tcase_add_loop_test (tcase, only_well_formed_files_are_accepted, 0,
                        (int) (sizeof texts / sizeof texts[0]));
   return run_suite (suite);
 }

@@ -12,7 +12,9 @@
 static const struct program_id qemu = { 100, 5000 }, backup = { 101, 6000 };
 static const struct program_id remote = { 0, 0 };
 
-/* A proxy whose node has given it TURN, with one program that has begun. */
+/* Sets up a proxy that has received the fencing token TURN from its node.
+ * Returns its only program, which has already done I/O.
+ */
 static struct program *
 serve (struct turns *turns, uint64_t turn)
 {
@@ -49,7 +51,7 @@ START_TEST (first_request_waits_for_the_file)
 }
 END_TEST
 
-START_TEST (others_wait_for_the_file_alone)
+START_TEST (only_the_new_program_waits_for_the_file)
 {
   struct program *first, *second;
   struct turns turns;
@@ -78,7 +80,7 @@ START_TEST (nothing_waits_without_turns)
 }
 END_TEST
 
-START_TEST (nobody_there_means_a_new_turn)
+START_TEST (an_unused_proxy_requests_a_new_turn)
 {
   struct program *program;
   struct turns turns;
@@ -92,7 +94,7 @@ START_TEST (nobody_there_means_a_new_turn)
   ck_assert_uint_eq (turns.turn, 0);
   ck_assert_uint_ne (turns.version, version);
 
-  /* A session that has shown the old one does not count. */
+  /* A session that was opened with the old turn is ignored. */
   turns_accepted (&turns, version, 7);
   ck_assert_uint_eq (turns.turn, 0);
   turns_accepted (&turns, turns.version, 9);
@@ -100,7 +102,7 @@ START_TEST (nobody_there_means_a_new_turn)
 }
 END_TEST
 
-START_TEST (fenced_until_it_attaches_anew)
+START_TEST (a_program_is_fenced_until_it_closes_the_disk)
 {
   struct program *program, *next;
   struct turns turns;
@@ -111,12 +113,12 @@ START_TEST (fenced_until_it_attaches_anew)
   ck_assert (!turns_may_send (&turns, program));
   ck_assert_ptr_null (turns_user (&turns));
 
-  /* The connection is lost: the same program comes back. */
+  /* The program loses its connection and reconnects.  It stays fenced. */
   turns_detach (&turns, program, false);
   program = turns_attach (&turns, qemu);
   ck_assert (program->fenced);
 
-  /* Another program is not concerned, and does not free the first one. */
+  /* A new program may send requests, but the first one stays fenced. */
   next = turns_attach (&turns, backup);
   turns_accepted (&turns, turns.version, 9);
   turns_saved (&turns, turns.change);
@@ -124,7 +126,7 @@ START_TEST (fenced_until_it_attaches_anew)
   ck_assert (!turns_may_send (&turns, program));
   ck_assert_ptr_eq (turns_user (&turns), next);
 
-  /* It has closed the disk. */
+  /* After a clean close, the program is no longer fenced. */
   turns_detach (&turns, program, true);
   program = turns_attach (&turns, qemu);
   ck_assert (!program->fenced);
@@ -140,12 +142,12 @@ START_TEST (refusals_of_old_sessions_do_not_count)
   version = turns.version;
   ck_assert (turns_fenced (&turns, version));
   ck_assert (!turns_fenced (&turns, version));
-  /* Who shows no turn cannot be fenced. */
+  /* A proxy that has no turn cannot be fenced. */
   ck_assert (!turns_fenced (&turns, turns.version));
 }
 END_TEST
 
-START_TEST (who_has_not_begun_goes_on)
+START_TEST (a_program_without_io_is_not_fenced)
 {
   struct program *next;
   struct turns turns;
@@ -160,15 +162,15 @@ START_TEST (who_has_not_begun_goes_on)
 }
 END_TEST
 
-static uint64_t living;
+static uint64_t alive_pid;
 
 static bool
-is_living (struct program_id id)
+is_alive (struct program_id id)
 {
-  return id.pid == living;
+  return id.pid == alive_pid;
 }
 
-START_TEST (a_restart_forgets_nobody)
+START_TEST (programs_are_restored_after_a_restart)
 {
   const struct program_id reused = { 100, 9000 };
   struct program *program;
@@ -181,8 +183,8 @@ START_TEST (a_restart_forgets_nobody)
   ck_assert (turns_restore (&turns, remote, false));
   ck_assert (!turns_restore (&turns, qemu, false));
 
-  living = qemu.pid;
-  turns_forget_ended (&turns, is_living);
+  alive_pid = qemu.pid;
+  turns_forget_ended (&turns, is_alive);
   program = turns_attach (&turns, qemu);
   ck_assert (program->fenced);
   /* The turn is still that of the remote program, which may come back. */
@@ -195,15 +197,15 @@ START_TEST (a_restart_forgets_nobody)
 }
 END_TEST
 
-START_TEST (the_ended_do_not_keep_a_turn)
+START_TEST (exited_programs_do_not_keep_a_turn)
 {
   struct program *program;
   struct turns turns;
 
   program = serve (&turns, 7);
   turns_detach (&turns, program, false);
-  living = 0;
-  turns_forget_ended (&turns, is_living);
+  alive_pid = 0;
+  turns_forget_ended (&turns, is_alive);
   turns_attach (&turns, backup);
   ck_assert_uint_eq (turns.turn, 0);
 }
@@ -229,7 +231,7 @@ START_TEST (a_claim_is_made_once)
 }
 END_TEST
 
-START_TEST (more_programs_than_places)
+START_TEST (more_programs_than_table_entries)
 {
   struct program *programs[2 * TURNS_PROGRAMS];
   struct turns turns;
@@ -255,15 +257,15 @@ main (void)
 
   suite_add_tcase (suite, tcase);
   tcase_add_test (tcase, first_request_waits_for_the_file);
-  tcase_add_test (tcase, others_wait_for_the_file_alone);
+  tcase_add_test (tcase, only_the_new_program_waits_for_the_file);
   tcase_add_test (tcase, nothing_waits_without_turns);
-  tcase_add_test (tcase, nobody_there_means_a_new_turn);
-  tcase_add_test (tcase, fenced_until_it_attaches_anew);
+  tcase_add_test (tcase, an_unused_proxy_requests_a_new_turn);
+  tcase_add_test (tcase, a_program_is_fenced_until_it_closes_the_disk);
   tcase_add_test (tcase, refusals_of_old_sessions_do_not_count);
-  tcase_add_test (tcase, who_has_not_begun_goes_on);
-  tcase_add_test (tcase, a_restart_forgets_nobody);
-  tcase_add_test (tcase, the_ended_do_not_keep_a_turn);
+  tcase_add_test (tcase, a_program_without_io_is_not_fenced);
+  tcase_add_test (tcase, programs_are_restored_after_a_restart);
+  tcase_add_test (tcase, exited_programs_do_not_keep_a_turn);
   tcase_add_test (tcase, a_claim_is_made_once);
-  tcase_add_test (tcase, more_programs_than_places);
+  tcase_add_test (tcase, more_programs_than_table_entries);
   return run_suite (suite);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-unreadable.c: blocks of the data that cannot be read: which they are,
- * how long that stays so, and when it is the disk that has failed.
+ * check-unreadable.c: how the store finds and records unreadable blocks, when
+ * it forgets them, and when it declares the whole disk failed.
  */
 #include <sys/syscall.h>
 
@@ -10,12 +10,12 @@
 
 enum { SIZE = 64 * MIB, BLOCK = STORE_BLOCK };
 
-/* The disk: from block BAD_FROM on each STEP-th one cannot be read, until
- * BAD_TO.
+/* The fake disk.  Every bad_step-th block is unreadable, from bad_from up to
+ * but not including bad_to.
  */
 static uint64_t bad_from, bad_to, bad_step = 1;
 
-/* In place of libc's, for the store. */
+/* Replaces libc's pread, to inject read errors into the store. */
 ssize_t
 pread (int fd, void *buffer, size_t length, off_t offset)
 {
@@ -32,7 +32,7 @@ pread (int fd, void *buffer, size_t length, off_t offset)
 }
 
 static void
-lose (uint64_t from, uint64_t to, uint64_t step)
+set_bad_blocks (uint64_t from, uint64_t to, uint64_t step)
 {
   bad_from = from;
   bad_to = to;
@@ -42,7 +42,7 @@ lose (uint64_t from, uint64_t to, uint64_t step)
 static void
 make (void)
 {
-  lose (0, 0, 1);
+  set_bad_blocks (0, 0, 1);
   must_open (SIZE);
   fill (0, 8 * MIB, 7);
 }
@@ -76,8 +76,10 @@ no_hole (void *opaque, uint64_t offset, uint64_t length, bool hole)
   return 0;
 }
 
-/* Wherever the data file had a hole, or old content that looks valid. */
-START_TEST (invalid_is_an_error_until_written)
+/* An invalidated range fails to read, whether the data file has old content or
+ * a hole there.
+ */
+START_TEST (invalidated_ranges_fail_until_written)
 {
   make ();
   for (uint64_t at = 4 * MIB; at <= 16 * MIB; at += 12 * MIB) {
@@ -89,7 +91,7 @@ START_TEST (invalid_is_an_error_until_written)
     assert_ranges (1, 3 * BLOCK);
     reopen ();
     assert_error (at, 1);
-    /* What is written is valid, and nothing beside it. */
+    /* Only the written bytes become valid. */
     fill (at + BLOCK + 100, 200, 9);
     assert_bytes (at + BLOCK + 100, 200, 9);
     assert_error (at + BLOCK + 99, 1);
@@ -114,7 +116,7 @@ START_TEST (bad_blocks_are_found)
   uint64_t bad;
 
   make ();
-  lose (70, 74, 2);
+  set_bad_blocks (70, 74, 2);
   ck_assert_int_eq (
     store_read_blocks (store, buffer, 64 * BLOCK, sizeof buffer, &bad), 0);
   ck_assert_uint_eq (bad, 1 << 6 | 1 << 8);
@@ -125,11 +127,12 @@ START_TEST (bad_blocks_are_found)
   reopen ();
   assert_ranges (2, 2 * BLOCK);
 
-  /* The cause has gone away; or the block was written. */
-  lose (72, 73, 1);
+  /* A block leaves the list when it is readable again, or when it is written.
+   */
+  set_bad_blocks (72, 73, 1);
   assert_bytes (70 * BLOCK, BLOCK, 7);
   assert_ranges (1, BLOCK);
-  lose (0, 0, 1);
+  set_bad_blocks (0, 0, 1);
   fill (72 * BLOCK, BLOCK, 8);
   assert_ranges (0, 0);
 }
@@ -143,13 +146,13 @@ START_TEST (a_block_is_rewritten)
 
   make ();
   memset (content, 5, sizeof content);
-  lose (9, 10, 1);
+  set_bad_blocks (9, 10, 1);
   ck_assert_int_eq (store_read_blocks (store, buffer, 9 * BLOCK, BLOCK, &bad),
                     0);
   ck_assert_uint_eq (bad, 1);
-  /* A disk that does not keep it has failed. */
+  /* If the block is still unreadable after the rewrite, the disk has failed. */
   ck_assert_int_eq (store_rewrite (store, content, 9 * BLOCK, BLOCK), -1);
-  lose (0, 0, 1);
+  set_bad_blocks (0, 0, 1);
   ck_assert_int_eq (store_rewrite (store, content, 9 * BLOCK, BLOCK), 0);
   assert_bytes (9 * BLOCK, BLOCK, 5);
   store_unreadable (store, &unreadable);
@@ -158,7 +161,7 @@ START_TEST (a_block_is_rewritten)
 }
 END_TEST
 
-/* Reads all until it has failed, or not. */
+/* Reads the whole volume.  Returns -1 as soon as the disk counts as failed. */
 static int
 read_all (void)
 {
@@ -174,10 +177,10 @@ read_all (void)
 START_TEST (many_bad_blocks_are_a_failed_disk)
 {
   make ();
-  lose (100, 100 + STORE_UNREADABLE_HOUR, 1);
+  set_bad_blocks (100, 100 + STORE_UNREADABLE_HOUR, 1);
   ck_assert_int_eq (read_all (), 0);
   assert_ranges (1, (uint64_t) STORE_UNREADABLE_HOUR * BLOCK);
-  lose (100, 101 + STORE_UNREADABLE_HOUR, 1);
+  set_bad_blocks (100, 101 + STORE_UNREADABLE_HOUR, 1);
   ck_assert_int_eq (read_all (), -1);
   ck_assert_int_eq (errno, EIO);
 }
@@ -186,15 +189,17 @@ END_TEST
 START_TEST (scattered_bad_blocks_are_a_failed_disk)
 {
   make ();
-  lose (0, 2 * 60, 2);
+  set_bad_blocks (0, 2 * 60, 2);
   ck_assert_int_eq (read_all (), 0);
   assert_ranges (60, 60 * BLOCK);
-  lose (0, 2 * 61, 2);
+  set_bad_blocks (0, 2 * 61, 2);
   ck_assert_int_eq (read_all (), -1);
 }
 END_TEST
 
-/* What was cut off is no bad sector: writing it anew would hide it. */
+/* The missing end of a truncated file is not a bad sector.  Rewriting it would
+ * hide the truncation.
+ */
 START_TEST (a_short_file_is_not_repaired)
 {
   uint8_t buffer[BLOCK];
@@ -216,7 +221,7 @@ main (void)
 
   tcase_add_checked_fixture (tcase, setup, teardown);
   tcase_set_timeout (tcase, 60);
-  tcase_add_test (tcase, invalid_is_an_error_until_written);
+  tcase_add_test (tcase, invalidated_ranges_fail_until_written);
   tcase_add_test (tcase, bad_blocks_are_found);
   tcase_add_test (tcase, a_block_is_rewritten);
   tcase_add_test (tcase, many_bad_blocks_are_a_failed_disk);

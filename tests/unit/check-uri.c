@@ -57,7 +57,7 @@ START_TEST (parts_are_found)
 }
 END_TEST
 
-START_TEST (mistakes_are_named)
+START_TEST (invalid_uris_are_explained)
 {
   static const struct {
     const char *text, *wrong;
@@ -92,7 +92,7 @@ main (void)
   TCase *cases = tcase_create ("uri");
 
   tcase_add_test (cases, parts_are_found);
-  tcase_add_test (cases, mistakes_are_named);
+  tcase_add_test (cases, invalid_uris_are_explained);
   suite_add_tcase (suite, cases);
   return run_suite (suite);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-values.c: sizes, times and misspelt words mean what people mean.
+ * check-values.c: parsing and formatting of sizes and times, and suggestions
+ * for misspelt words.
  */
 #include <check.h>
 #include <string.h>
@@ -36,7 +37,7 @@ static const struct {
   { "1.1M", 1150976 }, /* whole blocks */
 };
 
-START_TEST (sizes_are_taken)
+START_TEST (valid_sizes_are_parsed)
 {
   uint64_t bytes = 1;
   const char *wrong = values_size (sizes[_i].text, &bytes);
@@ -46,18 +47,18 @@ START_TEST (sizes_are_taken)
 }
 END_TEST
 
-static const char *const no_sizes[] = {
+static const char *const bad_sizes[] = {
   "",      "G",    "-5",   "large", "1,5T", "256Gbit",   "256GG",
   "0x10",  "1.5",  "1.5s", "1e3",   "8E",   "16777216T", "99999999999999999999",
   "256G5", "5 5G",
 };
 
-START_TEST (other_sizes_are_refused)
+START_TEST (invalid_sizes_are_refused)
 {
   uint64_t bytes;
 
-  ck_assert_msg (values_size (no_sizes[_i], &bytes) != NULL, "%s is taken",
-                 no_sizes[_i]);
+  ck_assert_msg (values_size (bad_sizes[_i], &bytes) != NULL,
+                 "%s: wrongly accepted", bad_sizes[_i]);
 }
 END_TEST
 
@@ -73,7 +74,7 @@ static const struct {
   { "1 hour", 1, 3600000 }, { "10 Seconds", 1, 10000 },
 };
 
-START_TEST (times_are_taken)
+START_TEST (valid_times_are_parsed)
 {
   uint64_t ms = 0;
   const char *wrong = values_time (times[_i].text, times[_i].unit_ms, &ms);
@@ -83,8 +84,8 @@ START_TEST (times_are_taken)
 }
 END_TEST
 
-/* "1m" is a minute for some and a milli for others. */
-static const char *const no_times[] = {
+/* "1m" is ambiguous: it could mean a minute or a millisecond. */
+static const char *const bad_times[] = {
   "",
   "x",
   "-1",
@@ -96,16 +97,16 @@ static const char *const no_times[] = {
   "9999999999999999999d",
 };
 
-START_TEST (other_times_are_refused)
+START_TEST (invalid_times_are_refused)
 {
   uint64_t ms;
 
-  ck_assert_msg (values_time (no_times[_i], 1, &ms) != NULL, "%s is taken",
-                 no_times[_i]);
+  ck_assert_msg (values_time (bad_times[_i], 1, &ms) != NULL,
+                 "%s: wrongly accepted", bad_times[_i]);
 }
 END_TEST
 
-START_TEST (sizes_become_text)
+START_TEST (sizes_are_formatted)
 {
   char text[VALUES_TEXT];
 
@@ -120,7 +121,7 @@ START_TEST (sizes_become_text)
 }
 END_TEST
 
-START_TEST (the_word_that_was_meant)
+START_TEST (misspelt_words_get_a_suggestion)
 {
   static const char *const words[] = { "status", "switchover", "resize",
                                        "resync", "wait" };
@@ -142,11 +143,11 @@ main (void)
   TCase *tcase = tcase_create ("values");
 
   suite_add_tcase (suite, tcase);
-  tcase_add_loop_test (tcase, sizes_are_taken, 0, COUNT (sizes));
-  tcase_add_loop_test (tcase, other_sizes_are_refused, 0, COUNT (no_sizes));
-  tcase_add_loop_test (tcase, times_are_taken, 0, COUNT (times));
-  tcase_add_loop_test (tcase, other_times_are_refused, 0, COUNT (no_times));
-  tcase_add_test (tcase, sizes_become_text);
-  tcase_add_test (tcase, the_word_that_was_meant);
+  tcase_add_loop_test (tcase, valid_sizes_are_parsed, 0, COUNT (sizes));
+  tcase_add_loop_test (tcase, invalid_sizes_are_refused, 0, COUNT (bad_sizes));
+  tcase_add_loop_test (tcase, valid_times_are_parsed, 0, COUNT (times));
+  tcase_add_loop_test (tcase, invalid_times_are_refused, 0, COUNT (bad_times));
+  tcase_add_test (tcase, sizes_are_formatted);
+  tcase_add_test (tcase, misspelt_words_get_a_suggestion);
   return run_suite (suite);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-version.c: versions survive the way over the link, newer ones are
- * greater, and what is no version is told apart.
+ * check-version.c: a version converts to a number for the link, and back.  A
+ * newer version has a higher number.  An invalid version converts to 0.
  */
 #include <check.h>
 #include <stdlib.h>
@@ -33,19 +33,19 @@ START_TEST (versions_round_trip)
 }
 END_TEST
 
-static const char *const others[] = { "",       "duet",    "1",         "1.2",
-                                      "32.0.0", "0.128.0", "0.1.0+2026" };
+static const char *const invalid[] = { "",       "duet",    "1",         "1.2",
+                                       "32.0.0", "0.128.0", "0.1.0+2026" };
 
-START_TEST (others_are_none)
+START_TEST (invalid_versions_convert_to_zero)
 {
   char text[VERSION_TEXT];
 
-  ck_assert_uint_eq (version_number (others[_i]), 0);
+  ck_assert_uint_eq (version_number (invalid[_i]), 0);
   ck_assert_str_eq (version_text (0, text), "");
 }
 END_TEST
 
-START_TEST (this_file_is_there)
+START_TEST (this_program_has_a_version_and_is_not_replaced)
 {
   ck_assert_uint_gt (version_number (duet_version), 0);
   ck_assert (!version_is_replaced ());
@@ -62,7 +62,8 @@ main (void)
 
   suite_add_tcase (suite, tcase);
   tcase_add_loop_test (tcase, versions_round_trip, 0, COUNT (versions));
-  tcase_add_loop_test (tcase, others_are_none, 0, COUNT (others));
-  tcase_add_test (tcase, this_file_is_there);
+  tcase_add_loop_test (tcase, invalid_versions_convert_to_zero, 0,
+                       COUNT (invalid));
+  tcase_add_test (tcase, this_program_has_a_version_and_is_not_replaced);
   return run_suite (suite);
 }
