@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash
 #
-# attach-functions.sh: a volume that is attached to a kernel, pretended by
-# tool-attach.  Sourced after functions.sh.  $devices stands for /sys/block;
-# nbd0 is in use there, and nbd1 is free.
+# attach-functions.sh: helpers for an attached volume, where tool-attach
+# simulates the kernel.  Sourced after functions.sh.  $devices replaces
+# /sys/block.  In it, nbd0 is in use and nbd1 is free.
 
 devices=$dir/devices
 mkdir -p "$devices"/{nbd0,nbd1}/queue "$devices/sda"
 touch "$devices"/nbd{0,1}/{uevent,queue/io_timeout}
 echo 0 | tee "$devices"/nbd{0,1}/size > "$devices/sda/size"
-echo 1 > "$devices/nbd0/pid" # it belongs to somebody else
+echo 1 > "$devices/nbd0/pid" # another process uses nbd0
 mkfifo "$dir/requests"
 exec 3<> "$dir/requests"
 
@@ -32,7 +32,7 @@ ask_kernel ()
   printf '%s\n' "$@" >&3
 }
 
-# await LINE [COUNT]: it has been reported so many times.
+# await LINE [COUNT]: waits until attachment.log has LINE exactly COUNT times.
 await ()
 {
   wait_for 20 "[ \$(grep -cx '$1' '$dir/attachment.log') -eq ${2:-1} ]" ||

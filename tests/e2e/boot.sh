@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# boot.sh SUITE PACKAGES: a machine with this release of Debian, systemd and
-# the packages in that folder has a volume mounted by hand, as docs/guide.md has
-# it, and is shut down; then one in /etc/fstab, as the examples have it.  It is
-# shut down, booted before there is a node, and robbed of its power; then it is
-# a node, too.
+# boot.sh SUITE PACKAGES: a mounted volume survives shutdowns, boots and a power
+# cut of its machine.  The machine runs the Debian release SUITE with systemd
+# and the packages from the folder PACKAGES.  First the volume is mounted by
+# hand, as in docs/guide.md, and the machine is shut down.  Then the volume is
+# put in /etc/fstab, as in the examples.  The machine is shut down, is booted
+# while no node runs, and loses power.  Finally it also runs a node.
 #
-# The machine is emulated, kernel and all (kernel-functions.sh); the nodes run
-# on hosts of their own beside it.
+# The machine is a QEMU guest with its own kernel (kernel-functions.sh).  The
+# nodes run outside the guest, each on its own host.
 . "$(dirname "$0")/functions.sh"
 suite=$1
 GUEST=${GUEST:-$dir/guest}
@@ -43,31 +44,30 @@ cut_power ()
   wait "$qemu" 2> /dev/null || true
 }
 
-# on_guest COMMANDS: in lines, the first that fails ends them.
+# on_guest COMMANDS: runs a script in the guest, up to the first failure.
 on_guest ()
 {
   in_guest "bash -e -c \"\$(echo $(base64 -w 0 <<< "$1") | base64 -d)\""
 }
 
-# await COMMAND: until it succeeds there.
+# await COMMAND: repeats COMMAND in the guest until it succeeds.
 await ()
 {
   patience_s=200 in_guest "until $1; do sleep 0.5; done"
 }
 
-# It restarts, which ends the emulation, without having waited in vain for
-# anything.
+# Reboots the guest and waits until QEMU exits (it runs with -no-reboot).
 shut_down ()
 {
   local start_ms
   start_ms=$(now_ms)
   in_guest 'systemctl reboot --no-block'
-  wait_for 90 "! is_alive $qemu" || fail 'it does not shut down'
+  wait_for 90 "! is_alive $qemu" || fail 'the guest does not shut down'
   wait "$qemu" || fail "QEMU ended with status $?"
   say "shut down in $(($(now_ms) - start_ms)) ms"
 }
 
-# What systemd said of the disk before the last boot.
+# Checks that no duet unit timed out or was killed before the last boot.
 ended_well ()
 {
   in_guest "journalctl -b -1 -o short-monotonic -u srv-disk.mount \
@@ -75,11 +75,12 @@ ended_well ()
   ! grep -iE 'timed out|killing' <<< "$said" || fail "$said"
 }
 
-# Before its disk was gone: nothing has to be repaired.
+# Checks that the file system was unmounted cleanly and needs no repair.
 was_unmounted ()
 {
   dumpe2fs -h "$dir/a.img" > "$dir/ext4" 2>&1
-  ! grep -w needs_recovery "$dir/ext4" || fail 'it was not unmounted'
+  ! grep -w needs_recovery "$dir/ext4" ||
+    fail 'the file system was not unmounted cleanly'
   e2fsck -fn "$dir/a.img" > "$dir/ext4" 2>&1 || fail "$(cat "$dir/ext4")"
 }
 
@@ -99,7 +100,7 @@ stop_both ()
   identical
 }
 
-# What the guest is at, when the test has ended there.
+# If the test has failed, prints the guest's systemd jobs and journal.
 show_guest ()
 {
   [ "$status" -eq 0 ] || [ -z "${qemu:-}" ] || ! is_alive "$qemu" || (
@@ -120,9 +121,9 @@ qemu-img create -q -f qcow2 -F raw -b "$(realpath "$GUEST/root.img")" \
 start_both
 wait_insync
 
-# ----------------------------------------------------------------- the story
+# -------------------------------------------------------------- the scenario
 
-# Written until the very end.
+# Starts a process that writes to the volume until the guest goes down.
 start_writer ()
 {
   on_guest '
@@ -172,11 +173,11 @@ stop_both
 was_unmounted
 say 'unmounted before the proxy ended'
 
-# Nobody is there yet, for longer than systemd waits for a device.
+# No node runs, for longer than systemd waits for a device.
 switch_on
 await 'systemctl is-active multi-user.target'
 await '[ "$(cut -d. -f1 /proc/uptime)" -gt 110 ]'
-! try_guest 60 'findmnt /srv/disk' || fail 'mounted from nowhere'
+! try_guest 60 'findmnt /srv/disk' || fail 'mounted although no node runs'
 ended_well
 say 'boots without a node'
 start_both
@@ -184,10 +185,10 @@ await 'findmnt /srv/disk'
 on_guest '
   diff -r --no-dereference -x mtab /etc /srv/disk/kept/etc
   test -s /srv/disk/log'
-say 'and mounts when there is one'
+say 'mounts the volume when the nodes have started'
 
-# It takes the place of node b, whose copy it does not have, with an address
-# that may come late (allow-hotplug is what Debian's installer writes).
+# The guest replaces node b, and starts without a copy of the data.  Its address
+# may be configured late: Debian's installer writes allow-hotplug.
 start_writer
 on_guest '
   echo b > /etc/hostname
@@ -207,8 +208,8 @@ say 'mounted after a power cut'
 await 'duetctl wait insync disk --timeout 5'
 in_guest 'systemctl --failed --no-legend'
 [ -z "$said" ] || fail "$said"
-say 'is a node, too'
+say 'the guest also runs a node'
 shut_down
 wait_for 60 '[ "$(node_status a .peer.connected)" = false ]'
 was_unmounted
-say 'and ends after the file system on it'
+say 'that node stops after the file system is unmounted'

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash
 #
-# cable-functions.sh: two machines and a cable between them.  Sourced after
-# functions.sh.
+# cable-functions.sh: two network namespaces that a veth pair connects, like two
+# machines with a cable.  Sourced after functions.sh.
 
 end_namespaces ()
 {
@@ -12,8 +12,8 @@ end_namespaces ()
   done
 }
 
-# lay_cable FIRST SECOND: network namespaces with these names.  The end of the
-# cable is "veth" in both, with the addresses 10.9.0.1 and 10.9.0.2.
+# lay_cable FIRST SECOND: creates network namespaces with these names.  Each has
+# an interface "veth", with the addresses 10.9.0.1 and 10.9.0.2.
 lay_cable ()
 {
   local name

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# fresh.sh SUITE: README's `make check` on a fresh installation of this release
-# of Debian, with the sources of the last commit.  `make check-releases` runs
-# it.
+# fresh.sh SUITE: the README's `make check` passes on a fresh installation of
+# the Debian release SUITE, with the sources of the last commit.  `make
+# check-releases` runs this script.
 #
-# The root is made by debootstrap, below build-deps/releases, and left there if
-# a test fails.  It has processes and mounts of its own, which end with it, and
-# this machine's devices and network: the tests make loop devices and network
-# namespaces, for which a container has no rights.
+# debootstrap creates the root file system below build-deps/releases.  It is not
+# deleted if a test fails.  The tests run in their own PID and mount namespaces,
+# but with this machine's devices and network.  They create loop devices and
+# network namespaces, which a container is not allowed to do.
 . "$(dirname "$0")/functions.sh"
 suite=$1
 limit=${CHECK_LIMIT:-4h}

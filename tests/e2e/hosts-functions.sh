@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash
 #
-# hosts-functions.sh: two hosts, alpha and beta, with duet installed and a
-# pair.conf, where root reaches the other one by ssh.  For tests of duetctl's
-# commands about volumes; packages and documents have tests of their own.
-# Sourced after functions.sh.
+# hosts-functions.sh: two hosts, alpha and beta, for tests of the duetctl
+# commands that manage volumes.  Each host has duet and a pair.conf installed,
+# and root can reach the other host by ssh.  Other tests cover the packages and
+# the documents.  Sourced after functions.sh.
 
 . tests/e2e/guide-functions.sh
 
-# start_hosts: both are switched on.
+# start_hosts [LINE...]: boots both hosts.  Each LINE is added to pair.conf.
 start_hosts ()
 {
   local name
@@ -37,7 +37,7 @@ root_of ()
   echo "/proc/${init[$1]}/root"
 }
 
-# on_host_input NAME COMMAND...: as on_machine, with this input.
+# on_host_input NAME COMMAND...: like on_machine, but passes standard input on.
 on_host_input ()
 {
   nsenter --target "${init[$1]}" --mount --root "${@:2}"
@@ -49,13 +49,15 @@ serve_ssh ()
     EXEC:/usr/local/bin/sshd > /dev/null 2>&1 &'
 }
 
-# duetctl_at NAME ARGUMENT...: its output, both kinds, is in $dir/says.
+# duetctl_at NAME ARGUMENT...: runs duetctl on the host NAME.  Standard output
+# and standard error go to $dir/says.
 duetctl_at ()
 {
   on_machine "$1" duetctl "${@:2}" > "$dir/says" 2>&1
 }
 
-# refused_at STATUS PART NAME ARGUMENT...: it ends so and says this.
+# refused_at STATUS PART NAME ARGUMENT...: duetctl on the host NAME must exit
+# with STATUS and print a message that matches PART.
 refused_at ()
 {
   local status=0
@@ -64,7 +66,7 @@ refused_at ()
   grep -q -e "$2" "$dir/says" || fail "'$2' is not in: $(cat "$dir/says")"
 }
 
-# traces_of VOLUME: the files that either host has of it.
+# traces_of VOLUME: lists the files of VOLUME on both hosts.
 traces_of ()
 {
   local name
@@ -78,5 +80,5 @@ traces_of ()
 # no_trace_of VOLUME
 no_trace_of ()
 {
-  [ -z "$(traces_of "$1")" ] || fail "left of $1: $(traces_of "$1")"
+  [ -z "$(traces_of "$1")" ] || fail "files of $1 remain: $(traces_of "$1")"
 }

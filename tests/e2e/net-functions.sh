@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash
 #
-# net-functions.sh: a network of the test's own.  Sourced first: it starts
-# the test anew in namespaces where it may change addresses and names.
+# net-functions.sh: a private network for the test.  Source this file first.  It
+# restarts the test in new network and mount namespaces, where the test may
+# change addresses and host names.
 
 if [ -z "${DUET_OWN_NET:-}" ]; then
   [ "$(id -u)" = 0 ] || { echo 'skip: needs root'; exit 77; }
@@ -13,35 +14,35 @@ ip link set lo up
 # shellcheck source=tests/e2e/functions.sh
 . "$(dirname "$0")/functions.sh"
 
-# The line shall be what is slow, not a disk that others use.
+# Use a tmpfs, so that a busy disk does not distort the network timing.
 mount -t tmpfs none "$dir"
 at_exit 'umount -l "$dir"'
 
-# own_names LINE...: /etc/hosts, for this test only.
+# own_names LINE...: replaces /etc/hosts, for this test only.
 own_names ()
 {
   printf '%s\n' '127.0.0.1 localhost' "$@" > "$dir/hosts"
   mountpoint -q /etc/hosts || mount --bind "$dir/hosts" /etc/hosts
 }
 
-# No name server answers.
+# Empties /etc/resolv.conf, so that DNS queries fail.
 no_name_server ()
 {
   : > "$dir/resolv.conf"
   mount --bind "$dir/resolv.conf" /etc/resolv.conf
 }
 
-# ------------------------------------------------------------------ a line
+# ------------------------------------------------- an emulated network link
 #
 #   a: here, 10.9.0.1 -- vde_switch -- wirefilter -- 10.9.0.2, namespace: b
 
-# open_line OPTION...: the line, with these options of wirefilter(1).  What
-# follows `there` runs at its other end.
+# open_line OPTION...: creates the network link, with these options of
+# wirefilter(1).  `there COMMAND` runs COMMAND at the far end.
 open_line ()
 {
   require_command vde_switch wirefilter socat
   [ -c /dev/net/tun ] || skip 'no /dev/net/tun here'
-  # Both end when their input does.
+  # vde_switch and wirefilter exit when their standard input is closed.
   mkfifo "$dir/open"
   exec {open}<> "$dir/open"
   unshare -n sleep infinity > /dev/null &
@@ -56,7 +57,7 @@ open_line ()
     <&"$open" > "$dir/line.out" 2>&1 &
   tracked+=("$!")
   wait_for 10 "[ -S '$dir/line' ] && ip link show far" ||
-    fail "no line: $(cat "$dir/line.out")"
+    fail "wirefilter did not start: $(cat "$dir/line.out")"
   exec {line}> >(exec socat -u - "UNIX-CONNECT:$dir/line" > /dev/null 2>&1)
   ip link set far netns "$far_end"
   there ip link set lo up
@@ -75,13 +76,14 @@ there ()
   nsenter -t "$far_end" -n "$@"
 }
 
-# line COMMAND...: change it while it is in use: line loss 100
+# line COMMAND...: changes a wirefilter setting at run time: line loss 100
 line ()
 {
   echo "$*" >&"$line"
 }
 
-# start_distant NAME [PARAMETER...]: node a at this end, b at the other.
+# start_distant NAME [PARAMETER...]: starts node a at the near end of the
+# network link, or node b at the far end.
 start_distant ()
 {
   local name=$1 address=10.9.0.1 other=10.9.0.2 run_in=()
@@ -94,8 +96,9 @@ start_distant ()
     peer="$other:${link_port[$(peer_of "$name")]}" "${@:2}"
 }
 
-# start_distant_pair OPTION...: a line with these options, a pair in sync, a is
-# primary; `uri` is that of a proxy beside it.
+# start_distant_pair OPTION...: creates the network link with these options and
+# starts both nodes.  On return they are in sync, a is primary, and $uri is the
+# URI of a proxy at the near end.
 start_distant_pair ()
 {
   open_line "$@"
@@ -109,7 +112,7 @@ start_distant_pair ()
   wait_state a primary
 }
 
-# How often the nodes have lost their link.
+# Prints how many times the nodes have logged that their link was closed.
 lost ()
 {
   cat "$dir/a.log" "$dir/b.log" | grep -c 'closed: ' || true

@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# network.sh: a pair on lines of many kinds (`make check-network`).  On each a
-# client writes and a backup that was killed comes back, with the client still
-# at it.  As long as packets pass within dead= and both nodes live, nobody
-# changes roles, and what was written is there, on both.
+# network.sh: a pair works over networks with delay, jitter, packet loss or low
+# bandwidth (`make check-network`).  On each network a client writes, while the
+# backup is killed and restarted.  As long as packets arrive within dead= and
+# both nodes run, the roles must not change.  All written data must be on both
+# nodes.
 # shellcheck source=tests/e2e/net-functions.sh
 . "$(dirname "$0")/net-functions.sh"
 . tests/e2e/volume-functions.sh
 
-# Delay and jitter in ms and loss in percent each way, bytes/s, name.  Delay
-# and a limit together stop wirefilter.
+# Columns: delay+jitter in ms, loss in percent in each direction, bytes/s, name.
+# wirefilter stalls if a delay and a bandwidth limit are combined.
 lines='
 0     0 0    no delay
 1     0 0    1 ms
@@ -24,8 +25,8 @@ lines='
 0     0 1M   8 Mbit/s
 0     0 128K 1 Mbit/s'
 
-# write_for SECONDS: random blocks that tell where they belong; prints how
-# many.
+# write_for SECONDS: writes random blocks that begin with their block number,
+# and reads some back.  Prints the number of writes.
 write_for ()
 {
   nbdsh "$uri" "
@@ -71,4 +72,4 @@ line delay 0
 line bandwidth 0
 wait_insync 60
 identical
-[ "$faults" = 0 ] || fail "$faults kinds of line"
+[ "$faults" = 0 ] || fail "the test failed on $faults kinds of network"

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # shellcheck shell=bash
 #
-# nightly-functions.sh: a pair, and the example duet-backup, which backs it up
-# in $dir/nightly.  Sourced after functions.sh.
+# nightly-functions.sh: a pair of nodes, and the example script duet-backup,
+# which backs the volume up to $dir/nightly.  Sourced after functions.sh.
 . tests/e2e/volume-functions.sh
 
 require_command qemu-img qemu-nbd nbdcopy
@@ -22,7 +22,7 @@ control=$dir/a.ctl
 END
 }
 
-# back_up VOLUME: programs in $dir/bin come before those of this machine.
+# back_up VOLUME: runs duet-backup.  Programs in $dir/bin come first in PATH.
 back_up ()
 {
   PATH=$dir/bin:$BUILD:$PATH docs/packaging/examples/duet-backup \
@@ -35,7 +35,8 @@ find_backups ()
   (cd "$dir/nightly" && find . -name '*.qcow2' | sort)
 }
 
-# tonight DATA: write that and back it up; it has to be the newest backup.
+# tonight DATA: writes DATA and runs a backup, which must leave a new file.
+# Sets $newest to that file, and saves a raw copy of the volume for comparison.
 tonight ()
 {
   local before
@@ -43,11 +44,11 @@ tonight ()
   nbdsh "$(node_uri a)" "h.pwrite(b'$1' * 70000, ${#before} * 1000)"
   back_up disk || fail "$(cat "$dir/says")"
   newest=$(comm -13 <(echo "$before") <(find_backups))
-  [ -n "$newest" ] || fail "no backup is left of it: $(cat "$dir/says")"
+  [ -n "$newest" ] || fail "the run left no new backup: $(cat "$dir/says")"
   nbdcopy "$(node_uri a)" "$dir/${newest##*/}.raw"
 }
 
-# Each backup that is left has what the volume held at that moment.
+# Checks that each remaining backup equals the volume at the time of the backup.
 restore_all ()
 {
   local backup
@@ -61,13 +62,13 @@ restore_all ()
 expect_backups ()
 {
   [ "$(find_backups | wc -l)" = "$1" ] ||
-    fail "not $1 backups: $(find_backups)"
+    fail "expected $1 backups: $(find_backups)"
 }
 
-# Of the snapshots only that of the newest backup is left.
+# Checks that only the snapshot of the newest backup remains.
 expect_snapshot ()
 {
   ctl a snapshot list
   [ "$(grep -o 'nightly-.*' "$dir/says")" = "$(basename "$newest" .qcow2)" ] ||
-    fail "not only $newest: $(cat "$dir/says")"
+    fail "expected only the snapshot of $newest: $(cat "$dir/says")"
 }

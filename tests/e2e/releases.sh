@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# releases.sh SUITE...: the first day and those after it on machines that run
-# nothing but these releases of Debian.  `make check-releases` runs it: root,
-# the network, hours; minutes with CHECK=no.
+# releases.sh SUITE...: duet can be installed, upgraded and removed on plain
+# installations of these Debian releases.  `make check-releases` runs this
+# script.  It needs root and network access.  It takes hours, or minutes with
+# CHECK=no.
 #
-# For each SUITE fresh.sh runs all tests on a fresh installation.  Then a root
-# is made by debootstrap, below build-deps/releases, in which README's first
-# commands build the packages.  Three machines boot from copies of it, with
-# systemd, and what happens to a pair there is said line by line: installed
-# from the packages of the first release, upgraded under load, not removed
-# while in use, removed, purged, installed again when the service user has
-# another number, and from `make install`, without the checkout.  Then boot.sh
-# boots one with a kernel of its own.
+# For each SUITE, fresh.sh first runs all tests on a fresh installation.  Then
+# debootstrap creates a root file system below build-deps/releases, and the
+# README's first commands build the packages in it.  Three machines boot from
+# copies of it, with systemd.  The script prints a line for each step: install
+# the first release, upgrade under load, refuse removal while in use, purge,
+# reinstall with another UID for the service user, and `make install` with the
+# checkout moved away.  Finally boot.sh boots a machine with its own kernel.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/guide-functions.sh
 
@@ -31,7 +31,8 @@ say ()
 
 # ---------------------------------------------------------------- the root
 
-# in_root COMMAND: with this machine's network, without systemd.
+# in_root COMMAND: runs COMMAND in the root file system, with this machine's
+# network and without systemd.
 in_root ()
 {
   systemd-nspawn -q -D "$cache/$suite" --register=no --console=pipe \
@@ -41,7 +42,7 @@ in_root ()
     fail "$suite: $1: $(tail -n 30 "$dir/root.out")"
 }
 
-# There is no systemd to give each container a group of its own.
+# If this machine runs no systemd, containers cannot get their own scope unit.
 keep_unit=()
 [ -d /run/systemd/system ] || keep_unit=(--keep-unit)
 
@@ -93,19 +94,20 @@ boot_machine ()
       --console=pipe > "$here/boot.out" 2>&1 < /dev/null
   ) &
   pid[$name]=$!
-  # Its first children only prepare the container.
+  # The first children of systemd-nspawn only prepare the container.
   wait_for 60 "init[$name]=\$(pgrep -P ${pid[$name]} -x systemd)" ||
     fail "$(cat "$here/boot.out")"
   wait_for 60 "on_machine $name systemctl is-system-running --wait |
                grep -E 'running|degraded'" || fail "$(cat "$here/boot.out")"
 }
 
-# To the system as it was installed.
+# Stops the machines, and removes their mounts and cgroups.
 end_machines ()
 {
   local name
   for name in "${!init[@]}"; do
-    # What runs there outlives a systemd-nspawn that is killed.
+    # The container's processes would survive if only systemd-nspawn were
+    # killed.
     [ -z "${pid[$name]:-}" ] || {
       kill -KILL "${init[$name]}"
       kill_nbdkit "$name"
@@ -116,15 +118,15 @@ end_machines ()
   done
 }
 
-# both COMMAND: on alpha and then on beta.
+# both COMMAND: runs COMMAND on alpha and then on beta.
 both ()
 {
   on_machine alpha bash -e -c "$1" && on_machine beta bash -e -c "$1"
 }
 
-# ---------------------------------------------------------------- the story
+# ------------------------------------------------------------- the scenario
 
-# A client of the proxy's socket on gamma, for as long as $dir/load is there.
+# Starts a client of gamma's proxy.  It runs as long as $dir/load exists.
 start_load ()
 {
   touch "$dir/load"
@@ -148,7 +150,7 @@ print(64 * rounds, "writes")' \
 end_load ()
 {
   rm "$dir/load"
-  wait "$load" || fail "$suite: the client has seen it: $(cat "$dir/load.out")"
+  wait "$load" || fail "$suite: the client saw an error: $(cat "$dir/load.out")"
   cat "$dir/load.out"
 }
 
@@ -183,7 +185,7 @@ first_release ()
   say 'first release: pair and proxy run by their units'
 }
 
-# upgrade FOLDER: to the packages there, while a client writes.
+# upgrade FOLDER: upgrades to the packages in FOLDER, while a client writes.
 upgrade ()
 {
   local name before
@@ -194,9 +196,10 @@ upgrade ()
       > "$dir/apt.out" 2>&1 || fail "$suite: $(tail "$dir/apt.out")"
     [ "$(node_pid "$name")" = "$before" ] || fail "$suite: apt stopped $name"
     grep '^duet: these still run' "$dir/apt.out" > /dev/null ||
-      fail "$suite: nothing said of $name: $(cat "$dir/apt.out")"
+      fail "$suite: no restart notice on $name: $(cat "$dir/apt.out")"
     on_machine "$name" duetctl upgrade
-    [ "$(node_pid "$name")" != "$before" ] || fail "$suite: $name is as before"
+    [ "$(node_pid "$name")" != "$before" ] ||
+      fail "$suite: the node on $name was not restarted"
   done
   end_load
   [ "$(on_machine alpha bash -c "$ctl status --json" |
@@ -208,7 +211,7 @@ removal ()
 {
   local name purge='apt-get purge -y -q nbdkit-plugin-duet duet-tools'
   ! on_machine alpha bash -c "$purge" > "$dir/apt.out" 2>&1 ||
-    fail "$suite: removed under its clients"
+    fail "$suite: the packages were removed while in use"
   grep 'not removed, because it is in use' "$dir/apt.out" > /dev/null ||
     fail "$suite: $(cat "$dir/apt.out")"
   both "$ctl wait insync --timeout 60"
@@ -221,10 +224,10 @@ removal ()
     test -s /var/lib/duet/disk.img
     test -s /etc/duet/disk.psk
     test -z "$(find /etc/systemd -name "duet*")"'
-  say 'purged: volumes, configuration and keys are there, links are not'
+  say 'purged: volumes, configuration and keys remain, unit links are removed'
 }
 
-# The number that the user had is somebody else's now.
+# Reinstalls duet after its old UID was given to another user.
 other_number ()
 {
   both '
@@ -236,7 +239,7 @@ other_number ()
     test "$(id -u duet)" != "$old"
     systemctl enable -q --now duet@disk'
   both "$ctl wait insync --timeout 60"
-  say 'installed again, the user has another number: runs on what was there'
+  say 'reinstalled with another UID: the nodes run with the existing data'
 }
 
 from_sources ()
