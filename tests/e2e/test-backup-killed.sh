@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# When duetctl backup is killed, its qemu-nbd ends, too, even if it has no
-# client yet: it would keep the file locked, and no later run could go on.  The
-# same command at once waits for that end; beside a living one it is refused.
+# When duetctl backup is killed, its qemu-nbd exits too, even if it has no
+# client yet.  Otherwise qemu-nbd would keep the file locked, and no later run
+# could resume.  A run that starts right after the kill waits for that exit.  A
+# second run is refused while the first one is alive.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -31,7 +32,7 @@ server=$(cat "$dir/server")
 tracked+=("$server")
 is_alive "$server"
 kill -KILL "$begun"
-wait_for 10 "! is_alive $server" || fail 'qemu-nbd is left'
+wait_for 10 "! is_alive $server" || fail 'qemu-nbd is still running'
 
 backup=("$DUETCTL" backup --from="$(node_uri a)" --from="$(node_uri b)")
 for again in {1..4}; do
@@ -39,10 +40,10 @@ for again in {1..4}; do
   begun=$!
   tracked+=("$begun")
   wait_for 20 "[ \$(stat -c %s '$dir/two.qcow2.part') -gt 1000000 ]" ||
-    fail 'it did not begin'
+    fail 'the backup did not start'
   if [ "$again" = 1 ]; then
     ! "${backup[@]}" day "$dir/two.qcow2" > "$dir/says" 2>&1 ||
-      fail 'two write one file'
+      fail 'two backups write to the same file'
     grep -q 'part is in use: another duetctl' "$dir/says" ||
       fail "$(cat "$dir/says")"
   fi
@@ -51,7 +52,7 @@ done
 "${backup[@]}" day "$dir/two.qcow2" > "$dir/says" 2>&1 ||
   fail "$(cat "$dir/says")"
 
-# At any moment of its start.
+# Kill duetctl at many different moments of its startup.
 for i in {1..40}; do
   "${backup[@]}" --rate=1M day "$dir/any.qcow2" > "$dir/first" 2>&1 &
   begun=$!
@@ -60,4 +61,5 @@ for i in {1..40}; do
   kill -KILL "$begun"
   wait "$begun" 2> /dev/null || true
 done
-wait_for 10 "! pgrep -f 'qemu-nbd.*$dir/any'" || fail 'a qemu-nbd is left'
+wait_for 10 "! pgrep -f 'qemu-nbd.*$dir/any'" ||
+  fail 'a qemu-nbd is still running'

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Snapshots and their backups may have a time as their name, with a colon, also
-# as relative file names, and the files work after they were moved.  A volume of
-# any size is restored in place from them.
+# The name of a snapshot or backup may be a timestamp with a colon, even as a
+# relative file name.  The backup files still work after they were moved.  A
+# volume whose size is no multiple of 512 can be restored in place from them.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -17,7 +17,7 @@ backup ()
     > "$dir/says" 2>&1
 }
 
-# As duetctl(1) has it.
+# The restore command from duetctl(1).
 restore ()
 {
   nbdcopy -- [ nbdkit --filter=truncate nbd \
@@ -44,29 +44,32 @@ mv "$dir/made" "$dir/mo:ved"
 cd "$dir/mo:ved" || exit
 qemu-img info --backing-chain "./$second.qcow2" > "$dir/info"
 qemu-img convert -O raw "./$second.qcow2" "$dir/restored.raw"
-cmp -n "$SIZE" "$dir/restored.raw" "$dir/second.raw" || fail 'restored wrong'
+cmp -n "$SIZE" "$dir/restored.raw" "$dir/second.raw" ||
+  fail 'the restored image differs'
 
 nbdsh "$proxy_uri" 'h.pwrite(b"x" * 9000001, 0)'
 restore
 nbdcopy "$disk" "$dir/now.raw"
-cmp "$dir/now.raw" "$dir/second.raw" || fail 'the volume is restored wrong'
+cmp "$dir/now.raw" "$dir/second.raw" || fail 'the restored volume differs'
 
-# In a volume that has grown since, the rest is zeros.
+# If the volume has grown since the backup, the restore zeroes the added part.
 ctl a resize 9M || fail "$(cat "$dir/says")"
 wait_for 10 "[ \"\$(nbdinfo --size '$disk')\" = 9437184 ]"
 nbdsh "$disk" 'h.pwrite(b"x" * 9437184, 0)'
 qemu-img convert -n -O raw "./$second.qcow2" "$disk"
 nbdcopy "$disk" "$dir/now.raw"
-cmp -n "$SIZE" "$dir/now.raw" "$dir/second.raw" || fail 'restored wrong by qemu'
+cmp -n "$SIZE" "$dir/now.raw" "$dir/second.raw" ||
+  fail 'the volume differs after a restore by qemu-img'
 restore
 nbdcopy "$disk" "$dir/now.raw"
 truncate -s 9M "$dir/second.raw"
-cmp "$dir/now.raw" "$dir/second.raw" || fail 'the end is not zeros'
+cmp "$dir/now.raw" "$dir/second.raw" || fail 'the added part is not zeroed'
 
-# Without the older file.
+# After a rebase, the incremental file no longer needs the older file.
 qemu-img rebase -f qcow2 -b '' "./$second.qcow2"
 rm "$first.qcow2"
 qemu-img convert -O raw "./$second.qcow2" "$dir/restored.raw"
-cmp -n "$SIZE" "$dir/restored.raw" "$dir/second.raw" || fail 'rebased wrong'
+cmp -n "$SIZE" "$dir/restored.raw" "$dir/second.raw" ||
+  fail 'the rebased image differs'
 cd "$top" || exit
 ctl a snapshot delete "$first" || fail "$(cat "$dir/says")"

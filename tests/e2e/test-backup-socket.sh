@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl -s SOCKET backup, and a rollback, need no --from: the node tells where
-# it serves NBD, on TCP, on a unix socket, and with TLS.
+# With -s SOCKET, duetctl backup and snapshot rollback need no --from, because
+# the node reports its NBD address.  This works with TCP, with a unix socket and
+# with TLS.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 . tests/e2e/tls-functions.sh
@@ -11,13 +12,14 @@ SIZE=8M
 psktool -u me -p "$dir/keys.psk" > /dev/null 2>&1
 secure=(--tls=require --tls-psk="$dir/keys.psk")
 
-# backup_at NAME: by its control socket alone; it is the volume.
+# backup_at NAME: makes a backup, given only the control socket of node NAME.
+# The backup must equal the node's data file.
 backup_at ()
 {
   ctl "$1" backup "$snapshot" "$dir/$snapshot-$1.qcow2" ||
     fail "$(cat "$dir/says")"
   qemu-img compare -f qcow2 -F raw "$dir/$snapshot-$1.qcow2" "$dir/$1.img" \
-    > /dev/null || fail "the backup by $1 is wrong"
+    > /dev/null || fail "the backup from node $1 differs"
 }
 
 start_node a
@@ -31,7 +33,8 @@ backup_at b
 node_status b '.nbd[]' | grep -q "^nbds://me@127.0.0.1:${nbd_port[b]}/" ||
   fail "$(node_status b .nbd)"
 
-# With certificates it needs the authority's, which lies beside the server's.
+# With certificates, duetctl needs the CA certificate.  It is in the same folder
+# as the server's certificate.
 stop_node b
 new_pki
 start_node b --tls=require --tls-certificates="$dir/pki"

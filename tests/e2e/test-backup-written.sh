@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl backup --since refuses to put an increment on top of a backup that was
-# written to after it was finished, or whose chain has such a file, and says
-# what to do.  A backup that was only read is accepted, and so is a file of the
-# first releases, which does not record writes.
+# duetctl backup --since refuses a base if any file of its chain was modified
+# after that backup had finished.  The message says what to do.  A base that was
+# only read is accepted.  So is a file from the first releases, which does not
+# record writes.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -16,15 +16,16 @@ backup ()
     > "$dir/says" 2>&1
 }
 
-# refused FILE: an increment since day1, because of FILE.
+# refused FILE: a backup since day1 must be refused, because FILE was modified.
 refused ()
 {
-  ! backup --since=day1 day2 "$dir/day2.qcow2" || fail "$1 was written to"
+  ! backup --since=day1 day2 "$dir/day2.qcow2" ||
+    fail "the modified $1 was accepted"
   grep -q "$1.qcow2 was written to after it was finished" "$dir/says" ||
     fail "$(cat "$dir/says")"
   grep -q 'Make a full backup, without --since' "$dir/says" ||
     fail "$(cat "$dir/says")"
-  [ ! -e "$dir/day2.qcow2.part" ] || fail 'something is left'
+  [ ! -e "$dir/day2.qcow2.part" ] || fail 'a .part file remains'
 }
 
 start_node a
@@ -39,7 +40,7 @@ backup --since=day0 day1 "$dir/day1.qcow2" || fail "$(cat "$dir/says")"
 mkdir "$dir/whole"
 cp "$dir"/day?.qcow2 "$dir/whole"
 
-# A virtual machine, say, that writes one sector and ends, or dies.
+# A program, such as a virtual machine, writes one sector and exits or crashes.
 for file in day0 day1; do
   qemu-io -f qcow2 -c 'write -P 1 5M 512' "$dir/$file.qcow2" > /dev/null
   refused "$file"
@@ -50,11 +51,12 @@ for file in day0 day1; do
   cp "$dir/whole/$file.qcow2" "$dir"
 done
 mv "$dir/day0.qcow2" "$dir/elsewhere"
-! backup --since=day1 day2 "$dir/day2.qcow2" || fail 'a file is missing'
+! backup --since=day1 day2 "$dir/day2.qcow2" ||
+  fail 'a chain with a missing file was accepted'
 grep -q 'keep all files of a chain' "$dir/says" || fail "$(cat "$dir/says")"
 mv "$dir/elsewhere" "$dir/day0.qcow2"
 
-# As the first releases labelled it.
+# Recreate the bitmap as the first releases did: disabled.
 name=$(qemu-img info --output=json "$dir/day0.qcow2" |
        jq -r '."format-specific".data.bitmaps[0].name')
 qemu-img bitmap --remove --add --disable -g 64M "$dir/day0.qcow2" "$name"
@@ -63,9 +65,10 @@ qemu-img rebase -u -f qcow2 -F qcow2 -b day0.qcow2 "$dir/day1.qcow2"
 backup --since=day1 day2 "$dir/day2.qcow2" || fail "$(cat "$dir/says")"
 nbdcopy "$(node_uri a)/snapshot/day2" "$dir/day2.raw"
 qemu-img compare "$dir/day2.qcow2" "$dir/day2.raw" > /dev/null ||
-  fail 'day2 is restored wrong'
+  fail 'the backup of day2 differs'
 
-# A rebase writes, and changes nothing of the content, which the user can say.
+# A rebase writes to the file but preserves the content.  The user confirms this
+# by clearing the bitmap.
 qemu-img rebase -f qcow2 -b '' "$dir/day1.qcow2"
 rm "$dir/day2.qcow2"
 refused day1
@@ -74,4 +77,4 @@ name=$(qemu-img info --output=json "$dir/day1.qcow2" |
 qemu-img bitmap --clear "$dir/day1.qcow2" "$name"
 backup --since=day1 day2 "$dir/day2.qcow2" || fail "$(cat "$dir/says")"
 qemu-img compare "$dir/day2.qcow2" "$dir/day2.raw" > /dev/null ||
-  fail 'day2 is restored wrong on top of a file that was rebased'
+  fail 'the backup of day2 differs when its base was rebased'

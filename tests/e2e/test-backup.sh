@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl backup: one full and five incremental files, of which qemu-img alone
-# restores each state byte by byte; an increment takes what was written, no
-# more, and goes on where it was interrupted.
+# duetctl backup makes one full and five incremental backups, and qemu-img alone
+# restores each of them byte for byte.  An incremental backup copies only the
+# changed data.  An interrupted backup resumes where it stopped.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -25,7 +25,7 @@ for i in {0..5}; do
   ctl a snapshot create "day$i" || fail "$(cat "$dir/says")"
   backup ${last:+--since="$last"} "day$i" "$dir/chain/day$i.qcow2" ||
     fail "$(cat "$dir/says")"
-  # All that the incremental chain needs is the list of changes.
+  # The next incremental backup needs only the snapshot's list of changes.
   [ -z "$last" ] || ctl b snapshot release "$last" || fail "$(cat "$dir/says")"
   nbdcopy "$(node_uri a)/snapshot/day$i" "$dir/day$i.raw"
   last=day$i
@@ -40,43 +40,45 @@ done
 for i in {0..5}; do
   qemu-img check -q "$dir/chain/day$i.qcow2"
   qemu-img convert -O raw "$dir/chain/day$i.qcow2" "$dir/restored.raw"
-  cmp "$dir/restored.raw" "$dir/day$i.raw" || fail "day$i is restored wrong"
+  cmp "$dir/restored.raw" "$dir/day$i.raw" || fail "the backup of day$i differs"
 done
 [ "$(stat -c %s "$dir/chain/day5.qcow2")" -lt 4000000 ] ||
-  fail 'an increment copies what was not written'
+  fail 'an incremental backup copies unchanged data'
 
-# Interrupted, and again.
+# Interrupt a backup, then resume it.
 "$DUETCTL" backup "${from[@]}" --rate=8M day5 "$dir/again.qcow2" &
 begun=$!
 tracked+=("$begun")
-wait_for 20 "[ -e '$dir/again.qcow2.part.state' ]" || fail 'nothing is noted'
+wait_for 20 "[ -e '$dir/again.qcow2.part.state' ]" ||
+  fail 'no checkpoint was saved'
 [ "$(cut -d ' ' -f 19 "/proc/$begun/stat")" = 19 ] ||
-  fail 'it has not the least priority'
+  fail 'the backup does not run at nice 19'
 kill -KILL "$begun"
 wait "$begun" 2> /dev/null || true
-[ ! -e "$dir/again.qcow2" ] || fail 'it was too fast'
+[ ! -e "$dir/again.qcow2" ] || fail 'the backup finished before the kill'
 wait_for 10 "qemu-img info '$dir/again.qcow2.part'"
 backup day5 "$dir/again.qcow2" || fail "$(cat "$dir/says")"
 grep -q 'qcow2: [12]\?[0-9.]* MiB of 96 MiB' "$dir/says" ||
-  fail "it began anew: $(cat "$dir/says")"
+  fail "the backup started over: $(cat "$dir/says")"
 qemu-img compare "$dir/again.qcow2" "$dir/day5.raw" > /dev/null ||
-  fail 'what was interrupted is wrong'
+  fail 'the resumed backup differs'
 
-# What does not fit is refused, and nothing is left.
+# Invalid requests are refused and leave no files behind.
 ! backup day5 "$dir/again.qcow2" || fail 'a file was overwritten'
 grep -q 'already exists' "$dir/says"
-! backup --since=day4 day5 "$dir/x.qcow2" || fail 'it has no base'
+! backup --since=day4 day5 "$dir/x.qcow2" ||
+  fail 'a backup without its base succeeded'
 grep -q 'has to be the backup of day4' "$dir/says"
 cp "$dir/chain/day0.qcow2" "$dir/day4.qcow2"
-! backup --since=day4 day5 "$dir/x.qcow2" || fail 'a wrong base was taken'
+! backup --since=day4 day5 "$dir/x.qcow2" || fail 'a wrong base was accepted'
 grep -q "is not a finished backup of this volume's snapshot day4" "$dir/says"
-! backup day9 "$dir/x.qcow2" || fail 'there is no day9'
+! backup day9 "$dir/x.qcow2" || fail 'a backup of a missing snapshot succeeded'
 grep -q 'no node can read the snapshot day9' "$dir/says" ||
   fail "$(cat "$dir/says")"
 kill_node b
-! backup day9 "$dir/x.qcow2" || fail 'there is no day9'
+! backup day9 "$dir/x.qcow2" || fail 'a backup of a missing snapshot succeeded'
 grep -q 'no node can read the snapshot day9' "$dir/says" ||
-  fail "a node has answered: $(cat "$dir/says")"
+  fail "wrong message while one node is down: $(cat "$dir/says")"
 start_node b
 wait_insync
-[ ! -e "$dir/x.qcow2.part" ] || fail 'something is left'
+[ ! -e "$dir/x.qcow2.part" ] || fail 'a .part file remains'

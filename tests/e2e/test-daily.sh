@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Daily operation in random order: writes, trims, growth, crashes, snapshots,
-# interrupted backups, nightly backups by a clock that jumps, rollbacks.  What
-# is read and restored is what was written, and no backup is refused.
-# SEED= and STEPS= choose another run; `make daily` runs for longer.
+# Runs everyday operations in random order: writes, trims, resizes, crashes,
+# snapshots, interrupted backups, nightly backups with a clock that jumps, and
+# rollbacks.  Reads and restores must return the written data, and no backup may
+# be refused.  SEED= and STEPS= select another run; `make daily` runs for
+# longer.
 . "$(dirname "$0")/functions.sh"
 
 require_command qemu-img qemu-nbd

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# ext4 on /dev/nbd0 is snapshotted ten times while it is written to, by fio with
-# verification among others, and the nodes are killed in turn.  Each snapshot
-# reads the same on both nodes, and is what a pulled plug would leave: the
-# journal is replayed, and nothing is wrong.  Of a full backup and five
-# incremental ones qemu-img restores each state byte by byte.
+# Ten snapshots are taken of ext4 on /dev/nbd0, while fio (with verification)
+# and other programs write, and the nodes are killed in turn.  Each snapshot is
+# equal on both nodes.  Each is crash-consistent: after a journal replay, the
+# file system has no errors.  qemu-img restores one full and five incremental
+# backups byte for byte.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/kernel-functions.sh
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The nightly backup goes on with the files of its first version.  If the clock
-# is years ahead one night, and years behind another, each backup is kept and
-# can be restored, and the oldest go first.
+# The nightly backup continues a chain that the script's first version began.
+# The clock is years ahead on one night and years behind on another.  Each
+# backup is still kept and can be restored, and the oldest are deleted first.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/nightly-functions.sh
 
@@ -21,15 +21,15 @@ nbdcopy "$(node_uri a)" "$dir/$first.qcow2.raw"
 for CLOCK in 2036-12-02 2016-12-03 2026-12-04; do
   export CLOCK
   tonight "${CLOCK:2:1}"
-  [[ $newest = *"$CLOCK"* ]] || fail "$newest does not tell its date"
+  [[ $newest = *"$CLOCK"* ]] || fail "the date is missing in $newest"
 done
 expect_backups 4
 [ "$(find "$dir/nightly/$first" -name '*.qcow2' | wc -l)" = 2 ] ||
-  fail "the first chain does not go on: $(find_backups)"
+  fail "the first chain was not continued: $(find_backups)"
 restore_all
 CLOCK=2026-12-05
 tonight 5
 expect_backups 3
-[ ! -e "$dir/nightly/$first" ] || fail 'the oldest chain is left'
+[ ! -e "$dir/nightly/$first" ] || fail 'the oldest chain was not deleted'
 expect_snapshot
 restore_all

@@ -15,7 +15,7 @@ refuses ()
 start_volume
 rmdir "$dir/nightly"
 refuses disk 'nightly does not exist: mount its disk'
-[ ! -e "$dir/nightly" ] || fail 'it has made the folder'
+[ ! -e "$dir/nightly" ] || fail 'the backup created the folder'
 mkdir "$dir/nightly"
 tonight 1
 expect_snapshot
@@ -23,7 +23,7 @@ expect_snapshot
 mv "$dir/nightly" "$dir/unmounted"
 mkdir "$dir/nightly"
 refuses disk 'nightly is empty, but disk has had backups: mount their disk'
-rmdir "$dir/nightly" || fail 'it has left something there'
+rmdir "$dir/nightly" || fail 'the backup left files in the folder'
 mv "$dir/unmounted" "$dir/nightly"
 
 cp "$dir/conf/disk.conf" "$dir/conf/other.conf"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A nightly backup is killed in the middle, as by a power cut.  The next one
-# deletes the files and the snapshot that are left of it.
+# A nightly backup is killed halfway, as by a power cut.  The next run deletes
+# the leftover files and snapshot.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/nightly-functions.sh
 
@@ -11,7 +11,7 @@ nbdsh "$(node_uri a)" 'h.pwrite(os.urandom(12 << 20), 0)'
 PER_CHAIN=1 CHAINS=4
 tonight 1
 
-# A limit, so that there is a middle.
+# Limit the rate, so that the backup can be killed halfway.
 cat > "$dir/bin/duetctl" << END
 #!/bin/sh
 [ "\$1" != backup ] || set -- "\$@" --rate=1M
@@ -24,16 +24,17 @@ night=$!
 tracked+=("$night")
 wait_for 20 'socket=$(ss -xlpH | grep "pid=$(pgrep -g "$night" qemu-nbd),")' ||
   fail "$(cat "$dir/says")"
-# libnbd's folder, which it cannot remove any more.
+# The killed backup cannot remove libnbd's temporary folder, so the test does.
 socket=$(grep -o '/tmp/libnbd[^/]*' <<< "$socket")
 at_exit "rm -r '$socket'"
-! back_up disk || fail 'two at the same time'
+! back_up disk || fail 'two backups ran at the same time'
 grep -q 'another backup to .* is running' "$dir/says" ||
   fail "$(cat "$dir/says")"
 kill -KILL -- "-$night"
 wait_for 10 '! pgrep -g "$night"'
 rm "$dir/bin/duetctl"
-find "$dir/nightly" -name '*.part' | grep -q . || fail 'not in the middle'
+find "$dir/nightly" -name '*.part' | grep -q . ||
+  fail 'the backup was not killed halfway'
 
 tonight 2
 left=$(find "$dir/nightly" -name '*.part*')

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The nightly backup makes chains and deletes old ones.  A night that fails
-# leaves nothing; when an increment fails, a full backup begins a new chain.
+# The nightly backup creates chains and deletes old ones.  A failed run leaves
+# nothing behind.  If an incremental backup fails, a full backup starts a new
+# chain.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/nightly-functions.sh
 
@@ -15,8 +16,9 @@ expect_snapshot
 
 ln -s /bin/false "$dir/bin/qemu-img"
 before=$(cd "$dir/nightly" && find . | sort)
-! back_up disk || fail 'it has not failed'
-[ "$(cd "$dir/nightly" && find . | sort)" = "$before" ] || fail 'files are left'
+! back_up disk || fail 'the backup succeeded without a working qemu-img'
+[ "$(cd "$dir/nightly" && find . | sort)" = "$before" ] ||
+  fail 'the failed backup left files behind'
 rm "$dir/bin/qemu-img"
 expect_snapshot
 tonight 4
@@ -31,7 +33,7 @@ ctl a snapshot delete "$(basename "$newest" .qcow2)" ||
 tonight 6
 restore_all
 
-# An older file of the chain is lost: no increment can go on top of it.
+# An older file of the chain is lost, so the chain cannot be continued.
 PER_CHAIN=7
 tonight 7
 tonight 8

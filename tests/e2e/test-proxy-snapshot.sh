@@ -42,22 +42,24 @@ try_proxy ()
   nbdinfo --list "$proxy_uri" > "$dir/list"
   grep -q "^export=\"snapshot/$name\":" "$dir/list" || fail "$(cat "$dir/list")"
   grep -q '^export="":' "$dir/list" || fail "$(cat "$dir/list")"
-  ! grep -q released "$dir/list" || fail 'it has no content'
-  qemu-img info "$(snapshot_uri "$name")" | grep -q '48 MiB' || fail 'no info'
+  ! grep -q released "$dir/list" || fail 'a released snapshot is listed'
+  qemu-img info "$(snapshot_uri "$name")" | grep -q '48 MiB' ||
+    fail 'qemu-img info shows the wrong size'
   nbdcopy "$(snapshot_uri "$name")" "$dir/copy.raw"
   cmp "$dir/copy.raw" "$dir/old.raw"
 
-  # It may not be written, and another name is not the volume.
+  # A snapshot is read-only.  An unknown snapshot name does not open the volume.
   ! nbdsh "$(snapshot_uri "$name")" 'h.set_strict_mode(0); h.pwrite(b"x", 0)' \
-    2> /dev/null || fail 'it was written'
+    2> /dev/null || fail 'a snapshot was written'
   ! qemu-img info "$(snapshot_uri none)" > "$dir/says" 2>&1 ||
-    fail 'what is it?'
+    fail 'a snapshot that does not exist was opened'
   [ "$PROXY" = plugin ] ||
     grep -q 'no readable snapshot "none"' "$dir/says" ||
     fail "$(cat "$dir/says")"
-  grep -q 'none' "$dir/proxy.log" || fail 'the log does not name it'
+  grep -q 'none' "$dir/proxy.log" ||
+    fail 'the log does not name the missing snapshot'
   ! nbdinfo "$(snapshot_uri "$(printf %300s "" | tr ' ' x)")" 2> /dev/null ||
-    fail 'what is it?'
+    fail 'a snapshot that does not exist was opened'
 
   # duetctl backup needs no more than the socket, also for an increment.
   rm -f "$dir"/*.qcow2
@@ -72,7 +74,7 @@ try_proxy ()
   tracked+=("$reader")
   if [ "$PROXY" = program ]; then
     wait_for 20 "[ -e '$dir/reads' ]" || fail 'nothing is read'
-    "$BUILD/duetproxy" --reload="${pid[proxy]}" || fail 'no new process'
+    "$BUILD/duetproxy" --reload="${pid[proxy]}" || fail 'the reload failed'
   fi
   for victim in a b a; do
     rm -f "$dir/reads"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# After a rollback to a snapshot from before a resize, the volume has the size
-# of that time, on both nodes and for the same proxy, also after restarts; and
-# it can grow again.
+# A rollback to a snapshot from before a resize restores the old size.  Both
+# nodes and the running proxy have that size, also after the nodes are
+# restarted.  The volume can then grow again.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -16,7 +16,7 @@ rollback ()
     fail "$(cat "$dir/says")"
 }
 
-# has_size MIB: both nodes say so, and clients of the proxy see it.
+# has_size MIB: waits until both nodes and the proxy report this size.
 has_size ()
 {
   local node
@@ -31,7 +31,7 @@ has_size ()
 is_now ()
 {
   nbdcopy "$proxy_uri" "$dir/now.raw"
-  cmp "$dir/now.raw" "$1" || fail "the volume is not $1"
+  cmp "$dir/now.raw" "$1" || fail "the volume differs from $1"
 }
 
 start_node a
@@ -42,7 +42,7 @@ wait_insync
 nbdcopy "$proxy_uri" "$dir/small.raw"
 ctl a snapshot create small || fail "$(cat "$dir/says")"
 
-# The growth is large, and hardly used: it is not read.
+# The added range is large and almost empty.  The rollback must not read it all.
 ctl a resize 64G || fail "$(cat "$dir/says")"
 wait_for 10 "[ \"\$(nbdinfo --size '$proxy_uri')\" = $((64 << 30)) ]"
 nbdsh "$proxy_uri" 'h.pwrite(os.urandom(1 << 20), 5 << 20)
@@ -56,9 +56,9 @@ grep -q 'has 16 MiB again' "$dir/says" || fail "$(cat "$dir/says")"
 has_size 16
 is_now "$dir/small.raw"
 ! nbdsh "$proxy_uri" 'h.set_strict_mode(0); h.pwrite(b"x" * 512, 16 << 20)' \
-  2> /dev/null || fail 'a client writes behind the end'
+  2> /dev/null || fail 'a client can write beyond the end'
 
-# A snapshot has this size, too; the nodes are restarted; one was away.
+# A new snapshot has the smaller size too.  The size survives a restart.
 ctl a snapshot create after || fail "$(cat "$dir/says")"
 [ "$(nbdinfo --size "$(node_uri b)/snapshot/after")" = $((16 * mib)) ] ||
   fail 'the snapshot is larger than the volume'
@@ -73,7 +73,7 @@ is_now "$dir/small.raw"
 grep -q 'has shrunk from 64 GiB to 16 MiB' "$dir"/[ab].log ||
   fail 'no log reports the smaller size'
 
-# It grows again, within its copies, and there are zeros.
+# The volume grows again, within its data files.  The added range is zeros.
 wait_primary
 ctl "$first" resize 24M || fail "$(cat "$dir/says")"
 has_size 24
@@ -82,7 +82,7 @@ truncate -s 24M "$dir/grown.raw"
 is_now "$dir/grown.raw"
 ctl_refused 'can only grow' "$first" resize 20M
 
-# Back to what was before, with its size; one node misses that.
+# Undo the rollback while b is down.  b gets the large size when it returns.
 [ "$first" = a ] || ctl a switchover || fail "$(cat "$dir/says")"
 wait_state a primary
 kill_node b

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The disk that the volume and its snapshots share gets full, by what snapshots
-# keep or by the volume itself: the snapshots are given up, and say so, and no
-# write fails.
+# The disk that holds the volume and its snapshots runs full, through snapshot
+# data or through the volume's own data.  The node drops the snapshots and
+# reports them as lost.  No write fails.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -12,7 +12,8 @@ mkdir "$dir/disk"
 mount -t tmpfs -o size=20M none "$dir/disk" 2> /dev/null || skip 'no mount here'
 at_exit 'umount "$dir/disk"'
 
-# lost NAME: it is lost for want of space, and the status warns.
+# lost NAME: checks that the snapshot NAME was lost for lack of space, and that
+# the status has a warning.  Then deletes the snapshot.
 lost ()
 {
   wait_for 10 "node_status a '.warnings[]' | grep 'snapshots of this node'" ||
@@ -29,20 +30,20 @@ ctl a snapshot create first || fail "$(cat "$dir/says")"
 nbdsh "$(node_uri a)" 'h.pwrite(b"2" * 12582912, 0)'
 lost first
 
-# Here old content fits, and what the volume still wants does not.
+# Here the snapshot's data fits, but later writes to the volume's holes do not.
 nbdsh "$(node_uri a)" 'h.trim(10485760, 6291456)'
 ctl a snapshot create second || fail "$(cat "$dir/says")"
 nbdsh "$(node_uri a)" 'h.pwrite(b"3" * 6291456, 0)
 assert h.pread(1, 0) == b"3"'
 nbdcopy "$(node_uri a)/snapshot/second" "$dir/second"
 cmp -n 6291456 "$dir/second" <(head -c 6291456 /dev/zero | tr '\0' 2) ||
-  fail 'second is not as it was'
+  fail 'the snapshot "second" has changed'
 nbdsh "$(node_uri a)" '
 h.pwrite(b"4" * 10485760, 6291456)
 assert h.pread(16777216, 0) == b"3" * 6291456 + b"4" * 10485760'
 lost second
 
-# A rollback would lose them on its way: it is not begun.
+# A rollback that would fill the disk and lose the snapshots is refused.
 nbdsh "$(node_uri a)" 'h.trim(6291456, 10485760)'
 ctl a snapshot create third || fail "$(cat "$dir/says")"
 nbdsh "$(node_uri a)" 'h.pwrite(b"5" * 6291456, 0)'

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Snapshots are made at either node while a client writes and the nodes are
-# killed in turn: each has the same content on both, which is what the volume
-# held at one moment; a backup serves them though it refuses the volume.
+# Snapshots are created on either node while a client writes and the nodes are
+# killed in turn.  Each snapshot is a point-in-time image of the volume, and is
+# equal on both nodes.  The backup serves snapshots, although it refuses clients
+# of the volume.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -10,7 +11,7 @@ require_command nbdcopy qemu-img
 SIZE=16M
 blocks=1024
 
-# Write after write, each to another block, with its number in it.
+# Writes one block at a time.  Each block is filled with the write's number.
 write_numbers ()
 {
   nbdsh "$proxy_uri" "
@@ -20,7 +21,7 @@ while not os.path.exists('$dir/enough'):
     h.pwrite(i.to_bytes(8, 'little') * 512, i * 37 % $blocks * 4096)"
 }
 
-# The file has all writes up to some number, and none after it.
+# one_moment FILE: FILE must have all writes up to some number, and none after.
 one_moment ()
 {
   /usr/bin/python3 - "$1" << END
@@ -79,26 +80,27 @@ for name in $("$DUETCTL" -s "$dir/a.ctl" snapshot list --json |
     one_moment "$dir/$name.$node"
     found=$((found + 1))
   done
-  [ "$found" -gt 0 ] || fail "nobody has $name"
+  [ "$found" -gt 0 ] || fail "neither node has $name"
   [ "$found" = 1 ] || cmp "$dir/$name.a" "$dir/$name.b" ||
     fail "$name differs"
   both=$((both + found - 1))
 done
 [ "$both" -ge 9 ] || fail "only $both snapshots on both nodes"
 
-# The backup refuses the volume itself, and nobody writes to a snapshot.
+# The backup refuses clients of the volume itself.  Snapshots are read-only.
 wait_primary
-! nbdinfo "$(node_uri "$second")" > "$dir/says" 2>&1 || fail 'a backup serves'
+! nbdinfo "$(node_uri "$second")" > "$dir/says" 2>&1 ||
+  fail 'the backup serves the volume'
 qemu-img convert -O qcow2 "$(node_uri "$second")/snapshot/s9" "$dir/s9.qcow2"
 qemu-img compare "$dir/s9.qcow2" "$dir/s9.$second"
 ! nbdsh "$(node_uri "$second")/snapshot/s9" 'h.pwrite(b"x", 0)' 2> /dev/null ||
   fail 'a snapshot was written'
 
-# Deleted at one, gone at both; what they had is freed.
+# Deleting a snapshot on one node removes its files on both nodes.
 for name in $("$DUETCTL" -s "$dir/a.ctl" snapshot list --json |
               jq -r '.snapshots[].name'); do
   ctl "$first" snapshot delete "$name" || fail "$(cat "$dir/says")"
 done
 wait_for 10 '[ "$(ls "$dir/a.img.snapshots" "$dir/b.img.snapshots" |
-                  grep -c old)" = 0 ]' || fail 'files are left'
+                  grep -c old)" = 0 ]' || fail 'snapshot files remain'
 identical
