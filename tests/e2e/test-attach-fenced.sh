@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# With clients=one, an attached device repeats no write that another host has
-# overwritten meanwhile.  It gets errors, also after its proxy and the process
-# that keeps it attached were killed, until it is attached again.
+# With clients=one, an attached device does not resend a write over data that
+# another host has written in the meantime.  The device gets I/O errors until it
+# is attached again.  This also holds after its proxy and its attach process
+# were killed.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 . tests/e2e/http-functions.sh
@@ -25,7 +26,7 @@ kill_node b CONT
 start_proxy_to beta "$(node_uri a)" "$(node_uri b)" -- state="$dir/beta.state"
 nbdsh "$(proxy_uri_of beta)" 'h.pwrite(b"X" * 4096, 0)'
 
-# The kernel sends it again.
+# The kernel resends the write.
 start_proxy state="$dir/alpha.state"
 await 'disk: /dev/nbd1 is connected again after .* s'
 ask_kernel resend
@@ -40,7 +41,8 @@ await 'write 0 failed: 5'
 nbdsh "$(proxy_uri_of beta)" 'assert h.pread(4096, 0) == b"X" * 4096'
 
 ask_kernel detach
-wait_for 20 '! is_alive "$attachment"' || fail 'it does not end'
+wait_for 20 '! is_alive "$attachment"' ||
+  fail 'the attach process does not exit'
 start_attachment
 ask_kernel 'write 0 d'
 await 'write 0 d'

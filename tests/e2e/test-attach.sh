@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A volume that is attached to a kernel, pretended by tool-attach, loses no
-# request when the proxy is killed, and grows while it is in use.
+# An attached volume loses no request when the proxy is killed, and can grow
+# while it is in use.  tool-attach simulates the kernel.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 . tests/e2e/attach-functions.sh
@@ -10,9 +10,9 @@ start_nodes
 start_proxy state="$dir/proxy.state"
 start_attachment
 await 'disk: /dev/nbd1 is attached'
-[ "$(cat "$devices/nbd1/backend")" = duet/disk ] || fail 'the backend'
-[ "$(cat "$devices/nbd1/size")" = $((64 * 2048)) ] || fail 'the size'
-[ "$(cat "$devices/nbd1/queue/io_timeout")" = 1000 ] || fail 'io_timeout'
+[ "$(cat "$devices/nbd1/backend")" = duet/disk ] || fail 'wrong backend name'
+[ "$(cat "$devices/nbd1/size")" = $((64 * 2048)) ] || fail 'wrong device size'
+[ "$(cat "$devices/nbd1/queue/io_timeout")" = 1000 ] || fail 'wrong io_timeout'
 ask_kernel 'write 1 a' 'read 1'
 await 'write 1 a'
 await 'read 1 a'
@@ -24,9 +24,9 @@ start_proxy state="$dir/proxy.state"
 await 'write 2 b'
 await 'disk: /dev/nbd1 is connected again after .* s'
 
-# The nodes have a write that the proxy has not answered when it is killed.
-# Another client writes to the same block.  The nodes must not carry the first
-# write out after that: only the kernel may, which sends it again.
+# The proxy is killed with a write in flight to the nodes.  Another client then
+# writes to the same block.  After that, the nodes must not carry out the first
+# write, unless the kernel resends it.
 wait_insync
 kill_node a STOP
 kill_node b STOP
@@ -47,16 +47,17 @@ await 'write 3 c'
 ask_kernel 'read 3'
 await 'read 3 c'
 
-# The volume grows, while nobody uses it, and while somebody does.
+# The volume grows.  The idle device gets the new size, and its new last block
+# can be used.
 wait_primary
 ctl "$first" resize 96M || fail "$(cat "$dir/says")"
 await "disk: /dev/nbd1 has grown to $((96 << 20)) bytes"
-[ "$(cat "$devices/nbd1/size")" = $((96 * 2048)) ] || fail 'the size'
+[ "$(cat "$devices/nbd1/size")" = $((96 * 2048)) ] || fail 'wrong device size'
 last=$((96 * 256 - 1))
 ask_kernel "write $last d" "read $last"
 await "read $last d"
 
-# The process that keeps the volume attached is killed, and the proxy, too.
+# The attach process and the proxy are both killed.
 kill_attachment
 kill_nbdkit proxy
 start_proxy state="$dir/proxy.state"
@@ -66,7 +67,8 @@ await "read $last d"
 [ ! -e "$devices/nbd0/backend" ] || fail 'another device was taken'
 
 ask_kernel detach
-wait_for 20 '! is_alive "$attachment"' || fail 'it does not end'
+wait_for 20 '! is_alive "$attachment"' ||
+  fail 'the attach process does not exit'
 wait "$attachment" || fail "status $?: $(cat "$dir/attachment.log")"
 await 'disk: /dev/nbd1 was detached'
 stop_nbdkit proxy

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A client's machine dies without a word: the node and the proxy end its
-# connections, idle or with answers on the way, within two minutes.  A client
-# that lives and takes nothing for as long keeps its connection.
+# If a client's machine dies silently, the node and the proxy close its
+# connections within two minutes.  This holds for idle connections and for those
+# with unsent replies.  A live client that reads no replies for as long keeps
+# its connection.
 #
 #   clients [namespace: 10.9.0.2] -- veth -- a, proxy [namespace: 10.9.0.1]
 #   slow client: in the namespace of a, with the address 10.9.0.1
@@ -16,8 +17,8 @@ side=duet-clients-$$
 
 lay_cable $servers $side
 
-# connect NAMESPACE NAME PORT READS: a client that has asked for so many MiB,
-# and takes none of them before $dir/go is there.
+# connect NAMESPACE NAME PORT READS: starts a client that sends READS reads of 1
+# MiB.  It receives no reply until $dir/go exists.
 connect ()
 {
   ip netns exec "$1" /usr/bin/python3 - "$dir/$2" "$3" "$4" "$dir/go" \
@@ -43,7 +44,7 @@ END_OF_CLIENT
   wait_for 20 "[ -e '$dir/$2' ]" || fail "$2: $(cat "$dir/$2.log")"
 }
 
-# The connections that the dead machine has at the servers.
+# Counts the servers' connections to the dead machine.
 count_dead ()
 {
   ip netns exec $servers ss -Htn state established dst 10.9.0.2 | wc -l

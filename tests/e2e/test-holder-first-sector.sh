@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# With clients=one, a program that has read only the first sector can use the
-# volume after another host has written: so does QEMU while a machine waits for
-# its migration.  A program that has read more is refused.
+# With clients=one, a program that has read only the first sector can still use
+# the volume after another host has written.  QEMU reads like this while it
+# waits for an incoming migration.  A program that has read other sectors is
+# refused.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A host that hangs, fails or is left behind loses the volume to the other one:
-# what it still sends is refused when it wakes up, its programs get errors also
-# from a proxy that was restarted, and one command is enough to go on without
-# it.  ROUNDS=10 for more hosts that hang.
+# If the holder's host hangs or fails, the other host takes the volume over with
+# one command.  The old host's writes are refused when it resumes.  Its programs
+# get errors even after its proxy was restarted.  Set ROUNDS=10 to repeat the
+# hang more often.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/holder-functions.sh
 
 require_command mke2fs e2fsck
 
-# start_stale HOST: it writes all over the volume, many requests at a time, for
-# ever.  Each answer is a line in /tmp/answers there.
+# start_stale HOST: starts an endless writer on HOST, with 32 writes in flight
+# all over the volume.  Each reply adds a line to /tmp/answers on HOST.
 start_stale ()
 {
   cat > "$(root_of "$1")/tmp/stale.py" << 'END'
@@ -46,7 +46,7 @@ end_stale ()
   rm "$(root_of "$1")/tmp/answers"
 }
 
-# make_files: $dir/files.img is a new file system of the volume's size.
+# make_files: creates a file system of the volume's size in $dir/files.img.
 make_files ()
 {
   rm -f "$dir/files.img"
@@ -55,7 +55,7 @@ make_files ()
     fail "$(cat "$dir/out")"
 }
 
-# put_files HOST: it becomes the content of the volume, by a program there.
+# put_files HOST: copies that file system to the volume, with qemu-img on HOST.
 put_files ()
 {
   cp "$dir/files.img" "$(root_of "$1")/tmp/"
@@ -64,7 +64,7 @@ put_files ()
     > "$dir/out" 2>&1 || fail "$1: $(cat "$dir/out")"
 }
 
-# files_are_whole: on both nodes.
+# files_are_whole: checks that file system on both nodes.
 files_are_whole ()
 {
   local name
@@ -74,7 +74,7 @@ files_are_whole ()
       fail "$name: $(cat "$dir/out")"
   done
   cmp "$dir/files.img" "$hosts_dir/alpha/upper/var/lib/duet/vm.img" ||
-    fail 'other data than was written'
+    fail 'the volume differs from the written data'
   same_data
 }
 
@@ -82,7 +82,7 @@ start_hosts
 duetctl_at alpha create vm 16M --peer-via=ssh || fail "$(cat "$dir/says")"
 refused_at 7 'no such volume' alpha take other
 
-# A host hangs, and wakes up when the other one has the volume.
+# A host hangs, and resumes after the other host has taken the volume over.
 hung=alpha other=beta
 for ((round = 1; round <= ${ROUNDS:-1}; round++)); do
   start_stale "$hung"
@@ -100,8 +100,8 @@ for ((round = 1; round <= ${ROUNDS:-1}; round++)); do
   read -r hung other <<< "$other $hung"
 done
 
-# The host that uses the volume loses its power: the other one waits for a word
-# that it is off, and then has all that was acknowledged.
+# The holder's host loses power.  Writes on the other host wait until take
+# --fence confirms that the holder is off.  No acknowledged write is lost.
 write_at ()
 {
   on_machine "$1" timeout "$2" qemu-io -f raw -c "$3" \
@@ -113,7 +113,8 @@ holder_is alpha
 cut_power alpha
 wait_for 20 '[ "$(on_machine beta duetctl status vm --json |
                   jq .peer.connected)" = false ]'
-! write_at beta 3 'write -P 2 2M 1M' || fail 'it did not wait'
+! write_at beta 3 'write -P 2 2M 1M' ||
+  fail 'a write succeeded before take --fence'
 duetctl_at beta take vm --fence || fail "$(cat "$dir/says")"
 write_at beta 60 'write -P 2 2M 1M' || fail "$(cat "$dir/out")"
 write_at beta 60 'read -P 1 1M 1M' || fail "$(cat "$dir/out")"
@@ -122,8 +123,8 @@ wait_healthy
 holder_is beta
 same_data
 
-# A program that connects again by itself stays fenced, whatever happens to its
-# proxy, until it ends.
+# A program that reconnects automatically stays fenced until it exits, even if
+# its proxy is restarted.
 mkfifo "$(root_of alpha)/tmp/commands"
 disk=driver=raw,file.driver=nbd,file.reconnect-delay=30
 disk+=,file.server.type=unix,file.server.path=/run/duetproxy/vm.sock
@@ -132,7 +133,7 @@ on_machine alpha bash -c 'qemu-io --image-opts "$1" \
 exec {commands}> "$(root_of alpha)/tmp/commands"
 said=$(root_of alpha)/tmp/said
 
-# tell COMMAND ANSWER: qemu-io gets it, and says this in its next line.
+# tell COMMAND ANSWER: sends COMMAND to qemu-io, whose reply must match ANSWER.
 tell ()
 {
   local before
@@ -155,24 +156,25 @@ on_machine alpha duetctl list | grep -q 'beta since .*; alpha is refused' ||
 write_at beta 60 'read -P 3 0 4k' || fail "$(cat "$dir/out")"
 exec {commands}>&-
 
-# The volume is given back, and the next program needs nobody.
+# After a release, alpha can write without a command, even while beta is off.
 duetctl_at beta release vm || fail "$(cat "$dir/says")"
 grep -qx 'vm is free.' "$dir/says" || fail "$(cat "$dir/says")"
 holder_is null
 cut_power beta
 write_at alpha 60 'write -P 5 0 4k' || fail "$(cat "$dir/out")"
 
-# Both lose their power, and only the one returns that has not used the volume.
+# Both hosts lose power.  Only beta returns, which is not the holder.
 give_power beta
 wait_healthy
 cut_power alpha
 cut_power beta
 give_power beta
 wait_for 20 'on_machine beta duetctl status vm > /dev/null'
-! write_at beta 3 'write -P 6 0 4k' || fail 'it did not wait'
+! write_at beta 3 'write -P 6 0 4k' ||
+  fail 'a write succeeded before take --fence'
 duetctl_at beta take vm --fence || fail "$(cat "$dir/says")"
 write_at beta 60 'read -P 5 0 4k' || fail "$(cat "$dir/out")"
-! grep -i failed "$dir/out" || fail 'other data'
+! grep -i failed "$dir/out" || fail 'an acknowledged write was lost'
 write_at beta 60 'write -P 6 0 4k' || fail "$(cat "$dir/out")"
 give_power alpha
 wait_healthy

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A virtual machine that writes all the time moves between two hosts while it
-# runs, and takes the volume along without a command.  After each move, the
-# cable between the hosts breaks: the machine goes on, the other host cannot
-# write, and the copies do not diverge.  ROUNDS=10 for more moves.
+# A virtual machine that writes continuously is live-migrated between two hosts.
+# The new host becomes the holder without an admin command.  After each
+# migration, the network between the hosts is cut.  The machine keeps writing,
+# the other host cannot write, and the copies do not diverge.  Set ROUNDS=10 for
+# more migrations.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/holder-functions.sh
 . tests/e2e/counter-functions.sh
@@ -48,12 +49,12 @@ move ()
   end_machine "$1"
 }
 
-# no_write HOST: for some seconds nobody there can write.
+# no_write HOST: a write on HOST must not succeed within three seconds.
 no_write ()
 {
   ! timeout 3 qemu-io -f raw -c 'write -P 66 1M 4k' \
     "nbd+unix:///?socket=$(root_of "$1")/run/duetproxy/vm.sock" \
-    > "$dir/out" 2>&1 || fail "a write on $1: $(cat "$dir/out")"
+    > "$dir/out" 2>&1 || fail "a write on $1 succeeded: $(cat "$dir/out")"
 }
 
 start_hosts
@@ -64,7 +65,7 @@ start_machine alpha
 counts alpha vm
 holder_is alpha
 
-# The other host gets ready, and the move is called off: nothing changes.
+# The destination QEMU starts and quits without a migration.  The holder stays.
 start_machine beta -incoming tcp:0.0.0.0:4444
 counts alpha vm
 end_machine beta

@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# With clients=one, a client that writes as the newest keeps older ones out:
-# in flight, after a restart of both nodes, and when only one node is left.
-# A client that only reads disturbs nobody.
+# With clients=one, a write by the client with the newest turn (fencing token)
+# fences all older clients.  This holds for open connections, after a restart of
+# both nodes, and when only one node is left.  A client that only reads fences
+# no other client.
 . "$(dirname "$0")/functions.sh"
 
-# hosts STEP...: what proxies on two hosts say to the nodes, without their
-# second thoughts.  Each host has a state file, and keeps its connections to the
-# end of the process.  Steps are Python, with hosts alpha and beta.
+# hosts STEP...: simulates the proxies of two hosts.  They use the proxy's
+# handshake, but have none of its other logic.  Each host has a state file, and
+# stays connected until the last step.  Each STEP is Python code that uses the
+# objects alpha and beta.
 hosts ()
 {
   /usr/bin/python3 - "$dir" "$(node_uri a)" "$(node_uri b)" "$@" << 'END' ||
@@ -28,7 +30,7 @@ class Host:
         self.state.update (changed)
         json.dump (self.state, open (self.path, "w"))
 
-    # None, or why the node refuses it.
+    # Returns None on success, or the node's reason for the refusal.
     def open (self, node: str, claim: str = "") -> str | None:
         self.save (session=self.state["session"] + 1)
         name = "duet/1:%016x:%d:%s:turn=%d%s:host=%s" % (
@@ -68,7 +70,8 @@ END
     fail "hosts: $*"
 }
 
-# holder HOST [FENCED]: what both nodes say.
+# holder HOST [FENCED]: waits until both nodes report this holder and this
+# fenced host.
 holder ()
 {
   local node
@@ -87,7 +90,7 @@ hosts 'assert alpha.open ("a") is None' 'assert alpha.write (1)' \
   'assert alpha.write (2)'
 holder alpha
 
-# The machine moves: its writes on the new host end those of the old one.
+# As in a live migration, the first write on the new host fences the old host.
 hosts 'assert alpha.open ("a") is None' 'assert alpha.write (3)' \
   'assert beta.open ("a") is None' 'assert beta.write (4)' \
   'assert not alpha.write (4)' 'assert beta.reads (4, "beta")' \
@@ -95,7 +98,7 @@ hosts 'assert alpha.open ("a") is None' 'assert alpha.write (3)' \
   'assert "held_by_beta_since" in why, why'
 holder beta alpha
 
-# Neither a restart nor the loss of a node makes them forget.
+# The fence survives a restart of both nodes, and the loss of one node.
 stop_node a
 stop_node b
 start_node a clients=one
@@ -112,18 +115,18 @@ hosts 'assert " fenced " in alpha.open ("b")' 'alpha.save (turn=0)' \
   'assert alpha.reads (6, "beta")' 'assert beta.open ("b") is None' \
   'assert beta.write (7)'
 
-# It comes back as a target, and learns who holds the volume.
+# Node a returns as a resync target, and learns the current holder.
 hosts 'assert beta.open ("b") is None' 'assert beta.write (8)' \
   'assert alpha.open ("b", ":take") is None' 'assert not beta.write (9)'
 start_node a clients=one
 wait_insync
 holder alpha beta
 
-# Who takes it is newer than a client that has attached later.
+# A client that takes the volume also fences a client that connected after it.
 hosts 'beta.save (turn=0)' 'assert beta.open ("b") is None' \
   'assert alpha.open ("b", ":take") is None' 'assert not beta.write (9)'
 
-# It is released by the client that has held it, also with a newer turn.
+# The holder can release the volume, even if it has a newer turn by then.
 hosts 'alpha.save (turn=0)' 'assert alpha.open ("b", ":release") is None' \
   'assert " fenced " in beta.open ("b")'
 wait_for 10 '[ "$(node_status a .holder.host)" = null ]'

@@ -56,6 +56,6 @@ in_guest 'umount /mnt/fs'
 patience_s=120 in_guest "check_fs $type"
 in_guest 'duetctl detach disk'
 in_guest 'job_ends attachment'
-# Of the connections that were lost.
+# Allow the kernel's messages about the lost NBD connections.
 stop_guest 'block nbd[0-9]'
 stop_pair

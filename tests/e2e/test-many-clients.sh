@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# More clients come than a node has file descriptors for: who is served goes on
-# being served, the peer can come back, a proxy that returns gets in, status and
-# log say why others do not, the log stays short, and when they have gone others
-# get in.
+# More clients connect than a node has file descriptors for.  Connected clients
+# are still served, and the peer and a restarted proxy can still connect.  The
+# status and the log say why other clients are refused, and the log stays short.
+# When the excess clients have disconnected, new ones are accepted.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
 require_command prlimit
-run_in=(prlimit --nofile=60:300) # the soft limit is no limit
+run_in=(prlimit --nofile=60:300) # a node raises its soft limit
 start_node a
 start_node b
 wait_insync
@@ -17,7 +17,8 @@ start_proxy state="$dir/proxy.state"
 nbdsh "$proxy_uri" 'h.pwrite(b"x" * 512, 0)'
 wait_primary
 
-# start_hogs CODE: python that takes all places of $first and keeps them.
+# start_hogs CODE: runs the Python CODE in the background, and keeps the
+# connections that it opens.  CODE uses them to fill $first or the proxy.
 start_hogs ()
 {
   rm -f "$dir/here"
@@ -40,7 +41,9 @@ time.sleep (600)" "${nbd_port[$first]}" "$(node_uri "$first")" \
   wait_for 20 '[ -e "$dir/here" ]'
 }
 
-# proxy_returns BYTE: after a crash, to a node that has no place for others.
+# proxy_returns BYTE [COMMAND...]: kills and restarts the proxy, which must be
+# able to write although the node refuses other clients.  With COMMAND, the
+# proxy runs under COMMAND and is flooded with connections too.
 proxy_returns ()
 {
   kill_nbdkit proxy
@@ -51,7 +54,8 @@ proxy_returns ()
   nbdsh "$proxy_uri" "h.pwrite(b'$1' * 512, 0)"
 }
 
-# The program lets others in, too, when it has no place for more.
+# Uses up duetproxy's file descriptors with silent connections.  duetproxy must
+# still accept a new client afterwards.
 crowd_proxy ()
 {
   [ "$PROXY" = program ] || return 0
@@ -64,8 +68,9 @@ for i in range (30):
 
 warns () { node_status "$first" '.warnings[]' | grep -q "$1"; }
 
-# They connect, and say nothing.  Greeted or turned away: one that still waits
-# would take the proxy's place when that comes anew.
+# These clients connect and send nothing.  Wait until each has received the NBD
+# greeting or was refused.  Otherwise a queued one would take the slot that the
+# killed proxy frees.
 start_hogs '
 for i in range (200):
     hogs.append (socket.create_connection (("127.0.0.1", int (sys.argv[1]))))
@@ -88,7 +93,8 @@ lines=$(wc -l < "$dir/$first.log")
 kill "$strangers"
 wait_for 20 'nbdsh "$(node_uri "$first")" "h.pread(1, 0)"'
 
-# They are served.  The last places are not for them.
+# These clients complete the handshake.  They must not get the last slots, which
+# are reserved for proxies.
 start_hogs '
 connect_up_to (200)
 assert 20 < len (hogs) < 200, len (hogs)'
@@ -98,7 +104,7 @@ kill "$hogs"
 wait_for 20 'nbdsh "$(node_uri "$first")" "h.pread(1, 0)"'
 stop_node "$first"
 
-# There are descriptors enough, and as many connections as a node can have.
+# Now there are enough descriptors, but the node's connection limit is reached.
 start_node "$first" -t1
 start_node "$second" -t1
 wait_insync

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A backup that comes back over a slow line does not hold up the clients of the
-# primary that serves alone; and in the end both copies are the same.
+# The resync of a returning backup over a slow network does not stall the
+# clients of the solo primary.  In the end, both copies are equal.
 # shellcheck source=tests/e2e/net-functions.sh
 . "$(dirname "$0")/net-functions.sh"
 . tests/e2e/volume-functions.sh
 
-# writes SECONDS: how many a client does in that time, one after the other.
+# writes SECONDS: prints how many writes a client completes at queue depth 1.
 writes ()
 {
   nbdsh "$uri" "
@@ -28,10 +28,10 @@ start_distant b
 wait_state b syncing
 during=$(writes 2)
 [ "$(node_state a) $(node_state b)" = 'solo syncing' ] ||
-  fail "too soon: a is $(node_state a), b is $(node_state b)"
+  fail "the resync ended too soon: a is $(node_state a), b is $(node_state b)"
 echo "writes in a second: $alone alone, $((during / 2)) during the resync"
 [ "$during" -gt $((alone / 2)) ] ||
-  fail "it holds up clients: $alone writes/s before, $((during / 2)) now"
+  fail "the resync stalls clients: $alone writes/s before, $((during / 2)) now"
 line bandwidth 0
 wait_insync
 identical

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A slow line is not taken for a dead one: a frame that takes several times
-# dead= to come in gets through, and nobody changes roles.
+# A slow link is not mistaken for a dead one.  A frame that takes several times
+# dead= to arrive gets through, and the roles do not change.
 # shellcheck source=tests/e2e/net-functions.sh
 . "$(dirname "$0")/net-functions.sh"
 . tests/e2e/volume-functions.sh
@@ -20,7 +20,7 @@ wait_for 10 "node_status a .reason | grep -q 'writes wait for the peer'" ||
   fail "the status does not name the link: $(node_status a .reason)"
 wait "$writer"
 took=$(($(now_ms) - begin))
-[ "$took" -gt 2000 ] || fail "the line is not slow: $took ms"
+[ "$took" -gt 2000 ] || fail "the network is not slow enough: $took ms"
 [ "$(node_state a) $(node_state b)" = 'primary backup' ] ||
   fail "a is $(node_state a), b is $(node_state b)"
 ! grep closed "$dir/a.log" "$dir/b.log" || fail 'the link was lost'

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# What one client of duetproxy does hurts no other: one that speaks no NBD, one
-# that does not take its answers, one that leaves with writes under way, which
-# are carried out.  Nobody waits for the proxy's timer.  Options as nbdkit has
-# them: background, -r, -p.
+# One client of duetproxy cannot disturb the others.  The test has clients that
+# violate the NBD protocol, that do not read their replies, and that disconnect
+# with writes in flight.  Such writes are still carried out.  No request depends
+# on the proxy's timer.  Running in the background, -r and -p work as in nbdkit.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/proxy-functions.sh
 . tests/e2e/volume-functions.sh
-[ "$PROXY" = program ] || skip 'nbdkit has ways of its own'
+[ "$PROXY" = program ] || skip 'with the plugin, nbdkit handles the clients'
 
 start_server a
 [ -n "$SAN" ] || run_in=(env LD_PRELOAD="$BUILD/tests/preload-timer.so")
@@ -53,14 +53,14 @@ def is_hung_up (s):
 data = os.urandom (4 * MIB)
 h.pwrite (data, 0)
 
-# No NBD, at three moments.
+# Protocol violations: in the client flags, in an option, and in a request.
 for stranger, words in ((raw (64), b''), (raw (), b'GET / HTTP/1.1\r\n\r\n'),
                         (open_raw (), b'GET / HTTP/1.1\r\n\r\n')):
     if words:
         stranger.sendall (words)
     assert is_hung_up (stranger)
 
-# 256 MiB are asked for, and not taken.
+# A client requests 256 MiB and does not read the replies.
 slow = open_raw ()
 for i in range (256):
     slow.sendall (request (0, 0, MIB, i))
@@ -76,7 +76,7 @@ for i in range (256):
     assert whole (slow, MIB) == data[:MIB]
 slow.close ()
 
-# Writes and a goodbye, in one piece; nobody waits for the answers.
+# A client sends writes and NBD_CMD_DISC at once, without waiting for replies.
 hasty = open_raw ()
 hasty.sendall (b''.join (request (1, 8 * MIB + i * 512, 512, i) + b'%512d' % i
                          for i in range (100)) + request (2, 0, 0))
@@ -85,7 +85,7 @@ assert is_hung_up (hasty)
 for i in range (100):
     assert h.pread (512, 8 * MIB + i * 512) == b'%512d' % i
 
-# Errors have the protocol's numbers, and leave the connection as it is.
+# Invalid requests get the NBD error codes, and the connection stays open.
 odd = open_raw ()
 for what, error in ((request (0, 64 * MIB, 1), 22), (request (99, 0, 1), 22),
                     (request (1, 64 * MIB - 1, 2) + b'ab', 28),
@@ -93,21 +93,21 @@ for what, error in ((request (0, 64 * MIB, 1), 22), (request (99, 0, 1), 22),
     odd.sendall (what)
     assert struct.unpack ('>II', whole (odd, 16)[:8])[1] == error, what"
 [ "$(grep -c 'broke the NBD protocol' "$dir/proxy.log")" = 3 ] ||
-  fail 'the log does not tell of the strangers'
+  fail 'the log does not report the three protocol violations'
 
-# A crash leaves the socket, which is no obstacle; a live one is.
+# A stale socket from a crash is replaced.  A socket in use is refused.
 kill_nbdkit proxy
 start_duetproxy proxy -r -U "$dir/proxy.sock" "node=$(server_uri a)"
 nbd_python 'assert h.is_read_only ()
 assert h.can_df () and h.can_multi_conn ()'
 if "$BUILD/duetproxy" -U "$dir/proxy.sock" "node=$(server_uri a)" \
      2> "$dir/says"; then
-  fail 'two at one socket'
+  fail 'a second proxy started on the same socket'
 fi
 grep -q 'running process listens' "$dir/says" || fail "$(cat "$dir/says")"
 stop_nbdkit proxy
 
-# In the background, at a port.
+# Run in the background, on a TCP port.
 port=${nbd_port[a]}
 "$BUILD/duetproxy" -i 127.0.0.1 -p "$port" -P "$dir/back.pid" \
   "node=$(server_uri a)"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# When a node says that another host holds the volume, the proxy answers the
-# programs that have used it with errors at once, also when they connect again
-# and after a restart of the proxy; a new program is served.
+# When a node reports that another host holds the volume, the proxy at once
+# fails the requests of all programs that have used the volume.  They stay
+# fenced after they reconnect, and after a restart of the proxy.  A new program
+# is served.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/proxy-functions.sh
 . tests/e2e/http-functions.sh
@@ -14,8 +15,9 @@ describe ()
     "$(stat -c %s "$dir/disk")" "$1"
 }
 
-# start_client: a process that carries out the lines of Python on $to, and
-# answers each on $from.  h is connected to the proxy, reopen () connects anew.
+# start_client: starts a process that executes the Python lines sent to $to, and
+# prints the results to $from.  h is its connection to the proxy, and connect ()
+# reconnects.
 start_client ()
 {
   coproc client { exec /usr/bin/python3 -uc "
@@ -48,7 +50,7 @@ expect ()
   [ "$answer" = "$1" ] || fail "$2: $answer instead of $1"
 }
 
-# fence TURN: the node refuses it from now on, while a write is under way.
+# fence TURN: makes the node refuse TURN, while a write is in flight.
 fence ()
 {
   local answer
@@ -62,7 +64,7 @@ fence ()
   wait_for 10 "grep -q ':turn=$1:' '$dir/a.asked'"
   rm "$dir/a.shutdown"
   read -r -t 20 answer <&"$from" || fail 'no answer'
-  [ "$answer" = EIO ] || fail "a write under way: $answer"
+  [ "$answer" = EIO ] || fail "the in-flight write returned $answer"
 }
 
 write='say (lambda: h.pwrite (b"x" * 512, 0))'
@@ -76,10 +78,11 @@ start_client
 expect ok "$write"
 grep -qx "program $client_PID [0-9]* attached" "$dir/state.turn" ||
   fail "$(cat "$dir/state.turn")"
-tail -n 1 "$dir/a.asked" | grep -q ':turn=0:host=' || fail 'no new turn'
+tail -n 1 "$dir/a.asked" | grep -q ':turn=0:host=' ||
+  fail 'the proxy did not ask for a new turn'
 
-# The next session shows that turn, and the node refuses it: the request under
-# way fails, as do all others.
+# The next session presents that turn, and the node refuses it.  The in-flight
+# request fails, and so do all later ones.
 fence 5
 expect EIO "$write"
 expect EIO "$read"
@@ -90,16 +93,16 @@ said=$(http_get proxy status.json |
   jq -r '"\(.holder.host) \(.holder.turn) \(.fenced)"')
 [ "$said" = "beta 99 [$client_PID]" ] || fail "status: $said"
 
-# Others are served, and the program stays fenced.
+# Other programs are served, and this program stays fenced.
 nbd_python 'h.pwrite (b"y" * 512, 0)'
 expect EIO "$write"
 
-# Also without its connection, and when the proxy was killed.
+# The program also stays fenced after the proxy was killed and it reconnects.
 kill_nbdkit proxy
 start_test_proxy a -- state="$dir/state" connections=1
 echo 'connect ()' >&"$to"
 expect EIO "$write"
-[ "$(head -c 1 "$dir/disk")" = y ] || fail 'it has written'
+[ "$(head -c 1 "$dir/disk")" = y ] || fail 'the fenced program has written'
 
 # A command takes the volume for this host, or releases it.
 claim ()
@@ -132,26 +135,27 @@ if [ "$PROXY" != plugin ]; then
     fail "asked: $(tail -n 1 "$dir/a.asked")"
 fi
 
-# It closes the volume and opens it again: that counts as new.  nbdkit does not
-# tell its plugins who has said goodbye.
+# After a clean disconnect and a reconnect, the program counts as new.  This
+# needs duetproxy, because nbdkit does not report NBD_CMD_DISC to its plugins.
 [ "$PROXY" != plugin ] || exit 0
 echo 'h.shutdown (); connect ()' >&"$to"
 expect ok "$write"
 [[ $(claim release) == *state=refused*"process_$client_PID"* ]] ||
   fail 'released while a program uses it'
 
-# Nodes without clients=one have nothing to take.
+# take is refused if the nodes do not have clients=one.
 describe 'turn=0' > "$dir/a.description"
-[[ $(claim take) == *state=refused*clients=one* ]] || fail 'taken'
+[[ $(claim take) == *state=refused*clients=one* ]] ||
+  fail 'taken without clients=one'
 
-# A program of a proxy without state= stays fenced when that is reloaded.
+# Without state=, a program still stays fenced when the proxy is reloaded.
 stop_nbdkit proxy
 describe 'turn=200' > "$dir/a.description"
 start_test_proxy a -- connections=1
 echo 'connect ()' >&"$to"
 expect ok "$write"
 fence 200
-"$BUILD/duetproxy" --reload="${pid[proxy]}" || fail 'it is not reloaded'
+"$BUILD/duetproxy" --reload="${pid[proxy]}" || fail 'the reload failed'
 expect EIO "$write"
 nbd_python 'h.pwrite (b"z" * 512, 0)'
 expect EIO "$read"

@@ -40,7 +40,7 @@ many=()
 for ((i = 0; i < 17; i++)); do many+=("node=$good"); done
 refused 'more than 16 times' "${many[@]}"
 
-# A state file that is none, that cannot be written, that is in use.
+# State files that are invalid, cannot be written, or are in use.
 echo rubbish > "$dir/rubbish"
 refused 'not a state file' node=$good state="$dir/rubbish"
 [ "$(cat "$dir/rubbish")" = rubbish ] || fail 'a foreign file was overwritten'
@@ -50,8 +50,7 @@ start_nbdkit first -U "$dir/first.sock" "$DUETPROXY" node=$good \
 refused 'another proxy is using it' node=$good state="$dir/state"
 stop_nbdkit first
 
-# The socket of a process that was killed is not in the way of the next one;
-# anything else stays.
+# The stale socket of a killed process is replaced.  Other files are preserved.
 for option in "-U $dir/left.sock" "-rU$dir/left.sock" "--unix $dir/left.sock" \
               "--unix=$dir/left.sock"; do
   rm -f "$dir/left.sock"
@@ -59,19 +58,19 @@ for option in "-U $dir/left.sock" "-rU$dir/left.sock" "--unix $dir/left.sock" \
 socket.socket (socket.AF_UNIX).bind (sys.argv[1])' "$dir/left.sock"
   # shellcheck disable=SC2086
   env "${preload[@]}" timeout 20 "$NBDKIT" -f $option "$DUETPROXY" \
-    node=$good --run true || fail "$option: the socket is in the way"
+    node=$good --run true || fail "$option: the stale socket was not replaced"
 done
 echo dear > "$dir/dear"
 refused 'in use' -U "$dir/dear" node=$good
 if timeout 20 "$BUILD/duetproxy" -U "$dir/dear" node=$good > "$dir/out" 2>&1
 then
-  fail 'listens at a plain file'
+  fail 'the proxy accepted a plain file as its socket'
 fi
 grep -q "$dir/dear: this is not a socket: remove it" "$dir/out" ||
   fail "said: $(cat "$dir/out")"
 [ "$(cat "$dir/dear")" = dear ] || fail 'a plain file was overwritten'
 
-# What --dump-plugin tells besides.
+# Further keys of --dump-plugin.
 env "${preload[@]}" "$NBDKIT" --dump-plugin "$DUETPROXY" > "$dir/dump"
 for key in duetproxy_protocol=1 duetproxy_nodes_max=16 \
            duetproxy_connections_max=16; do

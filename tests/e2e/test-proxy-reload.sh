@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A proxy that VOLUME.conf describes takes new settings from it when it is
-# reloaded, under its clients.  When they are wrong the reload fails and says
-# why, and the proxy goes on as it was.
+# A proxy that was started from VOLUME.conf reads the file again on a reload,
+# while its clients stay connected.  If the new settings are wrong, the reload
+# fails with a message, and the proxy keeps running.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
-[ "$PROXY" = program ] || skip 'nbdkit cannot'
-[ -z "$SAN" ] || skip 'the runtime is not preloaded into what duet-start starts'
+[ "$PROXY" = program ] || skip 'the nbdkit plugin cannot be reloaded'
+[ -z "$SAN" ] || skip 'duet-start does not preload the sanitizer runtime'
 
-# configure ADDRESS [LINE...]: of the node.
+# configure ADDRESS [LINE...]: writes disk.conf, with the node at ADDRESS.
 configure ()
 {
   printf '%s\n' "node=alpha $1" "nbd-port=${nbd_port[a]}" size="$SIZE" \
@@ -28,7 +28,7 @@ reload ()
 # refused TEXT: a reload fails and says TEXT, as does the log.
 refused ()
 {
-  ! reload || fail "reloaded without: $1"
+  ! reload || fail "the reload succeeded, expected: $1"
   grep -qF -- "$1" "$dir/says" || fail "$(cat "$dir/says")"
   grep -qF -- "$1" "$dir/proxy.log" || fail "not in the log: $1"
   nbdsh "$proxy_uri" 'h.pread (1, 0)'
@@ -40,7 +40,7 @@ ln -s "$BUILD/duetproxy" "$dir/bin/duetproxy"
 configure 127.0.0.1
 start_at 127.0.0.1
 
-# As systemd starts it, with the socket as number 3.
+# Start the proxy as systemd does, with the socket as file descriptor 3.
 env DUET_CONF_DIR="$dir/conf" PATH="$dir/bin:$PATH" /usr/bin/python3 -c "
 import os, socket
 s = socket.socket (socket.AF_UNIX)
@@ -86,7 +86,7 @@ tr '\0' ' ' < "/proc/${pid[proxy]}/cmdline" > "$dir/command"
 grep -q "node=nbd://127.0.0.2:.* connections=3" "$dir/command" ||
   fail "$(cat "$dir/command")"
 
-# A port that is taken costs the clients nothing.
+# If the HTTP port is in use, the reload fails, but clients are still served.
 configure 127.0.0.2 proxy-http="127.0.0.2:${nbd_port[a]}"
 refused 'but not http='
 configure 127.0.0.2

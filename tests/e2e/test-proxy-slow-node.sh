@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A node that lives and reads slowly keeps its session: a TCP window that stays
-# shut for longer than a dead path is waited for is no dead path.
+# A live node that reads slowly keeps its session.  The proxy does not mistake a
+# TCP zero window for a dead network path, even if it outlasts the timeout for a
+# dead path.
 # shellcheck source=tests/e2e/functions.sh
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
@@ -17,4 +18,4 @@ for i in range (4):
   h.aio_pwrite (data, i * (8 << 20))
 while h.aio_in_flight () > 0:
   h.poll (-1)'
-! grep 'lost: ' "$dir/proxy.log" || fail 'the session was given up'
+! grep 'lost: ' "$dir/proxy.log" || fail 'the proxy closed the session'

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Clients of duetproxy may use TLS, by key or certificate, as nbdkit's may:
-# what goes through is right in large and small pieces, and with --tls=require
-# nobody is let in without.
+# Clients of duetproxy can use TLS with a pre-shared key or certificates, as
+# with nbdkit.  Large and small requests transfer the right data.  With
+# --tls=require, clients without TLS are refused.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/proxy-functions.sh
 . tests/e2e/volume-functions.sh
 . tests/e2e/tls-functions.sh
 require_command certtool
-[ "$PROXY" = program ] || skip 'nbdkit has its own'
+[ "$PROXY" = program ] || skip 'with the plugin, nbdkit handles TLS'
 
-# by_tls URI CODE: as nbdsh, with keys from files.
+# by_tls URI CODE: like nbdsh, but URI may name local key files.
 by_tls ()
 {
   timeout 100 /usr/bin/python3 -c "
@@ -38,10 +38,11 @@ start_duetproxy proxy --tls=require --tls-psk="$dir/key" -i 127.0.0.1 \
 exercise "nbds://duet@$at/?tls-psk-file=$dir/key"
 for uri in "nbd://$at" "nbds://duet@$at/?tls-psk-file=$dir/wrong"; do
   if by_tls "$uri" '' 2> /dev/null; then
-    fail "$uri is let in"
+    fail "$uri was accepted"
   fi
 done
-# Its secrets cannot be handed on: it stays, and so does the proxy.
+# A TLS session cannot be passed to a new process.  So a live upgrade is
+# refused, and the client stays connected.
 by_tls "nbds://duet@$at/?tls-psk-file=$dir/key" "
 import signal
 os.kill (${pid[proxy]}, signal.SIGUSR2)
@@ -58,6 +59,6 @@ nbdsh "nbd://$at" 'h.pread (512, 0)'
 rm "$dir/pki/client-cert.pem" "$dir/pki/client-key.pem"
 if by_tls "nbds://$at/?tls-certificates=$dir/pki" 'h.pread (512, 0)' \
      2> /dev/null; then
-  fail 'a client without a certificate is let in'
+  fail 'a client without a certificate was accepted'
 fi
 stop_nbdkit proxy

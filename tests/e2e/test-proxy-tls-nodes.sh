@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The proxy's connections to nodes by TLS with certificates: what goes through
-# is right in large and small pieces, a node with a certificate for another
-# name is not used, and the log says what is wrong.
+# The proxy connects to nodes by TLS with certificates.  Large and small
+# requests transfer the right data.  A node with a certificate for another name
+# is not used.  The log gives the reason for each failed connection.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/proxy-functions.sh
 . tests/e2e/volume-functions.sh
@@ -11,14 +11,14 @@ require_command certtool
 
 at="127.0.0.1:${nbd_port[a]}"
 
-# start_tls_server OPTION...: a stand-in for a node, at $at.
+# start_tls_server OPTION...: starts nbdkit's file plugin as a node, at $at.
 start_tls_server ()
 {
   local preload=()
   start_nbdkit a -i 127.0.0.1 -p "${nbd_port[a]}" "$@" file "$dir/disk"
 }
 
-# expect_refusal URI TEXT: the proxy's log says TEXT of the node at URI.
+# expect_refusal URI TEXT: a proxy for the node at URI must log TEXT.
 expect_refusal ()
 {
   rm -f "$dir/refused.log"

@@ -1,23 +1,23 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# SIGUSR2 puts another program in the place of a running duetproxy, as an
-# upgrade does: its clients stay connected and see no error, also while no node
-# serves; and if the new program cannot be, the old one goes on.
+# SIGUSR2 starts a live upgrade of duetproxy.  Its clients stay connected and
+# see no error, even if no node serves at the time.  If the new program cannot
+# run, the old one continues.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 . tests/e2e/writer-functions.sh
 . tests/e2e/http-functions.sh
 require_command curl
-[ "$PROXY" = program ] || skip 'nbdkit cannot'
+[ "$PROXY" = program ] || skip 'the nbdkit plugin has no live upgrade'
 
-# Until the process runs the new file.
+# Replaces the program file, and waits until the process runs the new file.
 upgrade ()
 {
   cp "$BUILD/duetproxy" "$dir/new"
   mv "$dir/new" "$dir/duetproxy"
   kill -USR2 "${pid[proxy]}"
   wait_for 20 "[ /proc/${pid[proxy]}/exe -ef $dir/duetproxy ]" ||
-    fail 'it is the old program still'
+    fail 'the proxy still runs the old program'
 }
 
 mkdir "$dir/memory"
@@ -33,7 +33,7 @@ for round in 1 2 3; do
   wait_written 100
 done
 
-# Nobody serves: what is asked for goes along.
+# While no node serves, waiting requests are passed on to the new program.
 wait_primary
 kill_node "$first"
 kill_node "$second"
@@ -44,7 +44,8 @@ start_node b
 wait_written 100
 wait_insync
 
-# A successor without a memory, a program that is none: nothing changes.
+# The upgrade is refused if the state file cannot be written, or if the new
+# program does not work.
 old=$(stat -Lc %i "/proc/${pid[proxy]}/exe")
 mv "$dir/memory" "$dir/elsewhere"
 kill -USR2 "${pid[proxy]}"
@@ -60,10 +61,11 @@ mv "$dir/new" "$dir/duetproxy"
 kill -USR2 "${pid[proxy]}"
 wait_for 20 'grep -q "does not accept this command line" "$dir/proxy.log"'
 wait_written 100
-[ "$(stat -Lc %i "/proc/${pid[proxy]}/exe")" = "$old" ] || fail 'who is that?'
+[ "$(stat -Lc %i "/proc/${pid[proxy]}/exe")" = "$old" ] ||
+  fail 'the running program has changed'
 stop_writer
 verify_both
 if grep 'another proxy with the same state' "$dir"/*.log; then
-  fail 'the successor is taken for another proxy'
+  fail 'the upgraded proxy is mistaken for a clone'
 fi
 stop_nbdkit proxy
