@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Single sectors that cannot be read cost no copy: each node reads the block
-# from the other one and writes it anew.  What no copy can give is an error at
-# both nodes, named in status, log and metrics, until it is written, and the
-# rest of a resync is done.
+# A few unreadable sectors do not make a copy fail: the node reads the block
+# from its peer and rewrites it.  If neither copy has the block, reading it is
+# an error on both nodes until a client overwrites it.  The status and the log
+# report such blocks.  A resync skips them and copies the rest.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 . tests/e2e/writer-functions.sh
@@ -18,22 +18,22 @@ lose ()
   done
 }
 
-# left NAME: blocks that its disk cannot read.
+# left NAME: lists the blocks that the disk of NAME still cannot read.
 left ()
 {
   find "$dir/$1.img.bad" -type f -printf '%f ' 2> /dev/null
 }
 
-# expect_ranges NAME JSON: what its status calls unreadable.
+# expect_ranges NAME JSON: waits until NAME reports these unreadable ranges.
 expect_ranges ()
 {
   local ranges='.unreadable.ranges | @text'
   wait_for 10 "[ \"\$(node_status $1 '$ranges')\" = '$2' ]" ||
-    fail "$1 names $(node_status "$1" .unreadable), not $2"
+    fail "$1 reports $(node_status "$1" .unreadable), not $2"
 }
 
-# client CODE: nbdsh on the volume, where data is what was written there and
-# fails (OFFSET, LENGTH) tells whether reading that is an error.
+# client CODE: runs CODE in nbdsh on the volume.  In CODE, `data` is the
+# expected content, and fails (OFFSET, LENGTH) is true if that read returns EIO.
 client ()
 {
   nbdsh "$proxy_uri" "
@@ -56,22 +56,22 @@ client 'h.pwrite (data, 0)'
 wait_primary
 generation=$(node_status "$first" .generation.epoch)
 
-# --- the other copy has it
+# --- the other copy has the block
 
-# Reads that begin and end anywhere, of one bad block and of several.
+# Aligned and unaligned reads, of one bad block and of several.
 lose "$first" 3 10 11 12 500
 client 'assert h.pread (100, 3 * 4096 + 50) == data[3 * 4096 + 50:][:100]
 assert h.pread (20000, 9 * 4096 + 1) == data[9 * 4096 + 1:][:20000]
 assert h.pread (1 << 20, 1 << 20) == data[1 << 20:2 << 20]' ||
-  fail 'the client has seen it'
-[ -z "$(left "$first")" ] || fail "not written again: $(left "$first")"
+  fail 'the client saw an error'
+[ -z "$(left "$first")" ] || fail "not rewritten: $(left "$first")"
 grep -q '12288 bytes at 40960 could not be read here: they were read from' \
   "$dir/$first.log" || fail "$(cat "$dir/$first.log")"
 [ "$(node_status "$first" .unreadable.rewritten_blocks)" = 5 ] ||
   fail "$(node_status "$first" .unreadable)"
 expect_ranges "$first" '[]'
 
-# A part of a block is written, which neither disk can do without reading it.
+# Write part of a bad block.  The disk must read the block for such a write.
 lose "$first" 20
 lose "$second" 21
 client 'for block in 20, 21:
@@ -79,10 +79,10 @@ client 'for block in 20, 21:
     h.pwrite (b"x" * 512, at)
     data = data[:at] + b"x" * 512 + data[at + 512:]
 assert h.pread (4 << 20, 0) == data[:4 << 20]
-open ("'"$dir"'/data", "wb").write (data)' || fail 'the client has seen it'
+open ("'"$dir"'/data", "wb").write (data)' || fail 'the client saw an error'
 
-# The backup reads nothing in daily use; a comparison does, and finds no
-# difference where a disk could not read.
+# The backup does not read in normal operation, but duetctl verify makes it
+# read.  An unreadable block is repaired and does not count as a difference.
 lose "$first" 100
 lose "$second" 101 102 1000
 ctl "$first" verify || fail "$(cat "$dir/says")"
@@ -91,9 +91,9 @@ wait_insync
 expect_ranges "$second" '[]'
 identical
 [ "$(node_status "$first" .generation.epoch)" = "$generation" ] ||
-  fail 'a copy was given up'
+  fail 'the generation changed: a copy was dropped'
 
-# --- no copy has it
+# --- neither copy has the block
 
 lose "$first" 300
 lose "$second" 300
@@ -105,7 +105,7 @@ client 'h.pwrite (data[300 * 4096:][:4096], 300 * 4096)'
 expect_ranges "$first" '[]'
 expect_ranges "$second" '[]'
 
-# The second node has a new disk, and the first one's has two bad places.
+# The second node gets a new disk, while the first has two unreadable ranges.
 stop_node "$second"
 client 'h.pwrite (data, 0)'
 rm -r "$dir/$second.img"*
@@ -126,9 +126,9 @@ done
 client 'assert fails (400 * 4096, 4096) and fails (1700 * 4096 + 4095, 1)
 assert h.pread (1 << 20, 2 << 20) == data[2 << 20:3 << 20]'
 
-# The new disk can be read there, and has nothing of the volume's: it is an
-# error all the same, after a restart, when it serves, and in what lies beside a
-# write.
+# The new disk can read these ranges, but they hold no valid data.  Reads must
+# still fail there after a restart and after a takeover.  A partial write makes
+# only the written bytes readable.
 stop_node "$second"
 start_fragile_node "$second"
 wait_insync
@@ -139,7 +139,7 @@ assert h.pread (512, 400 * 4096 + 512) == b"y" * 512
 assert fails (400 * 4096, 512) and fails (400 * 4096 + 1024, 1)'
 expect_ranges "$second" '[[1638400,512],[1639424,7168],[6963200,4096]]'
 
-# Written anew, all is well.
+# Overwriting the ranges clears the errors.
 client 'h.pwrite (data, 0)'
 expect_ranges "$second" '[]'
 start_fragile_node "$first"

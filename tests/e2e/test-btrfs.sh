@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A file system that copies what is written anew (btrfs) is full: a node that
-# is alone tells its client so, goes on serving, and can still note what the
-# peer lacks.
+# A solo node survives a full copy-on-write file system (btrfs).  It returns
+# ENOSPC to its client and keeps serving.  It can still set the dirty bits for
+# its peer.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -23,7 +23,7 @@ kill_node b
 nbdsh "$proxy_uri" 'h.pwrite(b"x" * 4096, 0)'
 wait_state a solo
 
-# Until there is no room, each write in a region of its own; then some more.
+# Write to a new region each time, until 100 writes have failed with ENOSPC.
 nbdsh "$proxy_uri" '
 import errno
 full = 0

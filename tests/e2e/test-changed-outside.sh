@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# The image of a stopped node is mounted on its machine, or written to.  The
-# node notices it, says so, and gets the peer's data back before it counts as in
-# sync; without a peer it serves and warns.  A node that was killed is not
-# compared in full, nor is an image that was only read, moved, or given other
-# rights.
+# A node detects that its image was mounted or modified while it was stopped.
+# It logs this, and gets the peer's data back before it counts as in sync.  A
+# solo node serves the changed image and warns.  A crash alone does not cause a
+# full comparison.  Neither does reading, moving or chmod of the image.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -13,7 +12,7 @@ require_command mke2fs
 
 said='while this node was stopped'
 
-# How often NAME has said that its data was changed.
+# notices NAME: prints how many outside changes NAME has logged.
 notices ()
 {
   grep -c "$said" "$dir/$1.log" || true
@@ -28,8 +27,8 @@ expect_notices ()
     fail "$(grep "$said" "$dir/$1.log")"
 }
 
-# What a mount does to ext4's superblock, and a block somewhere else; the file
-# has the time that it had before.
+# change NAME: modifies the ext4 superblock as a mount does, and one other
+# block.  The file keeps its modification time.
 change ()
 {
   touch -r "$dir/$1.img" "$dir/time"
@@ -47,8 +46,8 @@ start_proxy
 nbdcopy "$dir/fs" "$proxy_uri"
 wait_insync
 
-# The backup, then the primary of two that were both stopped: the peer's copy
-# is the one that counts.
+# Change the backup's image.  Then stop both nodes and change the primary's
+# image.  In both cases, the peer's copy wins.
 backup=$(peer_of "$(primary)")
 stop_node "$backup"
 change "$backup"
@@ -77,10 +76,10 @@ wait_for 20 'node_status "$first" .warnings | grep -q "$said"' ||
 start_node "$backup"
 wait_insync
 identical
-cmp -n 4096 "$dir/fs" "$dir/a.img" || fail 'the change has won'
+cmp -n 4096 "$dir/fs" "$dir/a.img" || fail 'the outside change was not undone'
 expect_notices "$first" $((before + 1)) 'has changed'
 
-# What changes nothing: reading, rights, a copy that keeps the time.
+# These are not changes: reading, chmod, and a copy that preserves the times.
 a=$(notices a)
 b=$(notices b)
 stop_node "$backup"
@@ -95,7 +94,8 @@ mv "$dir/copy/"* "$dir"
 start_node "$backup"
 wait_insync
 
-# A node that is killed while its client writes, superblock and all.
+# Kill each node while a client writes, also to the superblock.  This must not
+# count as an outside change.
 start_proxy
 for victim in "$first" "$backup"; do
   rm -f "$dir/enough"
@@ -108,7 +108,7 @@ while not os.path.exists ('$dir/enough'):
     if i == 20:
         print ('writes', flush=True)" &> "$dir/writer" &
   writer=$!
-  wait_for 20 '[ -s "$dir/writer" ]' || fail 'nothing is written'
+  wait_for 20 '[ -s "$dir/writer" ]' || fail 'the client does not write'
   kill_node "$victim"
   start_node "$victim"
   wait_state "$victim" backup
@@ -120,7 +120,7 @@ identical
 expect_notices a "$a"
 expect_notices b "$b"
 
-# One that was killed, and whose image is changed then.
+# A node is killed, and then its image is changed.
 kill_node "$backup"
 change "$backup"
 start_node "$backup"
@@ -129,8 +129,8 @@ identical
 [ "$(($(notices a) + $(notices b)))" = $((a + b + 1)) ] ||
   fail 'a change after a crash is not noticed'
 
-# Only the time says that somebody may have written.  The node serves without
-# its peer, and is compared with it.
+# Only the modification time shows that the image may have changed.  The node
+# logs this and compares its copy with the peer's.
 first=$(primary)
 backup=$(peer_of "$first")
 stop_node "$backup"
@@ -142,7 +142,7 @@ identical
 grep "$said" "$dir/$backup.log" | tail -n 1 | grep -q 'may have changed' ||
   fail "$(cat "$dir/$backup.log")"
 
-# A node that is alone has the only whole copy: it serves that.
+# A solo node has the only up-to-date copy, so it serves the changed image.
 stop_node "$backup"
 nbdsh "$proxy_uri" 'h.pwrite (b"x" * 4096, 1 << 20)'
 stop_node "$first"

@@ -21,7 +21,7 @@ awk '/^=head2 / { wanted = 1; next }
      found { wanted = found = 0 }' "$manual" |
   sed -n 's/^ duetctl //p' > "$dir/synopses"
 
-# arguments: the lines of standard input without options.
+# arguments: prints the lines of standard input without their options.
 arguments ()
 {
   sed 's/ *\[*--[^ ]*//g; s/ *$//' | sort -u
@@ -35,7 +35,7 @@ sed -n 's/^\(Usage:\|      \) duetctl //p' "$dir/details" | arguments \
 arguments < "$dir/synopses" | diff "$dir/usage" - ||
   fail 'the arguments differ: < duetctl --help, > duetctl(1)'
 
-# options: the names of all that standard input has.
+# options: prints the names of all options in standard input.
 options ()
 {
   { grep -o -e ' \[*--[a-z-]*' || true; } | tr -d ' [' | sort -u

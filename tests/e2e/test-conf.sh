@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# /etc/duet/VOLUME.conf: what duet-start makes of it, the same however it was
-# saved; duetctl check says so without starting anything; what is wrong is
-# said with its line, and ends a unit for good, also if only a plugin sees it.
+# duet-start builds the right command lines from /etc/duet/VOLUME.conf, whatever
+# the file's encoding and spacing.  duetctl check prints them without starting
+# anything.  An error is reported with its line number, and with exit status 78,
+# so that systemd does not restart the unit.  This also holds for errors that
+# only a plugin detects.
 # shellcheck source=tests/e2e/functions.sh
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
@@ -31,7 +33,8 @@ start ()
   PATH=$dir/bin:$PATH timeout 20 nbdkit-plugin/duet-start.sh "$@" < /dev/null
 }
 
-# wrong ROLE TEXT MESSAGE: refused for good.
+# wrong ROLE TEXT MESSAGE: with the configuration TEXT, duet-start must print
+# MESSAGE and exit with status 78.
 wrong ()
 {
   local status=0
@@ -50,10 +53,10 @@ wrong node "$two"$'\nregion=3M' 'bad.conf:3: region=3M: must be a power'
 wrong node "$two"$'\nhttp-expose=yes' 'node: http-expose=yes needs http='
 wrong proxy "$two"$'\nproxy-connections=99' \
   'bad.conf:3: proxy-connections=99: must be 1 to 16'
-# What the plugins find.
+# Errors that the plugins detect.
 wrong node "$two"$'\narbiter=etcd\netcd=x' 'bad.conf:4: that is etcd=x'
 wrong node "$two"$'\nbeat=1s\ndead=1s' 'bad.conf: correct it'
-# What they find when they open files: a key that is none, an open link.
+# Errors that the plugins detect later: an invalid key file, a link without TLS.
 echo nothing > "$dir/key"
 chmod 600 "$dir/key"
 here=$'node=alpha 127.0.0.1\nnode=beta 127.0.0.2\nfile='$dir/x.img
@@ -62,7 +65,7 @@ here+=$'\nnbd-port='${nbd_port[a]}
 wrong node "$here"$'\ntls-psk='"$dir/key" 'line 1: write NAME:KEY'
 wrong node "${here/127.0.0.2/192.0.2.2}" 'the link has no TLS'
 
-# Plain, and as others write and save it.
+# The same configuration in plain form, and as saved on Windows.
 printf '%s\n' '# comment' "$two" '' region=8M 'proxy-connections=2' \
   'nbdkit=-t4' > "$dir/conf/good.conf"
 node='nbdkit -f -i 192.0.2.1 -p 10809 -t4 duet region=8M
@@ -94,11 +97,11 @@ grep -qF "${node//$'\n'/ }" "$dir/out" || fail "$(cat "$dir/out")"
 echo size=large > "$dir/conf/bad.conf"
 status=0
 "$DUETCTL" check > "$dir/out" 2>&1 || status=$?
-[ "$status" = 1 ] || fail "a bad file among them: status $status"
+[ "$status" = 1 ] || fail "check with one bad file: status $status"
 grep -q 'good.conf: volume good' "$dir/out" || fail "$(cat "$dir/out")"
 
-# It runs, with keys that Windows saved, and a value in another unit is said to
-# be one.
+# A node runs with key files that were saved on Windows.  It logs how it
+# interprets a size with an ambiguous unit.
 new_psk "$dir/link.psk"
 new_psk "$dir/clean.psk"
 (umask 077
@@ -118,7 +121,7 @@ uri="nbds://duet@127.0.0.1:${nbd_port[a]}/?tls-psk-file=$dir/clean.psk"
 PATH=/usr/bin:$PATH command nbdsh -c "h.set_opt_mode (True)
 h.set_uri_allow_local_file (True)
 h.connect_uri ('$uri')
-assert h.get_tls_negotiated ()" || fail 'the key is another one'
-[ -e "$dir/a b.img" ] || fail 'another data file'
+assert h.get_tls_negotiated ()" || fail 'no TLS connection with the same key'
+[ -e "$dir/a b.img" ] || fail 'the configured data file was not created'
 grep -q 'disk.conf:5: size=64 MB is taken as size=64M' "$dir/a.log" ||
   fail "$(cat "$dir/a.log")"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl create takes an image for what its content is, and refuses one that it
-# cannot copy before anything is made.  A volume that cannot be made on one host
-# leaves nothing on either.  No advice is about the data of another volume.
+# duetctl create detects an image's format from its content.  It refuses an
+# image that it cannot copy before it creates anything.  If the creation fails
+# on one host, nothing remains on either host.  No error message suggests
+# removing the data of another volume.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/hosts-functions.sh
 
@@ -23,7 +24,8 @@ convert vhdx old.vhdx
 convert vpc azure.vhd -o subformat=fixed,force_size
 cp disk.raw plain.img
 
-# create_from IMAGE [OPTION...]: the volume has the image's disk on both hosts.
+# create_from IMAGE [OPTION...]: creates a volume from IMAGE, checks its content
+# on both hosts, and deletes it.
 create_from ()
 {
   local name
@@ -32,7 +34,7 @@ create_from ()
   on_machine alpha duetctl wait insync vm --timeout=60
   for name in alpha beta; do
     cmp -n 8M "$(root_of "$name")/var/lib/duet/vm.img" "${same:-disk.raw}" ||
-      fail "$1: another disk on $name"
+      fail "$1: wrong content on $name"
   done
   duetctl_at alpha snapshot create before vm || fail "$(cat "$dir/says")"
   duetctl_at alpha delete vm --data --yes --peer-via=ssh ||
@@ -56,12 +58,12 @@ refuse_image ()
 refuse_image 'No such file' none.img
 refuse_image 'neither a file' /root
 size=4M refuse_image 'a disk of 8M: make the volume as large' old.vmdk
-# What a guest has written in its raw disk may look like an image.
+# A guest may have written an image header into its raw disk.
 cp server-cloudimg-amd64.img guest.raw
 refuse_image 'should be raw' guest.raw
 truncate -s 8M guest.raw
 same=guest.raw create_from guest.raw --format=raw
-# And lead to a file of the host.
+# Such a header may refer to a file of the host.
 qemu-img create -q -f qcow2 -b /etc/shadow -F raw lures.img 8M
 refuse_image 'needs another file, /etc/shadow' lures.img
 qemu-img create -q -f qcow2 -b disk.raw -F raw layer.qcow2
@@ -80,7 +82,7 @@ refuse_image 'not copied completely' part.qcow2
 head -c 1000000 disk.raw > part.raw
 refuse_image 'sectors of 512' part.raw
 
-# In use: by whoever writes to it, and by a virtual machine.
+# An image is in use if a process has it open for writing, or QEMU has it open.
 exec 3<> plain.img
 refuse_image 'is in use' plain.img
 exec 3>&-
@@ -99,16 +101,18 @@ duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
 for name in alpha beta; do
   refused_at 1 'there is a volume of this name' "$name" create vm1 16M \
     --peer-via=ssh
-  ! grep 'move it away\|a deleted volume' "$dir/says" || fail 'data of a volume'
+  ! grep 'move it away\|a deleted volume' "$dir/says" ||
+    fail 'the message suggests removing the data of a volume'
 done
 [ -s "$(root_of alpha)/var/lib/duetproxy/vm1.state" ] ||
-  fail 'the proxy has lost its memory'
-# The data of one volume has the name of another.
+  fail 'the state file of the proxy was deleted'
+# The data file of vm1 has the default name of the data file of vm2.
 sed -i '$ a file=/var/lib/duet/vm2.img' "$(root_of alpha)/etc/duet/vm1.conf"
 refused_at 1 'vm2.img is the data of the volume vm1' alpha create vm2 16M
 sed -i '$ d' "$(root_of alpha)/etc/duet/vm1.conf"
 
-# Deleted, and its data left; then that goes, and its metadata stays.
+# The volume is deleted without its data.  Its name is refused until the data
+# files are removed.  Leftover metadata is no obstacle.
 duetctl_at beta delete vm1 --yes --peer-via=ssh
 refused_at 1 'vm1.img is left.*deleted' alpha create vm1 16M --peer-via=ssh
 rm "$(root_of alpha)/var/lib/duet/vm1.img"
@@ -118,7 +122,7 @@ duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
 
 # --------------------------------------------- a host cannot start its node
 
-# Its unit ends at once.
+# The node's unit fails at once.
 for name in alpha beta; do
   unit=$(root_of "$name")/lib/systemd/system/duet@.service
   sed -i.sound 's/^ExecStart=.*/ExecStart=false/' "$unit"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The disk of a node gives errors, at a write, at fdatasync or at a read: the
-# other node goes on, the client sees nothing of it, and the failed copy stays
-# so until its node is started again and brought up to date.
+# If a node's disk returns errors for a write, an fdatasync or a read, the other
+# node continues and the client sees no error.  The failed node stays failed
+# until it is restarted and resynced.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/writer-functions.sh
 
@@ -20,7 +20,8 @@ for fault in 'backup pwrite' 'backup fdatasync' 'primary pwrite' \
   wait_state "$(peer_of "$victim")" solo
   wait_written 100
   mend_disk "$victim"
-  [ "$(node_state "$victim")" = failed ] || fail "$fault: it trusts its disk"
+  [ "$(node_state "$victim")" = failed ] ||
+    fail "$fault: the node left the failed state without a restart"
   stop_node "$victim"
   start_fragile_node "$victim"
 done

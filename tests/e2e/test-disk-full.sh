@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The disk of a node is full, of the backup, then of the primary: the other one
-# goes on, the client sees nothing of it, and with room again a restart brings
-# the node up to date.
+# If the disk of the backup or of the primary is full, the other node continues
+# and the client sees no error.  When there is space again, a restart brings the
+# failed node up to date.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/writer-functions.sh
 
 start_on_small_disks
 node_status a '.warnings[]' | grep -q "a/img is in memory" ||
-  fail "no word of the tmpfs: $(node_status a .warnings)"
+  fail "no warning about the tmpfs: $(node_status a .warnings)"
 start_writer
 for role in second first; do
   wait_insync

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl finds the only node of this machine, and one by its volume's name; it
-# has help and suggests the command that was meant; for what is no control
-# socket it says what it is.
+# duetctl finds the only node of this machine, or a node by its volume's name.
+# It prints help and suggests corrections for mistyped commands.  If a path is
+# not a control socket, duetctl says what it is instead.
 # shellcheck source=tests/e2e/functions.sh
 . "$(dirname "$0")/functions.sh"
 
@@ -37,7 +37,7 @@ wait_for 20 "[ -S '$dir/disk.ctl' ]"
 says 0 'state       waiting' status
 says 0 'state       waiting' status disk
 "$DUETCTL" wait waiting disk --timeout=5 || fail "$?"
-# It follows for as long as somebody reads.
+# duetctl events exits when its reader closes the pipe.
 { timeout 8 "$DUETCTL" events disk || [ $? != 124 ]; } | head -n 1 > "$dir/out"
 grep 'the node has started' "$dir/out"
 configure data
@@ -65,7 +65,7 @@ wait_for 20 "[ -S '$dir/data.ctl' ]"
 says 2 'give the name of one' events --once
 says 0 'SERVED BY' status
 says 0 'state  ' status data
-# One that hangs is named, and the others are there.
+# duetctl list reports a hung node, and still lists the other volumes.
 kill_node b STOP
 says 0 'does not answer: systemctl status duet@data' list
 says 0 'disk    ' list
@@ -74,7 +74,8 @@ kill_node b CONT
 "$DUETCTL" wait insync disk --timeout=20
 
 says 1 'no node is primary yet' resize 10 GiB disk
-# Who may not look into /etc/duet is told so, and not that nothing is there.
+# A user who cannot read /etc/duet is advised to use sudo.  duetctl must not
+# claim that there are no volumes.
 if [ "$(id -u)" = 0 ]; then
   chmod 755 "$dir"
   chmod 750 "$dir/conf"

@@ -25,7 +25,7 @@ has_writable ()
 
 has_writable true
 [ "$(node_status a '.warnings | length')" = 0 ] ||
-  fail "it warns without a reason: $(node_status a .warnings)"
+  fail "unexpected warning: $(node_status a .warnings)"
 
 junk=$(head -c 30000 /dev/zero | tr '\0' x)
 fill ()

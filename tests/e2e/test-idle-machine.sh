@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The primary's machine loses its power while the only client does nothing: no
-# packet tells that.  The other node serves within three seconds, without any
-# request.
+# The primary's machine loses power while the only client is idle, so no packet
+# announces the failure.  The other node takes over within three seconds,
+# without any client request.
 #
 #   client -- unix socket -- proxy, b [namespace: 10.9.0.2]
 #                              |  veth
@@ -48,4 +48,4 @@ took_ms=$(($(now_ms) - cut_ms))
 echo "b serves after $took_ms ms"
 touch "$dir/enough"
 wait "$client"
-[ "$took_ms" -le $((3000 * patience)) ] || fail "it took $took_ms ms"
+[ "$took_ms" -le $((3000 * patience)) ] || fail "the takeover took $took_ms ms"

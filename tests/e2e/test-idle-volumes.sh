@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Ten volumes have clients that do nothing.  When a machine with a node of each
-# dies, the other nodes serve within a second, without any request.  First the
-# backups die, then the primaries.
+# Ten volumes have idle clients.  When a machine with one node of each volume
+# dies, the other nodes serve within a second, without any client request.
+# First the backups die, then the primaries.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -19,8 +19,8 @@ start_one ()
 }
 
 # time_failover SURVIVOR PID...: kills the processes, and prints the
-# milliseconds until each node of the machine SURVIVOR serves alone.  One
-# process asks all nodes, so that asking takes little time.
+# milliseconds until each node of the machine SURVIVOR serves alone.  A single
+# process polls all nodes, to keep the overhead low.
 time_failover ()
 {
   /usr/bin/python3 - "$@" << END
@@ -71,7 +71,7 @@ for ((n = 0; n < volumes; n++)); do
     state="$dir/p$n.state"
 done
 
-# Each client reads once, as a kernel does that finds partitions.
+# Each client reads once, like a kernel that scans for partitions.
 /usr/bin/python3 -c "
 import nbd, os, time
 clients = []
@@ -99,7 +99,7 @@ for machine in b a; do
   took=$(time_failover "$survivor" "${victims[@]}")
   echo "without $machine, the volumes are served again after $took ms"
   for ms in $took; do
-    [ "$ms" -le "$limit_ms" ] || fail "one took $ms ms"
+    [ "$ms" -le "$limit_ms" ] || fail "one failover took $ms ms"
   done
   for ((n = 0; n < volumes; n++)); do
     wait_nbdkit "$machine$n" || true

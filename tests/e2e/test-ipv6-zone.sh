@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A node at a link-local address: the proxy takes its zone as a URI has it
-# (%25eth0), as people write it (%eth0), and out of VOLUME.conf.
+# The proxy reaches a node at a link-local IPv6 address.  It accepts the zone in
+# URI form (%25eth0), in the usual form (%eth0), and from VOLUME.conf.
 . "$(dirname "$0")/net-functions.sh"
 . tests/e2e/volume-functions.sh
 

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# DRBD and duet do the same work on the same two machines, in turns, and both
-# copies of both are the same in the end.  Prints how much they do: the
-# processors are emulated, so it is their work that counts, and no disk's.
+# DRBD and duet run the same workloads in turn, on the same two machines.  In
+# the end, the two copies of each must be equal.  The test prints the
+# throughput.  The processors are emulated, so the figures reflect CPU cost, not
+# disk speed.
 #
 #   machine 1: fio --- /dev/drbd0 ------------------- machine 2: drbd
 #                  --- /dev/nbd0 --- duetproxy
@@ -23,7 +24,7 @@ declare -A label=([drbd]='DRBD, protocol C' [node]='duet, no proxy'
 contestants='drbd node proxy file'
 declare -A machine_of=() from_of=() to_of=()
 
-# on N: what follows is said to that machine.
+# on N: directs the following in_guest commands to machine N.
 on ()
 {
   qemu=${machine_of[$1]}
@@ -31,8 +32,9 @@ on ()
   to_guest=${to_of[$1]}
 }
 
-# boot_machine N SERVER: the cable between the two is a unix socket, on or off
-# its listening end.  (Over TCP, QEMU waits for acknowledgements.)
+# boot_machine N SERVER: a unix socket connects the two machines.  SERVER is
+# "on" for the listening end and "off" for the other.  (Over TCP, QEMU would
+# wait for acknowledgements.)
 boot_machine ()
 {
   local drives=() name
@@ -50,7 +52,7 @@ boot_machine ()
   in_guest "ip link set eth1 up && ip addr add 10.0.3.$1/24 dev eth1"
 }
 
-# start_drbd N: no copy has anything yet, so there is nothing to sync.
+# start_drbd N: both copies are empty, so no initial sync is needed.
 start_drbd ()
 {
   on "$1"
@@ -73,7 +75,7 @@ start_duet ()
     listen=10.0.3.$1:7101 peer=10.0.3.$((3 - $1)):7101"
 }
 
-# cpu_ms N: processor time that its machine has taken.
+# cpu_ms N: prints the CPU time that machine N has used.
 cpu_ms ()
 {
   local -a fields
@@ -81,7 +83,8 @@ cpu_ms ()
   echo $(((fields[13] + fields[14]) * 1000 / $(getconf CLK_TCK)))
 }
 
-# measure JOB CONTESTANT [FIO-ARG...]: a line of figures.
+# measure JOB CONTESTANT [FIO-ARG...]: runs fio, and adds a line to
+# $dir/figures.
 measure ()
 {
   local job=$1 who=$2 first second kib rate
@@ -97,7 +100,8 @@ measure ()
        "$((($(cpu_ms 2) - second) * 4000 / kib))" >> "$dir/figures"
 }
 
-# in_turns JOB FIO-ARG...: %s is the contestant, or its device.
+# in_turns JOB FIO-ARG...: measures each contestant in turn.  In FIO-ARG, %s is
+# replaced by the contestant's name and %d by its device.
 in_turns ()
 {
   local job=$1 round who args
@@ -143,7 +147,7 @@ in_guest 'drbdsetup-84 primary 0'
 start_duet 2 b
 start_duet 1 a
 in_guest 'wait_until 30 "node_is a backup"'
-# The first client makes it the primary.
+# The first client makes node a the primary.
 in_guest 'nbd-client 10.0.3.1 10811 /dev/nbd1'
 in_guest "start_nbdkit file -U /run/file.sock \
   /duet/nbdkit-file-plugin.so /dev/vdd"

@@ -1,15 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# dm-integrity below both copies: bytes that have changed on the disks, in
-# different places of each, are read errors there.  Nobody reads wrong data or
-# sees an error, because each node repairs them from the other one's copy, and
-# a comparison repairs the rest.
+# Both copies are on dm-integrity, which turns corrupted bytes into read errors.
+# Different blocks are corrupted on each disk.  The client sees neither wrong
+# data nor an error, because a node repairs such a block from its peer's copy.
+# duetctl verify repairs the remaining blocks.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/kernel-functions.sh
 
-# The nodes are processes of the guest, on the disks vdb and vdc.  Below an
-# emulated processor these are slow, which is not what is tested: so dead= is
-# long.
+# The nodes run in the guest, on the disks vdb and vdc.  These disks are slow
+# under an emulated processor, so dead= is long.
 disk_of () { case $1 in a) echo vdb ;; b) echo vdc ;; esac; }
 number_of () { case $1 in a) echo 1 ;; b) echo 2 ;; esac; }
 
@@ -36,8 +35,8 @@ ask_status ()
   echo "$said"
 }
 
-# spoil NAME FIRST: on its disk, one byte changes in each of ten blocks of the
-# data from FIRST on, wherever the disk has them.
+# spoil NAME FIRST: flips one bit in ten data blocks on the disk of NAME: in
+# block FIRST and every tenth block after it.  The blocks are found by content.
 spoil ()
 {
   /usr/bin/python3 - "$dir/data" "$dir/$1.disk" "$2" << 'END'
@@ -77,7 +76,7 @@ in_guest 'attach nbd0 -connections 2'
 patience_s=150 in_guest 'dd if=/dev/vdd of=/dev/nbd0 bs=1M conv=fsync'
 wait_primary
 
-# The pair rests: what is on the disks stays there.
+# Stop both nodes, so that nothing overwrites the corrupted blocks.
 in_guest 'detach nbd0'
 for name in "$second" "$first"; do
   stop_node "$name"
@@ -105,7 +104,7 @@ for name in a b; do
 done
 in_guest 'detach nbd0'
 
-# Both disks are right now, as they are read anew.
+# Both disks must now be correct, also when read without the page cache.
 in_guest 'stop_nbdkit proxy'
 for name in a b; do
   stop_node $name

@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of docs/libvirt.md work as they stand there: a machine of
-# libvirt's on a volume is started, moves between two hosts while it writes,
-# also when a node dies meanwhile, and is started on the other host when its own
-# has died.  A proxy ends when its machine has left.
+# The commands in docs/libvirt.md work as written.  A libvirt guest on a volume
+# is started, and is live-migrated between two hosts while it writes.  The
+# migration also works if a node dies during it.  If the guest's host dies, the
+# guest can be started on the other host.  A proxy exits when its guest has
+# migrated away.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/guide-functions.sh
 . tests/e2e/counter-functions.sh
 
-[ -z "$SAN" ] || skip 'what is installed is not sanitized'
+[ -z "$SAN" ] || skip 'the installed programs are built without sanitizers'
 require_command libvirtd virsh qemu-system-x86_64 qemu-img socat \
   systemd-sysusers
 
@@ -19,8 +20,8 @@ proxy_has_ended ()
   wait_for 20 "[ ! -e '$mark' ]" || fail "the proxy on $1 has not ended"
 }
 
-# Debian's libvirt without systemd, AppArmor and cgroups; and something that
-# brings qemu+ssh:// there without keys.
+# Starts Debian's libvirt without systemd, AppArmor and cgroups.  socat forwards
+# qemu+ssh:// connections to it, so that no ssh keys are needed.
 start_libvirt ()
 {
   on_machine "$1" bash -e -c '
@@ -66,7 +67,7 @@ for name in alpha beta; do
 done
 make_disk "/proc/${init[alpha]}/root/root/disk.qcow2"
 
-# Each step, and what is to be seen then.
+# Run each command block of the document, and check its effect.
 for block in "$dir"/libvirt/???; do
   mkdir "$block.only"
   mv "$block" "$block.at" "$block.only"
@@ -89,7 +90,7 @@ for block in "$dir"/libvirt/???; do
   esac
 done
 
-# Back to alpha, while the node that serves dies.
+# Migrate back to alpha, and kill the primary during the migration.
 on_machine beta virsh migrate --live --persistent vm1 qemu+ssh://alpha/system \
   > "$dir/move.out" 2>&1 &
 move=$!

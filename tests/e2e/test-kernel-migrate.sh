@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# Live migration: a working machine, whose root is a volume, moves there and
-# back between two QEMUs, each with a proxy of its own to the same pair, as two
-# hosts of virtual machines have them.  Every second time the primary is killed
-# in the middle.
+# A busy guest whose root disk is a volume is live-migrated back and forth
+# between two QEMUs.  Each QEMU has its own proxy to the same pair, as on two
+# hypervisors.  During every second migration, the primary is killed.  The
+# guest's data must stay intact.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/kernel-functions.sh
 
@@ -14,7 +14,7 @@ moves=${MOVES:-10}
 SIZE=$(stat -c %s "$GUEST/root.img")
 start_pair
 
-# start_host N: its proxy; what a host knows of its client stays there.
+# start_host N: starts the proxy of host N, with its own state file.
 start_host ()
 {
   start_proxy_to "proxy$1" "$(node_uri a)" "$(node_uri b)" -- \
@@ -24,7 +24,7 @@ start_host 0
 start_host 1
 qemu-img convert -n -f raw -O raw "$GUEST/root.img" "$(proxy_uri_of proxy0)"
 
-# on_host N [ARG...]: boot there, or wait there for who comes.
+# on_host N [ARG...]: starts QEMU on host N, to boot or to receive a migration.
 on_host ()
 {
   local host=$1
@@ -39,7 +39,7 @@ monitor ()
   echo "$2" | socat - "unix-connect:$dir/monitor.$1"
 }
 
-# move FROM TO: the serial line that the test talks on goes along.
+# move FROM TO: migrates the guest, with the serial console that the test uses.
 move ()
 {
   local from=$1 to=$2 old=$qemu start_ms
@@ -52,7 +52,7 @@ move ()
   wait_for 120 "monitor $from 'info migrate' |
                   grep -E 'status: (completed|failed)' > /dev/null"
   said=$(monitor "$from" 'info migrate')
-  [[ $said == *'status: completed'* ]] || fail "no migration: $said"
+  [[ $said == *'status: completed'* ]] || fail "the migration failed: $said"
   monitor "$from" quit > /dev/null || true
   wait_for 20 "! is_alive $old" || fail 'the old QEMU does not end'
   echo "moved in $(($(now_ms) - start_ms)) ms"

@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A node whose data are on NFS, Linux's own server and client: when the export
-# is full, or its quota used up, the node has failed and says so, and what was
-# answered before is there.
+# A node has its data on NFS, with the Linux server and client.  When the export
+# is full or its quota is used up, the node fails and reports the reason.  All
+# writes that were acknowledged before are stored.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/kernel-functions.sh
 
 fill='yes | dd of=/dev/nbd0 bs=1M seek=8 count=72 iflag=fullblock conv=fsync'
 
-# run_out FOLDER REASON: a volume on it, which has less room, is written until
-# the client sees an error, and the node gives REASON.
+# run_out FOLDER REASON: exports FOLDER, and creates a volume on it that exceeds
+# the available space.  Writes until the client sees an error.  The node must
+# then report REASON.
 run_out ()
 {
   in_guest "export_nfs $1"
@@ -18,13 +19,13 @@ run_out ()
   in_guest 'nbd-client -unix /run/a.sock /dev/nbd0'
   in_guest 'wait_until 10 "[ \$(cat /sys/block/nbd0/size) -gt 0 ]"'
   in_guest 'dd if=/run/data of=/dev/nbd0 bs=1M conv=fsync'
-  ! try_guest 120 "$fill" || fail "$1 has room for all"
+  ! try_guest 120 "$fill" || fail "$1 did not run out of space"
   in_guest 'wait_until 20 "node_is a failed"'
   in_guest 'duetctl -s /run/a.ctl status'
   grep -q "$2" <<< "$said" || fail "$1: $said"
   in_guest 'detach nbd0'
   in_guest 'stop_nbdkit a'
-  # Nothing of it is this client's cache.
+  # Remount, so that the data is not read from the NFS client's cache.
   in_guest 'umount /mnt/nfs && mount.nfs4 127.0.0.1:/ /mnt/nfs'
   in_guest 'head -c 8388608 /mnt/nfs/a.img | cmp - /run/data'
   in_guest 'umount /mnt/nfs'

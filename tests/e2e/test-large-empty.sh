@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# A volume of 2 TiB with next to nothing in it loses a node, and an empty one
-# takes its place: what is a hole on both is neither read nor compared.
+# In an almost empty volume of 2 TiB, one node is replaced by an empty node.
+# The resync neither reads nor compares ranges that are holes on both nodes.
 SIZE=2T
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
-truncate -s 2T "$dir/probe" 2> /dev/null || skip 'no file of 2 TiB here'
+truncate -s 2T "$dir/probe" 2> /dev/null ||
+  skip 'cannot create a file of 2 TiB here'
 rm "$dir/probe"
 start_nodes
 start_proxy

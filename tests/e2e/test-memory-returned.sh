@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# After a large copy the memory of the primary and of the proxy goes back to the
-# system, and the threads that it took end, although their client stays
-# connected and goes on with small requests.
+# After a large copy, the primary and the proxy return their memory to the
+# system, and the primary's extra threads exit.  This happens although the
+# client stays connected and keeps sending small requests.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 [ -z "$SAN" ] || skip 'sanitizers keep freed memory'
@@ -10,7 +10,7 @@
 
 MOST_KIB=$((64 << 10))
 
-# resident NAME: its memory in KiB.
+# resident NAME: prints the resident memory of NAME in KiB.
 resident ()
 {
   awk '/^VmRSS/ { print $2 }' "/proc/${pid[$1]}/status"

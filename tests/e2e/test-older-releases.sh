@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # The nodes and the proxy of an older release are upgraded one at a time, while
-# a client writes.  While the nodes differ, each is killed and brought up to
-# date.  New programs read the files of old ones.
+# a client writes.  While the nodes run different releases, each is killed and
+# resynced.  The new programs read the files of the old ones.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 . tests/e2e/writer-functions.sh
@@ -73,7 +73,7 @@ ask_each ()
   [ -z "$missing" ] || fail "the status has no such keys any more: $missing"
 }
 
-# write_once URI PATTERN: beyond what the writer writes.
+# write_once URI PATTERN: writes one block outside the writer's area.
 write_once ()
 {
   qemu-io -f raw -c "write $2 60M 4k" "$1" > "$dir/out" 2>&1
@@ -125,7 +125,7 @@ cp "$BUILD/duetproxy" "$dir/new"
 mv "$dir/new" "$dir/duetproxy"
 kill -USR2 "${pid[proxy]}"
 wait_for 20 "[ /proc/${pid[proxy]}/exe -ef $dir/duetproxy ]" ||
-  fail 'it is the old program still'
+  fail 'the proxy still runs the old program'
 wait_written 20
 upgrade_node b tls-psk="$dir/psk"
 kill_each tls-psk="$dir/psk"
@@ -161,4 +161,4 @@ write_once "nbd+unix:///?socket=$dir/newer.sock" '-P 3' ||
 grep -q "client's duetproxy is of an older release" "$dir/proxy.log" ||
   fail "the old proxy does not say why"
 qemu-io -f raw -c 'read -P 3 60M 4k' "nbd+unix:///?socket=$dir/newer.sock" |
-  grep -q 'read 4096' || fail 'other data'
+  grep -q 'read 4096' || fail 'the write of the new proxy was lost'

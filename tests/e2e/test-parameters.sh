@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Each bad or missing parameter of a node is a clear error and exit status 1;
-# --help and --dump-plugin of both plugins show the parameters.  The proxy's
-# errors are in test-proxy-options, the table of options in check-options.
+# Each bad or missing parameter of a node causes a clear error message and exit
+# status 1.  --help and --dump-plugin of both plugins show the parameters.
+# test-proxy-options covers the proxy's errors, and check-options covers the
+# table of options.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/tls-functions.sh
 
@@ -20,7 +21,8 @@ refuses ()
   [ ! -e "$dir/x.img" ] || fail "$*: made the data file"
 }
 
-# A node with all it needs, and one more parameter.
+# node MESSAGE PARAMETER...: like refuses, for a node that has all required
+# parameters and these additional ones.
 node ()
 {
   refuses "$1" "$DUET" file="$dir/x.img" listen=127.0.0.1:1 \
@@ -116,7 +118,7 @@ node "tls-key=$dir/y.key is not the key of tls-cert=$dir/x.pem" \
 chmod o+r "$dir/x.key"
 node "tls-key=$dir/x.key: everybody may read" "${x509[@]}"
 
-# What goes with arbiter=etcd, which no line here gets as far as asking.
+# The parameters of arbiter=etcd.  Each case fails before etcd is contacted.
 etcd () { node "$@" arbiter=etcd etcd=http://127.0.0.1:1; }
 node 'arbiter=me: must be client or etcd' arbiter=me
 node 'arbiter=etcd needs etcd=' arbiter=etcd
@@ -168,7 +170,8 @@ for line in name=duet duet_default_size=$((256 << 30)) \
             duet_default_lease_ms=1000 duet_default_grace_ms=1052; do
   grep -qx "$line" "$dir/dump" || fail "--dump-plugin does not say $line"
 done
-grep -qx 'max_thread_model=parallel' "$dir/dump" || fail 'not parallel'
+grep -qx 'max_thread_model=parallel' "$dir/dump" ||
+  fail 'the thread model is not parallel'
 help --dump-plugin "$DUETPROXY" > "$dir/dump"
 for line in name=duetproxy version=[0-9.+]* duetproxy_default_connections=16 \
             duetproxy_default_timeout_ms=1000 \

@@ -1,22 +1,22 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The storage plugin for Proxmox VE does what is asked of a shared storage, on
-# two hosts with duet's own commands: disks are created, listed, resized, rolled
-# back, renamed and copied, and a guest's disk can be used on the other host
-# after its host has lost its power.
+# The storage plugin for Proxmox VE works as a shared storage, on two hosts with
+# the real duet commands.  Disks are created, listed, resized, rolled back,
+# renamed and copied.  After a host has lost power, its guest's disk can be used
+# on the other host.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/hosts-functions.sh
 
 require_command perl nbdcopy qemu-io
 perl -MJSON -e 1 2> /dev/null || skip 'no JSON for Perl (libjson-perl)'
 
-# plugin HOST METHOD WORD...: what it returns is in $dir/returned.
+# plugin HOST METHOD WORD...: calls METHOD.  The result is in $dir/returned.
 plugin ()
 {
   on_machine "$1" stand-in-proxmox "${@:2}" > "$dir/returned" 2> "$dir/says"
 }
 
-# does HOST METHOD WORD...: without a complaint.
+# does HOST METHOD WORD...: METHOD must succeed, with nothing on standard error.
 does ()
 {
   plugin "$@" || fail "$*: $(cat "$dir/says")"
@@ -37,7 +37,8 @@ refuses ()
   grep -q -e "$1" "$dir/says" || fail "'$1' is not in: $(cat "$dir/says")"
 }
 
-# use HOST VOLUME COMMAND: as a guest there; the image has this $format.
+# use HOST VOLUME COMMAND: activates VOLUME on HOST, and runs the qemu-io
+# COMMAND on it.  $format is the image format, raw by default.
 use ()
 {
   local path
@@ -60,7 +61,7 @@ for name in alpha beta; do
     "$root/usr/local/bin/stand-in-proxmox"
 done
 
-# Disks, from either host.
+# Create disks from either host.
 returns '["vm-100-disk-0"]' alpha alloc_image shop conf 100 raw undef 16384
 returns '["vm-100-disk-1"]' beta alloc_image shop conf 100 raw undef 16384.5
 returns '["vm-9-state-Before_2"]' beta \
@@ -74,14 +75,14 @@ does beta list_images shop conf 100
   '["shop:vm-100-disk-0","100",16777216]
 ["shop:vm-100-disk-1","100",16777728]' ] || fail "$(cat "$dir/returned")"
 
-# The free space of the host that has less.
+# The status reports the free space of the fuller host.
 does alpha status shop conf undef
 free=$(jq '.[1]' "$dir/returned")
 [ "$free" -gt 4096 ] || fail "$(cat "$dir/returned")"
 echo '4096 8192' > "$(root_of alpha)/etc/pve/kv-duet-space-beta"
 returns '[8192,4096,4096,1]' alpha status shop conf undef
 
-# One host after the other.
+# Use a disk on one host, then on the other.
 use alpha vm-100-disk-0 'write -P 1 0 1M'
 does alpha deactivate_volume shop conf vm-100-disk-0
 use beta vm-100-disk-0 'read -P 1 0 1M'
@@ -116,14 +117,14 @@ does beta volume_snapshot_info conf shop vm-100-disk-0
   fail "$(cat "$dir/returned")"
 does beta volume_snapshot_delete conf shop vm-100-disk-0 before-rollback-1
 
-# A larger disk; and another name, as a template has.
+# Enlarge the disk.  Then convert it to a template, which renames it.
 does beta volume_resize conf shop vm-100-disk-0 33554432 0
 does alpha volume_size_info conf shop vm-100-disk-0 5
 [ "$(jq -c '.[:2]' "$dir/returned")" = '[33554432,"raw"]' ] ||
   fail "$(cat "$dir/returned")"
 returns '["base-100-disk-0"]' alpha create_base shop conf vm-100-disk-0
 
-# A linked clone has what the template has, and is larger.
+# A linked clone has the template's content, and can be enlarged.
 returns '["base-100-disk-0/vm-102-disk-0"]' beta \
   clone_image conf shop base-100-disk-0 102 undef
 clone=base-100-disk-0/vm-102-disk-0
@@ -138,7 +139,7 @@ returns '[1]' beta volume_has_feature conf copy shop "$clone"
 returns '[0]' beta volume_has_feature conf copy shop "$clone" monday
 does beta free_image shop conf "$clone"
 
-# A stream to another storage, and back.
+# Export a disk as a stream, and import it again.
 does alpha volume_export conf shop output base-100-disk-0 raw+size
 mv "$dir/returned" "$(root_of beta)/root/stream"
 for name in vm-101-disk-0 base-103-disk-0; do
@@ -150,7 +151,7 @@ for name in vm-101-disk-0 base-103-disk-0; do
   use alpha "$name" 'read -P 1 0 1M'
 done
 
-# Nothing is left of what is deleted.
+# Deleted disks leave no files behind.
 for name in vm-100-disk-1 vm-9-state-Before_2 base-100-disk-0; do
   does alpha free_image shop conf "$name"
   no_trace_of "$name"

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The QMP commands of docs/nbd-clients.md enlarge the disk of a virtual machine
-# that runs, after the volume has grown.
+# The QMP commands in docs/nbd-clients.md enlarge the disk of a running virtual
+# machine, after the volume has grown.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 require_command qemu-system-x86_64 socat
 
-# qmp COMMAND...: JSON, one each; the answers are in $dir/qmp.out, and none is
-# an error.
+# qmp COMMAND...: sends each JSON COMMAND.  The replies are in $dir/qmp.out.
+# Returns false if any reply is an error.
 qmp ()
 {
   printf '%s\n' '{"execute": "qmp_capabilities"}' "$@" |
@@ -24,7 +24,7 @@ disk_size ()
 
 start_nodes
 start_proxy state="$dir/proxy.state"
-# Without firmware that finds something to boot, it waits.
+# The guest has nothing to boot, and stays paused (-S).
 qemu-system-x86_64 -accel tcg -m 64 -nodefaults -display none -S \
   -qmp "unix:$dir/qmp.sock,server=on,wait=off" \
   -blockdev "driver=nbd,node-name=disk-nbd,discard=unmap,reconnect-delay=60,\
@@ -33,12 +33,12 @@ server.type=unix,server.path=$dir/proxy.sock" \
   -device virtio-blk-pci,drive=disk > "$dir/qemu.log" 2>&1 &
 tracked+=($!)
 wait_for 20 '[ -S "$dir/qmp.sock" ]' || fail "$(cat "$dir/qemu.log")"
-[ "$(disk_size)" = $((64 << 20)) ] || fail "it has $(disk_size) bytes"
+[ "$(disk_size)" = $((64 << 20)) ] || fail "the disk has $(disk_size) bytes"
 wait_insync
 wait_primary
 ctl "$first" resize 96M || fail "$(cat "$dir/says")"
 
-# Each command of the page, with its own socket and size.
+# Run the document's commands, with this test's socket and size.
 sed -n '/^### Enlarge/,/^##/s/^    {/{/p' docs/nbd-clients.md |
   sed "s|/run/duetproxy/disk.sock|$dir/proxy.sock|
        s|549755813888|$((96 << 20))|" \
@@ -46,6 +46,6 @@ sed -n '/^### Enlarge/,/^##/s/^    {/{/p' docs/nbd-clients.md |
 [ "$(wc -l < "$dir/commands")" = 4 ] || fail "$(cat "$dir/commands")"
 mapfile -t commands < "$dir/commands"
 qmp "${commands[@]}" || fail "$(cat "$dir/qmp.out")"
-[ "$(disk_size)" = $((96 << 20)) ] || fail "it has $(disk_size) bytes"
-grep -q BLOCK_IO_ERROR "$dir/qmp.out" && fail 'an error of the disk'
+[ "$(disk_size)" = $((96 << 20)) ] || fail "the disk has $(disk_size) bytes"
+grep -q BLOCK_IO_ERROR "$dir/qmp.out" && fail 'QEMU reported an I/O error'
 exit 0

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 #
-# A node's machine is restored from a snapshot, data and metadata of one
-# moment, while its peer has gone on.  Both belong to the generation that both
-# are in; the old copy is brought up to date all the same before it counts, be
-# it the backup's or the primary's.  So is one whose metadata alone is old; and
-# a node whose data alone is does not start, though few blocks differ.  A node
-# that was alone at that moment serves nobody before it has looked for its peer.
+# A node's machine is restored from a snapshot, with data and metadata of the
+# same moment, while its peer has newer writes.  Both nodes are still in the
+# same generation.  The old copy must be resynced before it is used, whether it
+# is the backup's or the primary's.  The same holds if only the metadata is old.
+# If the data file is replaced by an old one, the node does not start, although
+# few blocks differ.  A node that was solo in the snapshot tries to reach its
+# peer before it serves clients.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -17,7 +18,7 @@ take_snapshot ()
   taken=$(od -A n -t u4 -j $((16384 + 4084)) -N 4 "$dir/snapshot/$1.img.duet")
 }
 
-# restore NAME [FILE]: both its files, or one of them.
+# restore NAME [FILE]: restores both files of NAME, or only FILE.
 restore ()
 {
   if [ $# = 1 ]; then
@@ -36,7 +37,8 @@ has ()
   nbdsh "$proxy_uri" "assert h.pread (65536, $1) == b'$2' * 65536"
 }
 
-# The newest count of NAME that its peer remembers, durably: docs/disk-format.md
+# count_of NAME: prints the write counter of NAME that its peer has stored.  See
+# docs/disk-format.md.
 count_of ()
 {
   od -A n -t u4 -j $((16384 + 4088)) -N 4 "$dir/$(peer_of "$1").img.duet"
@@ -45,7 +47,7 @@ count_of ()
 wait_remembered ()
 {
   wait_for 20 '[ "$(count_of "$old")" -gt "$taken" ]' ||
-    fail "the peer does not remember what $old has written"
+    fail "the peer has not stored the new write counter of $old"
 }
 
 start_nodes
@@ -80,7 +82,7 @@ identical
 grep -q 'older than' "$dir/$old.log" ||
   fail "the log of the restored node does not say what happened"
 
-# Only the metadata, beside data that is newer.
+# Restore only the metadata.  The data is newer.
 old=$backup
 [ "$(node_state "$old")" = backup ] || old=$(peer_of "$backup")
 take_snapshot "$old"
@@ -92,8 +94,9 @@ start_node "$old"
 wait_insync
 identical
 
-# Only the data.  When a node has handed over, what it has written is at rest,
-# and the last of it is what the data is known by (docs/disk-format.md).
+# Restore only the data.  After a switchover, the old primary stores samples
+# (block hashes) of its last writes.  The samples identify the data; see
+# docs/disk-format.md.
 knows ()
 {
   od -A n -v -t u8 -w16 -j $((1528 + $2)) -N 256 "$dir/$1.img.duet" |
@@ -106,12 +109,13 @@ write 37000000 x
 "$DUETCTL" -s "$dir/$old.ctl" switchover > "$dir/says"
 block=$((37000000 / 4096 * 4096))
 wait_for 20 'knows "$old" 0 "$block" || knows "$old" 4096 "$block"' ||
-  fail 'what was written last is not among the samples'
+  fail 'the last written block is not among the samples'
 stop_node "$old"
 cp --sparse=always "$dir/$old.img" "$dir/newest.img"
 rm "$dir/$old.img"
 restore "$old" "$old.img"
-! (start_node "$old") > "$dir/says" 2>&1 || fail 'old data is taken for new'
+! (start_node "$old") > "$dir/says" 2>&1 ||
+  fail 'the node started with old data'
 grep -q 'the data that this node last stored' "$dir/$old.log" ||
   fail "$(tail -n 3 "$dir/$old.log")"
 mv "$dir/newest.img" "$dir/$old.img"
@@ -124,10 +128,10 @@ start_node "$old"
 wait_insync
 identical
 grep -q 'while this node was stopped' "$dir/$old.log" ||
-  fail 'nothing is said of old data in the same file'
+  fail 'the node does not log that its data file was overwritten'
 
-# To a moment when it was alone: then it serves plain clients, too, unless it
-# looks first.  Its peer is slow to answer.
+# Restore a node to a time when it was solo.  A solo node serves clients without
+# a proxy, so it must ask its peer first.  Here the peer is slow to answer.
 old=$(primary)
 other=$(peer_of "$old")
 stop_node "$other"
@@ -154,7 +158,7 @@ wait "$client" || grep -q nbd_connect "$dir/says" || fail 'old data is served'
 wait_insync
 identical
 
-# A peer that is silent for good holds up nobody for long.
+# A peer that never answers delays the clients only briefly.
 stop_node "$old"
 write 0 m
 kill_node "$other"

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A volume begins as a copy of a snapshot of another one, or of any NBD server.
-# It is renamed, with its data, on both hosts.  A program learns the size of all
-# volumes and the space of both hosts.
+# A volume can be created as a copy of another volume's snapshot, or of any NBD
+# export.  duetctl rename renames a volume and its data files on both hosts.
+# duetctl list --json reports each volume's size and each host's free space.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/hosts-functions.sh
 
 start_hosts
 
-# use VOLUME COMMAND: by a client on alpha.
+# use VOLUME COMMAND: runs the qemu-io COMMAND on VOLUME, through alpha's proxy.
 use ()
 {
   local socket
@@ -27,7 +27,7 @@ use vm1 'write -P 1 1M 1M'
 run_at alpha snapshot create monday vm1
 use vm1 'write -P 2 1M 1M'
 
-# As it was on Monday, and larger.
+# Create a larger volume from the snapshot "monday".
 run_at alpha create vm2 32M --from=snapshot/monday@vm1 --peer-via=ssh
 use vm2 'read -P 1 1M 1M'
 use vm2 'read -P 0 16M 16M'
@@ -85,7 +85,7 @@ refused_at 1 'run the same command again' alpha rename web www
 on_machine alpha test ! -e /var/lib/duet/web.img ||
   fail 'the node was started without its data'
 on_machine alpha umount /etc/duet/web.conf
-# Interrupted after one host: the same again, on the other one.
+# Only alpha has renamed the volume.  The same command on beta completes it.
 run_at alpha rename web www
 run_at beta rename web www --peer-via=ssh
 no_trace_of web
@@ -112,7 +112,7 @@ on_machine alpha bash -ec '
   for name in many{1..70}; do duetctl wait insync $name --timeout=60; done
   rm /run/duet/many*' || fail 'a running volume is not found'
 
-# ----------------------------------------------------------- for programs
+# ------------------------------------------------------------ JSON output
 
 on_machine alpha systemctl stop duet@vm3.service
 run_at alpha list --json --peer-via=ssh

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# While one of two hosts has no power, volumes are created and deleted on the
-# other.  New ones can be used at once, names of deleted ones are free.  The
-# host that returns follows by itself: it has the new ones, nothing of the old.
+# While one of two hosts is powered off, volumes can be created and deleted on
+# the other.  New volumes can be used at once, and the names of deleted volumes
+# can be reused.  When the host returns, it catches up automatically: it gets
+# the new volumes and removes the deleted ones.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/hosts-functions.sh
 
@@ -19,7 +20,7 @@ delete ()
     fail "$(cat "$dir/says")"
 }
 
-# use VOLUME COMMAND: by a client on alpha.
+# use VOLUME COMMAND: runs the qemu-io COMMAND on VOLUME, through alpha's proxy.
 use ()
 {
   local socket
@@ -44,12 +45,13 @@ start_ms=$(now_ms)
 delete gone --data
 echo "deleted after $(($(now_ms) - start_ms)) ms"
 delete again --data
-# The name is free, and beta's node of the old volume finds nobody.
+# The name can be reused.  The new volume gets another link port, so that beta's
+# node of the old volume cannot connect to it.
 create again 16M
 use again 'write -P 8 1M 1M'
 [ "$old_port" != "$(grep link-port "$(root_of alpha)/etc/duet/again.conf")" ] ||
-  fail 'the port of a volume that beta still has'
-# And one that comes and goes meanwhile.
+  fail 'the new volume reuses a port that beta still uses'
+# This volume is both created and deleted while beta is off.
 create short 16M
 delete short --data
 
@@ -81,13 +83,13 @@ refused_at 3 'beta cannot be reached' alpha finish new
 on_machine alpha systemctl is-enabled duetproxy@new.socket ||
   fail 'the socket was not enabled'
 
-# alpha has lost its power, too, and knows all the same.
+# alpha loses power too.  The pending work must survive that.
 cut_power alpha
 give_power alpha
 serve_ssh alpha
 give_power beta
 serve_ssh beta
-# As systemd does it at each boot.
+# systemd starts this unit at each boot.
 on_machine alpha systemctl start duet-finish.service --no-block
 
 has_all ()

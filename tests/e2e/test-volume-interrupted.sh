@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl create and delete are interrupted at random moments: by ctrl-C, by a
-# kill, by a cable that is pulled, by a host that loses its power.  The same
-# command again, on either host, ends what was begun, and both hosts have the
-# volume, or neither has anything of it.
+# duetctl create and delete are interrupted at random moments: by ctrl-C, by
+# SIGKILL, by a network failure, or by a power cut of a host.  Repeating the
+# command on either host finishes the operation.  Afterwards both hosts have the
+# volume, or neither has any of its files.
 #
-# ROUNDS=200 SEED=1: more of them, or a certain one.
+# Set ROUNDS=200 for more rounds, or SEED=1 to repeat a particular run.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/hosts-functions.sh
 
@@ -23,7 +23,8 @@ done
 
 other_of () { case $1 in alpha) echo beta ;; beta) echo alpha ;; esac; }
 
-# begin NAME ARGUMENT...: in the background; its process there is in $command.
+# begin NAME ARGUMENT...: starts duetctl on the host NAME, in the background.
+# Its PID is in /run/command on that host.
 begin ()
 {
   on_machine "$1" bash -c 'echo $$ > /run/command; exec duetctl "$@"' - \
@@ -43,7 +44,7 @@ power_back ()
   serve_ssh "$1"
 }
 
-# interrupt HOW NAME: the command that NAME runs.
+# interrupt HOW NAME: interrupts the command that runs on the host NAME.
 interrupt ()
 {
   local at=$2 other
@@ -92,7 +93,7 @@ hows=(ctrl-c kill power other-power cable)
 from=()
 there=no
 for round in $(seq "$rounds"); do
-  # Deleted as often as made.
+  # The rounds alternate between create and delete.
   if [ $there = no ]; then
     what=create
     from=()
@@ -115,8 +116,8 @@ for round in $(seq "$rounds"); do
   status=0
   start_ms=$(now_ms)
   duetctl_at "$again" "${command[@]}" || status=$?
-  echo "  $(($(now_ms) - start_ms)) ms for the same again"
-  # It had come to its end before: there is such a volume, or none.
+  echo "  $(($(now_ms) - start_ms)) ms for the repeated command"
+  # The repeated command may fail only if the first one had already finished.
   if [ $status -ne 0 ]; then
     case $what in
       create) grep -q 'there is a volume of this name' "$dir/says" ;;

@@ -1,25 +1,25 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of docs/volumes.md work as they stand there: from two machines
-# without anything to ten volumes in ten commands, five of them the disks of
-# virtual machines that write when a node loses its power; all ten go on.  No
-# port is booked twice, nothing is left of a volume that one node refuses, all
-# is there again when everything had lost its power.
+# The commands in docs/volumes.md work as written.  On two fresh machines, ten
+# commands create ten volumes.  Five of them are the disks of running virtual
+# machines.  All ten keep working when one host loses power.  No port is
+# assigned twice.  If one host refuses a volume, the other keeps nothing of it.
+# All volumes return after both hosts have lost power.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/guide-functions.sh
 . tests/e2e/counter-functions.sh
 
-[ -z "$SAN" ] || skip 'what is installed is not sanitized'
+[ -z "$SAN" ] || skip 'the installed programs are built without sanitizers'
 require_command dpkg-buildpackage dh psktool socat qemu-io qemu-img \
   qemu-system-x86_64
 
-# volumes NAME [FILTER]: what duetctl lists there.
+# volumes NAME [FILTER]: prints duetctl list --json of host NAME, through jq.
 volumes ()
 {
   on_machine "$1" duetctl list --json | jq -r "${2:-.}"
 }
 
-# wait_volumes NAME FILTER: until it is true of the list there.
+# wait_volumes NAME FILTER: waits until FILTER is true for that list.
 wait_volumes ()
 {
   local at=$1 filter=$2
@@ -27,7 +27,7 @@ wait_volumes ()
     fail "$filter: $(on_machine "$at" duetctl list)"
 }
 
-# use VOLUME COMMAND: by a client on alpha.
+# use VOLUME COMMAND: runs the qemu-io COMMAND on VOLUME, through alpha's proxy.
 use ()
 {
   timeout 60 qemu-io -f raw -c "$2" \
@@ -71,18 +71,19 @@ for name in alpha beta; do
 done
 make_disk "/proc/${init[alpha]}/root/root/disk.qcow2"
 
-# A port that somebody else has on one of the two is given to no volume.
+# A port that another program uses on either host is not assigned to a volume.
 on_machine beta bash -c 'socat TCP-LISTEN:7103,fork PIPE > /dev/null 2>&1 &'
 
 run_blocks "$dir/volumes"
 for name in alpha beta; do
   [ "$(volumes "$name" length)" = 9 ] || fail "$(volumes "$name")"
   [ "$(on_machine "$name" bash -c 'grep -hE "port=|^http=" /etc/duet/vm*.conf' |
-       sort | uniq -d)" = '' ] || fail 'a port was booked twice'
+       sort | uniq -d)" = '' ] || fail 'a port was assigned twice'
 done
-! on_machine alpha grep -rl 7103 /etc/duet || fail 'the port is taken on beta'
+! on_machine alpha grep -rl 7103 /etc/duet ||
+  fail 'a volume got a port that is in use on beta'
 
-# Everything loses its power: what was written is there, without a hand.
+# Both hosts lose power.  The volumes return automatically, with their data.
 use vm1 'write -P 99 1G 1M'
 cut_power alpha
 cut_power beta
@@ -94,18 +95,20 @@ for name in alpha beta; do
   wait_volumes "$name" 'all (.healthy)'
 done
 
-# Without ssh: the command for the other node.
+# Without ssh, duetctl create prints the command to run on the other host.
 cp "$dir/disk.raw" "/proc/${init[alpha]}/root/root/"
 said=$(on_machine alpha duetctl create new 16M --from=disk.raw)
 said=$(sed -n 's/^  \(duetctl create new .*\)/\1/p' <<< "$said")
 on_machine beta bash -c "$said" || fail "$said"
 on_machine alpha duetctl -s /run/duet/new/control wait insync --timeout 60
 cmp -n 8M "$hosts_dir/beta/upper/var/lib/duet/new.img" "$dir/disk.raw" ||
-  fail 'not what the image had'
+  fail 'the copy on beta differs from the image'
 
-# Refused on beta, where somebody has left data: alpha has nothing of it.
+# beta refuses a volume because of a leftover data file.  alpha must then keep
+# nothing of that volume.
 on_machine beta touch /var/lib/duet/old.img
 ! on_machine alpha duetctl create old 16M --peer-via=ssh > "$dir/out" 2>&1 ||
-  fail 'over old data'
+  fail 'a volume was created over old data'
 grep 'old.img is left' "$dir/out" > /dev/null || fail "$(cat "$dir/out")"
-[ ! -e "/proc/${init[alpha]}/root/etc/duet/old.conf" ] || fail 'a half volume'
+[ ! -e "/proc/${init[alpha]}/root/etc/duet/old.conf" ] ||
+  fail 'alpha kept the configuration of the refused volume'
