@@ -653,6 +653,10 @@ bool core_takes_data (const struct core *core);
 
 /* Would EV_SNAPSHOT_MISSED have an effect now? */
 bool core_may_send_missed (const struct core *core);
+/* Was this copy discarded?  The snapshot commands that the peer missed must
+ * then never be sent.
+ */
+bool core_must_forget_missed (const struct core *core);
 /* Returns the link over which locally unreadable blocks can be fetched from the
  * peer (READ_REQUEST), or 0 if there is none.  The caller's request or chunk
  * must hold the range lock.  A link is returned only if the peer is in sync, so

@@ -634,6 +634,20 @@ core_may_send_missed (const struct core *core)
     !core->record.outdated && !snapshot_runs (core);
 }
 
+/* Must this node forget the snapshot commands that the peer missed?  It must if
+ * its copy was discarded.  A backup that resigned for a pause is outdated too,
+ * but the peer's history continues from its copy, so its commands stay valid.
+ */
+bool
+core_must_forget_missed (const struct core *core)
+{
+  if (!core->record.outdated)
+    return false;
+  return !core->record.both ||
+    (core->phase == LINK_DECIDED &&
+     !gen_knows (&core->peer.hello.record, gen_current (&core->record)));
+}
+
 void
 on_snapshot_missed (struct core *core, const struct core_event *event)
 {

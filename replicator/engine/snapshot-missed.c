@@ -73,14 +73,11 @@ engine_send_missed (struct engine *engine, bool send)
   uint32_t count = 0;
 
   pthread_mutex_lock (&engine->lock);
-  /* If this node's copy is outdated, its pending "delete" and "release"
-   * commands are dropped, so the peer keeps those snapshots.
-   */
-  bool outdated = core_record (engine->core)->outdated;
+  bool discarded = core_must_forget_missed (engine->core);
   bool known = all->peer_list_known && core_may_send_missed (engine->core);
 
   for (uint32_t i = 0; i < all->missed_count; i++)
-    if (outdated || (known && !is_due_locked (all, all->missed[i].id)))
+    if (discarded || (known && !is_due_locked (all, all->missed[i].id)))
       done[count++] = all->missed[i].id;
     else if (known && send)
       offer_locked (engine, i,

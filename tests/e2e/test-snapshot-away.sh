@@ -171,3 +171,38 @@ ctl a snapshot rollback "$(id_at b)" --from="$(node_uri b)" \
 nbdsh "$(node_uri a)" 'assert h.pread(1, 0) == b"4"'
 ctl a snapshot delete "$(id_at b | head -n 1)" || fail "$(cat "$dir/says")"
 backup_has friday 3
+
+# A paused backup counts as outdated, but its deletions still reach the peer,
+# even if the backup is restarted.
+undo=$(snapshots a | grep -o '^before-rollback-[^ ]*')
+ctl a snapshot delete "$undo" || fail "$(cat "$dir/says")"
+make a saturday
+make a sunday
+ctl a pause || fail "$(cat "$dir/says")"
+wait_state a solo
+ctl b snapshot delete saturday || fail "$(cat "$dir/says")"
+ctl b snapshot release sunday || fail "$(cat "$dir/says")"
+stop_node b
+start_node b
+ctl a resume || fail "$(cat "$dir/says")"
+wait_insync
+lists a 'friday kept -' 'sunday released released'
+forgets b
+
+# The deletions of a discarded copy do not reach the copy that is kept.
+make a monday
+kill_node b
+wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"
+write a 5
+kill_node a
+start_node b
+wait_for 10 'ctl b promote --force' || fail "$(cat "$dir/says")"
+write b 6
+ctl b snapshot delete monday || fail "$(cat "$dir/says")"
+remembers b || fail 'b has not recorded the deletion that a has missed'
+start_node a
+wait_state a diverged
+wait_for 10 'ctl b discard --yes' || fail "$(cat "$dir/says")"
+wait_insync
+forgets b
+lists a 'friday kept -' 'monday kept -' 'sunday released released'
