@@ -4,17 +4,20 @@
  * the present configuration.  A node is only restarted while its peer serves
  * and both copies are in sync, so that clients see no more than a switchover.
  */
+#include <fnmatch.h>
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "commands.h"
 #include "volumes.h"
 #include "duetctl.h"
 
-#define RUN_FOLDER "/run/duet/"
-#define SOCKET     "/control"
+#define RUN_FOLDER  "/run/duet/"
+#define SOCKET      "/control"
+#define ALL_SOCKETS RUN_FOLDER "*" SOCKET
 
 enum {
   POLL_MS = 100,
@@ -148,38 +151,69 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
   return status;
 }
 
-static int
-restart_nodes (const char *path, bool always)
+/* The result of restarting one or more nodes. */
+struct restarts {
+  bool always;    /* also restart nodes that run the installed version */
+  unsigned count; /* of nodes found */
+  bool done;      /* a node was restarted, and is in sync again */
+  int status;     /* of the first node that has failed, or EXIT_OK */
+};
+
+static void
+restart_node (struct restarts *all, const char *path, const char *volume)
+{
+  int status = EXIT_USAGE;
+
+  if (volume == NULL)
+    complain ("%s: no unit duet@VOLUME has started this node: restart it "
+              "yourself, when its peer serves.",
+              path);
+  else
+    status = upgrade_node (path, volume, all->always, &all->done);
+  if (all->status == EXIT_OK)
+    all->status = status;
+  all->count++;
+}
+
+/* Restarts the nodes whose control sockets match PATTERN. */
+static void
+restart_matching (struct restarts *all, const char *pattern)
 {
   glob_t found = { .gl_pathc = 0 };
-  int worst = EXIT_OK;
-  bool done = false;
 
-  if (path == NULL && !check_access ())
-    return EXIT_REFUSED;
-  if (glob (path != NULL ? path : RUN_FOLDER "*" SOCKET, 0, NULL, &found) !=
-      0) {
-    complain ("%s: no node runs here.", path != NULL ? path : RUN_FOLDER);
-    return EXIT_UNREACHABLE;
-  }
+  if (glob (pattern, 0, NULL, &found) != 0)
+    return;
   for (size_t i = 0; i < found.gl_pathc; i++) {
     char *volume = volume_of (found.gl_pathv[i]);
-    int status = EXIT_USAGE;
 
-    if (volume == NULL)
-      complain ("%s: no unit duet@VOLUME has started this node: restart it "
-                "yourself, when its peer serves.",
-                found.gl_pathv[i]);
-    else
-      status = upgrade_node (found.gl_pathv[i], volume, always, &done);
-    if (worst == EXIT_OK)
-      worst = status;
+    restart_node (all, found.gl_pathv[i], volume);
     free (volume);
   }
   globfree (&found);
-  if (done)
-    printf ("Now run the same command on the other node.\n");
-  return worst;
+}
+
+/* Restarts the nodes for which VOLUME.conf sets another path with control=. */
+static void
+restart_configured (struct restarts *all)
+{
+  struct volumes volumes;
+  char error[CONF_ERROR];
+
+  if (!volumes_read (&volumes, error)) {
+    complain ("%s", error);
+    all->status = EXIT_REFUSED;
+    return;
+  }
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+    char *path = volume_control (volume->name, volume->conf);
+
+    if (path != NULL && access (path, F_OK) == 0 &&
+        fnmatch (ALL_SOCKETS, path, FNM_PATHNAME) != 0)
+      restart_node (all, path, volume->name);
+    free (path);
+  }
+  volumes_free (&volumes);
 }
 
 /* Restarts the node that VOLUME or -s selects.  If neither is given, restarts
@@ -188,14 +222,32 @@ restart_nodes (const char *path, bool always)
 static int
 restart_given (const struct command_line *line, bool always)
 {
-  char name[CONF_VOLUME];
-  char *found = line->volume != NULL ? find_node (line->volume, name) : NULL;
-  int status = EXIT_UNREACHABLE;
+  struct restarts all = { .always = always, .status = EXIT_OK };
+  char name[CONF_VOLUME], *path;
 
-  if (line->volume == NULL || found != NULL)
-    status = restart_nodes (found != NULL ? found : line->socket, always);
-  free (found);
-  return status;
+  if (line->volume != NULL) {
+    path = find_node (line->volume, name);
+    if (path == NULL)
+      return EXIT_UNREACHABLE;
+    restart_node (&all, path, name);
+    free (path);
+  }
+  else if (line->socket != NULL)
+    restart_matching (&all, line->socket);
+  else if (!check_access ())
+    return EXIT_REFUSED;
+  else {
+    restart_matching (&all, ALL_SOCKETS);
+    restart_configured (&all);
+  }
+  if (all.count == 0) {
+    complain ("%s: no node runs here.",
+              line->socket != NULL ? line->socket : RUN_FOLDER);
+    return EXIT_UNREACHABLE;
+  }
+  if (all.done)
+    printf ("Now run the same command on the other node.\n");
+  return all.status;
 }
 
 int
