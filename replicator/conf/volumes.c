@@ -9,15 +9,11 @@
 
 #include "volumes.h"
 
-/* Is this the shared file pair.conf rather than a volume?  A real volume may
- * also be named "pair"; its file is recognized by a size= or file= line.
- */
-static bool
-is_pair (const struct volume *volume)
+bool
+is_pair_conf (const char *name, const struct volume_conf *conf)
 {
-  return strcmp (volume->name, PAIR_NAME) == 0 && volume->conf != NULL &&
-    conf_find (volume->conf, "size") == NULL &&
-    conf_find (volume->conf, "file") == NULL;
+  return strcmp (name, PAIR_NAME) == 0 && conf != NULL &&
+    conf_find (conf, "size") == NULL && conf_find (conf, "file") == NULL;
 }
 
 static void
@@ -46,7 +42,7 @@ add_volume (struct volumes *volumes, const char *volume_name)
   volume = &list[volumes->count];
   volume->name = name;
   volume->conf = conf_read (path, volume->error);
-  if (is_pair (volume))
+  if (is_pair_conf (name, volume->conf))
     clear_volume (volume);
   else
     volumes->count++;

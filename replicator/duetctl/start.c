@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "conf/volumes.h"
 #include "server-command.h"
 #include "duetctl.h"
 
@@ -83,20 +84,22 @@ start_main (int count, char **words)
 
 /* ------------------------------------------------------------ duetctl check */
 
-/* Returns false after printing an error. */
+/* Prints the command that the volume's unit would run.  pair.conf has no units,
+ * so it is only checked.  Returns false after printing an error.
+ */
 static bool
 show_command (const struct volume_conf *conf, const char *volume, bool proxy)
 {
   struct command *command = new_command (conf, volume, proxy);
   bool good = command->error == NULL;
 
-  if (good) {
+  if (!good)
+    complain ("%s", command->error);
+  else if (!is_pair_conf (volume, conf)) {
     printf ("%s@%s would run%s:\n  ", proxy ? "duetproxy" : "duet", volume,
             proxy ? " at a client" : " here");
     print_command (stdout, command);
   }
-  else
-    complain ("%s", command->error);
   free_command (command);
   return good;
 }
@@ -126,7 +129,10 @@ check_volume (const char *volume)
     return false;
   }
   me = conf_this_node (conf, host);
-  printf ("%s: volume %s\n", conf->path, volume);
+  if (is_pair_conf (volume, conf))
+    printf ("%s: settings for new volumes\n", conf->path);
+  else
+    printf ("%s: volume %s\n", conf->path, volume);
   for (int i = 0; i < conf->node_count; i++)
     printf ("node %s at %s%s\n", conf->nodes[i].name, conf->nodes[i].address,
             i == me ? ", this machine" : "");

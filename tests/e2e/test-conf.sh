@@ -100,6 +100,16 @@ status=0
 [ "$status" = 1 ] || fail "check with one bad file: status $status"
 grep -q 'good.conf: volume good' "$dir/out" || fail "$(cat "$dir/out")"
 
+# pair.conf is checked, but is not shown as a volume.
+echo "$two" > "$dir/conf/pair.conf"
+"$DUETCTL" check pair > "$dir/out"
+grep -q 'pair.conf: settings for new' "$dir/out" || fail "$(cat "$dir/out")"
+! grep 'would run' "$dir/out" || fail 'pair.conf is shown as a volume'
+echo beat=often >> "$dir/conf/pair.conf"
+! "$DUETCTL" check pair > "$dir/out" 2>&1 || fail 'a wrong pair.conf passes'
+grep -q 'beat=often' "$dir/out" || fail "$(cat "$dir/out")"
+rm "$dir/conf/pair.conf"
+
 # A node runs with key files that were saved on Windows.  It logs how it
 # interprets a size with an ambiguous unit.
 new_psk "$dir/link.psk"
