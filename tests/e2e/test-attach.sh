@@ -31,8 +31,10 @@ wait_insync
 kill_node a STOP
 kill_node b STOP
 ask_kernel 'write 3 c'
-wait_for 20 '[ "$(ss -Htn state established "dport = :${nbd_port[a]} or dport =
-  :${nbd_port[b]}" | awk "\$2 > 0 || \$1 > 0" | wc -l)" -ge 0 ]'
+nodes="sport = :${nbd_port[a]} or sport = :${nbd_port[b]}"
+wait_for 20 '[ -n "$(ss -Htn state established "$nodes" |
+                     awk "\$1 >= 4096")" ]' ||
+  fail 'the write is not in the receive queue of a node'
 kill_nbdkit proxy
 kill_node a CONT
 kill_node b CONT

@@ -33,7 +33,8 @@ is_snapshot ()
   nbdcopy "$(node_uri a)/snapshot/$1" "$dir/$1.raw"
   qemu-img compare "$dir/$1.qcow2" "$dir/$1.raw" > /dev/null ||
     fail "the backup of $1 differs: $(cat "$dir/says")"
-  grep -q 'qcow2: 1\?[0-9.]* MiB of 96 MiB' "$dir/says" ||
+  # The snapshot has 30 MiB of data, and the checkpoint is at 16 MiB.
+  grep -qE 'qcow2: 1?[0-9](\.[0-9]+)? MiB of 96 MiB' "$dir/says" ||
     fail "the backup started over: $(cat "$dir/says")"
   [ ! -e "$dir/$1.qcow2.part.state" ] || fail 'the .state file remains'
 }

@@ -58,7 +58,8 @@ wait "$begun" 2> /dev/null || true
 [ ! -e "$dir/again.qcow2" ] || fail 'the backup finished before the kill'
 wait_for 10 "qemu-img info '$dir/again.qcow2.part'"
 backup day5 "$dir/again.qcow2" || fail "$(cat "$dir/says")"
-grep -q 'qcow2: [12]\?[0-9.]* MiB of 96 MiB' "$dir/says" ||
+# The snapshot has over 30 MiB of data.
+grep -qE 'qcow2: [12]?[0-9](\.[0-9]+)? MiB of 96 MiB' "$dir/says" ||
   fail "the backup started over: $(cat "$dir/says")"
 qemu-img compare "$dir/again.qcow2" "$dir/day5.raw" > /dev/null ||
   fail 'the resumed backup differs'

@@ -14,8 +14,8 @@ start_nbdkit slow -i 127.0.0.1 -p "$port" -t 1 --filter=delay memory 64M \
 start_proxy_to proxy "nbd://127.0.0.1:$port" -- timeout=100 connections=1
 nbdsh "$proxy_uri" '
 data = nbd.Buffer.from_bytearray (bytearray (8 << 20))
-for i in range (4):
-  h.aio_pwrite (data, i * (8 << 20))
+cookies = [h.aio_pwrite (data, i * (8 << 20)) for i in range (4)]
 while h.aio_in_flight () > 0:
-  h.poll (-1)'
+  h.poll (-1)
+assert all (h.aio_command_completed (cookie) for cookie in cookies)'
 ! grep 'lost: ' "$dir/proxy.log" || fail 'the proxy closed the session'

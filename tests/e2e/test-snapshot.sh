@@ -93,8 +93,10 @@ wait_primary
   fail 'the backup serves the volume'
 qemu-img convert -O qcow2 "$(node_uri "$second")/snapshot/s9" "$dir/s9.qcow2"
 qemu-img compare "$dir/s9.qcow2" "$dir/s9.$second"
-! nbdsh "$(node_uri "$second")/snapshot/s9" 'h.pwrite(b"x", 0)' 2> /dev/null ||
+! nbdsh "$(node_uri "$second")/snapshot/s9" \
+  'h.set_strict_mode(0); h.pwrite(b"x", 0)' 2> "$dir/says" ||
   fail 'a snapshot was written'
+grep -q 'not permitted' "$dir/says" || fail "$(cat "$dir/says")"
 
 # Deleting a snapshot on one node removes its files on both nodes.
 for name in $("$DUETCTL" -s "$dir/a.ctl" snapshot list --json |

@@ -79,9 +79,10 @@ same_state ()
   case $1 in
     create)
       wait_for 30 'has_volume alpha && has_volume beta' || return 1
-      cmp "$(root_of alpha)/etc/duet/vm.conf" "$(root_of beta)/etc/duet/vm.conf"
+      cmp {"$(root_of alpha)","$(root_of beta)"}/etc/duet/vm.conf || return 1
       [ ${#from[@]} -eq 0 ] || for name in alpha beta; do
-        cmp -n 8M "$(root_of "$name")/var/lib/duet/vm.img" "$dir/disk.raw"
+        cmp -n 8M "$(root_of "$name")/var/lib/duet/vm.img" "$dir/disk.raw" ||
+          return 1
       done
       [ -z "$(traces_of vm | grep -E 'creating|deleting')" ]
       ;;

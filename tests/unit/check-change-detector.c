@@ -165,8 +165,12 @@ START_TEST (own_writes_before_a_crash_are_not_reported)
   make_volume ();
   stop ();
   for (unsigned round = 0; round < 12; round++) {
-    pid_t child = fork ();
+    int wrote[2], status;
+    pid_t child;
+    char byte;
 
+    ck_assert_int_eq (pipe (wrote), 0);
+    child = fork ();
     if (child == 0) {
       uint8_t bytes[3000];
 
@@ -175,6 +179,8 @@ START_TEST (own_writes_before_a_crash_are_not_reported)
       for (unsigned i = 0;; i++) {
         memset (bytes, (int) (i + round), sizeof bytes);
         store_write (store, bytes, PARTITION + 1000 * (i % 5), sizeof bytes);
+        if (i == 0)
+          close (wrote[1]);
         if (i % 7 == 0)
           store_zero (store, PARTITION + 512, 66000, i % 2 == 0, false);
         if (i % 50 == 0)
@@ -182,9 +188,14 @@ START_TEST (own_writes_before_a_crash_are_not_reported)
       }
     }
     ck_assert_int_gt (child, 0);
-    usleep (20000 + round * 7001);
+    /* The child closes the pipe after its first write. */
+    close (wrote[1]);
+    ck_assert_int_eq (read (wrote[0], &byte, 1), 0);
+    close (wrote[0]);
+    usleep (round * 7001);
     ck_assert_int_eq (kill (child, SIGKILL), 0);
-    ck_assert_int_eq (waitpid (child, NULL, 0), child);
+    ck_assert_int_eq (waitpid (child, &status, 0), child);
+    ck_assert (WIFSIGNALED (status) && WTERMSIG (status) == SIGKILL);
     must_open (0);
     ck_assert_str_eq (store_changed_why (store), "");
     ck_assert_int_eq (store_save_pages (store, 0, 1, none, counts), 0);

@@ -74,8 +74,8 @@ START_TEST (a_distant_peer_gets_the_full_window)
 }
 END_TEST
 
-/* Each chunk takes 128 ms: more than one only makes clients wait. */
-START_TEST (a_slow_disk_gets_one_chunk)
+/* Each chunk takes 128 ms: a larger window would only make clients wait. */
+START_TEST (a_slow_disk_gets_two_chunks_at_most)
 {
   const struct path slow = { 5, 2 * KIB, 4 * KIB };
   unsigned i, wide = 0;
@@ -198,7 +198,7 @@ main (void)
   tcase_add_checked_fixture (tcase, set_up, NULL);
   tcase_add_test (tcase, a_fast_path_is_filled);
   tcase_add_test (tcase, a_distant_peer_gets_the_full_window);
-  tcase_add_test (tcase, a_slow_disk_gets_one_chunk);
+  tcase_add_test (tcase, a_slow_disk_gets_two_chunks_at_most);
   tcase_add_test (tcase, busy_clients_leave_a_share);
   tcase_add_test (tcase, writing_clients_wait_twice_as_long_at_most);
   tcase_add_test (tcase, the_resync_gets_its_share_of_the_queue);
