@@ -45,7 +45,7 @@ complain_lines ()
 
 mapfile -t c_files < <(find include replicator nbdkit-plugin tests bench \
                             -name '*.[ch]' | sort)
-mapfile -t scripts < <(find nbdkit-plugin tests bench -name '*.sh' | sort
+mapfile -t scripts < <(find nbdkit-plugin tests bench docs -name '*.sh' | sort
                        echo .ci/run)
 mapfile -t python_files < <(find bench docs tests -name '*.py' | sort)
 files=("${c_files[@]}" "${scripts[@]}" "${python_files[@]}" Makefile)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * table.c: defines each option.  The plugins, duetproxy, VOLUME.conf, `duetctl
- * check` and --help use this table.  The manual describes each option, too, and
- * check-options compares both.
+ * check` and --help use this table.  After a change, run `make docs` to update
+ * the synopsis of the man pages.  check-options checks that the man pages
+ * describe each option.
  */
 #include "table.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-options.c: each entry in the table of options is sound, fits in the
- * help, and has an item with the same default in the manual; values are stored
- * or refused.
+ * check-options.c: checks that each option in the table has a valid example,
+ * fits into the help, and is described in the manual with the same default.
+ * Also checks that valid values are stored and invalid ones are refused.
  */
 #include <check.h>
 #include <stdio.h>
@@ -60,7 +60,9 @@ END_TEST
 
 /* ------------------------------------------------------------- the manual */
 
-/* The default as the manual has it: a number has the option's own unit. */
+/* Returns the default as the manual writes it: a time is a number without a
+ * unit.
+ */
 static const char *
 default_text (const struct conf_option *option, char text[VALUES_TEXT])
 {
@@ -80,8 +82,8 @@ default_text (const struct conf_option *option, char text[VALUES_TEXT])
   return text;
 }
 
-/* What MANUAL says about NAME.  Several items may share a text.  NULL: there is
- * no item.
+/* Returns the description of option NAME in MANUAL, or NULL if there is none.
+ * Several options may share one description.
  */
 static char *
 find_item (const char *manual, const char *name)
@@ -103,27 +105,6 @@ find_item (const char *manual, const char *name)
   end = strstr (text, "\n=");
   return strndup (text, (size_t) (end - text));
 }
-
-START_TEST (the_synopsis_has_each_option)
-{
-  const struct option_table *table = tables[_i].table;
-  struct textfile manual;
-  char *end;
-
-  ck_assert_ptr_null (textfile_read (tables[_i].manual, &manual));
-  end = strstr (manual.text, "=head1 DESCRIPTION");
-  ck_assert_ptr_nonnull (end);
-  *end = '\0';
-  for (size_t i = 0; i < table->count; i++) {
-    char name[64];
-
-    snprintf (name, sizeof name, "%s=", table->options[i].name);
-    ck_assert_msg (strstr (manual.text, name) != NULL, "%s: no %s",
-                   tables[_i].manual, name);
-  }
-  textfile_free (&manual);
-}
-END_TEST
 
 START_TEST (the_manual_has_each_option_with_its_default)
 {
@@ -253,7 +234,7 @@ START_TEST (values_are_stored_with_defaults)
   ck_assert_int_eq (options.config.core.takeover, TAKEOVER_MANUAL);
   ck_assert_uint_eq (options.config.core.flush_ms, 2000);
   ck_assert_uint_eq (options.config.core.flush_bytes, 32 << 20);
-  /* They need arbiter=etcd. */
+  /* These options get their defaults only with arbiter=etcd. */
   ck_assert_uint_eq (options.config.core.lease_ms, 0);
   ck_assert_ptr_null (options.config.arbiter.prefix);
   options_free (&node_table, &options);
@@ -288,9 +269,8 @@ main (void)
 
   suite_add_tcase (suite, tcase);
   tcase_add_loop_test (tcase, examples_are_valid, 0, COUNT (tables));
-  /* VOLUME.conf has neither help nor synopsis. */
+  /* The third table, that of VOLUME.conf, has no help. */
   tcase_add_loop_test (tcase, the_help_fits_on_a_screen, 0, 2);
-  tcase_add_loop_test (tcase, the_synopsis_has_each_option, 0, 2);
   tcase_add_loop_test (tcase, the_manual_has_each_option_with_its_default, 0,
                        COUNT (tables));
   tcase_add_loop_test (tcase, each_option_in_the_manual_exists, 0,
