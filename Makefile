@@ -25,12 +25,12 @@ SAN ?=
 # `make tidy` looks at what these objects import.
 PURE := $(sort $(wildcard replicator/core/*.c replicator/proxy/core/*.c))
 
-# Shells: they do what the pure parts say.
+# Shells: the I/O layers that carry out the decisions of the pure parts.
 SHELLS := $(sort $(wildcard replicator/*.c \
   $(foreach folder,engine store link arbiter admin proxy conf net text kernel,\
     replicator/$(folder)/*.c)))
 
-# What becomes a plugin or a program of its own.
+# Sources of the two plugins, duetctl and duetproxy.
 BOTH_PLUGINS := $(addprefix nbdkit-plugin/,client-sockets.c connections.c \
   parameters.c process.c server-address.c)
 DUET := $(addprefix nbdkit-plugin/,duet.c heap.c node-parameters.c) \
@@ -41,21 +41,25 @@ PROGRAM := $(sort $(wildcard replicator/duetproxy/*.c)) \
   $(addprefix nbdkit-plugin/,parameters.c process.c) \
   replicator/duetctl/server-command.c
 
-# Tests are found by folder and name: unit/check-NAME.c is a unit test
-# program, sim/sim*.c together are the simulator, sim/story*.c on the same
-# parts tell the stories, sim/explore*.c are the explorer, tools/tool-NAME.c
-# is a program that end-to-end tests call, e2e/test-NAME.sh is an end-to-end
-# test, fuzz/fuzz-NAME.c is a fuzz target, which becomes a test program with
-# fuzz-main.c, linear/linear*.c judge the histories of tool-history.
+# Tests are found by folder and name:
+#
+#   unit/check-NAME.c   a unit test program
+#   sim/sim*.c          the simulator
+#   sim/story*.c        runs scripted scenarios (stories) in the simulator
+#   sim/explore*.c      the exhaustive search
+#   tools/tool-NAME.c   a program that end-to-end tests call
+#   e2e/test-NAME.sh    an end-to-end test
+#   fuzz/fuzz-NAME.c    a fuzz target; with fuzz-main.c, also a test program
+#   linear/linear*.c    the linearizability checker of tool-history
 UNIT_SRC := $(sort $(wildcard tests/unit/check-*.c))
 SIM_SRC := $(sort $(wildcard tests/sim/sim*.c))
 STORY_SRC := $(sort $(wildcard tests/sim/story*.c))
-# The world without the simulator's own front.
+# The simulator without its main program, for the stories.
 WORLD_SRC := $(filter-out tests/sim/sim.c tests/sim/sim-runner.c,$(SIM_SRC))
 EXPLORE_SRC := $(sort $(wildcard tests/sim/explore*.c))
 LINEAR_SRC := $(sort $(wildcard tests/linear/linear*.c))
 TOOL_SRC := $(sort $(wildcard tests/tools/tool-*.c))
-# What `make bench` measures with.
+# The load generator and the reference program of `make bench`.
 BENCH_SRC := bench/load.c bench/floor.c
 FUZZ_MAIN_SRC := tests/fuzz/fuzz-main.c
 FUZZ_SRC := $(sort $(filter-out $(FUZZ_MAIN_SRC),\
@@ -110,7 +114,7 @@ CPPFLAGS_ALL += -DDUET_CHECK=1
 endif
 
 # `make fuzz` calls make with FUZZ=1 and CC=clang: everything is
-# sanitized, and libFuzzer stands instead of fuzz-main.c.
+# sanitized, and libFuzzer replaces fuzz-main.c.
 FUZZ ?=
 ifneq ($(FUZZ),)
 FUZZ_FLAGS := -fsanitize=fuzzer-no-link,address,undefined \
@@ -122,8 +126,8 @@ CPPFLAGS_ALL += -DFUZZ_MUTATOR=1
 LDFLAGS_FUZZ := -fsanitize=fuzzer
 endif
 
-# Asked when first needed and then remembered, so that `make deps` and
-# `make clean` work where nothing is installed.
+# pkg-config runs only when its result is first needed, so that `make deps` and
+# `make clean` work before anything is installed.
 pkg_once = $(eval $(1) := $$(shell pkg-config $(2)))$($(1))
 CORE_PC := liburcu-bp liburcu-cds libisal libxxhash jansson libcurl gnutls \
   libmicrohttpd blkid libnl-genl-3.0
@@ -154,20 +158,20 @@ BENCHES := $(BENCH_SRC:bench/%.c=$(BUILD)/bench/%)
 PRELOAD := $(PRELOAD_SRC:tests/tools/%.c=$(BUILD)/tests/%.so)
 SAN_FIRST := $(if $(SAN),$(BUILD)/sanitizer-first.so)
 MAN := $(MAN_SRC:docs/%.pod=$(BUILD)/man/%.1)
-# In a virtual machine; make check runs only the short one.
+# Tests in a virtual machine.  `make check` runs only test-kernel-short.
 KERNEL := $(sort $(wildcard tests/e2e/test-kernel-*.sh))
-# Planted bugs are caught or not, with sanitizers or without.
+# Sanitizers add nothing to the tests of mutants and kernel, so they skip them.
 E2E := $(filter-out $(if $(SAN),tests/e2e/test-sim-mutants.sh) \
   $(filter-out $(if $(SAN),,tests/e2e/test-kernel-short.sh),$(KERNEL)),\
   $(sort $(wildcard tests/e2e/test-*.sh)))
-# Programs of one thread, which TSan has nothing to say about.
+# Single-threaded programs, which are not run under TSan.
 ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS)
 
 .PHONY: all
 all: $(PLUGINS) $(BUILD)/duetctl $(BUILD)/duetproxy $(BUILD)/nbdkit $(MAN)
 
-# Of this build, for the installed programs alone: the tests need not be
-# linked again after each commit.
+# The version is linked only into the installed programs, so that the tests
+# need not be linked again after each commit.
 .PHONY: version
 version: ;
 $(BUILD)/version: version
@@ -186,7 +190,7 @@ $(BUILD)/obj/version.o: $(BUILD)/version include/version.h
 tests: $(UNIT) $(SIM) $(STORY) $(EXPLORE) $(FUZZERS) $(TOOLS) $(PRELOAD) \
   $(SAN_FIRST) $(BENCHES)
 
-# Only tests and benchmarks see what tests share.
+# Only tests and benchmarks may include the headers in tests/.
 $(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o $(BUILD)/obj/bench/%.o: \
   CPPFLAGS_ALL += -Itests
 
@@ -195,7 +199,7 @@ $(BUILD)/obj/%.o: %.c Makefile
 	$(call say,CC)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_PC) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
 
-# The page, as page.c includes it.
+# The status page, converted so that page.c can include it.
 $(BUILD)/gen/page.inc: replicator/admin/page.pl replicator/admin/page.html
 	@mkdir -p $(@D)
 	$(call say,PAGE)
@@ -206,7 +210,7 @@ $(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
 $(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
   CPPFLAGS_ALL += -I$(BUILD)/gen
 
-# The same with the core's invariants checked after each step.
+# Objects for tests: the core checks its invariants after each step.
 $(BUILD)/obj-check/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	$(call say,CC)
@@ -268,7 +272,7 @@ $(FUZZERS): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/fuzz/%.o \
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LDFLAGS_FUZZ) -o $@ $^ \
 	  $(LIBS_NBD) $(LIBS_CORE)
 
-# The cores' memory lies where the explorer can copy it.
+# The search wraps calloc and free, so that it can copy the cores' memory.
 $(EXPLORE): $(call checkobj,$(EXPLORE_SRC)) $(BUILD)/libduet-check.a
 	$(call say,LD)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -Wl,--wrap=calloc,--wrap=free \
@@ -304,8 +308,8 @@ $(BUILD)/man/%.1: docs/%.pod
 	$(Q)pod2man --section=1 --center=duet --release=duet \
 	  --name=$(shell echo $* | tr a-z A-Z) $< $@
 
-# A sound nbdkit to run everything under: the system's, or one built from
-# Debian 13's source.  The script decides, and builds only once.
+# The nbdkit that everything runs under.  If the system's nbdkit is unsuitable,
+# the script builds one from Debian 13's source, once.
 $(BUILD)/nbdkit: nbdkit-plugin/build-nbdkit.sh
 	@nbdkit-plugin/build-nbdkit.sh $(CACHE) $@
 
@@ -314,8 +318,8 @@ $(BUILD)/nbdkit: nbdkit-plugin/build-nbdkit.sh
 
 # ---------------------------------------------------------------- deps
 
-# To build, for the demo, and for the first steps of README and guide.  No
-# package here starts anything.
+# To build, for the demo, and for the first steps of README and guide.  None of
+# these packages starts a service.
 DEPS := build-essential pkg-config nbdkit nbdkit-plugin-dev libnbd-dev \
   liburcu-dev libisal-dev libxxhash-dev libjansson-dev libgnutls28-dev \
   libcurl4-gnutls-dev libmicrohttpd-dev libblkid-dev libnl-genl-3-dev perl \
@@ -330,10 +334,10 @@ DEPS_CHECK := $(DEPS_DEB) check lintian python3-libnbd iproute2 socat \
 DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
 # For `make tidy`.
 DEPS_TIDY := $(DEPS_CHECK) clang-format cppcheck shellcheck flake8 mypy
-# For `make bench`: plots, qemu-storage-daemon the contestant, counts.
+# For `make bench`: gnuplot, and the servers that duet is compared with.
 DEPS_BENCH := $(DEPS_CHECK) gnuplot-nox haproxy qemu-system-common
-# For `make check-kernel`.  What runs inside is fetched, not installed:
-# tests/tools/kernel-build.sh.
+# For `make check-kernel`.  tests/tools/kernel-build.sh downloads the guest's
+# packages without installing them.
 DEPS_KERNEL := $(DEPS_CHECK) qemu-system-x86
 # For test-kernel-libvirt alone.
 DEPS_LIBVIRT := $(DEPS_KERNEL) libvirt-daemon libvirt-clients \
@@ -345,7 +349,7 @@ DEPS_PROXMOX := $(DEPS_KERNEL) openssh-server fuse3 libnet-ip-perl \
   libnet-ssleay-perl libstring-shellquote-perl libdevel-cycle-perl \
   libclone-perl libanyevent-perl libtimedate-perl libhttp-daemon-perl \
   librrds-perl libcrypt-openssl-rsa-perl
-# For the page's test: big.
+# For the test of the status page.  The browser is large.
 DEPS_PAGE := $(DEPS_CHECK) chromium
 # For `make check-releases`.
 DEPS_RELEASES := $(DEPS_KERNEL) debootstrap systemd-container
@@ -369,13 +373,12 @@ deps-libvirt deps-page deps-proxmox deps-releases:
 
 # --------------------------------------------------------------- tests
 
-# Compile on all processors, unless make was told how many.
+# Compile on all processors, unless make was called with -j.
 all_processors = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 
-# make reads this file before deps are there; what needs them is made by
-# a second make.
-# Without what the kernel test, or the page's, or those of metrics need they
-# are skipped, and say why.
+# make reads this file before the dependencies are installed, so a second make
+# does the build.  If QEMU, the browser or promtool cannot be installed, the
+# tests that need them are skipped.
 .PHONY: check
 check: deps-check
 	@$(if $(filter $(KERNEL) tests/e2e/test-volumes.sh,$(E2E)),\
@@ -393,7 +396,7 @@ check-built: all tests
 	  tests/run.sh $(UNIT) \
 	  $(if $(filter thread,$(SAN)),,$(ONE_THREAD)) $(E2E)
 
-# One test of any kind: what has this name, with or without its prefix.
+# Runs one test of any kind.  T is its name, with or without the prefix.
 T ?=
 only = $(patsubst test-%,%,$(patsubst check-%,%,$(basename $(notdir $(T)))))
 one_unit = $(filter %/check-$(only),$(UNIT))
@@ -412,7 +415,7 @@ test: deps-check
 	  tests/run.sh $(one))
 	@$(if $(one_story),$(STORY) $(one_story))
 
-# /dev/nbd0 and QEMU for real, in a virtual machine; minutes.
+# Tests /dev/nbd0 and QEMU in a virtual machine.  This takes minutes.
 .PHONY: check-kernel
 check-kernel: deps-kernel
 	@$(if $(filter tests/e2e/test-kernel-libvirt.sh,$(KERNEL)),\
@@ -424,22 +427,23 @@ check-kernel-built: all $(TOOLS)
 	@BUILD=$(BUILD) JOBS=$(or $(JOBS),$(shell nproc)) \
 	  TIMEOUT=$(or $(TIMEOUT),1800) tests/run.sh $(KERNEL)
 
-# On Debian 12 and 13: all tests; then, booted: install, upgrade, remove.
+# Runs all tests on Debian 12 and 13.  Then boots each release, and installs,
+# upgrades and removes the packages.
 RELEASES ?= bookworm trixie
 .PHONY: check-releases
 check-releases: deps-releases
 	@$(MAKE) --no-print-directory all
 	@BUILD=$(BUILD) tests/e2e/releases.sh $(RELEASES)
 
-# A client with a volume in /etc/fstab, of this machine's release.
+# Boots a client with a volume in /etc/fstab, on this machine's Debian release.
 .PHONY: check-boot
 check-boot: deps-releases
 	@$(MAKE) --no-print-directory all deb
 	@BUILD=$(BUILD) tests/e2e/boot.sh \
 	  "$$(. /etc/os-release && echo "$$VERSION_CODENAME")" $(BUILD)/deb
 
-# The packages and the plugin under the storage code of Proxmox VE, which is
-# below PVE_SRC; as root.
+# Tests the packages and the plugin with the storage code of Proxmox VE, whose
+# sources are in PVE_SRC.  Needs root.
 .PHONY: check-proxmox
 check-proxmox: deps-proxmox
 	@$(MAKE) --no-print-directory all deb
@@ -464,7 +468,7 @@ sim-built: $(BUILD)/sim
 
 # Planted bugs that the simulator must catch; MUTANTS: only these.
 MUTANTS ?=
-# Changed copies lie elsewhere and still include their neighbours.
+# A mutated source is compiled in another folder, but needs the same headers.
 own_folders = $(addprefix -I,$(sort $(dir $(PURE))))
 mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
   STORY_OBJECTS='$(call checkobj,$(STORY_SRC) $(WORLD_SRC))' \
@@ -474,7 +478,7 @@ mutants_env = BUILD=$(BUILD) OBJECTS='$(call checkobj,$(SIM_SRC))' \
   $(CFLAGS_PC) $(CFLAGS_ALL)' \
   LINK='$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL)'
 
-# On lines of many kinds, some minutes.
+# Tests a pair on links with low speed, latency or loss.  This takes minutes.
 .PHONY: check-network
 check-network: deps
 	@$(MAKE) --no-print-directory all tests
@@ -508,8 +512,8 @@ fuzz: deps-dev
 	@$(make_fuzzers)
 	@tests/fuzz/fuzz.sh run build-fuzz $(or $(SECONDS),60) $(TARGETS)
 
-# Make tests/fuzz/corpus anew: from real sessions, from what is there, and from
-# what `make fuzz` has found.
+# Rebuilds tests/fuzz/corpus from recorded sessions, the present corpus, and the
+# inputs that `make fuzz` has found.
 fuzz-corpus: deps-dev all $(BUILD)/tests/tool-record
 	@$(make_fuzzers)
 	@rm -rf build-fuzz/recorded
@@ -518,7 +522,7 @@ fuzz-corpus: deps-dev all $(BUILD)/tests/tool-record
 
 fuzzers: $(FUZZERS)
 
-# Every order of events within bounds; minutes.
+# Tries every order of events, within bounds.  This takes minutes.
 .PHONY: explore
 explore: deps
 	@$(MAKE) --no-print-directory $(EXPLORE)
@@ -541,7 +545,7 @@ daily: deps-check
 	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' RUN_SECONDS=$(or $(SECONDS),600) \
 	  SEED=$(SEED) tests/e2e/test-daily.sh
 
-# Measure; bench/run.py tells what BENCH, DIR, OUT and PARTS are.
+# The benchmarks.  bench/run.py explains BENCH, DIR, OUT and PARTS.
 BENCH ?= full
 .PHONY: bench
 bench: deps-bench
@@ -558,7 +562,7 @@ bench-compare: deps-bench
 
 bench-compare-built: all $(BENCHES)
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' WITH='$(WITH)' \
-	  ROUNDS='$(ROUNDS)' bench/compare.py
+	  ROUNDS='$(ROUNDS)' PARTS='$(PARTS)' bench/compare.py
 
 .PHONY: demo
 demo: deps
@@ -569,8 +573,10 @@ demo-built: all $(TOOLS)
 	@BUILD=$(BUILD) tests/e2e/demo.sh
 
 .PHONY: docs
-docs:
+docs: $(PLUGINS) $(BUILD)/nbdkit
 	docs/update-messages.py replicator/core/reason-table.h docs/recovery.md
+	docs/update-options.sh $(BUILD) duet docs/nbdkit-duet-plugin.pod
+	docs/update-options.sh $(BUILD) duetproxy docs/nbdkit-duetproxy-plugin.pod
 
 .PHONY: tidy tidy-built
 tidy: deps-tidy
@@ -605,8 +611,8 @@ DOCUMENTS := $(filter-out docs/performance.md docs/testing.md,\
 installed: $(PLUGINS) $(BUILD)/duetctl $(BUILD)/duetproxy $(MAN) \
   $(BUILD)/nbdkit
 
-# Where the system's nbdkit is not sound, ours comes along for the units:
-# the server and its filters.
+# If duet has built its own nbdkit, that server and its filters are installed
+# too, for the systemd units.
 own_place = $(prefix)/lib/duet/nbdkit
 own_nbdkit = $(patsubst %/sbin/nbdkit,%,\
   $(filter %/inst/sbin/nbdkit,$(realpath $(BUILD)/nbdkit)))
@@ -673,8 +679,8 @@ uninstall:
 # tools look for it; into $(BUILD)/deb, those with symbols for a debugger
 # into $(BUILD)/deb/debug.
 DEB := $(BUILD)/deb
-# For tests that are about what is in them: what $(BUILD) has is not compiled
-# again, with the flags that Debian wants.
+# Tests of the packages' contents set PREBUILT.  The programs are then copied
+# from $(BUILD), instead of being compiled again with Debian's flags.
 PREBUILT ?=
 prebuilt = $(addprefix $(BUILD)/,libduet.a duetctl duetproxy man gen) $(PLUGINS)
 
@@ -766,11 +772,11 @@ help:
 	@echo '  PARTS="jobs pauses figures growth counts proxies processor'
 	@echo '         lines idle snapshots"'
 	@echo '  OUT=bench/out'
-	@echo 'make bench-compare  throughput relative to another build'
-	@echo '  WITH=../old/build ROUNDS=20'
+	@echo 'make bench-compare  speed relative to another build'
+	@echo '  WITH=../old/build ROUNDS=20 PARTS="jobs lines"'
 	@echo 'V=1                 show the commands'
 	@echo 'make stories-update rewrite the traces in tests/sim/stories'
-	@echo 'make docs           update the tables of messages in recovery.md'
+	@echo 'make docs           update the generated lists of messages and options'
 	@echo 'make tidy           formatting, linters, rules for the core'
 	@echo 'make install        DESTDIR= prefix= plugindir= unitdir='
 	@echo '                    completiondir=; the same for make uninstall'

@@ -6,7 +6,7 @@
  * the client.  This period can span several sessions.  The table decides which
  * requests may be sent.  If two requests overlap and one is a write, the newer
  * one waits until the older one has ended.  Otherwise, a write that is sent
- * again could replace a newer one.  When a session is lost, its unanswered
+ * again could replace a newer one.  When a session is lost, its in-flight
  * requests are resent ahead of all others.
  *
  * Each time a request is sent, it gets a new tag.  So an answer from an earlier
