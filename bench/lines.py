@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""A pair with a line between its nodes, and what TCP makes of the same line.
+"""Measures a pair over a link with latency, and plain TCP over the same link.
 
     namespace of a -- vde_switch -- wirefilter -- namespace of b
 
-The client is beside node a.  All that is compared goes from a to b, by the
-congestion control of the machine.  wirefilter is one process that moves each
-packet by itself: what it does not carry, the plain TCP connection beside does
-not get either.
+The client runs in the namespace of node a.  All measured data flows from a to
+b, with the machine's default congestion control.  wirefilter is one process
+that copies each packet.  That limits the throughput of duet and of plain TCP
+alike.
 """
 
 import contextlib
@@ -25,15 +25,15 @@ KIB, MIB = 1 << 10, 1 << 20
 CLONE_NEWNET = 0x40000000
 ADDRESS = {'a': '10.9.0.1', 'b': '10.9.0.2'}
 PINGS = 20
-# What wirefilter is told of each way, and what the line is called.  It varies
-# the delay to both sides, and where that can come to less than nothing packets
-# overtake each other.
+# wirefilter's delay for each direction, and the name of the link in the
+# results.  "45+25" is 45 ms plus or minus 25 ms.  The jitter must be less than
+# the delay, or wirefilter reorders packets.
 LINES = {'0': 'no delay', '5': '5 ms', '20': '20 ms',
          '45+25': '20 ms, jitter of 50 ms'}
 
 
 class Line:
-    """Both namespaces, and what is between them."""
+    """Two network namespaces and the link between them."""
 
     def __init__(self, bench: Any):
         self.tools, self.wait_for = bench.tools, bench.wait_for
@@ -54,13 +54,13 @@ class Line:
         self.plug('b', 'far')
 
     def start(self, *server: Any) -> int:
-        """Its process id."""
+        """Starts a server, and returns its process id."""
         self.servers.append(self.tools.filter(*server))
         pid: int = self.tools.newest_pid()
         return pid
 
     def namespace(self, node: str) -> int:
-        """A descriptor of a new one."""
+        """Creates a network namespace, and returns its file descriptor."""
         here = os.readlink('/proc/self/ns/net')
         pid = self.start(f'net-{node}', ['unshare', '-n', 'cat'], lambda: True)
         path = f'/proc/{pid}/ns/net'
@@ -69,7 +69,7 @@ class Line:
 
     @contextlib.contextmanager
     def inside(self, node: str) -> Iterator[None]:
-        """Sockets and processes that are made here are in its network."""
+        """Sockets and processes created in this block use NODE's network."""
         enter(self.spaces[node])
         try:
             yield
@@ -94,11 +94,11 @@ class Line:
         with socket.socket(socket.AF_UNIX) as s:
             s.connect(self.control)
             s.sendall(f'delay {delay}\n'.encode())
-            while b'1000 ' not in s.recv(4096):  # it is done
+            while b'1000 ' not in s.recv(4096):  # the reply for success
                 pass
 
     def connect(self) -> tuple[socket.socket, socket.socket]:
-        """A TCP connection: its ends at a and at b."""
+        """Opens a TCP connection, and returns its sockets at a and at b."""
         with self.inside('b'):
             listener = socket.create_server((ADDRESS['b'], 0))
         with listener, self.inside('a'):
@@ -109,7 +109,7 @@ class Line:
         return near, far
 
     def round_trip_ms(self) -> float:
-        """Median, of one byte there and one back."""
+        """Returns the median round trip time of one byte."""
         near, far = self.connect()
         took = []
         with near, far:
@@ -123,7 +123,7 @@ class Line:
         return statistics.median(took)
 
     def stream(self, size: int) -> float:
-        """Bytes per second, of a new connection that carries SIZE."""
+        """Sends SIZE bytes over a new connection.  Returns bytes per second."""
         near, far = self.connect()
 
         def drain() -> None:
@@ -147,7 +147,7 @@ class Line:
 
 
 def enter(space: int) -> None:
-    """This thread, and what it starts from now on."""
+    """Moves this thread to a network namespace.  New children inherit it."""
     if ctypes.CDLL(None).setns(space, CLONE_NEWNET) != 0:
         raise OSError('cannot enter a network namespace')
 
@@ -157,7 +157,8 @@ def has_device(name: str) -> bool:
 
 
 def back_in_sync(line: Line, pair: Any) -> float:
-    """Start b; seconds from when it is ready until both are in sync."""
+    """Starts b.  Returns the seconds from its start to the end of the resync.
+    """
     with line.inside('b'):
         pair.start_node('b')
     begun = time.monotonic()
@@ -165,14 +166,26 @@ def back_in_sync(line: Line, pair: Any) -> float:
     return time.monotonic() - begun
 
 
+def start_pair(bench: Any, line: Line, tools: Any) -> Any:
+    """Starts a node of the build TOOLS at each end, and fills the volume."""
+    pair = tools.pair('lines', bench.scale.line_bytes,
+                      ['takeover=any', 'insecure=yes'], unix=True)
+    pair.address = ADDRESS
+    with line.inside('a'):
+        pair.start_node('a')
+    back_in_sync(line, pair)
+    bench.fill(pair.uri('a'), pair.size)
+    return pair
+
+
 def miss(bench: Any, pair: Any) -> None:
-    """b is away and lacks the whole volume."""
+    """Kills b and overwrites the volume, so that b needs a full resync."""
     pair.kill_node('b')
     bench.fill(pair.uri('a'), pair.size)
 
 
 def loaded(bench: Any, line: Line, pair: Any) -> dict[str, float]:
-    """A client at depth 32: in sync, alone, and while b is resynced."""
+    """Measures a client at depth 32: in sync, without b, and in a resync."""
     options = {'rw': 'write', 'depth': 32, 'area': pair.size // 4}
     seconds = bench.scale.slice_s
     idle = bench.meter.load(pair.uri('a'), seconds=seconds, **options)
@@ -215,7 +228,7 @@ def measure(bench: Any, line: Line, pair: Any) -> dict[str, Any]:
 
 
 def missing() -> str | None:
-    """Why there can be no such line here."""
+    """Returns why the link cannot be set up here, or None if it can."""
     for program in ('vde_switch', 'wirefilter', 'unshare', 'ip'):
         if not shutil.which(program):
             return f'{program} is missing'
@@ -230,19 +243,13 @@ def missing() -> str | None:
 
 
 def run(bench: Any) -> dict[str, Any]:
-    """{'lines': {name: figures}}, or {'skipped': why}"""
+    """Returns {'lines': {name: figures}}, or {'skipped': reason}."""
     why = missing()
     if why:
         bench.say(f'lines: skipped: {why}')
         return {'skipped': why}
     line = Line(bench)
-    pair = bench.tools.pair('lines', bench.scale.line_bytes,
-                            ['takeover=any', 'insecure=yes'], unix=True)
-    pair.address = ADDRESS
-    with line.inside('a'):
-        pair.start_node('a')
-    back_in_sync(line, pair)
-    bench.fill(pair.uri('a'), pair.size)
+    pair = start_pair(bench, line, bench.tools)
     results = {}
     for delay in bench.scale.line_delays:
         bench.say(f'lines: {LINES[delay]}')

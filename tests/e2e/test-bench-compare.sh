@@ -22,6 +22,13 @@ WITH=$BUILD ROUNDS=6 bench/compare.py > "$dir/table"
   fail "the table is incomplete: $(cat "$dir/table")"
 [ -z "$(ls "$dir/data")" ] || fail 'data files were left behind'
 
+if PYTHONPATH=bench /usr/bin/python3 -c \
+     'import sys, lines; sys.exit(lines.missing())'; then
+  WITH=$BUILD ROUNDS=6 PARTS=lines bench/compare.py > "$dir/table"
+  [ "$(grep -c 'x (.* to ' "$dir/table")" = 3 ] ||
+    fail "the table of resyncs is incomplete: $(cat "$dir/table")"
+fi
+
 ! WITH=$dir bench/compare.py 2> "$dir/error" ||
   fail 'a folder without a build was accepted'
 grep -q 'set WITH to its build folder' "$dir/error"
