@@ -207,8 +207,10 @@ on_ack (struct core *core, uint64_t seq)
       if (chunk_acked (core, sent.chunk))
         speed_chunk_acked (core, &core->chunks[sent.chunk]);
     }
-    else if (!seen)
+    else if (!seen) {
+      resync_client_acked (core, sent.cost);
       client_acked (core, sent.request, sent.seq);
+    }
   }
   core->stream.acked_seq = seq;
   heartbeat_progress (core);

@@ -10,9 +10,8 @@
  *      write, as in DRBD's Ahead mode.  The resync sends these blocks later.  A
  *      block that was written many times is sent only once.
  *   2. If clients wrote faster than the link can carry the data, stage 1 would
- *      never end.  So when the resync has sent 1.5 times the amount that was
- *      dirty at its start, each write is sent, and waits for room in the send
- *      queue.
+ *      never end.  So in stage 2, each write is sent, and waits for room in the
+ *      send queue.  writes_may_be_deferred decides when this stage begins.
  *   3. When no dirty bit is left, writes also wait for the target's
  *      acknowledgement, so that the target can become the backup.
  *
@@ -69,11 +68,22 @@ serves_alone (const struct core *core)
     !core_uses_flush (core);
 }
 
+/* Stage 1 ends when clients keep the resync from finishing.  There are two
+ * signs of this:
+ *
+ *   - The resync has sent 1.5 times the amount that was dirty at its start.
+ *   - Clients' writes are sent again, because little is left to resync, and
+ *     the link has carried more of them than was left.  Such clients fill the
+ *     send queue again and again, and each time their deferred writes create
+ *     new dirty blocks.  The first sign would come late, because the resync
+ *     gets only a small share of the link.
+ */
 bool
 writes_may_be_deferred (const struct core *core)
 {
   return serves_alone (core) &&
-    core->resync.done_bytes / 3 <= core->resync.total_bytes / 2;
+    core->resync.done_bytes / 3 <= core->resync.total_bytes / 2 &&
+    core->resync.client_bytes <= core->resync.total_bytes / DEFER_DIVISOR;
 }
 
 static uint64_t

@@ -70,6 +70,12 @@ resync_sent (struct core *core, uint64_t bytes)
 }
 
 void
+resync_client_acked (struct core *core, uint64_t bytes)
+{
+  own (core)->client_bytes += bytes;
+}
+
+void
 resync_drain (struct core *core)
 {
   enter (core, SYNC_DRAIN);

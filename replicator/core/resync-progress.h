@@ -30,6 +30,7 @@ struct resync {
   uint64_t cursor;       /* chunk number at which the search for work resumes */
   uint64_t drain_seq;    /* the last frame that was sent before DRAIN */
   uint64_t done_bytes, total_bytes, started_ms;
+  uint64_t client_bytes; /* clients' data that the target has acknowledged */
 };
 
 /* Starts a resync, which first waits for the peer's region map (SYNC_MARKS). */
@@ -42,6 +43,8 @@ void resync_copy (struct core *core);
 void resync_measure (struct core *core);
 void resync_seek (struct core *core, uint64_t chunk);
 void resync_sent (struct core *core, uint64_t bytes);
+/* Called when the target has acknowledged BYTES of a client's write. */
+void resync_client_acked (struct core *core, uint64_t bytes);
 /* Enters SYNC_DRAIN, because no block is left to send or compare. */
 void resync_drain (struct core *core);
 /* Enters SYNC_JOIN, because the target acknowledged all data of the resync. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * check-core-ahead.c: a primary that runs ahead of its target, on a volume of
- * more chunks than are compared at a time, which the simulator's has not.
+ * check-core-deferred.c: tests deferred writes during a resync that compares
+ * chunks.  The simulator's volume has too few chunks to reach these cases.
  */
 #include <check.h>
 #include <stdlib.h>
@@ -15,7 +15,8 @@ enum { CHUNKS = 4, OURS = 2, SEQ = 7 };
 
 static struct core *core;
 
-/* All is to be compared, and a client's write of OURS is on its way. */
+/* All chunks must be compared, and a client's write to chunk OURS is in flight.
+ */
 static void
 setup (void)
 {
@@ -54,7 +55,7 @@ teardown (void)
   free (core);
 }
 
-/* Bits of the chunks that the target is asked for the hashes of, from now on.
+/* Advances the resync.  Returns a bit for each chunk whose hashes it requests.
  */
 static unsigned
 compared (void)
@@ -79,14 +80,15 @@ acknowledge (void)
   core->unacked.count = 0;
 }
 
-START_TEST (what_is_on_its_way_is_as_new)
+START_TEST (a_current_write_in_flight_delays_no_comparison)
 {
   ck_assert_uint_eq (compared (), (1U << CHUNKS) - 1);
 }
 END_TEST
 
-/* The client has written the old content again, which is only marked: the
- * target could say that it has that, and write the other one then.
+/* The client has restored the old content with a deferred write.  If the chunk
+ * were compared now, the target could report it as equal, and then overwrite it
+ * with the in-flight write.
  */
 START_TEST (no_chunk_is_compared_before_an_outdated_write)
 {
@@ -111,11 +113,11 @@ END_TEST
 int
 main (void)
 {
-  Suite *suite = suite_create ("core-ahead");
-  TCase *tcase = tcase_create ("core-ahead");
+  Suite *suite = suite_create ("core-deferred");
+  TCase *tcase = tcase_create ("core-deferred");
 
   tcase_add_checked_fixture (tcase, setup, teardown);
-  tcase_add_test (tcase, what_is_on_its_way_is_as_new);
+  tcase_add_test (tcase, a_current_write_in_flight_delays_no_comparison);
   tcase_add_test (tcase, no_chunk_is_compared_before_an_outdated_write);
   tcase_add_test (tcase, an_outdated_write_cleans_nothing);
   suite_add_tcase (suite, tcase);

@@ -11,14 +11,14 @@
 
 enum { MIB = 1024 * 1024 };
 
-/* A flash disk that writes 1 GB/s, and one with 7200 rpm. */
+/* A flash disk that writes 1 GB/s, and a hard disk with 7200 rpm. */
 #define FLASH \
   {           \
     1000, 300 \
   }
-#define TURNS \
-  {           \
-    100, 8000 \
+#define HARD_DISK \
+  {               \
+    100, 8000     \
   }
 
 static const struct model_pair lan = {
@@ -49,7 +49,7 @@ static const struct model_pair one_disk = {
 
 static const struct model_pair slow_target = {
   .disk = FLASH,
-  .peers_disk = TURNS,
+  .peers_disk = HARD_DISK,
   .link_kib_per_ms = 120,
   .link_us = 100,
   .missed_bytes = 64 * MIB,
@@ -61,8 +61,8 @@ static const struct model_pair *const all[] = { &lan, &wan, &one_disk,
 
 enum { ALL = sizeof all / sizeof all[0] };
 
-/* How long the link needs for what the target has missed, and the nodes to find
- * each other.
+/* Returns the shortest possible duration of a resync: the time to reconnect,
+ * plus the time that the link needs for the missed data.
  */
 static uint64_t
 link_ms (const struct model_pair *pair)
@@ -87,8 +87,8 @@ START_TEST (without_clients_the_link_is_full)
 }
 END_TEST
 
-/* Also beside clients that write more than the link carries. */
-START_TEST (a_resync_ends_beside_busy_clients)
+/* A resync ends even if clients write faster than the link can carry. */
+START_TEST (a_resync_ends_despite_busy_clients)
 {
   struct model_result result = run (all[_i], 32, (uint64_t) _i + 1);
 
@@ -98,7 +98,17 @@ START_TEST (a_resync_ends_beside_busy_clients)
 }
 END_TEST
 
-/* The median of a client at depth 1; one write of a hundred may take longer. */
+/* The client writes faster than the link can carry.  Near the end of the resync,
+ * its writes must wait, instead of creating new dirty blocks.
+ */
+START_TEST (busy_clients_do_not_drag_out_the_end)
+{
+  ck_assert_uint_le (run (&lan, 32, (uint64_t) _i).resync_ms,
+                     link_ms (&lan) * 2);
+}
+END_TEST
+
+/* The limit of three applies to the median latency of a client at depth 1. */
 START_TEST (clients_wait_three_times_as_long_at_most)
 {
   struct model_result result = run (all[_i], 1, (uint64_t) _i + 1);
@@ -109,8 +119,8 @@ START_TEST (clients_wait_three_times_as_long_at_most)
 }
 END_TEST
 
-/* Both nodes were restarted: clients wait until their blocks are equal, but not
- * for all others.
+/* Both nodes were restarted.  A write waits until its own blocks are equal on
+ * both nodes, but not until the whole reconcile has finished.
  */
 START_TEST (a_reconcile_lets_clients_pass)
 {
@@ -156,7 +166,8 @@ main (void)
 
   tcase_set_timeout (tcase, 60);
   tcase_add_test (tcase, without_clients_the_link_is_full);
-  tcase_add_loop_test (tcase, a_resync_ends_beside_busy_clients, 0, ALL);
+  tcase_add_loop_test (tcase, a_resync_ends_despite_busy_clients, 0, ALL);
+  tcase_add_loop_test (tcase, busy_clients_do_not_drag_out_the_end, 1, 4);
   tcase_add_loop_test (tcase, clients_wait_three_times_as_long_at_most, 0, ALL);
   tcase_add_loop_test (tcase, a_reconcile_lets_clients_pass, 1, 4);
   tcase_add_test (tcase, clients_do_not_wait_for_a_slow_link);

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * pair-model.h: two cores, a link, their disks and a client on one queue of
- * events, to see how long a resync takes and how long the client waits
- * meanwhile.  Time is counted, not measured, so the same seed gives the same
- * times.  To be included by one file of a program.
+ * pair-model.h: an event-driven model of two cores, their disks, the link and a
+ * client.  It shows how long a resync takes, and how long the client waits
+ * meanwhile.  Time is simulated, so the same seed gives the same results.
+ * Include this header in only one file of a program.
  *
  * A disk carries out one transfer after the other.  Writes go to the page cache
- * at once, and an fdatasync writes all that is there, for everybody who waits
- * (as store/commit.c).  A link sends one frame after the other.
+ * at once, and an fdatasync writes the whole cache for all waiting requests,
+ * as in store/commit.c.  A link sends one frame after the other.
  */
 #ifndef DUET_PAIR_MODEL_H
 #define DUET_PAIR_MODEL_H
@@ -25,16 +25,16 @@ struct model_disk {
 };
 
 struct model_pair {
-  struct model_disk disk, peers_disk; /* the latter: bytes_per_us 0: the same
-                                         disk for both nodes */
-  uint32_t link_kib_per_ms;           /* about MB/s */
-  uint32_t link_us;                   /* one way */
-  uint32_t depth;                     /* of the client; 0: there is none */
-  uint32_t think_us;                  /* between its requests */
-  uint64_t area_bytes;                /* that the client writes to */
-  uint64_t missed_bytes;              /* by the target */
-  bool reconcile; /* both nodes restart instead, and compare so much */
-  uint32_t equal; /* of 100 blocks that are compared */
+  /* If peers_disk is all zeros, both nodes share one disk. */
+  struct model_disk disk, peers_disk;
+  uint32_t link_kib_per_ms; /* about MB/s */
+  uint32_t link_us;         /* one way */
+  uint32_t depth;           /* of the client; 0: there is none */
+  uint32_t think_us;        /* between its requests */
+  uint64_t area_bytes;      /* that the client writes to */
+  uint64_t missed_bytes;    /* by the target */
+  bool reconcile; /* both nodes restart instead, and compare missed_bytes */
+  uint32_t equal; /* percentage of the compared chunks that are equal */
   uint64_t rate;  /* resync-rate= */
   uint64_t seed;
 };
@@ -55,12 +55,12 @@ enum {
   NODES = 2,
   BLOCK = 4096,
   REGION = 4 * 1024 * 1024,
-  REQUEST_US = 20, /* a request's way through both processes */
+  REQUEST_US = 20, /* from a reply to the client's next request */
   TIMES_MAX = 1 << 20,
 };
 
-/* Something that a node will be told; or, with EV_TICK and synced, that its
- * fdatasync is over.
+/* A scheduled event for a node.  If "synced" is true, the item is the end of
+ * the node's fdatasync instead.
  */
 struct item {
   uint64_t at_us, order;
@@ -76,7 +76,7 @@ struct drive {
   uint64_t free_us;
 };
 
-/* An event that waits for an fdatasync, and since when. */
+/* An event that is delivered after the next fdatasync. */
 struct waiter {
   enum core_event_type type;
   uint32_t slot, link;
@@ -160,7 +160,7 @@ take (void)
 
 /* ------------------------------------------------------------- the disks */
 
-/* When a transfer that begins now is over. */
+/* Queues a transfer of BYTES, and returns the time at which it ends. */
 static uint64_t
 transfer (struct drive *drive, uint64_t bytes)
 {
@@ -474,7 +474,7 @@ compare_times (const void *a, const void *b)
   return (*x > *y) - (*x < *y);
 }
 
-/* Of the writes that were answered since the last time. */
+/* Returns the latencies of the writes that were answered since the last call. */
 static struct model_times
 times (void)
 {
@@ -512,7 +512,7 @@ start_nodes (struct gen_record records[NODES], const uint8_t *map,
   }
 }
 
-/* Until the client is let in. */
+/* Runs until the node accepts the client, then starts the client's writes. */
 static void
 open_client (void)
 {
@@ -527,7 +527,7 @@ open_client (void)
     begin_request (i, 0);
 }
 
-/* All that is under way is lost. */
+/* Stops both nodes, and drops all scheduled events. */
 static void
 stop_nodes (void)
 {
@@ -579,7 +579,7 @@ miss_all (void)
   world->cut = false;
 }
 
-/* Each region was written just now. */
+/* Restarts both nodes with all regions dirty, as after a crash under load. */
 static void
 restart (void)
 {
