@@ -39,7 +39,7 @@ enum {
   SEARCH_MS = 60000, /* interval of searches for blocks to sample */
   /* Interval of searches for blocks that were written recently. */
   RECENT_MS = 10000,
-  PROBES = 8, /* blocks read for each sample */
+  PROBES = 8, /* number of candidate blocks from which one sample is chosen */
 };
 
 #define NO_OFFSET UINT64_MAX

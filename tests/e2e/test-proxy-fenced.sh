@@ -104,7 +104,8 @@ echo 'connect ()' >&"$to"
 expect EIO "$write"
 [ "$(head -c 1 "$dir/disk")" = y ] || fail 'the fenced program has written'
 
-# A command takes the volume for this host, or releases it.
+# claim COMMAND: sends the proxy the request that duetctl take or duetctl
+# release sends, and prints the answer.
 claim ()
 {
   /usr/bin/python3 -c "

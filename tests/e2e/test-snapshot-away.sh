@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Snapshots with fixed names, while one node is away: what was deleted, released
-# or made anew at the other one is so on both when it returns.  A name that both
-# nodes have made for themselves is refused until one of the two is chosen.
+# Snapshots are deleted, released and created again under the same names while
+# one node is down.  When that node returns, it deletes and releases them too.
+# If the nodes have different snapshots with one name, commands refuse that name
+# until one of the two snapshots is deleted.
 . "$(dirname "$0")/functions.sh"
 . tests/e2e/volume-functions.sh
 
@@ -14,7 +15,8 @@ write ()
   nbdsh "$(node_uri "$1")" "h.pwrite(b'$2' * 1048576, 0)"
 }
 
-# snapshots NODE: a line for each: name, state here or "-", state at the peer.
+# snapshots NODE: prints the name of each snapshot, its state on NODE, and its
+# state on the peer.  "-" means that a node does not have the snapshot.
 snapshots ()
 {
   "$DUETCTL" -s "$dir/$1.ctl" snapshot list --json |
@@ -22,7 +24,7 @@ snapshots ()
            .peer // "-"] | join (" ")' | sort
 }
 
-# lists NODE LINE...: that is all it has, soon.
+# lists NODE LINE...: waits until NODE's snapshots are exactly these LINEs.
 lists ()
 {
   local node=$1
@@ -31,7 +33,7 @@ lists ()
     fail "$node has: $(snapshots "$node")"
 }
 
-# backup_has NAME TEXT: both nodes are asked, the backup first.
+# backup_has NAME TEXT: a backup of snapshot NAME must begin with TEXT.
 backup_has ()
 {
   rm -f "$dir/backup.qcow2"
@@ -42,7 +44,7 @@ backup_has ()
     fail "the backup of $1 has $(head -c 1 "$dir/backup.raw"), not $2"
 }
 
-# remembers NODE: its index has something that the peer must be told.
+# remembers NODE: does NODE's index list a deletion that the peer has missed?
 remembers ()
 {
   /usr/bin/python3 - "$dir/$1.img.snapshots/index" << 'END'
@@ -71,7 +73,7 @@ make a monday
 make a tuesday
 make a wednesday
 
-# The node that stays remembers, through a restart of its own.
+# Node a remembers the commands that b misses, even if a is restarted.
 kill_node b
 wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"
 write a 2
@@ -96,14 +98,14 @@ done
 lists a
 lists b
 
-# A delete that one node refuses deletes nothing on the other.
+# If one node refuses a deletion, both nodes keep the snapshot.
 make a monday
 nbdsh "$(node_uri b)/snapshot/monday" "
 open('$dir/reading', 'w').close()
 while not os.path.exists('$dir/enough'): time.sleep(0.05)" &
 reader=$!
 tracked+=("$reader")
-wait_for 10 "[ -e '$dir/reading' ]" || fail 'nobody reads'
+wait_for 10 "[ -e '$dir/reading' ]" || fail 'the reader has not started'
 for what in delete release; do
   ctl_refused 'is being read at the peer' a snapshot "$what" monday
   ctl_refused 'is being read: stop the' b snapshot "$what" monday
@@ -111,8 +113,7 @@ done
 lists a 'monday kept kept'
 make a tuesday
 
-# Deleted while the reader's node was away from the other one: it is told again
-# when the reader is gone, or its node returns.
+# Node a restarts, and the reader disconnects.  The deletion then succeeds.
 kill_node a
 start_node a
 touch "$dir/enough"
@@ -133,7 +134,7 @@ forgets a
 lists a
 lists b
 
-# Both nodes make "friday" while they are apart.
+# Each node creates a snapshot "friday" while the other node is down.
 kill_node b
 wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"
 write a 3

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * fuzz-conf.c: parses arbitrary bytes as VOLUME.conf.  In an accepted file,
- * each node must have a name and an address.  Its values must stay the same
- * when they are written out and parsed again.  If the file is rejected, the
- * error message must begin with the file's name.
+ * each node must have a name and an address.  The file's values must stay the
+ * same when they are written out and parsed again.  If the file is rejected,
+ * the error message must begin with the file's name.
  */
 #include "conf/conf.h"
 #include "fuzz.h"

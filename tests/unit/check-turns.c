@@ -187,7 +187,9 @@ START_TEST (programs_are_restored_after_a_restart)
   turns_forget_ended (&turns, is_alive);
   program = turns_attach (&turns, qemu);
   ck_assert (program->fenced);
-  /* The turn is still that of the remote program, which may come back. */
+  /* The remote program may reconnect, so the proxy keeps its fencing token (7).
+   * A new program shares this token.
+   */
   program = turns_attach (&turns, reused);
   ck_assert (!program->fenced);
   ck_assert_uint_eq (turns.turn, 7);
