@@ -456,11 +456,13 @@ ADVICE (DISK_HANGS, "the disk did not answer for ten times dead=",
         "repair its disk and restart this node")
 
 /* Meaning: another program truncated the file while the node ran
- * What to do: stop the node, delete the data file and the metadata, and start
- * the node. The other node sends it the whole volume
+ * What to do: if the other node is `solo`, stop this node, delete its data file
+ * and metadata, and start it. The other node sends it the whole volume. If this
+ * node was serving alone, see [No whole copy](#no-whole-copy)
  */
 ADVICE (DATA_SHORTER, "another program has truncated the data file",
-        "restore it, or delete it and the metadata, and restart this node")
+        "restore it, or, if the peer is solo, delete it and the metadata; then "
+        "restart this node")
 
 /* Meaning: the node was restarted after a failure, and the other node is down
  * What to do: start the other node

@@ -69,8 +69,8 @@ advice (enum meta_reason reason)
     return "choose another file with meta=, or remove this one";
   case META_BAD_VERSION: return "use the version of duet that wrote it";
   default:
-    return "both superblocks are unusable: restore the file, or remove it "
-           "to start this node blank and resync it from its peer";
+    return "both superblocks are unusable: restore the file, or, if the peer "
+           "is solo, remove both it and the data to resync this node";
   }
 }
 

@@ -181,7 +181,8 @@ check_known (const struct store *store, const struct store_config *config,
                          "%s has %" PRIu64
                          " bytes, but its metadata says %" PRIu64
                          ": another program has changed its size; restore "
-                         "it, or remove the metadata to start this node blank",
+                         "it, or, if the peer is solo, remove both the data "
+                         "and the metadata to resync this node",
                          store->path, store->file_size, record->size);
   if (metafile_pages (record->size, record->region_size) == 0)
     return store_refuse (message, EFBIG,
