@@ -150,8 +150,8 @@ check_known (const struct store *store, const struct store_config *config,
   if (store->fd == -1)
     return store_refuse (message, ENOENT,
                          "%s does not exist, but its metadata does: restore "
-                         "it, or remove the metadata to start this node "
-                         "blank and resync it from its peer",
+                         "it, or, if the peer is solo, remove the metadata to "
+                         "resync this node",
                          store->path);
   if (config->size > record->size)
     return store_refuse (
