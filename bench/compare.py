@@ -34,7 +34,7 @@ LEAST_ROUNDS = 6  # fewer rounds give no interval with 95 % confidence
 # For each row and column of a table, the speed of this build relative to the
 # other one.
 Ratios = dict[tuple[str, str], float]
-# The names 'this' and 'other' with their build folders, in the order of a round.
+# 'this' and 'other' with their build folders, in the order of a round.
 Builds = list[tuple[str, str]]
 
 

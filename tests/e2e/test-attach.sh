@@ -31,8 +31,8 @@ wait_insync
 kill_node a STOP
 kill_node b STOP
 ask_kernel 'write 3 c'
-nodes="sport = :${nbd_port[a]} or sport = :${nbd_port[b]}"
-wait_for 20 '[ -n "$(ss -Htn state established "$nodes" |
+at_nodes="sport = :${nbd_port[a]} or sport = :${nbd_port[b]}"
+wait_for 20 '[ -n "$(ss -Htn state established "$at_nodes" |
                      awk "\$1 >= 4096")" ]' ||
   fail 'the write is not in the receive queue of a node'
 kill_nbdkit proxy

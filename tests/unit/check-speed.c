@@ -98,8 +98,8 @@ START_TEST (a_resync_ends_despite_busy_clients)
 }
 END_TEST
 
-/* The client writes faster than the link can carry.  Near the end of the resync,
- * its writes must wait, instead of creating new dirty blocks.
+/* The client writes faster than the link can carry.  Near the end of the
+ * resync, its writes must wait, instead of creating new dirty blocks.
  */
 START_TEST (busy_clients_do_not_drag_out_the_end)
 {

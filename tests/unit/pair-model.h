@@ -474,7 +474,7 @@ compare_times (const void *a, const void *b)
   return (*x > *y) - (*x < *y);
 }
 
-/* Returns the latencies of the writes that were answered since the last call. */
+/* Returns the latencies of the writes answered since the last call. */
 static struct model_times
 times (void)
 {
