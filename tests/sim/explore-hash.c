@@ -272,6 +272,7 @@ plain_sync (struct core *c)
     resync->cursor = 0;
   }
   resync->done_bytes = resync->total_bytes = resync->started_ms = 0;
+  resync->client_bytes = 0;
   memset (&c->speed, 0, sizeof c->speed);
   c->clearing.next_ms = 0;
   c->record.compared.whole_s = 0;
