@@ -157,7 +157,7 @@ def has_device(name: str) -> bool:
 
 
 def back_in_sync(line: Line, pair: Any) -> float:
-    """Starts b.  Returns the seconds from its start to the end of the resync.
+    """Starts b.  Returns the seconds from b being ready to both being in sync.
     """
     with line.inside('b'):
         pair.start_node('b')
