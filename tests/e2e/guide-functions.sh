@@ -16,9 +16,9 @@
 #   <!-- alpha loses its power -->, <!-- alpha has its power again -->
 #   <!-- a newer version was built -->
 #
-# A machine is a network namespace on a switch, with a host name, processes
-# and mounts of its own, and a root folder that is an overlay over this
-# machine's: what is installed there is gone with the test.
+# A machine is a test host (tests/proxmox/boot-host.sh) on a switch, with a real
+# systemd and sshd.  Its root folder is an overlay over this machine's, so
+# installed files are gone when the test ends.
 
 # code_of FILE HEADING: the indented lines below that heading.
 code_of ()
@@ -59,57 +59,81 @@ blocks_of ()
 hosts_dir=$dir/hosts
 # shellcheck disable=SC2034 # make_host wants it
 address=([alpha]=192.0.2.1 [beta]=192.0.2.2 [gamma]=192.0.2.3)
+boot_host=$PWD/tests/proxmox/boot-host.sh
 declare -A init=()         # machine -> its first process
+
+# prepare_machines NAME...: creates them, but does not boot them.
+prepare_machines ()
+{
+  local name
+  require_root
+  require_command ip nft nsenter unshare /lib/systemd/systemd /usr/sbin/sshd ssh
+  findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
+  make_switch
+  at_exit remove_machines
+  for name; do
+    make_host "$name"
+    tests/proxmox/prepare-host.sh create "$hosts_dir/$name"
+    tests/proxmox/prepare-host.sh trust "$hosts_dir/$name"
+    echo "$name" > "$hosts_dir/$name/upper/name-of-machine"
+  done
+}
 
 # make_machines NAME...: each is switched on.
 make_machines ()
 {
   local name
-  require_root
-  require_command ip nft nsenter unshare setpriv
-  make_switch
+  prepare_machines "$@"
   for name; do
-    make_host "$name"
-    mkdir -p "$hosts_dir/$name"/{upper,work,root}
-    mkdir -p "$hosts_dir/$name/upper/usr/local/bin"
-    echo "$name" > "$hosts_dir/$name/upper/name-of-machine"
-    # What is installed there need not outlive anything, nor be found by man -k.
-    mkdir -p "$hosts_dir/$name/upper/etc/dpkg/dpkg.cfg.d"
-    echo force-unsafe-io > "$hosts_dir/$name/upper/etc/dpkg/dpkg.cfg.d/test"
-    cp tests/tools/stand-in-systemctl.py \
-      "$hosts_dir/$name/upper/usr/local/bin/systemctl"
     boot_machine "$name"
   done
 }
 
 boot_machine ()
 {
-  local name=$1 here=$hosts_dir/$1
-  rm -f "$here/up"
-  # unshare's child is the machine's first process and dies with it.
-  nsenter --net="/run/netns/$net-$name" \
-    unshare --mount --uts --pid --fork --kill-child \
-    --propagation private bash -c '
-      set -e
-      mount -t overlay overlay "$1/root" \
-        -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work"
-      mount -t proc proc "$1/root/proc"
-      mount --rbind /dev "$1/root/dev"
-      for place in run tmp; do
-        mount -t tmpfs tmpfs "$1/root/$place"
-      done
-      echo "$2" > /proc/sys/kernel/hostname
-      exec 3> "$1/up"
-      exec chroot "$1/root" bash -c "echo up >&3; exec 3>&-
-        sleep infinity & wait"
-    ' - "$here" "$name" > "$here/boot.out" 2>&1 < /dev/null &
-  pid[$name]=$!
-  wait_for 20 "[ -s '$here/up' ] || ! is_alive ${pid[$name]}"
-  [ -s "$here/up" ] || skip "no machines here: $(tail -n 1 "$here/boot.out")"
-  init[$name]=$(cat "/proc/${pid[$name]}/task/${pid[$name]}/children")
-  init[$name]=${init[$name]% }
-  rm -f "/proc/${init[$name]}/root/var/lib/man-db/auto-update"
-  [ ! -d "$here/upper/var/lib/stand-in" ] || on_machine "$name" systemctl boot
+  local name=$1 here=$hosts_dir/$1 process
+  "$boot_host" "$name" "$here" "$net-$name" > "$here/boot.out" 2>&1 \
+    < /dev/null &
+  process=$!
+  pid[$name]=$process
+  wait_for 120 "is_up $name || ! is_alive $process" && is_up "$name" ||
+    fail "$name does not boot: $(cat "$here/boot.out")"
+}
+
+# is_up NAME: true when the machine has booted.  Sets init[NAME].
+is_up ()
+{
+  local child=
+  read -r child _ < "/proc/${pid[$1]}/task/${pid[$1]}/children" || true
+  [ -e "/proc/$child/root/run/host-is-up" ] && init[$1]=$child
+}
+
+# journal_of NAME [ARGUMENT...]: prints the log of all boots, also if the
+# machine is off.  The arguments are for journalctl.
+journal_of ()
+{
+  journalctl -q --no-pager -D "$hosts_dir/$1/upper/var/log/journal" "${@:2}"
+}
+
+# Runs after the machines were killed.
+remove_machines ()
+{
+  local name cgroup
+  for name in "${hosts[@]}"; do
+    cgroup=$(findmnt -t cgroup2 -n -f -o TARGET)/$net-$name
+    wait_for 20 "[ ! -d '$cgroup' ] || find '$cgroup' -depth -type d -delete"
+    [ "$status" -eq 0 ] || [ "$status" -eq 77 ] || journal_of "$name" -n 25
+  done
+}
+
+# shut_down NAME [SECONDS]: the machine must power off within SECONDS.
+shut_down ()
+{
+  on_machine "$1" systemctl --no-block start poweroff.target
+  wait_for "${2:-60}" "! is_alive ${pid[$1]}" ||
+    fail "$1 does not shut down: $(on_machine "$1" systemctl list-jobs)"
+  wait_nbdkit "$1" || true
+  ip -n "$net-$1" link set dev eth0 down
 }
 
 # cut_power NAME: no process of it does anything any more, and nobody hears
@@ -135,7 +159,7 @@ on_machine ()
   shift
   [ "$(cat "/proc/${init[$name]}/root/name-of-machine")" = "$name" ] ||
     fail "no machine $name"
-  nsenter --target "${init[$name]}" --mount --uts --net --pid --root \
+  nsenter --target "${init[$name]}" --mount --uts --ipc --net --pid --root \
     env -i -C /root HOME=/root LC_ALL=C DEBIAN_FRONTEND=noninteractive \
     PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin bash -c '
       [ "$(cat /name-of-machine)" = "$0" ] && exec "$@"' "$name" "$@" \
@@ -179,9 +203,7 @@ run_blocks ()
     last_block=$block
     run_block "$block" "$(cat "$block.at")" > "$block.out" 2>&1 ||
       fail "$(echo "status $? at $(cat "$block.at"):"
-              cat "$block"
-              tail -n 12 "$hosts_dir"/*/upper/var/log/*.{service,sock}*.log \
-                2> /dev/null)"
+              cat "$block")"
     echo "at $(cat "$block.at"): $(($(now_ms) - start_ms)) ms"
   done
 }

@@ -72,13 +72,12 @@ make_root ()
 
 # ------------------------------------------------------------ the machines
 
-# As in guide-functions.sh, but with systemd as the first process.
+# As in guide-functions.sh, but from the root file system of the release.
 boot_machine ()
 {
   local here=$hosts_dir/$1 name=$1 group
   mount -t overlay overlay "$here/root" \
     -o "lowerdir=$cache/$suite,upperdir=$here/upper,workdir=$here/work"
-  rm -f "$here/upper/usr/local/bin/systemctl"
   echo "$name" > "$here/root/etc/hostname"
   (
     for group in /sys/fs/cgroup/{unified,systemd,.}; do

@@ -126,10 +126,12 @@ duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
 for name in alpha beta; do
   unit=$(root_of "$name")/lib/systemd/system/duet@.service
   sed -i.sound 's/^ExecStart=.*/ExecStart=false/' "$unit"
+  on_machine "$name" systemctl daemon-reload
   refused_at 1 'do not start' alpha create vm3 16M --from=old.vmdk \
     --peer-via=ssh
   no_trace_of vm3
   mv "$unit.sound" "$unit"
+  on_machine "$name" systemctl daemon-reload
 done
 duetctl_at alpha create vm3 16M --from=old.vmdk --peer-via=ssh ||
   fail "$(cat "$dir/says")"

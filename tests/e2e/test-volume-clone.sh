@@ -72,7 +72,6 @@ wait_for 10 '! in_use'
 cut_power beta
 refused_at 1 'beta cannot be reached' alpha rename vm2 web --peer-via=ssh
 give_power beta
-serve_ssh beta
 run_at alpha rename vm2 web --peer-via=ssh
 no_trace_of vm2
 ! on_machine alpha ls /var/lib/duetproxy | grep '^vm2\.' ||

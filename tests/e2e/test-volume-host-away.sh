@@ -74,11 +74,12 @@ refused_at 1 'gone is not yet deleted on both' alpha rename kept gone
 
 # duetctl finish is repeated until beta is back.  It must not reload systemd
 # each time, but it enables a unit that is not enabled yet.
-reloads=$(root_of alpha)/run/stand-in-reloads
-rm "$reloads"
+reloads () { on_machine alpha systemctl show -P UnitsLoadTimestampMonotonic; }
+before=$(reloads)
 refused_at 3 'beta cannot be reached' alpha finish new
-[ ! -e "$reloads" ] || fail "systemd was reloaded by: $(cat "$reloads")"
+[ "$(reloads)" = "$before" ] || fail 'systemd was reloaded'
 on_machine alpha systemctl disable duetproxy@new.socket
+[ "$(reloads)" != "$before" ] || fail 'the test cannot see a reload'
 refused_at 3 'beta cannot be reached' alpha finish new
 on_machine alpha systemctl is-enabled duetproxy@new.socket ||
   fail 'the socket was not enabled'
@@ -86,11 +87,7 @@ on_machine alpha systemctl is-enabled duetproxy@new.socket ||
 # alpha loses power too.  The pending work must survive that.
 cut_power alpha
 give_power alpha
-serve_ssh alpha
 give_power beta
-serve_ssh beta
-# systemd starts this unit at each boot.
-on_machine alpha systemctl start duet-finish.service --no-block
 
 has_all ()
 {
@@ -104,7 +101,6 @@ has_all ()
 wait_for 60 has_all ||
   fail "$(for name in alpha beta; do
             on_machine "$name" duetctl list
-            tail -n 12 "$(root_of "$name")"/var/log/duet*.log
           done)"
 wait_for 20 '[ -z "$(on_machine alpha sh -c "ls /etc/duet/*ing")" ]'
 no_trace_of gone

@@ -41,7 +41,6 @@ signal_command ()
 power_back ()
 {
   give_power "$1"
-  serve_ssh "$1"
 }
 
 # interrupt HOW NAME: interrupts the command that runs on the host NAME.

@@ -49,26 +49,14 @@ after_cut ()
 
 after_return ()
 {
-  serve_ssh beta
   wait_volumes alpha 'all (.healthy)'
   counts alpha vm1 vm2 vm3 vm4 vm5
-}
-
-serve_ssh ()
-{
-  on_machine "$1" bash -c 'socat -t 300 TCP-LISTEN:22,fork,reuseaddr \
-    EXEC:/usr/local/bin/sshd > /dev/null 2>&1 &'
 }
 
 blocks_of docs/volumes.md "$dir/volumes"
 copy_sources
 make_machines alpha beta
 make_scp
-for name in alpha beta; do
-  cp tests/tools/stand-in-ssh.sh "/proc/${init[$name]}/root/usr/local/bin/ssh"
-  cp tests/tools/stand-in-ssh.sh "/proc/${init[$name]}/root/usr/local/bin/sshd"
-  serve_ssh "$name"
-done
 make_disk "/proc/${init[alpha]}/root/root/disk.qcow2"
 
 # A port that another program uses on either host is not assigned to a volume.
@@ -89,7 +77,6 @@ cut_power alpha
 cut_power beta
 give_power beta
 give_power alpha
-serve_ssh beta
 use vm1 'read -P 99 1G 1M'
 for name in alpha beta; do
   wait_volumes "$name" 'all (.healthy)'

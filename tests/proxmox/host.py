@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Two hosts of a Proxmox VE cluster, without its kernel and its cluster file
-system.  Each has a network namespace, a real systemd and a real sshd, and
-Proxmox VE's storage code.  /etc/pve is a plain folder that both share."""
+"""Two test hosts, each with a network namespace, a real systemd and a real
+sshd.  duet_pair() installs duet from the build folder.  pair() makes the hosts
+a Proxmox VE cluster, without its kernel and its cluster file system: they have
+its storage code, and /etc/pve is a plain folder that both share."""
 import atexit
+import contextlib
 import json
 import os
 import shutil
 import subprocess
+import tempfile
 import time
 from typing import Any, List, Optional
 
@@ -34,31 +37,30 @@ class Host:
         self.process: Optional[subprocess.Popen[bytes]] = None
         self.init_pid = ""      # the host's PID 1, as seen from outside
         atexit.register(self.remove)
-        shell("""mkdir -p "$1"/{upper,work,root,disk,conf,home/.ssh}
+        self.prepare("create")
+        shell("""mkdir "$1"/{disk,conf}
             ip netns add "$2"
             mount -t tmpfs -o "size=$3M" tmpfs "$1/disk" """,
               self.folder, self.network, str(disk_mib))
 
+    def prepare(self, step: str, *lines: str) -> None:
+        """Runs a step of prepare-host.sh.  Call before the first boot."""
+        subprocess.run([HERE + "/prepare-host.sh", step, self.folder, *lines],
+                       check=True)
+
     def boot(self) -> None:
-        os.makedirs(self.cgroup, exist_ok=True)
-        log = open(self.folder + "/boot.log", "w")
-        self.process = subprocess.Popen(
-            ["bash", "-c", """echo $$ > "$1/cgroup.procs"; shift
-                exec nsenter --net="/run/netns/$1" \
-                  unshare --mount --uts --ipc --pid --cgroup --fork \
-                  --kill-child --propagation private "${@:2}" """,
-             "-", self.cgroup, self.network, HERE + "/boot-host.sh",
-             self.name, self.folder],
-            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        with open(self.folder + "/boot.log", "w") as log:
+            self.process = subprocess.Popen(
+                [HERE + "/boot-host.sh", self.name, self.folder, self.network],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         children = "/proc/%d/task/%d/children" % ((self.process.pid,) * 2)
         end = time.time() + 120
         while time.time() < end and self.process.poll() is None:
             with open(children) as file:
                 self.init_pid = file.read().strip()
-            if self.init_pid and self.run("systemctl is-active -q ssh",
-                                          check=False).returncode == 0:
+            if self.init_pid and os.path.exists(self.path("/run/host-is-up")):
                 return
-            time.sleep(0.1)
+            time.sleep(0.05)
         with open(self.folder + "/boot.log") as file:
             raise SystemExit("%s does not boot: %s" % (self.name, file.read()))
 
@@ -98,12 +100,17 @@ class Host:
         self.set_ha_state("online")
 
     def stop(self) -> None:
-        if self.init_pid and os.path.exists("/proc/" + self.init_pid):
-            os.kill(int(self.init_pid), 9)
-        while self.init_pid and os.path.exists("/proc/" + self.init_pid):
-            time.sleep(0.1)
-        if self.process:
+        """Kills all processes of the host."""
+        if self.process and self.process.poll() is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(self.init_pid or self.process.pid), 9)
             self.process.wait()
+
+    def journal(self, *arguments: str) -> str:
+        """Returns the log of all boots, also if the host is off.  ARGUMENTS are
+        for journalctl."""
+        return shell('journalctl -q --no-pager -D "$@"',
+                     self.folder + "/upper/var/log/journal", *arguments)
 
     def set_ha_state(self, state: str) -> None:
         """Writes this host's STATE to the status file of the HA manager."""
@@ -131,7 +138,7 @@ def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
     perl = "%s/upper/%s" % (host.folder, PERL)
     programs = host.folder + "/upper/usr/sbin"
     os.makedirs(perl + "/Storage/Custom")
-    os.makedirs(programs)
+    os.makedirs(programs, exist_ok=True)
     for part in "common", "guest-common", "cluster", "storage":
         shutil.copytree("%s/pve-%s/src/PVE" % (source, part), perl,
                         dirs_exist_ok=True)
@@ -143,30 +150,44 @@ def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
         shutil.copy(package, host.folder + "/home")
 
 
-def pair(source: str, plugin: str, packages: List[str],
-         disk_mib: int) -> List[Host]:
-    """Creates, connects and boots the hosts alpha and beta."""
-    folder = "/tmp/duet-pve-%d" % os.getpid()
-    os.makedirs(folder)
+def create_pair(disk_mib: int) -> List[Host]:
+    """Creates and connects the hosts alpha and beta, but does not boot them."""
+    folder = tempfile.mkdtemp(prefix="duet-hosts.")
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    shell("""cd "$1"; mkdir -p pve/nodes pve/priv; ln -s nodes/local pve/local
-        ssh-keygen -q -t ed25519 -N '' -f key""", folder)
+    shell('cd "$1"; mkdir -p pve/nodes pve/priv; ln -s nodes/local pve/local',
+          folder)
     hosts = [Host(name, folder, disk_mib) for name in ADDRESSES]
     shell('ip -n "$1" link add eth0 type veth peer name eth0 netns "$2"',
           *(host.network for host in hosts))
     for host in hosts:
-        # Root may log in with ssh.  As in a real cluster, each host key is
-        # stored below /etc/pve, under the name of the host.
+        # As in a real cluster, each host key is stored below /etc/pve, under
+        # the name of the host.
         shell("""ip -n "$1" addr add "$2/24" dev eth0
             ip -n "$1" link set eth0 up
             cd "$3"
-            cp key "$4/home/.ssh/id_ed25519"
-            cp key.pub "$4/home/.ssh/authorized_keys"
-            mkdir -p "$4/upper/etc/ssh" "pve/nodes/$4"
-            ssh-keygen -A -f "$4/upper" > /dev/null
-            read -r kind key _ < "$4/upper/etc/ssh/ssh_host_rsa_key.pub"
+            mkdir "pve/nodes/$4"
+            read -r kind key _ < "$4/upper/etc/ssh/ssh_host_ed25519_key.pub"
             echo "$4 $kind $key" > "pve/nodes/$4/ssh_known_hosts" """,
               host.network, ADDRESSES[host.name], folder, host.name)
+    return hosts
+
+
+def duet_pair(*lines: str, disk_mib: int = 1024) -> List[Host]:
+    """Boots alpha and beta with duet from $BUILD.  LINES are added to their
+    pair.conf.  Root can reach the other host by ssh."""
+    hosts = create_pair(disk_mib)
+    for host in hosts:
+        host.prepare("trust")
+        host.prepare("install", *lines)
+        host.boot()
+    return hosts
+
+
+def pair(source: str, plugin: str, packages: List[str],
+         disk_mib: int) -> List[Host]:
+    """Boots alpha and beta with Proxmox VE's code from SOURCE."""
+    hosts = create_pair(disk_mib)
+    for host in hosts:
         install(host, source, plugin, packages)
         host.boot()
     return hosts
