@@ -6,8 +6,12 @@
 # JSON: [FUNCTION, SCALAR, ARGUMENT...].  If SCALAR is true, the function is
 # called in scalar context.  The output is JSON with the keys error, returned
 # and warnings.
+#
+# call.pl SOCKET: answers one such request on each connection to SOCKET.  Like
+# pvedaemon, it loads the modules once and forks a worker for each request.
 use strict;
 use warnings;
+use IO::Socket::UNIX;
 use JSON;
 
 my (@warnings, $answer);
@@ -32,19 +36,39 @@ sub untainted {
     return $value =~ /^(.*)$/s ? $1 : undef;
 }
 
-PVE::Cluster::cfs_update();
-my ($function, $scalar, @arguments) =
-    @{ untainted(decode_json(join('', <STDIN>))) };
-my $config = PVE::Storage::config();
-my @returned = eval {
-    return $config if $function eq 'config';
-    my $code = PVE::Storage->can($function) or die "no function $function\n";
-    return scalar($code->($config, @arguments)) if $scalar;
-    return $code->($config, @arguments);
-};
-my $error = $@;
-print $answer JSON->new->utf8->allow_blessed->encode({
-    error => "$error",
-    returned => \@returned,
-    warnings => \@warnings,
-});
+sub call {
+    my ($request) = @_;
+    PVE::Cluster::cfs_update();
+    my ($function, $scalar, @arguments) = @{ untainted(decode_json($request)) };
+    my $config = PVE::Storage::config();
+    my @returned = eval {
+        return $config if $function eq 'config';
+        my $code = PVE::Storage->can($function)
+            or die "no function $function\n";
+        return scalar($code->($config, @arguments)) if $scalar;
+        return $code->($config, @arguments);
+    };
+    my $error = $@;
+    return JSON->new->utf8->allow_blessed->encode({
+        error => "$error",
+        returned => \@returned,
+        warnings => \@warnings,
+    });
+}
+
+sub serve {
+    my ($path) = @_;
+    my $server = IO::Socket::UNIX->new(Local => $path, Listen => 10)
+        or die "$path: $!\n";
+    $SIG{CHLD} = 'IGNORE';
+    while (my $client = $server->accept()) {
+        next if fork() // die "fork: $!\n";
+        $SIG{CHLD} = 'DEFAULT';
+        print $client call(scalar(<$client>)), "\n";
+        exit(0);
+    }
+    die "$path: $!\n";
+}
+
+serve(untainted($ARGV[0])) if @ARGV;
+print $answer call(join('', <STDIN>));

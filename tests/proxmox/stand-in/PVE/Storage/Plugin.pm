@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: BSD-3-Clause
+package PVE::Storage::Plugin;
+
+# Stand-in for the base class of all storage plugins.
+use strict;
+use warnings;
+
+use Fcntl ':flock';
+use PVE::Cluster;
+
+our @SHARED_STORAGE;
+
+sub cluster_lock_storage {
+    my ($class, $storeid, $shared, $timeout, $code, @arguments) = @_;
+    PVE::Cluster::check_cfs_quorum();
+    open(my $lock, '<', '/etc/pve/priv') or die "/etc/pve/priv: $!\n";
+    flock($lock, LOCK_EX) or die "/etc/pve/priv: $!\n";
+    local $SIG{ALRM} = sub { die "locked command timed out\n" };
+    alarm(60);
+    my $result = eval { $code->(@arguments) };
+    alarm(0);
+    die $@ if $@;
+    return $result;
+}
+
+# Returns the first unused disk name of the guest.
+sub find_free_diskname {
+    my ($class, $storeid, $scfg, $vmid) = @_;
+    my @taken =
+        map { $_->{volid} } @{ $class->list_images($storeid, $scfg, $vmid) };
+    my $number = 0;
+    $number++ while grep { /(vm|base)-$vmid-disk-$number$/ } @taken;
+    return "vm-$vmid-disk-$number";
+}
+
+1;
