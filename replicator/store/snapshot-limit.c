@@ -8,6 +8,7 @@
  * releases ignore this file, and show the snapshot padded with zeros.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,18 +31,19 @@ snapshot_limit_write (const struct snapshots *snapshots,
                       const struct snapshot *snapshot)
 {
   char *path;
-  FILE *file;
+  int fd;
   bool written;
 
   if (snapshot->limit == 0)
     return 0;
   path = limit_path (snapshots, snapshot->label.id);
-  file = fopen (path, "we");
+  fd = open (path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOCTTY, 0600);
   free (path);
-  written = file != NULL &&
-    fprintf (file, "%" PRIu64 "\n", snapshot->limit) > 0 &&
-    fflush (file) == 0 && fsync (fileno (file)) == 0;
-  if (file != NULL && fclose (file) != 0)
+  if (fd == -1)
+    return -1;
+  written = dprintf (fd, "%" PRIu64 "\n", snapshot->limit) > 0 &&
+    fsync (fd) == 0;
+  if (close (fd) == -1)
     written = false;
   return written ? 0 : -1;
 }

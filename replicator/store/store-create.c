@@ -123,8 +123,8 @@ check_contents (const struct store *store, const struct store_config *config,
     return store_refuse (
       message, EINVAL,
       "%s holds %s, but a volume needs a raw image: convert the file "
-      "(qemu-img convert -O raw), or set existing=yes to serve its bytes "
-      "unchanged",
+      "(qemu-img convert -f FORMAT -O raw), or set existing=yes to serve its "
+      "bytes unchanged",
       store->path, contents.what);
   if (store->is_device && contents.what[0] != '\0')
     return store_refuse (
