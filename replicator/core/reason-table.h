@@ -1555,10 +1555,12 @@ REASON (RESIZE_SMALLER, "the volume is larger than that, and can only grow")
 REASON (RESIZE_TOO_LARGE, "no volume can be so large")
 
 /* Command: resize
- * What to do: start the other node and run `duetctl wait insync`
+ * What to do: start the other node, or see [No node serves](#no-node-serves). A
+ * node whose state is `solo` can grow without its peer
  */
-REASON (RESIZE_NO_PEER,
-        "the peer is not connected, and both nodes have to grow together")
+ADVICE (RESIZE_NO_PEER,
+        "the peer is not connected, and this node does not serve alone",
+        "start the peer, or first connect a client to this node")
 
 /* Command: resize
  * What to do: try again in a moment

@@ -26,6 +26,9 @@
  * nodes.  A disk that is too small is found before either size has changed.  If
  * the link is lost, the backup continues: a larger copy does no harm.
  *
+ * A solo node without a link does all three steps by itself.  The next
+ * handshake waits for them.
+ *
  * If the handshake shows that the copies differ in size, the nodes drop the
  * link.  They reconnect after the smaller copy has grown.  So two up-to-date
  * copies always have the same size, and no write is acknowledged beyond the end
@@ -36,11 +39,13 @@
 
 #include "admin.h"
 #include "client-requests.h"
+#include "etcd.h"
 #include "internal.h"
 #include "link-pause.h"
 #include "link.h"
 #include "resize.h"
 #include "rollback.h"
+#include "serve-alone.h"
 #include "snapshot.h"
 
 enum { RETRY_MS = 10000 }; /* delay before GROW_TO_MATCH is retried */
@@ -189,6 +194,27 @@ reason_of (uint64_t result, bool here)
 
 /* ---------------------------------------------------------- the operator */
 
+/* Is this the only up-to-date copy, and is no peer connected? */
+static bool
+grows_alone (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return record->data == DATA_CURRENT && !record->both && !record->outdated &&
+    core->phase != LINK_DECIDED && !etcd_is_ahead (core);
+}
+
+static enum reason
+alone_refusal (const struct core *core)
+{
+  if (alone_searching (core))
+    return REASON_ALONE_SEARCHING;
+  return core->change.kind != GEN_NONE || etcd_undecided (core) ||
+      core->stopping
+    ? REASON_RESIZE_CHANGE_RUNS
+    : REASON_NONE;
+}
+
 static enum reason
 peer_refusal (const struct core *core)
 {
@@ -218,6 +244,23 @@ busy_refusal (const struct core *core)
       core->stopping)
     return REASON_RESIZE_CHANGE_RUNS;
   return REASON_NONE;
+}
+
+static enum reason
+pair_refusal (const struct core *core)
+{
+  enum reason why = peer_refusal (core);
+
+  return why != REASON_NONE ? why : busy_refusal (core);
+}
+
+static void
+begin_command (struct core *core, uint64_t to)
+{
+  /* The hello that was sent has the old size. */
+  if (core->phase == LINK_HELLO)
+    link_drop_now (core, REASON_GROWING_HERE);
+  begin (core, grows_alone (core) ? GROW_ALONE : GROW_BY_OPERATOR, to);
 }
 
 /* The copies are large enough, but a rollback has limited the volume to a part
@@ -263,9 +306,7 @@ resize_begin (struct core *core, const struct core_command *command)
     return REASON_RESIZE_TOO_LARGE;
   why = rollback_reason (core);
   if (why == REASON_NONE)
-    why = peer_refusal (core);
-  if (why == REASON_NONE)
-    why = busy_refusal (core);
+    why = grows_alone (core) ? alone_refusal (core) : pair_refusal (core);
   if (why != REASON_NONE)
     return why;
   own (core)->view = (struct core_resize){
@@ -276,7 +317,7 @@ resize_begin (struct core *core, const struct core_command *command)
   };
   own (core)->raised = false;
   if (command->size > core->size)
-    begin (core, GROW_BY_OPERATOR, command->size);
+    begin_command (core, command->size);
   else if (!snapshot_runs (core))
     raise_limit (core);
   return REASON_NONE;
@@ -397,8 +438,8 @@ resize_is_long (const struct core *core)
 
 /* Called when the link is lost.  The primary aborts its resize, which cannot
  * finish without the backup.  A backup that has already begun to grow does not
- * abort.  Neither does a node that is growing because the handshake showed that
- * the peer's copy is larger.
+ * abort.  Neither does a solo node, or a node that is growing because the
+ * handshake showed that the peer's copy is larger.
  */
 void
 resize_link_lost (struct core *core)

@@ -20,6 +20,7 @@ enum grow_phase {
 
 enum grow_cause {
   GROW_BY_OPERATOR, /* a command on this node, the primary */
+  GROW_ALONE,       /* a command on this node, which is solo */
   GROW_BY_PEER,     /* a request of the primary */
   GROW_TO_MATCH,    /* the peer's copy is larger */
   GROW_ABORTED,     /* a command that was aborted */

@@ -4,6 +4,7 @@
  * clients have to do.  The nodes continue even if this command is interrupted.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "commands.h"
 #include "duetctl.h"
@@ -38,18 +39,22 @@ wait_for_end (const char *path, json_t **node, int *status)
 }
 
 static void
-show_next_steps (const json_t *resize)
+show_next_steps (const json_t *node, const json_t *resize)
 {
+  bool alone = strcmp (text (node, "state"), "solo") == 0;
   char before[SIZE_TEXT], now[SIZE_TEXT];
 
   printf (
-    "the volume has %s now, on both nodes; it had %s\n"
+    "the volume has %s now, %s; it had %s\n%s"
     "A device of duetctl attach grows by itself.  Other connected clients\n"
     "keep the old size: docs/nbd-clients.md says how to change that.\n"
     "Then enlarge what is on the volume: partitions, LVM, resize2fs,\n"
     "xfs_growfs.\n",
     size_text (number (resize, "to_bytes"), now),
-    size_text (number (resize, "from_bytes"), before));
+    alone ? "on this node" : "on both nodes",
+    size_text (number (resize, "from_bytes"), before),
+    alone ? "If there is a second node, its copy grows when it connects.\n"
+          : "");
 }
 
 int
@@ -77,7 +82,7 @@ run_resize (const struct command_line *line)
   if (resize != NULL && is_given (line, OPTION_JSON))
     show_json (resize);
   else if (resize != NULL && ended == NULL)
-    show_next_steps (resize);
+    show_next_steps (node, resize);
   if (ended != NULL) {
     complain ("the resize has failed: %s.", ended);
     status = EXIT_REFUSED;

@@ -157,8 +157,7 @@ check_known (const struct store *store, const struct store_config *config,
     return store_refuse (
       message, EINVAL,
       "size=%" PRIu64 ", but %s has size %" PRIu64
-      "; leave out size=; when both nodes run, duetctl resize "
-      "makes the volume larger",
+      "; leave out size=; duetctl resize makes the volume larger",
       config->size, store->path, record->size);
   if (config->size != 0 && config->size != record->size &&
       (record->made_size == 0 || config->size < record->made_size))

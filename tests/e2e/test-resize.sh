@@ -115,7 +115,6 @@ grep -q 'duetctl resize' "$dir/b.log" || fail 'it does not say what to do'
 start_proxy state="$dir/proxy.state"
 wait_primary
 nbdsh "$proxy_uri" 'h.pwrite(b"x", 20 << 20)'
-ctl_refused 'not connected' a resize 400M
 start_node b size=300M
 wait_insync
 verify_both

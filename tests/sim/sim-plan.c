@@ -330,6 +330,19 @@ plan_unnoticed (struct sim *sim, struct fault *first, struct fault *second,
   second->action = third->action = -1;
 }
 
+/* The volume grows while one node is away, or just as that node returns. */
+static void
+plan_grown_alone (struct sim *sim, struct fault *first, struct fault *second)
+{
+  first->length_us = plan_random (sim, 1000 * SIM_MS);
+  second->wait_us = plan_random (sim, 500 * SIM_MS);
+  second->action = plan_random (sim, 2) ? ACT_SEND : -1;
+  second->at = 1 - first->node;
+  second->frame = WIRE_HELLO_FRAME;
+  second->nth = 1;
+  second->delay_us = 0;
+}
+
 /* Faults that follow each other for a purpose. */
 static void
 plan_chains (struct sim *sim)
@@ -350,6 +363,8 @@ plan_chains (struct sim *sim)
     if (sim->model->arbiter == ARBITER_ETCD && fault->kind == FAULT_PARTITION &&
         i + 2 < sim->fault_count && plan_random (sim, 3) == 0)
       plan_unnoticed (sim, fault, fault + 1, fault + 2);
+    if (fault->kind == FAULT_CRASH && fault[1].kind == FAULT_RESIZE)
+      plan_grown_alone (sim, fault, fault + 1);
   }
 }
 
