@@ -3,6 +3,7 @@
  * upgrade.c: restarts the nodes of this machine with the installed version and
  * the present configuration.  A node is only restarted while its peer serves
  * and both copies are in sync, so that clients see no more than a switchover.
+ * "duetctl restart" also restarts a node that needs it and serves no client.
  */
 #include <fnmatch.h>
 #include <glob.h>
@@ -107,6 +108,32 @@ switch_over (const char *path, const json_t *node)
   return status;
 }
 
+/* Is the node out of service, so that a restart can help and disturbs no
+ * client?  A candidate could serve at any moment, so it counts only if its
+ * status advises a restart.
+ */
+static bool
+is_out_of_service (const json_t *node)
+{
+  return status_is (node, "failed") || status_is (node, "waiting") ||
+    (status_is (node, "candidate") &&
+     strstr (text (node, "reason"), "restart") != NULL);
+}
+
+static int
+restart_unused (const char *volume)
+{
+  if (!restart_unit (volume)) {
+    complain ("%s: systemctl restart duet@%s has failed.\n"
+              "journalctl -u duet@%s shows why.",
+              volume, volume, volume);
+    return EXIT_REFUSED;
+  }
+  printf ("%s: served no client; restarted (see duetctl status %s)\n", volume,
+          volume);
+  return EXIT_OK;
+}
+
 static int
 upgrade_node (const char *path, const char *volume, bool always, bool *done)
 {
@@ -119,6 +146,8 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
   if (!always && !is_outdated (node))
     printf ("%s: runs the installed version, %s\n", volume,
             text (node, "version"));
+  else if (always && is_out_of_service (node))
+    status = restart_unused (volume);
   else if (!status_is (node, "insync")) {
     complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
               "When it is (duetctl wait insync), run this command again.",

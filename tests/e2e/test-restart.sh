@@ -36,3 +36,17 @@ cp "$plugin" "$plugin.new"
 mv "$plugin.new" "$plugin"
 restarts 'usual moved' upgrade
 restarts '' upgrade
+
+# The status of a failed node advises a restart, although the pair is not in
+# sync.  The file gets its size back first, as the status advises, too.
+state_is ()
+{
+  duetctl_at alpha status usual --json || true
+  [ "$(jq -r .state "$dir/says")" = "$1" ]
+}
+on_machine alpha truncate -s 8M /var/lib/duet/usual.img
+wait_for 30 'state_is failed' || fail "$(cat "$dir/says")"
+on_machine alpha truncate -s 16M /var/lib/duet/usual.img
+duetctl_at alpha restart usual || fail "$(cat "$dir/says")"
+wait_for 60 'duetctl_at alpha wait insync usual --timeout 1' ||
+  fail "$(cat "$dir/says")"
