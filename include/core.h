@@ -300,6 +300,14 @@ enum core_event_type {
    * WIRE_SNAPSHOT_RELEASE).
    */
   EV_SNAPSHOT_MISSED,
+  /* An ACT_PERSIST_* has found the disk full.  It stays in flight until there
+   * is room, and this event is repeated meanwhile.  Fields: error.
+   */
+  EV_METADATA_FULL,
+  /* The full disk has room again, and the page cache has only data that is on
+   * the disk.  Ignored unless core_awaits_room returns true.
+   */
+  EV_STORE_ROOM,
 };
 
 /* Commands of the administrator. */
@@ -650,6 +658,11 @@ bool core_hash_wanted (const struct core *core, const struct wire_frame *frame);
  * closes.
  */
 bool core_takes_data (const struct core *core);
+
+/* Has the store failed only because it was full, and have all operations on it
+ * ended?
+ */
+bool core_awaits_room (const struct core *core);
 
 /* Would EV_SNAPSHOT_MISSED have an effect now? */
 bool core_may_send_missed (const struct core *core);

@@ -137,6 +137,8 @@ core_event_name (enum core_event_type type)
   case EV_SNAPSHOT: return "snapshot";
   case EV_SNAPSHOTS: return "snapshots";
   case EV_SNAPSHOT_MISSED: return "snapshot-missed";
+  case EV_METADATA_FULL: return "metadata-full";
+  case EV_STORE_ROOM: return "store-room";
   }
   return "";
 }

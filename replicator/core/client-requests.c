@@ -155,6 +155,16 @@ finish (struct core *core, uint32_t slot, int error)
   release_range (core, slot);
 }
 
+/* Has R failed here, and does this node still have to fail over because of it?
+ * The copies differ until then, so the range must stay locked.
+ */
+static bool
+awaits_failover (const struct core *core, const struct request *r)
+{
+  return r->state == R_RUNNING && r->error != 0 &&
+    disk_leaving_error (core) != 0;
+}
+
 /* Ends a request with ERROR, and releases the lock on its byte range.  This is
  * postponed while the request's local I/O is running.  It is also postponed
  * while the request waits for the peer, until the peer acknowledges it or the
@@ -166,7 +176,7 @@ abort_request (struct core *core, uint32_t slot, int error)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (r->local_busy || r->peer_needed) {
+  if (r->local_busy || r->peer_needed || awaits_failover (core, r)) {
     if (!r->aborted) {
       r->aborted = true;
       r->abort_error = error;
@@ -215,7 +225,10 @@ maybe_finish (struct core *core, uint32_t slot)
    */
   if (r->error != 0 && !r->lost && fails_over (core) && !core->disk.failed &&
       (is_write (r) || !r->aborted)) {
-    core_fail (core, r->error, REASON_DATA_ERROR);
+    if (disk_is_full (r->error))
+      disk_write_found_full (core, r->error);
+    else
+      core_fail (core, r->error, REASON_DATA_ERROR);
     return;
   }
   if (r->kind == REQ_FLUSH && r->error == 0)
@@ -248,7 +261,8 @@ replicate (struct core *core, uint32_t slot)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (flush_holds_back (core) || snapshot_holds (core))
+  if (flush_holds_back (core) || snapshot_holds (core) ||
+      disk_leaving_error (core) != 0)
     return false;
   if (!writes_go_to_peer (core))
     bitmaps_dirty (core->bitmaps, r->offset, r->length);
@@ -475,6 +489,8 @@ client_link_lost (struct core *core)
     struct request *r = &own (core)->list[i];
 
     r->flush = 0; /* flush numbers are valid for one link */
+    if (r->state == R_RUNNING && r->aborted && !r->peer_needed)
+      maybe_finish (core, i); /* see awaits_failover */
     if (r->state != R_RUNNING || !r->peer_needed)
       continue;
     r->peer_needed = false;
@@ -640,6 +656,20 @@ advance_marking (struct core *core)
   }
 }
 
+/* On a solo node whose region map cannot be written, fails the writes that need
+ * a new dirty bit.  Their range locks would block reads.
+ */
+static void
+refuse_marking (struct core *core)
+{
+  uint32_t slot;
+
+  while (core->disk.metadata_full != 0 && !core->record.both &&
+         (slot = core->requests.lists[R_MARKING].head) != NO_SLOT &&
+         core_has_room (core))
+    finish (core, slot, core->disk.metadata_full);
+}
+
 static void
 advance_requests (struct core *core)
 {
@@ -688,4 +718,6 @@ client_advance (struct core *core)
   own (core)->were_served = serving;
   if (serving && core->peering.switching != SWITCH_GRANTING)
     advance_requests (core);
+  if (serving)
+    refuse_marking (core);
 }

@@ -23,7 +23,8 @@
  *              is stored here and its dirty bit is set
  *   diverged   split brain: no data is replicated, and the node serves only if
  *              it went solo before the split brain was detected
- *   failed     does not serve or link until it is restarted
+ *   failed     does not serve; does not link until it is restarted, or until
+ *              its full disk has room again
  *
  * The files of this folder must never block or make system calls.  A step never
  * allocates memory.
@@ -332,6 +333,8 @@ dispatch (struct core *core, const struct core_event *event)
   case EV_ARBITER: on_arbiter (core, event); break;
   case EV_STORE_FLUSHED: on_store_flushed (core, event); break;
   case EV_GROWN: on_grown (core, event); break;
+  case EV_METADATA_FULL: on_metadata_full (core, event); break;
+  case EV_STORE_ROOM: on_store_room (core); break;
   case EV_HOLES: on_holes (core, event); break;
   case EV_SNAPSHOT: on_snapshot_made (core, event); break;
   case EV_SNAPSHOTS: on_snapshots (core, event); break;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * disk.c: makes this node's files durable, and reacts to a disk that has
- * failed, and to one that hangs.  Only this file changes core->disk.
+ * failed, hangs or is full.  Only this file changes core->disk.
  *
  * If an operation on this node's files takes longer than dead_ms, the status
  * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary treats
@@ -12,6 +12,12 @@
  * The former primary counts as failed even if all its system calls return a
  * moment later.  Those calls may have changed the data after the peer took over
  * (invariants I1 and I8 in docs/architecture.md).
+ *
+ * A full disk fails a copy until there is room again.  Both disks are often
+ * full at the same time, and two failed copies cannot resync each other.  So a
+ * backup fails only for a data frame that it has not answered, and a primary
+ * fails only when all its data frames are answered.  A solo node does not fail:
+ * its clients get the error.
  */
 #include <errno.h>
 
@@ -19,6 +25,8 @@
 #include "disk.h"
 #include "internal.h"
 #include "link.h"
+#include "resize.h"
+#include "serve-alone.h"
 #include "write-counter.h"
 
 static struct disk *
@@ -84,6 +92,7 @@ void
 on_map_durable (struct core *core, const struct core_event *event)
 {
   own (core)->map_writing = false;
+  own (core)->metadata_full = 0;
   if (event->error != 0) {
     core_fail (core, event->error, REASON_METADATA_ERROR);
     return;
@@ -110,6 +119,7 @@ disk_save (struct core *core)
 void
 on_sb_durable (struct core *core, const struct core_event *event)
 {
+  own (core)->metadata_full = 0;
   if (event->error == 0) {
     record_written (core, event->version);
     return;
@@ -195,9 +205,97 @@ may_fail_over (const struct core *core)
     !core->stopping;
 }
 
+/* --------------------------------------------------- a disk that is full */
+
+bool
+disk_is_full (int error)
+{
+  return error == ENOSPC || error == EDQUOT;
+}
+
+/* Called on the primary when only the backup had room for a write. */
+void
+disk_write_found_full (struct core *core, int error)
+{
+  core->this_link.full_error = error;
+}
+
+/* Returns the errno if this primary is about to fail for lack of room, else 0.
+ * No write starts meanwhile.
+ */
+int
+disk_leaving_error (const struct core *core)
+{
+  if (core->disk.failed)
+    return 0;
+  if (core->this_link.full_error != 0)
+    return core->this_link.full_error;
+  return may_fail_over (core) ? core->disk.metadata_full : 0;
+}
+
+void
+on_metadata_full (struct core *core, const struct core_event *event)
+{
+  own (core)->metadata_full = event->error;
+  own (core)->awake_ms = core->now_ms; /* the disk does not hang */
+}
+
+/* Does the peer wait for this node to store something? */
+static bool
+peer_waits (const struct core *core)
+{
+  return core->peering.relation == REL_TARGET ||
+    (core->peering.relation == REL_SYNC &&
+     core->target.rx_seq > core->target.reply_seq);
+}
+
+static void
+advance_full (struct core *core)
+{
+  int leaving = disk_leaving_error (core);
+
+  if (leaving != 0 && may_fail_over (core) &&
+      core->unacked.seen == core->unacked.count)
+    core_fail (core, leaving, REASON_DATA_ERROR);
+  if (core->disk.metadata_full == 0)
+    return;
+  if (peer_waits (core))
+    core_fail (core, core->disk.metadata_full, REASON_DATA_ERROR);
+  /* The peer must not wait for a report or a hello that needs the metadata. */
+  if (core->this_link.notice_pending || core->phase == LINK_DRAINING)
+    link_bye (core, WIRE_BYE_STORE, REASON_METADATA_FULL);
+}
+
+bool
+core_awaits_room (const struct core *core)
+{
+  return core->disk.failed && core->disk.only_full && !core->stopping &&
+    core->phase == LINK_NONE && core_drained (core) &&
+    core->saving.durable == core->saving.version && !resize_runs (core);
+}
+
+/* The node continues as after a restart: its copy stays failed until a resync
+ * has compared all data.
+ */
+void
+on_store_room (struct core *core)
+{
+  if (!core_awaits_room (core))
+    return;
+  own (core)->failed = false;
+  alone_reset (core);
+  resize_resume (core);
+  core_want_sync (core);
+  own (core)->sync_ms = core->now_ms;
+  reconnect_now (core);
+}
+
+/* ------------------------------------------------------ after each event */
+
 void
 disk_advance (struct core *core)
 {
+  advance_full (core);
   if (core->requests.local > 0 && core->now_ms >= late_at (core, 1))
     client_find_oldest (core);
   own (core)->late = !core->disk.failed && core->now_ms >= late_at (core, 1);
@@ -249,14 +347,19 @@ void
 core_fail (struct core *core, int error, enum reason reason)
 {
   struct disk *disk = own (core);
+  /* After a failed fdatasync, the metadata file is not written again. */
+  bool full = disk_is_full (error) && reason != REASON_METADATA_ERROR;
 
+  if (disk->failed && (full || !disk->only_full))
+    return;
+  disk->only_full = full;
+  disk->reason = !full ? reason
+    : error == ENOSPC  ? REASON_DATA_NO_SPACE
+                       : REASON_DATA_NO_QUOTA;
   if (disk->failed)
     return;
   disk->failed = true;
   disk->error = error;
-  disk->reason = error == ENOSPC ? REASON_DATA_NO_SPACE
-    : error == EDQUOT            ? REASON_DATA_NO_QUOTA
-                                 : reason;
   /* Do not grant a switchover: a grant means that both copies are equal, and
    * this one may have missed a write.
    */

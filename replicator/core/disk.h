@@ -18,8 +18,11 @@ struct disk {
   uint64_t map_ms, sync_ms;
   uint64_t awake_ms; /* when this process last resumed after a suspension */
   bool late;         /* an operation has taken longer than dead_ms */
+  /* The errno with which a write of the metadata waits for room, or 0. */
+  int metadata_full;
   /* The store has failed since this process started. */
   bool failed;
+  bool only_full; /* each of its errors was a lack of room */
   enum reason reason;
   int error;
 };
@@ -37,6 +40,12 @@ void on_store_synced (struct core *core, const struct core_event *event);
 /* Marks this copy as failed.  It serves no client until it has been resynced.
  */
 void core_fail (struct core *core, int error, enum reason reason);
+/* Does ERROR mean that the file system or a quota is full? */
+bool disk_is_full (int error);
+void disk_write_found_full (struct core *core, int error);
+int disk_leaving_error (const struct core *core);
+void on_metadata_full (struct core *core, const struct core_event *event);
+void on_store_room (struct core *core);
 void disk_notify_peer (struct core *core);
 void disk_note_time (struct core *core, uint64_t now_ms);
 void disk_advance (struct core *core);

@@ -45,6 +45,8 @@ struct this_link {
   /* disk.c: send NACK or HANDOVER when DATA_FAILED is durable. */
   bool notice_pending;
   uint8_t notice_type;
+  /* disk.c: errno of a write that only the backup had room for, or 0. */
+  int full_error;
 
   /* link-pause.c: this backup's progress in resigning, which means giving up
    * its right to take over.

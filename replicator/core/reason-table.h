@@ -125,6 +125,13 @@ REASON (SYNC_SWITCHING, "switching the primary role to the peer")
 REASON (DISK_LATE_HERE,
         "this node's disk has not answered for longer than dead=")
 
+/* Meaning: the file system or a quota is full, and the file system needs new
+ * blocks to overwrite the metadata. Writes fail or wait
+ * What to do: see [A disk is full](#a-disk-is-full)
+ */
+ADVICE (METADATA_FULL, "no space is left for the metadata file",
+        "make room, and this node continues automatically")
+
 /* Meaning: writes wait for the other node's disk. After ten times `dead=`, this
  * node continues alone
  * What to do: check the other node's disk
@@ -436,17 +443,19 @@ ADVICE (METADATA_ERROR, "the metadata file cannot be written",
         "repair its disk and restart this node")
 
 /* Meaning: the file system is full, and the volume needs more space
- * What to do: make room or enlarge the file system, and restart the node.
- * `space` in the status shows the free space
+ * What to do: see [A disk is full](#a-disk-is-full). `space` in the status
+ * shows the free space
  */
 ADVICE (DATA_NO_SPACE, "no space is left for the data file",
-        "make room, or enlarge the file system, and restart this node")
+        "make room, and this node is resynced automatically")
 
 /* Meaning: a quota of the file's user or project is reached
- * What to do: raise the quota or delete other files, and restart the node
+ * What to do: raise the quota or delete other files; see [A disk is
+ * full](#a-disk-is-full)
  */
 ADVICE (DATA_NO_QUOTA, "the quota for the data file is used up",
-        "raise it, or delete other files, and restart this node")
+        "raise it or delete other files, and this node is resynced "
+        "automatically")
 
 /* Meaning: the disk hung, and the primary demoted itself. It stays failed until
  * a restart, because the hanging operations may still change the file
@@ -464,7 +473,8 @@ ADVICE (DATA_SHORTER, "another program has truncated the data file",
         "restore it, or, if the peer is solo, delete it and the metadata; then "
         "restart this node")
 
-/* Meaning: the node was restarted after a failure, and the other node is down
+/* Meaning: the node was restarted after a failure, or its disk has room again,
+ * and the other node is down
  * What to do: start the other node
  */
 ADVICE (FAILED_EARLIER,

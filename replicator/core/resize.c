@@ -119,6 +119,17 @@ undo (struct core *core)
   }
 }
 
+/* Called when a failed store is used again.  Finishes what the failure has left
+ * of a resize, as a restart would.
+ */
+void
+resize_resume (struct core *core)
+{
+  resize_publish (core);
+  if (core->record.grow_to != 0)
+    undo (core);
+}
+
 static void
 begin (struct core *core, enum grow_cause cause, uint64_t to)
 {

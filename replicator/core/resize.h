@@ -44,6 +44,7 @@ struct grow {
 };
 
 void resize_publish (struct core *core);
+void resize_resume (struct core *core);
 bool resize_runs (const struct core *core);
 enum reason resize_begin (struct core *core,
                           const struct core_command *command);

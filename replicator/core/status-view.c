@@ -208,7 +208,9 @@ late_reason (const struct core *core, enum core_state state,
 {
   if (state == STATE_FAILED || state == STATE_DIVERGED)
     return;
-  if (core->disk.late)
+  if (core->disk.metadata_full != 0)
+    *reason = REASON_METADATA_FULL;
+  else if (core->disk.late)
     *reason = REASON_DISK_LATE_HERE;
   else if (core->heartbeat.late)
     *reason = REASON_DISK_LATE_THERE;

@@ -5,6 +5,7 @@
  *   engine.c            start and stop
  *   step.c              calls the core, dispatches its actions; the timer
  *   store.c             actions on the store
+ *   full-disk.c         waits until a full disk has room again
  *   client.c            clients' requests, each in its nbdkit thread
  *   holder.c            clients=one: host names and messages
  *   status.c            status, statistics and export description
@@ -290,6 +291,14 @@ struct engine_events {
   struct engine_event list[ENGINE_EVENTS];
 };
 
+/* The return of a copy whose disk was full.  Only engine_poll_room uses this.
+ */
+struct engine_full {
+  uint64_t delay_ms;   /* between the last failure and the return */
+  uint64_t due_ms;     /* earliest time of the return; 0: no failure */
+  uint64_t resumed_ms; /* time of the last return */
+};
+
 struct engine {
   struct engine_config config;
   struct store *store;
@@ -343,7 +352,9 @@ struct engine {
   uint64_t apply_seq;
   bool apply_sync; /* frame apply_seq needs an fdatasync */
   struct engine_syncing syncing;
-  bool polling; /* run_poll is queued or running */
+  bool polling;       /* run_poll is queued or running */
+  uint32_t sync_jobs; /* ACT_SYNC_STORE and ACT_FLUSH_STORE in progress */
+  struct engine_full full;
   /* True if another program has changed the data (store_changed_why), and the
    * copies have not been in sync since.
    */
@@ -445,6 +456,14 @@ void engine_store_locked (struct engine *engine,
  * snapshots.  LOCK is held.
  */
 void engine_poll_store_locked (struct engine *engine);
+
+/* full-disk.c */
+/* A write of the metadata has failed with ERROR.  If the disk is full, waits a
+ * moment and returns true: then the caller repeats the write.
+ */
+bool engine_wait_for_metadata_room (struct engine *engine, int error);
+/* Lets a copy return if its disk has room again.  Called once a second. */
+void engine_poll_room (struct engine *engine);
 
 /* log.c */
 void engine_log (struct engine *engine, const char *format, ...)

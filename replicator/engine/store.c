@@ -35,8 +35,10 @@ run_persist_sb (void *opaque, void *data)
   struct core_event event = { .type = EV_SB_DURABLE,
                               .version = job->action.version };
 
-  if (store_save_record (engine->store, &job->record) == -1)
-    event.error = errno;
+  do
+    event.error = store_save_record (engine->store, &job->record) == -1 ? errno
+                                                                        : 0;
+  while (engine_wait_for_metadata_room (engine, event.error));
   engine_step (engine, &event);
 }
 
@@ -47,9 +49,12 @@ run_persist_map (void *opaque, void *data)
   const struct map_job *job = data;
   struct core_event event = { .type = EV_MAP_DURABLE };
 
-  if (store_save_pages (engine->store, job->first, job->count, job->pages,
-                        job->counts) == -1)
-    event.error = errno;
+  do
+    event.error = store_save_pages (engine->store, job->first, job->count,
+                                    job->pages, job->counts) == -1
+      ? errno
+      : 0;
+  while (engine_wait_for_metadata_room (engine, event.error));
   engine_step (engine, &event);
 }
 
@@ -105,7 +110,10 @@ run_sync (void *opaque, void *data)
 
   if (store_sync (engine->store) == -1)
     event.error = errno;
-  engine_step (engine, &event);
+  pthread_mutex_lock (&engine->lock);
+  engine->sync_jobs--;
+  engine_step_locked (engine, &event);
+  engine_unlock_and_send (engine);
 }
 
 static void
@@ -154,6 +162,8 @@ engine_store_locked (struct engine *engine, const struct core_action *action)
     *chunk = *action;
     jobs_add (engine->chunk_jobs, run_chunk, chunk);
     return;
+  case ACT_SYNC_STORE:
+  case ACT_FLUSH_STORE: engine->sync_jobs++; break;
   default: break;
   }
   job = job_new (sizeof *job);
@@ -189,6 +199,7 @@ run_poll (void *opaque, void *job)
   store_poll (engine->store, engine_now_ms ());
   store_save_unreadable (engine->store);
   engine_poll_snapshots (engine, true);
+  engine_poll_room (engine);
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;

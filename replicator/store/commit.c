@@ -46,7 +46,8 @@
  * Why an error is final: the kernel reports a failed write only once, to one
  * fdatasync of the open file, and may have dropped the data.  The next
  * fdatasync would succeed.  So rounds do not overlap, nothing else syncs this
- * open file, and after an error no round calls fdatasync.
+ * open file, and after an error no round calls fdatasync.  Only
+ * commit_start_over ends this state, and it gives up all earlier writes.
  */
 #include "commit.h"
 
@@ -156,6 +157,21 @@ int
 commit_error (const struct commit *commit)
 {
   return atomic_load (&commit->error);
+}
+
+int
+commit_start_over (struct commit *commit)
+{
+  if (commit_error (commit) == 0)
+    return 0;
+  /* This proves nothing about earlier writes.  It makes all pages clean,
+   * because the kernel does not drop dirty ones.
+   */
+  if (fileio_sync (commit->fd) == -1)
+    return -1;
+  fileio_drop_cache (commit->fd, 0, INT64_MAX);
+  atomic_store (&commit->error, 0);
+  return 0;
 }
 
 /* Returns the result of the last round: 0, or -1 with errno. */

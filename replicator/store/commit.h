@@ -49,6 +49,13 @@ void commit_start (struct commit *commit, struct commit_waiter *waiter);
  */
 int commit_error (const struct commit *commit);
 
+/* After an error, drops the file's page cache, and accepts new writes.  Earlier
+ * writes may be lost, so the caller must compare all data with another copy.
+ * No other call may be in progress.  Returns -1 with errno if the file still
+ * cannot be written.
+ */
+int commit_start_over (struct commit *commit);
+
 /* Counts the fdatasyncs that have begun, and the callers that they have served.
  */
 void commit_counts (struct commit *commit, uint64_t *syncs, uint64_t *served);

@@ -7,6 +7,7 @@
 #include "filesystem.h"
 
 #include <linux/magic.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/vfs.h>
@@ -56,4 +57,13 @@ filesystem_is_nfs (int fd)
   struct statfs fs;
 
   return fstatfs (fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC;
+}
+
+bool
+filesystem_shares_blocks (int fd)
+{
+  struct statfs fs;
+
+  return fstatfs (fd, &fs) == 0 &&
+    (fs.f_type == XFS_SUPER_MAGIC || (uint32_t) fs.f_type == BTRFS_SUPER_MAGIC);
 }

@@ -22,4 +22,7 @@ bool filesystem_is_memory (int fd);
  */
 bool filesystem_is_nfs (int fd);
 
+/* Can the file share its blocks with a reflink copy or a snapshot? */
+bool filesystem_shares_blocks (int fd);
+
 #endif /* DUET_FILESYSTEM_H */

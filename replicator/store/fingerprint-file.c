@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "fileio.h"
+#include "reserve.h"
 
 struct fingerprint_file {
   int fd;
@@ -92,8 +93,8 @@ write_locked (struct fingerprint_file *file)
   file->latest.sequence = file->sequence;
   file->latest.counted = file->counted;
   fingerprint_encode (&file->latest, file->buffer);
-  if (fileio_write (file->fd, file->buffer, FINGERPRINT_SLOT,
-                    FINGERPRINT_OFFSET + (uint64_t) slot * FINGERPRINT_SLOT) ==
+  if (reserve_write (file->fd, file->buffer, FINGERPRINT_SLOT,
+                     FINGERPRINT_OFFSET + (uint64_t) slot * FINGERPRINT_SLOT) ==
       -1)
     return -1;
   file->number++;

@@ -13,7 +13,7 @@
  *
  * All blocks are written once when the file is created or extended.  So later
  * writes need no new blocks, their fdatasync is faster, and they cannot fail
- * because the disk is full.
+ * because the disk is full.  reserve.c covers files whose blocks are shared.
  */
 #include "metafile.h"
 
@@ -33,6 +33,7 @@
 #include "fingerprint-file.h"
 #include "core/bitmaps.h"
 #include "filesystem.h"
+#include "reserve.h"
 #include "core/zeros.h"
 
 struct metafile {
@@ -415,8 +416,8 @@ save_record_locked (struct metafile *meta, const struct gen_record *record)
   meta_encode (record, meta->sequence + 1, meta->buffer);
   meta_put_disk (meta->buffer, &meta->disk);
   meta_put_unreadable (meta->buffer, &meta->unreadable);
-  if (fileio_write (meta->fd, meta->buffer, META_SLOT,
-                    (uint64_t) slot * META_SLOT) == -1)
+  if (reserve_write (meta->fd, meta->buffer, META_SLOT,
+                     (uint64_t) slot * META_SLOT) == -1)
     return -1;
   fingerprint_file_on_superblock (meta->fingerprints, meta->sequence + 1);
   if (sync_locked (meta) == -1)
@@ -447,6 +448,21 @@ metafile_sync (struct metafile *meta)
     r = sync_locked (meta);
   pthread_mutex_unlock (&meta->lock);
   return r;
+}
+
+bool
+metafile_is_writable (struct metafile *meta)
+{
+  pthread_mutex_lock (&meta->lock);
+  bool writable = meta->error == 0;
+  pthread_mutex_unlock (&meta->lock);
+  return writable;
+}
+
+void
+metafile_fill_reserve (struct metafile *meta)
+{
+  reserve_fill (meta->fd);
 }
 
 const struct fingerprint *
@@ -524,8 +540,8 @@ save_pages_locked (struct metafile *meta, uint32_t first, uint32_t count,
                       meta->buffer);
     if (first + i == 0)
       meta_encode_count (counts, meta->buffer);
-    if (fileio_write (meta->fd, meta->buffer, META_PAGE,
-                      page_offset (first + i)) == -1)
+    if (reserve_write (meta->fd, meta->buffer, META_PAGE,
+                       page_offset (first + i)) == -1)
       return -1;
   }
   return sync_locked (meta);

@@ -116,4 +116,9 @@ int metafile_save_record (struct metafile *meta,
 int metafile_save_pages (struct metafile *meta, uint32_t first, uint32_t count,
                          const uint8_t *bits, struct meta_count counts);
 
+/* Returns false after a failed fdatasync: then each save fails. */
+bool metafile_is_writable (struct metafile *meta);
+/* See reserve.c. */
+void metafile_fill_reserve (struct metafile *meta);
+
 #endif /* DUET_METAFILE_H */

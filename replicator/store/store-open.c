@@ -481,6 +481,7 @@ open_volume (struct store *store, const struct store_config *config,
   if (store->commit == NULL)
     return store_refuse (message, errno, "%s: %m", store->path);
   forget_doubtful (store, record);
+  store_fill_reserve (store);
   if (open_snapshots (store, config, record, message) == -1)
     return -1;
   store->detector = detector_new (store->fd, store->is_device, store->size,

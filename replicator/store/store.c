@@ -27,7 +27,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -284,22 +283,6 @@ store_is_whole (const struct store *store)
 
   return store->is_device || fstat (store->fd, &st) == -1 ||
     (uint64_t) st.st_size >= store->size;
-}
-
-struct store_space
-store_space (const struct store *store)
-{
-  struct store_space space = { 0 };
-  struct statvfs fs;
-  struct stat st;
-
-  if (store->is_device || fstat (store->fd, &st) == -1 ||
-      fstatvfs (store->fd, &fs) == -1 || fs.f_blocks == 0)
-    return space;
-  space.used_bytes = (uint64_t) st.st_blocks * 512;
-  space.free_bytes = (uint64_t) fs.f_bavail * fs.f_frsize;
-  space.size_bytes = (uint64_t) fs.f_blocks * fs.f_frsize;
-  return space;
 }
 
 int

@@ -181,6 +181,17 @@ struct store_space {
   uint64_t size_bytes; /* size of the file system */
 };
 struct store_space store_space (const struct store *store);
+/* Reserves space for the metadata, see reserve.c.  Call this now and then. */
+void store_fill_reserve (struct store *store);
+/* A store_save_* has failed with ERROR.  May it be repeated when there is room?
+ * That is never so after a failed fdatasync.
+ */
+bool store_metadata_lacks_room (struct store *store, int error);
+/* Returns true if a store that was full has room, and can be written again.
+ * Earlier writes may be lost, so all data must be compared with the peer's
+ * copy.  No write or sync may be in progress.
+ */
+bool store_resume (struct store *store);
 
 /* Makes both files ready for a volume of SIZE bytes, which is at least its
  * present size.  The new part of the data reads as zeros, and the new pages of

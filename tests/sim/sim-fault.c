@@ -37,7 +37,8 @@ mend (struct sim *sim, struct node *node)
   if (!node->alive)
     return false;
   core_view (node->core, &view);
-  if (view.state != STATE_FAILED)
+  if (view.state != STATE_FAILED || node_poll_room (sim, node) ||
+      view.reason == REASON_FAILED_EARLIER)
     return false;
   node_crash (sim, node, false);
   past_mend (sim, node);
@@ -81,7 +82,8 @@ fault_mend_late (struct sim *sim)
   int n;
 
   for (n = 0; n < SIM_NODES && sim->store_fault; n++)
-    if (!sim->nodes[n].mended_late)
+    if (sim->nodes[n].alive && !node_poll_room (sim, &sim->nodes[n]) &&
+        !sim->nodes[n].mended_late)
       sim->nodes[n].mended_late = mend (sim, &sim->nodes[n]);
 }
 
@@ -260,6 +262,28 @@ strike_switch (struct sim *sim, const struct fault *fault)
   snapshot_beside_switch (sim);
 }
 
+/* The other disk is full, too, for a time of its own. */
+static void
+fill_other (struct sim *sim, const struct fault *fault)
+{
+  uint32_t other = 1 - (uint32_t) fault->node;
+  struct disk *disk = &sim->nodes[other].disk;
+  uint64_t length_us = sim_below (sim, 2 * fault->length_us + 1);
+
+  disk->fail_space = disk->fail_write = true;
+  disk->shared = sim_chance (sim, 2);
+  repair_after (sim, length_us, repair_disk, other, 0);
+  repair_after (sim, length_us + 300 * SIM_MS, restart_failed, other, 0);
+}
+
+static void
+fill_other_later (struct sim *sim, const struct sim_event *event)
+{
+  sim->repairs--;
+  if (sim->phase == PHASE_RUN)
+    fill_other (sim, &sim->faults[event->a]);
+}
+
 static void
 strike_disk (struct sim *sim, const struct fault *fault)
 {
@@ -282,6 +306,10 @@ strike_disk (struct sim *sim, const struct fault *fault)
     disk->fail_write = disk->fail_space || fault->kind == FAULT_WRITE;
     disk->fail_sync = fault->kind == FAULT_SYNC;
     disk->fail_meta = fault->kind == FAULT_META;
+    disk->shared = disk->fail_space && sim_chance (sim, 2);
+    if (disk->fail_space && sim->model->store && sim_chance (sim, 2))
+      repair_after (sim, sim_delay (sim, 500), fill_other_later,
+                    (uint32_t) (fault - sim->faults), 0);
     repair_after (sim, 2 * fault->length_us + 300 * SIM_MS, restart_failed,
                   (uint32_t) fault->node, 0);
     /* Some administrators see it coming. */
@@ -705,7 +733,8 @@ fault_heal (struct sim *sim)
     node->etcd_cut_until = node->deaf_until = 0;
     if (node->alive) {
       core_view (node->core, &view);
-      if (view.state == STATE_FAILED || node->alone)
+      if ((view.state == STATE_FAILED && !node_poll_room (sim, node)) ||
+          node->alone)
         node_crash (sim, node, false);
     }
     if (!node->alive) {

@@ -18,7 +18,7 @@ const struct model sim_models[MODE_COUNT] = {
   [MODE_STORE] = {
     .name = "store",
     .text = "as one, but without lost clients; and disks give errors, are"
-            " full, and fail to sync, one node at a time",
+            " full, and fail to sync, one node at a time; both may be full",
     .proxied_min = 1, .proxied_max = 1,
     .takeover = TAKEOVER_PROXY, .partition = true, .store = true,
     .manual = true,

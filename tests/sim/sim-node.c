@@ -130,6 +130,23 @@ node_step (struct sim *sim, struct node *node, struct core_event *event)
   schedule_tick (sim, node, actions->more);
 }
 
+/* As engine/full-disk.c.  Returns false if the node has not failed for lack of
+ * room.
+ */
+bool
+node_poll_room (struct sim *sim, struct node *node)
+{
+  struct core_event room = { .type = EV_STORE_ROOM };
+  struct core_view view;
+
+  core_view (node->core, &view);
+  if (view.reason != REASON_DATA_NO_SPACE)
+    return false;
+  if (!node->disk.fail_space && node->pause_until <= sim->now_us)
+    node_step (sim, node, &room);
+  return true;
+}
+
 /* --- group commit ------------------------------------------------------- */
 
 static void sync_begin (struct sim *sim, const struct sim_event *event);
@@ -366,7 +383,10 @@ static void
 apply_failed (struct sim *sim, struct node *node, uint64_t seq)
 {
   struct core_event event = {
-    .type = EV_APPLIED, .link = node->pipe->id, .seq = seq, .error = EIO
+    .type = EV_APPLIED,
+    .link = node->pipe->id,
+    .seq = seq,
+    .error = node->disk.fail_space ? ENOSPC : EIO,
   };
 
   node->jobs = node->jobs_tail = NULL;

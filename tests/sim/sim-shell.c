@@ -159,12 +159,28 @@ shell_read_freely (struct sim *sim, struct node *node, uint32_t number)
 
 /* --- metadata and store ------------------------------------------------- */
 
+/* As engine/full-disk.c: the write that EVENT ends is repeated later. */
+static bool
+waits_for_room (struct sim *sim, struct node *node,
+                const struct sim_event *event)
+{
+  struct core_event full = { .type = EV_METADATA_FULL, .error = ENOSPC };
+
+  if (!node->disk.fail_space || !node->disk.shared)
+    return false;
+  sim_after (sim, 20 * SIM_MS, *event);
+  node_step (sim, node, &full);
+  return true;
+}
+
 static void
 record_durable (struct sim *sim, const struct sim_event *event)
 {
   struct node *node = &sim->nodes[event->node];
   struct core_event done = { .type = EV_SB_DURABLE, .version = event->c };
 
+  if (waits_for_room (sim, node, event))
+    return;
   node->record_busy = false;
   if (node->disk.fail_meta)
     done.error = EIO;
@@ -197,6 +213,8 @@ map_durable (struct sim *sim, const struct sim_event *event)
   struct node *node = &sim->nodes[event->node];
   struct core_event done = { .type = EV_MAP_DURABLE };
 
+  if (waits_for_room (sim, node, event))
+    return;
   node->map_busy = false;
   if (node->disk.fail_meta)
     done.error = EIO;

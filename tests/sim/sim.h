@@ -111,6 +111,7 @@ struct disk {
   struct meta_count count;      /* written with the map */
   uint64_t bad[SIM_CELLS / 64]; /* cells that cannot be read */
   bool fail_read, fail_write, fail_space, fail_sync, fail_meta;
+  bool shared;       /* with fail_space, the metadata finds no room either */
   bool sync_failed;  /* once failed, for this process: for good */
   uint64_t rollback; /* noted; 0: none */
   uint64_t limit;    /* the same, of the volume's size */
@@ -784,6 +785,7 @@ void etcd_check_served (struct sim *sim, int node, struct gen_id gen);
 
 /* sim-node.c */
 void node_init (struct sim *sim, int index);
+bool node_poll_room (struct sim *sim, struct node *node);
 void node_start (struct sim *sim, struct node *node);
 void node_crash (struct sim *sim, struct node *node, bool power);
 uint64_t node_clock_ms (const struct sim *sim, const struct node *node);

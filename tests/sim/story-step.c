@@ -373,6 +373,8 @@ do_repair (struct sim *sim, const struct step_arguments *arguments)
   disk->fail_read = disk->fail_write = false;
   disk->fail_space = disk->fail_sync = false;
   disk->slow_us = 0;
+  if (sim->nodes[arguments->node].alive)
+    node_poll_room (sim, &sim->nodes[arguments->node]);
 }
 
 /* The high digit of a node id tells whose it is. */

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * store-space.c: the free space for the data file, and whether a disk that was
+ * full has room again.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "fileio.h"
+#include "store-internal.h"
+#include "store.h"
+
+enum {
+  /* A disk has room if this part of it is free, or ROOM_BYTES. */
+  ROOM_PART = 16,
+  ROOM_BYTES = 256 * 1024 * 1024,
+  PROBE_BYTES = 64 * 1024,
+};
+
+/* Opens the folder that really has the data file: file= may be a link. */
+static int
+open_folder (const struct store *store, int flags)
+{
+  char *real = realpath (store->path, NULL);
+  int fd = real != NULL ? fileio_open_folder (real, flags) : -1;
+
+  free (real);
+  return fd;
+}
+
+/* XFS reports a project quota only for a folder.  A file that is mounted by
+ * itself is in another file system than its folder.
+ */
+static int
+ask_file_system (const struct store *store, dev_t device, struct statvfs *fs)
+{
+  int folder = open_folder (store, O_PATH | O_DIRECTORY);
+  struct stat st;
+  bool same = folder != -1 && fstat (folder, &st) == 0 && st.st_dev == device;
+  int r = fstatvfs (same ? folder : store->fd, fs);
+
+  if (folder != -1)
+    close (folder);
+  return r;
+}
+
+struct store_space
+store_space (const struct store *store)
+{
+  struct store_space space = { 0 };
+  struct statvfs fs;
+  struct stat st;
+
+  if (store->is_device || fstat (store->fd, &st) == -1 ||
+      ask_file_system (store, st.st_dev, &fs) == -1 || fs.f_blocks == 0)
+    return space;
+  space.used_bytes = (uint64_t) st.st_blocks * 512;
+  space.free_bytes = (uint64_t) fs.f_bavail * fs.f_frsize;
+  space.size_bytes = (uint64_t) fs.f_blocks * fs.f_frsize;
+  return space;
+}
+
+static bool
+is_roomy (struct store_space space)
+{
+  return space.free_bytes >= space.size_bytes / ROOM_PART ||
+    space.free_bytes >= ROOM_BYTES;
+}
+
+/* Writes an unnamed file, because the free space does not show a user's quota.
+ * Returns false only if that fails for lack of room.
+ */
+static bool
+probe_fits (const struct store *store)
+{
+  int fd = store->is_device ? -1 : open_folder (store, O_TMPFILE | O_RDWR);
+  bool fits;
+
+  if (fd == -1)
+    return true;
+  fits = fileio_write_zeros (fd, PROBE_BYTES, 0) == 0 ||
+    (errno != ENOSPC && errno != EDQUOT);
+  close (fd);
+  return fits;
+}
+
+void
+store_fill_reserve (struct store *store)
+{
+  if (is_roomy (store_space (store)))
+    metafile_fill_reserve (store->meta);
+}
+
+bool
+store_metadata_lacks_room (struct store *store, int error)
+{
+  return (error == ENOSPC || error == EDQUOT) &&
+    metafile_is_writable (store->meta);
+}
+
+bool
+store_resume (struct store *store)
+{
+  return is_roomy (store_space (store)) && probe_fits (store) &&
+    commit_start_over (store->commit) == 0;
+}
