@@ -7,8 +7,8 @@
 # is missing, the unit's process has exited and will be restarted, so the device
 # stays.  systemd stops the unit even if it could not unmount a busy file system
 # on the device, and detaching would then lose unwritten data.  So during a
-# shutdown, the processes that use the file system are killed first.  At any
-# other time, a mounted device stays attached.
+# shutdown, the processes that use the file system or the device are killed
+# first.  At any other time, a device that is in use stays attached.
 #
 # duet-detach --last VOLUME: runs after duet-attach@VOLUME has ended for any
 # reason.  During a shutdown, it detaches a remaining device by force.
@@ -49,11 +49,25 @@ seconds_to_end=8
 seconds_to_die=4
 seconds_to_write=20
 
-# Prints the mount points of the devices, their partitions and LVM volumes.
-mount_points ()
+# Prints the devices, their partitions and their LVM volumes.
+parts ()
 {
   # shellcheck disable=SC2086 # names in /dev
-  lsblk -anrpo NAME $devices 2> /dev/null |
+  lsblk -anrpo NAME $devices 2> /dev/null
+}
+
+# Prints the loop devices on those parts, and what is on top of them.
+loops ()
+{
+  for part in $(parts); do
+    grep -lxF "$part" /sys/block/loop*/loop/backing_file 2> /dev/null
+  done | sed 's|/sys/block|/dev|; s|/loop/backing_file||' |
+    xargs -r lsblk -anrpo NAME 2> /dev/null
+}
+
+mount_points ()
+{
+  { parts; loops; } |
     awk 'NR == FNR { ours[$1]; next } $1 in ours { print $2 }' \
       - /proc/self/mounts |
     while read -r dir; do
@@ -61,9 +75,21 @@ mount_points ()
     done
 }
 
-# end_users SIGNAL: signals each process that uses one of the mount points.
+# Prints the processes that have the device of a volume open.  The device of
+# nbd-client is left out, because nbd-client itself may have it open.
+programs ()
+{
+  [ -n "$volume" ] || return 0
+  for part in $(parts) $(loops); do
+    find /proc/[0-9]*/fd -lname "$part" 2> /dev/null
+  done | cut -d / -f 3 | sort -u
+}
+
+# end_users SIGNAL: signals each process that uses the device or one of the
+# mount points.
 end_users ()
 {
+  programs | xargs -r kill -s "$1" 2> /dev/null
   mount_points | while read -r dir; do
     find /proc/[0-9]*/cwd /proc/[0-9]*/root /proc/[0-9]*/fd \
       /proc/[0-9]*/map_files -lname "$dir" -o -lname "$dir/*" 2> /dev/null |
@@ -71,12 +97,12 @@ end_users ()
   done
 }
 
-# unmount_all SECONDS: fails if something is still mounted after SECONDS.
+# unmount_all SECONDS: fails if the device is still in use after SECONDS.
 # umount runs in the background, because it blocks while no node serves.
 unmount_all ()
 {
   end=$(($(date +%s) + $1))
-  while [ -n "$(mount_points)" ]; do
+  while [ -n "$(mount_points)$(programs)" ]; do
     [ "$(date +%s)" -lt "$end" ] || return 1
     mount_points | while read -r dir; do
       umount "$dir" 2> /dev/null &
@@ -102,7 +128,7 @@ if [ -n "$(mount_points)" ] && [ -z "$force" ]; then
   echo "$devices stays, because it is in use: unmount $(mount_points)" >&2
   exit 1
 fi
-unmount_all "$seconds_to_finish" || {
+[ -z "$force" ] || unmount_all "$seconds_to_finish" || {
   end_users TERM
   unmount_all "$seconds_to_end"
 } || {
@@ -115,6 +141,8 @@ unmount_all "$seconds_to_finish" || {
   done
   write_all
 }
+# A loop device keeps the device open, and so its cache may still be unwritten.
+[ -z "$force" ] || [ -z "$(loops)" ] || write_all
 if [ -n "$volume" ]; then
   exec duetctl detach $force "$volume"
 elif [ -z "$unmount_only" ]; then

@@ -7,7 +7,6 @@
  * starts the unit and waits for the device.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -18,6 +17,7 @@
 #include "clock.h"
 #include "commands.h"
 #include "kernel/attachment.h"
+#include "kernel/detach.h"
 #include "run.h"
 #include "volumes.h"
 #include "duetctl.h"
@@ -250,37 +250,29 @@ run_attach (const struct command_line *line)
 
 /* ------------------------------------------------------------------- detach */
 
-/* Disconnects the device.  Without FORCE, first opens it exclusively, so that
- * nobody can mount it meanwhile.
- */
+/* Disconnects the device.  Returns the exit status. */
 static int
 disconnect (struct driver *driver, const char *volume, int index, bool force)
 {
-  char path[32];
-  int fd = -1, status;
+  char name[ATTACHMENT_NAME];
+  int status;
 
-  snprintf (path, sizeof path, "/dev/nbd%d", index);
-  if (!force)
-    fd = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
-  if (fd == -1 && !force) {
-    if (errno == EBUSY)
-      complain ("%s is in use: unmount it first.  lsblk %s shows where it is "
-                "mounted.",
-                volume, path);
-    else
-      complain ("%s: %s", path, strerror (errno));
-    return EXIT_REFUSED;
-  }
-  status = driver_disconnect (driver, (uint32_t) index);
-  if (fd != -1)
-    close (fd);
-  if (status != 0) {
-    complain ("%s: the kernel does not detach %s: %s", volume, path,
+  attachment_name (volume, name);
+  status = force ? driver_disconnect (driver, (uint32_t) index)
+                 : detach_unused (driver, DEVICES, index, name);
+  if (status == EBUSY)
+    complain ("%s is in use, and stays attached.  Unmount it, and stop the "
+              "programs and loop\ndevices that have it open.  These commands "
+              "show them:\n"
+              "  lsblk /dev/nbd%d; fuser -v /dev/nbd%d /dev/nbd%dp*; losetup",
+              volume, index, index, index);
+  else if (status != 0)
+    complain ("%s: the kernel does not detach /dev/nbd%d: %s", volume, index,
               strerror (status));
-    return EXIT_REFUSED;
-  }
-  device_set_timeout (DEVICES, index, DEFAULT_IO_TIMEOUT_MS);
-  return EXIT_OK;
+  /* Another volume may have taken the device already. */
+  else if (!device_is_connected (DEVICES, index))
+    device_set_timeout (DEVICES, index, DEFAULT_IO_TIMEOUT_MS);
+  return status == 0 ? EXIT_OK : EXIT_REFUSED;
 }
 
 int

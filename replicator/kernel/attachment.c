@@ -27,6 +27,7 @@ enum {
   IO_TIMEOUT_MS = 1000,
   RETRY_MS = 100,
   RESIZE_S = 5,
+  PROBE_MS = 2000, /* how long udev may have an unused device open */
 };
 
 /* The timeout that stands for "forever": ten years.  It must not overflow when
@@ -145,6 +146,41 @@ keep_connection (int *connection, struct nbd_handle *nbd)
   nbd_close (nbd);
 }
 
+/* Connects the device attachment->index, which is created if it is missing.
+ * Returns ENOENT if the kernel does not create it, and EBUSY if it is in use.
+ *
+ * The kernel refuses an unused device while a program has it open, and udev
+ * opens each new device for a moment.  So the function waits for a new device,
+ * and for one that the user has NAMED.
+ */
+static int
+connect_device (const struct attachment *attachment,
+                struct driver_device *device, int socket, bool named)
+{
+  const char *devices = attachment->devices;
+  int index = attachment->index, status;
+  bool missing = !device_exists (devices, index);
+  uint64_t until_ms;
+
+  device->index = (uint32_t) index;
+  if (missing)
+    driver_create (attachment->driver, device->index);
+  until_ms = clock_ms () + (missing || named ? PROBE_MS : 0);
+  while (!device_is_connected (devices, index)) {
+    if (!device_set_timeout (devices, index, IO_TIMEOUT_MS))
+      return errno;
+    status = driver_connect (attachment->driver, device, socket, forever_s);
+    if (status != EBUSY || clock_ms () >= until_ms)
+      return status;
+    poll (NULL, 0, RETRY_MS);
+  }
+  return EBUSY;
+}
+
+/* Connects the device that the user has named, or else the first free one.  The
+ * kernel could select a device itself, but the timeout must be set before the
+ * device is connected.
+ */
 static int
 connect_new (struct attachment *attachment, const char *name,
              struct nbd_handle *nbd)
@@ -155,22 +191,15 @@ connect_new (struct attachment *attachment, const char *name,
     .block_bytes = BLOCK_BYTES,
     .flags = flags_of (nbd),
   };
-  bool any = attachment->index == DEVICE_NONE;
-  int status;
+  int socket = nbd_aio_get_fd (nbd), status;
 
-  /* Retry if another program takes the free device before this one does. */
-  do {
-    if (any)
-      attachment->index = device_find_free (attachment->devices);
-    if (attachment->index == DEVICE_NONE)
-      return ENODEV;
-    device.index = (uint32_t) attachment->index;
-    if (!device_set_timeout (attachment->devices, attachment->index,
-                             IO_TIMEOUT_MS))
-      return errno;
-    status = driver_connect (attachment->driver, &device, nbd_aio_get_fd (nbd),
-                             forever_s);
-  } while (any && status == EBUSY);
+  if (attachment->index != DEVICE_NONE)
+    return connect_device (attachment, &device, socket, true);
+  /* The search ends at the latest when the kernel creates no more devices. */
+  attachment->index = 0;
+  while ((status = connect_device (attachment, &device, socket, false)) ==
+         EBUSY)
+    attachment->index++;
   return status;
 }
 
@@ -178,17 +207,15 @@ static void
 explain (const struct attachment *attachment, int status,
          char error[ATTACHMENT_ERROR])
 {
-  if (status == ENODEV)
-    snprintf (error, ATTACHMENT_ERROR,
-              "no NBD device is free: detach a volume, or load the kernel's "
-              "module with more of them, as \"modprobe nbd nbds_max=64\"");
-  else if (status == EBUSY)
+  if (status == EBUSY)
     snprintf (error, ATTACHMENT_ERROR,
               "/dev/nbd%d is in use: name another device, or none",
               attachment->index);
   else if (status == ENOENT)
-    snprintf (error, ATTACHMENT_ERROR, "there is no /dev/nbd%d: %s",
-              attachment->index, "name another device, or none");
+    snprintf (error, ATTACHMENT_ERROR,
+              "the kernel does not create /dev/nbd%d (dmesg shows why): use a "
+              "free device with a lower number",
+              attachment->index);
   else
     snprintf (error, ATTACHMENT_ERROR, "the kernel refuses /dev/nbd%d: %s",
               attachment->index, strerror (status));

@@ -69,11 +69,17 @@ index_of (const char *name)
   return *end == '\0' && index < INT32_MAX ? (int) index : DEVICE_NONE;
 }
 
-/* Returns the lowest number of a device for which FITS is true, or DEVICE_NONE.
- */
-static int
-find (const char *folder, const char *backend,
-      bool (*fits) (const char *folder, int index, const char *backend))
+static bool
+has_backend (const char *folder, int index, const char *backend)
+{
+  char value[VALUE];
+
+  return read_value (folder, index, "backend", value) &&
+    strcmp (value, backend) == 0;
+}
+
+int
+device_find (const char *folder, const char *backend)
 {
   DIR *devices = opendir (folder);
   int found = DEVICE_NONE;
@@ -85,43 +91,28 @@ find (const char *folder, const char *backend,
     int index = index_of (entry->d_name);
 
     if (index != DEVICE_NONE && (found == DEVICE_NONE || index < found) &&
-        fits (folder, index, backend))
+        has_backend (folder, index, backend))
       found = index;
   }
   closedir (devices);
   return found;
 }
 
-static bool
-has_backend (const char *folder, int index, const char *backend)
+bool
+device_exists (const char *folder, int index)
 {
   char value[VALUE];
 
-  return read_value (folder, index, "backend", value) &&
-    strcmp (value, backend) == 0;
+  return read_value (folder, index, "size", value);
 }
 
-/* Is the device free?  Only a connected device has the file "pid". */
-static bool
-is_free (const char *folder, int index, const char *backend)
+/* Only a connected device has the file "pid". */
+bool
+device_is_connected (const char *folder, int index)
 {
   char value[VALUE];
 
-  (void) backend;
-  return !read_value (folder, index, "pid", value) &&
-    device_size (folder, index) == 0;
-}
-
-int
-device_find (const char *folder, const char *backend)
-{
-  return find (folder, backend, has_backend);
-}
-
-int
-device_find_free (const char *folder)
-{
-  return find (folder, NULL, is_free);
+  return read_value (folder, index, "pid", value);
 }
 
 uint64_t

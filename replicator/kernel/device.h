@@ -13,8 +13,8 @@ enum { DEVICE_NONE = -1 };
 
 /* Returns the device with this backend (driver.h), or DEVICE_NONE. */
 int device_find (const char *folder, const char *backend);
-/* Returns the first device that is not connected, or DEVICE_NONE. */
-int device_find_free (const char *folder);
+bool device_exists (const char *folder, int index);
+bool device_is_connected (const char *folder, int index);
 
 /* Returns the size, or 0 if the device is not connected. */
 uint64_t device_size (const char *folder, int index);

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <linux/nbd-netlink.h>
+#include <linux/nbd.h>
 #include <netlink/genl/ctrl.h>
 #include <netlink/genl/genl.h>
 #include <netlink/netlink.h>
@@ -101,6 +102,21 @@ send_message (struct driver *driver, struct nl_msg *message, int status)
   return outcome.error;
 }
 
+/* The driver has no command that only creates a device.  It creates a missing
+ * device for NBD_CMD_CONNECT, and keeps that device if the command then fails,
+ * here for the empty list of sockets.
+ */
+void
+driver_create (struct driver *driver, uint32_t index)
+{
+  struct nl_msg *message = new_message (driver, NBD_CMD_CONNECT, index);
+  int status = message == NULL ||
+    nla_put_u64 (message, NBD_ATTR_SIZE_BYTES, 0) < 0 ||
+    nla_put (message, NBD_ATTR_SOCKETS | NLA_F_NESTED, 0, NULL) < 0;
+
+  send_message (driver, message, status);
+}
+
 int
 driver_connect (struct driver *driver, const struct driver_device *device,
                 int socket, uint64_t wait_s)
@@ -164,6 +180,14 @@ driver_resize (struct driver *driver, uint32_t index, const char *backend,
                uint64_t size_bytes)
 {
   return change_value (driver, index, backend, NBD_ATTR_SIZE_BYTES, size_bytes);
+}
+
+int
+driver_disconnect_on_close (struct driver *driver, uint32_t index,
+                            const char *backend, bool enabled)
+{
+  return change_value (driver, index, backend, NBD_ATTR_CLIENT_FLAGS,
+                       enabled ? NBD_CFLAG_DISCONNECT_ON_CLOSE : 0);
 }
 
 int

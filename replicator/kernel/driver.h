@@ -34,9 +34,11 @@ struct driver_device {
 int driver_open (struct driver *driver);
 void driver_close (struct driver *driver);
 
+/* Creates the device without connecting it.  device_exists shows the result. */
+void driver_create (struct driver *driver, uint32_t index);
 /* Connects the device to SOCKET, an NBD connection after its handshake.  If the
  * connection is lost later, requests wait for a new one for WAIT_S seconds.
- * Returns EBUSY if the device is in use.
+ * Returns EBUSY if the device is connected, or if a program has it open.
  */
 int driver_connect (struct driver *driver, const struct driver_device *device,
                     int socket, uint64_t wait_s);
@@ -54,6 +56,11 @@ int driver_set_wait (struct driver *driver, uint32_t index, const char *backend,
  */
 int driver_resize (struct driver *driver, uint32_t index, const char *backend,
                    uint64_t size_bytes);
+/* While this is enabled, the kernel disconnects the device when its last user
+ * closes it.  The kernel first writes the device's cached data.
+ */
+int driver_disconnect_on_close (struct driver *driver, uint32_t index,
+                                const char *backend, bool enabled);
 /* Disconnects the device.  Any pending requests fail. */
 int driver_disconnect (struct driver *driver, uint32_t index);
 

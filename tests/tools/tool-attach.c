@@ -5,8 +5,11 @@
  *
  *   tool-attach VOLUME PROXY-SOCKET FOLDER
  *
- * FOLDER replaces /sys/block.  Commands are read from standard input.  Each
- * read or write is reported when its reply arrives.  There is no timeout.
+ * FOLDER replaces /sys/block.  If a device's folder has the file "open", a
+ * program has that device open.  The mock creates devices up to nbd19.
+ *
+ * Commands are read from standard input.  Each read or write is reported when
+ * its reply arrives.  There is no timeout.
  *
  *   write BLOCK LETTER   fill a block with the letter
  *   read BLOCK           report the block's letter, or "?" if its bytes differ
@@ -30,12 +33,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "kernel/attachment.h"
 #include "proxy/core/nbd-client.h"
 
 enum { BLOCK = 4096, REQUESTS = 64, FAMILY = 77, SIMPLE_MAGIC = 0x67446698 };
+enum { DEVICES = 20 };
 
 enum stage { FREE, QUEUED, SENT, LOST };
 
@@ -95,6 +100,19 @@ set_size (uint32_t index, uint64_t bytes)
   set_value (index, "size", text);
 }
 
+static void
+create_device (uint32_t index)
+{
+  char path[512];
+
+  snprintf (path, sizeof path, "%s/nbd%u", folder, index);
+  mkdir (path, 0700);
+  snprintf (path, sizeof path, "%s/nbd%u/queue", folder, index);
+  mkdir (path, 0700);
+  set_value (index, "queue/io_timeout", "");
+  set_size (index, 0);
+}
+
 /* --------------------------------------------------------------- the driver */
 
 /* The attribute types that the kernel requires (nbd_attr_policy). */
@@ -129,17 +147,23 @@ dup_socket (struct nlattr *sockets)
 static int
 connect_device (struct nlattr **values, uint32_t index)
 {
-  const char *backend = nla_get_string (values[NBD_ATTR_BACKEND_IDENTIFIER]);
   char pid[16];
 
-  if (has_value (index, "pid"))
+  if (index >= DEVICES || values[NBD_ATTR_SIZE_BYTES] == NULL ||
+      values[NBD_ATTR_SOCKETS] == NULL)
+    return EINVAL;
+  if (!has_value (index, "size"))
+    create_device (index);
+  if (has_value (index, "pid") || has_value (index, "open"))
     return EBUSY;
-  if (values[NBD_ATTR_SIZE_BYTES] == NULL || values[NBD_ATTR_SOCKETS] == NULL)
+  if (nla_len (values[NBD_ATTR_SOCKETS]) == 0 ||
+      values[NBD_ATTR_BACKEND_IDENTIFIER] == NULL)
     return EINVAL;
   connection = dup_socket (values[NBD_ATTR_SOCKETS]);
   snprintf (pid, sizeof pid, "%d", (int) getpid ());
   set_value (index, "pid", pid);
-  set_value (index, "backend", backend);
+  set_value (index, "backend",
+             nla_get_string (values[NBD_ATTR_BACKEND_IDENTIFIER]));
   set_size (index, nla_get_u64 (values[NBD_ATTR_SIZE_BYTES]));
   return connection == -1 ? EINVAL : 0;
 }
@@ -147,7 +171,7 @@ connect_device (struct nlattr **values, uint32_t index)
 static int
 change_device (struct nlattr **values, uint32_t index)
 {
-  if (!has_value (index, "pid"))
+  if (!has_value (index, "pid") || values[NBD_ATTR_BACKEND_IDENTIFIER] == NULL)
     return EINVAL;
   if (values[NBD_ATTR_SIZE_BYTES] != NULL) {
     if (connection == -1 || values[NBD_ATTR_SOCKETS] != NULL)
@@ -169,9 +193,7 @@ on_message (struct nl_sock *socket, struct nl_msg *message)
 
   (void) socket;
   if (genlmsg_parse (header, 0, values, NBD_ATTR_MAX, policy) < 0 ||
-      values[NBD_ATTR_INDEX] == NULL ||
-      values[NBD_ATTR_BACKEND_IDENTIFIER] == NULL ||
-      header->nlmsg_type != FAMILY)
+      values[NBD_ATTR_INDEX] == NULL || header->nlmsg_type != FAMILY)
     errx (1, "Linux would refuse this netlink message");
   index = nla_get_u32 (values[NBD_ATTR_INDEX]);
   last_header = *header;
@@ -343,7 +365,7 @@ run_command (const char *line)
         requests[i].stage = QUEUED;
   }
   else if (strcmp (line, "detach\n") == 0) {
-    for (uint32_t index = 0; index < 2; index++) {
+    for (uint32_t index = 0; index < DEVICES; index++) {
       remove_value (index, "backend");
       remove_value (index, "pid");
     }
