@@ -35,6 +35,10 @@ struct engine_names {
    * set before the first client is accepted.
    */
   const char *uris;
+  /* A warning if other machines can use the NBD port without a key, or else "".
+   * Set at the same time.
+   */
+  const char *exposure;
 };
 
 struct engine_config {

@@ -167,6 +167,7 @@ duet_get_ready (void)
   parameters_names (&options.config.names.volume, &options.config.names.node,
                     &options.config.names.peer);
   options.config.names.uris = server_address_uris ();
+  options.config.names.exposure = server_address_exposure ();
   /* Record the listening sockets inherited from systemd before the plugin opens
    * its own.  nbdkit opens its other sockets later.
    */
@@ -204,7 +205,7 @@ duet_after_fork (void)
   char error[MESSAGE];
 
   process_prepare_threads ();
-  server_address_find ();
+  server_address_find ("duet");
   if (engine_start (engine, error, sizeof error) == -1) {
     nbdkit_error ("%s", error);
     return -1;

@@ -142,6 +142,7 @@ static int
 duetproxy_after_fork (void)
 {
   process_prepare_threads ();
+  server_address_find ("duetproxy");
   if (proxy_start (proxy) == -1 || (http != NULL && http_start (http) == -1) ||
       connections_start (end_requests) == -1) {
     nbdkit_error ("cannot start a thread: %m");

@@ -16,12 +16,14 @@
 #include <sys/un.h>
 
 #include "client-sockets.h"
+#include "conf/exposure.h"
 #include "conf/node-uri.h"
 #include "net/socketfile.h"
+#include "notice.h"
 
 enum { URIS = 4096, QUERY = 1024 };
 
-static char uris[URIS];
+static char uris[URIS], exposure[EXPOSURE_TEXT];
 
 /* ------------------------------------------------------- the command line */
 
@@ -81,6 +83,7 @@ struct security {
   const char *scheme; /* "s" for nbds://, "" for nbd:// */
   char *user;         /* user name of the pre-shared key, or NULL */
   char query[QUERY];  /* "tls-...=PATH" or "" */
+  bool needs_key;     /* a client without a key or certificate is refused */
 };
 
 static void
@@ -89,17 +92,22 @@ find_security (struct security *security)
   char *tls = find_option ("--tls", '\0');
   char *psk = find_option ("--tls-psk", '\0');
   char *certificates = find_option ("--tls-certificates", '\0');
+  char *verify = find_option ("--tls-verify-peer", '\0');
   const char *file = psk != NULL ? psk : certificates, *wrong;
   bool off = tls == NULL || strcmp (tls, "off") == 0 || file == NULL;
   char *path = off ? NULL : node_uri_escape (file);
 
   *security = (struct security){ .scheme = off ? "" : "s" };
+  /* With --tls=on, a client may do without TLS. */
+  security->needs_key = tls != NULL && (psk != NULL || verify != NULL) &&
+    (strncasecmp (tls, "require", 7) == 0 || strcasecmp (tls, "force") == 0);
   if (path != NULL)
     snprintf (security->query, sizeof security->query, "%s=%s",
               psk != NULL ? "tls-psk-file" : "tls-certificates", path);
   if (path != NULL && psk != NULL)
     security->user = node_uri_user (psk, &wrong);
   free (path);
+  free (verify);
   free (certificates);
   free (psk);
   free (tls);
@@ -146,6 +154,8 @@ add_listener (const struct sockaddr *address, void *opaque)
   char host[INET6_ADDRSTRLEN], *uri = NULL, *path;
   int length = -1;
 
+  if (!security->needs_key && exposure[0] == '\0')
+    exposure_of_listener (address, exposure);
   if (address->sa_family == AF_UNIX && un->sun_path[0] == '/') {
     path = node_uri_escape (un->sun_path);
     length = path == NULL
@@ -169,7 +179,7 @@ add_listener (const struct sockaddr *address, void *opaque)
 }
 
 void
-server_address_find (void)
+server_address_find (const char *who)
 {
   struct security security;
 
@@ -177,6 +187,14 @@ server_address_find (void)
   find_security (&security);
   client_sockets_listeners (add_listener, &security);
   free (security.user);
+  if (exposure[0] != '\0')
+    notice (who, exposure);
+}
+
+const char *
+server_address_exposure (void)
+{
+  return exposure;
 }
 
 const char *

@@ -285,10 +285,13 @@ arbiter_json (const struct engine_status *status)
 static json_t *
 warnings_json (const struct engine_status *status)
 {
+  const char *exposure = status->names.exposure;
   json_t *list = json_array ();
 
   for (uint32_t i = 0; i < status->warning_count; i++)
     json_array_append_new (list, text_json (status->warnings[i]));
+  if (exposure != NULL && exposure[0] != '\0')
+    json_array_append_new (list, text_json (exposure));
   return list;
 }
 

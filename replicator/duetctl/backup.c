@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "clock.h"
@@ -521,6 +522,10 @@ make_backup (struct backup *backup)
       !make_plan (&backup->plan, backup->source,
                   options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
     return false;
+  /* An older release may have left a part that others can read.  Some file
+   * systems have no permissions, so an error is ignored.
+   */
+  chmod (backup->part, S_IRUSR | S_IWUSR);
   from = access (backup->part, F_OK) == 0 ? read_state (backup) : 0;
   if (from == 0 && !begin_image (backup))
     return false;
@@ -551,6 +556,8 @@ run_backup (const struct command_line *line)
                 options.since != NULL ? options.since : "") == -1)
     abort ();
   setpriority (PRIO_PROCESS, 0, NICE);
+  /* Only the owner may read the backup.  qemu-img inherits the mask. */
+  umask (S_IRWXG | S_IRWXO);
   bool made = make_backup (&backup);
 
   nbd_close (backup.source);

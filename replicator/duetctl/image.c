@@ -194,8 +194,9 @@ check_complete (const char *from, const struct image *image)
   if (status == 0 || status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
     return true;
   complain (
-    "--from=%s is damaged, or was not copied completely: run qemu-img check.",
-    from);
+    "--from=%s is damaged, or was not copied completely: run qemu-img check "
+    "-f %s on it.",
+    from, image->format);
   return false;
 }
 
@@ -245,8 +246,9 @@ ask_qemu (const char *from, const char *format, struct image *image)
       json_object_get (info, "virtual-size"));
     if (strcmp (image->format, "raw") != 0 &&
         json_is_true (json_object_get (info, "encrypted")))
-      complain ("--from=%s is encrypted: decrypt it with qemu-img convert.",
-                from);
+      complain ("--from=%s is encrypted: decrypt it with qemu-img convert "
+                "-f %s.",
+                from, image->format);
     else
       valid = (format != NULL || check_found_format (from, image, info)) &&
         check_complete (from, image);
@@ -304,6 +306,8 @@ copy_image (const struct image *image, const char *to)
 {
   const char *words[12] = { "qemu-img", "convert" };
   size_t count = 2;
+  mode_t mask;
+  int status;
 
   if (image->nbd != NULL)
     return image_copy_remote (image, to);
@@ -315,7 +319,11 @@ copy_image (const struct image *image, const char *to)
   words[count++] = "raw";
   words[count++] = image->path;
   words[count++] = to;
-  if (run_program (words) != 0)
+  /* Other users must not open the file while it is being filled. */
+  mask = umask (S_IRWXG | S_IRWXO);
+  status = run_program (words);
+  umask (mask);
+  if (status != 0)
     return false;
   if (!is_being_written (image->path))
     return true;

@@ -8,9 +8,14 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
+#include "conf/exposure.h"
 #include "task.h"
 #include "volumes.h"
 #include "duetctl.h"
+
+static const char exposure_warning[] =
+  "the NBD port needs no key, so " EXPOSURE_RISK
+  ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)";
 
 bool
 read_volumes (struct volumes *volumes)
@@ -97,6 +102,42 @@ add_hosts (json_t *list, const char *peer_via)
   json_decref (hosts);
 }
 
+static bool
+is_exposed (const struct volume *volume)
+{
+  return volume->conf != NULL && exposure_of_conf (volume->conf);
+}
+
+/* Adds the key "warnings" to each object in LIST, which is in the order of
+ * VOLUMES.
+ */
+static void
+add_warnings (json_t *list, const struct volumes *volumes)
+{
+  json_t *volume;
+  size_t i;
+
+  json_array_foreach (list, i, volume) {
+    json_object_set_new (volume, "warnings",
+                         is_exposed (&volumes->list[i])
+                           ? json_pack ("[s]", exposure_warning)
+                           : json_array ());
+  }
+}
+
+/* Prints one warning for all volumes that it applies to. */
+static void
+show_warnings (const struct volumes *volumes)
+{
+  size_t count = 0;
+
+  for (size_t i = 0; i < volumes->count; i++)
+    if (is_exposed (&volumes->list[i]))
+      printf ("%s%s", count++ == 0 ? "warning: " : ", ", volumes->list[i].name);
+  if (count > 0)
+    printf (": %s\n", exposure_warning);
+}
+
 /* Lists the create and delete commands that at least one node has yet to
  * finish.
  */
@@ -127,14 +168,17 @@ list_volumes (const char *peer_via, bool json)
     complain ("out of memory");
   else if (json) {
     add_hosts (list, peer_via);
+    add_warnings (list, &volumes);
     show_json (list);
   }
   else if (volumes.count == 0)
     printf ("There is no volume here: duetctl create VOLUME SIZE\n");
   else
     show_volumes (list);
-  if (!json)
+  if (!json) {
     show_tasks ();
+    show_warnings (&volumes);
+  }
   json_decref (list);
   volumes_free (&volumes);
   return EXIT_OK;

@@ -40,7 +40,10 @@ read_pair (void)
               "  node=alpha 192.0.2.1\n"
               "  node=beta 192.0.2.2\n"
               "  tls-psk=/etc/duet/pair.psk\n"
-              "and other settings that all volumes share: duet-start(1).",
+              "  nbd-tls-psk=/etc/duet/pair.nbd.psk\n"
+              "and other settings that all volumes share: duet-start(1).\n"
+              "Create each key with psktool -u duet -p FILE, and copy it to "
+              "both nodes.",
               path, strerror (errno));
   else if (path != NULL) {
     pair = conf_read (path, error);

@@ -190,10 +190,10 @@ qcow2_finish (const char *file, const char *label, bool resumed)
   /* An earlier run may have been interrupted after it had created the bitmap.
    */
   bool again = find_bitmap (json_array_get (chain, 0), label) != NULL;
-  const char *const words[] = { "qemu-img", "bitmap", "--add", "-g",
-                                "64M",      path,     label,   NULL };
-  const char *const words_again[] = { "qemu-img", "bitmap", "--remove",
-                                      "--add",    "-g",     "64M",
+  const char *const words[] = { "qemu-img", "bitmap", "-f", "qcow2", "--add",
+                                "-g",       "64M",    path, label,   NULL };
+  const char *const words_again[] = { "qemu-img", "bitmap", "-f", "qcow2",
+                                      "--remove", "--add",  "-g", "64M",
                                       path,       label,    NULL };
   bool finished = (!resumed || chain != NULL) &&
     run_program (again ? words_again : words) == 0;

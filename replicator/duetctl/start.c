@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "conf/exposure.h"
 #include "conf/volumes.h"
 #include "server-command.h"
 #include "duetctl.h"
@@ -144,6 +145,10 @@ check_volume (const char *volume)
   print_converted (stdout, "", conf, true);
   good = me == -1 || show_command (conf, volume, false);
   good = show_command (conf, volume, true) && good;
+  if (exposure_of_conf (conf))
+    printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
+            ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",
+            conf->path);
   conf_free (conf);
   return good;
 }

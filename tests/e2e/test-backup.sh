@@ -8,6 +8,7 @@
 
 require_command qemu-img qemu-nbd nbdcopy
 SIZE=96M
+umask 022
 from=(--from="$(node_uri a)" --from="$(node_uri b)")
 
 backup ()
@@ -41,6 +42,8 @@ for i in {0..5}; do
   qemu-img check -q "$dir/chain/day$i.qcow2"
   qemu-img convert -O raw "$dir/chain/day$i.qcow2" "$dir/restored.raw"
   cmp "$dir/restored.raw" "$dir/day$i.raw" || fail "the backup of day$i differs"
+  [ "$(stat -c %a "$dir/chain/day$i.qcow2")" = 600 ] ||
+    fail "other users can read the backup of day$i"
 done
 [ "$(stat -c %s "$dir/chain/day5.qcow2")" -lt 4000000 ] ||
   fail 'an incremental backup copies unchanged data'
@@ -57,7 +60,12 @@ kill -KILL "$begun"
 wait "$begun" 2> /dev/null || true
 [ ! -e "$dir/again.qcow2" ] || fail 'the backup finished before the kill'
 wait_for 10 "qemu-img info '$dir/again.qcow2.part'"
+[ "$(stat -c %a "$dir/again.qcow2.part")" = 600 ] ||
+  fail 'other users can read an unfinished backup'
+chmod 644 "$dir/again.qcow2.part" # as older releases left it
 backup day5 "$dir/again.qcow2" || fail "$(cat "$dir/says")"
+[ "$(stat -c %a "$dir/again.qcow2")" = 600 ] ||
+  fail 'other users can read a resumed backup'
 # The snapshot has over 30 MiB of data.
 grep -qE 'qcow2: [12]?[0-9](\.[0-9]+)? MiB of 96 MiB' "$dir/says" ||
   fail "the backup started over: $(cat "$dir/says")"

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * exposure.h: detects an NBD port that other machines can use without a key.
+ */
+#ifndef DUET_EXPOSURE_H
+#define DUET_EXPOSURE_H
+
+#include <stdbool.h>
+#include <sys/socket.h>
+
+#include "conf.h"
+
+#define EXPOSURE_RISK "anybody who reaches it can read and write the volume"
+
+enum { EXPOSURE_TEXT = 400 };
+
+/* Does CONF give a node such a port?  Asks no name server, so each host name
+ * except "localhost" counts as reachable from other machines.
+ */
+bool exposure_of_conf (const struct volume_conf *conf);
+
+/* For a server that needs no key from its clients and listens at ADDRESS.  If
+ * other machines can reach ADDRESS, writes a WARNING and returns true.
+ */
+bool exposure_of_listener (const struct sockaddr *address,
+                           char warning[EXPOSURE_TEXT]);
+
+#endif /* DUET_EXPOSURE_H */
