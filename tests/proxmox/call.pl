@@ -4,8 +4,8 @@
 # call.pl: calls a function of PVE::Storage like a service of Proxmox VE: in
 # taint mode, and with a configuration that was just read.  Standard input is
 # JSON: [FUNCTION, SCALAR, ARGUMENT...].  If SCALAR is true, the function is
-# called in scalar context.  The output is JSON with the keys error, returned
-# and warnings.
+# called in scalar context.  An object before FUNCTION has environment variables.
+# The output is JSON with the keys error, returned and warnings.
 #
 # call.pl SOCKET: answers one such request on each connection to SOCKET.  Like
 # pvedaemon, it loads the modules once and forks a worker for each request.
@@ -39,7 +39,9 @@ sub untainted {
 sub call {
     my ($request) = @_;
     PVE::Cluster::cfs_update();
-    my ($function, $scalar, @arguments) = @{ untainted(decode_json($request)) };
+    my @words = @{ untainted(decode_json($request)) };
+    local %ENV = (%ENV, ref($words[0]) ? %{ shift(@words) } : ());
+    my ($function, $scalar, @arguments) = @words;
     my $config = PVE::Storage::config();
     my @returned = eval {
         return $config if $function eq 'config';

@@ -1,0 +1,258 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Two test hosts as a Proxmox VE cluster with a third vote.  The cluster's
+network is eth0, and duet replicates over eth1."""
+import contextlib
+import errno
+import glob
+import json
+import os
+import shutil
+import signal
+import socket
+import threading
+import time
+from typing import Any, Dict, List, Optional
+
+import host
+from rules import PATIENCE, Broken, Refused, wait_for
+
+HERE = os.path.dirname(os.path.realpath(__file__))
+STORE = "duet"
+DISK_MIB = 256
+POLL_SECONDS = 10               # the interval of pvestatd
+
+
+def replace_file(path: str, text: str) -> None:
+    with open(path + ".new", "w") as file:
+        file.write(text)
+    os.rename(path + ".new", path)
+
+
+class Member:
+    """A host with the services of Proxmox VE."""
+    peer: "Member"
+
+    def __init__(self, machine: host.Host) -> None:
+        self.machine = machine
+        self.name = machine.name
+        self.is_up = False
+        self.is_full = False
+        self.polling = threading.Lock()     # held while pvestatd polls
+
+    def __str__(self) -> str:
+        return self.name
+
+    def install(self, source: Optional[str]) -> None:
+        """Installs Proxmox VE from SOURCE, or its stand-in."""
+        upper = self.machine.folder + "/upper/"
+        code = [host.HERE + "/stand-in/PVE"]
+        pvesm = host.HERE + "/stand-in/pvesm"
+        if source:
+            code = ["%s/pve-%s/src/PVE" % (source, part) for part in
+                    ("common", "guest-common", "cluster", "storage")]
+            code.append(host.HERE + "/PVE")
+            pvesm = source + "/pve-storage/src/bin/pvesm"
+        for folder in code:
+            shutil.copytree(folder, upper + host.PERL, dirs_exist_ok=True)
+        shutil.copytree(HERE + "/units", upper + "usr/lib/systemd/system",
+                        dirs_exist_ok=True)
+        os.makedirs(upper + "usr/sbin", exist_ok=True)
+        shutil.copy(host.HERE + "/call.pl", upper + "usr/sbin/pve-call")
+        for program in pvesm, HERE + "/stop-guests.sh":
+            shutil.copy(program, upper + "usr/sbin")
+
+    def run(self, command: str, check: bool = True) -> str:
+        return self.machine.run(command, check, PATIENCE).stdout
+
+    def request(self, function: str, *arguments: Any,
+                **environment: str) -> Dict[str, Any]:
+        request = json.dumps([environment, function, True, *arguments])
+        with socket.socket(socket.AF_UNIX) as daemon:
+            daemon.settimeout(PATIENCE)
+            daemon.connect(self.machine.path("/run/pvedaemon.sock"))
+            daemon.sendall(request.encode() + b"\n")
+            try:
+                return dict(json.loads(daemon.makefile().readline()))
+            except TimeoutError:
+                raise Broken("%s hangs on %s" % (function, self)) from None
+
+    def call(self, function: str, *arguments: Any, **environment: str) -> Any:
+        """Calls FUNCTION of PVE::Storage in scalar context."""
+        answer = self.request(function, *arguments, **environment)
+        if answer["error"]:
+            raise Refused("%s on %s: %s" % (
+                function, self, " ".join(answer["error"].split())))
+        return answer["returned"][0]
+
+    def poll(self) -> None:
+        """Asks for the status of the storage, as pvestatd does."""
+        with self.polling:
+            if self.is_up:
+                answer = self.request("storage_info")
+                if not answer["returned"][0][STORE]["active"]:
+                    raise Broken("the storage is not active on %s: %s"
+                                 % (self, answer["warnings"]))
+
+    def volumes(self) -> Dict[str, Any]:
+        found = json.loads(self.run("duetctl list --json 2> /dev/null"))
+        return {one["volume"]: one for one in found}
+
+    def set_cable(self, device: str, state: str) -> None:
+        host.shell('ip -n "$1" link set "$2" "$3"', self.machine.network,
+                   device, state)
+
+    def freeze(self) -> None:
+        """Stops all services at the same moment."""
+        with open(self.machine.cgroup + "/cgroup.freeze", "w") as file:
+            file.write("1")
+
+    def thaw(self) -> None:
+        with open(self.machine.cgroup + "/cgroup.freeze", "w") as file:
+            file.write("0")
+
+    def fill_disk(self) -> None:
+        self.is_full = True
+        with open(self.machine.folder + "/disk/filler", "wb") as file:
+            room = os.fstatvfs(file.fileno())
+            size = max(room.f_bavail * room.f_frsize - (4 << 20), 4096)
+            try:
+                while True:
+                    os.posix_fallocate(file.fileno(), file.seek(0, 2), size)
+                    size = 4096
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise
+
+    def make_room(self) -> None:
+        os.remove(self.machine.folder + "/disk/filler")
+        self.is_full = False
+
+    def lose_quorum(self) -> None:
+        """The host keeps a private copy of /etc/pve until its next boot."""
+        status = json.dumps({"node_status": {self.peer.name: "unknown"}})
+        self.run("""set -e; cp -a /etc/pve /run/pve; cd /run/pve
+            rm local; mkdir -m 555 local; echo '%s' > ha/manager_status
+            mount --bind /run/pve /etc/pve""" % status)
+
+
+class Cluster:
+    def __init__(self, packages: str, source: Optional[str],
+                 dead_ms: int) -> None:
+        self.members = [Member(one) for one in host.create_pair(DISK_MIB)]
+        alpha, beta = self.members
+        alpha.peer, beta.peer = beta, alpha
+        self.folder = alpha.machine.folder + "/../pve"
+        self.dead_seconds = dead_ms / 1000
+        self.is_link_cut = False
+        self.error: Optional[str] = None        # of pvestatd
+        host.shell('ip -n "$1" link add eth1 type veth peer eth1 netns "$2"',
+                   alpha.machine.network, beta.machine.network)
+        os.mkdir(self.folder + "/ha")
+        for number, one in enumerate(self.members, 1):
+            os.mkdir("%s/nodes/%s/qemu-server" % (self.folder, one))
+            host.shell('ip -n "$1" addr add "$2" dev eth1', one.machine.network,
+                       "198.51.100.%d/24" % number)
+            one.set_cable("eth1", "up")
+            one.install(source)
+            for package in glob.glob(packages + "/*.deb"):
+                shutil.copy(package, one.machine.folder + "/home")
+            one.machine.boot()
+            one.run("dpkg -i --no-triggers ./*.deb")
+        alpha.run("duet-proxmox setup --yes --network=198.51.100.0/24")
+        for one in self.members:
+            one.run("printf '%%s\\n' dead=%d proxy-timeout=%d "
+                    ">> /etc/duet/pair.conf" % (dead_ms, dead_ms))
+            one.run("systemctl enable --now pve-guests")
+            one.is_up = True
+        self.publish_members()
+        for one in self.members:
+            threading.Thread(target=self.pvestatd, args=(one,),
+                             daemon=True).start()
+
+    def pvestatd(self, member: Member) -> None:
+        while not self.error:
+            time.sleep(POLL_SECONDS)
+            try:
+                member.poll()
+            except Exception as error:
+                self.error = "pvestatd: %s" % error
+
+    def up(self) -> List[Member]:
+        return [one for one in self.members if one.is_up]
+
+    def is_connected(self) -> bool:
+        return len(self.up()) == 2 and not self.is_link_cut
+
+    def publish_members(self) -> None:
+        states = {one.name: "online" if one.is_up else "unknown"
+                  for one in self.members}
+        replace_file(self.folder + "/ha/manager_status", json.dumps({
+            "node_status": states, "service_status": {},
+            "timestamp": int(time.time())}))
+
+    def config_of(self, member: Member, vmid: int) -> str:
+        return "%s/nodes/%s/qemu-server/%d.conf" % (self.folder, member, vmid)
+
+    def set_link(self, is_cut: bool) -> None:
+        self.is_link_cut = is_cut
+        for one in self.up():
+            one.set_cable("eth1", "down" if is_cut else "up")
+
+    def leave(self, member: Member) -> None:
+        """Ends the polls of pvestatd.  Call before the host goes down."""
+        with member.polling:
+            member.is_up = False
+
+    def disconnect(self, member: Member) -> None:
+        for device in "eth1", "eth0":
+            member.set_cable(device, "down")
+
+    def switch_off(self, *members: Member) -> None:
+        """The other host gets no last packet from these hosts."""
+        for one in members:
+            one.freeze()
+        for one in members:
+            self.disconnect(one)
+            os.kill(int(one.machine.init_pid), signal.SIGKILL)
+            one.thaw()
+            one.machine.stop()
+        self.publish_members()
+
+    def shut_down(self, member: Member) -> None:
+        process = member.machine.process
+        assert process
+        member.run("systemctl --no-block poweroff", check=False)
+        wait_for(lambda: "" if process.poll() is not None
+                 else "the shutdown of %s does not end" % member)
+        self.disconnect(member)
+        self.publish_members()
+
+    def boot(self, member: Member) -> None:
+        member.set_cable("eth0", "up")
+        member.set_cable("eth1", "down" if self.is_link_cut else "up")
+        member.machine.boot()
+        wait_for(lambda: "" if os.path.exists(
+            member.machine.path("/run/pve-guests"))
+            else "the boot of %s does not end" % member)
+        with member.polling:
+            member.is_up = True
+            self.publish_members()
+
+    def save_logs(self, folder: str, history: List[str]) -> None:
+        replace_file(folder + "/steps", "\n".join(history) + "\n")
+        for one in self.members:
+            with open("%s/%s.status" % (folder, one), "w") as file, \
+                    contextlib.suppress(AssertionError):
+                file.write(one.machine.run(
+                    """tail /etc/pve/duet*; df /var/lib/duet
+                    ls -ls /var/lib/duet /var/lib/duetproxy /etc/duet
+                    systemctl list-jobs; ps -e --forest -o pid,stat,args
+                    duetctl list
+                    for conf in /etc/duet/*-*.conf; do
+                      volume=$(basename "$conf" .conf)
+                      echo "== $volume"
+                      duetctl status "$volume"
+                      duetctl snapshot list "$volume"
+                    done""", check=False).stdout)
+            with open("%s/%s.journal" % (folder, one), "w") as file:
+                file.write(one.machine.journal("-o", "short-precise") + "\n")

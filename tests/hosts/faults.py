@@ -1,0 +1,282 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Faults, the reaction of the cluster, and their repair.  Each fault returns
+the functions that repair it."""
+import contextlib
+import filecmp
+import os
+import time
+from functools import partial
+from typing import Callable, List
+
+import steps
+from cluster import Member
+from rules import wait_for
+from world import World
+
+Repairs = List[Callable[[], None]]
+
+
+def begin(world: World, text: str) -> None:
+    """duet does not promise to know of an outdated copy until pvestatd has
+    reported it, so each fault follows a poll."""
+    world.check()
+    for member in world.cluster.up():
+        member.poll()
+    world.is_healthy = False
+    world.log("FAULT: " + text)
+
+
+def distrust(world: World, member: Member) -> None:
+    for guest in world.guests:
+        guest.current_on.discard(member)
+
+
+def wake_guests(world: World) -> None:
+    """Guests that have only read so far begin to write."""
+    for guest in world.guests:
+        if guest.workload:
+            guest.workload.is_idle = False
+
+
+def wait_until_noticed(world: World) -> None:
+    """A real cluster needs minutes for fencing.  The test waits only until the
+    nodes have lost their peers, and the guests had time to continue."""
+    for member in world.cluster.up():
+        wait_for(lambda: " ".join(
+            "%s on %s does not notice the loss of its peer." % (name, member)
+            for name, one in member.volumes().items()
+            if one["state"] in ("primary", "backup")), 1)
+    wake_guests(world)
+    world.wait_for_guests()
+    if not all(world.must_work(one, one.owner) for one in world.running()):
+        time.sleep(2 * world.cluster.dead_seconds)
+
+
+# ---------------------------------------------------------- a host goes down
+
+
+def end_guests(world: World, member: Member) -> None:
+    for guest in world.running(member):
+        steps.end_workload(guest)
+        guest.was_running = True
+
+
+def switch_off(world: World, *members: Member) -> None:
+    for member in members:
+        world.cluster.leave(member)
+        for guest in world.running(member):
+            assert guest.workload
+            guest.workload.stopping.set()
+    world.cluster.switch_off(*members)
+    for member in members:
+        end_guests(world, member)
+
+
+def recover(world: World, member: Member) -> None:
+    """High availability, or the administrator, moves most guests of MEMBER to
+    the other host."""
+    if not member.peer.is_up:
+        return
+    for guest in list(world.guests):
+        if guest.owner is member and world.chance(0.7):
+            world.log("%s: recover %s" % (member.peer, guest))
+            steps.move_config(world, guest)
+            guest.content.lose_isolated_writes()
+            guest.recovered_from = member
+            if guest.was_running:
+                guest.was_running = False
+                steps.start(world, guest)
+    world.wait_for_guests()
+
+
+def after_loss(world: World, member: Member) -> Repairs:
+    if member.peer.is_up:
+        distrust(world, member)
+    wait_until_noticed(world)
+    recover(world, member)
+    return [partial(boot, world, member)]
+
+
+def boot(world: World, member: Member) -> None:
+    """Guests start at boot, and some recovered guests return at once."""
+    world.log("REPAIR: boot %s" % member)
+    world.cluster.boot(member)
+    for guest in list(world.guests):
+        if guest.content.replicated is not None and guest.owner is member:
+            # The guest was not recovered, so its last writes count.
+            guest.content.replicated = None
+            guest.current_on.clear()
+        if guest.owner is member and guest.was_running:
+            guest.was_running = False
+            steps.start(world, guest)
+    world.wait_for_guests()
+    if not member.peer.is_up:
+        recover(world, member.peer)
+    for guest in world.running(member.peer):
+        if guest.recovered_from is member and world.chance(0.5):
+            if world.chance(0.5) and steps.can_pause(world, guest):
+                steps.migrate(world, guest)
+            else:
+                steps.stop(world, guest)
+                steps.move(world, guest)
+                steps.start(world, guest)
+    world.wait_for_guests()
+
+
+def stop_host(world: World, member: Member) -> None:
+    world.cluster.leave(member)
+    world.cluster.shut_down(member)
+    end_guests(world, member)
+
+
+def shutdown(world: World, member: Member) -> Repairs:
+    begin(world, "shut %s down" % member)
+    stop_host(world, member)
+    return after_loss(world, member)
+
+
+def reboot(world: World, member: Member) -> Repairs:
+    begin(world, "reboot %s" % member)
+    stop_host(world, member)
+    if member.peer.is_up:
+        distrust(world, member)
+    wake_guests(world)
+    boot(world, member)
+    return []
+
+
+def power_cut(world: World, member: Member) -> Repairs:
+    begin(world, "%s loses its power" % member)
+    switch_off(world, member)
+    return after_loss(world, member)
+
+
+def power_cut_of_all(world: World, _: Member) -> Repairs:
+    begin(world, "all hosts lose their power")
+    members = world.cluster.up()
+    switch_off(world, *members)
+    return [partial(boot, world, one) for one in members]
+
+
+def isolation(world: World, member: Member) -> Repairs:
+    """The host loses its network.  Its guests continue until it is fenced."""
+    begin(world, "%s is isolated, and then fenced" % member)
+    world.cluster.leave(member)
+    with contextlib.ExitStack() as paused:
+        for guest in world.running(member):
+            if guest.workload and world.cluster.is_connected():
+                if steps.can_pause(world, guest):
+                    paused.enter_context(guest.workload.paused())
+                guest.content.isolate()
+    member.lose_quorum()
+    world.cluster.disconnect(member)
+    world.cluster.publish_members()
+    # For a moment, each guest depends on the copy of its own host.
+    before = {one: set(one.current_on) for one in world.guests}
+    separate(world)
+    wait_until_noticed(world)
+    switch_off(world, member)
+    for guest, current_on in before.items():
+        if guest.owner is member:
+            guest.current_on = current_on
+    return after_loss(world, member)
+
+
+# -------------------------------------------------------- the link, the disks
+
+
+def separate(world: World) -> None:
+    for guest in world.running():
+        guest.current_on &= {guest.owner} if guest.is_holder else set()
+
+
+def cut_link(world: World, _: Member) -> Repairs:
+    def repair() -> None:
+        world.log("REPAIR: the link is back")
+        world.cluster.set_link(is_cut=False)
+
+    if world.cluster.is_link_cut:
+        return []
+    begin(world, "the replication link is cut")
+    world.cluster.set_link(is_cut=True)
+    separate(world)
+    wait_until_noticed(world)
+    return [repair]
+
+
+def fill(world: World, members: List[Member]) -> Repairs:
+    def repair(member: Member) -> None:
+        world.log("REPAIR: %s has room again" % member)
+        member.make_room()
+
+    members = [one for one in members if not one.is_full]
+    if not members:
+        return []
+    begin(world, "the disk is full on " + " and ".join(map(str, members)))
+    for member in members:
+        distrust(world, member)
+        world.were_full.add(member)
+        member.fill_disk()
+        for guest in world.guests:
+            for saved in guest.snapshots.values():
+                saved.stored_on.discard(member)
+    wake_guests(world)
+    world.wait_for_guests(rounds=10)
+    if not all(world.must_work(one, one.owner) for one in world.running()):
+        time.sleep(2 * world.cluster.dead_seconds)
+    return [partial(repair, one) for one in members]
+
+
+def full_disk(world: World, member: Member) -> Repairs:
+    return fill(world, [member])
+
+
+def full_disks(world: World, _: Member) -> Repairs:
+    return fill(world, world.cluster.up())
+
+
+FAULTS = [shutdown, reboot, power_cut, power_cut_of_all, isolation, cut_link,
+          full_disk, full_disks]
+
+
+# ------------------------------------------------------- all faults are over
+
+
+def replication_problem(world: World) -> str:
+    world.check()
+    names = sorted(one.volume() for one in world.guests + world.leftovers)
+    for member in world.cluster.members:
+        found = member.volumes()
+        if sorted(found) != names:
+            return "%s has the volumes %s instead of %s" % (
+                member, sorted(found), names)
+        for name, one in found.items():
+            if one["state"] not in ("primary", "backup"):
+                return "%s has one copy: it is %s on %s" % (
+                    name, one["state"], member)
+    for guest in world.guests:
+        files = ["%s/disk/%s.img" % (one.machine.folder, guest.volume())
+                 for one in world.cluster.members]
+        filecmp.clear_cache()
+        with guest.workload.paused() if guest.workload \
+                else contextlib.nullcontext():
+            if not filecmp.cmp(files[0], files[1], shallow=False):
+                return "the data files differ for guest %s" % guest
+    return ""
+
+
+def wait_until_healed(world: World) -> None:
+    """All volumes must return to two equal copies without a command."""
+    wait_for(partial(replication_problem, world), 1)
+    world.log("all volumes have two copies")
+    world.is_healthy = True
+    world.were_full.clear()
+    for guest in world.guests:
+        guest.current_on = set(world.cluster.members)
+        guest.recovered_from = None
+    while world.leftovers:
+        guest = world.leftovers.pop()
+        with world.attempt("delete the failed clone %s" % guest, guest.owner):
+            guest.owner.call("vdisk_free", guest.volid)
+        os.remove(world.cluster.config_of(guest.owner, guest.vmid))
+    world.wait_for_guests()

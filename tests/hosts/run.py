@@ -1,0 +1,120 @@
+#!/usr/bin/python3 -B
+# SPDX-License-Identifier: BSD-3-Clause
+"""A random test of two whole hosts with duet's packages.  Guests write and
+verify, while steps of users and faults follow each other.  The test uses the
+storage code of Proxmox VE if PVE_SRC names its sources, and otherwise a
+stand-in.  It needs root."""
+import argparse
+import os
+import random
+import signal
+import sys
+import time
+import traceback
+from typing import Callable, List
+
+if os.environ.get("DUET_OWN_MOUNTS") != "1":
+    os.environ["DUET_OWN_MOUNTS"] = "1"
+    os.execvp("unshare", ["unshare", "--mount", "--propagation", "private",
+                          sys.executable, "-B"] + sys.argv)
+sys.path.append(os.path.dirname(os.path.realpath(__file__)) + "/../proxmox")
+
+import faults                                                   # noqa: E402
+import steps                                                    # noqa: E402
+from cluster import Cluster, Member                             # noqa: E402
+from rules import Broken                                        # noqa: E402
+from world import World                                         # noqa: E402
+
+Fault = Callable[[World, Member], faults.Repairs]
+
+
+def parse_arguments() -> argparse.Namespace:
+    names = [one.__name__ for one in faults.FAULTS]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("packages", help="folder with the output of `make deb`")
+    parser.add_argument("--seconds", type=int, default=600,
+                        help="begin no round after this time")
+    parser.add_argument("--rounds", type=int, default=sys.maxsize,
+                        help="end after so many rounds")
+    parser.add_argument("--seed", type=int, default=random.randrange(10 ** 6))
+    parser.add_argument("--faults", nargs="+", choices=names, default=names,
+                        metavar="FAULT", help="only these of: %(choices)s")
+    parser.add_argument("--without", nargs="+", default=[], metavar="STEP",
+                        choices=[one[0].__name__ for one in steps.STEPS],
+                        help="omit these random steps of: %(choices)s")
+    parser.add_argument("--dead", type=int, default=3000, metavar="MS",
+                        help="dead= of the volumes; the default avoids "
+                        "failovers that are caused by a busy machine")
+    parser.add_argument("--logs", default="build/hosts", metavar="FOLDER",
+                        help="gets journals and status if the test fails")
+    return parser.parse_args()
+
+
+def one_round(world: World, first: Fault, second: Fault) -> None:
+    """One or two faults begin, and are repaired in any order."""
+    repairs: faults.Repairs = []
+    for fault in [first, second] if world.chance(0.35) else [first]:
+        if world.cluster.up():
+            steps.random_steps(world, world.random.randint(1, 4))
+            repairs += fault(world, world.random.choice(world.cluster.up()))
+    world.random.shuffle(repairs)
+    for repair in repairs:
+        steps.random_steps(world, world.random.randint(0, 3))
+        repair()
+    steps.random_steps(world, world.random.randint(0, 2))
+
+
+def play(world: World, arguments: argparse.Namespace) -> int:
+    """Returns the number of rounds."""
+    end = time.monotonic() + arguments.seconds
+    kinds = [one for one in faults.FAULTS if one.__name__ in arguments.faults]
+    deck: List[Fault] = []
+    rounds = 0
+    for _ in range(steps.GUESTS_MIN):
+        steps.create(world)
+    while time.monotonic() < end and rounds < arguments.rounds:
+        deck = deck or world.random.sample(kinds, len(kinds))
+        steps.random_steps(world, 2)
+        one_round(world, deck.pop(), world.random.choice(kinds))
+        rounds += 1
+        # Sometimes, the next fault interrupts the resync.
+        if world.chance(0.8):
+            faults.wait_until_healed(world)
+    faults.wait_until_healed(world)
+    for guest in world.guests:
+        if steps.is_off(world, guest):
+            steps.start(world, guest)
+        elif guest.workload:
+            guest.workload.is_verified = False
+    world.wait_for_guests()
+    return rounds
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    source = os.environ.get("PVE_SRC")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    print("seed %d, with %s" % (
+        arguments.seed, "Proxmox VE's code" if source else "the stand-in"),
+        flush=True)
+    cluster = Cluster(arguments.packages, source, arguments.dead)
+    world = World(cluster, arguments.seed, arguments.without)
+    try:
+        rounds = play(world, arguments)
+    except (Exception, KeyboardInterrupt) as error:
+        if not isinstance(error, Broken):
+            traceback.print_exc()
+        world.log("the test has failed")
+        print("failed: seed %d: %s" % (arguments.seed, error), flush=True)
+        folder = "%s/%d" % (arguments.logs, arguments.seed)
+        os.makedirs(folder, exist_ok=True)
+        cluster.save_logs(folder, world.history)
+        print("Steps, journals and status are in %s." % folder)
+        return 1
+    world.log("seed %d: no rule was broken in %d rounds, with %d steps of "
+              "which %d were refused for a cause"
+              % (arguments.seed, rounds, world.attempts, world.refusals))
+    return 0
+
+
+sys.exit(main())
