@@ -33,6 +33,8 @@ enum option_id {
   OPTION_FORMAT,
   OPTION_KEEP,
   OPTION_DATA,
+  OPTION_IF_UNUSED,
+  OPTION_ALL,
   OPTION_HOSTS,
   OPTION_FOREGROUND,
   OPTION_PEER_VIA,
@@ -72,6 +74,7 @@ enum command_group {
 /* What a command needs before it runs. */
 enum command_scope {
   SCOPE_NODE,           /* a control socket, given by -s or VOLUME */
+  SCOPE_FUTURE_NODE,    /* like SCOPE_NODE, but the node need not run yet */
   SCOPE_PRIMARY,        /* the control socket of the primary */
   SCOPE_PRIMARY_VOLUME, /* like SCOPE_PRIMARY, but allows both -s and VOLUME */
   SCOPE_VOLUMES,        /* access to the configuration; -s is refused */
@@ -97,7 +100,7 @@ struct duetctl_command {
 
 /* The list ends with an entry without a name.  If several commands fit what the
  * user has typed, the last one counts.  If the usage string ("arguments") of an
- * entry begins with --stop, the entry fits only if the user typed --stop.
+ * entry begins with an option, the entry fits only if that option was given.
  */
 extern const struct duetctl_command duetctl_commands[];
 
@@ -176,7 +179,12 @@ int run_check (const struct command_line *line);
 int run_take (const struct command_line *line);
 int run_release (const struct command_line *line);
 
+int run_take_all (const struct command_line *line);
+int run_switchover_all (const struct command_line *line);
+int run_discard_all (const struct command_line *line);
+
 int run_list (const struct command_line *line);
+int run_clients (const struct command_line *line);
 int run_create (const struct command_line *line);
 int run_delete (const struct command_line *line);
 int run_rename (const struct command_line *line);

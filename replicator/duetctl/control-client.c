@@ -4,6 +4,7 @@
  * is no answer, explains why.
  */
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "core/reasons.h"
 #include "duetctl.h"
 
 enum {
@@ -22,6 +24,13 @@ enum {
 };
 
 static bool silent;
+static const char *subject;
+
+void
+complain_about (const char *volume)
+{
+  subject = volume;
+}
 
 void
 complain (const char *format, ...)
@@ -32,6 +41,8 @@ complain (const char *format, ...)
     return;
   fflush (stdout);
   fprintf (stderr, "duetctl: ");
+  if (subject != NULL)
+    fprintf (stderr, "%s: ", subject);
   va_start (arguments, format);
   vfprintf (stderr, format, arguments);
   va_end (arguments);
@@ -61,7 +72,7 @@ complain_file (const char *path)
   return true;
 }
 
-static void
+void
 complain_connect (const char *path, int failed)
 {
   if (complain_file (path))
@@ -208,8 +219,21 @@ complain_answer (const char *path, int failed)
     complain ("%s: %s", path, strerror (failed));
 }
 
-json_t *
-ask (const char *path, json_t *request)
+/* Waits until the node answers or closes the connection. */
+static void
+await_answer (const char *path, int fd)
+{
+  struct pollfd answer = { .fd = fd, .events = POLLIN };
+
+  if (poll (&answer, 1, ANSWER_S * 1000) == 0)
+    complain ("%s: still waiting for the node.  A disk may be slow.", path);
+  while (poll (&answer, 1, -1) == -1 && errno == EINTR)
+    ;
+}
+
+/* Like ask.  If PATIENT is true, there is no time limit for the answer. */
+static json_t *
+exchange (const char *path, json_t *request, bool patient)
 {
   char *buffer = malloc (ANSWER_BYTES);
   json_t *answer = NULL;
@@ -223,8 +247,16 @@ ask (const char *path, json_t *request)
   fd = connect_node (path);
   if (fd == -1)
     goto out;
-  if (!send_request (fd, request) || !receive_line (fd, buffer, &length)) {
+  if (!send_request (fd, request)) {
     complain_answer (path, errno);
+    goto out;
+  }
+  if (patient)
+    await_answer (path, fd);
+  if (!receive_line (fd, buffer, &length)) {
+    complain_answer (path, errno);
+    if (patient)
+      complain ("the result of the command is unknown: see duetctl status.");
     goto out;
   }
   answer = json_loadb (buffer, length, 0, NULL);
@@ -242,6 +274,58 @@ out:
   return answer;
 }
 
+static bool
+is_query (const json_t *request)
+{
+  static const char *const queries[] = { "status", "events", "snapshots",
+                                         "changes" };
+
+  for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++)
+    if (strcmp (text (request, "command"), queries[i]) == 0)
+      return true;
+  return false;
+}
+
+/* Has the node stopped waiting for a command that can still take effect? */
+static bool
+is_undecided (const json_t *answer)
+{
+  static const enum reason reasons[] = {
+    REASON_SWITCH_LINK_LOST,      REASON_SWITCH_FAILED,
+    REASON_ALONE_TIMEOUT,         REASON_SNAPSHOT_LINK_LOST,
+    REASON_SNAPSHOT_TIMEOUT_HERE, REASON_SNAPSHOT_TIMEOUT_THERE,
+  };
+
+  for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
+    if (strcmp (text (answer, "error"), reason_text (reasons[i])) == 0)
+      return true;
+  return false;
+}
+
+json_t *
+ask (const char *path, json_t *request)
+{
+  /* The node cancels a pause that fails. */
+  bool cancels = strcmp (text (request, "command"), "pause") == 0;
+  json_t *status, *answer;
+
+  if (is_query (request))
+    return exchange (path, request, false);
+  /* A request cannot be withdrawn.  A stopped node would carry it out when it
+   * continues, so only a node that answers gets the request.
+   */
+  status = exchange (path, json_pack ("{s:s}", "command", "status"), false);
+  if (status == NULL) {
+    json_decref (request);
+    return NULL;
+  }
+  json_decref (status);
+  answer = exchange (path, request, true);
+  if (!cancels && is_undecided (answer))
+    json_object_set_new (answer, "undecided", json_true ());
+  return answer;
+}
+
 json_t *
 ask_quietly (const char *path, json_t *request)
 {
@@ -254,10 +338,8 @@ ask_quietly (const char *path, json_t *request)
 }
 
 json_t *
-ask_and_check (const char *path, json_t *request, int *status)
+check_answer (json_t *answer, int *status)
 {
-  json_t *answer = ask (path, request);
-
   *status = EXIT_UNREACHABLE;
   if (answer == NULL)
     return NULL;
@@ -268,8 +350,25 @@ ask_and_check (const char *path, json_t *request, int *status)
     return answer;
   complain ("the node says: %s", refused);
   *status = EXIT_REFUSED;
+  if (json_is_true (json_object_get (answer, "undecided"))) {
+    complain ("the command has begun, and its result is unknown.");
+    *status = EXIT_TIMEOUT;
+  }
   json_decref (answer);
   return NULL;
+}
+
+json_t *
+ask_and_check (const char *path, json_t *request, int *status)
+{
+  return check_answer (ask (path, request), status);
+}
+
+json_t *
+ask_progress (const char *path, int *status)
+{
+  return check_answer (
+    exchange (path, json_pack ("{s:s}", "command", "status"), true), status);
 }
 
 void

@@ -32,6 +32,7 @@
 enum {
   POLL_MS = 100,
   CONNECT_MS = 10000, /* how long to wait for the nodes to connect */
+  UNDO_MS = 10000,    /* with --timeout: limit for the deletion on the peer */
 };
 
 /* ------------------------------------------------------------------- checks */
@@ -52,14 +53,8 @@ check_request (const struct volume_request *request)
   char why[OPTION_ERROR];
   uint64_t bytes;
 
-  if (!conf_is_volume (request->name) ||
-      strcmp (request->name, PAIR_NAME) == 0) {
-    complain (
-      "%s: a volume's name consists of letters, digits, _ . and -, and must "
-      "not be \"pair\".",
-      request->name);
+  if (!check_new_name (request->name))
     return false;
-  }
   if (option_parse (size, request->size, &bytes, why))
     return true;
   complain ("%s: %s; for example 256G.", request->size, why);
@@ -247,6 +242,37 @@ import (struct creation *creation)
   return !creation->wrapped || rewrite_conf (creation) ? EXIT_OK : EXIT_REFUSED;
 }
 
+/* Deletes the volume after a failure: here, and on the other node if
+ * MADE_THERE is true.
+ */
+static void
+abort_creation (const struct creation *creation, bool made_there)
+{
+  const struct volume_request *request = creation->request;
+  char id[ID_TEXT];
+  bool known;
+
+  if (run_was_interrupted ())
+    complain ("%s: %s; the incomplete volume is deleted.", request->name,
+              run_timed_out () ? "the time limit is over" : "interrupted");
+  run_release_signals ();
+  run_set_timeout (0);
+  /* Stop the node before reading its volume id, which identifies the volume to
+   * delete on the peer.  A running node could still connect to its peer and get
+   * an id after the read.
+   */
+  stop_units (request->name);
+  known = existing_volume_id (NULL, creation->file, id);
+  undo_creation (creation, request->keep);
+  if (!made_there)
+    return;
+  run_set_timeout (request->timeout_ms != 0 ? UNDO_MS : 0);
+  delete_made_on_peer (
+    request, peer_of (creation),
+    port_of_number (creation->pair, "link-port", creation->number),
+    known ? id : NULL);
+}
+
 /* Creates the volume on both nodes.  Sets *AWAY if the other node cannot be
  * reached.  Returns the exit status.
  */
@@ -254,8 +280,7 @@ static int
 create_and_start (struct creation *creation, bool *away)
 {
   const struct volume_request *request = creation->request;
-  bool made_there = false, known;
-  char id[ID_TEXT];
+  bool made_there = false;
   int status = write_new_conf (creation);
 
   if (status == EXIT_OK) {
@@ -273,22 +298,9 @@ create_and_start (struct creation *creation, bool *away)
     status = *away ? start_alone (creation) : start_units (request->name);
   if (status == EXIT_OK && !run_was_interrupted ())
     return status;
-  if (run_was_interrupted ())
-    complain ("%s: interrupted; the incomplete volume is deleted.",
-              request->name);
-  run_release_signals ();
-  /* Stop the node before reading its volume id, which identifies the volume to
-   * delete on the peer.  A running node could still connect to its peer and get
-   * an id after the read.
-   */
-  stop_units (request->name);
-  known = existing_volume_id (NULL, creation->file, id);
-  undo_creation (creation, request->keep);
-  if (made_there)
-    delete_made_on_peer (
-      request, peer_of (creation),
-      port_of_number (creation->pair, "link-port", creation->number),
-      known ? id : NULL);
+  if (run_timed_out ())
+    status = EXIT_TIMEOUT;
+  abort_creation (creation, made_there);
   return status == EXIT_OK ? EXIT_REFUSED : status;
 }
 
@@ -299,6 +311,11 @@ create_from_scratch (struct creation *creation)
   bool away = creation->peer_is_away;
   int status;
 
+  if (run_timed_out ()) {
+    complain ("%s: the time limit is over; nothing was created.",
+              request->name);
+    return EXIT_TIMEOUT;
+  }
   if (!existing_check_free (creation) || !open_image (creation) ||
       !write_task (creation))
     return EXIT_REFUSED;
@@ -309,8 +326,14 @@ create_from_scratch (struct creation *creation)
     return status;
   if (is_on_peer (creation) || creation->pair->node_count < CONF_NODES) {
     status = wait_for_peer (creation);
-    if (away)
-      return status == EXIT_OK ? defer_peer (creation) : status;
+    if (status != EXIT_OK && request->timeout_ms != 0)
+      abort_creation (creation, is_on_peer (creation) && !away);
+    else if (status != EXIT_OK)
+      complain ("%s stays, and serves when the cause is fixed.  To cancel it: "
+                "duetctl delete %s",
+                request->name, request->name);
+    else if (away)
+      return defer_peer (creation);
   }
   else if (!request->second)
     show_second_step (creation);
@@ -462,6 +485,7 @@ create_volume (const struct volume_request *request)
 
   if (!check_request (request))
     return EXIT_USAGE;
+  run_set_timeout (request->timeout_ms);
   creation.pair = read_pair ();
   if (creation.pair == NULL)
     return status;

@@ -120,7 +120,7 @@ delete_on_peer (const char *name, const json_t *task)
                             .address = text (task, "address") };
   char ids[IDS_TEXT];
   const char *via = text (task, "peer_via");
-  const char *words[8] = { "delete", name, "--yes", "--second" };
+  const char *words[9] = { "delete", name, "--yes", "--second" };
   size_t count = 4, older;
   int status;
 
@@ -131,8 +131,14 @@ delete_on_peer (const char *name, const json_t *task)
     words[count++] = ids;
   if (task_flag (task, "unused"))
     words[count++] = "--unused";
+  if (task_flag (task, "if_unused"))
+    words[count++] = "--if-unused";
   status = peer_run (via, &peer, words);
-  /* An older duetctl does not know --ids. */
+  /* An older duetctl does not know --if-unused, or even --ids. */
+  if (status == EXIT_USAGE && task_flag (task, "if_unused")) {
+    words[--count] = NULL;
+    status = peer_run (via, &peer, words);
+  }
   if (status == EXIT_USAGE && !task_flag (task, "unused")) {
     words[older] = NULL;
     status = peer_run (via, &peer, words);
@@ -174,8 +180,9 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
     }
     else if (status != EXIT_OK)
       complain (
-        "%s: not deleted on %s.  When that is fixed, run the same command "
-        "again.",
+        "%s: not deleted on %s yet.  When that is fixed, run the same command "
+        "again.\nOtherwise, duetctl finish deletes it there, at the latest "
+        "after the next boot.",
         name, text (task, "peer"));
   }
   if (status == EXIT_OK)

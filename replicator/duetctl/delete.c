@@ -10,12 +10,12 @@
  */
 #include <dirent.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "clients.h"
 #include "create.h"
 #include "delete.h"
 #include "run.h"
@@ -26,26 +26,29 @@
 /* Shows what is about to be deleted, before the user is asked to confirm. */
 static void
 show_volume (const struct volume_request *request,
-             const struct volume_conf *conf, const char *file)
+             const struct client_query *clients)
 {
-  char *control = volume_control (request->name, conf);
+  char *file = volume_file (request->name, clients->conf);
+  char *control = volume_control (request->name, clients->conf);
   json_t *status = control == NULL
     ? NULL
     : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
   char size[SIZE_TEXT];
 
   if (status != NULL)
-    printf ("%s: %s, %s, %" PRIu64 " client connections\n", request->name,
+    printf ("%s: %s, %s\n", request->name,
             size_text (number (status, "size_bytes"), size),
-            text (status, "state"), client_connections (status));
+            text (status, "state"));
   else
     printf ("%s: does not run here\n", request->name);
+  clients_show (clients);
   printf ("Its systemd units and its configuration are removed%s.\n"
           "Its data, %s, %s.\n",
           request->peer_via != NULL ? " on both nodes" : " on this node", file,
           request->data ? "is deleted" : "stays");
   json_decref (status);
   free (control);
+  free (file);
 }
 
 /* Deletes the file whose path is START followed by END, unless it is a device.
@@ -198,42 +201,54 @@ delete_second (const struct volume_request *request,
                const struct volume_conf *conf)
 {
   char *file = volume_file (request->name, conf);
+  struct client_query clients = { .volume = request->name, .conf = conf };
   int status = EXIT_NO_VOLUME;
 
   if (file != NULL &&
       (is_volume (request->name) || task_exists (request->name, TASK_CREATE)) &&
       is_requested_volume (request, conf, file))
-    status = delete_here (request->name, file, request->data);
+    status = !request->if_unused || clients_check_none (&clients)
+      ? delete_here (request->name, file, request->data)
+      : EXIT_REFUSED;
   task_end (request->name, TASK_DELETE);
   free (file);
   return status;
+}
+
+/* Asks the user, and checks the clients, as far as the options demand. */
+static bool
+may_delete (const struct volume_request *request,
+            const struct client_query *clients)
+{
+  if (!request->confirmed) {
+    show_volume (request, clients);
+    if (!confirm ("Delete it?"))
+      return false;
+  }
+  return !request->if_unused || clients_check_none (clients);
 }
 
 static int
 delete_first (const struct volume_request *request,
               const struct volume_conf *conf, const struct conf_node *peer)
 {
+  struct client_query clients = { request->name, conf, peer, NULL };
   enum peer_answer answer = PEER_READY;
   json_t *task;
   int status = EXIT_REFUSED;
 
-  if (!request->confirmed) {
-    char *file = volume_file (request->name, conf);
-
-    show_volume (request, conf, file);
-    free (file);
-    if (!confirm ("Delete it?")) {
-      complain ("nothing was changed.");
-      return status;
-    }
-  }
   if (request->peer_via != NULL && peer != NULL)
     answer = peer_reach (request->peer_via, peer);
-  if (answer == PEER_REFUSES) {
+  if (answer == PEER_READY)
+    clients.peer_via = request->peer_via;
+  if (answer == PEER_REFUSES || !may_delete (request, &clients)) {
     complain ("%s: nothing was changed.", request->name);
     return status;
   }
   task = delete_make_task (request, conf, peer);
+  /* The other host checks its own clients when it is back. */
+  if (request->if_unused && answer == PEER_AWAY)
+    json_object_set_new (task, "if_unused", json_true ());
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
   if (status == EXIT_OK && peer != NULL &&
@@ -243,17 +258,6 @@ delete_first (const struct volume_request *request,
   return status == PEER_LOST ? EXIT_OK : status;
 }
 
-/* Returns the peer of this machine in CONF, or NULL if there is none. */
-static const struct conf_node *
-other_node (const struct volume_conf *conf)
-{
-  char host[CONF_HOST];
-  int me = conf != NULL ? conf_this_node (conf, host) : -1;
-
-  return me != -1 && conf->node_count == CONF_NODES ? &conf->nodes[1 - me]
-                                                    : NULL;
-}
-
 /* Deletes a volume that exists only on the other node.  An interrupted command
  * can leave such a volume behind.
  */
@@ -261,37 +265,31 @@ static int
 delete_there (const struct volume_request *request,
               const struct conf_node *peer)
 {
+  struct client_query clients = { request->name, NULL, peer,
+                                  request->peer_via };
   const char *words[] = { "delete",
                           request->name,
                           "--yes",
                           "--second",
                           request->data ? "--data" : NULL,
                           NULL };
+  bool ready = peer != NULL && request->peer_via != NULL &&
+    request->confirmed && peer_reach (request->peer_via, peer) == PEER_READY;
 
-  if (peer == NULL || request->peer_via == NULL || !request->confirmed ||
-      peer_reach (request->peer_via, peer) != PEER_READY ||
-      peer_run (request->peer_via, peer, words) != EXIT_OK) {
+  if (ready && !may_delete (request, &clients))
+    return EXIT_REFUSED;
+  if (!ready || peer_run (request->peer_via, peer, words) != EXIT_OK) {
     report_no_volume (request->name);
     return EXIT_NO_VOLUME;
   }
   return EXIT_OK;
 }
 
-static struct volume_conf *
-read_conf (const char *name)
-{
-  char error[CONF_ERROR], *path = conf_path (name);
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
-
-  free (path);
-  return conf;
-}
-
 static int
 delete_locked (const struct volume_request *request)
 {
-  struct volume_conf *conf = read_conf (request->name);
-  struct volume_conf *pair = conf == NULL ? read_conf (PAIR_NAME) : NULL;
+  struct volume_conf *conf = read_volume_conf (request->name);
+  struct volume_conf *pair = conf == NULL ? read_volume_conf (PAIR_NAME) : NULL;
   const struct conf_node *peer = other_node (conf != NULL ? conf : pair);
   int status;
 

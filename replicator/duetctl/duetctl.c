@@ -148,6 +148,18 @@ count_name (const struct duetctl_command *command, int count, char **words)
     : 0;
 }
 
+/* Is COMMAND a variant for an option, such as "verify --stop", that the user has
+ * not given?
+ */
+static bool
+misses_option (const struct command_line *line,
+               const struct duetctl_command *command)
+{
+  return (strncmp (command->arguments, "--stop", 6) == 0 &&
+          !is_given (line, OPTION_STOP)) ||
+    (strcmp (command->arguments, "--all") == 0 && !is_given (line, OPTION_ALL));
+}
+
 /* Sets line->command to the command that WORDS begins with.  Returns the number
  * of words in its name, or 0 if no command matches.
  */
@@ -160,9 +172,7 @@ find_command (struct command_line *line, int count, char **words)
   for (command = duetctl_commands; command->name != NULL; command++) {
     int length = count_name (command, count, words);
 
-    if (length == 0 ||
-        (strncmp (command->arguments, "--stop", 6) == 0 &&
-         !is_given (line, OPTION_STOP)))
+    if (length == 0 || misses_option (line, command))
       continue;
     line->command = command;
     used = length;
@@ -267,7 +277,8 @@ read_arguments (struct command_line *line, int count, char **words)
     join_size (&count, words);
   allowed = most;
   if (line->socket != NULL && with_volume &&
-      (command->scope == SCOPE_NODE || command->scope == SCOPE_PRIMARY))
+      (command->scope == SCOPE_NODE || command->scope == SCOPE_FUTURE_NODE ||
+       command->scope == SCOPE_PRIMARY))
     allowed--; /* -s names the node already */
   if (count > allowed && is_group (command)) {
     snprintf (typed, sizeof typed, "%s %s", command->name, words[0]);
@@ -314,7 +325,9 @@ run_at_node (struct command_line *line)
   if (line->volume == NULL && strcmp (line->command->name, "status") == 0 &&
       !is_given (line, OPTION_WATCH) && has_several_volumes ())
     return list_volumes (NULL, is_given (line, OPTION_JSON));
-  found = find_node (line->volume, volume);
+  found = line->command->scope == SCOPE_FUTURE_NODE
+    ? find_future_node (line->volume, volume)
+    : find_node (line->volume, volume);
   if (found == NULL)
     return EXIT_USAGE;
   line->socket = found;

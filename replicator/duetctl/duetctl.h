@@ -7,6 +7,9 @@
  *   help.c            --help, and suggestions for misspelt commands
  *   control-client.c  a request to a node
  *   find-node.c       the socket of a volume's node
+ *   names.c           names of volumes and hosts
+ *   switchover.c      a switchover, and its result
+ *   all-volumes.c     commands with --all
  *   format.c          numbers as text
  *   progress.c        progress of the nodes while a command waits
  *   nbd.h             a node as an NBD server, for backup and rollback
@@ -45,12 +48,19 @@ enum { SIZE_TEXT = 32, HOLDER_TEXT = 128 };
 /* Prints a message to the user on stderr. */
 void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 
+/* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
+void complain_about (const char *volume);
+
 /* Sends REQUEST to the node that listens on PATH, and frees REQUEST.  Returns
- * the answer, or NULL after printing an error.
+ * the answer, or NULL after printing an error.  A query has a time limit.  A
+ * request that changes something has none, because the node could still carry
+ * it out after the limit.
  */
 json_t *ask (const char *path, json_t *request);
 /* Like ask, but prints no message. */
 json_t *ask_quietly (const char *path, json_t *request);
+/* Explains why a connection to PATH has failed with the errno FAILED. */
+void complain_connect (const char *path, int failed);
 /* Call this after a node has refused a command.  If another node serves, tells
  * the user which one.
  */
@@ -58,6 +68,26 @@ void report_primary (const char *path);
 /* Like ask, but a refusal is an error, too.  Sets *STATUS to the exit status.
  */
 json_t *ask_and_check (const char *path, json_t *request, int *status);
+/* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
+json_t *check_answer (json_t *answer, int *status);
+/* Returns the node's status, however long the node takes.  Use this to follow a
+ * command that the node has begun.  Sets *STATUS to the exit status.
+ */
+json_t *ask_progress (const char *path, int *status);
+
+/* Translates the value of --to=, which may be a host name, to "this", "peer" or
+ * "other".  NODE is the node's status.  Returns NULL after printing an error.
+ */
+const char *switchover_target (const char *to, const json_t *node);
+/* Like ask, for a switchover. */
+json_t *ask_switchover (const char *path, const char *to, bool end_plain);
+/* Runs "duetctl take".  Returns the exit status. */
+int take_volume (const char *volume, bool fence);
+
+/* Do A and B name the same host?  Their domains are ignored. */
+bool is_host (const char *a, const char *b);
+/* Is HOST the HOLDER that a node reports?  Nodes shorten long names. */
+bool is_holder (const char *host, const char *holder);
 
 /* Returns the number at KEY, or 0 if KEY is missing.  Nodes of other versions
  * do not send all keys.
@@ -98,6 +128,10 @@ const char *holder_text (const json_t *holder, char buffer[HOLDER_TEXT]);
  * the result.  Returns NULL after printing an error.
  */
 char *find_node (const char *volume, char name[CONF_VOLUME]);
+/* Like find_node, but also returns the socket of a node that is configured on
+ * this machine and does not run yet.
+ */
+char *find_future_node (const char *volume, char name[CONF_VOLUME]);
 /* If this machine has exactly one volume, returns its name, else NULL.  The
  * caller frees the result.
  */

@@ -95,11 +95,9 @@ check_access (void)
 
   if (access (path, R_OK | X_OK) == 0 || errno != EACCES)
     return true;
-  complain (
-    "%s: %s.\n"
-    "Run the command as root, for example with sudo, or as a member of the "
-    "group duet.",
-    path, strerror (errno));
+  complain ("%s: %s.\n"
+            "Run the command as root, for example with sudo.",
+            path, strerror (errno));
   return false;
 }
 
@@ -271,4 +269,42 @@ find_node (const char *volume, char name[CONF_VOLUME])
     free (nodes[i].socket);
   }
   return found;
+}
+
+char *
+find_future_node (const char *volume, char name[CONF_VOLUME])
+{
+  char host[CONF_HOST], *found = NULL;
+  char *only = volume == NULL ? only_volume () : NULL;
+  const char *wanted = volume != NULL ? volume : only;
+  struct volume_conf *conf = wanted != NULL ? read_volume_conf (wanted) : NULL;
+
+  if (conf != NULL && !is_pair_conf (wanted, conf) &&
+      conf_this_node (conf, host) != -1) {
+    found = volume_control (wanted, conf);
+    snprintf (name, CONF_VOLUME, "%s", wanted);
+  }
+  conf_free (conf);
+  free (only);
+  return found != NULL ? found : find_node (volume, name);
+}
+
+struct volume_conf *
+read_volume_conf (const char *name)
+{
+  char error[CONF_ERROR], *path = conf_path (name);
+  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
+
+  free (path);
+  return conf;
+}
+
+const struct conf_node *
+other_node (const struct volume_conf *conf)
+{
+  char host[CONF_HOST];
+  int me = conf != NULL ? conf_this_node (conf, host) : -1;
+
+  return me != -1 && conf->node_count == CONF_NODES ? &conf->nodes[1 - me]
+                                                    : NULL;
 }

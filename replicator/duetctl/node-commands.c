@@ -2,12 +2,13 @@
 /*
  * node-commands.c: commands that send one request to a node, and duetctl wait.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "commands.h"
@@ -41,76 +42,6 @@ run_status (const struct command_line *line)
     show_json (answer);
   else
     show_status (stdout, answer);
-  json_decref (answer);
-  return status;
-}
-
-/* Do A and B name the same host?  Their domains are ignored. */
-static bool
-is_host (const char *a, const char *b)
-{
-  size_t length = strcspn (a, ".");
-
-  return length == strcspn (b, ".") && strncasecmp (a, b, length) == 0;
-}
-
-/* Translates the value of --to=, which may be a host name, to "this" (the node
- * that gets the command), "peer" (its peer) or "other" (whichever node is not
- * the primary).  Returns NULL after printing an error.
- */
-static const char *
-target_of (const struct command_line *line, int *status)
-{
-  const char *to = line->options[OPTION_TO] != NULL ? line->options[OPTION_TO]
-                                                    : "other",
-             *found = NULL;
-  json_t *answer;
-
-  if (strcmp (to, "other") == 0 || strcmp (to, "this") == 0 ||
-      strcmp (to, "peer") == 0)
-    return to;
-  answer = ask_and_check (line->socket,
-                          json_pack ("{s:s}", "command", "status"), status);
-  if (answer == NULL)
-    return NULL;
-  if (is_host (to, text (answer, "node_name")))
-    found = "this";
-  else if (is_host (to, text (json_object_get (answer, "peer"), "name")))
-    found = "peer";
-  else
-    complain (
-      "--to=%s: use --to=this, --to=peer, --to=other, or the name of a node: "
-      "%s or %s.",
-      to, text (answer, "node_name"),
-      text (json_object_get (answer, "peer"), "name"));
-  json_decref (answer);
-  *status = EXIT_USAGE;
-  return found;
-}
-
-int
-run_switchover (const struct command_line *line)
-{
-  char took[SIZE_TEXT];
-  int status;
-  const char *to = target_of (line, &status);
-
-  if (to == NULL)
-    return status;
-
-  json_t *answer = ask_and_check (
-    line->socket,
-    json_pack ("{s:s, s:s, s:b}", "command", "switchover", "to", to,
-               "end_plain", is_given (line, OPTION_END_PLAIN)),
-    &status);
-  if (answer == NULL)
-    return status;
-  if (is_given (line, OPTION_JSON))
-    show_json (answer);
-  else
-    printf ("this node is %s now; it took %s\n",
-            text (json_object_get (answer, "status"), "state"),
-            duration_text (number (answer, "took_us"), took));
   json_decref (answer);
   return status;
 }
@@ -359,6 +290,11 @@ run_wait (const struct command_line *line)
                                   json_pack ("{s:s}", "command", "status"));
     bool reached = status != NULL && status_is (status, line->words[0]);
 
+    if (status == NULL && access (line->socket, W_OK) == -1 &&
+        errno == EACCES) {
+      complain_connect (line->socket, errno);
+      return EXIT_UNREACHABLE;
+    }
     passed_ms = clock_ms () - began_ms;
     if (reached)
       clear_line ();

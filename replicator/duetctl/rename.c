@@ -13,16 +13,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clients.h"
 #include "delete.h"
 #include "run.h"
 #include "task.h"
 #include "duetctl.h"
 #include "fileio.h"
-
-enum {
-  LINE = 512,
-  CONNECTED = 3 /* SS_CONNECTED of linux/net.h */
-};
 
 /* Renames one of the volume's files in FOLDER from request->name to
  * request->new_name.  END is the suffix of both names, for example ".conf".
@@ -105,48 +101,6 @@ move_volume (const struct volume_request *request,
   return move (conf_folder (), ".conf", request);
 }
 
-/* Returns the number of clients of the volume's proxy on this machine.  The
- * nodes cannot tell this, because the proxy is connected to them even without
- * clients.
- */
-static unsigned
-clients_of_proxy (const char *volume)
-{
-  FILE *sockets = fopen ("/proc/net/unix", "re");
-  char line[LINE], path[LINE];
-  unsigned clients = 0;
-
-  snprintf (path, sizeof path, " /run/duetproxy/%s.sock\n", volume);
-  while (sockets != NULL && fgets (line, sizeof line, sockets) != NULL) {
-    const char *found = strstr (line, path);
-    unsigned state;
-
-    /* Columns: Num RefCount Protocol Flags Type St Inode Path */
-    clients += found != NULL &&
-      sscanf (line, "%*s %*s %*s %*s %*s %x", &state) == 1 &&
-      state == CONNECTED;
-  }
-  if (sockets != NULL)
-    fclose (sockets);
-  return clients;
-}
-
-/* Checks that no client is connected on this machine.  Returns false after
- * printing an error.
- */
-static bool
-check_unused (const struct volume_request *request)
-{
-  unsigned clients = clients_of_proxy (request->name);
-
-  if (clients > 0)
-    complain (
-      "%s is in use on this host (client connections: %u): disconnect the "
-      "clients first.",
-      request->name, clients);
-  return clients == 0;
-}
-
 /* Refuses the rename if a create or delete command for NAME is still pending,
  * because "duetctl finish" would repeat that command after the rename.  Returns
  * false after printing an error.
@@ -176,7 +130,7 @@ check_here (const struct volume_request *request,
     return false;
   }
   return check_no_task (request->name) && check_no_task (request->new_name) &&
-    check_unused (request) && for_each_file (request, conf, check_target);
+    for_each_file (request, conf, check_target);
 }
 
 /* Renames the volume on this node.  Returns EXIT_NO_VOLUME if the old name does
@@ -217,78 +171,81 @@ rename_here (const struct volume_request *request)
   return status;
 }
 
-/* Renames the volume on the other node.  Sets *RENAMED to false if it was
- * renamed before.
+/* Checks that the volume has no client.  PEER is the other node, or NULL.
+ * Returns false after printing an error.
  */
+static bool
+check_unused (const struct volume_request *request,
+              const struct volume_conf *conf, const struct conf_node *peer)
+{
+  struct client_query clients = { request->name, conf, peer,
+                                  request->peer_via };
+  enum peer_answer answer = peer != NULL ? peer_reach (request->peer_via, peer)
+                                         : PEER_READY;
+
+  if (answer == PEER_AWAY)
+    complain ("%s cannot be reached.  Nothing was changed.", peer->name);
+  else if (answer == PEER_REFUSES)
+    complain ("Nothing was changed.");
+  return answer == PEER_READY && clients_check_none (&clients);
+}
+
+/* Renames the volume on PEER, unless it is NULL, and then on this node. */
 static int
-rename_on_peer (const struct volume_request *request,
-                const struct conf_node *peer, bool *renamed)
+rename_locked (const struct volume_request *request,
+               const struct volume_conf *conf, const struct conf_node *peer)
 {
   const char *words[] = { "rename", request->name, request->new_name,
                           "--second", NULL };
-  int status = EXIT_REFUSED;
+  int there = EXIT_NO_VOLUME, here;
 
-  switch (peer_reach (request->peer_via, peer)) {
-  case PEER_AWAY:
-    complain ("%s cannot be reached.  Nothing was changed.", peer->name);
-    break;
-  case PEER_REFUSES: complain ("Nothing was changed."); break;
-  case PEER_READY:
-    status = peer_run (request->peer_via, peer, words);
-    *renamed = status == EXIT_OK;
-    if (status == EXIT_NO_VOLUME)
-      status = EXIT_OK;
-    else if (status != EXIT_OK)
-      complain ("%s: not renamed on %s.  Nothing was changed on this node.",
-                request->name, peer->name);
+  if ((is_volume (request->name) && !check_here (request, conf)) ||
+      !check_unused (request, conf, peer))
+    return EXIT_REFUSED;
+  if (peer != NULL)
+    there = peer_run (request->peer_via, peer, words);
+  if (there == PEER_LOST) {
+    complain ("%s: the connection to %s was lost.  The volume may have its new "
+              "name there.  Run the same command again.",
+              request->name, peer->name);
+    return there;
   }
-  return status;
+  if (there != EXIT_OK && there != EXIT_NO_VOLUME) {
+    complain ("%s: not renamed on %s.  Nothing was changed on this node.",
+              request->name, peer->name);
+    return there;
+  }
+  here = rename_here (request);
+  return here == EXIT_NO_VOLUME ? there : here;
 }
 
 int
 rename_volume (const struct volume_request *request)
 {
-  bool has_old = is_volume (request->name);
-  char error[CONF_ERROR], host[CONF_HOST];
-  char *path = conf_path (has_old ? request->name : request->new_name);
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
-  int me = conf != NULL ? conf_this_node (conf, host) : -1;
-  bool both = me != -1 && conf->node_count == CONF_NODES;
-  int status = EXIT_OK, lock = -1;
-  bool renamed_there = false;
+  struct volume_conf *conf;
+  const struct conf_node *peer;
+  int status = EXIT_NO_VOLUME, lock;
 
-  if (!conf_is_volume (request->new_name) ||
-      strcmp (request->new_name, PAIR_NAME) == 0) {
-    complain (
-      "%s: a volume's name consists of letters, digits, _ . and -, and must "
-      "not be \"pair\".",
-      request->new_name);
-    status = EXIT_USAGE;
-  }
-  else if (conf == NULL) {
-    report_no_volume (request->name);
-    status = EXIT_NO_VOLUME;
-  }
-  else if (has_old && !check_here (request, conf))
-    status = EXIT_REFUSED;
-  else if (both && !request->second && request->peer_via != NULL)
-    status = rename_on_peer (request, &conf->nodes[1 - me], &renamed_there);
-  if (status == EXIT_OK) {
+  if (!check_new_name (request->new_name))
+    return EXIT_USAGE;
+  conf = read_volume_conf (is_volume (request->name) ? request->name
+                                                     : request->new_name);
+  peer = request->second ? NULL : other_node (conf);
+  if (conf != NULL) {
     lock = task_lock (request->name, !request->second);
-    status = lock != -1 ? rename_here (request) : EXIT_REFUSED;
+    status = lock == -1
+      ? EXIT_REFUSED
+      : rename_locked (request, conf, request->peer_via != NULL ? peer : NULL);
+    if (lock != -1)
+      close (lock);
   }
-  if (lock != -1)
-    close (lock);
-  if (status == EXIT_NO_VOLUME && renamed_there)
-    status = EXIT_OK;
-  else if (status == EXIT_NO_VOLUME && !request->second && conf != NULL)
+  if (status == EXIT_NO_VOLUME && (conf == NULL || !request->second))
     report_no_volume (request->name);
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
-    if (both && request->peer_via == NULL)
-      printf ("Run the same command on %s.\n", conf->nodes[1 - me].name);
+    if (peer != NULL && request->peer_via == NULL)
+      printf ("Run the same command on %s.\n", peer->name);
   }
   conf_free (conf);
-  free (path);
   return status;
 }

@@ -29,6 +29,7 @@
 enum { POLL_MS = 10 };
 
 static volatile sig_atomic_t interrupted;
+static uint64_t deadline_ms; /* 0: none */
 
 static void
 on_signal (int number)
@@ -57,10 +58,22 @@ run_catch_signals (void)
   handle_signals (on_signal);
 }
 
+void
+run_set_timeout (uint64_t ms)
+{
+  deadline_ms = ms != 0 ? clock_ms () + ms : 0;
+}
+
+bool
+run_timed_out (void)
+{
+  return deadline_ms != 0 && clock_ms () >= deadline_ms;
+}
+
 bool
 run_was_interrupted (void)
 {
-  return interrupted != 0;
+  return interrupted != 0 || run_timed_out ();
 }
 
 void
@@ -130,7 +143,8 @@ wait_for_program (const struct program *program, pid_t child)
   /* Send SIGTERM once, and SIGKILL if the program does not end in time. */
   while ((ended = waitpid (child, &status, WNOHANG)) == 0 ||
          (ended == -1 && errno == EINTR)) {
-    late = late || (program->limit_ms != 0 && clock_ms () >= until_ms);
+    late = late || run_timed_out () ||
+      (program->limit_ms != 0 && clock_ms () >= until_ms);
     if ((late || run_was_interrupted ()) && !signalled) {
       end_program (child);
       until_ms = clock_ms () + 2000;
@@ -192,8 +206,8 @@ run_limited (const char *const *words, enum run_output output,
 /* Runs a program, and parses its output.  The output goes to a file: a pipe
  * could become full, because it is read only after the program's end.
  */
-json_t *
-run_for_json_limited (const char *const *words, uint64_t limit_ms)
+static json_t *
+run_and_parse (struct program program)
 {
   int output = open ("/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
   json_t *answer = NULL;
@@ -202,12 +216,18 @@ run_for_json_limited (const char *const *words, uint64_t limit_ms)
     complain ("/tmp: %s", strerror (errno));
     return NULL;
   }
-  if (run (&(struct program){
-        .words = words, .output = output, .limit_ms = limit_ms }) == 0 &&
-      lseek (output, 0, SEEK_SET) == 0)
+  program.output = output;
+  if (run (&program) == 0 && lseek (output, 0, SEEK_SET) == 0)
     answer = json_loadfd (output, 0, NULL);
   close (output);
   return answer;
+}
+
+json_t *
+run_for_json_limited (const char *const *words, uint64_t limit_ms)
+{
+  return run_and_parse (
+    (struct program){ .words = words, .limit_ms = limit_ms });
 }
 
 json_t *
@@ -289,9 +309,9 @@ peer_run_quietly (const char *peer_via, const struct conf_node *node,
   return run_there (peer_via, node, words, RUN_SILENT, COMMAND_MS);
 }
 
-json_t *
-peer_ask (const char *peer_via, const struct conf_node *node,
-          const char *const *words)
+static json_t *
+ask_there (const char *peer_via, const struct conf_node *node,
+           const char *const *words, bool no_errors)
 {
   const char *all[WORDS_MAX];
   wordexp_t via;
@@ -299,9 +319,24 @@ peer_ask (const char *peer_via, const struct conf_node *node,
 
   if (!join_words (peer_via, node, words, &via, all))
     return NULL;
-  answer = run_for_json_limited (all, REACH_MS);
+  answer = run_and_parse ((struct program){
+    .words = all, .no_errors = no_errors, .limit_ms = REACH_MS });
   wordfree (&via);
   return answer;
+}
+
+json_t *
+peer_ask (const char *peer_via, const struct conf_node *node,
+          const char *const *words)
+{
+  return ask_there (peer_via, node, words, false);
+}
+
+json_t *
+peer_ask_quietly (const char *peer_via, const struct conf_node *node,
+                  const char *const *words)
+{
+  return ask_there (peer_via, node, words, true);
 }
 
 /* --------------------------------------------------------------- reach */
@@ -344,7 +379,7 @@ peer_reach (const char *peer_via, const struct conf_node *node)
   else if (status != PEER_LOST)
     complain ("%s: duetctl could not be run there by %s.", node->name,
               peer_via);
-  else if (has_ssh (node->address))
+  else if (!run_timed_out () && has_ssh (node->address))
     complain ("%s is running, but %s %s refuses the login from this machine.",
               node->name, peer_via, node->address);
   else

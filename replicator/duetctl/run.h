@@ -36,6 +36,11 @@ json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);
  * duetctl.
  */
 void run_catch_signals (void);
+/* After MS, programs are ended, and duetctl counts as interrupted.  0 removes
+ * the limit.
+ */
+void run_set_timeout (uint64_t ms);
+bool run_timed_out (void);
 bool run_was_interrupted (void);
 /* From now on, SIGINT, SIGTERM and SIGHUP end duetctl at once. */
 void run_release_signals (void);
@@ -63,5 +68,8 @@ int peer_run_quietly (const char *peer_via, const struct conf_node *node,
 /* Like peer_run, but returns the output as JSON, or NULL after an error. */
 json_t *peer_ask (const char *peer_via, const struct conf_node *node,
                   const char *const *words);
+/* Like peer_ask, but discards error messages. */
+json_t *peer_ask_quietly (const char *peer_via, const struct conf_node *node,
+                          const char *const *words);
 
 #endif /* DUET_DUETCTL_RUN_H */

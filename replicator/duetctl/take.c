@@ -11,6 +11,7 @@
 
 #include "commands.h"
 #include "exportname.h"
+#include "volumes.h"
 
 static void
 complain_of_nbd (const char *volume)
@@ -32,7 +33,7 @@ ask_proxy (const char *volume, const char *export)
   struct nbd_handle *nbd = nbd_create ();
   char *path, *answer = NULL;
 
-  if (nbd == NULL || asprintf (&path, "/run/duetproxy/%s.sock", volume) == -1)
+  if (nbd == NULL || asprintf (&path, PROXY_SOCKET, volume) == -1)
     abort ();
   if (nbd_set_opt_mode (nbd, true) == -1 ||
       nbd_set_full_info (nbd, true) == -1 ||
@@ -78,10 +79,8 @@ claim (const char *volume, const char *export,
 }
 
 int
-run_take (const struct command_line *line)
+take_volume (const char *volume, bool fence)
 {
-  const char *volume = line->words[0];
-  bool fence = is_given (line, OPTION_FENCE);
   struct export_description holder;
   int status = claim (volume, fence ? EXPORTNAME_FENCE : EXPORTNAME_TAKE,
                       &holder);
@@ -89,6 +88,12 @@ run_take (const struct command_line *line)
   if (status == EXIT_OK)
     printf ("%s is held by %s now.\n", volume, holder.holder);
   return status;
+}
+
+int
+run_take (const struct command_line *line)
+{
+  return take_volume (line->words[0], is_given (line, OPTION_FENCE));
 }
 
 int

@@ -158,7 +158,7 @@ task_lock (const char *volume, bool first)
     return -1;
   fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   while (fd != -1 && (locked = flock (fd, LOCK_EX | LOCK_NB)) == -1 &&
-         errno == EWOULDBLOCK && clock_ms () < until_ms)
+         errno == EWOULDBLOCK && clock_ms () < until_ms && !run_timed_out ())
     sleep_ms (POLL_MS);
   if (locked == -1) {
     if (fd != -1 && errno == EWOULDBLOCK)
@@ -193,6 +193,7 @@ finish_later (void)
   const char *words[] = { "systemctl", "start", "--no-block",
                           "duet-finish.service", NULL };
 
+  run_set_timeout (0);
   if (!finishing)
     run_limited (words, RUN_SILENT, START_MS);
 }

@@ -6,6 +6,7 @@
 #include <libnbd.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "clock.h"
 #include "create.h"
@@ -26,21 +27,36 @@ is_enabled (const char *unit)
   return run_quietly (words) == 0;
 }
 
-/* Enables and starts both units.  When called from "duetctl finish", this
- * function skips "systemctl enable" if both units are already enabled.
- * "duetctl finish" retries as long as the peer is away, and each "systemctl
- * enable" would reload systemd, even if nothing changed.
+/* Starts or stops UNIT without waiting for other jobs.  The caller may belong
+ * to a unit that is being stopped and is ordered after UNIT.  An ordinary job
+ * would then wait for its own caller.
+ */
+static int
+run_job (const char *verb, const char *unit)
+{
+  const char *words[] = { "systemctl", verb,
+                          "--quiet",   "--job-mode=ignore-dependencies",
+                          unit,        NULL };
+
+  return run_program (words);
+}
+
+/* Enables and starts both units.  "duetctl finish" retries as long as the peer
+ * is away, and each "systemctl enable" would reload systemd.  So units that are
+ * enabled already are only started.
  */
 static int
 enable_and_start (const char *node, const char *socket)
 {
-  const char *start[] = { "systemctl", "start", "--quiet", node, socket, NULL };
-  const char *enable[] = { "systemctl", "enable", "--quiet", "--now",
-                           node,        socket,   NULL };
+  const char *enable[] = {
+    "systemctl", "enable", "--quiet", node, socket, NULL
+  };
+  int status = is_enabled (node) && is_enabled (socket) ? 0
+                                                        : run_program (enable);
 
-  if (is_finishing () && is_enabled (node) && is_enabled (socket))
-    return run_program (start);
-  return run_program (enable);
+  if (status == 0)
+    status = run_job ("start", socket);
+  return status == 0 ? run_job ("start", node) : status;
 }
 
 int
@@ -75,13 +91,13 @@ use_once (const char *name)
   struct nbd_handle *nbd = nbd_create ();
   char *path;
 
-  if (nbd == NULL || asprintf (&path, "/run/duetproxy/%s.sock", name) == -1) {
+  if (nbd == NULL || asprintf (&path, PROXY_SOCKET, name) == -1) {
     nbd_close (nbd);
     return;
   }
   if (nbd_aio_connect_unix (nbd, path) == 0)
     while (nbd_aio_is_connecting (nbd) > 0 && clock_ms () < until_ms &&
-           nbd_poll (nbd, POLL_MS) != -1)
+           !run_timed_out () && nbd_poll (nbd, POLL_MS) != -1)
       ;
   if (nbd_aio_is_ready (nbd) > 0)
     nbd_shutdown (nbd, 0);
@@ -112,8 +128,10 @@ wait_for_peer (const struct creation *creation)
   uint64_t until_ms = clock_ms () + CONNECT_MS;
   json_t *status = NULL;
   bool ready = false;
+  bool own_limit = creation->request->timeout_ms != 0;
 
-  while (!ready && clock_ms () < until_ms) {
+  while (!ready && !run_was_interrupted () &&
+         (own_limit || clock_ms () < until_ms)) {
     json_decref (status);
     status = ask_status (name);
     ready = status != NULL &&
@@ -150,19 +168,26 @@ is_connected (const char *name)
 void
 stop_units (const char *name)
 {
-  char *units[4] = { NULL };
+  char *units[4] = { NULL }, *socket;
 
   force_detach (name);
   if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
       asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
       asprintf (&units[2], "duet@%s.service", name) != -1 &&
       asprintf (&units[3], "duet-attach@%s.service", name) != -1) {
-    const char *words[] = { "systemctl", "disable", "--quiet",
-                            "--now",     units[3],  units[0],
-                            units[1],    units[2],  NULL };
+    const char *words[] = { "systemctl", "disable", "--quiet", units[3],
+                            units[0],    units[1],  units[2],  NULL };
 
     run_program (words);
+    run_job ("stop", units[3]);
+    for (int i = 0; i < 3; i++)
+      run_job ("stop", units[i]);
   }
   for (int i = 0; i < 4; i++)
     free (units[i]);
+  /* systemd leaves the file of a stopped socket unit. */
+  if (asprintf (&socket, PROXY_SOCKET, name) != -1) {
+    unlink (socket);
+    free (socket);
+  }
 }

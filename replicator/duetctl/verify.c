@@ -65,12 +65,6 @@ show_result (const json_t *verify)
   return blocks == 0 ? EXIT_OK : EXIT_DIFFERENT;
 }
 
-static json_t *
-ask_status (const char *path, int *status)
-{
-  return ask_and_check (path, json_pack ("{s:s}", "command", "status"), status);
-}
-
 int
 run_verify (const struct command_line *line)
 {
@@ -88,7 +82,7 @@ run_verify (const struct command_line *line)
   while (active) {
     json_decref (answer);
     sleep_ms (PROGRESS_MS);
-    answer = ask_status (path, &status);
+    answer = ask_progress (path, &status);
     if (answer == NULL)
       return status;
 

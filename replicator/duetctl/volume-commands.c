@@ -18,6 +18,8 @@ volume_request (const struct command_line *line)
     .peer_via = line->options[OPTION_PEER_VIA],
     .ids = line->options[OPTION_IDS],
     .number = -1,
+    .timeout_ms = line->timeout_ms,
+    .if_unused = is_given (line, OPTION_IF_UNUSED),
     .unused = is_given (line, OPTION_UNUSED),
     .second = is_given (line, OPTION_SECOND),
     .attempt = is_given (line, OPTION_ATTEMPT),
@@ -51,6 +53,10 @@ run_create (const struct command_line *line)
   request.size = line->words[1];
   if (number != NULL && !read_number (number, &request.number))
     return EXIT_USAGE;
+  if (is_given (line, OPTION_TIMEOUT) && request.timeout_ms == 0) {
+    complain ("--timeout must be greater than 0.");
+    return EXIT_USAGE;
+  }
   if (request.second && number == NULL) {
     complain ("--second needs the --number that the other node has printed.");
     return EXIT_USAGE;

@@ -7,6 +7,7 @@
  *   image.h            the disk image for create --from
  *   delete.h           delete
  *   rename.c           rename
+ *   clients.h          the clients of a volume
  *   task.h             interrupted commands, and finish
  *   list.c             list
  *   attach.c           attach, detach
@@ -21,6 +22,9 @@
 #include "conf/volumes.h"
 #include "run.h"
 
+/* The socket for the clients of a volume, as a format for printf. */
+#define PROXY_SOCKET "/run/duetproxy/%s.sock"
+
 /* The options and arguments of the command line. */
 struct volume_request {
   const char *name, *size;
@@ -32,12 +36,14 @@ struct volume_request {
   long number;
   /* Comma-separated ids.  The volume is deleted only if it has one of them. */
   const char *ids;
-  bool unused;    /* delete the volume only if it was never used */
-  bool second;    /* the command was begun on the other node */
-  bool attempt;   /* fail silently if a port is in use */
-  bool keep;      /* use the data of a deleted volume of this name */
-  bool data;      /* delete the data too */
-  bool confirmed; /* do not ask for confirmation */
+  uint64_t timeout_ms; /* time limit for create; 0: none */
+  bool if_unused;      /* delete the volume only if it has no client now */
+  bool unused;         /* delete the volume only if it was never used */
+  bool second;         /* the command was begun on the other node */
+  bool attempt;        /* fail silently if a port is in use */
+  bool keep;           /* use the data of a deleted volume of this name */
+  bool data;           /* delete the data too */
+  bool confirmed;      /* do not ask for confirmation */
 };
 
 /* Each returns the exit status. */
@@ -69,6 +75,15 @@ bool has_several_volumes (void);
 
 /* Returns the content of pair.conf, or NULL after printing an error. */
 struct volume_conf *read_pair (void);
+
+/* Returns the content of NAME.conf, or NULL if it is missing or invalid. */
+struct volume_conf *read_volume_conf (const char *name);
+/* Returns the peer of this machine in CONF, or NULL if there is none.  CONF may
+ * be NULL.
+ */
+const struct conf_node *other_node (const struct volume_conf *conf);
+/* Can a volume get this name?  Returns false after printing an error. */
+bool check_new_name (const char *name);
 
 /* Finds the volumes of this machine.  Returns false after printing an error. */
 bool read_volumes (struct volumes *volumes);

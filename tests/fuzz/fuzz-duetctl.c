@@ -50,6 +50,8 @@ node_socket (void)
 #include "duetctl/duetctl.c"
 #include "duetctl/help.c"
 #include "duetctl/node-commands.c"
+#include "duetctl/names.c"
+#include "duetctl/switchover.c"
 /* clang-format on */
 #undef main
 
@@ -63,6 +65,10 @@ node_socket (void)
 
 NOT_RUN (run_backup)
 NOT_RUN (run_check)
+NOT_RUN (run_clients)
+NOT_RUN (run_take_all)
+NOT_RUN (run_switchover_all)
+NOT_RUN (run_discard_all)
 NOT_RUN (run_create)
 NOT_RUN (run_delete)
 NOT_RUN (run_dump_meta)
@@ -85,6 +91,12 @@ find_node (const char *volume, char name[CONF_VOLUME])
   (void) volume;
   (void) name;
   return NULL;
+}
+
+char *
+find_future_node (const char *volume, char name[CONF_VOLUME])
+{
+  return find_node (volume, name);
 }
 
 int
