@@ -161,13 +161,13 @@ def power_cut_of_all(world: World, _: Member) -> Repairs:
 def isolation(world: World, member: Member) -> Repairs:
     """The host loses its network.  Its guests continue until it is fenced."""
     begin(world, "%s is isolated, and then fenced" % member)
-    world.cluster.leave(member)
     with contextlib.ExitStack() as paused:
         for guest in world.running(member):
             if guest.workload and world.cluster.is_connected():
                 if steps.can_pause(world, guest):
                     paused.enter_context(guest.workload.paused())
                 guest.content.isolate()
+    world.cluster.leave(member)
     member.lose_quorum()
     world.cluster.disconnect(member)
     world.cluster.publish_members()
