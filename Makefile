@@ -329,7 +329,8 @@ DEPS_DEB := $(DEPS) debhelper
 # For the tests.
 DEPS_CHECK := $(DEPS_DEB) check lintian python3-libnbd iproute2 socat \
   btrfs-progs etcd-server etcd-client nftables curl python3-prometheus-client \
-  vde2 libjson-perl strace
+  vde2 libjson-perl strace systemd dbus openssh-server fuse3 ca-certificates \
+  xfsprogs procps
 # For `make tidy`, CC=clang and `make fuzz`.
 DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
 # For `make tidy`.
@@ -343,7 +344,7 @@ DEPS_KERNEL := $(DEPS_CHECK) qemu-system-x86
 DEPS_LIBVIRT := $(DEPS_KERNEL) libvirt-daemon libvirt-clients \
   libvirt-daemon-driver-qemu
 # For `make check-proxmox`: what Proxmox VE's storage code needs.
-DEPS_PROXMOX := $(DEPS_KERNEL) openssh-server fuse3 libnet-ip-perl \
+DEPS_PROXMOX := $(DEPS_KERNEL) libnet-ip-perl \
   libnetaddr-ip-perl libfile-chdir-perl libposix-strptime-perl \
   liblinux-inotify2-perl libnet-dbus-perl libfilesys-df-perl \
   libnet-ssleay-perl libstring-shellquote-perl libdevel-cycle-perl \
@@ -544,6 +545,13 @@ daily: deps-check
 	@$(MAKE) --no-print-directory all tests
 	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' RUN_SECONDS=$(or $(SECONDS),600) \
 	  SEED=$(SEED) tests/e2e/test-daily.sh
+
+# Two whole hosts with random steps and faults for SECONDS.  Needs root.
+.PHONY: hosts
+hosts: $(if $(PVE_SRC),deps-proxmox,deps-check)
+	@$(MAKE) --no-print-directory all deb
+	@tests/hosts/run.py $(DEB) --seconds $(or $(SECONDS),600) \
+	  $(if $(SEED),--seed $(SEED)) --logs $(BUILD)/hosts
 
 # The benchmarks.  bench/run.py explains BENCH, DIR, OUT and PARTS.
 BENCH ?= full
@@ -766,6 +774,9 @@ help:
 	@echo '  SECONDS=600 SEED= duration; first seed'
 	@echo 'make daily          snapshots, backups, crashes in random order'
 	@echo '  SECONDS=600 SEED= duration; first seed'
+	@echo 'make hosts          two whole hosts: random steps and faults'
+	@echo '  SECONDS=600 SEED= duration; seed'
+	@echo '  PVE_SRC=          with the storage code of Proxmox VE'
 	@echo 'make bench          tables, plots and results.json in bench/out'
 	@echo '  BENCH=full        eighteen minutes; quick: two; smoke: seconds'
 	@echo '  DIR=build         a folder on the disk to measure'
