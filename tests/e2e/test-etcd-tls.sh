@@ -123,7 +123,9 @@ for argument in "${right[@]}"; do
   [[ $argument == etcd-ca=* ]] || by_system+=("$argument")
 done
 mkdir "$dir/trusted"
-cp "$dir/ca.crt" "$dir/trusted"
+# libcurl of Debian 13 fails if the bundle is missing, which every system with
+# the package ca-certificates has.
+cp "$dir/ca.crt" "$dir/trusted/ca-certificates.crt"
 printf '#!/bin/sh\nmount --bind "%s" /etc/ssl/certs && exec "$@"\n' \
   "$dir/trusted" > "$dir/trusting"
 chmod +x "$dir/trusting"
@@ -137,6 +139,8 @@ if [ "$(id -u)" = 0 ] && "${trusting[@]}" true 2> /dev/null; then
   stop_node "$first"
   says 'certificate' "${right[@]}" etcd-ca="$dir/stranger.crt"
   run_in=()
+else
+  echo "skip: replacing the system's certificates needs root"
 fi
 
 start_node "$first" "${right[@]}"
