@@ -36,7 +36,11 @@ timeout --foreground -s KILL "$limit" \
     mount --rbind /sys "$1/sys"
     mount --rbind /dev "$1/dev"
     mount -t tmpfs tmpfs "$1/run"
-    exec chroot "$1" env -i -C /root HOME=/root DEBIAN_FRONTEND=noninteractive \
+    # After a chroot, "nsenter --mount" would lead back to this machine.
+    cd "$1"
+    pivot_root . .
+    umount -l .
+    exec env -i -C /root HOME=/root DEBIAN_FRONTEND=noninteractive \
       PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
       bash -e -c "apt-get update -q
         apt-get install -y -q git make
