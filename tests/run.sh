@@ -8,7 +8,8 @@
 # else is a program: a libcheck program counts as many tests as it has checks,
 # any other one as one.  First the programs run, then the scripts, JOBS at a
 # time: one more than there are processors, because most tests wait a lot.
-# Exit status 77 is "skipped".  Logs: $BUILD/logs/NAME.log.
+# Exit status 77 is "skipped".  If a test passes without some of its parts, each
+# line "skip: WHY" of it counts as skipped.  Logs: $BUILD/logs/NAME.log.
 # An end-to-end test that fails is run once more, alone, when all others are
 # over: machines under load break promises about time.  It counts as it ends
 # then, and both logs are kept; what it says of wrong data, or a sanitizer of
@@ -84,7 +85,7 @@ count_checks ()
 
 run_one ()
 {
-  local test=$1 name log start status=0 seconds all bad
+  local test=$1 name log start status=0 seconds all bad left_out
   name=$(basename "$test" .sh)
   log=$logs/$name.log
   start=$SECONDS
@@ -104,7 +105,11 @@ run_one ()
     [ "$bad" -gt 0 ] || bad=1
     say_failed "$name" "$seconds" 'sanitizer report'
   elif [ "$status" -eq 0 ] && [ "$bad" -eq 0 ]; then
-    say ok "$name" "$seconds"
+    left_out=$(grep -ac '^skip: ' "$log") || true
+    say ok "$name" "$seconds" "$(grep -a '^skip: ' "$log" | paste -sd ' ')"
+    [[ $test = *.sh ]] || all=$((all - left_out))
+    put_result "$name" "$all" 0 "$left_out"
+    return
   elif [ "$status" -eq $exit_skipped ]; then
     say skip "$name" "$seconds" "$(sed -n 's/^skip: //p' "$log" | tail -n 1)"
     put_result "$name" 0 0 "$all"

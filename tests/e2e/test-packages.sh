@@ -10,7 +10,7 @@
 . tests/e2e/guide-functions.sh
 
 [ -z "$SAN" ] || skip 'the packages are not sanitized'
-require_command dpkg-buildpackage dh lintian socat
+require_command dpkg-buildpackage dh lintian socat systemd-analyze
 
 copy_sources
 in_copy make deb > "$dir/deb.out" 2>&1 || fail "$(tail -n 20 "$dir/deb.out")"
@@ -39,21 +39,17 @@ for unit in duet@.service duetproxy@.service duetproxy@.socket \
             duet-attach@.service; do
   cp "$units/$unit" "$dir/${unit/@/@disk}"
 done
-if command -v systemd-analyze > /dev/null; then
-  systemd-analyze verify --man=no "$dir"/duet*@disk.* 2>&1 |
-    grep 'duet.*@disk' |
-    grep -v 'is not executable: No such file' > "$dir/verify.out" || true
-fi
+systemd-analyze verify --man=no "$dir"/duet*@disk.* 2>&1 |
+  grep 'duet.*@disk' |
+  grep -v 'is not executable: No such file' > "$dir/verify.out" || true
 [ ! -s "$dir/verify.out" ] || fail "$(cat "$dir/verify.out")"
 
 # How much of the machine they can reach, by systemd's own scale: all of it
 # would be 10.0, which the option calls 100.
-if systemd-analyze security --help 2>&1 | grep -e --threshold > /dev/null; then
-  for unit in duet@disk.service duetproxy@disk.service; do
-    systemd-analyze security --offline=true --threshold=25 "$dir/$unit" \
-      > "$dir/security.out" 2>&1 || fail "$(tail -n 1 "$dir/security.out")"
-  done
-fi
+for unit in duet@disk.service duetproxy@disk.service; do
+  systemd-analyze security --offline=true --threshold=25 "$dir/$unit" \
+    > "$dir/security.out" 2>&1 || fail "$(tail -n 1 "$dir/security.out")"
+done
 
 # A boot without a node would wait for nbd-client's unit, and so for ever.
 ! grep '^Wants=.*remote-fs-pre.target' "$units"/duet*@.service ||
@@ -68,17 +64,15 @@ examples=$dir/root/usr/share/doc/nbdkit-plugin-duet/examples
 sed -n 's|^    \(/dev/duet/.* 0 2\)$|\1|p' docs/nbd-clients.md > "$dir/fstab"
 findmnt --verify --tab-file "$dir/fstab" > "$dir/fstab.out" 2>&1 ||
   grep -q '^0 parse errors' "$dir/fstab.out" || fail "$(cat "$dir/fstab.out")"
-if command -v systemd-analyze > /dev/null; then
-  SYSTEMD_FSTAB=$dir/fstab \
-    /lib/systemd/system-generators/systemd-fstab-generator "$dir" "$dir" "$dir"
-  grep -qx 'After=duet-attach@disk.service' "$dir/srv-disk.mount" ||
-    fail "$(cat "$dir/srv-disk.mount")"
-  grep -qx 'JobRunningTimeoutSec=0' "$dir"/dev-duet-disk.device.d/*.conf ||
-    fail 'a boot waits for the device, and gives it up'
-  systemd-analyze verify --man=no "$dir"/duet*@disk.* "$dir/srv-disk.mount" \
-    2>&1 | grep -E 'duet-attach@|srv-disk|cycle' |
-    grep -v 'is not executable: No such file' > "$dir/verify.out" || true
-fi
+SYSTEMD_FSTAB=$dir/fstab \
+  /lib/systemd/system-generators/systemd-fstab-generator "$dir" "$dir" "$dir"
+grep -qx 'After=duet-attach@disk.service' "$dir/srv-disk.mount" ||
+  fail "$(cat "$dir/srv-disk.mount")"
+grep -qx 'JobRunningTimeoutSec=0' "$dir"/dev-duet-disk.device.d/*.conf ||
+  fail 'a boot waits for the device, and gives it up'
+systemd-analyze verify --man=no "$dir"/duet*@disk.* "$dir/srv-disk.mount" \
+  2>&1 | grep -E 'duet-attach@|srv-disk|cycle' |
+  grep -v 'is not executable: No such file' > "$dir/verify.out" || true
 [ ! -s "$dir/verify.out" ] || fail "$(cat "$dir/verify.out")"
 
 # What ends nbd-client's unit: a file system in use keeps its device, but not
@@ -116,6 +110,8 @@ if [ "$(id -u)" = 0 ] && loop=$(losetup -f --show "$dir/ext4"); then
   detach stopping --unmount
   [ ! -s "$dir/detach.out" ] || fail "$(cat "$dir/detach.out")"
   ! mountpoint "$dir/a disk" || fail 'still mounted'
+else
+  echo 'skip: duet-detach needs root and loop devices'
 fi
 
 # nbdkit with the plugins of the scratch root.  (That of duet-nbdkit looks for

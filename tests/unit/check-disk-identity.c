@@ -256,8 +256,8 @@ START_TEST (another_disk_is_refused)
   char device[PATH_BYTES], other_device[PATH_BYTES], other[PATH_BYTES];
   int loop = make_loop (file, device), other_loop;
 
-  if (loop == -1) /* no loop devices, or not root */
-    return;
+  if (loop == -1)
+    SKIP_TEST ("needs root and loop devices");
   snprintf (other, sizeof other, "%s/other", folder);
   other_loop = make_loop (other, other_device);
   ck_assert_int_ne (other_loop, -1);
@@ -328,8 +328,8 @@ START_TEST (a_disk_with_a_file_system_is_refused)
   char device[PATH_BYTES], command[2 * PATH_BYTES];
   int loop = make_loop (file, device);
 
-  if (loop == -1 || access ("/sbin/mke2fs", X_OK) == -1)
-    return;
+  if (loop == -1)
+    SKIP_TEST ("needs root and loop devices");
   snprintf (command, sizeof command, "/sbin/mke2fs -q -t ext4 %s", device);
   ck_assert_int_eq (system (command), 0);
   config = (struct store_config){ .file = device, .meta = meta };

@@ -512,8 +512,8 @@ START_TEST (doubtful_cache_is_forgotten)
 
   must_open (6 * region - 5000);
   ck_assert_int_eq (statfs (file, &fs), 0);
-  if (fs.f_type == TMPFS_MAGIC) /* whose disk the page cache is */
-    return;
+  if (fs.f_type == TMPFS_MAGIC)
+    SKIP_TEST ("tmpfs cannot drop its page cache");
   fill (0, 6 * region - 5000, 1);
   ck_assert_int_eq (
     store_save_pages (store, 0, 1, page, (struct meta_count){ 0 }), 0);

@@ -217,7 +217,7 @@ START_TEST (fast_means_no_writing)
 
   if (statfs ("/dev/shm", &fs) == -1 || fs.f_type != TMPFS_MAGIC ||
       access ("/dev/shm", W_OK) == -1)
-    return;
+    SKIP_TEST ("/dev/shm is not a writable tmpfs");
   ck_assert_int_eq (rmdir (folder), 0);
   make_folder ("/dev/shm");
   must_open (MIB);
@@ -273,8 +273,8 @@ START_TEST (block_device)
   struct extents extents = { .end = 0 };
   int loop = make_loop (device, sizeof device);
 
-  if (loop == -1) /* no loop devices, or not root */
-    return;
+  if (loop == -1)
+    SKIP_TEST ("needs root and loop devices");
   ck_assert_ptr_null (store_open (&config, &record, message, sizeof message));
   ck_assert_ptr_nonnull (strstr (message, "meta="));
   config.meta = meta;
@@ -332,7 +332,7 @@ START_TEST (growth_on_a_device)
   uint64_t bytes;
 
   if (loop == -1)
-    return;
+    SKIP_TEST ("needs root and loop devices");
   store = store_open (&config, &record, message, sizeof message);
   ck_assert_msg (store != NULL, "%s", message);
   fill (0, 16 * MIB, 5);

@@ -6,7 +6,17 @@
 #define DUET_CHECK_SUITE_H
 
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
+
+/* Ends a test that cannot run on this machine.  libcheck counts it as passed,
+ * but tests/run.sh finds the line and counts it as skipped.
+ */
+#define SKIP_TEST(why)                                   \
+  do {                                                   \
+    fprintf (stderr, "skip: %s: %s\n", __func__, (why)); \
+    return;                                              \
+  } while (0)
 
 /* Runs SUITE and frees it.  Returns the exit status. */
 static inline int
