@@ -2,68 +2,16 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The storage plugin for Proxmox VE works as a shared storage, on two hosts with
 # the real duet commands.  Disks are created, listed, resized, rolled back,
-# renamed and copied.  After a host has lost power, its guest's disk can be used
-# on the other host.
+# renamed and copied.  A disk that cannot be created leaves nothing behind.
 . "$(dirname "$0")/functions.sh"
-. tests/e2e/hosts-functions.sh
+. tests/e2e/proxmox-functions.sh
 
-require_command perl nbdcopy qemu-io
-perl -MJSON -e 1 2> /dev/null || skip 'no JSON for Perl (libjson-perl)'
-
-# plugin HOST METHOD WORD...: calls METHOD.  The result is in $dir/returned.
-plugin ()
-{
-  on_machine "$1" stand-in-proxmox "${@:2}" > "$dir/returned" 2> "$dir/says"
-}
-
-# does HOST METHOD WORD...: METHOD must succeed, with nothing on standard error.
-does ()
-{
-  plugin "$@" || fail "$*: $(cat "$dir/says")"
-  [ ! -s "$dir/says" ] || fail "$* says: $(cat "$dir/says")"
-}
-
-# returns JSON HOST METHOD WORD...
-returns ()
-{
-  does "${@:2}"
-  [ "$(cat "$dir/returned")" = "$1" ] || fail "${*:2}: $(cat "$dir/returned")"
-}
-
-# refuses PART HOST METHOD WORD...
-refuses ()
-{
-  ! plugin "${@:2}" || fail "${*:2}: $(cat "$dir/returned")"
-  grep -q -e "$1" "$dir/says" || fail "'$1' is not in: $(cat "$dir/says")"
-}
-
-# use HOST VOLUME COMMAND: activates VOLUME on HOST, and runs the qemu-io
-# COMMAND on it.  $format is the image format, raw by default.
-use ()
-{
-  local path
-  does "$1" activate_volume shop conf "$2"
-  does "$1" path conf "$2" shop
-  path=$(jq -r '.[0]' "$dir/returned")
-  on_machine "$1" timeout 60 qemu-io -f "${format:-raw}" -c "$3" "$path" \
-    > "$dir/out" 2>&1 ||
-    fail "$1: $3: $(cat "$dir/out")"
-  ! grep -i 'fail\|error' "$dir/out" || fail "$1: $3"
-}
-
-start_hosts
-for name in alpha beta; do
-  root=$(root_of "$name")
-  mkdir -p "$root/etc/pve" "$root/usr/share/perl5/PVE/Storage/Custom"
-  cp docs/packaging/proxmox/DuetPlugin.pm \
-    "$root/usr/share/perl5/PVE/Storage/Custom/"
-  install tests/tools/stand-in-proxmox.pl \
-    "$root/usr/local/bin/stand-in-proxmox"
-done
+require_command nbdcopy
+start_cluster
 
 # Create disks from either host.
 returns '["vm-100-disk-0"]' alpha alloc_image shop conf 100 raw undef 16384
-returns '["vm-100-disk-1"]' beta alloc_image shop conf 100 raw undef 16384.5
+returns '["vm-100-disk-1"]' beta alloc_image shop conf 100 raw '' 16384.5
 returns '["vm-9-state-Before_2"]' beta \
   alloc_image shop conf 9 raw vm-9-state-Before_2 4096
 refuses 'is not the name of a disk of guest 9' alpha \
@@ -79,7 +27,7 @@ does beta list_images shop conf 100
 does alpha status shop conf undef
 free=$(jq '.[1]' "$dir/returned")
 [ "$free" -gt 4096 ] || fail "$(cat "$dir/returned")"
-echo '4096 8192' > "$(root_of alpha)/etc/pve/kv-duet-space-beta"
+echo '4096 8192' > "$pve/.values/beta-kv-duet-space"
 returns '[8192,4096,4096,1]' alpha status shop conf undef
 
 # Use a disk on one host, then on the other.
@@ -143,7 +91,7 @@ does beta free_image shop conf "$clone"
 does alpha volume_export conf shop output base-100-disk-0 raw+size
 mv "$dir/returned" "$(root_of beta)/root/stream"
 for name in vm-101-disk-0 base-103-disk-0; do
-  on_machine beta bash -c 'stand-in-proxmox volume_import conf shop input \
+  on_machine beta bash -c 'call-plugin volume_import conf shop input \
     "$1" raw+size < stream' - "$name" > "$dir/returned" 2> "$dir/says" ||
     fail "$(cat "$dir/says")"
   [ "$(cat "$dir/returned")" = "[\"shop:$name\"]" ] ||
@@ -157,37 +105,18 @@ for name in vm-100-disk-1 vm-9-state-Before_2 base-100-disk-0; do
   no_trace_of "$name"
 done
 
-# beta fails.  Its guest's disk is used on alpha as soon as the guest belongs to
-# alpha, unless alpha's copy is outdated.
-returns '["vm-200-disk-0"]' beta alloc_image shop conf 200 raw undef 16384
-use beta vm-200-disk-0 'write -P 5 0 1M'
-for name in vm-200-disk-{1,2}; do
-  does beta alloc_image shop conf 200 raw "$name" 16384
-  does beta volume_snapshot conf shop "$name" empty
-  use beta "$name" 'write -P 5 0 1M'
-done
-pve=$(root_of alpha)/etc/pve
-cut_power beta
-wait_for 20 '[ "$(on_machine alpha duetctl status --json vm-200-disk-0 |
-  jq .peer.connected)" = false ]'
-refuses 'link to beta is interrupted' alpha \
-  activate_volume shop conf vm-200-disk-0
-echo beta > "$pve/offline"
-echo '200 beta' > "$pve/guests"
-refuses 'guest 200 still belongs to it' alpha \
-  activate_volume shop conf vm-200-disk-0
-echo '200 alpha' > "$pve/guests"
-echo vm-200-disk-0 > "$pve/duet-alone.beta"
-refuses 'beta has served this volume alone' alpha \
-  activate_volume shop conf vm-200-disk-0
-rm "$pve/duet-alone.beta"
-use alpha vm-200-disk-0 'read -P 5 0 1M'
-use alpha vm-200-disk-0 'write -P 6 0 1M'
-does alpha status shop conf undef
-grep -qx vm-200-disk-0 "$pve/duet-alone.alpha" ||
-  fail 'beta could not know that its copy is outdated'
+# A socket file without a volume is not a disk.
+on_machine alpha /usr/bin/python3 -c 'import socket
+socket.socket(socket.AF_UNIX).bind("/run/duetproxy/vm-100-disk-1.sock")'
+refuses 'no such volume' alpha activate_volume shop conf vm-100-disk-1
+mv "$(root_of beta)/root/stream" "$(root_of alpha)/root/stream"
+on_machine alpha bash -c 'call-plugin volume_import conf shop input \
+  vm-100-disk-1 raw+size < stream' > "$dir/says" 2>&1 ||
+  fail "$(cat "$dir/says")"
 
-# Proxmox VE does not activate a disk before a snapshot or a rollback.
-does alpha volume_snapshot conf shop vm-200-disk-1 alone
-does alpha volume_snapshot_rollback conf shop vm-200-disk-2 empty
-use alpha vm-200-disk-2 'read -P 0 0 1M'
+# A firewall passes only ssh, so the nodes of a new disk cannot connect.
+ip netns exec "$net-beta" nft 'add table ip wall
+  add chain ip wall in { type filter hook input priority 0; }
+  add rule ip wall in iif eth0 tcp dport != 22 tcp sport != 22 drop'
+refuses 'vm-7-disk-0.*does not serve' alpha alloc_image shop conf 7 raw '' 4096
+no_trace_of vm-7-disk-0

@@ -34,8 +34,12 @@ use constant RECONNECT => 60;
 # after the other.
 use constant LOCK => 60;
 
-# This prefix plus a host name is the file that lists the volumes which that
-# host serves alone.
+# Seconds after which the creation of a volume is undone.  Proxmox VE aborts a
+# task that holds the cluster's lock for a minute.
+use constant CREATE => 25;
+
+# This prefix plus a host name is the file that lists the volumes of which that
+# host has the newer copy.
 use constant SOLO_FILE => '/etc/pve/duet-alone.';
 
 # The snapshot of a template from which its linked clones read.  The name cannot
@@ -132,6 +136,70 @@ sub cluster_lock_storage {
         $timeout // LOCK, @more);
 }
 
+sub create {
+    my ($name, $bytes) = @_;
+    duetctl('create', $name, $bytes, '--timeout=' . CREATE, peer_via());
+}
+
+# ------------------------------------------------------------------- systemd
+
+# Starts, stops or restarts a unit, and waits for the result.  duet's units are
+# ordered before pve-guests and pve-ha-lrm.  While one of those stops, an
+# ordinary job would wait for it, although it may be the caller.
+sub systemctl {
+    my ($action, $unit) = @_;
+    run_command(
+        ['systemctl', $action, '--quiet', '--job-mode=ignore-dependencies',
+            $unit]);
+}
+
+# During a shutdown, systemd refuses a start job even for a unit that runs.
+sub start_unit {
+    my ($unit) = @_;
+    systemctl('start', $unit)
+        if run_command(['systemctl', 'is-active', '--quiet', $unit],
+            noerr => 1);
+}
+
+sub is_shutdown {
+    my $state = '';
+    run_command(['systemctl', 'is-system-running'],
+        outfunc => sub { $state = $_[0] }, noerr => 1);
+    return $state eq 'stopping';
+}
+
+# If the socket started the proxy, it would use an ordinary job.
+sub start_proxy {
+    my ($name) = @_;
+    start_unit("duetproxy\@$name.$_") for qw(socket service);
+}
+
+# ------------------------------------------------------------------- cluster
+
+# Returns { host, is_online } for the other host.
+sub peer {
+    my $host = (hosts())[1]->{host};
+    # If the caller is a container hook, the cluster state is not loaded yet.
+    PVE::Cluster::cfs_update(1);
+    my $member = (PVE::Cluster::get_members() // {})->{$host} // {};
+    return { host => $host, is_online => $member->{online} };
+}
+
+sub belongs_to {
+    my ($vmid, $host) = @_;
+    my $guest = (PVE::Cluster::get_vmlist() // {})->{ids}->{$vmid};
+    return $guest && $guest->{node} eq $host;
+}
+
+# In a task, the warning also changes the task's result to "WARNINGS".
+sub log_warning {
+    my ($text) = @_;
+    my $is_worker = PVE::RESTEnvironment->can('is_worker');
+    return PVE::RESTEnvironment::log_warn($text)
+        if $is_worker && PVE::RESTEnvironment->$is_worker();
+    warn $text;
+}
+
 # ------------------------------------------------------------------- volumes
 
 # A linked clone is called base-100-disk-0/vm-101-disk-0 by Proxmox VE, and
@@ -165,6 +233,8 @@ sub bytes_for_image { return 2 * $_[0] + (64 << 20) }
 sub bytes_in_image { return ($_[0] - (64 << 20)) / 2 }
 
 sub socket_of { return "/run/duetproxy/$_[0].sock" }
+
+sub volume_exists { return -e "/etc/duet/$_[0].conf" }
 
 sub export_of {
     my ($snapshot) = @_;
@@ -201,20 +271,22 @@ sub alloc_image {
     my ($class, $storeid, $scfg, $vmid, $format, $name, $size) = @_;
     die "duet volumes have the format raw, not '$format'\n"
         if $format ne 'raw';
-    $name //= $class->find_free_diskname($storeid, $scfg, $vmid);
+    $name ||= $class->find_free_diskname($storeid, $scfg, $vmid);
     die "'$name' is not the name of a disk of guest $vmid\n"
         if $name !~ /^vm-\Q$vmid\E-/;
     $name = $class->volume($name);
     # QEMU moves the disk of a running machine only to a volume of equal size.
-    duetctl('create', $name, SECTOR * ceil($size * 1024 / SECTOR), peer_via());
+    create($name, SECTOR * ceil($size * 1024 / SECTOR));
     return $name;
 }
 
 sub free_image {
     my ($class, $storeid, $scfg, $volname) = @_;
     my $name = $class->volume($volname);
+    my $vmid = ($class->parse_volname($volname))[2];
     $class->deactivate_volume($storeid, $scfg, $volname);
-    duetctl('delete', $name, '--data', '--yes', peer_via());
+    my @check = is_abandoned($name, $vmid) ? () : ('--if-unused');
+    duetctl('delete', $name, '--data', '--yes', @check, peer_via());
     return undef;
 }
 
@@ -253,7 +325,7 @@ sub volume_size_info {
 sub rename_volume {
     my ($class, $scfg, $storeid, $volname, $vmid, $new) = @_;
     my $base = ($class->parse_volname($volname))[3];
-    $new //= $class->find_free_diskname($storeid, $scfg, $vmid);
+    $new ||= $class->find_free_diskname($storeid, $scfg, $vmid);
     $new = "$base/$new" if $base;
     $class->deactivate_volume($storeid, $scfg, $volname);
     duetctl('rename', $class->volume($volname), $class->volume($new),
@@ -280,7 +352,7 @@ sub clone_image {
     my $clone = $class->find_free_diskname($storeid, $scfg, $vmid);
     my $name = $class->volume("$base/$clone");
     my $size = $class->volume_size_info($scfg, $storeid, $volname);
-    duetctl('create', $name, bytes_for_image($size), peer_via());
+    create($name, bytes_for_image($size));
     my $snapshot_of_base = $class->qemu_blockdev_options($scfg, $storeid,
         $volname, '', { 'snapshot-name' => BASE });
     my $backing = { driver => 'raw', file => $snapshot_of_base };
@@ -289,7 +361,7 @@ sub clone_image {
             'qemu-img', 'create', '-q', '-f', 'qcow2', '-F', 'raw',
             '-b', 'json:' . JSON->new->canonical->encode($backing),
             'nbd:unix:' . socket_of($name), $size,
-        ]);
+        ], timeout => CREATE);
     };
     if (my $error = $@) {
         eval { $class->free_image($storeid, $scfg, "$base/$clone") };
@@ -321,6 +393,92 @@ sub volume_has_feature {
     return $features->{$feature}->{$kind};
 }
 
+# ------------------------------------------------------ which copy is newer
+
+# Returns the entries of HOST's SOLO_FILE by volume name.  An entry is a line:
+# the name, the volume's id, and a generation in which HOST served the volume
+# alone.  Older versions wrote only the name.
+sub solo_entries {
+    my ($host) = @_;
+    open(my $file, '<', SOLO_FILE . $host) or return {};
+    return { map { /^((\S+).*)$/ ? ($2 => $1) : () } <$file> };
+}
+
+sub write_solo_entries {
+    my ($host, $entries) = @_;
+    my ($new, $old) = map { join('', map { "$_\n" } sort values %$_) }
+        $entries, solo_entries($host);
+    PVE::Tools::file_set_contents(SOLO_FILE . $host, $new) if $new ne $old;
+}
+
+# True if the other host's ENTRY says that the local copy is outdated.  A host
+# that fails cannot remove its entries.  So an entry does not count if the local
+# copy was resynced after the entry's generation, or if it belongs to a deleted
+# volume of the same name.
+sub outdates {
+    my ($entry, $status) = @_;
+    return 0 if !defined($entry);
+    my ($name, $id, $generation) = split(' ', $entry);
+    return 0 if $id && $status->{volume} && $id ne $status->{volume};
+    return 1 if !$generation;
+    my $meta =
+        eval { duetctl_json('dump-meta', "/var/lib/duet/$name.img.duet") };
+    return !grep { $_->{id} eq $generation } @{ $meta->{record}->{history} };
+}
+
+# Returns what this host's entry for a volume has to be, or undef for none.  OLD
+# is the present entry.  WILL_WRITE is true if a guest is about to use the disk.
+sub solo_entry {
+    my ($name, $status, $old, $will_write) = @_;
+    return undef if @{ $status->{members} } != 1;
+    return undef if $status->{state} eq 'syncing';
+    return $old if $status->{state} ne 'solo' && !$status->{overrules};
+    my $is_newer = $will_write || ($status->{written_alone} // 1)
+        || (defined($old) && is_held_here($status));
+    return undef if !$is_newer;
+    return "$name $status->{volume} $status->{generation}->{id}";
+}
+
+# Calls CHANGE with this host's entries, and writes the result.
+sub change_solo_entries {
+    my ($change) = @_;
+    return if !PVE::Cluster::check_cfs_quorum(1);
+    my $here = PVE::INotify::nodename();
+    PVE::Tools::lock_file('/run/lock/duet-proxmox.lock', LOCK, sub {
+        my $entries = solo_entries($here);
+        $change->($entries);
+        write_solo_entries($here, $entries);
+    });
+    die $@ if $@;
+}
+
+# Records in the cluster file system for which of the volumes NAMES this host
+# has the newer copy.  If this host fails, the other host then knows which of
+# its copies are outdated.  The first report counts: a fenced host that returns
+# with its own writes does not list a volume that the other host has listed.
+sub report_solo {
+    my ($peer, $will_write, @names) = @_;
+    change_solo_entries(sub {
+        my ($entries) = @_;
+        my $theirs = solo_entries($peer->{host});
+        for my $name (@names) {
+            delete $entries->{$name} if !volume_exists($name);
+            my $status = eval { duetctl_json('status', $name) } or next;
+            my $entry =
+                solo_entry($name, $status, $entries->{$name}, $will_write);
+            if (!defined($entry)) {
+                delete $entries->{$name};
+            } elsif (!outdates($theirs->{$name}, $status)) {
+                $entries->{$name} = $entry;
+                delete $theirs->{$name};
+            }
+        }
+        # A node remembers only its last generations, so an obsolete entry of a
+        # failed host would count again later.
+        write_solo_entries($peer->{host}, $theirs) if !$peer->{is_online};
+    });
+}
+
 # ---------------------------------------------------------------------- use
 
 sub activate_storage {
@@ -328,67 +486,189 @@ sub activate_storage {
     return 1;
 }
 
-# If the local node has lost its peer and does not serve, makes it serve alone,
-# or dies if that is unsafe.  It is safe if the other host has left the cluster
-# and no longer owns the guest.  Only the administrator, or the cluster after
-# fencing, moves a guest away from a failed host.
+# The nodes store only the first 31 characters of a host name.
+sub is_held_by {
+    my ($status, $host) = @_;
+    my $holder = $status ? $status->{holder} : undef;
+    return $holder && $holder->{host} eq substr($host, 0, 31);
+}
+
+sub is_held_here { return is_held_by($_[0], PVE::INotify::nodename()) }
+
+# Returns why this host must not use a volume that has this STATUS, or undef.
+sub refusal {
+    my ($name, $vmid, $status, $peer) = @_;
+    my ($state, $host) = ($status->{state}, $peer->{host});
+    # Connected nodes know which copy is current.  If the local copy is being
+    # resynced or has failed, the proxy uses the other host's node.
+    return undef if $status->{peer}->{connected} && $state ne 'diverged';
+    return undef if $state eq 'failed' && $peer->{is_online};
+    return "the copy of this host is unusable ($status->{reason}), and there "
+        . "is no connection to $host.  Start $host, or repair the replication "
+        . "link."
+        if $state eq 'failed' || $state eq 'syncing';
+    return "there is no connection to $host or the copies have diverged, and "
+        . "this host has no quorum.  Restore the quorum."
+        if !PVE::Cluster::check_cfs_quorum(1);
+
+    my $is_outdated = outdates(solo_entries($host)->{$name}, $status);
+    if ($state eq 'diverged') {
+        return "the copies have diverged, and the copy of this host is "
+            . "outdated.  Run the guest on $host, or give up this copy: "
+            . "duetctl discard $name"
+            if $is_outdated;
+        return undef if $status->{serving} && ($status->{overrules}
+            || solo_entries(PVE::INotify::nodename())->{$name});
+        return "the copies have diverged, and the cluster does not know which "
+            . "one is current.  Run \"duetctl discard $name\" on the host "
+            . "whose copy you give up.";
+    }
+    if (!$status->{serving}) {
+        return "the replication link to $host is interrupted, and $host may "
+            . "use the volume.  Repair the link."
+            if $peer->{is_online};
+        return "$host is offline, and guest $vmid still belongs to it.  Make "
+            . "sure that $host is off, and move the guest's configuration to "
+            . "this host."
+            if belongs_to($vmid, $host);
+    }
+    return undef if !$is_outdated;
+    return "$host has served this volume alone, so that the copy of this host "
+        . "is outdated.  "
+        . ($peer->{is_online} ? "Repair the replication link."
+            : "Start $host.  If its data is lost: rm " . SOLO_FILE . $host);
+}
+
+# Makes the local node serve alone, although the other host may hold the volume.
 sub take_over {
+    my ($name, $status, $peer) = @_;
+    # The entry comes first, in case this host fails during the takeover.
+    change_solo_entries(sub { $_[0]->{$name} //= $name });
+    eval {
+        start_proxy($name) if $status->{exclusive};
+        duetctl($status->{exclusive} ? ('take', $name, '--fence')
+            : ('promote', $name, '--force'));
+    };
+    my $error = $@;
+    report_solo($peer, 1, $name);
+    die $error if $error;
+}
+
+# Dies unless this host can use the current data of the volume.  Takes the
+# volume over if the other host has left the cluster and no longer owns the
+# guest.  That is safe, because only the administrator, or the cluster after
+# fencing, moves a guest away from a failed host.  Returns the node's status.
+sub make_usable {
     my ($name, $vmid) = @_;
+    my $peer = peer();
     my $status = duetctl_json('status', $name);
-    my $host = (hosts())[1]->{host};
-    # If the caller is a container hook, the cluster state is not loaded yet.
-    PVE::Cluster::cfs_update(1);
-    my $is_online = (PVE::Cluster::get_members() // {})->{$host}->{online};
     # The node may notice a moment later than the cluster that the host is off.
     for (1 .. 50) {
-        last if $is_online || !$status->{peer}->{connected};
+        last if $peer->{is_online} || !$status->{peer}->{connected};
         select(undef, undef, undef, 0.1);
         $status = duetctl_json('status', $name);
     }
-    return if $status->{peer}->{connected} || $status->{serving};
-    my $guest = PVE::Cluster::get_vmlist()->{ids}->{$vmid};
-    PVE::Cluster::check_cfs_quorum();
-    if ($is_online) {
-        # Both hosts may just have started.
-        return if eval { duetctl('wait', 'insync', $name, '--timeout=10'); 1 };
-        die "$name: the replication link to $host is interrupted, and $host "
-            . "may use the volume.  Repair the link.\n";
+    my $why = refusal($name, $vmid, $status, $peer);
+    # If a host has just started, the nodes are about to connect.
+    wait_until(sub {
+        $status = duetctl_json('status', $name);
+        return !($why = refusal($name, $vmid, $status, $peer));
+    }) if $why && $peer->{is_online};
+    die "$name: $why\n" if $why;
+
+    if (!$peer->{is_online} && !$status->{peer}->{connected}
+        && !belongs_to($vmid, $peer->{host})
+        && (!$status->{serving} || is_held_by($status, $peer->{host})))
+    {
+        take_over($name, $status, $peer);
+        $status = duetctl_json('status', $name);
     }
-    die "$name: $host is offline, and guest $vmid still belongs to it.  Make "
-        . "sure that $host is off, and move the guest's configuration to this "
-        . "host.\n"
-        if $guest && $guest->{node} eq $host;
-    die "$name: $host has served this volume alone before it failed, so that "
-        . "the copy of this host is outdated.  Start $host.  If its data is "
-        . "lost: duetctl promote $name --force\n"
-        if grep { $_ eq $name } solo_volumes($host);
-    duetctl($status->{exclusive} ? ('take', $name, '--fence')
-        : ('promote', $name, '--force'));
+    log_warning("$name is degraded: $status->{reason}\n")
+        if !$status->{healthy} || $status->{state} eq 'solo';
+    return $status;
 }
 
+# True if the guest runs on this host, or is about to.  During a live migration,
+# the guest belongs to the source.  Without a quorum, the list of guests may be
+# outdated.
+sub is_local_guest {
+    my ($vmid) = @_;
+    return !$ENV{PVE_MIGRATED_FROM} && PVE::Cluster::check_cfs_quorum(1)
+        && belongs_to($vmid, PVE::INotify::nodename());
+}
+
+# A guest holds its disks from its start (clients=one), so that only its host
+# can continue if the link breaks.  Any other activation leaves the holder
+# alone.  The destination of a live migration becomes the holder with its first
+# write.
 sub activate_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
-    my $vmid = ($class->parse_volname($volname))[2];
+    my ($vmid, $is_base) = ($class->parse_volname($volname))[2, 5];
     my $name = $class->volume($volname);
     die "$name: there is no such volume on this host\n"
-        if !-S socket_of($name);
-    take_over($name, $vmid) if !defined($snapshot);
+        if !volume_exists($name);
+    start_unit("duetproxy\@$name.socket");
+    return 1 if defined($snapshot);
+    my $status = make_usable($name, $vmid);
+    return 1 if $is_base || !is_local_guest($vmid);
+    # A second "take" would fence the destination of a migration in progress.
+    if ($status->{exclusive} && !(is_held_here($status) && client_count($name)))
+    {
+        start_proxy($name);
+        duetctl('take', $name);
+    }
+    report_solo(peer(), 1, $name) if $status->{state} eq 'solo';
     return 1;
+}
+
+# Returns the number of connections to the volume's proxy in SOCKETS, the lines
+# of a host's /proc/net/unix.
+sub connections_in {
+    my ($name, @sockets) = @_;
+    my $connected = qr/ 03 +\d+ \Q${\ socket_of($name)}\E$/;
+    return scalar(grep { $_ =~ $connected } @sockets);
 }
 
 # Returns the number of connections to the volume's proxy on this host.
 sub client_count {
     my ($name) = @_;
     open(my $sockets, '<', '/proc/net/unix') or die "/proc/net/unix: $!\n";
-    my $connected = qr/ 03 +\d+ \Q${\ socket_of($name)}\E$/;
-    return scalar(grep { $_ =~ $connected } <$sockets>);
+    return connections_in($name, <$sockets>);
 }
 
-# The next client starts the proxy again.
+# Dies if a program on the other host has the volume open.  The nodes cannot
+# tell that reliably, because a proxy reconnects after a switchover.
+sub check_unused_on_peer {
+    my ($name) = @_;
+    my $peer = peer();
+    return if !$peer->{is_online};
+    my $host = $peer->{host};
+    my $ssh = PVE::SSHInfo::ssh_info_to_command(
+        { name => $host, ip => scalar(PVE::Cluster::remote_node_ip($host)) });
+    my @sockets;
+    run_command([@$ssh, 'cat', '/proc/net/unix'],
+        outfunc => sub { push @sockets, $_[0] }, timeout => 20);
+    die "$name is in use on $host.  Stop its guest first.\n"
+        if connections_in($name, @sockets);
+}
+
+# True if no program here uses the volume, and the other host has failed and no
+# longer owns the guest.  That host may still be the holder, and the node counts
+# its proxy as a client for about a minute.
+sub is_abandoned {
+    my ($name, $vmid) = @_;
+    my $peer = peer();
+    return 0 if $peer->{is_online} || belongs_to($vmid, $peer->{host});
+    my $status = eval { duetctl_json('status', $name) };
+    return $status && !$status->{peer}->{connected} && !client_count($name);
+}
+
+# The next client starts the proxy again.  During a shutdown, the proxy has to
+# wait for its turn, because its unit then unmounts all NBD devices.
 sub stop_unused_proxy {
     my ($name) = @_;
-    run_command(['systemctl', 'stop', '--quiet', "duetproxy\@$name.service"])
-        if !client_count($name);
+    systemctl('stop', "duetproxy\@$name.service")
+        if !client_count($name) && !is_shutdown();
 }
 
 # Releases the volume if this host holds it (clients=one).  The other host can
@@ -396,10 +676,14 @@ sub stop_unused_proxy {
 sub release {
     my ($name) = @_;
     my $status = duetctl_json('status', $name);
-    return if !$status->{exclusive} || !$status->{holder};
-    # The nodes store only the first 31 characters of a host name.
-    my $here = substr(PVE::INotify::nodename(), 0, 31);
-    duetctl('release', $name) if $status->{holder}->{host} eq $here;
+    if ($status->{exclusive} && is_held_here($status)
+        && ($status->{serving} || $status->{peer}->{connected}))
+    {
+        start_proxy($name);
+        duetctl('release', $name);
+    }
+    # The guest may start on the other host before pvestatd's next report.
+    report_solo(peer(), 0, $name) if $status->{state} eq 'solo';
 }
 
 sub deactivate_volume {
@@ -408,7 +692,7 @@ sub deactivate_volume {
     $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
     return 1 if defined($snapshot);
     unmap_unused_snapshots($name);
-    return 1 if client_count($name);
+    return 1 if !volume_exists($name) || client_count($name);
     eval { release($name) };
     warn $@ if $@;
     stop_unused_proxy($name);
@@ -429,6 +713,9 @@ sub volume_resize {
     my ($vmid, $base) = ($class->parse_volname($volname))[2, 3];
     my $name = $class->volume($volname);
     my $node = $running ? qemu_node($vmid, $name) : undef;
+    make_usable($name, $vmid);
+    # qemu-img writes to a linked clone, which would fence a running guest.
+    check_unused_on_peer($name) if $base && !$running;
     die "$name cannot grow while it is mounted, because the kernel has no "
         . "module nbd.  Shut guest $vmid down.\n"
         if is_mounted($name);
@@ -521,7 +808,7 @@ sub reconnect_qemu {
     my $pause = $is_drive && qmp($vmid, 'query-status')->{running};
     eval {
         qmp($vmid, 'stop') if $pause;
-        run_command(['systemctl', 'restart', "duetproxy\@$name.service"]);
+        systemctl('restart', "duetproxy\@$name.service");
         read_in_qemu($vmid, $node);
         resize_drive($vmid, $name, $node, $size) if $is_drive;
     };
@@ -534,8 +821,9 @@ sub reconnect_qemu {
 
 sub volume_snapshot {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
-    $class->activate_volume($storeid, $scfg, $volname);
-    duetctl('snapshot', 'create', $snapshot, $class->volume($volname));
+    my $name = $class->volume($volname);
+    make_usable($name, ($class->parse_volname($volname))[2]);
+    duetctl('snapshot', 'create', $snapshot, $name);
     return undef;
 }
 
@@ -547,6 +835,7 @@ sub volume_snapshot_delete {
     return undef;
 }
 
+# Names with a dot are duet's own snapshots, such as BASE.
 sub volume_snapshot_info {
     my ($class, $scfg, $storeid, $volname) = @_;
     my $list = duetctl_json('snapshot', 'list', $class->volume($volname));
@@ -556,7 +845,7 @@ sub volume_snapshot_info {
                 id => $_->{id},
                 timestamp => int($_->{time_ms} / 1000),
             }
-        } grep { $_->{name} ne BASE } @{ $list->{snapshots} }
+        } grep { $_->{name} !~ /\./ } @{ $list->{snapshots} }
     };
 }
 
@@ -575,13 +864,16 @@ sub volume_rollback_is_possible {
 sub volume_snapshot_rollback {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
-    $class->activate_volume($storeid, $scfg, $volname);
+    my $vmid = ($class->parse_volname($volname))[2];
+    make_usable($name, $vmid);
     $class->deactivate_volume($storeid, $scfg, $volname);
+    wait_until(sub { !client_count($name) })
+        or die "$name is in use on this host.  Stop its guest first.\n";
+    check_unused_on_peer($name);
     make_primary($name);
-    # The proxy of a failed host counts as a client for about a minute.
-    my $is_alone = !duetctl_json('status', $name)->{peer}->{connected};
-    my @force = $is_alone && !client_count($name) ? ('--force') : ();
+    my @force = is_abandoned($name, $vmid) ? ('--force') : ();
     duetctl('snapshot', 'rollback', $snapshot, $name, @force);
+    report_solo(peer(), 0, $name);
     for (@{ duetctl_json('snapshot', 'list', $name)->{snapshots} }) {
         duetctl('snapshot', 'delete', $_->{name}, $name)
             if $_->{name} =~ /^before-rollback-.*\./;
@@ -594,24 +886,22 @@ sub volume_snapshot_needs_fsfreeze { return 1 }
 
 sub volume_qemu_snapshot_method { return 'storage' }
 
-# -------------------------------------------------------------------- space
+# ------------------------------------------------------------------- status
 
-# Returns the volumes that HOST served alone at the time of its last report.
-sub solo_volumes {
-    my ($host) = @_;
-    open(my $file, '<', SOLO_FILE . $host) or return;
-    return split(' ', join('', <$file>));
-}
+# The last warning of this process.  pvestatd logs only changes.
+my $last_warning = '';
 
-# Records in the cluster file system which volumes this host serves alone.  If
-# this host fails, the other host then knows which of its copies are outdated.
-sub report_solo_volumes {
-    my ($host, $volumes) = @_;
-    return if !PVE::Cluster::check_cfs_quorum(1);
-    my $names = join("\n", sort map { $_->{volume} }
-            grep { ($_->{state} // '') eq 'solo' } @$volumes);
-    return if $names eq join("\n", solo_volumes($host));
-    PVE::Tools::file_set_contents(SOLO_FILE . $host, "$names\n");
+sub warn_of_degraded {
+    my ($storeid, $volumes) = @_;
+    my %names;
+    push @{ $names{ $_->{problem} } }, $_->{volume}
+        for grep { !$_->{healthy} } @$volumes;
+    my $warning = join('', map {
+        "storage '$storeid' is degraded: " . join(', ', @{ $names{$_} })
+            . ": $_\n"
+    } sort keys %names);
+    warn $warning if $warning ne '' && $warning ne $last_warning;
+    $last_warning = $warning;
 }
 
 # pvestatd calls this every ten seconds.  Each host tells the cluster how much
@@ -620,7 +910,11 @@ sub status {
     my ($class, $storeid, $scfg, $cache) = @_;
     my $volumes = duetctl_json('list');
     my ($here, $peer) = @$volumes ? @{ $volumes->[0]->{hosts} } : hosts();
-    eval { report_solo_volumes($here->{host}, $volumes) };
+    warn_of_degraded($storeid, $volumes);
+    my %names = %{ solo_entries($here->{host}) };
+    $names{ $_->{volume} } = 1
+        for grep { ($_->{state} // '') =~ /^(solo|diverged)$/ } @$volumes;
+    eval { report_solo(peer(), 0, keys %names) if %names };
     warn $@ if $@;
     my ($free, $total) = map { int($_) } @$here{qw(free_bytes total_bytes)};
     PVE::Cluster::broadcast_node_kv('duet-space', "$free $total");
@@ -674,7 +968,7 @@ sub volume_import {
     my ($name, $vmid, $is_base) = ($class->parse_volname($volname))[1, 2, 5];
     # The disk of a template is first written like any other disk.
     $name =~ s/^base-/vm-/;
-    if (grep { -S socket_of($_) } $name, $name =~ s/^vm-/base-/r) {
+    if (grep { volume_exists($_) } $name, $name =~ s/^vm-/base-/r) {
         die "the volume $volname exists\n" if !$allow_rename;
         $name = undef;
     }
@@ -708,6 +1002,8 @@ sub map_volume {
         if ($class->parse_volname($volname))[6] ne 'raw';
     return map_file($name, $snapshot)
         if defined($snapshot) || system('modprobe -q nbd') != 0;
+    start_proxy($name);
+    start_unit("duet-attach\@$name.service");
     duetctl('attach', $name);
     return "/dev/duet/$name";
 }
@@ -728,7 +1024,7 @@ sub wait_for_device {
 sub detach {
     my ($name) = @_;
     duetctl('detach', $name);
-    run_command(['systemctl', 'stop', "duet-attach\@$name.service"]);
+    systemctl('stop', "duet-attach\@$name.service");
     wait_until(sub { !-l "/dev/duet/$name" });
 }
 
@@ -769,14 +1065,17 @@ sub map_file {
         my $uri = 'nbd+unix:///' . export_of($snapshot) . '?socket='
             . socket_of($name);
         run_command([
-            'systemd-run', '--quiet', '--collect',
+            'systemd-run', '--quiet', '--collect', '--no-block',
             '--unit=' . unit_of($name, $snapshot),
             "--property=After=duetproxy\@$name.service",
-            '--property=Before=pve-storage.target',
+            '--property=Before=pve-storage.target pve-ha-lrm.service '
+                . 'pve-guests.service',
             "--property=ExecStopPost=-/bin/umount --quiet --lazy $folder",
             'nbdfuse', @read_only, "$folder/nbd", $uri,
         ]);
-        wait_until(sub { -e "$folder/nbd" });
+        wait_until(sub { -e "$folder/nbd" })
+            or die "$name: nbdfuse does not start.  See: journalctl -u "
+            . unit_of($name, $snapshot) . "\n";
     }
     my $device = loop_of($folder);
     run_command(['losetup', '--find', '--show', @read_only, "$folder/nbd"],
@@ -802,7 +1101,7 @@ sub unmap_file {
         wait_until(sub { !loop_of($folder) })
             or die "$file[0] is in use as $device.  Unmount this device.\n";
     }
-    run_command(['systemctl', 'stop', unit_of(@file)]);
+    systemctl('stop', unit_of(@file));
     rmdir($folder);
 }
 

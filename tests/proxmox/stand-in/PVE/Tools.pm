@@ -5,6 +5,7 @@ package PVE::Tools;
 use strict;
 use warnings;
 
+use Fcntl ':flock';
 use parent 'Exporter';
 
 our @EXPORT_OK = qw(run_command file_get_contents file_set_contents);
@@ -51,6 +52,14 @@ sub file_set_contents {
     open(my $file, '>', "$path.tmp.$$") or die "$path: $!\n";
     print $file $text;
     close($file) && rename("$path.tmp.$$", $path) or die "$path: $!\n";
+}
+
+# As in Proxmox VE, an error is left in $@.
+sub lock_file {
+    my ($path, $timeout, $code) = @_;
+    open(my $lock, '>>', $path) or die "$path: $!\n";
+    flock($lock, LOCK_EX) or die "$path: $!\n";
+    return eval { $code->() };
 }
 
 1;

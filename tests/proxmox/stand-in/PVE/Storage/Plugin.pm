@@ -33,4 +33,16 @@ sub find_free_diskname {
     return "vm-$vmid-disk-$number";
 }
 
+# A stream begins with the size of the disk in bytes.
+sub write_common_header {
+    my ($handle, $size) = @_;
+    syswrite($handle, pack('Q<', $size)) == 8 or die "write: $!\n";
+}
+
+sub read_common_header {
+    my ($handle) = @_;
+    sysread($handle, my $size, 8) == 8 or die "read: $!\n";
+    return unpack('Q<', $size);
+}
+
 1;
