@@ -32,6 +32,7 @@ PLUGIN = host.HERE + "/../../docs/packaging/proxmox/DuetPlugin.pm"
 SNAPSHOT = "Before_Update-2"
 checks: List[Tuple[str, bool, Callable[[], None]]] = []
 notes: List[str] = []           # printed with the result of the running check
+degraded: List[str] = []        # its warnings about degraded disks
 
 
 class Refused(Exception):
@@ -59,16 +60,20 @@ def call(at: host.Host, function: str, *arguments: Any,
     if answer["error"]:
         raise Refused("%s: %s" % (function, answer["error"].strip()))
     # ssh complains if the other host is off.
-    warnings = [one for one in answer["warnings"] if one[:5] != "ssh: "]
+    degraded.extend(one for one in answer["warnings"] if "is degraded" in one)
+    warnings = [one for one in answer["warnings"]
+                if one[:5] != "ssh: " and one not in degraded]
     assert not warnings, "%s: %s" % (function, warnings)
     returned = answer["returned"]
     return returned[0] if len(returned) == 1 else returned
 
 
-def refuses(at: host.Host, function: str, *arguments: Any) -> None:
+def refuses(reason: str, at: host.Host, function: str, *arguments: Any) -> None:
+    """FUNCTION must fail with a message that contains REASON."""
     try:
         returned = call(at, function, *arguments)
-    except Refused:
+    except Refused as error:
+        assert reason in str(error), "%r is not in: %s" % (reason, error)
         return
     raise AssertionError("%s%s: %s" % (function, arguments, returned))
 
@@ -111,15 +116,14 @@ def blockdev(at: host.Host, one: str, snapshot: Any = None) -> Json:
     return {"driver": call(at, "parse_volname", one)[6], "file": found}
 
 
-def io(at: host.Host, one: str, command: str, snapshot: Any = None,
-       timeout: int = 60) -> None:
+def io(at: host.Host, one: str, command: str, snapshot: Any = None) -> None:
     """Runs a qemu-io command.  Opens the volume as a virtual machine would."""
     call(at, "activate_volumes", [one], snapshot)
     disk = blockdev(at, one, snapshot)
     image = "'json:%s'" % json.dumps(disk) if has_blockdev \
         else "-f {driver} {file}".format(**disk)
     output = at.run("qemu-io %s -c '%s' %s" % (
-        "-r" if snapshot else "", command, image), timeout=timeout).stdout
+        "-r" if snapshot else "", command, image), timeout=60).stdout
     assert "ailed" not in output and "rror" not in output, \
         "%s: %s" % (command, output)
 
@@ -161,9 +165,11 @@ def _() -> None:
     same(alloc(alpha, 64), volume("disk-0"))
     same(alloc(beta, 64), volume("disk-1"))
     same(alloc(alpha, 64, name="vm-100-disk-3"), volume("disk-3"))
-    refuses(beta, "vdisk_alloc", STORE, 100, "raw", "vm-100-disk-0", 65536)
+    refuses("there is a volume of this name", beta, "vdisk_alloc", STORE, 100,
+            "raw", "vm-100-disk-0", 65536)
     free(alpha, volume("disk-0"))
-    same(alloc(alpha, 64), volume("disk-0"))
+    same(alpha.run("pvesm alloc %s 100 '' 64M" % STORE).stdout,
+         "successfully created '%s'\n" % volume("disk-0"))
 
 
 # ----------------------------------------------------------- the whole storage
@@ -205,10 +211,13 @@ def _() -> None:
 
 @check("invalid names, formats and VM ids are refused")
 def _() -> None:
-    for arguments in (100, "raw", "../vm-100-disk-5", 4096), \
-            (100, "vmdk", None, 4096), ("x", "raw", None, 4096), \
-            (100, "raw", "vm 100", 4096):
-        refuses(alpha, "vdisk_alloc", STORE, *arguments)
+    for reason, vmid, kind, name in (
+            ("not the name of a disk of guest", 100, "raw", "../vm-100-disk-5"),
+            ("not the name of a duet volume", 100, "raw", "vm-100-a b"),
+            ("at most 87 characters", 100, "raw", "vm-100-" + "x" * 81),
+            ("have the format raw", 100, "vmdk", None),
+            ("contains illegal characters", "x", "raw", None)):
+        refuses(reason, alpha, "vdisk_alloc", STORE, vmid, kind, name, 4096)
 
 
 @check("both hosts list the same disks: all, of one machine, or some")
@@ -341,7 +350,7 @@ def _() -> None:
     io(beta, clone, "write -P 14 30M 1M")
     same(int(call(alpha, "volume_size_info", clone, 10)[0]), 32 * MIB)
     enlarge_in_machines(clone, 32)
-    refuses(alpha, "vdisk_free", base)
+    refuses("still in use by linked clones", alpha, "vdisk_free", base)
     free(beta, clone)
     free(alpha, base)
 
@@ -407,6 +416,18 @@ def _() -> None:
     call(beta, "deactivate_volumes", [one])
 
 
+@check("the disk of a running machine is not freed or renamed by any host")
+def _() -> None:
+    one = alloc(alpha, 16, vmid=106)
+    call(alpha, "activate_volumes", [one])
+    with VM(alpha, 106, blockdev(alpha, one)) as machine:
+        for at in both:
+            refuses("in use", at, "vdisk_free", one)
+            refuses("in use", at, "rename_volume", one, 107)
+        machine.io("write -P 15 0 1M")
+    free(beta, one)
+
+
 # -------------------------------------------------------------------- failures
 
 
@@ -422,6 +443,7 @@ def _() -> None:
             machine.io("write -P 20 0 1M")
             notes.append("the write took %.1f s" % (time.time() - begin))
         assert call(alpha, "storage_info")[STORE]["active"]
+        assert "vm-100-disk-0" in "".join(degraded), degraded
         commands: Dict[str, List[Any]] = {
             "volume_snapshot": [one, "alone"],
             "vdisk_alloc": [STORE, 109, "raw", None, 4096],
@@ -462,12 +484,8 @@ def _() -> None:
             machine.io("read -P 23 0 1M")
             alpha.set_link("down")
             machine.io("write -P 24 0 1M")
-            try:
-                io(alpha, one, "write -P 25 0 1M", timeout=20)
-            except (AssertionError, Refused):
-                pass
-            else:
-                raise AssertionError("the disk was written on both hosts")
+            refuses("link to beta is interrupted", alpha, "activate_volumes",
+                    [one])
             alpha.set_link("up")
             machine.io("read -P 24 0 1M")
         call(beta, "deactivate_volumes", [one])
@@ -513,6 +531,7 @@ for text, prepares, function in checks:
         continue
     begin, verdict = time.time(), "ok  "
     notes.clear()
+    degraded.clear()
     print("# " + text, file=open(log, "a"))
     try:
         function()
