@@ -114,9 +114,10 @@ on_machine alpha bash -c 'call-plugin volume_import conf shop input \
   vm-100-disk-1 raw+size < stream' > "$dir/says" 2>&1 ||
   fail "$(cat "$dir/says")"
 
-# A firewall passes only ssh, so the nodes of a new disk cannot connect.
+# A firewall blocks replication, so the nodes of a new disk cannot connect.
 ip netns exec "$net-beta" nft 'add table ip wall
   add chain ip wall in { type filter hook input priority 0; }
-  add rule ip wall in iif eth0 tcp dport != 22 tcp sport != 22 drop'
+  add rule ip wall in tcp dport 7100-7199 drop
+  add rule ip wall in tcp sport 7100-7199 drop'
 refuses 'vm-7-disk-0.*does not serve' alpha alloc_image shop conf 7 raw '' 4096
 no_trace_of vm-7-disk-0

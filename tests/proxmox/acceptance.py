@@ -214,7 +214,7 @@ def _() -> None:
     for reason, vmid, kind, name in (
             ("not the name of a disk of guest", 100, "raw", "../vm-100-disk-5"),
             ("not the name of a duet volume", 100, "raw", "vm-100-a b"),
-            ("at most 87 characters", 100, "raw", "vm-100-" + "x" * 81),
+            ("the limit is 87", 100, "raw", "vm-100-" + "x" * 81),
             ("have the format raw", 100, "vmdk", None),
             ("contains illegal characters", "x", "raw", None)):
         refuses(reason, alpha, "vdisk_alloc", STORE, vmid, kind, name, 4096)
