@@ -15,7 +15,7 @@ upper=$(losetup -f --show -o 1048576 "$device")
 mkdir -p "$dir"/{fs,bin,dev/duet}
 mount "$upper" "$dir/fs"
 echo written > "$dir/fs/file"
-sleep 1000 < "$device" &
+sleep 1000 3< "$device" &
 program=$!
 tracked+=("$program")
 

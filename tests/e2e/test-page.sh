@@ -28,7 +28,8 @@ name=other put_conf control="$dir/b.ctl" "$(http_of b)" file="$dir/b.img"
 name=stopped put_conf control="$dir/none.ctl"
 name=wrong put_conf 'size=<img src=x>'
 
-start_node a "$(http_of a)"
+# clients=one on only one node causes a warning, and has no other effect.
+start_node a "$(http_of a)" clients=one
 start_node b
 wait_insync
 choose_primary b
@@ -87,6 +88,7 @@ with Browser (program, 60 * int (patience)) as page:
     shows ('#peer .word', 'primary')
     shows ('#peer .tag', 'serves')
     shows ('#wire b', 'linked')
+    shows ('#warnings', 'Warning: clients=one has no effect')
     page.wait ('document.querySelectorAll ("#plots path.a")[2]'
                '.getAttribute ("d").length > 20')
     shows ('#others', '4 volumes here, 2 need attention')
