@@ -382,7 +382,7 @@ all_processors = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 # tests that need them are skipped.
 .PHONY: check
 check: deps-check
-	@$(if $(filter $(KERNEL) tests/e2e/test-volumes.sh,$(E2E)),\
+	@$(if $(filter $(KERNEL) %/test-volumes.sh %/test-hosts.sh,$(E2E)),\
 	  $(MAKE) --no-print-directory deps-kernel || true)
 	@$(if $(filter tests/e2e/test-page.sh,$(E2E)),\
 	  $(MAKE) --no-print-directory deps-page || true)
@@ -548,10 +548,10 @@ daily: deps-check
 
 # Two whole hosts with random steps and faults for SECONDS.  Needs root.
 .PHONY: hosts
-hosts: $(if $(PVE_SRC),deps-proxmox,deps-check)
+hosts: $(if $(PVE_SRC),deps-proxmox,deps-kernel)
 	@$(MAKE) --no-print-directory all deb
 	@tests/hosts/run.py $(DEB) --seconds $(or $(SECONDS),600) \
-	  $(if $(SEED),--seed $(SEED)) --logs $(BUILD)/hosts
+	  $(if $(SEED),--seed $(SEED)) --logs $(BUILD)/hosts $(HOSTS_FLAGS)
 
 # The benchmarks.  bench/run.py explains BENCH, DIR, OUT and PARTS.
 BENCH ?= full

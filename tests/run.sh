@@ -34,7 +34,7 @@ export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-5}
 # These take longest, the first most of all: they begin first, so that none is
 # left running alone.
 slow='explore resize-kill dead-client guide flush-power kill-primary kill-backup
-      ha bench volumes packages kernel-short kill-both sim-mutants'
+      hosts ha bench volumes packages kernel-short kill-both sim-mutants'
 
 exit_skipped=77
 exit_timeout=124
