@@ -148,8 +148,8 @@ count_name (const struct duetctl_command *command, int count, char **words)
     : 0;
 }
 
-/* Is COMMAND a variant for an option, such as "verify --stop", that the user has
- * not given?
+/* Is COMMAND a variant for an option, such as "verify --stop", that the user
+ * has not given?
  */
 static bool
 misses_option (const struct command_line *line,
