@@ -14,7 +14,8 @@ enum {
   METADATA_RETRY_MS = 250,
   FIRST_DELAY_MS = 1000,
   LONGEST_DELAY_MS = 60000,
-  STABLE_MS = 300000, /* after this time without a failure, the delay is reset */
+  STABLE_MS =
+    300000, /* after this time without a failure, the delay is reset */
 };
 
 bool
@@ -25,7 +26,8 @@ engine_wait_for_metadata_room (struct engine *engine, int error)
 
   if (!store_metadata_lacks_room (engine->store, error))
     return false;
-  if (snapshots_make_room (store_snapshots (engine->store)))
+  if (snapshots_make_room (store_snapshots (engine->store)) &&
+      !snapshots_any (store_snapshots (engine->store)))
     return true;
   pthread_mutex_lock (&engine->lock);
   stopping = engine->stopping;

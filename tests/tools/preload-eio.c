@@ -6,7 +6,8 @@
  * the file $EIO_FILE whose names it contains ("pread", which is preadv2,
  * too, "pwrite", "fallocate", "fdatasync") fail with EIO and do nothing; but
  * fdatasync leaves the pages clean, as the kernel does.  All others are
- * libc's.  While $EIO_FILE.nfs exists, the file is on NFS.
+ * libc's.  While $EIO_FILE.nfs exists, the file is on NFS.  With the word
+ * "full", the error is ENOSPC.
  *
  * The folder $EIO_FILE.bad, if it is there, has a file for each block of 4 KiB
  * with a bad sector, whose name is the block's number.  As below a page cache,
@@ -95,6 +96,12 @@ is_broken (int fd, const char *call)
   return is_the_file (fd, file);
 }
 
+static int
+error_of (int fd)
+{
+  return is_broken (fd, "full") ? ENOSPC : EIO;
+}
+
 /* libc's own, whose type is that of TO. */
 #define FIND(to, name) (*(void **) &(to) = dlsym (RTLD_NEXT, name))
 
@@ -105,7 +112,7 @@ pread (int fd, void *buffer, size_t length, off_t offset)
   int saved = errno;
 
   if (is_broken (fd, "pread") || is_bad (fd, offset, length, false)) {
-    errno = EIO;
+    errno = error_of (fd);
     return -1;
   }
   errno = saved;
@@ -120,7 +127,7 @@ preadv2 (int fd, const struct iovec *iov, int count, off_t offset, int flags)
   int saved = errno;
 
   if (is_broken (fd, "pread") || is_bad (fd, offset, iov->iov_len, false)) {
-    errno = EIO;
+    errno = error_of (fd);
     return -1;
   }
   errno = saved;
@@ -135,7 +142,7 @@ pwrite (int fd, const void *buffer, size_t length, off_t offset)
   int saved = errno;
 
   if (is_broken (fd, "pwrite") || is_bad (fd, offset, length, true)) {
-    errno = EIO;
+    errno = error_of (fd);
     return -1;
   }
   errno = saved;
@@ -151,7 +158,7 @@ fallocate (int fd, int mode, off_t offset, off_t length)
 
   if (is_broken (fd, "fallocate") ||
       is_bad (fd, offset, (size_t) length, true)) {
-    errno = EIO;
+    errno = error_of (fd);
     return -1;
   }
   errno = saved;
@@ -183,7 +190,7 @@ fdatasync (int fd)
   FIND (real, "fdatasync");
   if (is_broken (fd, "fdatasync")) {
     real (fd);
-    errno = EIO;
+    errno = error_of (fd);
     return -1;
   }
   errno = saved;
