@@ -96,7 +96,7 @@ START_TEST (status_has_the_keys_and_values)
 
   fake.view.paused = true;
   fake.names = (struct engine_names){ "disk", "alpha", "beta",
-                                      "nbd://[::1]:10809/\nnbd://a\n" };
+                                      "nbd://[::1]:10809/\nnbd://a\n", "" };
   fake.unreadable = (struct store_unreadable){
     .list = { .count = 1, .ranges = { { 8192, 4096, true } } },
     .bytes = 4096,
