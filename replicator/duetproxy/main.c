@@ -19,6 +19,7 @@
 
 #include "admin/http.h"
 #include "client.h"
+#include "conf/exposure.h"
 #include "reread-conf.h"
 #include "fileio.h"
 #include "listen.h"
@@ -368,6 +369,28 @@ finish (void)
   options_free (&proxy_table, &options);
 }
 
+/* Logs a warning if other machines can connect without a key. */
+static void
+warn_of_exposure (void)
+{
+  char warning[EXPOSURE_TEXT];
+
+  if (command.tls == NBD_TLS_REQUIRE &&
+      (command.keys.psk != NULL || command.keys.verify_peer))
+    return;
+  for (size_t i = 0; i < listeners.count; i++) {
+    struct sockaddr_storage address;
+    socklen_t length = sizeof address;
+
+    if (getsockname (listeners.sockets[i].fd, (void *) &address, &length) ==
+          0 &&
+        exposure_of_listener ((void *) &address, warning)) {
+      notice ("duetproxy", warning);
+      return;
+    }
+  }
+}
+
 int
 main (int argc, char **argv)
 {
@@ -405,6 +428,7 @@ main (int argc, char **argv)
       (!command.foreground && go_into_background () == -1))
     return EXIT_FAILURE;
   upgrade_take_clients ();
+  warn_of_exposure ();
   if (proxy_start (proxy) == -1 || (http != NULL && http_start (http) == -1)) {
     notice_error ("cannot start a thread: %m");
     return EXIT_FAILURE;

@@ -89,7 +89,7 @@ proxy_warns ()
   expect "$1" "$PROXY with ${*:2}" "$dir/proxy.log"
 }
 
-for PROXY in plugin; do
+for PROXY in program plugin; do
   proxy_warns yes -p 10809
   proxy_warns no -p 10809 -i 127.0.0.1
   proxy_warns no -p 10809 --tls=require --tls-psk="$dir/psk"
