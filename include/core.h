@@ -111,6 +111,13 @@ enum core_clients {
   CLIENTS_ONE,
 };
 
+/* Values of the option overruled=. */
+enum core_overruled {
+  OVERRULED_KEEP, /* the copies stay diverged (the default) */
+  /* A copy that the peer's take --fence has overruled gets a resync. */
+  OVERRULED_RESYNC,
+};
+
 struct core_config {
   uint64_t heartbeat_ms; /* heartbeat interval, >= 1 */
   /* The link is closed after this much silence.  Must exceed heartbeat_ms. */
@@ -133,6 +140,9 @@ struct core_config {
   uint64_t disabled;
   enum core_durability durability;
   enum core_clients clients;
+  enum core_overruled overruled;
+  /* How long a snapshot keeps the overruled state; 0: no snapshot is made. */
+  uint64_t overruled_keep_ms;
   /* Only with DURABILITY_FLUSH, else 0.  The node flushes when flush_bytes are
    * unflushed, or when the oldest unflushed write is flush_ms old.  Both are at
    * least 1.
@@ -358,11 +368,15 @@ enum core_request_kind {
 /* What a client reports when it connects (see exportname.h). */
 struct core_open {
   bool proxied;
-  uint64_t client;  /* proxied: client id, not 0 */
+  /* The id of a proxy is not 0.  With CLIENTS_ONE, a client without a proxy has
+   * an id that stands for its host.
+   */
+  uint64_t client;
   uint64_t session; /* proxied: session number, from 1 */
   /* Newest generation in which the client was served; epoch 0: none. */
   struct gen_id shown;
   bool unreachable; /* the client cannot reach the primary */
+  bool idle;        /* the client is a proxy without a client of its own */
   /* Id of the snapshot that this client restores; 0 for an ordinary client. */
   uint64_t rollback;
   /* Only with CLIENTS_ONE: */
@@ -572,6 +586,8 @@ enum core_snapshot_for {
    * data frames that preceded the request, and before those that follow it.
    */
   SNAPSHOT_FOR_PEER,
+  /* Only this node keeps its overruled state.  The shell names the snapshot. */
+  SNAPSHOT_OVERRULED,
 };
 
 struct core_action {
@@ -719,6 +735,14 @@ struct core_resize {
 };
 
 /* What the status shows. */
+/* Has this copy given up GENERATION, which a refused proxy has sent? */
+enum gen_fate core_fate (const struct core *core, struct gen_id generation);
+
+/* Is a new generation or holder on its way to the disks?  Then a refused
+ * request to take or release the volume may still take effect.
+ */
+bool core_claim_is_pending (const struct core *core);
+
 struct core_view {
   enum core_state state;
   enum reason reason;

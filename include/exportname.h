@@ -13,7 +13,8 @@
  *          primary=<address or -> [durability=flush boot=<boot>] [parallel]
  *          [knows-idle] [volume=<volume>] [newest=<session>]
  *          [turn=<turn> [held=<turn> [holder=<host>] since=<s since 1970>]
- *          [fenced]] [why=<reason>]
+ *          [fenced]] [discarded=unwritten|discarded=lost] [pending]
+ *          [why=<reason>]
  *
  * "rollback/NAME" is the volume during a rollback to this snapshot.  Only the
  * program that does the rollback may open it, and no other client is served.
@@ -24,8 +25,9 @@
  *
  *   duet/1 snapshot=<name> id=<id> made=<ms since 1970> [since=<id of OLD>]
  *
- * A proxy without clients sends "idle", if the node has "knows-idle".  Then the
- * proxy does not prevent a rollback.
+ * A proxy without clients sends "idle", if the node has "knows-idle" or turn=.
+ * Then the proxy does not prevent a rollback.  With clients=one, it cannot make
+ * a node serve alone.
  *
  * With clients=one, the nodes assign each client a "turn": a fencing token that
  * is higher than all earlier ones.  A client that writes becomes the volume's
@@ -46,7 +48,9 @@
  * connection.  The description then contains why=.  Its <reason> is a sentence
  * in which each space is replaced by _.  If the client's session number was too
  * low, the description also contains newest=, the highest session number that
- * the node has seen from this client.
+ * the node has seen from this client.  discarded= tells the proxy to forget the
+ * generation that it has sent (enum gen_fate).  "pending" means that a request
+ * to take or release the volume may still take effect.
  *
  * These functions make no system call and allocate no memory.
  */
@@ -142,6 +146,8 @@ struct export_description {
    * token took over the volume.
    */
   bool fenced;
+  enum gen_fate fate; /* of the generation that the refused proxy has sent */
+  bool pending;       /* the refused take or release may still take effect */
   char why[EXPORTNAME_WHY_MAX]; /* why the client was refused, or empty */
 };
 

@@ -245,6 +245,12 @@ enum wire_ability {
   ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES | \
                WIRE_CAN_READ | WIRE_CAN_HOLD))
 
+/* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
+enum wire_fencing {
+  WIRE_OVERRULES = 1,       /* gen_record.overrules of the sender */
+  WIRE_CAN_BE_OVERRULED = 2, /* the sender has overruled=resync */
+};
+
 /* The accepting node's answer to a greeting. */
 enum wire_answer {
   WIRE_TAKEN = 0, /* accepted; also in the greeting of the connecting node */

@@ -345,7 +345,7 @@ status_json (const struct engine_status *status)
     " s:o, s:o, s:s, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o,"
     " s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:s?, s:s, s:o, s:o, s:o,"
     " s:o, s:s?, s:s?, s:o, s:o, s:o, s:o, s:o,"
-    " s:o, s:o, s:b, s:o, s:o, s:o,"
+    " s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b,"
     " s:{s:I, s:I, s:I, s:s?}}",
     "version", duet_version, "replaced", (int) version_is_replaced (), "volume",
     id_or_null_json (record->volume), "node", id_json (record->node), "state",
@@ -375,7 +375,7 @@ status_json (const struct engine_status *status)
     space_json (status), "unreadable", unreadable_json (status), "clients",
     clients_json (status, true), "exclusive", (int) view->exclusive, "holder",
     holder_json (status), "active_clients", clients_json (status, false),
-    "idle_connections", number_json (status->idle_connections), "snapshots",
+    "idle_connections", number_json (status->idle_connections), "written_alone", (int) gen_written_alone (record), "overrules", (int) record->overrules, "snapshots",
     "count", (json_int_t) status->snapshots, "lost",
     (json_int_t) status->snapshots_lost, "disk_bytes",
     (json_int_t) status->snapshot_bytes, "rollback",

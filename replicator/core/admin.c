@@ -329,8 +329,7 @@ advance_discard (struct core *core)
       return;
     }
     own (core)->asked = true;
-    record_outdate (core);
-    client_end (core, true, ESHUTDOWN);
+    discard_begin (core, false);
   }
   if (core->disk.failed)
     answer (core, EIO, REASON_STORE_FAILED);

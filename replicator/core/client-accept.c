@@ -31,6 +31,9 @@
  *   is reserved for another client, the node first creates a generation that
  *   any client may use.
  *
+ * With clients=one, holder.c restricts which proxy may make a node serve alone.
+ * While the volume has no holder, a proxy need not show a generation.
+ *
  * With arbiter=etcd a client cannot make a node serve alone (etcd.c).
  */
 #include <errno.h>
@@ -55,6 +58,11 @@ own (struct core *core)
 {
   return (struct conns *) &core->conns;
 }
+
+/* A request to take or release the volume is answered before the proxy's
+ * ROUTE_OPEN_MS, so that the proxy learns whether it may still take effect.
+ */
+enum { CLAIM_ANSWER_MS = 2500 };
 
 enum open_verdict { OPEN_NO, OPEN_WAIT, OPEN_YES };
 
@@ -142,15 +150,30 @@ open_to_others (struct core *core, struct conn *conn)
 }
 
 static struct open_answer
+refuse_promotion (const struct conn *conn)
+{
+  return ANSWER (OPEN_NO,
+                 holder_is_passive (&conn->open) ? REASON_PROXY_IDLE
+                                                 : REASON_HOLDER_CHOOSES);
+}
+
+/* Can the client vouch that this copy is current? */
+static bool
+has_proof (const struct core *core, const struct core_open *open)
+{
+  return open->fence ||
+    (open->proxied && (open->shown.epoch != 0 || holder_is_free (core)));
+}
+
+static struct open_answer
 open_solo (struct core *core, struct conn *conn)
 {
   const struct generation *now = &core->record.history[0];
   struct gen_id shown = conn->open.shown;
-  bool has_proof = conn->open.fence || (conn->open.proxied && shown.epoch != 0);
 
   if (alone_searching (core))
     return ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
-  if (!has_proof && !core->record.answered &&
+  if (!has_proof (core, &conn->open) && !core->record.answered &&
       core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
   /* With clients=one, one client has the right to write.  Refuse all other
@@ -159,7 +182,12 @@ open_solo (struct core *core, struct conn *conn)
    * peer serve alone.
    */
   if (!core->record.answered && !holder_may_promote (core, &conn->open))
-    return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
+    return refuse_promotion (conn);
+  /* While the peer is connected, its host is not switched off. */
+  if (conn->open.fence && !core->record.overrules && core->phase == LINK_NONE) {
+    record_overrule (core);
+    return ANSWER (OPEN_WAIT, REASON_OPEN_CHANGE);
+  }
   if (!is_made_for (core, &conn->open))
     return now->client == 0 ? ANSWER (OPEN_YES, REASON_NONE)
                             : open_to_others (core, conn);
@@ -219,8 +247,6 @@ open_linked (struct core *core, struct conn *conn)
 static struct open_answer
 open_unlinked (struct core *core, struct conn *conn)
 {
-  bool any = core->config.takeover == TAKEOVER_ANY || conn->open.fence;
-  bool has_proof = conn->open.proxied && conn->open.shown.epoch != 0;
   struct open_answer answer;
 
   if (core->phase != LINK_NONE && core->phase != LINK_DECIDED)
@@ -231,20 +257,22 @@ open_unlinked (struct core *core, struct conn *conn)
       : ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
   if (core->record.possibly_outdated)
     return ANSWER (OPEN_NO, core_outdated_reason (core));
-  if (!has_proof && !any)
+  if (!has_proof (core, &conn->open) && core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN);
   if (!core_is_primary (core) && core->config.takeover == TAKEOVER_MANUAL &&
       !conn->open.fence)
     return ANSWER (OPEN_NO, REASON_MANUAL);
   if (!holder_may_promote (core, &conn->open))
-    return ANSWER (OPEN_NO, REASON_HOLDER_CHOOSES);
+    return refuse_promotion (conn);
   answer = open_by_new_generation (core, conn, true);
   /* Until a solo node has answered a request in its new generation, it normally
    * refuses clients that report no generation.  Here the operator vouches that
    * the peer is switched off, so lift that restriction at once.
    */
-  if (conn->open.fence && core->change.kind != GEN_NONE)
+  if (conn->open.fence && core->change.kind != GEN_NONE) {
     record_confirm (core);
+    record_overrule (core);
+  }
   return answer;
 }
 
@@ -414,6 +442,11 @@ on_open (struct core *core, const struct core_event *event)
                                            : core->now_ms) +
       core->config.dead_ms + 1000,
   };
+  /* With clients=any, the proxy reports that the volume cannot be taken. */
+  conn->open.fence &= core->config.clients == CLIENTS_ONE;
+  if ((conn->open.take || conn->open.release) &&
+      conn->deadline_ms > core->now_ms + CLAIM_ANSWER_MS)
+    conn->deadline_ms = core->now_ms + CLAIM_ANSWER_MS;
   own (core)->used++;
   own (core)->opening++;
   if (!event->open.proxied)

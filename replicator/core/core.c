@@ -195,7 +195,7 @@ core_drained (const struct core *core)
 {
   unsigned i;
 
-  if (core->snapshot.local_busy)
+  if (core->snapshot.local_busy || discard_awaits_snapshot (core))
     return false;
   if (core->requests.local > 0 || core->disk.map_writing ||
       !core_record_saved (core) || core->change.kind != GEN_NONE ||
@@ -263,6 +263,7 @@ core_advance (struct core *core)
     rollback_advance (core);
     holder_advance (core);
     snapshot_advance (core);
+    discard_advance (core);
     client_advance (core);
     source_advance (core);
     verify_advance (core);

@@ -168,6 +168,12 @@ exportname_describe (const struct export_description *description, char *text)
   }
   if (description->has_turn)
     at = put_holder (at, description);
+  if (description->fate != GEN_VALID)
+    at = put_text (at,
+                   description->fate == GEN_LOST ? " discarded=lost"
+                                                 : " discarded=unwritten");
+  if (description->pending)
+    at = put_text (at, " pending");
   if (description->why[0] != '\0') {
     at = put_text (at, " why=");
     at = put_text (at, description->why);
@@ -233,6 +239,13 @@ get_generation (const char **at, struct gen_id *gen)
 {
   return get_decimal (at, &gen->epoch) && get_text (at, ".") &&
     get_hex (at, &gen->id) && (gen->epoch != 0 || gen->id == 0);
+}
+
+/* Like get_text, but TEXT must be followed by a space or the end. */
+static bool
+get_flag (const char **at, const char *text)
+{
+  return strcspn (*at, " ") == strlen (text) && get_text (at, text);
 }
 
 /* Copy the word up to a space or the end. */
@@ -358,7 +371,7 @@ get_holder (const char **at, struct export_description *description, bool *good)
     *good = get_host (at, description->holder);
   else if (get_text (at, "since="))
     *good = get_decimal (at, &description->since);
-  else if (strcspn (*at, " ") == strlen ("fenced") && get_text (at, "fenced"))
+  else if (get_flag (at, "fenced"))
     description->fenced = true;
   else
     return false;
@@ -405,12 +418,16 @@ exportname_parse_description (const char *text,
       description->cached = true;
     else if (get_text (&at, "boot="))
       good = get_hex (&at, &description->boot);
-    else if (strcspn (at, " ") == strlen ("parallel") &&
-             get_text (&at, "parallel"))
+    else if (get_flag (&at, "parallel"))
       description->parallel = true;
-    else if (strcspn (at, " ") == strlen ("knows-idle") &&
-             get_text (&at, "knows-idle"))
+    else if (get_flag (&at, "knows-idle"))
       description->knows_idle = true;
+    else if (get_flag (&at, "discarded=unwritten"))
+      description->fate = GEN_UNWRITTEN;
+    else if (get_flag (&at, "discarded=lost"))
+      description->fate = GEN_LOST;
+    else if (get_flag (&at, "pending"))
+      description->pending = true;
     else if (get_text (&at, "volume="))
       good = get_hex (&at, &description->volume);
     else if (get_text (&at, "newest="))

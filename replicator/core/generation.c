@@ -139,6 +139,7 @@ gen_adopt (struct gen_record *record, const struct gen_record *other)
   record->outdated = false;
   record->has_data = false;
   record->possibly_outdated = false;
+  record->overrules = false;
   /* The primary may have served clients in the adopted generations, so none of
    * them counts as idle.
    */
@@ -303,6 +304,17 @@ gen_fork (const struct gen_record *me, const struct gen_record *peer)
   while (mine < me->history_count && !gen_knows (peer, me->history[mine].gen))
     mine++;
   return mine;
+}
+
+bool
+gen_written_alone (const struct gen_record *record)
+{
+  if (record->both || record->data != DATA_CURRENT || record->outdated)
+    return false;
+  for (uint32_t i = 0; i <= record->idle && i < record->history_count; i++)
+    if (gen_keeps_both (record->history[i].kind))
+      return false;
+  return true;
 }
 
 /* Was one of RECORD's newest COUNT generations created by promote --force?  If

@@ -90,6 +90,25 @@ struct gen_holder {
   char fenced[GEN_HOST]; /* host of the previous holder, now refused */
 };
 
+/* What a node can tell a proxy about the generation that last served it. */
+enum gen_fate {
+  GEN_VALID,     /* the node has not given it up */
+  GEN_UNWRITTEN, /* it was given up, but its data equals the volume's */
+  GEN_LOST,      /* it was given up, together with its data */
+};
+
+enum { GEN_DISCARDED = 16 };
+
+/* The generations that this copy gave up most recently (discard.c). */
+struct gen_discarded {
+  uint64_t ids[GEN_DISCARDED]; /* newest first; unused entries are 0 */
+  /* Neither copy had acknowledged a write since the fork.  So what clients have
+   * read in these generations is still valid.
+   */
+  bool same_data;
+  bool overruled; /* they were given up because of the peer's take --fence */
+};
+
 /*
  * The persistent state of a node.  It is stored in the superblock and sent in
  * the hello, unless a field's comment says otherwise.  history[0] is the
@@ -130,7 +149,8 @@ struct gen_record {
    */
   bool possibly_outdated;
   /* Counts how many of the newest generations are known to have served no
-   * client.  The count is durably reset to 0 before a client is answered.
+   * client.  The count is durably reset to 0 before a client is answered.  With
+   * clients=one, only writes count, and so does take --fence.
    */
   uint32_t idle;
   uint32_t history_count; /* 0 while blank, at most GEN_HISTORY */
@@ -145,6 +165,9 @@ struct gen_record {
   struct gen_compared compared;
   struct gen_holder holder; /* sent in a HOLDER frame */
   bool holder_pending;      /* the peer may not have "holder" yet */
+  /* take --fence has chosen this copy, and the peer was not resynced since. */
+  bool overrules;
+  struct gen_discarded discarded; /* not sent to the peer */
 };
 
 /* The result of a handshake, from this node's point of view. */
@@ -248,9 +271,14 @@ gen_keeps_both (uint32_t kind)
  */
 uint32_t gen_fork (const struct gen_record *me, const struct gen_record *peer);
 
+/* Is RECORD's copy the only up-to-date one, and may it have acknowledged writes
+ * that the peer has missed?
+ */
+bool gen_written_alone (const struct gen_record *record);
+
 /* For two copies that have diverged (GEN_DIVERGED): returns true if ME can be
- * discarded in favour of PEER, because this node has answered no client since
- * the two histories forked.  Never true for both nodes.
+ * discarded in favour of PEER, because all its generations since the fork are
+ * idle (gen_record.idle).  Never true for both nodes.
  */
 bool gen_can_discard (const struct gen_record *me,
                       const struct gen_record *peer);

@@ -67,6 +67,7 @@ become_target (struct core *core)
 {
   client_end (core, true, ESHUTDOWN);
   peering_decided (core, REL_TARGET);
+  discard_note_target (core);
   target_follow (core, gen_current (&core->peer.hello.record));
   /* A blank or failed copy may differ anywhere.  All bits of this node's region
    * map are set, so that the full comparison survives a crash of either node.
@@ -78,9 +79,11 @@ become_target (struct core *core)
    * regions.  For example, this node (A) now connects to B, but since the fork
    * it was in sync with C, a replacement or clone of B.  A then cleared its
    * dirty bits because it matched C, even in regions where it still differs
-   * from B.
+   * from B.  A generation that its only client has abandoned (generation.c) had
+   * no link, so its dirty bits are complete.
    */
   if (core->record.idle > 0 &&
+      (core->record.outdated || core->record.history[0].client == 0) &&
       !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
     bitmaps_compare_all (core->bitmaps);
   bitmaps_forget (core->bitmaps);
@@ -140,19 +143,17 @@ refuse (struct core *core, enum gen_verdict verdict)
 }
 
 /* Handles a split brain, in which each copy has generations that the other does
- * not know.  If this node has answered no client since the histories forked,
- * its copy can be discarded safely.  The node then marks the copy as outdated,
- * and the next handshake makes it the target of a resync.
+ * not know.  discard.c decides whether this copy is given up.
  */
 static void
 diverge (struct core *core)
 {
+  enum reason discarded;
+
   peering_decided (core, REL_DIVERGED);
-  if (gen_can_discard (&core->record, &core->peer.hello.record)) {
-    record_outdate (core);
-    client_end (core, true, ESHUTDOWN);
-    link_drop_now (core, REASON_NEVER_ANSWERED);
-  }
+  discarded = discard_if_decided (core);
+  if (discarded != REASON_NONE)
+    link_drop_now (core, discarded);
   else if (core->record.both)
     client_end (core, true, ESHUTDOWN);
 }

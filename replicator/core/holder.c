@@ -36,6 +36,11 @@
  * The node gives such a client the newest existing turn when it connects.  The
  * client ranks above the proxy that owns this turn: the proxy's writes do not
  * lock the client out, but the client's first write locks the proxy out.
+ * Connections without a proxy from one host are one client, and share a turn.
+ * If another such client has the newest turn, the node assigns a new one.
+ *
+ * A proxy without clients never makes a node serve alone.  Its host does not
+ * need the volume, and the other host may.
  *
  * If the peer does not support holders (WIRE_CAN_HOLD), the volume has no
  * holder while both copies are up to date.
@@ -361,6 +366,28 @@ holder_refusal (const struct core *core, const struct core_open *open)
     : REASON_NONE;
 }
 
+/* Is this a proxy whose host neither uses the volume nor asks to take it? */
+bool
+holder_is_passive (const struct core_open *open)
+{
+  return (open->idle || open->release) && !open->take;
+}
+
+/* Is the volume free for any host, because it has no holder? */
+bool
+holder_is_free (const struct core *core)
+{
+  return core->config.clients == CLIENTS_ONE && !is_held (&core->record.holder);
+}
+
+/* Older releases recorded all clients without a proxy with the id 0. */
+static bool
+is_holder (const struct gen_holder *holder, const struct core_open *open)
+{
+  return open->client == holder->client ||
+    (holder->client == 0 && !open->proxied);
+}
+
 /* May this client make the node serve alone?  If one client has the exclusive
  * right to write, only that client may.  Otherwise a second client could
  * activate this node while the writer uses the peer.  While the right passes to
@@ -374,14 +401,58 @@ holder_may_promote (const struct core *core, const struct core_open *open)
 
   if (core->config.clients == CLIENTS_ANY || open->fence)
     return true;
+  if (holder_is_passive (open))
+    return false;
   return !core->record.holder_pending &&
-    (!is_held (holder) || open->client == holder->client);
+    (!is_held (holder) || is_holder (holder, open));
+}
+
+/* Is a client without a proxy connected that may make the node serve alone? */
+bool
+holder_plain_may_promote (const struct core *core)
+{
+  const struct conn *conn = core->conns.list;
+
+  for (; conn < core->conns.list + CORE_CONNS_MAX; conn++)
+    if (conn->state == CONN_OPEN && !conn->open.proxied &&
+        holder_may_promote (core, &conn->open))
+      return true;
+  return false;
+}
+
+bool
+core_claim_is_pending (const struct core *core)
+{
+  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
+    holder_awaits (core);
+}
+
+/* CONN has no proxy.  Returns another such connection from the same host, or
+ * else one from another host that has the turn NEWEST, or else NULL.
+ */
+static const struct conn *
+find_plain (const struct core *core, const struct conn *conn, uint64_t newest)
+{
+  const struct conn *other = core->conns.list, *found = NULL;
+
+  for (; other < core->conns.list + CORE_CONNS_MAX; other++) {
+    if (other == conn || other->open.proxied || !other->has_turn ||
+        (other->state != CONN_OPEN && other->state != CONN_OPENING) ||
+        holder_replaces (&core->record.holder, other))
+      continue;
+    if (other->open.client == conn->open.client)
+      return other;
+    if (other->turn == newest)
+      found = other;
+  }
+  return found;
 }
 
 static void
 assign_turn (struct core *core, struct conn *conn)
 {
   struct gen_holder next = core->record.holder;
+  const struct conn *plain = NULL;
 
   conn->has_turn = true;
   conn->turn = reported_turn (core, &conn->open);
@@ -392,7 +463,13 @@ assign_turn (struct core *core, struct conn *conn)
     return;
   if (next.turns == 0)
     next.turns = 1;
-  if (conn->open.counts_turns) {
+  if (!conn->open.proxied)
+    plain = find_plain (core, conn, next.turns);
+  if (plain != NULL && plain->open.client == conn->open.client) {
+    conn->turn = plain->turn;
+    return;
+  }
+  if (conn->open.counts_turns || plain != NULL) {
     next.turns++;
     set_holder (core, &next, false);
     conn->known = core->holder.number;

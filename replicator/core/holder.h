@@ -41,6 +41,9 @@ bool holder_awaits (const struct core *core);
 bool holder_is_replicated (const struct core *core);
 enum reason holder_refusal (const struct core *core,
                             const struct core_open *open);
+bool holder_is_passive (const struct core_open *open);
+bool holder_is_free (const struct core *core);
+bool holder_plain_may_promote (const struct core *core);
 bool holder_may_promote (const struct core *core, const struct core_open *open);
 enum reason holder_admit (struct core *core, struct conn *conn);
 bool holder_acquire (struct core *core, struct conn *conn);

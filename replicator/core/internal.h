@@ -21,6 +21,7 @@
 #include "core.h"
 #include "data-receive.h"
 #include "data-send.h"
+#include "discard.h"
 #include "disk.h"
 #include "etcd.h"
 #include "flush.h"
@@ -70,6 +71,7 @@ struct core {
   OWNED struct saving saving;               /* record.c */
   OWNED struct change change;               /* generation-change.c */
   OWNED struct disk disk;                   /* disk.c */
+  OWNED struct discard discard;             /* discard.c */
   OWNED struct counters counters;           /* write-counter.c */
   OWNED uint64_t size; /* resize.c; durable size of the copies */
   struct bitmaps *bitmaps;

@@ -357,6 +357,7 @@ link_advance (struct core *core)
     hello->frame.arg = WIRE_ABILITIES & ~core->config.disabled;
     hello->frame.offset = core->config.version;
     hello->frame.seq = core->record.idle;
+    hello->frame.length = discard_fencing (core);
   }
   if (core->phase == LINK_HELLO && core->peering.hello_received)
     handshake_decide (core);

@@ -19,7 +19,7 @@
  *       8  u32  version         META_VERSION
  *      12  u32  features        1 attempt, 2 cached, 4 growing, 8 grown,
  *                               16 disk, 32 compared, 64 idle, 128 unreadable,
- *                               256 holder;
+ *                               256 holder, 512 fork;
  *                               an unknown bit counts as a newer version
  *      16  u64  sequence        starts at 1 and is incremented at each write;
  *                               at most INT64_MAX
@@ -69,7 +69,10 @@
  *    1816  96 bytes holder     with feature 256, else zeros: struct gen_holder
  *                               as in a frame (wire.c)
  *    1912  u32  pending         1: the peer may not know this holder yet
- *    1916  zeros
+ *    1916  u32  fork            1 overrules, 2 same_data, 4 overruled
+ *    1920  16 u64 discarded     ids of generations that this copy gave up
+ *          (bytes 1916 .. 2047 are zeros without feature 512)
+ *    2048  zeros
  *    2160  u32  unreadable      number of ranges, 1 .. 120
  *    2164  u32  0
  *    2168  120 ranges of the data that cannot be read, ascending, without
@@ -152,6 +155,9 @@ enum {
   SLOT_HOLDER = SLOT_COMPARED_END,
   SLOT_HOLDER_PENDING = SLOT_HOLDER + WIRE_HOLDER,
   SLOT_HOLDER_END = SLOT_HOLDER_PENDING + 4,
+  SLOT_FORK = SLOT_HOLDER_END,
+  SLOT_DISCARDED = SLOT_FORK + 4,
+  SLOT_FORK_END = SLOT_DISCARDED + GEN_DISCARDED * 8,
   SLOT_UNREADABLE = 2160,
   SLOT_RANGES = SLOT_UNREADABLE + 8,
   SLOT_RANGE = 16,
@@ -173,7 +179,13 @@ enum {
   FEATURE_IDLE = 64,
   FEATURE_UNREADABLE = 128,
   FEATURE_HOLDER = 256,
-  FEATURE_ALL = 511,
+  FEATURE_FORK = 512,
+  FEATURE_ALL = 1023,
+
+  FORK_OVERRULES = 1,
+  FORK_SAME_DATA = 2,
+  FORK_OVERRULED = 4,
+  FORK_ALL = 7,
 
   PAGE_MAGIC = BITMAPS_PAGE_BYTES,
   PAGE_NUMBER = PAGE_MAGIC + 4,
@@ -184,8 +196,7 @@ enum {
 };
 
 _Static_assert(SLOT_MADE_SIZE + 8 == SLOT_HISTORY, "no byte is unread");
-_Static_assert(SLOT_HOLDER_END <= SLOT_UNREADABLE &&
-                 SLOT_RANGES_END <= SLOT_CRC,
+_Static_assert(SLOT_FORK_END <= SLOT_UNREADABLE && SLOT_RANGES_END <= SLOT_CRC,
                "all that is known of the data fits into a slot");
 _Static_assert(PAGE_CRC + 4 == META_PAGE, "a page is full");
 _Static_assert(META_MAP_OFFSET >= META_SLOTS * META_SLOT,
@@ -219,6 +230,23 @@ all_bytes (const uint8_t *bytes, size_t length, uint8_t value)
   return true;
 }
 
+/* Returns FEATURE_FORK if the record needs it, or else 0. */
+static uint32_t
+encode_fork (const struct gen_record *record, uint8_t *slot)
+{
+  const struct gen_discarded *discarded = &record->discarded;
+
+  put_u32 (slot + SLOT_FORK,
+           (record->overrules ? FORK_OVERRULES : 0u) |
+             (discarded->same_data ? FORK_SAME_DATA : 0u) |
+             (discarded->overruled ? FORK_OVERRULED : 0u));
+  for (size_t i = 0; i < GEN_DISCARDED; i++)
+    put_u64 (slot + SLOT_DISCARDED + i * 8, discarded->ids[i]);
+  return all_bytes (slot + SLOT_FORK, SLOT_FORK_END - SLOT_FORK, 0)
+    ? 0
+    : FEATURE_FORK;
+}
+
 void
 meta_encode (const struct gen_record *record, uint64_t sequence,
              uint8_t slot[META_SLOT])
@@ -249,6 +277,7 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
     flags |= FLAG_HAS_DATA;
 
   memset (slot, 0, META_SLOT);
+  features |= encode_fork (record, slot);
   memcpy (slot, slot_magic, sizeof slot_magic);
   put_u32 (slot + SLOT_VERSION, META_VERSION);
   put_u64 (slot + SLOT_SEQUENCE, sequence);
@@ -396,8 +425,24 @@ decode_holder (const uint8_t *slot, struct gen_record *record)
   record->holder_pending = get_u32 (slot + SLOT_HOLDER_PENDING) != 0;
   return wire_decode_holder (slot + SLOT_HOLDER, &record->holder) &&
     get_u32 (slot + SLOT_HOLDER_PENDING) <= 1 &&
-    used == !all_bytes (slot + SLOT_HOLDER, SLOT_HOLDER_END - SLOT_HOLDER, 0) &&
-    all_bytes (slot + SLOT_HOLDER_END, SLOT_UNREADABLE - SLOT_HOLDER_END, 0);
+    used == !all_bytes (slot + SLOT_HOLDER, SLOT_HOLDER_END - SLOT_HOLDER, 0);
+}
+
+/* Reads how forks were decided.  Returns false if a value is out of range. */
+static bool
+decode_fork (const uint8_t *slot, struct gen_record *record)
+{
+  bool used = (get_u32 (slot + SLOT_FEATURES) & FEATURE_FORK) != 0;
+  uint32_t flags = get_u32 (slot + SLOT_FORK);
+
+  record->overrules = (flags & FORK_OVERRULES) != 0;
+  record->discarded.same_data = (flags & FORK_SAME_DATA) != 0;
+  record->discarded.overruled = (flags & FORK_OVERRULED) != 0;
+  for (size_t i = 0; i < GEN_DISCARDED; i++)
+    record->discarded.ids[i] = get_u64 (slot + SLOT_DISCARDED + i * 8);
+  return flags <= FORK_ALL &&
+    used == !all_bytes (slot + SLOT_FORK, SLOT_FORK_END - SLOT_FORK, 0) &&
+    all_bytes (slot + SLOT_FORK_END, SLOT_UNREADABLE - SLOT_FORK_END, 0);
 }
 
 /* Is the list of unreadable ranges in SLOT valid? */
@@ -532,7 +577,7 @@ meta_decode (const uint8_t slot[META_SLOT], struct gen_record *record,
       !decode_idle (slot, &found) || !decode_attempt (slot, &found) ||
       !decode_growth (slot, &found) || !disk_is_valid (slot, found.size) ||
       !decode_compared (slot, &found) || !decode_holder (slot, &found) ||
-      !unreadable_is_valid (slot, found.size))
+      !decode_fork (slot, &found) || !unreadable_is_valid (slot, found.size))
     return META_BAD_VALUE;
 
   *record = found;

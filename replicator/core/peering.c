@@ -95,6 +95,7 @@ peering_hello (struct core *core, const struct wire_hello *hello,
   own (core)->version = frame->offset;
   peer_of (core)->hello = *hello;
   peer_of (core)->hello.record.idle = (uint32_t) frame->seq;
+  own (core)->fencing = frame->length;
 }
 
 /* Records the result of the handshake. */

@@ -40,6 +40,7 @@ struct peering {
   bool hello_received;
   uint64_t abilities; /* enum wire_ability that both nodes have */
   uint64_t version;   /* the peer's duet version, for the status */
+  uint32_t fencing;   /* enum wire_fencing of the peer */
   enum relation relation;
   bool peer_joined; /* the peer has adopted the present generation */
   enum switch_phase switching;

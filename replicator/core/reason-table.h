@@ -386,6 +386,15 @@ ADVICE (
 REASON (DISCARDED_WAITS,
         "this copy is outdated, and waits for a resync from the peer")
 
+/* Meaning: with `overruled=resync`, `duetctl take --fence` on the other host
+ * has decided against this copy; see [After fencing](failover.md#after-fencing)
+ * What to do: nothing. **Lost:** writes that this host acknowledged after it
+ * had lost its peer. The log names a snapshot that has them
+ */
+REASON (OVERRULED,
+        "this copy was overruled by take --fence on the other host, and waits "
+        "for a resync from the peer")
+
 /* Meaning: `duetctl discard` was used on both nodes
  * What to do: run the command from the message on only one node. **Lost:**
  * writes that only the other copy has
@@ -600,13 +609,12 @@ ADVICE (PEER_REFUSED, "the peer refused the link", "see the log of the peer")
  */
 REASON (DISCARDED, "this copy was discarded")
 
-/* Meaning: only the other node has served clients since the link was lost, so
- * its copy is used
+/* Meaning: the other node's copy has all acknowledged writes, so it is used
  * What to do: nothing
  */
 REASON (NEVER_ANSWERED,
-        "this copy has served no client since the nodes were last connected, "
-        "so the peer's copy is used")
+        "this copy has acknowledged no write since the nodes were last "
+        "connected, so the peer's copy is used")
 
 /* Meaning: a pause or a full resync is starting; this node continues alone
  * What to do: nothing
@@ -1224,6 +1232,14 @@ ADVICE (HOLDER_CHOOSES,
         "volume",
         "repair the network; if the other host is off, run duetctl take VOLUME "
         "--fence on this one")
+
+/* Meaning: with `clients=one`, a proxy whose host does not use the volume waits
+ * for the link. A client of that proxy is not affected
+ * What to do: nothing
+ */
+REASON (PROXY_IDLE,
+        "the peer is not connected, and a proxy without clients does not make "
+        "a node serve alone")
 
 /* Meaning: the client did not wait for the answer
  * What to do: nothing

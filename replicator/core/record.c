@@ -143,6 +143,29 @@ record_outdate (struct core *core)
   assert (core->record.data == DATA_CURRENT ||
           core->record.data == DATA_FAILED);
   writable (&core->record)->outdated = true;
+  writable (&core->record)->overrules = false;
+  save (core, true);
+}
+
+/* Records which generations this copy has given up. */
+void
+record_discard (struct core *core, const struct gen_discarded *discarded)
+{
+  writable (&core->record)->discarded = *discarded;
+  save (core, true);
+}
+
+/* Records that take --fence has chosen this copy.  From then on, the copy is
+ * not discarded automatically, even if no client writes to it.
+ */
+void
+record_overrule (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (!record->both);
+  record->overrules = true;
+  record->idle = 0;
   save (core, true);
 }
 
@@ -221,6 +244,14 @@ record_fail (struct core *core)
 
 /* ---------------------------------------------------------- generations */
 
+/* Is a request in progress after which a generation is not idle? */
+static bool
+ends_idle (const struct core *core)
+{
+  return core->config.clients == CLIENTS_ONE ? core->requests.writes > 0
+                                             : core->requests.used > 0;
+}
+
 /* Counts the new generation in record->idle, the number of recent generations
  * in which no client was answered.  This count allows the copy to be discarded
  * automatically after a split brain (gen_can_discard).
@@ -233,6 +264,10 @@ record_fail (struct core *core)
  * can be discarded if the proxy moved to the peer without getting an answer
  * from this node.  The session numbers reveal such a move (is_abandoned in
  * generation.c).
+ *
+ * With clients=one, a generation is idle until its first write.  Proxies on
+ * both hosts may read while the volume has no holder, so every generation is
+ * counted.
  */
 static void
 note_idle (struct core *core, enum gen_kind kind)
@@ -240,9 +275,10 @@ note_idle (struct core *core, enum gen_kind kind)
   struct gen_record *record = writable (&core->record);
   uint32_t idle = core->previous.idle;
   bool alone = kind == GEN_SOLO || kind == GEN_TAKEOVER;
-  bool begins = alone && core->previous.both && record->history[0].client == 0;
+  bool begins = alone && core->previous.both &&
+    (record->history[0].client == 0 || core->config.clients == CLIENTS_ONE);
 
-  if (core->requests.used > 0 || (!alone && kind != GEN_JOIN))
+  if (ends_idle (core) || (!alone && kind != GEN_JOIN))
     return;
   if (idle > 0 || begins)
     record->idle = idle < record->history_count ? idle + 1 : idle;
@@ -267,7 +303,9 @@ become_primary (struct core *core, enum gen_kind kind)
   record->primary = record->node;
   record->both = gen_keeps_both (kind);
   record->outdated = record->possibly_outdated = false;
-  if (!record->both)
+  if (record->both)
+    record->overrules = false;
+  else
     record->holder_pending = false;
   save (core, true);
 }
@@ -404,14 +442,15 @@ record_hold_pending (struct core *core, bool pending)
   save (core, false);
 }
 
-/* Called before a client is answered.  Resets record.idle to 0, so that this
- * copy can no longer be discarded automatically (gen_can_discard).  The client
- * waits until the updated superblock is durable.
+/* Called before requests are started.  If one of them ends the idle
+ * generations, resets record.idle to 0, so that this copy can no longer be
+ * discarded automatically (gen_can_discard).  Requests wait until the updated
+ * superblock is durable.
  */
 void
 record_serve (struct core *core)
 {
-  if (core->record.idle == 0)
+  if (core->record.idle == 0 || !ends_idle (core))
     return;
   writable (&core->record)->idle = 0;
   save (core, false);
@@ -421,7 +460,7 @@ record_serve (struct core *core)
 void
 record_answer (struct core *core)
 {
-  assert (core->record.idle == 0);
+  assert (core->record.idle == 0 || !ends_idle (core));
   if (core->record.answered)
     return;
   writable (&core->record)->answered = true;

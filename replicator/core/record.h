@@ -31,6 +31,8 @@ void record_start (struct core *core);
 /* The following functions change the state of this node's copy. */
 void record_create (struct core *core);
 void record_outdate (struct core *core);
+void record_discard (struct core *core, const struct gen_discarded *discarded);
+void record_overrule (struct core *core);
 void record_reinstate (struct core *core);
 void record_suspect (struct core *core);
 void record_overwrite (struct core *core);

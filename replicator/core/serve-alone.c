@@ -142,8 +142,7 @@ alone_link_lost (struct core *core)
   assert (core->record.both);
   own (core)->for_plain = !core_uses_etcd (core) && core_is_primary (core) &&
     !core->change.proxied && core->record.data == DATA_CURRENT &&
-    !core->disk.failed && client_any_plain (core) &&
-    holder_may_promote (core, &(struct core_open){ .proxied = false });
+    !core->disk.failed && holder_plain_may_promote (core);
 }
 
 /* Called when all operations of the lost link have ended. Before this node goes

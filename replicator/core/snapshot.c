@@ -524,6 +524,10 @@ on_snapshot_made (struct core *core, const struct core_event *event)
 {
   struct snapshot *snapshot = own (core);
 
+  if (event->slot == SNAPSHOT_OVERRULED) {
+    discard_snapshot_done (core, event->seq);
+    return;
+  }
   if (event->slot == SNAPSHOT_FOR_ME) {
     assert (snapshot->local_busy && event->seq == snapshot->id);
     snapshot->local_busy = false;

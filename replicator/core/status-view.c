@@ -109,15 +109,13 @@ diverged_serves (const struct gen_record *record)
 }
 
 /* Is there a split brain, in which the two copies were written independently?
- * Returns false if the peer is about to discard its copy (see diverge in
- * handshake.c).
+ * Returns false if the peer is about to discard its copy (discard.c).
  */
 static bool
 is_diverged (const struct core *core)
 {
   return core->phase == LINK_DECIDED &&
-    core->peering.relation == REL_DIVERGED &&
-    !gen_can_discard (&core->peer.hello.record, &core->record);
+    core->peering.relation == REL_DIVERGED && !discard_is_peers_turn (core);
 }
 
 static enum reason
@@ -151,6 +149,7 @@ state_without_etcd (const struct core *core, enum reason *reason)
       : pause_reason (core) != REASON_NONE       ? pause_reason (core)
       : core->counters.behind                    ? REASON_RESTORED_HERE
       : core->this_link.resigning != RESIGN_NONE ? REASON_RESIGNING
+      : discard_is_overruled (core)              ? REASON_OVERRULED
                                                  : REASON_DISCARDED_WAITS;
     return STATE_SYNCING;
   }

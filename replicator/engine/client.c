@@ -123,6 +123,7 @@ parse_export_name (const char *name, struct export_ask *ask,
     .session = ask->session,
     .shown = ask->shown,
     .unreachable = ask->unreachable,
+    .idle = ask->idle,
   };
   return 0;
 }
@@ -174,7 +175,11 @@ engine_open (struct engine *engine, const char *name, char *error,
   }
   why = conn->error;
   refused.result = (struct engine_open_result){
-    .newest = conn->newest, .fenced = conn->reason == REASON_FENCED
+    .newest = conn->newest,
+    .fenced = conn->reason == REASON_FENCED,
+    .fate = core_fate (engine->core, ask.shown),
+    .pending = ask.claim != EXPORT_CLAIM_WRITES &&
+      core_claim_is_pending (engine->core),
   };
   engine_refusal_locked (engine, conn->reason, refused.text);
   if (why != 0) {

@@ -7,11 +7,25 @@
 #include <string.h>
 #include <time.h>
 
+#include <xxhash.h>
+
 #include "internal.h"
 #include "exportname.h"
 
 _Static_assert((int) EXPORTNAME_HOST_MAX == (int) GEN_HOST,
                "a host name is as long everywhere");
+
+/* Returns the client id that all connections from ADDRESS share if they have no
+ * proxy.  The unix socket and the usual loopback addresses are one host.
+ */
+static uint64_t
+id_of_host (const char *address, bool is_local)
+{
+  if (is_local || strcmp (address, "127.0.0.1") == 0 ||
+      strcmp (address, "::ffff:127.0.0.1") == 0)
+    address = "::1";
+  return XXH3_64bits (address, strlen (address)) | 1;
+}
 
 /* Copies the fields for clients=one from the export name ASK to OPEN: the
  * fencing token, the claim and the host.  If ASK has no host, uses this node's
@@ -29,6 +43,8 @@ engine_read_turn (const struct engine *engine, const struct export_ask *ask,
     ask->claim == EXPORT_CLAIM_FENCE;
   open->fence = ask->claim == EXPORT_CLAIM_FENCE;
   open->release = ask->claim == EXPORT_CLAIM_RELEASE;
+  if (!open->proxied && engine->config.core.clients == CLIENTS_ONE)
+    open->client = id_of_host (client, is_local);
   if (is_local && node != NULL)
     client = node;
   if (ask->host[0] != '\0')

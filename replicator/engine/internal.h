@@ -495,6 +495,8 @@ struct engine_open_result {
   uint64_t newest;
   uint64_t turn;
   bool fenced;
+  enum gen_fate fate;
+  bool pending;
 };
 void engine_describe_to (struct engine *engine,
                          const struct engine_open_result *result, char *text);
@@ -560,6 +562,14 @@ bool engine_snapshot_is_ordered (uint64_t what);
  * resends snapshot commands that the peer missed (snapshot-missed.c).
  */
 void engine_poll_snapshots (struct engine *engine, bool send);
+/* Makes the snapshot ID of the overruled state, and logs the result. */
+void engine_keep_overruled (struct engine *engine, uint64_t id);
+/* Deletes one snapshot of an overruled state from LIST if it is due.  Returns
+ * true if a snapshot was deleted.
+ */
+bool engine_expire_overruled (struct engine *engine,
+                              const struct engine_snapshot_list *list,
+                              bool nearly_full);
 /* Queues a job for an ACT_SNAPSHOT; LOCK is held. */
 void engine_snapshot_locked (struct engine *engine,
                              const struct core_action *action);

@@ -117,6 +117,23 @@ engine_receive_snapshots_locked (struct engine *engine,
 /* ------------------------------------------------------------- the list */
 
 static void
+run_reclaim (void *opaque, void *job)
+{
+  struct engine *engine = opaque;
+
+  (void) job;
+  while (!atomic_load (&engine->snapshots.ending) &&
+         snapshots_reclaim (store_snapshots (engine->store)))
+    continue;
+}
+
+static void
+queue_reclaim (struct engine *engine)
+{
+  jobs_add (engine->snapshot_jobs, run_reclaim, job_new (0));
+}
+
+static void
 log_lost (struct engine *engine, const struct engine_snapshot_list *now)
 {
   const struct snapshot_info *newest = NULL;
@@ -196,6 +213,8 @@ engine_poll_snapshots (struct engine *engine, bool send)
   pthread_mutex_unlock (&engine->snapshots.polling);
   engine_unlock_and_send (engine);
   engine_send_missed (engine, send);
+  if (engine_expire_overruled (engine, now, nearly_full))
+    queue_reclaim (engine);
   free (now);
 }
 
@@ -222,23 +241,6 @@ engine_snapshot_status_locked (const struct engine *engine,
 }
 
 /* ----------------------------------------------------------- carrying out */
-
-static void
-run_reclaim (void *opaque, void *job)
-{
-  struct engine *engine = opaque;
-
-  (void) job;
-  while (!atomic_load (&engine->snapshots.ending) &&
-         snapshots_reclaim (store_snapshots (engine->store)))
-    continue;
-}
-
-static void
-queue_reclaim (struct engine *engine)
-{
-  jobs_add (engine->snapshot_jobs, run_reclaim, job_new (0));
-}
 
 /* Deletes a snapshot.  A deletion requested on this node is recorded even if
  * the snapshot does not exist here, because a disconnected peer may have it.
@@ -280,6 +282,10 @@ carry_out (struct engine *engine, const struct core_action *action)
   struct snapshots *snapshots = store_snapshots (engine->store);
   struct snapshot_label label;
 
+  if (action->slot == SNAPSHOT_OVERRULED) {
+    engine_keep_overruled (engine, action->seq);
+    return 0;
+  }
   switch ((enum wire_snapshot) action->version) {
   case WIRE_SNAPSHOT_DELETE: return delete_one (engine, action);
   case WIRE_SNAPSHOT_RELEASE: return release_one (engine, action);

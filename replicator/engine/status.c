@@ -402,7 +402,9 @@ engine_describe_to (struct engine *engine,
                                             .newest = result->newest,
                                             .has_turn = true,
                                             .turn = result->turn,
-                                            .fenced = result->fenced };
+                                            .fenced = result->fenced,
+                                            .fate = result->fate,
+                                            .pending = result->pending };
   struct core_view view;
   const char *address = "";
 

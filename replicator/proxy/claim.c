@@ -10,8 +10,13 @@
 #include "program-id.h"
 #include "internal.h"
 
-/* Timeout; long enough for a node to find its peer. */
-enum { CLAIM_MS = 15000 };
+enum {
+  CLAIM_MS = 15000, /* timeout; long enough for a node to find its peer */
+  /* While a node is carrying out the command, the timeout is extended up to
+   * this time, which is above the largest dead=.
+   */
+  CLAIM_MAX_MS = 11 * 60000,
+};
 
 void
 proxy_cancel_claim (struct proxy *proxy)
@@ -49,8 +54,25 @@ proxy_claim (struct proxy *proxy, struct proxy_claim *claim)
     return;
   }
   proxy->claim = claim;
-  claim->end_ms = proxy->now_us / 1000 + CLAIM_MS;
+  claim->began_ms = proxy->now_us / 1000;
+  claim->end_ms = claim->began_ms + CLAIM_MS;
+  claim->reached = false;
   turns_claim (&proxy->turns, claim->claim);
+}
+
+void
+claim_refused_locked (struct proxy *proxy, const struct session *session,
+                      const struct export_description *description)
+{
+  struct proxy_claim *claim = proxy->claim;
+  uint64_t now_ms = proxy->now_us / 1000;
+
+  if (claim == NULL || !description->pending ||
+      session->version != proxy->turns.version)
+    return;
+  claim->reached = true;
+  if (now_ms < claim->began_ms + CLAIM_MAX_MS)
+    claim->end_ms = now_ms + CLAIM_MS;
 }
 
 /* Fills WHY with a message that explains, for each node, why it is not serving.
@@ -61,6 +83,10 @@ explain (const struct proxy *proxy, char *why, size_t size)
   size_t length = 0;
 
   snprintf (why, size, "no node has answered");
+  if (proxy->claim->reached)
+    length = (size_t) snprintf (why, size,
+                                "the result is unknown, because only one node "
+                                "may have recorded it; see duetctl status");
   for (uint32_t i = 0; i < proxy->config.nodes && length < size; i++)
     if (proxy->nodes[i].logged[0] != '\0')
       length += (size_t) snprintf (why + length, size - length, "%s%s %s",

@@ -250,6 +250,7 @@ struct proxy {
   uint64_t advertised_bytes; /* largest size sent to a connected client */
   bool
     updating_idle; /* the session is being replaced to change its idle flag */
+  bool asked_idle; /* the last handshake had the idle flag and no claim */
   uint64_t renewed_ms; /* when users.c began to replace the session, or 0 */
   /* The pending command to take or release the volume, or NULL. */
   struct proxy_claim *claim;
@@ -490,8 +491,6 @@ void users_wrote (struct proxy *proxy);
  */
 void users_step (struct proxy *proxy);
 
-/* Has the proxy had no client for at least a second? */
-bool proxy_is_idle (const struct proxy *proxy);
 /* Does the proxy have clients, although the node still counts it as idle? */
 bool users_are_unreported (const struct proxy *proxy);
 
@@ -501,6 +500,11 @@ bool users_are_unreported (const struct proxy *proxy);
  * succeeded or timed out.
  */
 void claim_step (struct proxy *proxy);
+/* Called when a node has refused SESSION.  Extends the timeout of the command
+ * if the node is still carrying it out.
+ */
+void claim_refused_locked (struct proxy *proxy, const struct session *session,
+                           const struct export_description *description);
 
 /* ------------------------------------------------------ snapshot.c */
 

@@ -155,7 +155,9 @@ prepare_session (struct node *node, const struct node_task *task,
   ask.shown = proxy->last_served.generation;
   session->version = turns_ask (&proxy->turns, &ask);
   memcpy (ask.host, proxy->host, sizeof ask.host);
-  ask.idle = node->knows_idle && proxy_is_idle (proxy);
+  /* Each node that knows turns also knows the idle flag. */
+  ask.idle = (node->knows_idle || !node->predates_turns) && proxy->users == 0;
+  proxy->asked_idle = ask.idle && ask.claim == EXPORT_CLAIM_WRITES;
   proxy_unlock (proxy);
   if (node->predates_turns)
     ask.has_turn = false;
@@ -365,6 +367,7 @@ report_refusal (struct node *node, const struct node_task *task,
     return;
   proxy_lock (proxy);
   users_refused_locked (proxy, session, &description);
+  claim_refused_locked (proxy, session, &description);
   /* If the node has seen a newer session with this proxy's id, continue after
    * that session number.  This happens if the proxy's state file was restored
    * from a backup, or was copied from another proxy.

@@ -144,10 +144,14 @@ save (struct proxy *proxy, bool always)
   state.session = proxy->next_session + PROXY_SESSIONS_AHEAD;
   change = proxy->last_served.change;
   proxy_unlock (proxy);
-  if (due && proxystate_save (proxy->config.state_path, &state) == -1)
-    error = errno;
-  if (error == 0 && turns_is_due (&turns) &&
+  /* The turn file comes first.  If the proxy forgets a discarded generation,
+   * the programs that used it must be recorded as fenced by then.
+   */
+  if (turns_is_due (&turns) &&
       turnfile_save (proxy->config.state_path, state.client, &turns) == -1)
+    error = errno;
+  if (error == 0 && due &&
+      proxystate_save (proxy->config.state_path, &state) == -1)
     error = errno;
   proxy_lock (proxy);
   if (due || error != 0)

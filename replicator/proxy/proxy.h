@@ -151,7 +151,9 @@ struct proxy_claim {
    * has succeeded.
    */
   void (*done) (struct proxy_claim *claim, const char *error);
-  uint64_t end_ms; /* deadline; set by the proxy */
+  /* Set by the proxy: */
+  uint64_t began_ms, end_ms;
+  bool reached; /* a node has begun to carry out the command */
 };
 
 /* These begin and cancel a command to take or release the volume.  DONE may be

@@ -111,11 +111,11 @@ users_wrote (struct proxy *proxy)
 
 /* ------------------------------------------------------------------ idle */
 
-/* The proxy does not count as idle until it has had no clients for IDLE_MS.
- * Otherwise, every short-lived client would cause a new session.
+/* A live session is not replaced until the proxy has had no clients for
+ * IDLE_MS.  Otherwise, every short-lived client would cause a new session.
  */
-bool
-proxy_is_idle (const struct proxy *proxy)
+static bool
+is_idle (const struct proxy *proxy)
 {
   return proxy->users == 0 && proxy->now_us / 1000 >= proxy->idle_ms + IDLE_MS;
 }
@@ -134,7 +134,7 @@ is_idle_flag_stale (const struct proxy *proxy)
     return false;
   if (session->ask.idle)
     return proxy->users > 0;
-  return session->info.description.knows_idle && proxy_is_idle (proxy);
+  return session->info.description.knows_idle && is_idle (proxy);
 }
 
 bool
@@ -159,14 +159,14 @@ users_adopted_locked (struct proxy *proxy, struct session *session)
   save_if_due (proxy);
 }
 
-/* Logs the connected client processes that are fenced, if there are any. */
+/* Logs the connected client processes that are fenced, if there are any.  WHY
+ * is the cause.
+ */
 static void
-log_fenced (struct proxy *proxy)
+log_fenced (struct proxy *proxy, const char *why)
 {
-  char who[PROXY_LOG_MAX / 2] = "", since[32] = "", text[PROGRAM_TEXT];
-  time_t time = (time_t) proxy->holder.since;
+  char who[PROXY_LOG_MAX / 2] = "", text[PROGRAM_TEXT];
   const struct program *program = proxy->turns.programs;
-  struct tm parts;
 
   for (; program < proxy->turns.programs + TURNS_PROGRAMS; program++) {
     size_t length = strlen (who);
@@ -176,16 +176,59 @@ log_fenced (struct proxy *proxy)
     snprintf (who + length, sizeof who - length, "%s%s", length > 0 ? ", " : "",
               program_id_text (program->id, text));
   }
-  if (who[0] == '\0')
-    return;
+  if (who[0] != '\0')
+    proxy_log_locked (proxy, PROXY_NOTICE,
+                      "%s: requests of %s fail until these programs open the "
+                      "volume again",
+                      why, who);
+}
+
+/* Called after programs were fenced.  Their requests fail in users_step. */
+static void
+fence (struct proxy *proxy, const char *why)
+{
+  if (proxy->live)
+    proxy_event_locked (proxy, ROUTE_LOST_SHUTDOWN, 0);
+  unflushed_forget (proxy);
+  proxy->fence_pending = true;
+  log_fenced (proxy, why);
+  save_if_due (proxy);
+  proxy_kick (proxy->kick);
+}
+
+static void
+fence_for_holder (struct proxy *proxy)
+{
+  char since[32] = "", why[EXPORTNAME_HOST_MAX + 64];
+  time_t time = (time_t) proxy->holder.since;
+  struct tm parts;
+
   if (localtime_r (&time, &parts) != NULL)
     strftime (since, sizeof since, "%F %T", &parts);
-  proxy_log_locked (proxy, PROXY_NOTICE,
-                    "%s has used the volume since %s: requests of %s fail "
-                    "until these programs open the volume again",
-                    proxy->holder.host[0] != '\0' ? proxy->holder.host
-                                                  : "another client",
-                    since, who);
+  snprintf (why, sizeof why, "%s has used the volume since %s",
+            proxy->holder.host[0] != '\0' ? proxy->holder.host
+                                          : "another client",
+            since);
+  fence (proxy, why);
+}
+
+/* Forgets the generation that served this proxy last, because its copy was
+ * discarded.  The proxy then continues like a new one.  If the other copy has
+ * different data, programs that have used the discarded copy must not continue.
+ */
+static void
+forget_generation (struct proxy *proxy, enum gen_fate fate)
+{
+  static const char why[] = "the copy that served this proxy was discarded";
+
+  proxy_log_locked (proxy, PROXY_NOTICE, "%s: using the other copy", why);
+  if (fate == GEN_LOST) {
+    turns_fence_all (&proxy->turns);
+    fence (proxy, why);
+  }
+  last_served_update (&proxy->last_served, (struct gen_id){ 0, 0 },
+                      proxy->last_served.volume);
+  sem_post (&proxy->writer_wake);
 }
 
 void
@@ -193,15 +236,12 @@ users_refused_locked (struct proxy *proxy, const struct session *session,
                       const struct export_description *description)
 {
   update_holder (proxy, description);
-  if (!description->fenced || !turns_fenced (&proxy->turns, session->version))
-    return;
-  if (proxy->live)
-    proxy_event_locked (proxy, ROUTE_LOST_SHUTDOWN, 0);
-  unflushed_forget (proxy);
-  proxy->fence_pending = true;
-  log_fenced (proxy);
-  save_if_due (proxy);
-  proxy_kick (proxy->kick);
+  if (description->fate != GEN_VALID &&
+      !last_served_differs (&proxy->last_served, session->ask.shown))
+    forget_generation (proxy, description->fate);
+  else if (description->fenced &&
+           turns_fenced (&proxy->turns, session->version))
+    fence_for_holder (proxy);
 }
 
 /* Replaces the session, because a value changed that only a handshake can carry
@@ -223,6 +263,14 @@ users_step (struct proxy *proxy)
   if (is_idle_flag_stale (proxy)) {
     proxy->updating_idle = true;
     renew (proxy);
+  }
+  /* The nodes may have refused the proxy only because it was idle, so do not
+   * wait for the next round of attempts.
+   */
+  if (proxy->asked_idle && !proxy->live && proxy->route.ask == ROUTE_ASK_NONE &&
+      (proxy->users > 0 || proxy->claim != NULL)) {
+    proxy->asked_idle = false;
+    proxy_event_locked (proxy, ROUTE_START, 0);
   }
   if (!proxy->fence_pending)
     return;

@@ -163,7 +163,7 @@ check_void (struct sim *sim, int node, const struct gen_record *record)
   const struct seen_gen *newest = find_gen (sim, gen_current (peer));
   uint32_t i;
 
-  if (sim->model->force)
+  if (sim->model->force || (record->discarded.overruled && peer->overrules))
     return;
   /* The peer may be about to write a newer one down. */
   if (newest == NULL && peer->history_count > 1)
@@ -444,7 +444,8 @@ check_complete (struct sim *sim, struct node *node,
               'A' + node->index, slot->op + 1);
   if (action->error == 0)
     check_bound (sim, node, slot->nbd);
-  if (action->error == 0 && node->disk.record.idle > 0)
+  if (action->error == 0 && node->disk.record.idle > 0 &&
+      (!sim->model->hosts || op_writes (op)))
     sim_fail (sim, "I1: %c answers, and would not know it after a crash",
               'A' + node->index);
   if (action->error != 0 || (op->kind == OP_FLUSH && !flush_mode (sim)))
@@ -659,6 +660,7 @@ check_action (struct sim *sim, struct node *node,
   case ACT_DROP_LINK: check_drop (sim, node, action); break;
   case ACT_SEND: check_send (sim, node, action); break;
   case ACT_CHUNK: check_chunk_begins (sim, node, action); break;
+  case ACT_APPLY: hosts_check_overwrite (sim, node); break;
   case ACT_STATE: check_state (sim, node); break;
   default: break;
   }

@@ -374,7 +374,8 @@ pass_on (struct sim *sim, struct client *client, const struct late *late)
       break;
   assert (slot < SIM_OUTSTANDING);
   inflight_end (client->table, slot);
-  if (late->error == 0)
+  if (late->error == 0 &&
+      (!sim->model->hosts || hosts_binds (sim, &sim->ops[late->op])))
     check_accepted (sim, late->node, late->gen);
   load_answered (sim, client, late->op, late->error, late->tags);
 }
@@ -534,6 +535,22 @@ joined (struct sim *sim, struct client *client, struct nbd *nbd,
   nbd_hang_up (sim, nbd);
 }
 
+/* The node has given up the generation that the proxy has shown. */
+static void
+forget_generation (struct sim *sim, struct client *client,
+                   const struct nbd *nbd)
+{
+  if (!sim->model->hosts ||
+      last_served_differs (&client->last_served, nbd->open.shown))
+    return;
+  sim_trace (sim, "client %d: forgets a discarded generation", client->index);
+  if (nbd->fate == GEN_LOST)
+    hosts_lost (sim, client);
+  last_served_update (&client->last_served, (struct gen_id){ 0, 0 }, 0);
+  if (!client->saving)
+    save (sim, client);
+}
+
 static void
 opened (struct sim *sim, struct client *client, struct nbd *nbd,
         const struct message *message)
@@ -544,7 +561,9 @@ opened (struct sim *sim, struct client *client, struct nbd *nbd,
   client->ask = ROUTE_ASK_NONE;
   if (message->error != 0 || !resize_fits (sim, client, nbd)) {
     nbd_hang_up (sim, nbd);
-    if (sim->model->hosts)
+    if (nbd->fate != GEN_VALID)
+      forget_generation (sim, client, nbd);
+    else if (sim->model->hosts)
       hosts_refused (sim, client, nbd);
     feed (sim, client, ROUTE_REFUSED, attempt);
     return;

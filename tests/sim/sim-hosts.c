@@ -9,8 +9,14 @@
  * the same machine may run on two hosts for a while.  Proxies restart with a
  * saved state of any age.
  *
- * The rule that is checked: once a client has written, clients that were
+ * The manager also stops the machine and releases the volume.  The machine then
+ * starts on any host, and may only read for a while.  A backup program reads on
+ * another host, and proxies without a program send requests of their own.
+ *
+ * The rules that are checked: once a client has written, clients that were
  * attached earlier get no successful replies, and their writes are not applied.
+ * A proxy without a program makes no node serve alone.  With overruled=resync,
+ * a fenced host's copy is kept in a snapshot, and does not stay diverged.
  */
 #include <assert.h>
 
@@ -38,6 +44,26 @@ host_event (const struct client *client, sim_handler *run)
   return (struct sim_event){
     .run = run, .node = -1, .a = (uint32_t) client->index, .b = client->life
   };
+}
+
+/* Do both nodes know of a holder?  If one does not, a program on any host can
+ * make that node serve alone.
+ */
+static bool
+is_held (const struct sim *sim)
+{
+  for (int i = 0; i < SIM_NODES; i++)
+    if (sim->nodes[i].disk.record.holder.host[0] == '\0')
+      return false;
+  return true;
+}
+
+/* Returns the value of overruled= in this run. */
+enum core_overruled
+hosts_overruled (const struct sim *sim)
+{
+  return sim->model->hosts && sim->options.seed % 2 == 0 ? OVERRULED_RESYNC
+                                                         : OVERRULED_KEEP;
 }
 
 /* --- the proxy's turn file ---------------------------------------------- */
@@ -86,12 +112,25 @@ hosts_step (struct sim *sim, struct client *client)
 
 /* --- the virtual machine ------------------------------------------------ */
 
+/* The session ends too, so that no answer to these requests arrives. */
+static void
+drop_requests (struct sim *sim, struct client *client)
+{
+  if (client->op_count == 0)
+    return;
+  load_dropped (sim, client);
+  proxy_forget (client);
+  if (client->live)
+    proxy_reopen (sim, client);
+}
+
 static void
 machine_attach (struct sim *sim, struct client *client)
 {
   struct host *host = host_of (client);
 
   assert (host->program == NULL);
+  drop_requests (sim, client); /* those of the proxy itself */
   host->pid = ++sim->pids;
   host->program = turns_attach (&host->turns,
                                 (struct program_id){ .pid = host->pid });
@@ -109,13 +148,10 @@ machine_leave (struct sim *sim, struct client *client)
     return;
   sim_trace (sim, "client %d: machine %llu ends", client->index,
              (unsigned long long) host->pid);
-  if (client->op_count > 0) {
-    load_dropped (sim, client);
-    proxy_forget (client);
-  }
   turns_detach (&host->turns, host->program, true);
   host->program = NULL;
-  host->runs = host->quiet = false;
+  drop_requests (sim, client);
+  host->runs = host->quiet = host->is_backup = false;
   hosts_step (sim, client);
 }
 
@@ -124,12 +160,41 @@ hosts_run (struct sim *sim, struct client *client)
 {
   if (!client->alive)
     return;
+  if (client->host.is_backup)
+    machine_leave (sim, client);
   if (host_of (client)->program == NULL)
     machine_attach (sim, client);
   sim_trace (sim, "client %d: machine %llu runs", client->index,
              (unsigned long long) client->host.pid);
   client->host.runs = true;
   client->host.quiet = false;
+}
+
+bool
+hosts_only_reads (const struct sim *sim, const struct client *client)
+{
+  return client->host.is_backup || sim->now_us < client->host.reads_until;
+}
+
+/* Does a proxy without a program send a request now?  It does so in each new
+ * generation.
+ */
+bool
+hosts_proxy_probes (const struct sim *sim, const struct client *client)
+{
+  return sim->phase == PHASE_RUN && sim->op_count < SIM_OPS / 2 &&
+    client->op_count == 0 && client->live &&
+    last_served_differs (&client->last_served, client->served);
+}
+
+/* The copy that served this host was discarded, and the other one differs. */
+void
+hosts_lost (struct sim *sim, struct client *client)
+{
+  turns_fence_all (&client->host.turns);
+  if (client->host.program != NULL && client->host.program->fenced)
+    machine_leave (sim, client);
+  hosts_step (sim, client);
 }
 
 /* Stops the virtual machine if it is fenced.  Fails the run if there was no
@@ -165,6 +230,7 @@ hosts_ask (struct sim *sim, struct client *client, struct core_open *open)
     ask.claim == EXPORT_CLAIM_FENCE;
   open->fence = ask.claim == EXPORT_CLAIM_FENCE;
   open->release = ask.claim == EXPORT_CLAIM_RELEASE;
+  open->idle = host->program == NULL;
   open->host[0] = (char) ('a' + client->index);
   sim->hosts.taking |= open->take;
 }
@@ -197,8 +263,8 @@ hosts_may_send (const struct client *client)
 {
   const struct host *host = &client->host;
 
-  return host->program != NULL && host->version == host->turns.version &&
-    turns_may_send (&host->turns, host->program);
+  return host->version == host->turns.version &&
+    (host->program == NULL || turns_may_send (&host->turns, host->program));
 }
 
 /* Records the turn (fencing token) with which OP is sent.  If the program has
@@ -209,9 +275,10 @@ hosts_may_send (const struct client *client)
 void
 hosts_sent (struct sim *sim, struct client *client, struct op *op)
 {
-  client->host.program->began = true;
+  if (client->host.program != NULL)
+    client->host.program->began = true;
   op->turn = client->host.turns.turn;
-  if (op->kind != OP_READ && op->kind != OP_FLUSH && op->turn > sim->hosts.sent)
+  if (op_writes (op) && op->turn > sim->hosts.sent)
     sim->hosts.sent = op->turn;
 }
 
@@ -220,11 +287,13 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
 {
   struct host *host = host_of (client);
   const struct turns *file;
+  bool was_backup = host->is_backup;
   uint32_t age = 0, i;
 
   turns_init (&host->turns, true);
   host->program = NULL;
-  host->runs = host->quiet = host->saving = false;
+  host->runs = host->quiet = host->saving = host->is_backup = false;
+  host->pid = was_backup ? 0 : host->pid;
   if (state_lost)
     host->file_count = 0;
   if (host->file_count == 0)
@@ -377,18 +446,24 @@ switch_on (struct sim *sim, const struct sim_event *event)
 }
 
 /* Without etcd, a host may be switched off only while both nodes are in sync.
- * Otherwise the other node could take over with an outdated copy.
+ * Otherwise the other node takes over with an outdated copy.  That is tried
+ * once in a run with overruled=resync, and writes may then be lost.
  */
 static bool
-may_switch_off (const struct sim *sim, const struct node *node)
+may_switch_off (struct sim *sim, const struct node *node)
 {
   struct core_view view;
 
   if (sim->model->arbiter == ARBITER_ETCD)
     return true;
   core_view (node->core, &view);
-  return view.linked &&
-    (view.state == STATE_PRIMARY || view.state == STATE_BACKUP);
+  if (view.linked)
+    return view.state == STATE_PRIMARY || view.state == STATE_BACKUP;
+  if (hosts_overruled (sim) == OVERRULED_KEEP || view.state != STATE_SOLO ||
+      sim->may_split)
+    return false;
+  sim->hosts.overruled = sim->may_split = true;
+  return true;
 }
 
 /* Fences the host OFF by switching it off.  The host TO takes the volume. */
@@ -415,6 +490,68 @@ fence_host (struct sim *sim, struct client *off, struct client *to)
   sim_after (sim, sim_delay (sim, 300 * SIM_MS), event);
 }
 
+/* Stops the machine and releases the volume, unless it is attached elsewhere.
+ */
+static void
+stop_machine (struct sim *sim, struct client *at, struct client *next)
+{
+  for (int i = 0; i < sim->client_count; i++)
+    if (i != at->index && sim->clients[i].host.program != NULL &&
+        !sim->clients[i].host.is_backup)
+      return;
+  if (at->op_count > 0 && !sim_chance (sim, 4))
+    return;
+  machine_leave (sim, at);
+  turns_claim (&at->host.turns, EXPORT_CLAIM_RELEASE);
+  hosts_step (sim, at);
+  sim->hosts.stopped_until = sim->now_us + sim_delay (sim, 600 * SIM_MS);
+  sim->hosts.next = next->index;
+}
+
+static bool
+is_in_sync (struct sim *sim)
+{
+  const char *why;
+
+  return check_converged (sim, &why);
+}
+
+/* Starts the stopped machine.  Like the plugin for Proxmox VE, the manager
+ * starts it on another host only while the nodes are in sync.
+ */
+static void
+start_machine (struct sim *sim)
+{
+  struct client *at = &sim->clients[sim->hosts.at];
+
+  if (at->alive && at->host.turns.claim == EXPORT_CLAIM_RELEASE)
+    turns_claim (&at->host.turns, EXPORT_CLAIM_WRITES);
+  if (at->alive)
+    hosts_step (sim, at);
+  if (is_in_sync (sim))
+    at = &sim->clients[sim->hosts.at = sim->hosts.next];
+  sim->hosts.stopped_until = 0;
+  if (!at->alive)
+    return;
+  at->host.reads_until = sim->now_us + sim_below (sim, 1000 * SIM_MS);
+  if (sim_chance (sim, 2))
+    turns_claim (&at->host.turns, EXPORT_CLAIM_TAKE);
+  hosts_run (sim, at);
+}
+
+/* Starts or ends a backup program on CLIENT's host. */
+static void
+toggle_backup (struct sim *sim, struct client *client)
+{
+  if (client->host.is_backup)
+    machine_leave (sim, client);
+  else if (client->alive && client->host.program == NULL &&
+           sim->phase == PHASE_RUN) {
+    hosts_run (sim, client);
+    client->host.is_backup = true;
+  }
+}
+
 static void
 manage (struct sim *sim, const struct sim_event *event)
 {
@@ -423,18 +560,25 @@ manage (struct sim *sim, const struct sim_event *event)
   uint64_t choice = sim_below (sim, 10);
 
   sim_after (sim, sim_delay (sim, MANAGER_US), *event);
-  /* Wait for the first write.  Until the volume has a holder, the nodes cannot
-   * tell which of two clients is newer.
+  if (to->host.is_backup ? choice < 3 || sim->phase != PHASE_RUN : choice == 0)
+    toggle_backup (sim, to);
+  if (sim->hosts.stopped_until != 0) {
+    if (sim->now_us >= sim->hosts.stopped_until || sim->phase != PHASE_RUN)
+      start_machine (sim);
+    return;
+  }
+  /* Until both nodes know of a holder, they cannot tell which of two machines
+   * is newer, so only one is started.
    */
-  if (sim->hosts.written == 0 || sim->phase != PHASE_RUN) {
-    if (at->alive && !at->host.runs)
+  if (sim->hosts.written == 0 || !is_held (sim) || sim->phase != PHASE_RUN) {
+    if (at->alive && (!at->host.runs || at->host.is_backup))
       hosts_run (sim, at);
     return;
   }
   if (!at->alive || at->hangs_until > sim->now_us || !to->alive ||
       to->hangs_until > sim->now_us)
     return;
-  if (!at->host.runs)
+  if (!at->host.runs || at->host.is_backup)
     hosts_run (sim, at);
   else if (choice < 4)
     migrate (sim, at, to);
@@ -446,6 +590,8 @@ manage (struct sim *sim, const struct sim_event *event)
     sim->hosts.at = to->index;
     hosts_run (sim, to);
   }
+  else if (choice < 9)
+    stop_machine (sim, at, sim_chance (sim, 2) ? at : to);
 }
 
 void
@@ -467,6 +613,8 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
   int i;
 
   if (record->both || sim->model->arbiter == ARBITER_ETCD ||
+      (nbd->open.idle && !nbd->open.take) ||
+      sim->clients[nbd->client].host.is_backup ||
       record->holder.client == nbd->open.client)
     return;
   for (i = 0; i < sim->client_count; i++)
@@ -478,6 +626,54 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
 
 /* --- checks ------------------------------------------------------------- */
 
+/* Checks that NODE has not begun to serve alone for a proxy without a program.
+ */
+static void
+check_not_promoted (struct sim *sim, const struct node *node,
+                    const struct nbd *nbd)
+{
+  const struct gen_record *record = core_record (node->core);
+
+  if (nbd->open.idle && !nbd->open.take && !record->both && !record->answered &&
+      record->history[0].client == nbd->open.client &&
+      record->history[0].session == nbd->open.session)
+    sim_fail (sim, "clients=one: %c serves alone for a proxy without clients",
+              'A' + node->index);
+}
+
+/* Does the answer to OP commit the pair to its generation?  While the volume
+ * has no holder, both nodes may answer reads alone.
+ */
+bool
+hosts_binds (const struct sim *sim, const struct op *op)
+{
+  return op_writes (op) || (!op->aside && is_held (sim));
+}
+
+/* Called if a run ends with diverged copies. */
+void
+hosts_check_diverged (struct sim *sim)
+{
+  const struct gen_record *a = core_record (sim->nodes[0].core);
+  const struct gen_record *b = core_record (sim->nodes[1].core);
+
+  if (hosts_overruled (sim) == OVERRULED_RESYNC && a->overrules != b->overrules)
+    sim_fail (sim, "clients=one: an overruled copy stays diverged");
+}
+
+/* Called before a resync writes to NODE's copy. */
+void
+hosts_check_overwrite (struct sim *sim, const struct node *node)
+{
+  const struct gen_record *record = core_record (node->core);
+
+  if (record->discarded.overruled && record->data == DATA_SYNCING &&
+      record->discarded.ids[0] == gen_current (record).id &&
+      node->disk.overruled != record->discarded.ids[0])
+    sim_fail (sim, "%c overwrites an overruled copy without a snapshot",
+              'A' + node->index);
+}
+
 void
 hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
                   const struct core_action *action)
@@ -486,6 +682,7 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
 
   nbd->turn = action->seq;
   nbd->fenced = action->reason == REASON_FENCED;
+  nbd->fate = core_fate (node->core, nbd->open.shown);
   if (action->error == 0 && nbd->open.take) {
     sim->hosts.taking = false;
     if (nbd->turn > sim->hosts.sent)
@@ -493,6 +690,7 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
   }
   if (action->error != 0)
     return;
+  check_not_promoted (sim, node, nbd);
   allow_split_if_other_client (sim, node, nbd);
   if (nbd->turn == nbd->open.turn)
     return;
@@ -527,7 +725,7 @@ hosts_equal (struct sim *sim)
 void
 hosts_check_local (struct sim *sim, struct node *node, const struct op *op)
 {
-  if (op->kind == OP_READ || op->kind == OP_FLUSH)
+  if (!op_writes (op))
     return;
   if (op->turn < node->written_turn && !sim->may_split)
     sim_fail (sim,
@@ -546,7 +744,7 @@ hosts_end_older (struct sim *sim, const struct op *op)
 {
   uint32_t i;
 
-  if (op->kind == OP_READ || op->kind == OP_FLUSH)
+  if (!op_writes (op))
     return;
   for (i = 0; i < sim->op_count; i++) {
     struct op *old = &sim->ops[i];
@@ -564,10 +762,13 @@ hosts_end_older (struct sim *sim, const struct op *op)
 void
 hosts_check_answer (struct sim *sim, struct op *op)
 {
-  bool writes = op->kind != OP_READ && op->kind != OP_FLUSH;
+  bool writes = op_writes (op);
   bool newer = op->turn > sim->hosts.written;
   bool has_etcd = sim->model->arbiter == ARBITER_ETCD;
 
+  op->stale = op->aside && !has_etcd;
+  if (op->aside)
+    return;
   if (op->turn != sim->hosts.written && !(newer && (writes || has_etcd)) &&
       op->invoked > sim->hosts.written_order && !sim->may_split) {
     if (writes || has_etcd)

@@ -135,7 +135,11 @@ new_op (struct sim *sim, struct client *client)
   int n;
 
   assert (number < SIM_OPS);
-  if (sim->phase == PHASE_READ && sim->read_next >= client->cells) {
+  if (sim->model->hosts && client->host.program == NULL) {
+    op->kind = OP_FLUSH; /* the proxy's own request, as in export-info.c */
+    op->aside = true;
+  }
+  else if (sim->phase == PHASE_READ && sim->read_next >= client->cells) {
     op->kind = OP_READ; /* so that the size counts */
     op->count = 1;
   }
@@ -148,13 +152,14 @@ new_op (struct sim *sim, struct client *client)
     sim->read_next += op->count;
   }
   else if (!choose_doubt (sim, client, op)) {
-    op->kind = choose_kind (sim);
+    op->kind = hosts_only_reads (sim, client) ? OP_READ : choose_kind (sim);
     choose_free_range (sim, client, op);
     if (op->kind != OP_READ && !proxy_has_room (client, op->count))
       op->kind = OP_FLUSH;
     if (op->kind == OP_FLUSH)
       op->first = op->count = 0;
   }
+  op->aside |= client->host.is_backup;
   op->client = client->index;
   op->client_life = client->life;
   if (op->kind == OP_READ || op->kind == OP_FLUSH)
@@ -248,6 +253,8 @@ may_issue (const struct sim *sim, const struct client *client)
     return false;
   if (client->cells == 0) /* it was never served */
     return false;
+  if (sim->model->hosts && client->host.program == NULL)
+    return hosts_proxy_probes (sim, client);
   if (sim->model->hosts && (!client->host.runs || client->host.quiet))
     return false;
   if (sim->phase == PHASE_READ)

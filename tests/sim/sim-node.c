@@ -538,6 +538,8 @@ node_start (struct sim *sim, struct node *node)
     .limit = node->disk.limit,
     .disabled = node->unable,
     .clients = sim->model->hosts ? CLIENTS_ONE : CLIENTS_ANY,
+    .overruled = hosts_overruled (sim),
+    .overruled_keep_ms = 1,
   };
   struct gen_record record;
 

@@ -131,12 +131,15 @@ on_local_done (struct sim *sim, const struct sim_event *event)
 {
   struct node *node = &sim->nodes[event->node];
   struct core_event done = { .type = EV_SNAPSHOT,
-                             .slot = SNAPSHOT_FOR_ME,
+                             .slot = event->b,
                              .seq = event->c };
 
   if (event->a == WIRE_SNAPSHOT_MAKE && is_writing (sim, node))
     sim_fail (sim, "%c writes while it makes a snapshot", 'A' + node->index);
-  done.error = apply_to_store (sim, node, event->c, event->a, false);
+  if (done.slot == SNAPSHOT_OVERRULED)
+    node->disk.overruled = event->c;
+  else
+    done.error = apply_to_store (sim, node, event->c, event->a, false);
   node_step (sim, node, &done);
 }
 
@@ -167,6 +170,7 @@ snapshot_act (struct sim *sim, struct node *node,
   struct sim_event event = node_event (node, on_local_done);
 
   event.a = encode_op (action->version, action->length);
+  event.b = action->slot;
   event.c = action->seq;
   if (action->version == WIRE_SNAPSHOT_MAKE && is_writing (sim, node))
     sim_fail (sim, "%c makes a snapshot while a write runs", 'A' + node->index);

@@ -332,6 +332,7 @@ poll_heal (struct sim *sim, uint64_t elapsed_ms)
   if (sim->model->force)
     admin_resolve (sim);
   else if ((sim->may_split || sim->model->split) && check_diverged (sim)) {
+    hosts_check_diverged (sim);
     enter (sim, PHASE_DONE);
     return;
   }
@@ -392,7 +393,7 @@ poll (struct sim *sim, const struct sim_event *event)
         snapshot_settled (sim)) {
       check_identical (sim);
       snapshot_check_end (sim);
-      if (!sim->model->split && !sim->old_served) {
+      if (!sim->model->split && !sim->old_served && !sim->hosts.overruled) {
         if (flush_mode (sim))
           flush_check_history (sim);
         else

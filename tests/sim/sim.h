@@ -115,6 +115,7 @@ struct disk {
   bool sync_failed;  /* once failed, for this process: for good */
   uint64_t rollback; /* noted; 0: none */
   uint64_t limit;    /* the same, of the volume's size */
+  uint64_t overruled; /* id of the snapshot of an overruled state */
   uint64_t slow_us;  /* added to each operation */
   bool cached;       /* a node with durability=flush has used it */
   uint32_t cells;    /* length of the data file */
@@ -348,6 +349,7 @@ struct nbd {
   uint32_t cells;      /* the size, then */
   uint64_t turn;       /* with clients=one: given by the node, then */
   bool fenced;         /* and refused permanently */
+  enum gen_fate fate;  /* of the generation that a refused client has shown */
   uint64_t given;      /* newest turn that a client had when it asked */
   uint32_t requests;   /* at the server */
   struct message *to_server, *to_server_tail;
@@ -368,11 +370,18 @@ struct op {
   int error;                    /* of the answer */
   bool stale;                   /* what a read has found does not count */
   uint64_t turn;                /* with clients=one */
+  bool aside; /* sent by a proxy on its own behalf, or by a backup program */
   uint32_t over;                /* order number; without an answer, it has not
                                    happened since; 0: it may yet */
   uint32_t *values;             /* of a read */
   uint64_t *durable[SIM_NODES]; /* cells that were durable there once */
 };
+
+static inline bool
+op_writes (const struct op *op)
+{
+  return op->kind != OP_READ && op->kind != OP_FLUSH;
+}
 
 /* An answer that is passed on when the state file is written. */
 struct late {
@@ -397,6 +406,8 @@ struct host {
   uint64_t pid;
   struct program *program; /* NULL: the machine is not attached here */
   bool runs, quiet;        /* and has requests, or is about to stop */
+  bool is_backup;          /* the program is not the machine, and only reads */
+  uint64_t reads_until;    /* the machine does not write before this time */
 };
 
 struct client {
@@ -657,6 +668,9 @@ struct sim {
     bool taking;               /* a client has asked to take it */
     uint64_t written; /* and one was answered, with this order number */
     uint32_t written_order;
+    uint64_t stopped_until; /* the machine runs nowhere until then */
+    int next;               /* where it is to start then */
+    bool overruled;         /* a fenced host may have lost writes */
   } hosts;
 
   /* sim-check.c */

@@ -81,10 +81,10 @@ issue (struct sim *sim, const struct step_arguments *arguments,
     slot++;
   if (slot == SIM_OUTSTANDING)
     sim_fail (sim, "too many requests of one client");
-  client->ops[slot] = number;
-  client->op_count++;
   if (sim->model->hosts && !client->host.runs)
     hosts_run (sim, client);
+  client->ops[slot] = number;
+  client->op_count++;
   if (client->proxied)
     proxy_begin (sim, client, slot);
   else {

@@ -72,7 +72,7 @@ struct route_config {
 };
 
 enum route_event_type {
-  ROUTE_START,         /* the first event */
+  ROUTE_START,         /* the first event, or: try all nodes at once */
   ROUTE_TICK,          /* route_deadline was reached */
   ROUTE_ACCEPTED,      /* result of OPEN: the node serves this session */
   ROUTE_REFUSED,       /* result of OPEN: the node does not serve */

@@ -175,21 +175,25 @@ turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
   turns->turn_seq = ++turns->change;
 }
 
-/* Fences the client processes that have read or written, and requests a new
- * fencing token (turn).  A process that has done neither cannot have outdated
- * data, so it continues with the new token.  turns.h describes the return
- * value.
+/* A process that has neither read nor written cannot have outdated data, so it
+ * continues with the new turn.
  */
-bool
-turns_fenced (struct turns *turns, uint64_t version)
+void
+turns_fence_all (struct turns *turns)
 {
-  if (version != turns->version || turns->turn == 0)
-    return false;
   for (uint32_t i = 0; i < TURNS_PROGRAMS; i++)
     if (program_is_known (&turns->programs[i]) && turns->programs[i].began)
       turns->programs[i].fenced = true;
   turns->change++;
   want_turn (turns);
+}
+
+bool
+turns_fenced (struct turns *turns, uint64_t version)
+{
+  if (version != turns->version || turns->turn == 0)
+    return false;
+  turns_fence_all (turns);
   return true;
 }
 

@@ -130,10 +130,13 @@ uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
  * the node does not use clients=one.
  */
 void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
-/* Records that a node permanently refused the proxy's turn (fencing token).
- * Fences all client processes of this proxy that have read or written.  VERSION
- * is what turns_ask returned for the refused handshake.  Returns false and does
- * nothing if VERSION is outdated or the proxy has no turn.
+/* Fences all client processes of this proxy that have read or written, and
+ * requests a new turn.
+ */
+void turns_fence_all (struct turns *turns);
+/* Calls turns_fence_all, because a node permanently refused the proxy's turn.
+ * VERSION is what turns_ask returned for the refused handshake.  Returns false
+ * and does nothing if VERSION is outdated or the proxy has no turn.
  */
 bool turns_fenced (struct turns *turns, uint64_t version);
 
