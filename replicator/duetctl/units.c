@@ -6,9 +6,11 @@
 #include <libnbd.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "clock.h"
+#include "conf/volumes.h"
 #include "create.h"
 #include "delete.h"
 #include "run.h"
@@ -16,7 +18,8 @@
 
 enum {
   POLL_MS = 100,
-  CONNECT_MS = 60000 /* how long to wait for the nodes to connect */
+  CONNECT_MS = 60000,       /* how long to wait for the nodes to connect */
+  FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
 
 static bool
@@ -59,6 +62,16 @@ enable_and_start (const char *node, const char *socket)
   return status == 0 ? run_job ("start", node) : status;
 }
 
+static bool
+is_disk_full (void)
+{
+  struct statvfs disk;
+
+  return statvfs (DATA_FOLDER, &disk) == 0 && disk.f_blocks > 0 &&
+    ((uint64_t) disk.f_bavail * disk.f_frsize < FULL_BYTES ||
+     (disk.f_files > 0 && disk.f_favail == 0));
+}
+
 int
 start_units (const char *name)
 {
@@ -70,6 +83,10 @@ start_units (const char *name)
   if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {
     if (enable_and_start (node, socket) == 0)
       status = EXIT_OK;
+    else if (is_disk_full ())
+      complain ("%s: its units do not start, and " DATA_FOLDER " is full.  "
+                "Make room there.",
+                name);
     else
       complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
                 name, name);
