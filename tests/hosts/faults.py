@@ -273,7 +273,7 @@ def wait_until_healed(world: World) -> None:
     world.were_full.clear()
     for guest in world.guests:
         guest.current_on = set(world.cluster.members)
-        guest.recovered_from = None
+        guest.recovered_from = guest.missing_on = None
     while world.leftovers:
         guest = world.leftovers.pop()
         with world.attempt("delete the failed clone %s" % guest, guest.owner):

@@ -36,7 +36,8 @@ def move_config(world: World, guest: Guest) -> None:
 def new_guest(world: World, at: Member, vmid: int, volid: str,
               mib: int) -> Guest:
     return Guest(vmid, at, volid, mib, Content(),
-                 world.current_for_new_data(at), world.chance(0.3))
+                 world.current_for_new_data(at), world.chance(0.3),
+                 missing_on=None if at.peer.is_up else at.peer)
 
 
 def activate(world: World, guest: Guest, at: Member,

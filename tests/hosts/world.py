@@ -18,6 +18,7 @@ from workload import Workload
 LINK = "link|not connected"
 SPACE = "space|room|full"
 OUTDATED = "outdated|overruled|diverged"
+MISSING = "no such volume"
 RESYNC = "in ?sync|resync|up to date|compared"
 
 
@@ -45,6 +46,7 @@ class Guest:
     is_holder: bool = False     # false from a migration until the first write
     was_running: bool = False   # when its host went down
     recovered_from: Optional[Member] = None     # until the pair is in sync
+    missing_on: Optional[Member] = None     # was away when the disk was created
 
     def __str__(self) -> str:
         return str(self.vmid)
@@ -84,6 +86,8 @@ class World:
 
     def must_work(self, guest: Guest, at: Member) -> bool:
         """True if AT certainly reaches a current copy that has room."""
+        if at is guest.missing_on:
+            return False
         if self.cluster.is_connected():
             return not self.has_full_disk() or bool(guest.current_on)
         return at in guest.current_on
@@ -108,8 +112,10 @@ class World:
         found = []
         if self.cluster.is_link_cut and at.peer.is_up:
             found.append(LINK)
-        if self.has_full_disk():
+        if self.were_full:      # a failed node waits before it returns
             found.append(SPACE)
+        if guest and at is guest.missing_on:
+            found.append(MISSING)
         if guest and (not self.must_work(guest, at)
                       or guest.recovered_from is at):
             found += [OUTDATED, RESYNC]

@@ -236,6 +236,21 @@ sub socket_of { return "/run/duetproxy/$_[0].sock" }
 
 sub volume_exists { return -e "/etc/duet/$_[0].conf" }
 
+sub check_exists {
+    my ($name) = @_;
+    die "$name: there is no such volume on this host.  If the volume was "
+        . "created while this host was away, it arrives within a minute after "
+        . "both hosts are running.\n"
+        if !volume_exists($name);
+}
+
+# Returns the status of the volume's node on this host.
+sub status_of {
+    my ($name) = @_;
+    check_exists($name);
+    return duetctl_json('status', $name);
+}
+
 sub export_of {
     my ($snapshot) = @_;
     return defined($snapshot) ? "snapshot/$snapshot" : '';
@@ -315,7 +330,7 @@ sub list_images {
 sub volume_size_info {
     my ($class, $scfg, $storeid, $volname, $timeout) = @_;
     my ($base, $format) = ($class->parse_volname($volname))[3, 6];
-    my $status = duetctl_json('status', $class->volume($volname));
+    my $status = status_of($class->volume($volname));
     my $size = $status->{size_bytes};
     $size = int($base ? bytes_in_image($size) : $size);
     return $size if !wantarray;
@@ -561,7 +576,7 @@ sub take_over {
 sub make_usable {
     my ($name, $vmid) = @_;
     my $peer = peer();
-    my $status = duetctl_json('status', $name);
+    my $status = status_of($name);
     # The node may notice a moment later than the cluster that the host is off.
     for (1 .. 50) {
         last if $peer->{is_online} || !$status->{peer}->{connected};
@@ -588,6 +603,15 @@ sub make_usable {
     return $status;
 }
 
+# Like make_usable, for commands that the local node runs on its own copy.
+sub make_changeable {
+    my ($name, $vmid) = @_;
+    my $status = make_usable($name, $vmid);
+    die "$name: the copy of this host is unusable ($status->{reason}).  Repair "
+        . "it, or move guest $vmid to the other host.\n"
+        if $status->{state} eq 'failed';
+}
+
 # True if the guest runs on this host, or is about to.  During a live migration,
 # the guest belongs to the source.  Without a quorum, the list of guests may be
 # outdated.
@@ -605,8 +629,7 @@ sub activate_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
     my ($vmid, $is_base) = ($class->parse_volname($volname))[2, 5];
     my $name = $class->volume($volname);
-    die "$name: there is no such volume on this host\n"
-        if !volume_exists($name);
+    check_exists($name);
     start_unit("duetproxy\@$name.socket");
     return 1 if defined($snapshot);
     my $status = make_usable($name, $vmid);
@@ -713,7 +736,7 @@ sub volume_resize {
     my ($vmid, $base) = ($class->parse_volname($volname))[2, 3];
     my $name = $class->volume($volname);
     my $node = $running ? qemu_node($vmid, $name) : undef;
-    make_usable($name, $vmid);
+    make_changeable($name, $vmid);
     # qemu-img writes to a linked clone, which would fence a running guest.
     check_unused_on_peer($name) if $base && !$running;
     die "$name cannot grow while it is mounted, because the kernel has no "
@@ -822,7 +845,7 @@ sub reconnect_qemu {
 sub volume_snapshot {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
-    make_usable($name, ($class->parse_volname($volname))[2]);
+    make_changeable($name, ($class->parse_volname($volname))[2]);
     duetctl('snapshot', 'create', $snapshot, $name);
     return undef;
 }
@@ -865,7 +888,7 @@ sub volume_snapshot_rollback {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
     my $vmid = ($class->parse_volname($volname))[2];
-    make_usable($name, $vmid);
+    make_changeable($name, $vmid);
     $class->deactivate_volume($storeid, $scfg, $volname);
     wait_until(sub { !client_count($name) })
         or die "$name is in use on this host.  Stop its guest first.\n";
