@@ -149,6 +149,7 @@ void check_map (struct sim *sim);
 void check_durable (struct sim *sim, int node, uint32_t cell, uint32_t tag);
 void check_action (struct sim *sim, struct node *node,
                    const struct core_action *action);
+void check_write_accepted (struct sim *sim, struct gen_id gen);
 void check_accepted (struct sim *sim, int node, struct gen_id gen);
 void check_record (struct sim *sim, int node, const struct gen_record *record);
 void check_begin (struct sim *sim, const struct gen_record *record);

@@ -169,9 +169,10 @@ check_void (struct sim *sim, int node, const struct gen_record *record)
   if (newest == NULL && peer->history_count > 1)
     newest = find_gen (sim, peer->history[1].gen);
   for (i = 0; i < sim->gen_count; i++)
-    if ((sim->gens[i].acked_by == node ||
+    if (((sim->gens[i].acked_by == node && !sim->hosts.overruled) ||
          (sim->gens[i].acked_by >= 0 &&
           gen_knows (record, sim->gens[i].gen))) &&
+        (sim->gens[i].written || !sim->model->hosts) &&
         !descends (newest, &sim->gens[i]))
       sim_fail (sim,
                 "I1: %c gives up its copy, in which generation %llu.%llx"
@@ -342,6 +343,13 @@ check_accepted (struct sim *sim, int node, struct gen_id gen)
                 'A' + sim->gens[i].acked_by,
                 (unsigned long long) sim->gens[i].gen.epoch,
                 (unsigned long long) sim->gens[i].gen.id & 0xffff);
+}
+
+/* Called after check_accepted if the answer is that of a write. */
+void
+check_write_accepted (struct sim *sim, struct gen_id gen)
+{
+  find_gen (sim, gen)->written = true;
 }
 
 /* Has a node alone answered, or may yet answer, and no client knows of

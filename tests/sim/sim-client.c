@@ -377,6 +377,8 @@ pass_on (struct sim *sim, struct client *client, const struct late *late)
   if (late->error == 0 &&
       (!sim->model->hosts || hosts_binds (sim, &sim->ops[late->op])))
     check_accepted (sim, late->node, late->gen);
+  if (late->error == 0 && op_writes (&sim->ops[late->op]))
+    check_write_accepted (sim, late->gen);
   load_answered (sim, client, late->op, late->error, late->tags);
 }
 

@@ -207,8 +207,11 @@ fence (struct sim *sim, struct client *client)
     return;
   sim_trace (sim, "client %d: machine %llu is fenced", client->index,
              (unsigned long long) client->host.pid);
-  if (sim->hosts.sent <= client->host.shown && !sim->hosts.taking &&
-      !sim->may_split)
+  /* Two solo nodes may have given the same turn to a backup program and to the
+   * machine.
+   */
+  if (sim->hosts.sent + client->host.is_backup <= client->host.shown &&
+      !sim->hosts.taking && !sim->may_split)
     sim_fail (sim, "clients=one: client %d is fenced, and nobody has written",
               client->index);
   machine_leave (sim, client);
@@ -296,6 +299,10 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
   host->pid = was_backup ? 0 : host->pid;
   if (state_lost)
     host->file_count = 0;
+  /* A node without a holder accepts a proxy that has lost its state file. */
+  if (state_lost && client->life > 1 && !is_held (sim) &&
+      sim->model->arbiter != ARBITER_ETCD)
+    sim->may_split = true;
   if (host->file_count == 0)
     return;
   /* Sometimes the host was restored from a backup, with an older turn file. */
@@ -537,6 +544,7 @@ start_machine (struct sim *sim)
   if (sim_chance (sim, 2))
     turns_claim (&at->host.turns, EXPORT_CLAIM_TAKE);
   hosts_run (sim, at);
+  hosts_step (sim, at);
 }
 
 /* Starts or ends a backup program on CLIENT's host. */
@@ -604,6 +612,10 @@ hosts_begin (struct sim *sim)
 /* Allows a split brain in this run if the solo NODE accepts a client other than
  * the holder, while the holder's proxy could still make the other node solo.
  * Only etcd prevents that.
+ *
+ * The same applies if the volume has no holder, and the machine is accepted in
+ * a generation that is open to all clients.  The machine may begin a write
+ * there, get no answer, and make the other node solo.
  */
 static void
 allow_split_if_other_client (struct sim *sim, const struct node *node,
@@ -617,6 +629,9 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
       sim->clients[nbd->client].host.is_backup ||
       record->holder.client == nbd->open.client)
     return;
+  if (record->holder.host[0] == '\0' && record->history[0].client == 0 &&
+      !gen_id_equal (nbd->open.shown, gen_current (record)))
+    sim->may_split = true;
   for (i = 0; i < sim->client_count; i++)
     if (sim->clients[i].id == record->holder.client &&
         gen_knows (&sim->nodes[1 - node->index].disk.record,
@@ -770,14 +785,14 @@ hosts_check_answer (struct sim *sim, struct op *op)
   if (op->aside)
     return;
   if (op->turn != sim->hosts.written && !(newer && (writes || has_etcd)) &&
-      op->invoked > sim->hosts.written_order && !sim->may_split) {
-    if (writes || has_etcd)
+      op->invoked > sim->hosts.written_order) {
+    if ((writes || has_etcd) && !sim->may_split)
       sim_fail (sim,
                 "clients=one: op %u of turn %llu is answered, and a client with"
                 " turn %llu had written before",
                 (uint32_t) (op - sim->ops) + 1, (unsigned long long) op->turn,
                 (unsigned long long) sim->hosts.written);
-    op->stale = true;
+    op->stale = !writes;
   }
   if (writes && op->turn > sim->hosts.written) {
     sim->hosts.written = op->turn;

@@ -677,6 +677,7 @@ struct sim {
   uint32_t differing[SIM_REGIONS]; /* cells that differ */
   uint8_t differs[SIM_CELLS];
   struct seen_gen {
+  bool written; /* a client has got the answer to a write */
     struct gen_id gen;
     uint32_t kind; /* enum gen_kind */
     struct seen_gen *parent;

@@ -81,6 +81,11 @@ assert_same (const struct gen_record *a, const struct gen_record *b)
   }
   ck_assert_mem_eq (&a->holder, &b->holder, sizeof a->holder);
   ck_assert_int_eq (a->holder_pending, b->holder_pending);
+  ck_assert_int_eq (a->overrules, b->overrules);
+  ck_assert_int_eq (a->discarded.same_data, b->discarded.same_data);
+  ck_assert_int_eq (a->discarded.overruled, b->discarded.overruled);
+  ck_assert_mem_eq (a->discarded.ids, b->discarded.ids,
+                    sizeof a->discarded.ids);
 }
 
 /* Make the checksum right again after a change. */
@@ -139,6 +144,10 @@ START_TEST (what_is_written_is_read)
                                              .host = "alpha",
                                              .fenced = "beta" };
       record.holder_pending = (flags & 3) == 3;
+      record.overrules = (flags & 2) != 0;
+      record.discarded.same_data = (flags & 4) != 0;
+      record.discarded.overruled = (flags & 8) != 0;
+      record.discarded.ids[flags % GEN_DISCARDED] = flags & 16;
       meta_encode (&record, 1 + flags, slot);
       ck_assert_int_eq (meta_decode (slot, &read, &sequence), META_OK);
       ck_assert_uint_eq (sequence, 1 + flags);
@@ -206,7 +215,8 @@ START_TEST (strange_values_are_refused)
   } cases[] = {
     { 8, 2, META_BAD_VERSION },   /* version */
     { 8, 0, META_BAD_VALUE },     /* version 0 never was */
-    { 13, 2, META_BAD_VERSION },  /* features */
+    { 13, 4, META_BAD_VERSION },  /* features */
+    { 13, 2, META_BAD_VALUE },    /* a fork, but its fields are empty */
     { 13, 1, META_BAD_VALUE },    /* a holder, but nothing is told of it */
     { 12, 128, META_BAD_VALUE },  /* unreadable, but no range is there */
     { 12, 1, META_BAD_VALUE },    /* an attempt, but none is there */
@@ -240,7 +250,9 @@ START_TEST (strange_values_are_refused)
     { 1408, 1, META_BAD_VALUE }, /* a disk without its feature */
     { 1816, 1, META_BAD_VALUE }, /* a holder without its feature */
     { 1912, 1, META_BAD_VALUE }, /* the same */
-    { 1916, 1, META_BAD_VALUE }, /* reserved */
+    { 1916, 1, META_BAD_VALUE }, /* a fork without its feature */
+    { 1920, 1, META_BAD_VALUE }, /* the same */
+    { 2048, 1, META_BAD_VALUE }, /* reserved */
     { 2160, 1, META_BAD_VALUE }, /* unreadable without its feature */
     { 4091, 1, META_BAD_VALUE }, /* reserved */
   };
