@@ -247,8 +247,7 @@ def rollback(world: World, guest: Guest) -> None:
         at.call("volume_rollback_is_possible", guest.volid, name)
         at.call("volume_snapshot_rollback", guest.volid, name)
         guest.content = Content(saved.content)
-        if guest.base:          # a qcow2 image contains its size
-            guest.mib = saved.mib
+        guest.mib = saved.mib
     start(world, guest)
 
 
