@@ -12,7 +12,7 @@ from content import Content
 from rules import Broken, Refused, wait_for
 from vm import VM
 from workload import MIB, Workload
-from world import RESYNC, Guest, Snapshot, World
+from world import NO_SNAPSHOT, RESYNC, Guest, Snapshot, World
 
 GUESTS_MIN, GUESTS_MAX = 3, 6
 SNAPSHOTS_MAX = 3
@@ -224,7 +224,7 @@ def snapshot_cause(world: World, at: Member, saved: Snapshot) -> str:
     """A node loses its snapshots if its disk is full, and does not get those
     that were created in its absence."""
     reachable = world.cluster.members if world.cluster.is_connected() else [at]
-    return "" if saved.stored_on & set(reachable) else "snapshot"
+    return "" if saved.stored_on & set(reachable) else NO_SNAPSHOT
 
 
 def delete_snapshot(world: World, guest: Guest) -> None:

@@ -19,6 +19,7 @@ LINK = "link|not connected"
 SPACE = "space|room|full"
 OUTDATED = "outdated|overruled|diverged"
 MISSING = "no such volume"
+NO_SNAPSHOT = "no (such )?snapshot|lost its snapshot|export not available"
 RESYNC = "in ?sync|resync|up to date|compared"
 
 

@@ -875,9 +875,14 @@ sub volume_snapshot_info {
 # Proxmox VE calls this for all disks, before it stops and locks the guest.
 sub volume_rollback_is_possible {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
-    my $snapshots = $class->volume_snapshot_info($scfg, $storeid, $volname);
+    check_exists($class->volume($volname));
+    my $list = duetctl_json('snapshot', 'list', $class->volume($volname));
+    my @found = grep { $_->{name} eq $snapshot } @{ $list->{snapshots} };
     die "$volname has no snapshot '$snapshot'.  Select another snapshot.\n"
-        if !$snapshots->{$snapshot};
+        if !@found;
+    die "$volname has lost its snapshot '$snapshot', for example because a "
+        . "disk was full.  Select another snapshot.\n"
+        if !grep { ($_ // '') eq 'kept' } map { @$_{qw(state peer)} } @found;
     return 1;
 }
 
