@@ -247,7 +247,7 @@ enum wire_ability {
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {
-  WIRE_OVERRULES = 1,       /* gen_record.overrules of the sender */
+  WIRE_OVERRULES = 1,        /* gen_record.overrules of the sender */
   WIRE_CAN_BE_OVERRULED = 2, /* the sender has overruled=resync */
 };
 

@@ -375,8 +375,9 @@ status_json (const struct engine_status *status)
     space_json (status), "unreadable", unreadable_json (status), "clients",
     clients_json (status, true), "exclusive", (int) view->exclusive, "holder",
     holder_json (status), "active_clients", clients_json (status, false),
-    "idle_connections", number_json (status->idle_connections), "written_alone", (int) gen_written_alone (record), "overrules", (int) record->overrules, "snapshots",
-    "count", (json_int_t) status->snapshots, "lost",
+    "idle_connections", number_json (status->idle_connections), "written_alone",
+    (int) gen_written_alone (record), "overrules", (int) record->overrules,
+    "snapshots", "count", (json_int_t) status->snapshots, "lost",
     (json_int_t) status->snapshots_lost, "disk_bytes",
     (json_int_t) status->snapshot_bytes, "rollback",
     view->rollback != 0 ? status->rollback : NULL);

@@ -166,8 +166,9 @@ show_hosts (FILE *out, const json_t *hosts)
   const json_t *host;
   size_t i;
 
-  json_array_foreach (hosts, i, host)
+  json_array_foreach (hosts, i, host) {
     show_host (out, host);
+  }
   if (holder != NULL)
     fprintf (out, "  The holder is %s.\n", holder);
 }

@@ -22,8 +22,8 @@ start_proxy state="$dir/proxy.state"
 nbdsh "$proxy_uri" 'h.pwrite(b"x" * 4096, 0)'
 wait_insync
 
-# share_and_fill NAME: the node is suspended meanwhile, so that it cannot get new
-# blocks for its metadata before the disk is full.
+# share_and_fill NAME: the node is suspended meanwhile, so that it cannot get
+# new blocks for its metadata before the disk is full.
 share_and_fill ()
 {
   kill -STOP "${pid[$1]}"

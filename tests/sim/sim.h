@@ -111,15 +111,15 @@ struct disk {
   struct meta_count count;      /* written with the map */
   uint64_t bad[SIM_CELLS / 64]; /* cells that cannot be read */
   bool fail_read, fail_write, fail_space, fail_sync, fail_meta;
-  bool shared;       /* with fail_space, the metadata finds no room either */
-  bool sync_failed;  /* once failed, for this process: for good */
-  uint64_t rollback; /* noted; 0: none */
-  uint64_t limit;    /* the same, of the volume's size */
+  bool shared;        /* with fail_space, the metadata finds no room either */
+  bool sync_failed;   /* once failed, for this process: for good */
+  uint64_t rollback;  /* noted; 0: none */
+  uint64_t limit;     /* the same, of the volume's size */
   uint64_t overruled; /* id of the snapshot of an overruled state */
-  uint64_t slow_us;  /* added to each operation */
-  bool cached;       /* a node with durability=flush has used it */
-  uint32_t cells;    /* length of the data file */
-  uint32_t room;     /* and the most that it can have */
+  uint64_t slow_us;   /* added to each operation */
+  bool cached;        /* a node with durability=flush has used it */
+  uint32_t cells;     /* length of the data file */
+  uint32_t room;      /* and the most that it can have */
 };
 
 /* A snapshot of a node's disks (sim-restore.c). */
@@ -367,11 +367,11 @@ struct op {
   uint32_t invoked, answered; /* order numbers, 0: never; invoked: sent for
                                  the first time */
   uint32_t sends;
-  int error;                    /* of the answer */
-  bool stale;                   /* what a read has found does not count */
-  uint64_t turn;                /* with clients=one */
-  bool aside; /* sent by a proxy on its own behalf, or by a backup program */
-  uint32_t over;                /* order number; without an answer, it has not
+  int error;     /* of the answer */
+  bool stale;    /* what a read has found does not count */
+  uint64_t turn; /* with clients=one */
+  bool aside;    /* sent by a proxy on its own behalf, or by a backup program */
+  uint32_t over; /* order number; without an answer, it has not
                                    happened since; 0: it may yet */
   uint32_t *values;             /* of a read */
   uint64_t *durable[SIM_NODES]; /* cells that were durable there once */
@@ -677,7 +677,7 @@ struct sim {
   uint32_t differing[SIM_REGIONS]; /* cells that differ */
   uint8_t differs[SIM_CELLS];
   struct seen_gen {
-  bool written; /* a client has got the answer to a write */
+    bool written; /* a client has got the answer to a write */
     struct gen_id gen;
     uint32_t kind; /* enum gen_kind */
     struct seen_gen *parent;

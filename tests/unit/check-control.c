@@ -177,6 +177,7 @@ START_TEST (status_has_the_keys_and_values)
     " \"holder\": {\"host\": \"alpha\", \"since\": 1700000002,"
     "  \"turn\": 3, \"fenced\": null},"
     " \"active_clients\": [\"192.0.2.7\"], \"idle_connections\": 0,"
+    " \"written_alone\": false, \"overrules\": false,"
     " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0, "
     "\"rollback\": null}}",
     0, NULL);
