@@ -96,10 +96,10 @@ start_units (const char *name)
   return status;
 }
 
-/* Connects to the volume once through this machine's proxy, so that the proxy
- * learns which copies are current and can fail over to either node.  A proxy's
- * first connection requires both nodes to be up (docs/architecture.md, "Who may
- * serve").
+/* Connects to the volume once through this machine's proxy.  That selects the
+ * first primary, which snapshots and resizes need.  With clients=any, the proxy
+ * also needs this connection before it can fail over (docs/architecture.md,
+ * "Who may serve").
  */
 static void
 use_once (const char *name)

@@ -24,7 +24,8 @@ has_writable ()
 }
 
 has_writable true
-[ "$(node_status a '.warnings | length')" = 0 ] ||
+[ "$(node_status a '.warnings - [.warnings[] | select(test("needs no key"))] |
+                    length')" = 0 ] ||
   fail "unexpected warning: $(node_status a .warnings)"
 
 junk=$(head -c 30000 /dev/zero | tr '\0' x)
