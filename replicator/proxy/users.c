@@ -130,11 +130,10 @@ is_idle_flag_stale (const struct proxy *proxy)
 {
   const struct session *session = &proxy->session;
 
-  if (!proxy->live || !proxy->has_answer || proxy_is_fresh (proxy))
+  if (!proxy->live || !proxy->has_answer || proxy_is_fresh (proxy) ||
+      !session->info.description.knows_idle)
     return false;
-  if (session->ask.idle)
-    return proxy->users > 0;
-  return session->info.description.knows_idle && is_idle (proxy);
+  return session->ask.idle ? proxy->users > 0 : is_idle (proxy);
 }
 
 bool
