@@ -163,8 +163,12 @@ check_void (struct sim *sim, int node, const struct gen_record *record)
   const struct seen_gen *newest = find_gen (sim, gen_current (peer));
   uint32_t i;
 
-  if (sim->model->force || (record->discarded.overruled && peer->overrules))
+  if (sim->model->force)
     return;
+  if (record->discarded.overruled && peer->overrules) {
+    sim->hosts.overruled = true;
+    return;
+  }
   /* The peer may be about to write a newer one down. */
   if (newest == NULL && peer->history_count > 1)
     newest = find_gen (sim, peer->history[1].gen);

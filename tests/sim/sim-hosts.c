@@ -624,6 +624,12 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
   const struct gen_record *record = core_record (node->core);
   int i;
 
+  /* A switchover that the peer has missed does not count as idle. */
+  if (!record->both && record->idle > 0 &&
+      record->history[record->idle].kind == GEN_SWITCH &&
+      !gen_knows (&sim->nodes[1 - node->index].disk.record,
+                  record->history[record->idle].gen))
+    sim->may_split = true;
   if (record->both || sim->model->arbiter == ARBITER_ETCD ||
       (nbd->open.idle && !nbd->open.take) ||
       sim->clients[nbd->client].host.is_backup ||
