@@ -158,7 +158,7 @@ help ()
   env "${preload[@]}" "$NBDKIT" "$@"
 }
 for plugin in "$DUET" "$DUETPROXY"; do
-  help "$plugin" --help | grep -q '^http-expose=yes|no ' ||
+  help "$plugin" --help | grep '^http-expose=yes|no ' > /dev/null ||
     fail "no parameters in the help of $plugin"
 done
 

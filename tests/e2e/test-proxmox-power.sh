@@ -36,7 +36,10 @@ warning='is degraded'
 does alpha volume_snapshot conf shop vm-200-disk-1 alone
 does alpha volume_snapshot_rollback conf shop vm-200-disk-2 empty
 use alpha vm-200-disk-2 'read -P 0 0 1M'
-warning='^ssh: ' does alpha free_image shop conf vm-200-disk-3
+# ssh complains, unless it still shares a connection from before the failure.
+plugin alpha free_image shop conf vm-200-disk-3 || fail "$(cat "$dir/says")"
+[ ! -e "$(root_of alpha)/var/lib/duet/vm-200-disk-3.img" ] ||
+  fail 'the disk was not deleted'
 does alpha volume_resize conf shop $disk 33554432 0
 use alpha $disk 'write -P 6 31M 1M'
 warning=
