@@ -461,7 +461,9 @@ note_rollback (struct snapshots *snapshots, uint64_t id, uint64_t limit)
   uint64_t free_bytes;
   uint32_t i = snapshot_number (snapshots, id);
 
-  if (id != 0 && id != before && snapshots->any && i < snapshots->count) {
+  /* If only the peer has the snapshot, the necessary space is unknown. */
+  if (id != 0 && id != before && snapshots->any && i < snapshots->count &&
+      snapshot_is_alive (snapshots->all[i])) {
     snapshots_nearly_full (snapshots, &free_bytes);
     if (rollback_bytes (snapshots, i) > free_bytes) {
       errno = ENOSPC;

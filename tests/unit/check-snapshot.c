@@ -414,6 +414,9 @@ START_TEST (a_missing_file)
   assert_lost (1, ENOENT);
   reopen ();
   assert_lost (1, ENOENT);
+  /* The peer may still have the snapshot, so a rollback is possible. */
+  ck_assert_int_eq (make (4), 0);
+  ck_assert_int_eq (snapshots_set_rollback (all_snapshots (), 1, 0), 0);
 }
 END_TEST
 
