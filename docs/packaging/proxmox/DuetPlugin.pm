@@ -875,14 +875,19 @@ sub volume_snapshot_info {
 # Proxmox VE calls this for all disks, before it stops and locks the guest.
 sub volume_rollback_is_possible {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
-    check_exists($class->volume($volname));
-    my $list = duetctl_json('snapshot', 'list', $class->volume($volname));
+    my $name = $class->volume($volname);
+    my $is_connected = status_of($name)->{peer}->{connected};
+    my $list = duetctl_json('snapshot', 'list', $name);
     my @found = grep { $_->{name} eq $snapshot } @{ $list->{snapshots} };
     die "$volname has no snapshot '$snapshot'.  Select another snapshot.\n"
         if !@found;
+    return 1 if grep { $_->{here} && $_->{state} eq 'kept' } @found;
     die "$volname has lost its snapshot '$snapshot', for example because a "
         . "disk was full.  Select another snapshot.\n"
-        if !grep { ($_ // '') eq 'kept' } map { @$_{qw(state peer)} } @found;
+        if !grep { ($_->{peer} // '') eq 'kept' } @found;
+    die "$volname has no snapshot '$snapshot' on this host, and the other host "
+        . "is not connected.  Start that host, or repair the link.\n"
+        if !$is_connected;
     return 1;
 }
 
