@@ -165,7 +165,8 @@ check_void (struct sim *sim, int node, const struct gen_record *record)
 
   if (sim->model->force)
     return;
-  if (record->discarded.overruled && peer->overrules) {
+  if (record->discarded.overruled &&
+      (peer->overrules || sim->hosts.overruled)) {
     sim->hosts.overruled = true;
     return;
   }

@@ -704,6 +704,12 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
   nbd->turn = action->seq;
   nbd->fenced = action->reason == REASON_FENCED;
   nbd->fate = core_fate (node->core, nbd->open.shown);
+  /* Only the node that has discarded a generation can report that, so the proxy
+   * must reach that node in the end.
+   */
+  if (sim->phase != PHASE_RUN && action->reason == REASON_CLIENT_KNOWS_BETTER &&
+      sim->nodes[1 - node->index].disk.record.discarded.ids[0] != 0)
+    sim->clients[nbd->client].cut_until[1 - node->index] = 0;
   if (action->error == 0 && nbd->open.take) {
     sim->hosts.taking = false;
     if (nbd->turn > sim->hosts.sent)
