@@ -605,6 +605,11 @@ manage (struct sim *sim, const struct sim_event *event)
 void
 hosts_begin (struct sim *sim)
 {
+  /* Only the node that has discarded a generation can report that, so proxies
+   * must reach both nodes in the end.
+   */
+  if (sim->model->arbiter != ARBITER_ETCD)
+    sim->cut_for_good = -1;
   sim_after (sim, sim_below (sim, 20 * SIM_MS),
              (struct sim_event){ .run = manage, .node = -1 });
 }
@@ -704,12 +709,6 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
   nbd->turn = action->seq;
   nbd->fenced = action->reason == REASON_FENCED;
   nbd->fate = core_fate (node->core, nbd->open.shown);
-  /* Only the node that has discarded a generation can report that, so the proxy
-   * must reach that node in the end.
-   */
-  if (sim->phase != PHASE_RUN && action->reason == REASON_CLIENT_KNOWS_BETTER &&
-      sim->nodes[1 - node->index].disk.record.discarded.ids[0] != 0)
-    sim->clients[nbd->client].cut_until[1 - node->index] = 0;
   if (action->error == 0 && nbd->open.take) {
     sim->hosts.taking = false;
     if (nbd->turn > sim->hosts.sent)
