@@ -280,7 +280,7 @@ struct engine_status {
   /* True if that entry of "clients" is a proxy without a client of its own. */
   bool clients_idle[ENGINE_CLIENTS];
   uint32_t client_count;
-  uint32_t idle_connections; /* connections of idle proxies */
+  uint32_t idle_connections; /* of idle proxies, or ended by the node */
   /* Number of snapshots on this node, and how many of them are lost. */
   uint32_t snapshots, snapshots_lost;
   uint64_t snapshot_bytes; /* disk space of this node's snapshots */

@@ -204,6 +204,7 @@ engine_close (struct engine_conn *conn)
   pthread_mutex_lock (&engine->lock);
   atomic_store (&conn->open, false);
   conn->idle = false;
+  conn->ended_ms = 0;
   engine_step_locked (engine, &event);
   engine->free_conns[engine->free_conn_count++] = conn->slot;
   engine_unlock_and_send (engine);

@@ -185,7 +185,8 @@ struct engine_conn {
   uint64_t turn;
   /* The client's name as shown in the status output; empty if it is unknown. */
   char client[ENGINE_CLIENT];
-  bool idle; /* the client is a proxy without a client of its own */
+  uint64_t ended_ms; /* when the core ended the connection; 0: it has not */
+  bool idle;         /* the client is a proxy without a client of its own */
   /* The remaining fields are for a connection to a snapshot.  Such a connection
    * is allocated separately, not in engine->conns.
    */

@@ -314,6 +314,18 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
     warn (status, REASON_CLIENTS_NOT_ONE);
 }
 
+/* Has CONN's client missed that the node ended the connection?  A proxy with
+ * clients notices that at its next heartbeat.  But if the network was down when
+ * the proxy closed the connection, it stays open here until TCP gives up.
+ */
+static bool
+is_stale (const struct engine_conn *conn)
+{
+  enum { NOTICE_MS = 1500 };
+
+  return conn->ended_ms != 0 && engine_now_ms () >= conn->ended_ms + NOTICE_MS;
+}
+
 /* Lists the connected clients in STATUS.  A client with several connections is
  * listed once.
  */
@@ -327,7 +339,7 @@ name_clients_locked (const struct engine *engine, struct engine_status *status)
     /* Also count a connection that the node has ended: an idle proxy may not
      * have noticed that yet.
      */
-    status->idle_connections += conn->idle;
+    status->idle_connections += conn->idle || is_stale (conn);
     if (!atomic_load (&conn->open) || conn->client[0] == '\0')
       continue;
     while (known < status->client_count &&

@@ -91,6 +91,7 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
   case ACT_OPEN_DONE: open_done_locked (engine, action); break;
   case ACT_CONN_ENDED:
     atomic_store (&engine->conns[action->slot].open, false);
+    engine->conns[action->slot].ended_ms = engine_now_ms ();
     /* The client's next request gets ESHUTDOWN; nbdkit lets a plugin hang up
      * only from within a request.
      */

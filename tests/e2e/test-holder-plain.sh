@@ -12,8 +12,9 @@ start_node b clients=one
 wait_insync
 choose_primary a
 node_b=$(cat "$dir/b.pid")
-/usr/bin/python3 - "${nbd_port[a]}" "$node_b" << 'END' || fail 'see above'
-import nbd, os, socket, sys
+/usr/bin/python3 - "${nbd_port[a]}" "$node_b" "$DUETCTL" "$dir/a.ctl" \
+  << 'END' || fail 'see above'
+import json, nbd, os, socket, subprocess, sys, time
 
 
 def connect(host):
@@ -32,6 +33,13 @@ def writes(h):
         return False
 
 
+def clients():
+    status = json.loads(subprocess.check_output(
+        [sys.argv[3], "-s", sys.argv[4], "status", "--json"]))
+    return status["connections"] - status["idle_connections"]
+
+
+silent = connect(4)
 old = connect(2)
 assert writes(old)
 new = connect(3)
@@ -44,6 +52,11 @@ assert not writes(old) and not writes(old_too), "the older host still writes"
 assert writes(new_too) and writes(new)
 again = connect(2)
 assert writes(again) and not writes(new) and not writes(new_too)
+# The node has ended the silent connection, so it must not block a deletion.
+end = time.monotonic() + 20
+while clients() != 1:
+    assert time.monotonic() < end, "%d connections count" % clients()
+    time.sleep(0.1)
 os.kill(int(sys.argv[2]), 9)
 assert writes(again), "the holder does not survive the loss of the backup"
 END

@@ -7,6 +7,7 @@ stand-in.  It needs root."""
 import argparse
 import os
 import random
+import re
 import signal
 import sys
 import time
@@ -64,6 +65,15 @@ def one_round(world: World, first: Fault, second: Fault) -> None:
     steps.random_steps(world, world.random.randint(0, 2))
 
 
+def check_no_crash(world: World) -> None:
+    """systemd restarts a node or proxy so fast that guests may not notice."""
+    for member in world.cluster.members:
+        crash = re.search(r"duet\S*\.service: .*status=\d+/(SEGV|ABRT|BUS|FPE)",
+                          member.machine.journal())
+        if crash:
+            raise Broken("crash on %s: %s" % (member, crash.group()))
+
+
 def play(world: World, arguments: argparse.Namespace) -> int:
     """Returns the number of rounds."""
     end = time.monotonic() + arguments.seconds
@@ -87,6 +97,7 @@ def play(world: World, arguments: argparse.Namespace) -> int:
         elif guest.workload:
             guest.workload.is_verified = False
     world.wait_for_guests()
+    check_no_crash(world)
     return rounds
 
 
