@@ -23,23 +23,22 @@ SAN ?=
 
 # Pure: no system calls, clock, threads, allocation after start.
 # `make tidy` looks at what these objects import.
-PURE := $(sort $(wildcard replicator/core/*.c replicator/proxy/core/*.c))
+PURE := $(sort $(wildcard $(foreach folder,\
+  core core/* format nbd proxy/core,replicator/$(folder)/*.c)))
 
 # Shells: the I/O layers that carry out the decisions of the pure parts.
-SHELLS := $(sort $(wildcard replicator/*.c \
-  $(foreach folder,engine store link arbiter admin proxy conf net text kernel,\
+SHELLS := $(sort $(wildcard $(foreach folder,\
+  base engine store snapshot link arbiter admin proxy conf net kernel,\
     replicator/$(folder)/*.c)))
 
 # Sources of the two plugins, duetctl and duetproxy.
 BOTH_PLUGINS := $(addprefix nbdkit-plugin/,client-sockets.c connections.c \
-  parameters.c process.c server-address.c)
+  server-address.c)
 DUET := $(addprefix nbdkit-plugin/,duet.c heap.c node-parameters.c) \
   $(BOTH_PLUGINS)
 DUETPROXY := nbdkit-plugin/duetproxy.c $(BOTH_PLUGINS)
-DUETCTL := $(sort $(wildcard replicator/duetctl/*.c))
-PROGRAM := $(sort $(wildcard replicator/duetproxy/*.c)) \
-  $(addprefix nbdkit-plugin/,parameters.c process.c) \
-  replicator/duetctl/server-command.c
+DUETCTL := $(sort $(wildcard replicator/duetctl/*.c replicator/duetctl/*/*.c))
+PROGRAM := $(sort $(wildcard replicator/duetproxy/*.c))
 
 # Tests are found by folder and name:
 #
@@ -48,7 +47,7 @@ PROGRAM := $(sort $(wildcard replicator/duetproxy/*.c)) \
 #   sim/story*.c        runs scripted scenarios (stories) in the simulator
 #   sim/explore*.c      the exhaustive search
 #   tools/tool-NAME.c   a program that end-to-end tests call
-#   e2e/test-NAME.sh    an end-to-end test
+#   e2e/*/test-NAME.sh  an end-to-end test
 #   fuzz/fuzz-NAME.c    a fuzz target; with fuzz-main.c, also a test program
 #   linear/linear*.c    the linearizability checker of tool-history
 UNIT_SRC := $(sort $(wildcard tests/unit/check-*.c))
@@ -64,7 +63,7 @@ BENCH_SRC := bench/load.c bench/floor.c
 FUZZ_MAIN_SRC := tests/fuzz/fuzz-main.c
 FUZZ_SRC := $(sort $(filter-out $(FUZZ_MAIN_SRC),\
   $(wildcard tests/fuzz/fuzz-*.c)))
-MAN_SRC := $(sort $(wildcard docs/*.pod))
+MAN_SRC := $(sort $(wildcard docs/man/*.pod))
 
 # Preloaded into nbdkit by tests of sanitizer builds.
 SAN_FIRST_SRC := tests/tools/sanitizer-first.c
@@ -88,7 +87,7 @@ BUILD := build$(if $(is_clang),-clang)$(if $(SAN),-$(SAN))
 CACHE := build-deps/nbdkit
 
 CFLAGS ?= -O2 -g
-CPPFLAGS_ALL = -D_GNU_SOURCE -Iinclude -Ireplicator -Inbdkit-plugin $(CPPFLAGS)
+CPPFLAGS_ALL = -D_GNU_SOURCE -Iinclude -Ireplicator $(CPPFLAGS)
 CFLAGS_ALL = -std=c11 $(CFLAGS) -fPIC -fvisibility=hidden -pthread \
   -Wall -Wextra -Wshadow -Wvla -Wconversion -Wstrict-prototypes -Werror
 LDFLAGS_ALL = -pthread -Wl,--as-needed $(LDFLAGS)
@@ -157,13 +156,13 @@ FUZZERS := $(FUZZ_SRC:tests/fuzz/%.c=$(BUILD)/tests/%)
 BENCHES := $(BENCH_SRC:bench/%.c=$(BUILD)/bench/%)
 PRELOAD := $(PRELOAD_SRC:tests/tools/%.c=$(BUILD)/tests/%.so)
 SAN_FIRST := $(if $(SAN),$(BUILD)/sanitizer-first.so)
-MAN := $(MAN_SRC:docs/%.pod=$(BUILD)/man/%.1)
+MAN := $(MAN_SRC:docs/man/%.pod=$(BUILD)/man/%.1)
 # Tests in a virtual machine.  `make check` runs only test-kernel-short.
-KERNEL := $(sort $(wildcard tests/e2e/test-kernel-*.sh))
+KERNEL := $(sort $(wildcard tests/e2e/kernel/test-kernel-*.sh))
 # Sanitizers add nothing to the tests of mutants and kernel, so they skip them.
-E2E := $(filter-out $(if $(SAN),tests/e2e/test-sim-mutants.sh) \
-  $(filter-out $(if $(SAN),,tests/e2e/test-kernel-short.sh),$(KERNEL)),\
-  $(sort $(wildcard tests/e2e/test-*.sh)))
+E2E := $(filter-out $(if $(SAN),tests/e2e/tools/test-sim-mutants.sh) \
+  $(filter-out $(if $(SAN),,tests/e2e/kernel/test-kernel-short.sh),$(KERNEL)),\
+  $(sort $(wildcard tests/e2e/*/test-*.sh)))
 # Single-threaded programs, which are not run under TSan.
 ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS)
 
@@ -176,7 +175,7 @@ all: $(PLUGINS) $(BUILD)/duetctl $(BUILD)/duetproxy $(BUILD)/nbdkit $(MAN)
 version: ;
 $(BUILD)/version: version
 	@mkdir -p $(@D)
-	@nbdkit-plugin/version.sh > $@.new
+	@replicator/packaging/version.sh > $@.new
 	@if cmp -s $@.new $@; then rm $@.new; else mv $@.new $@; fi
 
 $(BUILD)/obj/version.o: $(BUILD)/version include/version.h
@@ -302,7 +301,7 @@ $(BUILD)/sanitizer-first.so: $(call obj,$(SAN_FIRST_SRC))
 	$(call say,LD)
 	$(Q)$(CC) -shared -Wl,-z,initfirst $(LDFLAGS_ALL) -o $@ $^
 
-$(BUILD)/man/%.1: docs/%.pod
+$(BUILD)/man/%.1: docs/man/%.pod
 	@mkdir -p $(@D)
 	$(call say,MAN)
 	$(Q)pod2man --section=1 --center=duet --release=duet \
@@ -310,8 +309,8 @@ $(BUILD)/man/%.1: docs/%.pod
 
 # The nbdkit that everything runs under.  If the system's nbdkit is unsuitable,
 # the script builds one from Debian 13's source, once.
-$(BUILD)/nbdkit: nbdkit-plugin/build-nbdkit.sh
-	@nbdkit-plugin/build-nbdkit.sh $(CACHE) $@
+$(BUILD)/nbdkit: replicator/packaging/build-nbdkit.sh
+	@replicator/packaging/build-nbdkit.sh $(CACHE) $@
 
 # Kept, or make deletes them as intermediate files.
 .SECONDARY:
@@ -384,9 +383,9 @@ all_processors = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
 check: deps-check
 	@$(if $(filter $(KERNEL) %/test-volumes.sh %/test-hosts.sh,$(E2E)),\
 	  $(MAKE) --no-print-directory deps-kernel || true)
-	@$(if $(filter tests/e2e/test-page.sh,$(E2E)),\
+	@$(if $(filter tests/e2e/monitoring/test-page.sh,$(E2E)),\
 	  $(MAKE) --no-print-directory deps-page || true)
-	@$(if $(filter tests/e2e/test-metrics.sh tests/e2e/test-alerts.sh,$(E2E)),\
+	@$(if $(filter %/test-metrics.sh %/test-alerts.sh,$(E2E)),\
 	  tests/tools/promtool-fetch.sh build-deps/promtool || true)
 	@$(if $(PVE_SRC),$(MAKE) --no-print-directory check-proxmox)
 	@$(MAKE) --no-print-directory $(all_processors) check-built
@@ -402,7 +401,7 @@ T ?=
 only = $(patsubst test-%,%,$(patsubst check-%,%,$(basename $(notdir $(T)))))
 one_unit = $(filter %/check-$(only),$(UNIT))
 one_program = $(filter %/$(only) %/fuzz-$(only),$(ONE_THREAD))
-one_script = $(wildcard tests/e2e/test-$(only).sh)
+one_script = $(wildcard tests/e2e/*/test-$(only).sh)
 one_story = $(wildcard tests/sim/stories/$(only).txt)
 one = $(one_unit) $(one_program) $(one_script)
 
@@ -419,7 +418,7 @@ test: deps-check
 # Tests /dev/nbd0 and QEMU in a virtual machine.  This takes minutes.
 .PHONY: check-kernel
 check-kernel: deps-kernel
-	@$(if $(filter tests/e2e/test-kernel-libvirt.sh,$(KERNEL)),\
+	@$(if $(filter tests/e2e/kernel/test-kernel-libvirt.sh,$(KERNEL)),\
 	  $(MAKE) --no-print-directory deps-libvirt || true)
 	@$(MAKE) --no-print-directory $(all_processors) check-kernel-built
 
@@ -544,7 +543,7 @@ linear-built: all tests
 daily: deps-check
 	@$(MAKE) --no-print-directory all tests
 	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' RUN_SECONDS=$(or $(SECONDS),600) \
-	  SEED=$(SEED) tests/e2e/test-daily.sh
+	  SEED=$(SEED) tests/e2e/snapshot/test-daily.sh
 
 # Two whole hosts with random steps and faults for SECONDS.  Needs root.
 .PHONY: hosts
@@ -582,9 +581,9 @@ demo-built: all $(TOOLS)
 
 .PHONY: docs
 docs: $(PLUGINS) $(BUILD)/nbdkit
-	docs/update-messages.py replicator/core/reason-table.h docs/recovery.md
-	docs/update-options.sh $(BUILD) duet docs/nbdkit-duet-plugin.pod
-	docs/update-options.sh $(BUILD) duetproxy docs/nbdkit-duetproxy-plugin.pod
+	docs/update-messages.py replicator/format/reason-table.h docs/recovery.md
+	docs/update-options.sh $(BUILD) duet docs/man/nbdkit-duet-plugin.pod
+	docs/update-options.sh $(BUILD) duetproxy docs/man/nbdkit-duetproxy-plugin.pod
 
 .PHONY: tidy tidy-built
 tidy: deps-tidy
@@ -608,8 +607,9 @@ completiondir ?= $(prefix)/share/bash-completion/completions
 # nbdkit finds plugins by short name in this folder only.
 plugindir ?= $(call pkg_once,plugindir,--variable=plugindir nbdkit)
 
-PACKAGING := docs/packaging
-EXAMPLES := $(wildcard $(PACKAGING)/examples/*)
+PACKAGING := replicator/packaging
+SYSTEMD := $(PACKAGING)/systemd
+EXAMPLES := $(wildcard docs/examples/*)
 
 DOCUMENTS := $(filter-out docs/performance.md docs/testing.md,\
   $(wildcard docs/*.md))
@@ -633,9 +633,9 @@ install: installed
 	  $(docdir)/docs)
 	install -m 755 $(PLUGINS) $(DESTDIR)$(plugindir)
 	install -m 755 $(BUILD)/duetctl $(BUILD)/duetproxy $(DESTDIR)$(bindir)
-	install -m 755 nbdkit-plugin/duet-start.sh \
+	install -m 755 replicator/packaging/systemd/duet-start.sh \
 	  $(DESTDIR)$(libexecdir)/duet/duet-start
-	install -m 755 nbdkit-plugin/duet-detach.sh \
+	install -m 755 replicator/packaging/systemd/duet-detach.sh \
 	  $(DESTDIR)$(libexecdir)/duet/duet-detach
 	rm -rf $(DESTDIR)$(own_place)
 	[ -z '$(own_nbdkit)' ] || { set -e; \
@@ -643,29 +643,29 @@ install: installed
 	  install -m 755 $(own_nbdkit)/sbin/nbdkit $(DESTDIR)$(own_place)/sbin; \
 	  install -m 644 $(own_nbdkit)/lib/nbdkit/filters/*.so \
 	    $(DESTDIR)$(own_place)/filters; \
-	  sed 's|@plugindir@|$(plugindir)|' nbdkit-plugin/own-nbdkit.sh \
+	  sed 's|@plugindir@|$(plugindir)|' replicator/packaging/own-nbdkit.sh \
 	    > $(DESTDIR)$(own_place)/nbdkit; \
 	  chmod 755 $(DESTDIR)$(own_place)/nbdkit; }
 	install -m 644 $(MAN) $(DESTDIR)$(mandir)/man1
 	for unit in duet duetproxy duet-attach; do \
 	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
-	    $(PACKAGING)/$$unit@.service.in \
+	    $(SYSTEMD)/$$unit@.service.in \
 	    > $(DESTDIR)$(unitdir)/$$unit@.service || exit 1; \
 	done
-	install -m 644 $(PACKAGING)/duetproxy@.socket $(DESTDIR)$(unitdir)
-	sed 's|@bindir@|$(bindir)|' $(PACKAGING)/duet-finish.service.in \
+	install -m 644 $(SYSTEMD)/duetproxy@.socket $(DESTDIR)$(unitdir)
+	sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/duet-finish.service.in \
 	  > $(DESTDIR)$(unitdir)/duet-finish.service
 	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants
 	ln -sf ../duet-finish.service $(DESTDIR)$(unitdir)/multi-user.target.wants
-	install -m 644 $(PACKAGING)/duet.sysusers $(DESTDIR)$(sysusersdir)/duet.conf
-	install -m 644 $(PACKAGING)/duet.tmpfiles $(DESTDIR)$(tmpfilesdir)/duet.conf
+	install -m 644 $(SYSTEMD)/duet.sysusers $(DESTDIR)$(sysusersdir)/duet.conf
+	install -m 644 $(SYSTEMD)/duet.tmpfiles $(DESTDIR)$(tmpfilesdir)/duet.conf
 	install -m 644 $(PACKAGING)/60-duet.rules $(DESTDIR)$(udevdir)
 	install -m 644 $(PACKAGING)/duetctl.bash-completion \
 	  $(DESTDIR)$(completiondir)/duetctl
 	install -m 644 $(EXAMPLES) $(DESTDIR)$(docdir)/examples
 	install -m 644 README.md $(DESTDIR)$(docdir)
 	install -m 644 $(DOCUMENTS) $(DESTDIR)$(docdir)/docs
-	@[ -n '$(DESTDIR)' ] || nbdkit-plugin/after-install.sh $(unitdir) \
+	@[ -n '$(DESTDIR)' ] || replicator/packaging/after-install.sh $(unitdir) \
 	  $(sysusersdir) $(tmpfilesdir)
 
 # Volumes, configuration and keys stay.
@@ -712,7 +712,7 @@ deb-built: $(BUILD)/version $(BUILD)/nbdkit
 	{ echo "duet ($$(cat $(BUILD)/version)) unstable; urgency=medium"; \
 	  echo; echo '  * Upgrading: docs/upgrading.md'; echo; \
 	  echo " -- The duet authors <duet@example.org> " \
-	    "$$(cd $(DEB)/duet && nbdkit-plugin/version.sh --date)"; \
+	    "$$(cd $(DEB)/duet && replicator/packaging/version.sh --date)"; \
 	} > $(DEB)/duet/debian/changelog
 	if [ -n '$(own_nbdkit)' ]; then \
 	  mkdir -p $(DEB)/duet/build-deps/nbdkit && \
@@ -725,7 +725,7 @@ deb-built: $(BUILD)/version $(BUILD)/nbdkit
 	cd $(DEB)/duet && env -u MAKEFLAGS -u MAKELEVEL -u BUILD -u CC \
 	  dpkg-buildpackage -b -us -uc
 	find $(DEB) -maxdepth 1 -name '*-dbgsym_*' -exec mv -t $(DEB)/debug {} +
-	cp $(PACKAGING)/proxmox/duet-proxmox $(DEB)
+	cp replicator/proxmox/duet-proxmox $(DEB)
 
 .PHONY: clean distclean
 clean:
@@ -750,7 +750,7 @@ help:
 	@echo '  JOBS=3 KEEP=1     tests at a time; keep their folders'
 	@echo 'make test T=pause   one test of any kind, by its name'
 	@echo 'make check-kernel   /dev/nbd0 and QEMU, in a virtual machine'
-	@echo '  KERNEL=tests/e2e/test-kernel-x.sh   run only those; JOBS=2'
+	@echo '  KERNEL=tests/e2e/kernel/test-kernel-x.sh   only those; JOBS=2'
 	@echo 'make check-releases all on Debian 12 and 13; root, hours'
 	@echo '  RELEASES=trixie   only that one'
 	@echo '  CHECK=no          only packages: minutes'

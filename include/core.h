@@ -21,9 +21,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/generation.h"
-#include "core/meta.h"
-#include "core/reasons.h"
+#include "format/generation.h"
+#include "format/meta.h"
+#include "format/reasons.h"
 #include "wire.h"
 
 struct bitmaps;
@@ -383,7 +383,7 @@ struct core_open {
   char host[GEN_HOST]; /* host of the client; not empty */
   /* The client is a proxy that is new enough to support "turn" below. */
   bool counts_turns;
-  /* The client's fencing token (core/holder.c); 0 requests a new one. */
+  /* The client's fencing token (holder.c); 0 requests a new one. */
   uint64_t turn;
   /* Make this client the volume's only writer now, not at its first write. */
   bool take;
@@ -691,7 +691,7 @@ bool core_must_forget_missed (const struct core *core);
  * must hold the range lock.  A link is returned only if the peer is in sync, so
  * the peer has all acknowledged writes.  There is one exception: if the peer's
  * machine was restored to a state that lacks only the last second of writes,
- * the restore can go undetected (core/write-counter.c).
+ * the restore can go undetected (core/state/write-counter.c).
  */
 uint32_t core_repair_link (const struct core *core);
 /* Is the request in SLOT waiting only for the peer's acknowledgement? */

@@ -20,9 +20,9 @@
 
 #include "arbiter/arbiter.h"
 #include "core.h"
-#include "latency.h"
+#include "base/latency.h"
 #include "link/tls-context.h"
-#include "store/snapshot.h"
+#include "snapshot/snapshot.h"
 #include "store/store.h"
 
 struct engine;

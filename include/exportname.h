@@ -60,7 +60,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/generation.h"
+#include "format/generation.h"
 
 enum {
   EXPORTNAME_MAX = 192,         /* longest name, with its zero byte */

@@ -13,7 +13,7 @@
 enum { VERSION_TEXT = 48 };
 
 /* The release and the time of the last change of the sources, from
- * nbdkit-plugin/version.sh, for example "0.1.0+20261223.123905".  Test programs
+ * packaging/version.sh, for example "0.1.0+20261223.123905".  Test programs
  * have only the release.
  */
 extern const char duet_version[];

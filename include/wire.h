@@ -30,7 +30,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/generation.h"
+#include "format/generation.h"
 
 #define WIRE_MAGIC UINT32_C (0x54455544)
 
@@ -234,8 +234,8 @@ enum wire_feature {
  * both nodes have it.
  */
 enum wire_ability {
-  WIRE_CAN_COUNT = 1,    /* counts of map pages (core/write-counter.c) */
-  WIRE_CAN_SNAPSHOT = 2, /* snapshots (core/snapshot.c) */
+  WIRE_CAN_COUNT = 1,    /* counts of map pages (core/state/write-counter.c) */
+  WIRE_CAN_SNAPSHOT = 2, /* snapshots (core/commands/snapshot.c) */
   WIRE_CAN_HOLES = 32,   /* holes-request, holes */
   WIRE_CAN_READ = 64,    /* read-request, read-reply, WIRE_UNREADABLE */
   WIRE_CAN_HOLD = 128,   /* clients=one: holder, held */

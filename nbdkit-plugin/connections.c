@@ -21,11 +21,11 @@
 #include <nbdkit-plugin.h>
 
 #include "client-sockets.h"
-#include "clock.h"
+#include "base/clock.h"
 #include "net/keepalive.h"
-#include "notice.h"
-#include "process.h"
-#include "thread.h"
+#include "base/notice.h"
+#include "base/process.h"
+#include "base/thread.h"
 
 enum {
   SILENT_MS = 5000,

@@ -21,9 +21,9 @@
 #include "link/link.h"
 #include "admin/control.h"
 #include "admin/node-http.h"
-#include "notice.h"
-#include "parameters.h"
-#include "process.h"
+#include "base/notice.h"
+#include "conf/parameters.h"
+#include "base/process.h"
 #include "server-address.h"
 #include "version.h"
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "parameters.h"
+#include "conf/parameters.h"
 
 /* Checks the options for etcd.  This needs libcurl, so it is kept out of the
  * option table, which is also linked into duetctl.

@@ -19,7 +19,7 @@
 #include "conf/exposure.h"
 #include "conf/node-uri.h"
 #include "net/socketfile.h"
-#include "notice.h"
+#include "base/notice.h"
 
 enum { URIS = 4096, QUERY = 1024 };
 

@@ -45,7 +45,7 @@ complain_lines ()
 
 mapfile -t c_files < <(find include replicator nbdkit-plugin tests bench \
                             -name '*.[ch]' | sort)
-mapfile -t scripts < <(find nbdkit-plugin tests bench docs -name '*.sh' | sort
+mapfile -t scripts < <(find replicator tests bench docs -name '*.sh' | sort
                        echo .ci/run)
 mapfile -t python_files < <(find bench docs tests -name '*.py' | sort)
 files=("${c_files[@]}" "${scripts[@]}" "${python_files[@]}" Makefile)
@@ -78,7 +78,7 @@ done
 
 # The test's status would be that of the trap's first command.
 complain_lines < <(
-  grep -nE '^ *trap .*EXIT' tests/e2e/test-*.sh /dev/null |
+  grep -nE '^ *trap .*EXIT' tests/e2e/*/test-*.sh /dev/null |
     sed 's/\(:[0-9]*\):.*/\1: a trap of its own: use at_exit, before_kills/')
 
 # ----------------------------------------------------------------- rooms
@@ -119,12 +119,12 @@ while read -r part owner; do
     grep -rnE "\((struct|enum) $part \*\)" replicator --include='*.[ch]' |
       grep -v "^$owner:" | sed "s|\$|: only $owner may do this|")
 done << 'EOF'
-gen_record replicator/core/record.c
-saving replicator/core/record.c
-link_phase replicator/core/link.c
-change replicator/core/generation-change.c
-peering replicator/core/peering.c
-reconnect replicator/core/reconnect.c
+gen_record replicator/core/state/record.c
+saving replicator/core/state/record.c
+link_phase replicator/core/state/link.c
+change replicator/core/state/generation-change.c
+peering replicator/core/state/peering.c
+reconnect replicator/core/pair/reconnect.c
 EOF
 
 # --------------------------------------------------------------- linters
@@ -151,7 +151,7 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
     --suppress='*:replicator/admin/http.c' --suppress=varFuncNullUB \
     --template='{file}:{line}: {message} ({id})' \
     --include="$queue" -D_GNU_SOURCE \
-    -Iinclude -Ireplicator -Inbdkit-plugin -Itests "${new_c[@]}" 2>&1)
+    -Iinclude -Ireplicator -Itests "${new_c[@]}" 2>&1)
 # Variables go to and from the functions that tests source, and wait_for.
 [ ${#new_scripts[@]} -eq 0 ] || complain_lines < <(
   shellcheck -x -f gcc --severity=warning -e SC2034,SC2154 \
@@ -192,8 +192,8 @@ done < <(
 # --------------------------------------------------------- planted bugs
 
 complain_lines < <(
-  tests/sim/planted.py tests/sim/mutants.txt replicator/core/*.c \
-    replicator/proxy/core/*.c)
+  tests/sim/planted.py tests/sim/mutants.txt replicator/core/{,*/}*.c \
+    replicator/{format,nbd,proxy/core}/*.c)
 
 # ----------------------------------------------------------------- pure
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * commands.c: the commands of the control socket.  Each handler checks its
- * arguments, calls the engine and creates the answer.  docs/duetctl.pod lists
+ * arguments, calls the engine and creates the answer.  duetctl(1) lists
  * the arguments and keys.
  */
 #include <stdio.h>
@@ -13,8 +13,8 @@
 #include "engine.h"
 #include "snapshots.h"
 #include "status.h"
-#include "clock.h"
-#include "text/json-values.h"
+#include "base/clock.h"
+#include "base/json-values.h"
 
 enum { REASON = 512 };
 

@@ -29,8 +29,8 @@
 #include "commands.h"
 #include "control.h"
 #include "net/socketfile.h"
-#include "thread.h"
-#include "clock.h"
+#include "base/thread.h"
+#include "base/clock.h"
 
 enum {
   LINE_BYTES = 4096,     /* longest request, with its newline */

@@ -9,7 +9,7 @@
 
 #include "engine.h"
 #include "history.h"
-#include "clock.h"
+#include "base/clock.h"
 
 /* The requests of one kind in the time of a sample. */
 struct rate {

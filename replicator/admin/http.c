@@ -32,8 +32,8 @@
 #include "link/address.h"
 #include "http.h"
 #include "link/listener.h"
-#include "thread.h"
-#include "clock.h"
+#include "base/thread.h"
+#include "base/clock.h"
 
 enum {
   HOST_MAX = 64, /* longer than any IP address with a port */

@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "latency.h"
+#include "base/latency.h"
 
 enum { METRICS_LABELS = 8 };
 

@@ -17,7 +17,7 @@
 #include "page.h"
 #include "version.h"
 #include "conf/volumes.h"
-#include "text/json-values.h"
+#include "base/json-values.h"
 
 struct node_http {
   struct engine *engine;

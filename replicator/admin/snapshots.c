@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "commands.h"
 #include "engine.h"
 #include "snapshots.h"
-#include "text/json-values.h"
+#include "base/json-values.h"
 
 enum {
   REASON = 512,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * status.c: the status of the engine as JSON.  docs/duetctl.pod lists the keys.
+ * status.c: the status of the engine as JSON.  duetctl(1) lists the keys.
  *
  * If json_pack gets a NULL value, it frees the other values and returns NULL.
  */
@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "engine.h"
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 #include "status.h"
-#include "text/json-values.h"
+#include "base/json-values.h"
 #include "version.h"
 
 static json_t *

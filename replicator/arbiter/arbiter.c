@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "arbiter.h"
-#include "text/json-values.h"
+#include "base/json-values.h"
 
 enum {
   FORMAT = 1, /* version of the value's format */

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "etcd-internal.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 
 /* ------------------------------------------------------------------ URLs */
 

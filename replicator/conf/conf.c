@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "conf.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 
 enum { KEY_SIZE = 64 };
 

@@ -15,7 +15,7 @@
 #include <stddef.h>
 
 #include "table.h"
-#include "text/values.h"
+#include "base/values.h"
 
 /* The default folder for the state files of proxies. */
 #define PROXY_FOLDER "/var/lib/duetproxy"

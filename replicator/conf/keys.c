@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "conf.h"
-#include "text/values.h"
+#include "base/values.h"
 
 static const struct option_table *const tables[] = { &file_table, &node_table,
                                                      &proxy_table };

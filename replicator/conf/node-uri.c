@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "node-uri.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 #include "uri.h"
 
 /* Copies the file to memory.  Returns a file descriptor that stays open until

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "conf.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 
 /* Is this the name or address of a host?  It may have letters, digits and the
  * characters in MORE.

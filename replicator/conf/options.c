@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "options.h"
-#include "text/suggest.h"
+#include "base/suggest.h"
 
 enum { HELP_COLUMN = 21, NAMES_MAX = 64, NAME_SIZE = 40 };
 

@@ -10,11 +10,11 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "fileio.h"
+#include "base/fileio.h"
 #include "link/link.h"
 #include "options.h"
-#include "text/suggest.h"
-#include "text/values.h"
+#include "base/suggest.h"
+#include "base/values.h"
 
 /* ------------------------------------------------------------------ words */
 

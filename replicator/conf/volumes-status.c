@@ -13,9 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "net/socketfile.h"
-#include "text/values.h"
+#include "base/values.h"
 #include "volumes.h"
 
 enum {

@@ -4,14 +4,14 @@
  * client-requests.h.  For test builds only: each call checks the whole state,
  * except the bitmaps of large volumes.
  */
-#include "admin.h"
-#include "etcd.h"
-#include "holder.h"
+#include "core/commands/admin.h"
+#include "core/pair/etcd.h"
+#include "core/clients/holder.h"
 #include "internal.h"
-#include "lease.h"
-#include "link-pause.h"
-#include "resize.h"
-#include "snapshot.h"
+#include "core/pair/lease.h"
+#include "core/commands/link-pause.h"
+#include "core/commands/resize.h"
+#include "core/commands/snapshot.h"
 
 /* The bitmaps are checked only up to this number of regions (a 4 GiB volume
  * with 4 MiB regions).  Checking larger bitmaps would delay heartbeats.

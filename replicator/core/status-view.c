@@ -7,19 +7,19 @@
  * the status, the log or the web page.  The engine compares the whole status
  * only when this counter changes.
  */
-#include "client-sessions.h"
-#include "disk.h"
-#include "etcd.h"
-#include "holder.h"
+#include "core/clients/client-sessions.h"
+#include "core/clients/disk.h"
+#include "core/pair/etcd.h"
+#include "core/clients/holder.h"
 #include "internal.h"
-#include "lease.h"
-#include "link-pause.h"
-#include "resize.h"
-#include "resync-source.h"
-#include "rollback.h"
-#include "serve-alone.h"
+#include "core/pair/lease.h"
+#include "core/commands/link-pause.h"
+#include "core/commands/resize.h"
+#include "core/resync/resync-source.h"
+#include "core/commands/rollback.h"
+#include "core/pair/serve-alone.h"
 #include "status-view.h"
-#include "write-counter.h"
+#include "core/state/write-counter.h"
 
 #define STATE_WORD(name, word) word,
 static const char *const state_words[] = { CORE_STATES (STATE_WORD) };

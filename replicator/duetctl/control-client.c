@@ -15,7 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "core/reasons.h"
+#include "format/reasons.h"
 #include "duetctl.h"
 
 enum {

@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "commands.h"
-#include "volumes.h"
+#include "duetctl/volume/volumes.h"
 #include "duetctl.h"
-#include "text/values.h"
+#include "base/values.h"
 #include "version.h"
 
 enum { TYPED = 128 };

@@ -12,9 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "volumes.h"
+#include "duetctl/volume/volumes.h"
 #include "duetctl.h"
-#include "text/suggest.h"
+#include "base/suggest.h"
 
 #define RUN_FOLDER "/run/duet"
 

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "duetctl.h"
-#include "text/values.h"
+#include "base/values.h"
 
 uint64_t
 number (const json_t *object, const char *key)

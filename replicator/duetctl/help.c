@@ -9,7 +9,7 @@
 
 #include "commands.h"
 #include "duetctl.h"
-#include "text/suggest.h"
+#include "base/suggest.h"
 
 enum { COMMANDS_MAX = 64, OPTION_WIDTH = 17 };
 

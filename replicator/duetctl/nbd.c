@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "commands.h"
 #include "conf/conf.h"
 #include "conf/node-uri.h"
-#include "server-command.h"
+#include "conf/server-command.h"
 #include "nbd.h"
 #include "exportname.h"
 

@@ -22,7 +22,7 @@
 #include <unistd.h>
 #include <wordexp.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "run.h"
 #include "duetctl.h"
 

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "client-internal.h"
-#include "notice.h"
+#include "base/notice.h"
 
 enum {
   SHOWN = 100, /* error messages cut an overlong name to this length */

@@ -9,7 +9,7 @@
 #include <sys/epoll.h>
 
 #include "client-internal.h"
-#include "proxy/core/nbd-client.h"
+#include "nbd/nbd-client.h"
 #include "proxy/program-id.h"
 
 void

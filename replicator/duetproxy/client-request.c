@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "client-internal.h"
-#include "notice.h"
+#include "base/notice.h"
 #include "proxy/status.h"
 
 enum {

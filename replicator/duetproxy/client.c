@@ -15,7 +15,7 @@
 
 #include "client-internal.h"
 #include "net/keepalive.h"
-#include "notice.h"
+#include "base/notice.h"
 #include "proxy/program-id.h"
 
 enum {

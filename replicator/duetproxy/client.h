@@ -16,7 +16,7 @@
 
 #include "handover.h"
 #include "net/channel.h"
-#include "proxy/core/nbd-server.h"
+#include "nbd/nbd-server.h"
 #include "proxy/proxy.h"
 
 struct client;

@@ -16,8 +16,8 @@
 
 #include "listen.h"
 #include "net/socketfile.h"
-#include "notice.h"
-#include "process.h"
+#include "base/notice.h"
+#include "base/process.h"
 
 enum {
   BACKLOG = SOMAXCONN,

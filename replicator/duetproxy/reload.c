@@ -18,8 +18,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "notice.h"
+#include "base/clock.h"
+#include "base/notice.h"
 #include "reload.h"
 
 enum {

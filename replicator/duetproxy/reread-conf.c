@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "reread-conf.h"
-#include "duetctl/server-command.h"
+#include "conf/server-command.h"
 #include "handover.h"
-#include "notice.h"
+#include "base/notice.h"
 #include "proxy/proxystate.h"
 
 static const char check_option[] = "--check";

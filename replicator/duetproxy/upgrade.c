@@ -17,8 +17,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "fileio.h"
-#include "notice.h"
+#include "base/fileio.h"
+#include "base/notice.h"
 #include "reload.h"
 #include "upgrade.h"
 

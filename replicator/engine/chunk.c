@@ -7,7 +7,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "core/zeros.h"
+#include "format/zeros.h"
 #include "internal.h"
 
 static void

@@ -11,7 +11,7 @@
 
 #include "internal.h"
 #include "exportname.h"
-#include "clock.h"
+#include "base/clock.h"
 
 static bool
 client_disconnected (struct engine *engine)

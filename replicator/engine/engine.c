@@ -10,7 +10,7 @@
 #include <sys/random.h>
 
 #include "internal.h"
-#include "thread.h"
+#include "base/thread.h"
 #include "version.h"
 
 /* On some processors, read() is slow into buffers with malloc's default

@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "internal.h"
-#include "text/values.h"
+#include "base/values.h"
 
 static const char *const kind_names[] = {
   [EVENT_START] = "start",

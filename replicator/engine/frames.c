@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
-#include "core/little-endian.h"
+#include "base/clock.h"
+#include "format/little-endian.h"
 #include "internal.h"
 
 static void

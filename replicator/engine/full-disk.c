@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * full-disk.c: waits until a full disk has room again.  core/disk.c decides
+ * full-disk.c: waits until a full disk has room again.  The core decides
  * what the node does meanwhile.
  *
  * Each return of a failed copy costs a comparison of all data.  So if the disk

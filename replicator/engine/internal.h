@@ -41,10 +41,10 @@
 #include "engine.h"
 #include "exportname.h"
 #include "jobs.h"
-#include "latency.h"
+#include "base/latency.h"
 #include "link/link.h"
-#include "core/bitmaps.h"
-#include "store/snapshot.h"
+#include "core/structures/bitmaps.h"
+#include "snapshot/snapshot.h"
 #include "store/store.h"
 
 /* Appended to the text of store_changed_why. */

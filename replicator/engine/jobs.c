@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "jobs.h"
-#include "thread.h"
+#include "base/thread.h"
 
 struct job {
   struct job *next;

@@ -13,7 +13,7 @@
  */
 #include <string.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "internal.h"
 
 /* Interval between retries.  The peer refuses a deletion while a client reads

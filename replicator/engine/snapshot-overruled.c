@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "internal.h"
-#include "fileio.h"
+#include "base/fileio.h"
 
 /* The name contains the snapshot's own creation time, in UTC.  That tells it
  * from a snapshot to which a user has given a similar name.

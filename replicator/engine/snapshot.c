@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/little-endian.h"
+#include "format/little-endian.h"
 #include "internal.h"
-#include "fileio.h"
+#include "base/fileio.h"
 
 /* --------------------------------------------------------------- labels */
 

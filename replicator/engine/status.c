@@ -9,7 +9,7 @@
 
 #include "internal.h"
 #include "exportname.h"
-#include "text/values.h"
+#include "base/values.h"
 
 /* -------------------------------------------------------------- reason */
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "internal.h"
-#include "fileio.h"
+#include "base/fileio.h"
 
 struct store_job {
   struct core_action action;

@@ -17,9 +17,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "exportname.h"
-#include "proxy/core/nbd-protocol.h"
+#include "nbd/nbd-protocol.h"
 #include "swap.h"
 
 enum {

@@ -14,11 +14,11 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "connector-internal.h"
 #include "link.h"
 #include "listener.h"
-#include "thread.h"
+#include "base/thread.h"
 
 /* between two looks at the resolver, or at a test of the network */
 enum { LOOK_AGAIN_MS = 5 };

@@ -44,9 +44,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "connector-internal.h"
-#include "core/reasons.h"
+#include "format/reasons.h"
 #include "link.h"
 
 enum {

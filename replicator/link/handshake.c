@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "core/reasons.h"
+#include "format/reasons.h"
 #include "handshake.h"
 
 enum {

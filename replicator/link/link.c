@@ -25,13 +25,13 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "connector.h"
 #include "link.h"
 #include "path.h"
 #include "receiver.h"
 #include "sender.h"
-#include "thread.h"
+#include "base/thread.h"
 
 struct link {
   struct link_callbacks callbacks;

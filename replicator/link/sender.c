@@ -41,7 +41,7 @@
 #include <stdlib.h>
 
 #include "sender.h"
-#include "thread.h"
+#include "base/thread.h"
 
 enum {
   BATCH_FRAMES = 64,         /* frames in one batch */

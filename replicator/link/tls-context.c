@@ -27,10 +27,10 @@
 #include <gnutls/x509.h>
 
 #include "address.h"
-#include "core/reasons.h"
-#include "fileio.h"
+#include "format/reasons.h"
+#include "base/fileio.h"
 #include "net/tls.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 #include "tls-context.h"
 #include "wire.h"
 

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "lookup.h"
 
 enum { PAUSE_MS = 2000 /* minimum interval between two lookups */ };

@@ -13,10 +13,10 @@
 #include <sys/epoll.h>
 #include <sys/uio.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "net/keepalive.h"
 #include "internal.h"
-#include "proxy/core/nbd-client.h"
+#include "nbd/nbd-client.h"
 #include "tls-files.h"
 
 enum {

@@ -30,7 +30,7 @@
 #include <sys/queue.h>
 
 #include "exportname.h"
-#include "latency.h"
+#include "base/latency.h"
 #include "proxy.h"
 #include "proxy/core/unflushed.h"
 #include "proxy/core/last-served.h"

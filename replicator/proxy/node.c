@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "internal.h"
-#include "clock.h"
+#include "base/clock.h"
 
 void
 node_ask_locked (struct node *node, const struct node_task *task)

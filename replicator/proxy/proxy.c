@@ -15,11 +15,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clock.h"
-#include "fileio.h"
-#include "notice.h"
+#include "base/clock.h"
+#include "base/fileio.h"
+#include "base/notice.h"
 #include "internal.h"
-#include "thread.h"
+#include "base/thread.h"
 #include "turnfile.h"
 
 void

@@ -12,7 +12,7 @@
 
 #include <stdint.h>
 
-#include "core/generation.h"
+#include "format/generation.h"
 
 struct proxystate {
   uint64_t client; /* id of this proxy, never 0 */

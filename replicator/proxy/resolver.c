@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "resolver.h"
 
 enum { POLL_MS = 5 };

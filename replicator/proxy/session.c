@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "net/keepalive.h"
 #include "internal.h"
 

@@ -10,10 +10,10 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "internal.h"
 #include "snapshot-search.h"
-#include "thread.h"
+#include "base/thread.h"
 
 enum {
   TARGETS_MAX = 16, /* upstream_wait's limit on the number of connections */

@@ -6,8 +6,8 @@
 
 #include "internal.h"
 #include "status.h"
-#include "text/json-values.h"
-#include "clock.h"
+#include "base/json-values.h"
+#include "base/clock.h"
 
 const char *
 proxy_kind_name (enum upstream_kind kind)

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "latency.h"
+#include "base/latency.h"
 #include "proxy.h"
 
 /* This struct takes 20 KB, which is too much for the stack. */

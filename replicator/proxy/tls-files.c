@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "net/tls.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 #include "tls-files.h"
 
 enum { PATH = 4096, FOLDER = PATH - 32, LOGIN = 256 };

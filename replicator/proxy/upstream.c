@@ -12,8 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "clock.h"
-#include "proxy/core/nbd-client.h"
+#include "base/clock.h"
+#include "nbd/nbd-client.h"
 #include "tls-files.h"
 #include "upstream.h"
 

@@ -16,7 +16,7 @@
 #include "exportname.h"
 #include "net/channel.h"
 #include "net/dial.h"
-#include "proxy/core/nbd-handshake.h"
+#include "nbd/nbd-handshake.h"
 #include "resolver.h"
 
 enum {

@@ -35,9 +35,9 @@
 
 #include <xxhash.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "commit.h"
-#include "fileio.h"
+#include "base/fileio.h"
 #include "fingerprint-file.h"
 #include "metafile.h"
 #include "signatures.h"

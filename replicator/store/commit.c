@@ -62,8 +62,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "fileio.h"
-#include "clock.h"
+#include "base/fileio.h"
+#include "base/clock.h"
 
 struct commit {
   int fd;           /* does not change */

@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-#include "latency.h"
+#include "base/latency.h"
 
 struct commit;
 

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fileio.h"
+#include "base/fileio.h"
 
 enum { HEAD = 512 };
 

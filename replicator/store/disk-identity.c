@@ -28,9 +28,9 @@
 
 #include <xxhash.h>
 
-#include "core/zeros.h"
+#include "format/zeros.h"
 #include "diskname.h"
-#include "fileio.h"
+#include "base/fileio.h"
 #include "change-detector.h"
 #include "store-internal.h"
 #include "store.h"

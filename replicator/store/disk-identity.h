@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/generation.h"
+#include "format/generation.h"
 
 struct store;
 

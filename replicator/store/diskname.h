@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "core/meta.h"
+#include "format/meta.h"
 
 /* Stores a persistent identifier of the device FD in NAME.  The identifier
  * survives a reboot or a move to another slot.  It is prefixed with its type,

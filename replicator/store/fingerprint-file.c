@@ -12,7 +12,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "fileio.h"
+#include "base/fileio.h"
 #include "reserve.h"
 
 struct fingerprint_file {

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/fingerprint.h"
+#include "format/fingerprint.h"
 
 struct fingerprint_file;
 

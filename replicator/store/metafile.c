@@ -29,12 +29,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "fileio.h"
+#include "base/fileio.h"
 #include "fingerprint-file.h"
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 #include "filesystem.h"
 #include "reserve.h"
-#include "core/zeros.h"
+#include "format/zeros.h"
 
 struct metafile {
   int fd;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * metafile.h: the metadata file with its lock, superblocks and region map.
- * Only the files of the store use it.  core/meta.c converts the bytes.
+ * Only the files of the store use it.  format/meta.c converts the bytes.
  */
 #ifndef DUET_METAFILE_H
 #define DUET_METAFILE_H
@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "core/generation.h"
-#include "core/meta.h"
+#include "format/generation.h"
+#include "format/meta.h"
 
 enum {
   METAFILE_PAGES_MAX = 16384, /* at most 64 MiB of region map */
@@ -100,7 +100,7 @@ int metafile_grow (struct metafile *meta, uint64_t size, uint32_t first);
  */
 int metafile_load_map (struct metafile *meta, uint8_t **map,
                        uint64_t *map_bytes, uint32_t *bad_pages);
-/* The counts that page 0 had when the map was read, see core/meta.h. */
+/* The counts that page 0 had when the map was read, see format/meta.h. */
 struct meta_count metafile_count (const struct metafile *meta);
 /* Makes the next write of page 0 say that this node has counted nothing. */
 void metafile_forget_count (struct metafile *meta);

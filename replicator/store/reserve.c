@@ -14,7 +14,7 @@
 #include <linux/falloc.h>
 #include <sys/stat.h>
 
-#include "fileio.h"
+#include "base/fileio.h"
 #include "filesystem.h"
 
 enum { SLICE = 256 * 1024, SLICES = 4 };

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "contents.h"
-#include "fileio.h"
+#include "base/fileio.h"
 #include "filesystem.h"
 #include "disk-identity.h"
 #include "store-internal.h"

@@ -12,7 +12,7 @@
 
 #include "commit.h"
 #include "metafile.h"
-#include "snapshot.h"
+#include "snapshot/snapshot.h"
 #include "unreadable.h"
 
 /* How zeros can be written without sending them to the disk. */

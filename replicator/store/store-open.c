@@ -38,9 +38,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "core/zeros.h"
+#include "format/zeros.h"
 #include "diskname.h"
-#include "fileio.h"
+#include "base/fileio.h"
 #include "change-detector.h"
 #include "filesystem.h"
 #include "disk-identity.h"

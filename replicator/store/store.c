@@ -31,7 +31,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "fileio.h"
+#include "base/fileio.h"
 #include "change-detector.h"
 #include "disk-identity.h"
 #include "store-internal.h"

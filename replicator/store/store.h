@@ -14,9 +14,9 @@
 #include <stdint.h>
 
 #include "commit.h"
-#include "core/generation.h"
-#include "core/meta.h"
-#include "latency.h"
+#include "format/generation.h"
+#include "format/meta.h"
+#include "base/latency.h"
 
 struct snapshots;
 struct store;
@@ -75,7 +75,7 @@ uint64_t store_size (const struct store *store);
  * bitmaps_map.  *BYTES is its size.
  */
 const uint8_t *store_map (const struct store *store, uint64_t *bytes);
-/* The counts that were saved with the region map, see core/meta.h. */
+/* The counts that were saved with the region map, see format/meta.h. */
 struct meta_count store_count (const struct store *store);
 /* Returns the path of the data or metadata file, if it is in memory.  Otherwise
  * NULL.

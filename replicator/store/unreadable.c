@@ -20,9 +20,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "clock.h"
-#include "core/zeros.h"
-#include "fileio.h"
+#include "base/clock.h"
+#include "format/zeros.h"
+#include "base/fileio.h"
 #include "store-internal.h"
 #include "store.h"
 

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/meta.h"
+#include "format/meta.h"
 
 struct store;
 

@@ -10,12 +10,12 @@
 #
 # The machine is a QEMU guest with its own kernel (kernel-functions.sh).  The
 # nodes run outside the guest, each on its own host.
-. "$(dirname "$0")/functions.sh"
+. "$(dirname "$0")/lib/functions.sh"
 suite=$1
 GUEST=${GUEST:-$dir/guest}
 [ -e "$GUEST/complete" ] || tests/tools/boot-build.sh "$suite" "$2" "$GUEST"
-. tests/e2e/kernel-functions.sh
-. tests/e2e/etcd-functions.sh
+. tests/e2e/lib/kernel-functions.sh
+. tests/e2e/lib/etcd-functions.sh
 
 require_root
 require_command ip nft nsenter qemu-img

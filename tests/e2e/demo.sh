@@ -17,7 +17,7 @@
 # at the end.  Status 0 only if every byte is where it should be.
 
 SIZE=1G
-. "$(dirname "$0")/functions.sh"
+. "$(dirname "$0")/lib/functions.sh"
 
 image_mib=256              # of the disk image, at the start of the volume
 fio_mib=128                # written by fio, behind the image

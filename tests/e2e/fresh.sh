@@ -9,7 +9,7 @@
 # deleted if a test fails.  The tests run in their own PID and mount namespaces,
 # but with this machine's devices and network.  They create loop devices and
 # network namespaces, which a container is not allowed to do.
-. "$(dirname "$0")/functions.sh"
+. "$(dirname "$0")/lib/functions.sh"
 suite=$1
 limit=${CHECK_LIMIT:-4h}
 root=$PWD/build-deps/releases/$suite.fresh

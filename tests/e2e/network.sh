@@ -6,9 +6,9 @@
 # backup is killed and restarted.  As long as packets arrive within dead= and
 # both nodes run, the roles must not change.  All written data must be on both
 # nodes.
-# shellcheck source=tests/e2e/net-functions.sh
-. "$(dirname "$0")/net-functions.sh"
-. tests/e2e/volume-functions.sh
+# shellcheck source=tests/e2e/lib/net-functions.sh
+. "$(dirname "$0")/lib/net-functions.sh"
+. tests/e2e/lib/volume-functions.sh
 
 # Columns: delay+jitter in ms, loss in percent in each direction, bytes/s, name.
 # wirefilter stalls if a delay and a bandwidth limit are combined.

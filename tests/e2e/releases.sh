@@ -13,8 +13,8 @@
 # the first release, upgrade under load, refuse removal while in use, purge,
 # reinstall with another UID for the service user, and `make install` with the
 # checkout moved away.  Finally boot.sh boots a machine with its own kernel.
-. "$(dirname "$0")/functions.sh"
-. tests/e2e/guide-functions.sh
+. "$(dirname "$0")/lib/functions.sh"
+. tests/e2e/lib/guide-functions.sh
 
 first=1751a50 # the first release's sources
 mirror=${MIRROR:-http://deb.debian.org/debian}

@@ -7,7 +7,7 @@
  */
 #include "conf/conf.h"
 #include "fuzz.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 
 /* Writes CONF with quoted values, so that no part of a value is parsed as a
  * comment.  Returns false if a value contains both kinds of quotes.

@@ -15,8 +15,8 @@
 #include "core-actions.h"
 #include "core.h"
 #include "fuzz.h"
-#include "core/bitmaps.h"
-#include "core/meta.h"
+#include "core/structures/bitmaps.h"
+#include "format/meta.h"
 
 enum {
   WORLD_REQUESTS = 64, /* slots in use; the core has more */

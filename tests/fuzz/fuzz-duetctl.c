@@ -40,18 +40,18 @@ node_socket (void)
 /* clang-format off: the macros are for what stands above */
 #include "duetctl/commands.c"
 #include "duetctl/control-client.c"
-#include "duetctl/events.c"
+#include "duetctl/status/events.c"
 #include "duetctl/progress.c"
-#include "duetctl/resize.c"
-#include "duetctl/snapshot.c"
-#include "duetctl/status.c"
+#include "duetctl/volume/resize.c"
+#include "duetctl/backup/snapshot.c"
+#include "duetctl/status/status.c"
 #include "duetctl/format.c"
-#include "duetctl/verify.c"
+#include "duetctl/pair/verify.c"
 #include "duetctl/duetctl.c"
 #include "duetctl/help.c"
-#include "duetctl/node-commands.c"
-#include "duetctl/names.c"
-#include "duetctl/switchover.c"
+#include "duetctl/pair/node-commands.c"
+#include "duetctl/volume/names.c"
+#include "duetctl/pair/switchover.c"
 /* clang-format on */
 #undef main
 

@@ -16,7 +16,7 @@
 
 #include "core.h"
 #include "fuzz.h"
-#include "core/meta.h"
+#include "format/meta.h"
 #include "store/store.h"
 #include "wire.h"
 

@@ -14,9 +14,9 @@
 #include <errno.h>
 
 #include "fuzz.h"
-#include "proxy/core/nbd-client.h"
-#include "proxy/core/nbd-handshake.h"
-#include "proxy/core/nbd-server.h"
+#include "nbd/nbd-client.h"
+#include "nbd/nbd-handshake.h"
+#include "nbd/nbd-server.h"
 
 enum { ALL_FLAGS = 0xdff };
 

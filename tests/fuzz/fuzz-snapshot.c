@@ -17,9 +17,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "core/little-endian.h"
+#include "format/little-endian.h"
 #include "fuzz.h"
-#include "store/snapshot.h"
+#include "snapshot/snapshot.h"
 #include "store/store.h"
 #include "wire.h"
 

@@ -15,8 +15,8 @@
 mkdir -p "$1"
 out=$(realpath "$1")
 cd "$(dirname "$0")/../.." || exit
-. tests/e2e/functions.sh
-. tests/e2e/volume-functions.sh
+. tests/e2e/lib/functions.sh
+. tests/e2e/lib/volume-functions.sh
 require_command qemu-io qemu-img socat
 
 for target in stream core meta control duetctl exportname proxystate; do

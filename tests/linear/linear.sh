@@ -14,8 +14,8 @@ cd "$(dirname "$0")/../.."
 # ----------------------------------------------------------- one round
 
 if [ "${1:-}" = --round ]; then
-  . tests/e2e/functions.sh
-  . tests/e2e/linear-functions.sh
+  . tests/e2e/lib/functions.sh
+  . tests/e2e/lib/linear-functions.sh
   RANDOM=$2
   all_faults=(kill-primary kill-backup kill-both stop-primary stop-backup
               kill-client stall stall-ab stall-ba cut lose)

@@ -42,7 +42,7 @@
 #include <stdio.h>
 
 #include "core.h"
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 #include "proxy/core/last-served.h"
 #include "proxy/core/route.h"
 #include "proxy/core/turns.h"

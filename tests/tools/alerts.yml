@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # What the alert rules say in which case, for promtool test rules.
-rule_files: [../../docs/packaging/examples/duet.rules.yml]
+rule_files: [../../docs/examples/duet.rules.yml]
 evaluation_interval: 15s
 
 tests:

@@ -12,7 +12,7 @@ read, every restored file and every rollback must match the model.  A backup
 must succeed if its preconditions are met.
 
 The seed determines all steps.  The progress of an interrupted command depends
-on timing.  tests/e2e/test-daily.sh prepares the environment for this program.
+on timing.  test-daily.sh prepares the environment for this program.
 """
 
 import argparse
@@ -398,7 +398,7 @@ class Daily:
         self.pair.clock_offset += 86400
         folder = self.pair.path("nightly")
         before = files_of(folder)
-        argv = ["docs/packaging/examples/duet-backup", "disk", folder]
+        argv = ["docs/examples/duet-backup", "disk", folder]
         if self.random.random() < 0.3:
             process = subprocess.Popen(
                 argv, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,

@@ -10,7 +10,7 @@
  * end.  The linker flag initfirst (see the Makefile) runs this
  * constructor before all others.
  *
- * Preloaded into nbdkit by tests/e2e/functions.sh; never part of a program.
+ * Preloaded into nbdkit by tests/e2e/lib/functions.sh; never part of a program.
  */
 
 #ifdef __SANITIZE_THREAD__

@@ -37,7 +37,7 @@
 #include <unistd.h>
 
 #include "kernel/attachment.h"
-#include "proxy/core/nbd-client.h"
+#include "nbd/nbd-client.h"
 
 enum { BLOCK = 4096, REQUESTS = 64, FAMILY = 77, SIMPLE_MAGIC = 0x67446698 };
 enum { DEVICES = 20 };

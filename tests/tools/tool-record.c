@@ -26,8 +26,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "core/bitmaps.h"
-#include "core/meta.h"
+#include "core/structures/bitmaps.h"
+#include "format/meta.h"
 #include "wire.h"
 
 enum {

@@ -8,8 +8,8 @@
 
 #include "check-store.h"
 #include "check-suite.h"
-#include "core/fingerprint.h"
-#include "core/bitmaps.h"
+#include "format/fingerprint.h"
+#include "core/structures/bitmaps.h"
 #include "store/signatures.h"
 
 enum { SIZE = 160 * MIB, PARTITION = 64 * MIB };

@@ -13,7 +13,7 @@
 int fake_fdatasync (int fd);
 int fake_fadvise (int fd, off_t offset, off_t length, int advice);
 #include "store/commit.c"
-#include "fileio.c"
+#include "base/fileio.c"
 #include "check-suite.h"
 #undef fdatasync
 #undef posix_fadvise

@@ -12,7 +12,7 @@
 
 #include "check-suite.h"
 #include "conf/conf.h"
-#include "text/textfile.h"
+#include "base/textfile.h"
 
 #define COUNT(a) ((int) (sizeof (a) / sizeof (a)[0]))
 #define NODES    "node=alpha 192.0.2.1\nnode=beta 2001:db8::2\n"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "check-suite.h"
-#include "core/active-regions.h"
+#include "core/clients/active-regions.h"
 #define OWNED
 #include "core/internal.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "check-suite.h"
-#include "core/resync-client-writes.h"
+#include "core/resync/resync-client-writes.h"
 #define OWNED
 #include "core/internal.h"
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "check-suite.h"
-#include "clock.h"
+#include "base/clock.h"
 #include "net/dial.h"
 
 enum { PATIENCE_MS = 5000 };

@@ -9,7 +9,7 @@
 
 #include "check-store.h"
 #include "check-suite.h"
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 
 enum { SIZE = 64 * MIB, REGION = 4 * MIB };
 

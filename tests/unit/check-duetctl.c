@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 
 #include "check-control.h"
-#include "core/meta.h"
+#include "format/meta.h"
 #include "check-suite.h"
 
 /* Another process stands between this thread and the fake engine, which

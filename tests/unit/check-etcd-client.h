@@ -26,7 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 
 enum {
   PATIENCE_MS = 20000, /* a state that takes longer never comes */

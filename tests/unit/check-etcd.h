@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "core.h"
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 
 enum {
   BEAT = 100,

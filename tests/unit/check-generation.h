@@ -6,7 +6,7 @@
 #ifndef DUET_CHECK_GENERATION_H
 #define DUET_CHECK_GENERATION_H
 
-#include "core/generation.h"
+#include "format/generation.h"
 
 enum {
   VOLUME = 77,

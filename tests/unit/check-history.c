@@ -6,7 +6,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/generation.h"
+#include "format/generation.h"
 #include "check-suite.h"
 
 enum { NODE_A = 10, CLIENT = 5 };

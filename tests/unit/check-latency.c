@@ -7,7 +7,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "latency.h"
+#include "base/latency.h"
 #include "check-suite.h"
 
 enum { THREADS = 4, ADDS = 20000, VALUES = 2000 };

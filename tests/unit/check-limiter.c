@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "check-suite.h"
-#include "limiter.h"
+#include "base/limiter.h"
 
 static struct limiter limiter;
 static uint32_t left_out;

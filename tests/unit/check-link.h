@@ -21,7 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "clock.h"
+#include "base/clock.h"
 #include "link/link.h"
 
 enum {

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 #include "check-suite.h"
 
 enum {

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 #include "check-suite.h"
 
 enum {

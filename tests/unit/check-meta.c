@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/meta.h"
+#include "format/meta.h"
 #include "wire.h"
 #include "check-suite.h"
 

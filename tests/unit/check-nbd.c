@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "check-suite.h"
-#include "proxy/core/nbd-client.h"
-#include "proxy/core/nbd-handshake.h"
-#include "proxy/core/nbd-server.h"
+#include "nbd/nbd-client.h"
+#include "nbd/nbd-handshake.h"
+#include "nbd/nbd-server.h"
 
 enum { SIZE = 1 << 20 };
 

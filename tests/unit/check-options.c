@@ -11,8 +11,8 @@
 
 #include "check-suite.h"
 #include "conf/table.h"
-#include "text/textfile.h"
-#include "text/values.h"
+#include "base/textfile.h"
+#include "base/values.h"
 
 #define COUNT(a) ((int) (sizeof (a) / sizeof (a)[0]))
 
@@ -22,9 +22,9 @@ static const struct {
   const struct option_table *table;
   const char *manual;
 } tables[] = {
-  { &node_table, "docs/nbdkit-duet-plugin.pod" },
-  { &proxy_table, "docs/nbdkit-duetproxy-plugin.pod" },
-  { &file_table, "docs/duet-start.pod" },
+  { &node_table, "docs/man/nbdkit-duet-plugin.pod" },
+  { &proxy_table, "docs/man/nbdkit-duetproxy-plugin.pod" },
+  { &file_table, "docs/man/duet-start.pod" },
 };
 
 START_TEST (examples_are_valid)

@@ -6,7 +6,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/range-locks.h"
+#include "core/structures/range-locks.h"
 #include "check-suite.h"
 
 enum {

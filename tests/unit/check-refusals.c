@@ -6,7 +6,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/generation.h"
+#include "format/generation.h"
 #include "check-suite.h"
 
 /* Each refusal names a node at fault, and the two sides do not say the

@@ -11,7 +11,7 @@
 #include "check-store.h"
 #include "check-suite.h"
 #include "splitmix.h"
-#include "store/snapshot.h"
+#include "snapshot/snapshot.h"
 
 enum {
   PIECE = SNAPSHOT_PIECE,

@@ -7,8 +7,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/resync-window-link.h"
-#include "core/bitmaps.h"
+#include "core/resync/resync-window-link.h"
+#include "core/structures/bitmaps.h"
 #include "check-suite.h"
 
 enum { KIB = 1024, MIB = 1024 * KIB };

@@ -9,8 +9,8 @@
 #include <sys/vfs.h>
 
 #include "check-store.h"
-#include "core/bitmaps.h"
-#include "core/meta.h"
+#include "core/structures/bitmaps.h"
+#include "format/meta.h"
 #include "check-suite.h"
 
 enum { PAGE_0 = META_MAP_OFFSET };

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "check-suite.h"
-#include "text/suggest.h"
-#include "text/values.h"
+#include "base/suggest.h"
+#include "base/values.h"
 
 #define COUNT(a) ((int) (sizeof (a) / sizeof (a)[0]))
 #define G        (UINT64_C (1) << 30)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/bitmaps.h"
+#include "core/structures/bitmaps.h"
 #include "wire.h"
 #include "check-suite.h"
 

@@ -18,7 +18,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "core/range-locks.h"
+#include "core/structures/range-locks.h"
 #include "inflight.h"
 
 enum { NONE = UINT32_MAX, SLOT_BITS = 16 };

@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/generation.h"
+#include "format/generation.h"
 
 struct last_served {
   struct gen_id generation; /* epoch 0: none */

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * active-regions.c: clears the bits of regions that have not been written for a
+ * while and that are durable on both nodes (invariant I5 in
+ * docs/architecture.md).  The primary clears them first, then tells the backup.
+ * Only this file changes core->clearing.
+ */
+#include "active-regions.h"
+#include "flush.h"
+#include "core/internal.h"
+#include "core/state/link.h"
+#include "core/state/write-counter.h"
+
+enum { TICK_MS = 1000 };
+
+static struct clearing *
+own (struct core *core)
+{
+  return (struct clearing *) &core->clearing;
+}
+
+/* Called when this node has durably recorded a switchover to the peer.  Drops
+ * the dirty bits.  Normally, both copies are equal and durable: this node
+ * finished all requests before granting the switchover, and the peer has served
+ * no client since.
+ *
+ * However, the copies may differ if the link or a node failed after this node
+ * granted the switchover.  Dropping the bits is still safe: the peer received
+ * this node's region map when the nodes reconnected, and compares the dirty
+ * regions.
+ */
+void
+clear_switched (struct core *core)
+{
+  bitmaps_forget (core->bitmaps);
+  if (!core->this_link.map_sent)
+    own (core)->demoted_ms = core->now_ms;
+}
+
+void
+clear_lost (struct core *core)
+{
+  own (core)->demoted_ms = 0;
+}
+
+/* Clears the dirty bits of the regions that were last written while this node
+ * was the primary.  The new primary may not have these bits, so it would never
+ * send WIRE_CLEAR for them.
+ */
+static void
+clear_after_demotion (struct core *core)
+{
+  struct clearing *clearing = own (core);
+
+  if (clearing->demoted_ms == 0 ||
+      counter_covered_ms (core) < clearing->demoted_ms)
+    return;
+  while (!core_is_primary (core) &&
+         bitmaps_clear_idle (core->bitmaps, clearing->demoted_ms,
+                             clearing->regions, WIRE_REGIONS_MAX) > 0)
+    continue;
+  clearing->demoted_ms = 0;
+}
+
+void
+clear_tick (struct core *core)
+{
+  struct core_action *action;
+  uint64_t idle_before;
+  uint32_t count;
+
+  if (core->now_ms < core->clearing.next_ms)
+    return;
+  own (core)->next_ms = core->now_ms + TICK_MS;
+  counter_tick (core);
+  clear_after_demotion (core);
+  if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
+      core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
+      core->now_ms < CORE_REGION_IDLE_MS)
+    return;
+  idle_before = flush_clear_before (core, core->now_ms - CORE_REGION_IDLE_MS);
+  if (counter_covered_ms (core) < idle_before)
+    idle_before = counter_covered_ms (core);
+  count = bitmaps_clear_idle (core->bitmaps, idle_before, own (core)->regions,
+                              WIRE_REGIONS_MAX);
+  if (count == 0)
+    return;
+  action = link_send (core, WIRE_CLEAR);
+  action->frame.payload_length = count * (uint32_t) sizeof (uint64_t);
+}
+
+uint64_t
+clear_deadline (const struct core *core)
+{
+  uint64_t next_ms = core->clearing.next_ms;
+
+  if (core->phase != LINK_DECIDED)
+    return UINT64_MAX;
+  return next_ms > core->now_ms ? next_ms : core->now_ms + 1;
+}
+
+void
+on_clear (struct core *core, const struct wire_frame *frame,
+          const uint8_t *payload)
+{
+  uint32_t i, j;
+
+  if (core->peering.relation != REL_SYNC || core_is_primary (core)) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_CLEAR);
+    return;
+  }
+  for (i = 0; i + 8 <= frame->payload_length; i += 8) {
+    uint64_t region = 0;
+
+    for (j = 0; j < 8; j++)
+      region |= (uint64_t) payload[i + j] << (8 * j);
+    if (region < bitmaps_regions (core->bitmaps))
+      bitmaps_clear_region (core->bitmaps, region);
+  }
+}

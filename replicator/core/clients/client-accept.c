@@ -1,0 +1,522 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * client-accept.c: accepts or refuses the connections of clients, and is the
+ * only file that changes core->conns.  A client that connects waits until the
+ * node knows the answer.  That may take a round trip to the peer, a switchover,
+ * or a new solo generation.
+ *
+ * An accepted session belongs to the present generation and ends with it
+ * (invariants I2 and I7 in docs/architecture.md).
+ *
+ * The rules of arbiter=client, where a proxy "shows" (sends in its export name)
+ * the newest generation in which it was served:
+ *
+ *   The proxy shows a generation that this copy does not know: refused, the
+ *   copy may be outdated.
+ *
+ *   Primary with a link: accepted.  If the client shows no generation, only
+ *   after a round trip to the backup.
+ *
+ *   Backup with a link: refused.  If the client cannot reach the primary, the
+ *   backup first asks for the primary's role, at most once a second.
+ *
+ *   No link, and both copies still count as up to date: if a proxy shows a
+ *   generation, the node tries to reach the peer.  If that fails, the node
+ *   creates a solo generation and accepts the proxy.  The generation records
+ *   this proxy's client id, and is reserved for that client.  Clients that show
+ *   no generation are refused, except with takeover=any.
+ *
+ *   Solo: accepted if this node already served a client in the present
+ *   generation, or if the proxy shows a generation.  If the present generation
+ *   is reserved for another client, the node first creates a generation that
+ *   any client may use.
+ *
+ * With clients=one, holder.c restricts which proxy may make a node serve alone.
+ * While the volume has no holder, a proxy need not show a generation.
+ *
+ * With arbiter=etcd a client cannot make a node serve alone (etcd.c).
+ */
+#include <errno.h>
+
+#include "client-accept.h"
+#include "client-requests.h"
+#include "client-sessions.h"
+#include "core/pair/etcd.h"
+#include "flush.h"
+#include "core/pair/handshake.h"
+#include "holder.h"
+#include "core/internal.h"
+#include "core/pair/lease.h"
+#include "core/commands/link-pause.h"
+#include "core/state/link.h"
+#include "core/commands/rollback.h"
+#include "core/pair/serve-alone.h"
+#include "core/status-view.h"
+
+static struct conns *
+own (struct core *core)
+{
+  return (struct conns *) &core->conns;
+}
+
+/* A request to take or release the volume is answered before the proxy's
+ * ROUTE_OPEN_MS, so that the proxy learns whether it may still take effect.
+ */
+enum { CLAIM_ANSWER_MS = 2500 };
+
+enum open_verdict { OPEN_NO, OPEN_WAIT, OPEN_YES };
+
+struct open_answer {
+  enum open_verdict verdict;
+  enum reason reason;
+};
+
+#define ANSWER(v, r) ((struct open_answer){ (v), (r) })
+
+static bool
+older_session_runs (const struct core *core, const struct core_open *open)
+{
+  uint32_t i;
+
+  for (i = 0; i < CORE_CONNS_MAX; i++) {
+    const struct conn *conn = &core->conns.list[i];
+
+    if ((conn->state == CONN_OPEN || conn->state == CONN_ENDED) &&
+        conn->open.proxied && conn->open.client == open->client &&
+        conn->open.session < open->session && conn->requests > 0)
+      return true;
+  }
+  return false;
+}
+
+/* Is the present generation reserved for this client?  That is the case if the
+ * node created the generation in order to accept this client's proxy.
+ */
+static bool
+is_made_for (const struct core *core, const struct core_open *open)
+{
+  return open->proxied && core->record.history[0].client == open->client;
+}
+
+/* Creates a generation in which this node serves alone.  If there is no link,
+ * one more attempt to reach the peer must fail first.  OWN is true if the
+ * generation is reserved for this client.
+ */
+static struct open_answer
+open_by_new_generation (struct core *core, struct conn *conn, bool own)
+{
+  bool alone_with_link = !core->record.both && core->phase == LINK_DECIDED;
+  bool mine = core_is_primary (core);
+
+  if (!alone_with_link) {
+    if (core->phase != LINK_NONE || !core_drained (core))
+      return ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
+    if (!flush_is_synced (core))
+      return ANSWER (OPEN_WAIT, REASON_OPEN_FLUSHING);
+    if (conn->attempt == 0)
+      conn->attempt = reconnect_ask (core);
+    if (core->reconnect.found_newer >= conn->attempt)
+      return ANSWER (OPEN_NO,
+                     core->peer.refused != REASON_NONE
+                       ? core->peer.refused
+                       : REASON_PAUSED_PEER_NEWER);
+    if (core->reconnect.failed < conn->attempt)
+      return ANSWER (OPEN_WAIT, REASON_OPEN_CONNECTING);
+  }
+  else if (core->resync.phase == SYNC_JOIN)
+    return ANSWER (OPEN_WAIT, REASON_JOINING_THERE);
+  own = own && conn->open.proxied;
+  change_begin (core, mine ? GEN_SOLO : GEN_TAKEOVER,
+                own ? conn->open.client : 0, own ? conn->open.session : 0);
+  return ANSWER (OPEN_WAIT, REASON_OPEN_GENERATION);
+}
+
+/* Called when a second client connects while the solo generation is reserved
+ * for the first client.  Creates a generation that any client may use, so that
+ * the second client can be accepted.  The reserved generation would not be
+ * safe: it is discarded if the first client moves to the peer before this node
+ * answers any of its requests (generation.c).  The second client's writes would
+ * then be lost.
+ */
+static struct open_answer
+open_to_others (struct core *core, struct conn *conn)
+{
+  bool answered = core->record.answered;
+  struct open_answer answer = open_by_new_generation (core, conn, false);
+
+  if (answered)
+    record_confirm (core);
+  return answer;
+}
+
+static struct open_answer
+refuse_promotion (const struct conn *conn)
+{
+  return ANSWER (OPEN_NO,
+                 holder_is_passive (&conn->open) ? REASON_PROXY_IDLE
+                                                 : REASON_HOLDER_CHOOSES);
+}
+
+/* Can the client vouch that this copy is current? */
+static bool
+has_proof (const struct core *core, const struct core_open *open)
+{
+  return open->fence ||
+    (open->proxied && (open->shown.epoch != 0 || holder_is_free (core)));
+}
+
+static struct open_answer
+open_solo (struct core *core, struct conn *conn)
+{
+  const struct generation *now = &core->record.history[0];
+  struct gen_id shown = conn->open.shown;
+
+  if (alone_searching (core))
+    return ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
+  if (!has_proof (core, &conn->open) && !core->record.answered &&
+      core->config.takeover != TAKEOVER_ANY)
+    return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
+  /* With clients=one, one client has the right to write.  Refuse all other
+   * clients until this node has answered a request in this generation.  Before
+   * that, the writer might not know of the generation, and could still make the
+   * peer serve alone.
+   */
+  if (!core->record.answered && !holder_may_promote (core, &conn->open))
+    return refuse_promotion (conn);
+  /* While the peer is connected, its host is not switched off. */
+  if (conn->open.fence && !core->record.overrules && core->phase == LINK_NONE) {
+    record_overrule (core);
+    return ANSWER (OPEN_WAIT, REASON_OPEN_CHANGE);
+  }
+  if (!is_made_for (core, &conn->open))
+    return now->client == 0 ? ANSWER (OPEN_YES, REASON_NONE)
+                            : open_to_others (core, conn);
+  if (!gen_id_equal (shown, now->gen) && now->session != conn->open.session)
+    return open_by_new_generation (core, conn, true);
+  return ANSWER (OPEN_YES, REASON_NONE);
+}
+
+/* A switchover interrupts the primary, so etcd is asked first whether it would
+ * allow the new generation.
+ */
+static struct open_answer
+open_by_switch (struct core *core, struct conn *conn)
+{
+  if (core->peering.switching != SWITCH_NONE || !core->peering.peer_joined)
+    return ANSWER (OPEN_WAIT, REASON_OPEN_SWITCH);
+  if (conn->asked_switch)
+    return ANSWER (OPEN_NO, REASON_PEER_KEEPS_ROLE);
+  if (core->now_ms < core->switchover.next_ms && core->record.primary != 0)
+    return ANSWER (OPEN_NO, REASON_PEER_ASKED_LATELY);
+  if (core_uses_etcd (core)) {
+    if (conn->read == 0)
+      conn->read = etcd_read_soon (core);
+    if (!etcd_read_done (core, conn->read))
+      return ANSWER (OPEN_WAIT, REASON_ETCD_ASKING_SWITCH);
+    if (!etcd_allows_switch (core))
+      return ANSWER (OPEN_NO, REASON_ETCD_NO_SWITCH_NOW);
+  }
+  conn->asked_switch = true;
+  switchover_request (core, conn, 0);
+  return ANSWER (OPEN_WAIT, REASON_OPEN_ASKING_SWITCH);
+}
+
+static struct open_answer
+open_linked (struct core *core, struct conn *conn)
+{
+  if (core->record.primary == 0 ||
+      (!core_is_primary (core) && conn->open.unreachable))
+    return open_by_switch (core, conn);
+  if (!core_is_primary (core))
+    return ANSWER (OPEN_NO, REASON_BACKUP);
+  if (!core_may_serve (core) || core->peering.switching != SWITCH_NONE)
+    return ANSWER (OPEN_WAIT, REASON_OPEN_PRIMARY_STARTS);
+  /* With etcd, the ping below is unnecessary: by granting the lease, the peer
+   * has already confirmed that this node is the primary.
+   */
+  if ((conn->open.proxied && conn->open.shown.epoch != 0) ||
+      core_uses_etcd (core))
+    return ANSWER (OPEN_YES, REASON_NONE);
+  if (conn->ping == 0)
+    conn->ping = heartbeat_ping (core);
+  return core->heartbeat.pong_token >= conn->ping
+    ? ANSWER (OPEN_YES, REASON_NONE)
+    : ANSWER (OPEN_WAIT, REASON_OPEN_ASKING_PEER);
+}
+
+static struct open_answer
+open_unlinked (struct core *core, struct conn *conn)
+{
+  struct open_answer answer;
+
+  if (core->phase != LINK_NONE && core->phase != LINK_DECIDED)
+    return ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
+  if (core->phase == LINK_DECIDED)
+    return core->peering.relation == REL_DIVERGED
+      ? ANSWER (OPEN_NO, REASON_DIVERGED)
+      : ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
+  if (core->record.possibly_outdated)
+    return ANSWER (OPEN_NO, core_outdated_reason (core));
+  if (!has_proof (core, &conn->open) && core->config.takeover != TAKEOVER_ANY)
+    return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN);
+  if (!core_is_primary (core) && core->config.takeover == TAKEOVER_MANUAL &&
+      !conn->open.fence)
+    return ANSWER (OPEN_NO, REASON_MANUAL);
+  if (!holder_may_promote (core, &conn->open))
+    return refuse_promotion (conn);
+  answer = open_by_new_generation (core, conn, true);
+  /* Until a solo node has answered a request in its new generation, it normally
+   * refuses clients that report no generation.  Here the operator vouches that
+   * the peer is switched off, so lift that restriction at once.
+   */
+  if (conn->open.fence && core->change.kind != GEN_NONE) {
+    record_confirm (core);
+    record_overrule (core);
+  }
+  return answer;
+}
+
+/* Refuses the client with the reason that the status shows. */
+static struct open_answer
+refuse_with_status (const struct core *core)
+{
+  enum reason reason = REASON_NONE;
+
+  core_state_of (core, &reason);
+  return ANSWER (OPEN_NO, reason);
+}
+
+/* Decides whether to accept a client with arbiter=etcd.  In this mode a client
+ * cannot make a node serve alone, whichever generation it reports.
+ */
+static struct open_answer
+open_with_etcd (struct core *core, struct conn *conn)
+{
+  enum reason reason = etcd_reason (core);
+
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
+    return open_linked (core, conn);
+  if (core_may_serve (core))
+    return ANSWER (OPEN_YES, REASON_NONE);
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
+    return refuse_with_status (core);
+  if (core->record.both && core->phase == LINK_NONE && etcd_refuses (core))
+    return ANSWER (OPEN_NO, reason);
+  return ANSWER (OPEN_WAIT, reason != REASON_NONE ? reason : REASON_ETCD_WAITS);
+}
+
+static bool
+may_be_stale (const struct core *core, const struct core_open *open)
+{
+  if (!open->proxied || open->shown.epoch == 0)
+    return false;
+  return core_uses_etcd (core)
+    ? open->shown.epoch > gen_current (&core->record).epoch
+    : !gen_holds (&core->record, open->shown);
+}
+
+static struct open_answer
+open_try (struct core *core, struct conn *conn)
+{
+  const struct core_open *open = &conn->open;
+
+  if (core->stopping)
+    return ANSWER (OPEN_NO, REASON_STOPPING);
+  if (core->disk.failed || core->record.data == DATA_FAILED)
+    return refuse_with_status (core);
+  if (core->record.data == DATA_SYNCING || core->peering.relation == REL_TARGET)
+    return ANSWER (OPEN_NO, REASON_INCOMPLETE);
+  if (core->record.outdated)
+    return pause_reason (core) != REASON_NONE
+      ? ANSWER (OPEN_NO, pause_reason (core))
+      : ANSWER (OPEN_NO, REASON_DISCARDED);
+  if (core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
+      core->phase == LINK_DROPPING || core->change.kind != GEN_NONE ||
+      !core_record_saved (core) || !core_synced (core))
+    return ANSWER (OPEN_WAIT, REASON_OPEN_CHANGE);
+  if (open->proxied && older_session_runs (core, open))
+    return ANSWER (OPEN_WAIT, REASON_OPEN_OLD_SESSION);
+  if (core->record.data == DATA_BLANK)
+    return core->phase == LINK_NONE ? ANSWER (OPEN_NO, REASON_BLANK_UNMET)
+                                    : ANSWER (OPEN_WAIT, REASON_CREATING);
+  if (may_be_stale (core, open))
+    return ANSWER (OPEN_NO, REASON_CLIENT_KNOWS_BETTER);
+  if (holder_refusal (core, open) != REASON_NONE)
+    return ANSWER (OPEN_NO, holder_refusal (core, open));
+  if (core_uses_etcd (core))
+    return open_with_etcd (core, conn);
+  if (!core->record.both)
+    return open_solo (core, conn);
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
+    return open_linked (core, conn);
+  return open_unlinked (core, conn);
+}
+
+/* During a rollback, only the client that restores the snapshot is accepted.  A
+ * serving node refuses the others without calling open_try, which could create
+ * a generation for them.
+ */
+static struct open_answer
+open_unless_rollback (struct core *core, struct conn *conn)
+{
+  enum reason reason = rollback_refusal (core, &conn->open);
+  struct open_answer answer = { OPEN_YES, REASON_NONE };
+
+  if (reason == REASON_NONE || !core_may_serve (core))
+    answer = open_try (core, conn);
+  if (reason == REASON_NONE && answer.verdict == OPEN_YES)
+    answer.reason = holder_admit (core, conn);
+  if (reason == REASON_NONE && answer.reason == REASON_HOLDER_SAVING)
+    answer.verdict = OPEN_WAIT;
+  return reason != REASON_NONE && answer.verdict == OPEN_YES
+    ? ANSWER (OPEN_NO, reason)
+    : answer;
+}
+
+static void
+answer_open (struct core *core, uint32_t slot, struct open_answer answer)
+{
+  struct conn *conn = &own (core)->list[slot];
+  struct core_action *action = core_emit (core, ACT_OPEN_DONE);
+
+  action->slot = slot;
+  action->reason = answer.reason;
+  action->version = conn->newest;
+  if (answer.verdict == OPEN_YES && conn->open.counts_turns)
+    action->seq = conn->turn;
+  own (core)->opening--;
+  if (answer.verdict == OPEN_YES) {
+    conn->state = CONN_OPEN;
+    if (conn->open.proxied) {
+      change_proxied (core);
+      session_served (core, &conn->open);
+    }
+    return;
+  }
+  action->error = ESHUTDOWN;
+  conn->state = CONN_FREE;
+  own (core)->used--;
+}
+
+/* Refuse the client that waits in SLOT. */
+void
+open_refuse (struct core *core, uint32_t slot, enum reason reason)
+{
+  assert (core->conns.list[slot].state == CONN_OPENING);
+  answer_open (core, slot, ANSWER (OPEN_NO, reason));
+}
+
+/* Accepts or refuses each waiting client for which a decision is now possible.
+ */
+void
+open_advance (struct core *core)
+{
+  struct open_answer answer;
+  uint32_t i;
+
+  for (i = 0; i < CORE_CONNS_MAX && core->conns.opening > 0; i++) {
+    if (core->conns.list[i].state != CONN_OPENING)
+      continue;
+    if (!core_has_room (core))
+      return;
+    answer = open_unless_rollback (core, &own (core)->list[i]);
+    if (answer.verdict == OPEN_WAIT &&
+        core->now_ms >= core->conns.list[i].deadline_ms)
+      answer.verdict = OPEN_NO;
+    if (answer.verdict != OPEN_WAIT)
+      answer_open (core, i, answer);
+  }
+}
+
+void
+on_open (struct core *core, const struct core_event *event)
+{
+  struct conn *conn = &own (core)->list[event->slot];
+  enum reason reason;
+
+  assert (event->slot < CORE_CONNS_MAX && conn->state == CONN_FREE);
+  *conn = (struct conn){
+    .state = CONN_OPENING,
+    .open = event->open,
+    .deadline_ms = (alone_searching (core) ? core->alone.search_until_ms
+                                           : core->now_ms) +
+      core->config.dead_ms + 1000,
+  };
+  /* With clients=any, the proxy reports that the volume cannot be taken. */
+  conn->open.fence &= core->config.clients == CLIENTS_ONE;
+  if ((conn->open.take || conn->open.release) &&
+      conn->deadline_ms > core->now_ms + CLAIM_ANSWER_MS)
+    conn->deadline_ms = core->now_ms + CLAIM_ANSWER_MS;
+  own (core)->used++;
+  own (core)->opening++;
+  if (!event->open.proxied)
+    return;
+  reason = session_note (core, &event->open, &conn->newest);
+  if (reason == REASON_NONE)
+    client_fence (core, &event->open);
+  else
+    open_refuse (core, event->slot, reason);
+}
+
+uint64_t
+open_deadline (const struct core *core)
+{
+  uint64_t deadline = UINT64_MAX;
+  uint32_t i;
+
+  for (i = 0; i < CORE_CONNS_MAX && core->conns.opening > 0; i++)
+    if (core->conns.list[i].state == CONN_OPENING &&
+        core->conns.list[i].deadline_ms < deadline)
+      deadline = core->conns.list[i].deadline_ms;
+  return deadline;
+}
+
+/* ------------------------------------------------- accepted connections */
+
+struct conn *
+open_conn (struct core *core, uint32_t slot)
+{
+  return &own (core)->list[slot];
+}
+
+/* Ends a connection: its requests get ESHUTDOWN from now on. */
+void
+open_end (struct core *core, uint32_t slot)
+{
+  struct conn *conn = &own (core)->list[slot];
+
+  if (conn->state != CONN_OPEN)
+    return;
+  conn->state = CONN_ENDED;
+  core_emit (core, ACT_CONN_ENDED)->slot = slot;
+}
+
+void
+on_close (struct core *core, uint32_t slot)
+{
+  struct conn *conn = &own (core)->list[slot];
+
+  assert (conn->state == CONN_OPEN || conn->state == CONN_ENDED);
+  assert (conn->requests == 0);
+  session_closed (core, &conn->open);
+  conn->state = CONN_FREE;
+  own (core)->used--;
+}
+
+/* Increments the connection's request count if BEGINS is true, and decrements
+ * it otherwise.
+ */
+void
+open_count_request (struct core *core, uint32_t slot, bool begins)
+{
+  struct conn *conn = &own (core)->list[slot];
+
+  if (begins) {
+    assert (conn->state == CONN_OPEN);
+    conn->requests++;
+  }
+  else {
+    assert (conn->requests > 0);
+    conn->requests--;
+  }
+}

@@ -1,0 +1,724 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * client-requests.c: a client's request, from its arrival to its answer.  Only
+ * this file changes core->requests.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "client-accept.h"
+#include "client-requests.h"
+#include "client-sessions.h"
+#include "core/pair/data-send.h"
+#include "disk.h"
+#include "flush.h"
+#include "holder.h"
+#include "core/internal.h"
+#include "core/state/link.h"
+#include "core/resync/resync-client-writes.h"
+#include "core/resync/resync-source.h"
+#include "core/commands/snapshot.h"
+#include "core/state/write-counter.h"
+
+static struct requests *
+own (struct core *core)
+{
+  return (struct requests *) &core->requests;
+}
+
+/* --------------------------------------------------------------- lists */
+
+static void
+list_add (struct core *core, enum request_state state, uint32_t slot)
+{
+  struct request_list *list = &own (core)->lists[state];
+  struct request *r = &own (core)->list[slot];
+
+  r->state = state;
+  r->next = NO_SLOT;
+  r->prev = list->tail;
+  if (list->tail != NO_SLOT)
+    own (core)->list[list->tail].next = slot;
+  else
+    list->head = slot;
+  list->tail = slot;
+}
+
+static void
+list_remove (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+  struct request_list *list = &own (core)->lists[r->state];
+
+  if (r->prev != NO_SLOT)
+    own (core)->list[r->prev].next = r->next;
+  else
+    list->head = r->next;
+  if (r->next != NO_SLOT)
+    own (core)->list[r->next].prev = r->prev;
+  else
+    list->tail = r->prev;
+}
+
+static void
+move_to (struct core *core, uint32_t slot, enum request_state state)
+{
+  list_remove (core, slot);
+  list_add (core, state, slot);
+}
+
+void
+client_init (struct core *core)
+{
+  unsigned i;
+
+  for (i = 0; i < R_STATES; i++)
+    own (core)->lists[i].head = own (core)->lists[i].tail = NO_SLOT;
+}
+
+static bool
+is_write (const struct request *r)
+{
+  return r->kind != REQ_READ && r->kind != REQ_FLUSH;
+}
+
+/* ------------------------------------------------------------ requests */
+
+/* Called when the request has got its range lock. */
+static void
+client_locked (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+
+  assert (r->state == R_LOCKING);
+  if (!is_write (r)) {
+    move_to (core, slot, R_READY);
+    return;
+  }
+  bitmaps_use (core->bitmaps, r->offset, r->length, core->now_ms);
+  r->used = true;
+  move_to (core, slot,
+           bitmaps_set_regions (core->bitmaps, r->offset, r->length)
+             ? R_READY
+             : R_MARKING);
+}
+
+/* Releases the range lock that TAG (a request or a chunk) holds or is waiting
+ * for, if any.  Then resumes the requests and chunks that this unblocks.
+ */
+void
+client_unlock (struct core *core, uint32_t tag)
+{
+  if (!ranges_entered (core->ranges, tag))
+    return;
+  ranges_leave (core->ranges, tag);
+  while (ranges_next (core->ranges, &tag)) {
+    if (tag < CORE_REQUESTS_MAX)
+      client_locked (core, tag);
+    else
+      source_chunk_locked (core, tag - CORE_REQUESTS_MAX);
+  }
+}
+
+static void
+release_range (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+
+  if (r->used) {
+    bitmaps_unuse (core->bitmaps, r->offset, r->length, core->now_ms);
+    r->used = false;
+  }
+  client_unlock (core, slot);
+}
+
+static void
+finish (struct core *core, uint32_t slot, int error)
+{
+  struct request *r = &own (core)->list[slot];
+  struct core_action *action;
+
+  assert (!r->local_busy);
+  assert (!r->peer_needed);
+  if (error == 0)
+    record_answer (core);
+  if (is_write (r))
+    flush_wrote (core, r->length);
+  list_remove (core, slot);
+  r->state = R_FREE;
+  own (core)->used--;
+  own (core)->writes -= is_write (r);
+  open_count_request (core, r->conn, false);
+  action = core_emit (core, ACT_COMPLETE);
+  action->slot = slot;
+  action->error = error;
+  release_range (core, slot);
+}
+
+/* Has R failed here, and does this node still have to fail over because of it?
+ * The copies differ until then, so the range must stay locked.
+ */
+static bool
+awaits_failover (const struct core *core, const struct request *r)
+{
+  return r->state == R_RUNNING && r->error != 0 &&
+    disk_leaving_error (core) != 0;
+}
+
+/* Ends a request with ERROR, and releases the lock on its byte range.  This is
+ * postponed while the request's local I/O is running.  It is also postponed
+ * while the request waits for the peer, until the peer acknowledges it or the
+ * link is lost.  If the range were unlocked earlier, a reader could see data
+ * that a failover undoes (invariant I3 in docs/architecture.md).
+ */
+static void
+abort_request (struct core *core, uint32_t slot, int error)
+{
+  struct request *r = &own (core)->list[slot];
+
+  if (r->local_busy || r->peer_needed || awaits_failover (core, r)) {
+    if (!r->aborted) {
+      r->aborted = true;
+      r->abort_error = error;
+    }
+    return;
+  }
+  finish (core, slot, error);
+}
+
+/* Does a local I/O error cause a failover instead of an error for the client?
+ * If the failed request is a write, the caller first waits for the peer's
+ * answer.  The write may have failed there too, for example if both disks are
+ * full, and then a failover would not help.
+ */
+static bool
+fails_over (const struct core *core)
+{
+  return core->record.both && core->phase == LINK_DECIDED &&
+    core->peering.relation == REL_SYNC;
+}
+
+static void
+maybe_finish (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+
+  if (r->state != R_RUNNING || r->local_busy)
+    return;
+  if (r->redo && !r->aborted) {
+    move_to (core, slot, R_READY);
+    return;
+  }
+  if (r->again && !r->aborted) {
+    /* The copies may differ in this range by now, so start from the beginning.
+     */
+    r->again = false;
+    release_range (core, slot);
+    move_to (core, slot, R_HELD);
+    return;
+  }
+  if (r->peer_needed || !(r->aborted || core_may_serve (core)))
+    return;
+  /* A local I/O error fails this copy, so that the peer takes over.  An aborted
+   * read is exempt, because no client needs its result.  An aborted write is
+   * not, because the peer now has data that is missing here.
+   */
+  if (r->error != 0 && !r->lost && fails_over (core) && !core->disk.failed &&
+      (is_write (r) || !r->aborted)) {
+    if (disk_is_full (r->error))
+      disk_write_found_full (core, r->error);
+    else
+      core_fail (core, r->error, REASON_DATA_ERROR);
+    return;
+  }
+  if (r->kind == REQ_FLUSH && r->error == 0)
+    flush_end_request (core, r);
+  finish (core, slot, r->aborted ? r->abort_error : r->error);
+}
+
+static void
+start (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+
+  if (r->kind == REQ_FLUSH ? !core_uses_flush (core) : r->length == 0) {
+    /* Empty requests are no-ops.  So is a flush with durability=write, because
+     * each acknowledged write is already durable.
+     */
+    finish (core, slot, 0);
+    return;
+  }
+  move_to (core, slot, R_LOCKING);
+  if (ranges_enter (core->ranges, slot, r->offset, r->length, is_write (r)))
+    client_locked (core, slot);
+}
+
+/* Sends a write to the peer, or marks its blocks dirty.  Returns false if the
+ * write has to wait.
+ */
+static bool
+replicate (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+
+  if (flush_holds_back (core) || snapshot_holds (core) ||
+      disk_leaving_error (core) != 0)
+    return false;
+  if (!writes_go_to_peer (core))
+    bitmaps_dirty (core->bitmaps, r->offset, r->length);
+  else if (writes_are_deferred (core))
+    writes_defer (core, r->offset, r->length);
+  else if (!frames_room_for_write (core, r->kind == REQ_WRITE ? r->length : 0))
+    return false;
+  else {
+    r->peer_needed = writes_wait_for_ack (core);
+    r->last_seq = frames_send_request (core, slot);
+  }
+  counter_wrote (core);
+  return true;
+}
+
+/* Starts the I/O on this node's disk. */
+static void
+start_local (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+  struct core_action *action = core_emit (core, ACT_LOCAL);
+
+  r->error = 0;
+  r->local_busy = true;
+  r->local_ms = core->now_ms;
+  if (r->kind == REQ_ZERO || r->kind == REQ_TRIM)
+    r->local_ms += r->length / CORE_ZERO_RATE;
+  if (own (core)->local++ == 0 || r->local_ms < core->requests.local_ms)
+    own (core)->local_ms = r->local_ms;
+  action->slot = slot;
+  action->durable = r->kind == REQ_FLUSH ||
+    (is_write (r) && !core_uses_flush (core));
+}
+
+/* Carries out a READY request, unless it has to wait. */
+static void
+carry_out (struct core *core, uint32_t slot)
+{
+  struct request *r = &own (core)->list[slot];
+
+  if (!r->redo && r->kind != REQ_FLUSH && writes_wait_for_reconcile (core, r)) {
+    move_to (core, slot, R_RECONCILE);
+    release_range (core, slot);
+    return;
+  }
+  r->peer_needed = false;
+  if (r->kind == REQ_FLUSH)
+    flush_begin_request (core, r);
+  if (is_write (r) && !replicate (core, slot))
+    return;
+  r->redo = false;
+  move_to (core, slot, R_RUNNING);
+  start_local (core, slot);
+}
+
+void
+on_request (struct core *core, const struct core_event *event)
+{
+  struct request *r;
+  struct core_action *action;
+  const struct conn *conn;
+  int error = 0;
+
+  assert (event->slot < CORE_REQUESTS_MAX);
+  assert (event->request.conn < CORE_CONNS_MAX);
+  r = &own (core)->list[event->slot];
+  conn = &core->conns.list[event->request.conn];
+  assert (r->state == R_FREE);
+  if (conn->state != CONN_OPEN || core->stopping)
+    error = core->disk.failed && !core->record.both ? EIO : ESHUTDOWN;
+  else if (event->request.offset > core_size (core) ||
+           event->request.length > core_size (core) - event->request.offset)
+    error = event->request.kind == REQ_READ ? EINVAL : ENOSPC;
+  if (error != 0) {
+    action = core_emit (core, ACT_COMPLETE);
+    action->slot = event->slot;
+    action->error = error;
+    return;
+  }
+  *r = (struct request){
+    .kind = event->request.kind,
+    .punch = event->request.punch || event->request.kind == REQ_TRIM,
+    .conn = event->request.conn,
+    .offset = event->request.offset,
+    .length = event->request.length,
+  };
+  own (core)->used++;
+  own (core)->writes += is_write (r);
+  open_count_request (core, r->conn, true);
+  list_add (core, R_HELD, event->slot);
+}
+
+void
+on_local_done (struct core *core, const struct core_event *event)
+{
+  struct request *r = &own (core)->list[event->slot];
+
+  assert (r->state == R_RUNNING && r->local_busy);
+  r->local_busy = false;
+  own (core)->local--;
+  r->error = event->error;
+  r->lost = event->lost;
+  r->again = event->again && !is_write (r);
+  r->redo |= event->again && is_write (r);
+  if (event->error == 0 && r->kind == REQ_WRITE)
+    speed_client_wrote (core, event->took_us);
+  if (event->error != 0 && is_write (r))
+    counter_write_failed (core);
+  if (event->error != 0 && event->fatal)
+    core_fail (core, event->error, REASON_DATA_FDATASYNC);
+  else if (event->error != 0 && is_write (r) &&
+           core->peering.relation == REL_SOURCE && writes_go_to_peer (core))
+    /* The write failed here but may have succeeded on the peer.  Drop the link,
+     * so that the copies are compared again.
+     */
+    link_drop_now (core, REASON_RESYNC_WRITE_FAILED);
+  maybe_finish (core, event->slot);
+}
+
+uint32_t
+core_repair_link (const struct core *core)
+{
+  const struct peering *peering = &core->peering;
+
+  return core->phase == LINK_DECIDED && peering->relation == REL_SYNC &&
+      peering->peer_joined && core_is_primary (core) && !core->disk.failed &&
+      link_can (core, WIRE_CAN_READ)
+    ? core->link
+    : 0;
+}
+
+bool
+core_waits_for_ack (const struct core *core, uint32_t slot)
+{
+  const struct request *r = &core->requests.list[slot];
+
+  return r->state == R_RUNNING && !r->local_busy && r->peer_needed;
+}
+
+bool
+core_reads_bypass (const struct core *core)
+{
+  return core->config.arbiter == ARBITER_CLIENT && core->requests.writes == 0 &&
+    core->record.answered &&
+    (core->record.idle == 0 || core->config.clients == CLIENTS_ONE) &&
+    core->peering.switching == SWITCH_NONE &&
+    (core->peering.relation != REL_SYNC || core->resync.phase == SYNC_OFF) &&
+    core_may_serve (core);
+}
+
+/* Called when the peer has acknowledged the request's frames up to SEQ.  They
+ * are durable on the peer, or merely written if durability=flush.
+ */
+void
+client_acked (struct core *core, uint32_t slot, uint64_t seq)
+{
+  struct request *r = &own (core)->list[slot];
+
+  if (r->state != R_RUNNING || r->last_seq != seq)
+    return;
+  r->peer_needed = false;
+  maybe_finish (core, slot);
+}
+
+/* Finishes the flush requests that were waiting for the peer's flushes up to
+ * NUMBER.  Finishing a request can remove others from the list, so the loop
+ * restarts after each one.
+ */
+void
+client_flushed (struct core *core, uint64_t number)
+{
+  uint32_t slot = core->requests.lists[R_RUNNING].head;
+
+  while (slot != NO_SLOT) {
+    struct request *r = &own (core)->list[slot];
+
+    slot = r->next;
+    if (r->kind != REQ_FLUSH || !r->peer_needed || r->flush > number)
+      continue;
+    r->peer_needed = false;
+    maybe_finish (core, (uint32_t) (r - core->requests.list));
+    slot = core->requests.lists[R_RUNNING].head;
+  }
+}
+
+/* --------------------------------------------------- ending connections */
+
+static bool
+conn_ends (const struct conn *conn, bool plain_too)
+{
+  return (conn->open.proxied || plain_too) &&
+    (conn->state == CONN_OPEN || conn->state == CONN_ENDED);
+}
+
+/* Ends the connections of proxies.  If PLAIN_TOO is true, also ends those of
+ * clients without a proxy.  Their requests fail with ERROR.
+ */
+void
+client_end (struct core *core, bool plain_too, int error)
+{
+  uint32_t i;
+
+  if (core->conns.used == 0)
+    return;
+  for (i = 0; i < CORE_CONNS_MAX; i++)
+    if (conn_ends (&core->conns.list[i], plain_too))
+      open_end (core, i);
+  for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
+    if (core->requests.list[i].state != R_FREE &&
+        conn_ends (&core->conns.list[core->requests.list[i].conn], plain_too))
+      abort_request (core, i, error);
+}
+
+/* Makes requests stop waiting for the peer after the link is lost.  If the
+ * nodes were in sync, the caller has already aborted the requests of proxies,
+ * so only those of other clients continue.  On a solo node, all requests
+ * continue.
+ */
+void
+client_link_lost (struct core *core)
+{
+  uint32_t i;
+
+  for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++) {
+    struct request *r = &own (core)->list[i];
+
+    r->flush = 0; /* flush numbers are valid for one link */
+    if (r->state == R_RUNNING && r->aborted && !r->peer_needed)
+      maybe_finish (core, i); /* see awaits_failover */
+    if (r->state != R_RUNNING || !r->peer_needed)
+      continue;
+    r->peer_needed = false;
+    /* It is not known whether the peer has carried out the request.  If the
+     * peer still counts as up to date, the request is carried out again when
+     * this node serves again.
+     */
+    r->redo = core->record.both;
+    maybe_finish (core, i);
+  }
+}
+
+/* Called when the generation in which this node serves alone has become
+ * durable.  Makes the next client_advance finish the requests that were waiting
+ * for it.
+ */
+void
+client_solo (struct core *core)
+{
+  own (core)->were_served = false;
+}
+
+/* Is a client without a proxy connected? */
+bool
+client_any_plain (const struct core *core)
+{
+  uint32_t i;
+
+  for (i = 0; i < CORE_CONNS_MAX && core->conns.used > 0; i++)
+    if (core->conns.list[i].state == CONN_OPEN &&
+        !core->conns.list[i].open.proxied)
+      return true;
+  return false;
+}
+
+bool
+client_running (const struct core *core)
+{
+  return core->requests.lists[R_RUNNING].head != NO_SLOT;
+}
+
+/* Is a write in progress?  The copies may differ until it has finished. */
+bool
+client_writes (const struct core *core)
+{
+  uint32_t slot = core->requests.lists[R_RUNNING].head;
+
+  while (slot != NO_SLOT && !is_write (&core->requests.list[slot]))
+    slot = core->requests.list[slot].next;
+  return slot != NO_SLOT;
+}
+
+/* Called when a client opens a newer session.  Ends its older sessions and
+ * fails their queued requests.  The new session waits for requests that are
+ * already running (see older_session_runs).
+ */
+void
+client_fence (struct core *core, const struct core_open *open)
+{
+  uint32_t i;
+
+  for (i = 0; i < CORE_CONNS_MAX; i++) {
+    const struct conn *conn = &core->conns.list[i];
+
+    if (!conn->open.proxied || conn->open.client != open->client ||
+        conn->open.session >= open->session)
+      continue;
+    if (conn->state == CONN_OPENING)
+      open_refuse (core, i, REASON_SESSION_REPLACED);
+    else
+      open_end (core, i);
+  }
+  for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++) {
+    const struct request *r = &core->requests.list[i];
+    const struct conn *conn = &core->conns.list[r->conn];
+
+    if (r->state != R_FREE && r->state != R_RUNNING && conn->open.proxied &&
+        conn->open.client == open->client && conn->open.session < open->session)
+      abort_request (core, i, ESHUTDOWN);
+  }
+}
+
+/* With clients=one, NEXT is about to become the client that may write.  Ends
+ * the sessions that it replaces, and aborts their requests.  Returns true when
+ * all these requests have ended.
+ */
+bool
+client_replace (struct core *core, const struct gen_holder *next)
+{
+  enum { END_OF_STEP = 1200 };
+  bool over = true;
+  uint32_t i;
+
+  if (core->out.count + core->conns.used + core->requests.used + END_OF_STEP >
+      CORE_ACTIONS_MAX) {
+    core->out.more = true;
+    return false;
+  }
+  for (i = 0; i < CORE_CONNS_MAX; i++)
+    if (core->conns.list[i].state == CONN_OPEN &&
+        holder_replaces (next, &core->conns.list[i]))
+      open_end (core, i);
+  for (i = 0; i < CORE_REQUESTS_MAX; i++) {
+    const struct request *r = &core->requests.list[i];
+
+    if (r->state == R_FREE ||
+        !holder_replaces (next, &core->conns.list[r->conn]))
+      continue;
+    abort_request (core, i, ESHUTDOWN);
+    over &= r->state == R_FREE;
+  }
+  return over;
+}
+
+void
+on_hangup (struct core *core, uint32_t slot)
+{
+  uint32_t i;
+
+  assert (slot < CORE_CONNS_MAX);
+  if (core->conns.list[slot].state == CONN_FREE)
+    return;
+  if (core->conns.list[slot].state == CONN_OPENING) {
+    open_refuse (core, slot, REASON_CLIENT_DISCONNECTED);
+    return;
+  }
+  open_end (core, slot);
+  for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
+    if (core->requests.list[i].state != R_FREE &&
+        core->requests.list[i].conn == slot)
+      abort_request (core, i, ESHUTDOWN);
+}
+
+/* Recomputes local_ms, because the oldest local I/O may have finished. */
+void
+client_find_oldest (struct core *core)
+{
+  struct requests *requests = own (core);
+  uint32_t slot;
+
+  requests->local_ms = core->now_ms;
+  for (slot = requests->lists[R_RUNNING].head; slot != NO_SLOT;
+       slot = requests->list[slot].next)
+    if (requests->list[slot].local_busy &&
+        requests->list[slot].local_ms < requests->local_ms)
+      requests->local_ms = requests->list[slot].local_ms;
+}
+
+/* ----------------------------------------------------- after each event */
+
+static void
+advance_marking (struct core *core)
+{
+  uint32_t slot, next;
+
+  for (slot = core->requests.lists[R_MARKING].head; slot != NO_SLOT;
+       slot = next) {
+    const struct request *r = &core->requests.list[slot];
+
+    next = r->next;
+    if (bitmaps_durable (core->bitmaps, r->offset, r->length))
+      move_to (core, slot, R_READY);
+  }
+}
+
+/* On a solo node whose region map cannot be written, fails the writes that need
+ * a new dirty bit.  Their range locks would block reads.
+ */
+static void
+refuse_marking (struct core *core)
+{
+  uint32_t slot;
+
+  while (core->disk.metadata_full != 0 && !core->record.both &&
+         (slot = core->requests.lists[R_MARKING].head) != NO_SLOT &&
+         core_has_room (core))
+    finish (core, slot, core->disk.metadata_full);
+}
+
+static void
+advance_requests (struct core *core)
+{
+  uint32_t slot, next;
+
+  for (slot = core->requests.lists[R_RECONCILE].head; slot != NO_SLOT;
+       slot = next) {
+    const struct request *r = &core->requests.list[slot];
+
+    next = r->next;
+    if (!writes_wait_for_reconcile (core, r))
+      start (core, slot);
+  }
+  while ((slot = core->requests.lists[R_HELD].head) != NO_SLOT &&
+         core_has_room (core)) {
+    const struct request *r = &core->requests.list[slot];
+
+    if (is_write (r) && !holder_acquire (core, open_conn (core, r->conn)))
+      break;
+    start (core, slot);
+  }
+  for (slot = core->requests.lists[R_READY].head; slot != NO_SLOT;
+       slot = next) {
+    next = core->requests.list[slot].next;
+    if (!core_has_room (core))
+      break;
+    carry_out (core, slot);
+  }
+}
+
+void
+client_advance (struct core *core)
+{
+  bool serving;
+  uint32_t i;
+
+  if (core->conns.opening > 0)
+    open_advance (core);
+  advance_marking (core);
+  if (core->requests.used > 0 && core_may_serve (core))
+    record_serve (core);
+  serving = core_may_serve (core);
+  if (serving && !core->requests.were_served)
+    for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
+      maybe_finish (core, i);
+  own (core)->were_served = serving;
+  if (serving && core->peering.switching != SWITCH_GRANTING)
+    advance_requests (core);
+  if (serving)
+    refuse_marking (core);
+}

@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * flush.c: with durability=flush, tracks the writes that were acknowledged but
+ * are not durable yet.
+ *
+ * A write is acknowledged when it is written on both nodes.  A flush is
+ * acknowledged when all writes before it are durable on both.  The primary
+ * sends WIRE_FLUSH to make the peer flush its copy.  Flushes are numbered on
+ * each link.  If no data was sent since the newest WIRE_FLUSH, a client's flush
+ * waits for that one instead of sending another.
+ *
+ * The node flushes by itself when too many bytes are unflushed, or when the
+ * oldest unflushed write is too old.  Before a switchover, both nodes flush.
+ *
+ * When a node's process ends, its unflushed writes count as lost.  So
+ *
+ *   - if one node of a pair in sync restarts, its copy is possibly outdated.
+ *     If the peer stayed up, the peer is the source of a resync.  The restarted
+ *     node does not serve alone (generation.c, client-accept.c);
+ *   - if both were restarted, neither copy is better, and they reconcile: all
+ *     flushed writes are on both;
+ *   - a node that has lost its peer syncs its store before it goes solo.
+ *     Otherwise it could lose writes that the peer's outdated copy still has;
+ *   - a region bit is cleared only when both nodes have flushed after the last
+ *     write there (invariant I5 in docs/architecture.md).  So each lost write
+ *     is in a region with a set bit.
+ */
+
+#include "client-requests.h"
+#include "disk.h"
+#include "flush.h"
+#include "core/internal.h"
+#include "core/state/link.h"
+
+static struct flush *
+own (struct core *core)
+{
+  return (struct flush *) &core->flush;
+}
+
+bool
+core_uses_flush (const struct core *core)
+{
+  return core->config.durability == DURABILITY_FLUSH;
+}
+
+/* Does this node start flushes?  Only the node that serves clients does. */
+static bool
+is_flusher (const struct core *core)
+{
+  return core_uses_flush (core) && core_may_serve (core);
+}
+
+/* -------------------------------------------------------------- the link */
+
+void
+flush_link_up (struct core *core)
+{
+  struct flush *f = own (core);
+
+  f->asked = f->done = 0;
+  f->wanted = f->wanted_seq = f->begun = 0;
+  f->sent_data = true;
+}
+
+void
+flush_link_lost (struct core *core)
+{
+  struct flush *f = own (core);
+
+  f->asked = f->done = 0;
+  f->mutual_done = false;
+  f->running = false;
+  f->target_version = 0;
+  f->wanted = f->begun = 0;
+  if (core_uses_flush (core) && core->record.both)
+    f->sync_due = true;
+}
+
+/* Have all writes from before the loss of the peer become durable here? Until
+ * then, this node must not serve alone: after a power cut, its copy could miss
+ * writes that the peer's outdated copy still has.
+ */
+bool
+flush_is_synced (const struct core *core)
+{
+  return !core_uses_flush (core) ||
+    (!core->flush.sync_due && core_synced (core));
+}
+
+/* ----------------------------------------------------------- both nodes */
+
+/* Request a flush from the peer, unless the newest one covers everything that
+ * was sent.  Returns the number of the flush.
+ */
+static uint64_t
+ask_peer (struct core *core)
+{
+  struct flush *f = own (core);
+
+  if (f->sent_data) {
+    f->sent_data = false;
+    if (core->unacked.count == 0 && f->asked == f->done)
+      heartbeat_progress (core);
+    link_send (core, WIRE_FLUSH)->frame.arg = ++f->asked;
+  }
+  return f->asked;
+}
+
+/* Called for each data frame.  The next flush needs a new WIRE_FLUSH. */
+void
+flush_sends (struct core *core)
+{
+  own (core)->sent_data = true;
+}
+
+/* Records a completed flush.  It began at BEGAN_MS, when a total of BYTES had
+ * been written.  MUTUAL is true if both nodes flushed.
+ */
+static void
+flushed (struct flush *f, uint64_t bytes, uint64_t began_ms, bool mutual)
+{
+  if (bytes > f->durable)
+    f->durable = bytes;
+  /* The flush may have missed a write that ended in the millisecond in which
+   * the flush began.  So such a write still counts as unflushed.
+   */
+  if (f->oldest_ms <= began_ms)
+    f->oldest_ms = f->newest_ms >= began_ms ? began_ms : 0;
+  if (!mutual)
+    return;
+  if (!f->mutual_done || began_ms > f->mutual_ms)
+    f->mutual_ms = began_ms;
+  if (!f->mutual_done || bytes > f->mutual_bytes)
+    f->mutual_bytes = bytes;
+  f->mutual_done = true;
+}
+
+static void
+maybe_flushed (struct core *core)
+{
+  struct flush *f = own (core);
+
+  if (!f->running || !f->local_done || (f->mutual && f->done < f->number))
+    return;
+  f->running = false;
+  flushed (f, f->began_bytes, f->began_ms, f->mutual);
+}
+
+void
+on_flushed (struct core *core, uint64_t number)
+{
+  struct flush *f = own (core);
+
+  if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
+      number > f->asked || number < f->done) {
+    link_error (core, REASON_BAD_FLUSH_DONE);
+    return;
+  }
+  f->done = number;
+  heartbeat_progress (core);
+  maybe_flushed (core);
+  client_flushed (core, number);
+}
+
+/* Have both nodes flushed since the last write? */
+bool
+flush_covers_all (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  return !core_uses_flush (core) || !core_is_primary (core) ||
+    (f->mutual_done && f->mutual_bytes == f->wrote && f->asked == f->done);
+}
+
+/* Returns the earlier of two times: IDLE_BEFORE_MS, and the start of the last
+ * flush that both nodes completed.  Only bits of regions last written before
+ * that time may be cleared.
+ */
+uint64_t
+flush_clear_before (const struct core *core, uint64_t idle_before_ms)
+{
+  const struct flush *f = &core->flush;
+
+  if (!core_uses_flush (core))
+    return idle_before_ms;
+  if (!f->mutual_done)
+    return 0;
+  return f->mutual_ms < idle_before_ms ? f->mutual_ms : idle_before_ms;
+}
+
+/* Time limit for a switchover.  It is longer with durability=flush, because
+ * both nodes flush first.
+ */
+uint64_t
+flush_timeout_ms (const struct core *core)
+{
+  return core->config.dead_ms *
+    (core_uses_flush (core) ? (uint64_t) CORE_STALL_FACTOR : 1);
+}
+
+/* ----------------------------------------------------------- requests */
+
+void
+flush_begin_request (struct core *core, struct request *r)
+{
+  r->began_bytes = core->flush.wrote;
+  r->flush = 0;
+  if (!core->record.both)
+    return;
+  r->flush = ask_peer (core);
+  r->peer_needed = r->flush > core->flush.done;
+}
+
+void
+flush_end_request (struct core *core, const struct request *r)
+{
+  if (core_uses_flush (core))
+    flushed (own (core), r->began_bytes, r->local_ms, r->flush != 0);
+}
+
+/* Counts a finished write as unflushed. */
+void
+flush_wrote (struct core *core, uint64_t bytes)
+{
+  struct flush *f = own (core);
+
+  if (!core_uses_flush (core))
+    return;
+  f->wrote += bytes;
+  f->newest_ms = core->now_ms;
+  if (f->oldest_ms == 0)
+    f->oldest_ms = core->now_ms;
+}
+
+/* Must new writes wait for the running flush? Making them wait limits the
+ * amount of unflushed data.
+ */
+bool
+flush_holds_back (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  return f->running && f->wrote - f->began_bytes >= core->config.flush_bytes;
+}
+
+/* ----------------------------------------------------- background flush */
+
+static bool
+is_due (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  if (f->running || !is_flusher (core))
+    return false;
+  if (core->peering.switching == SWITCH_GRANTING)
+    return !client_running (core) && !flush_covers_all (core);
+  return f->wrote - f->durable >= core->config.flush_bytes ||
+    (f->oldest_ms != 0 && core->now_ms >= f->oldest_ms + core->config.flush_ms);
+}
+
+static void
+begin (struct core *core)
+{
+  struct flush *f = own (core);
+
+  f->running = true;
+  f->local_done = false;
+  f->began_bytes = f->wrote;
+  f->began_ms = core->now_ms;
+  f->local_version = ++f->version;
+  core_emit (core, ACT_FLUSH_STORE)->version = f->local_version;
+  f->mutual = core->record.both;
+  f->number = f->mutual ? ask_peer (core) : 0;
+}
+
+/* ------------------------------------------------------------- backup */
+
+void
+on_flush (struct core *core, uint64_t number)
+{
+  struct flush *f = own (core);
+
+  if (core->disk.failed)
+    return;
+  if (!core_uses_flush (core) || core->peering.relation != REL_SYNC ||
+      core_is_primary (core) || number != f->wanted + 1) {
+    link_error (core, REASON_BAD_FLUSH);
+    return;
+  }
+  f->wanted = number;
+  f->wanted_seq = core->target.rx_seq;
+}
+
+/* Starts the backup's flush when all frames before the newest WIRE_FLUSH are
+ * written.
+ */
+static void
+advance_backup (struct core *core)
+{
+  struct flush *f = own (core);
+
+  if (core->phase != LINK_DECIDED || core->disk.failed ||
+      f->target_version != 0 || f->begun == f->wanted ||
+      core->target.applied_seq < f->wanted_seq || !core_record_saved (core))
+    return;
+  f->begun = f->wanted;
+  f->target_version = ++f->version;
+  f->target_ms = core->now_ms;
+  core_emit (core, ACT_FLUSH_STORE)->version = f->target_version;
+}
+
+void
+on_store_flushed (struct core *core, const struct core_event *event)
+{
+  struct flush *f = own (core);
+
+  if (event->error != 0) {
+    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
+    return;
+  }
+  if (f->target_version == event->version) {
+    f->target_version = 0;
+    link_send (core, WIRE_FLUSHED)->frame.arg = f->begun;
+  }
+  if (f->running && f->local_version == event->version) {
+    f->local_done = true;
+    maybe_flushed (core);
+  }
+}
+
+/* ----------------------------------------------------- after each event */
+
+void
+flush_advance (struct core *core)
+{
+  struct flush *f = own (core);
+
+  /* After a change from durability=flush to durability=write, record when the
+   * old writes have become durable.
+   */
+  if (!core_uses_flush (core)) {
+    if (core->record.cached && !core->record.possibly_outdated &&
+        core_synced (core))
+      record_flushed (core);
+    return;
+  }
+  if (f->sync_due && core->phase == LINK_NONE && core->requests.local == 0 &&
+      !core->disk.failed) {
+    f->sync_due = false;
+    core_want_sync (core);
+  }
+  advance_backup (core);
+  if (!core_is_primary (core)) {
+    f->durable = f->wrote;
+    f->oldest_ms = 0;
+    f->mutual_done = false;
+    return;
+  }
+  /* Schedule a flush even without new writes.  Data may still be unflushed from
+   * before the link came up, or from before this node became the primary.
+   */
+  if (core->record.both && !f->mutual_done && f->oldest_ms == 0 &&
+      is_flusher (core))
+    f->oldest_ms = core->now_ms;
+  if (is_due (core))
+    begin (core);
+}
+
+uint64_t
+flush_deadline (const struct core *core)
+{
+  const struct flush *f = &core->flush;
+
+  if (f->running || f->oldest_ms == 0 || !is_flusher (core))
+    return UINT64_MAX;
+  return f->oldest_ms + core->config.flush_ms;
+}

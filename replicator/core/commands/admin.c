@@ -1,0 +1,647 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * admin.c: runs the administrator's commands, one at a time.  In each step, the
+ * node checks whether the command is complete, has become impossible, or has
+ * timed out.  Each command gets exactly one answer.  A refusal gives the reason
+ * and tells the administrator what to do.
+ *
+ * Commands use the same state transitions as clients and failures do, so it is
+ * safe for a node or the link to fail in the middle of one.  For example, a
+ * switchover creates the same kind of generation whether a command or a client
+ * triggers it, and a discarded copy becomes a resync target simply because its
+ * record says that it is outdated.
+ */
+#include <errno.h>
+
+#include "admin.h"
+#include "core/clients/client-requests.h"
+#include "core/pair/etcd.h"
+#include "core/clients/flush.h"
+#include "core/pair/handshake.h"
+#include "core/internal.h"
+#include "core/pair/lease.h"
+#include "link-pause.h"
+#include "core/state/link.h"
+#include "resize.h"
+#include "snapshot.h"
+#include "core/resync/verify.h"
+
+static struct admin *
+own (struct core *core)
+{
+  return (struct admin *) &core->admin;
+}
+
+static void
+answer (struct core *core, int error, enum reason reason)
+{
+  struct core_action *action = core_emit (core, ACT_ADMIN_DONE);
+
+  action->slot = core->admin.slot;
+  action->error = error;
+  action->reason = reason;
+  own (core)->busy = false;
+}
+
+static void
+answer_now (struct core *core, enum reason why_not)
+{
+  answer (core, why_not != REASON_NONE ? EPERM : 0, why_not);
+}
+
+/* --------------------------------------------------------- switchover */
+
+/* Has the switchover ended, with the right node as the primary? */
+static bool
+switched (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    core->record.primary != 0 && core_is_primary (core) == core->admin.to_me &&
+    core->peering.peer_joined && core->change.kind == GEN_NONE &&
+    core_record_saved (core) && core->peering.switching == SWITCH_NONE;
+}
+
+/* Returns why the two linked copies are not in sync.  Returns NONE if they are
+ * in sync, or if the volume is being created.
+ */
+enum reason
+admin_out_of_sync (const struct core *core)
+{
+  switch (core->peering.relation) {
+  case REL_SOURCE: return REASON_SWITCH_RESYNC_THERE;
+  case REL_TARGET: return REASON_SWITCH_RESYNC_HERE;
+  case REL_DIVERGED: return REASON_DIVERGED;
+  default: return REASON_NONE;
+  }
+}
+
+/* Returns why a switchover is refused, or NONE. */
+static enum reason
+switch_refusal (const struct core *core)
+{
+  enum reason why;
+
+  if (core->disk.failed || core->record.data == DATA_FAILED)
+    return REASON_STORE_FAILED;
+  if (core->pause.here || core->pause.there)
+    return pause_reason (core);
+  if (core->phase == LINK_NONE || core->phase == LINK_DROPPING)
+    return core->admin.asked ? REASON_SWITCH_LINK_LOST : REASON_SWITCH_NO_PEER;
+  if (core->phase != LINK_DECIDED)
+    return REASON_NONE;
+  why = admin_out_of_sync (core);
+  if (why != REASON_NONE || core->peering.relation != REL_SYNC)
+    return why;
+  if (core->record.primary == 0)
+    return REASON_NO_PRIMARY;
+  if (!core->admin.asked && !etcd_allows_switch (core))
+    return REASON_SWITCH_ETCD;
+  if (core->admin.asked && core->peering.switching == SWITCH_NONE &&
+      core->admin.denied != REASON_NONE)
+    return core->admin.denied;
+  if (core_is_primary (core) && !core->admin.command.end_plain &&
+      client_any_plain (core))
+    return REASON_SWITCH_PLAIN_CLIENTS;
+  return REASON_NONE;
+}
+
+/* Returns true while the nodes are changing which node is primary or which
+ * copies count as up to date.  A change lasts until it is durable.
+ */
+bool
+admin_role_is_changing (const struct core *core)
+{
+  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
+    !core_synced (core) || !core->peering.peer_joined ||
+    core->peering.switching != SWITCH_NONE;
+}
+
+/* Returns why the command must wait, or NONE if it can begin. */
+static enum reason
+wait_reason (const struct core *core)
+{
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC)
+    return REASON_LINK_CHANGING;
+  if (core->resync.phase != SYNC_OFF && core_is_primary (core))
+    return REASON_RECONCILING;
+  if (resize_runs (core))
+    return REASON_GROWING;
+  if (admin_role_is_changing (core))
+    return REASON_CHANGE_RUNS;
+  return REASON_NONE;
+}
+
+static void
+ask_for_switch (struct core *core)
+{
+  static const struct conn operator_conn;
+  uint64_t how = core->admin.command.end_plain ? WIRE_SWITCH_END_PLAIN : 0;
+
+  own (core)->asked = true;
+  if (core->admin.to_me)
+    switchover_request (core, &operator_conn, how);
+  else
+    link_send (core, WIRE_SWITCH_OFFER)->frame.arg = how;
+}
+
+static void
+advance_switch (struct core *core)
+{
+  enum reason why;
+
+  if (switched (core)) {
+    answer (core, 0, REASON_NONE);
+    return;
+  }
+  why = switch_refusal (core);
+  if (why != REASON_NONE) {
+    answer (core, EPERM, why);
+    return;
+  }
+  why = core->admin.asked ? REASON_SWITCH_FAILED : wait_reason (core);
+  if (why == REASON_NONE)
+    ask_for_switch (core);
+  else if (core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, why);
+}
+
+/* Called on the backup when a switchover command was given on the primary.  The
+ * backup requests the primary role as if the command had been given here.
+ */
+void
+on_switch_offer (struct core *core, uint64_t how)
+{
+  static const struct conn operator_conn;
+
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
+      core_is_primary (core) || core->record.primary == 0) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_OFFER);
+    return;
+  }
+  if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
+      core->peering.switching != SWITCH_NONE ||
+      core->this_link.resigning != RESIGN_NONE || !etcd_allows_switch (core))
+    link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
+  else
+    switchover_request (core, &operator_conn, how);
+}
+
+/* Returns the reason to send when denying the peer's switchover request. */
+uint64_t
+admin_why_denied (const struct core *core)
+{
+  if (core_is_primary (core) && core->resync.phase == SYNC_OFF &&
+      core->peering.peer_joined && core->peering.switching == SWITCH_NONE &&
+      client_any_plain (core))
+    return WIRE_DENY_PLAIN;
+  return WIRE_DENY_BUSY;
+}
+
+void
+admin_denied (struct core *core, uint64_t why)
+{
+  own (core)->denied = why == WIRE_DENY_PLAIN ? REASON_SWITCH_PLAIN_CLIENTS
+                                              : REASON_SWITCH_PEER_BUSY;
+}
+
+/* ------------------------------------------------------ forced promotion */
+
+/* With arbiter=etcd, "promote --force" and "discard" are refused: etcd approves
+ * each generation, so copies cannot diverge.
+ */
+static enum reason
+etcd_refusal (const struct core *core)
+{
+  return core_uses_etcd (core) ? REASON_ETCD_DECIDES : REASON_NONE;
+}
+
+/* Returns why "promote --force" is refused, or NONE. */
+static enum reason
+force_refusal (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (core->disk.failed || record->data == DATA_FAILED)
+    return REASON_STORE_FAILED_FORCE;
+  if (record->data == DATA_BLANK)
+    return REASON_FORCE_BLANK;
+  if (record->data == DATA_SYNCING)
+    return REASON_FORCE_INCOMPLETE;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
+    return REASON_FORCE_IN_SYNC;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE)
+    return REASON_FORCE_SOURCE;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_TARGET)
+    return REASON_FORCE_PEER_NEWER;
+  if (core->admin.attempt != 0 &&
+      core->reconnect.found_newer >= core->admin.attempt)
+    return core->peer.refused != REASON_NONE ? core->peer.refused
+                                             : REASON_FORCE_PAUSED;
+  if (!record->both && record->answered && !record->outdated)
+    return REASON_FORCE_SERVES;
+  return REASON_NONE;
+}
+
+/* Have all generation changes and operations on the files finished? */
+static bool
+is_quiet (const struct core *core)
+{
+  return core->change.kind == GEN_NONE && core_record_saved (core) &&
+    core_synced (core) && core_drained (core);
+}
+
+/* A promotion may be forced if the copies have diverged, if the link was
+ * refused, or if a new attempt to reach the peer has failed.
+ */
+static bool
+may_force (const struct core *core)
+{
+  if (core->phase == LINK_DECIDED)
+    return core->peering.relation == REL_DIVERGED;
+  return core->phase == LINK_NONE && flush_is_synced (core) &&
+    core->admin.attempt != 0 &&
+    (core->reconnect.failed >= core->admin.attempt ||
+     core->peer.refused != REASON_NONE);
+}
+
+static void
+advance_force (struct core *core)
+{
+  enum reason why;
+
+  if (core->admin.asked) {
+    if (core->disk.failed)
+      answer (core, EIO, REASON_STORE_FAILED);
+    else if (core->change.kind == GEN_NONE)
+      answer (core, 0, REASON_NONE);
+    return;
+  }
+  why = etcd_refusal (core);
+  if (why == REASON_NONE)
+    why = force_refusal (core);
+  if (why != REASON_NONE) {
+    answer (core, EPERM, why);
+    return;
+  }
+  if (core->admin.attempt == 0 && core->phase == LINK_NONE && is_quiet (core) &&
+      flush_is_synced (core))
+    own (core)->attempt = reconnect_ask (core);
+  if (is_quiet (core) && may_force (core)) {
+    own (core)->asked = true;
+    change_begin (core, GEN_FORCE, 0, 0);
+    record_confirm (core);
+  }
+  else if (core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, REASON_LINK_CHANGING);
+}
+
+/* ----------------------------------------------------------- discard */
+
+static enum reason
+discard_refusal (const struct core *core)
+{
+  if (core->disk.failed)
+    return REASON_STORE_FAILED_DISCARD;
+  if (core->record.outdated)
+    return REASON_DISCARDED_ALREADY;
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_DIVERGED)
+    return REASON_DISCARD_NOT_DIVERGED;
+  if (core->peer.hello.record.data != DATA_CURRENT)
+    return REASON_DISCARD_PEER_FAILED;
+  return REASON_NONE;
+}
+
+/* Discards this copy: durably records it as outdated, then drops the link, so
+ * that the next handshake makes this node the resync target.  The resync
+ * compares the regions that either node has written since they diverged.
+ */
+static void
+advance_discard (struct core *core)
+{
+  enum reason why;
+
+  if (!core->admin.asked) {
+    why = etcd_refusal (core);
+    if (why == REASON_NONE)
+      why = discard_refusal (core);
+    if (why != REASON_NONE) {
+      answer (core, EPERM, why);
+      return;
+    }
+    own (core)->asked = true;
+    discard_begin (core, false);
+  }
+  if (core->disk.failed)
+    answer (core, EIO, REASON_STORE_FAILED);
+  else if (core_record_saved (core)) {
+    if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
+      link_drop_now (core, REASON_DISCARDED);
+    answer (core, 0, REASON_NONE);
+  }
+}
+
+/* --------------------------------------------------- pause and resume */
+
+bool
+admin_pauses (const struct core *core)
+{
+  return core->admin.busy && core->admin.command.kind == ADMIN_PAUSE;
+}
+
+/* Returns true while the link is being set up, or while the nodes are changing
+ * which node is primary or which copies count as up to date.
+ */
+static bool
+in_transition (const struct core *core)
+{
+  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
+    etcd_undecided (core) || core->resync.phase == SYNC_JOIN ||
+    core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
+    core->peering.relation == REL_CREATE;
+}
+
+/* Has etcd been read since the command was given? */
+static bool
+etcd_was_read (const struct core *core)
+{
+  return !core_uses_etcd (core) ||
+    (core->admin.read != 0 && etcd_read_done (core, core->admin.read));
+}
+
+/* Returns why etcd would not let the primary continue alone.  Returns NONE if
+ * etcd allows it, or has not been read yet.
+ */
+static enum reason
+solo_refusal (const struct core *core)
+{
+  return etcd_was_read (core) && !etcd_allows_switch (core)
+    ? REASON_ETCD_NOT_ALONE
+    : REASON_NONE;
+}
+
+/* Returns why a pause is refused, or NONE. */
+static enum reason
+pause_refusal (const struct core *core)
+{
+  if (core->pause.here)
+    return REASON_PAUSED_ALREADY;
+  if (core->disk.failed)
+    return REASON_PAUSE_FAILED;
+  if (core->record.data == DATA_BLANK)
+    return REASON_PAUSE_BLANK;
+  if (in_transition (core))
+    return REASON_NONE;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
+    return REASON_PAUSE_DIVERGED;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
+    return core->record.primary == 0 ? REASON_NO_PRIMARY : solo_refusal (core);
+  if (core->phase != LINK_DECIDED && !pause_is_safe (core))
+    return REASON_PAUSE_NO_LINK;
+  return REASON_NONE;
+}
+
+/* Makes the backup resign, that is, mark its copy as outdated.  Returns NONE if
+ * that has begun, or else why the command must wait.
+ */
+static enum reason
+ask_to_resign (struct core *core)
+{
+  enum reason why;
+
+  if (core_uses_etcd (core) && core->admin.read == 0)
+    own (core)->read = etcd_read_soon (core);
+  why = etcd_was_read (core) ? wait_reason (core) : REASON_ETCD_ASKING;
+  if (why != REASON_NONE)
+    return why;
+  own (core)->asked = true;
+  if (core_is_primary (core)) {
+    core->this_link.resign_asked = true;
+    link_send (core, WIRE_RESIGN);
+  }
+  else
+    pause_resign (core);
+  return REASON_NONE;
+}
+
+/* Called on the primary when the backup has resigned and the link is being
+ * dropped.  Continues the pause or full resync that asked for the resignation.
+ */
+void
+admin_backup_resigned (struct core *core)
+{
+  struct admin *admin = own (core);
+
+  if (!admin->busy || !admin->asked)
+    return;
+  if (admin->command.kind == ADMIN_PAUSE)
+    pause_begin (core);
+  if (admin->command.kind == ADMIN_RESYNC) {
+    bitmaps_compare_all (core->bitmaps);
+    admin->marked = true;
+  }
+}
+
+/* Answers a running "pause" or "resync --full" command.  Both commands make the
+ * backup resign, that is, mark its copy as outdated.  The answer is success if
+ * DONE is true, and an error if the command failed or timed out.  Otherwise the
+ * command keeps waiting.
+ */
+static void
+advance_resigning (struct core *core, bool done)
+{
+  bool unlinked = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
+  bool resigned = core->pause.here || core->admin.marked;
+
+  if (done)
+    answer (core, 0, REASON_NONE);
+  else if (core->disk.failed)
+    answer (core, EIO, REASON_STORE_FAILED);
+  else if (unlinked && !resigned)
+    answer (core, EPERM, REASON_SWITCH_LINK_LOST);
+  else if (core->now_ms >= core->admin.deadline_ms) {
+    if (core->pause.here && admin_pauses (core))
+      pause_end (core);
+    answer (core, ETIMEDOUT,
+            resigned ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
+  }
+}
+
+/* The first steps of a pause and of a full resync.  Refuses the command if
+ * REFUSAL is not NONE.  Otherwise waits until the roles and the link are
+ * stable.  Then, if the nodes are in sync, asks the backup to resign: to give
+ * up its right to take over.  NO_BACKUP is true if no node has to resign.
+ * Returns true if the caller can drop the link now.
+ */
+static bool
+prepare_disconnect (struct core *core, enum reason refusal, bool no_backup)
+{
+  enum reason why = REASON_LINK_CHANGING;
+
+  if (refusal != REASON_NONE) {
+    answer (core, EPERM, refusal);
+    return false;
+  }
+  if (!in_transition (core)) {
+    if (core->peering.relation == REL_SYNC)
+      why = ask_to_resign (core);
+    else if (no_backup)
+      return true;
+  }
+  if (why != REASON_NONE && core->now_ms >= core->admin.deadline_ms)
+    answer (core, ETIMEDOUT, why);
+  return false;
+}
+
+static void
+advance_pause (struct core *core)
+{
+  bool unlinked = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
+
+  if (core->admin.asked) {
+    advance_resigning (core,
+                       core->pause.here && unlinked && pause_is_safe (core) &&
+                         !in_transition (core));
+    return;
+  }
+  if (prepare_disconnect (core, pause_refusal (core), pause_is_safe (core))) {
+    pause_begin (core);
+    link_bye (core, WIRE_BYE_PAUSE, REASON_PAUSED_HERE);
+    answer (core, 0, REASON_NONE);
+  }
+}
+
+static enum reason
+resume (struct core *core)
+{
+  if (!core->pause.here)
+    return core->pause.there ? REASON_NOT_PAUSED_HERE : REASON_NOT_PAUSED;
+  pause_end (core);
+  return REASON_NONE;
+}
+
+/* ------------------------------------------------------- full resync */
+
+static enum reason
+resync_refusal (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (core->disk.failed || record->data != DATA_CURRENT || record->outdated)
+    return REASON_RESYNC_NOT_CURRENT;
+  if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
+    return REASON_RESYNC_DIVERGED;
+  if (!core_is_primary (core) || core->peering.relation == REL_TARGET)
+    return REASON_NOT_PRIMARY;
+  if (in_transition (core))
+    return REASON_NONE;
+  if (core->phase != LINK_DECIDED && record->both)
+    return REASON_RESYNC_NO_PEER;
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC
+    ? solo_refusal (core)
+    : REASON_NONE;
+}
+
+/* Marks all regions for comparison.  The region map is saved, so the command
+ * survives a restart.  The peer becomes the resync target now, or when it
+ * returns.
+ */
+static void
+advance_resync (struct core *core)
+{
+  const struct gen_record *record = &core->record;
+  bool alone = !record->both || core->peering.relation == REL_SYNC;
+
+  if (core->admin.asked) {
+    advance_resigning (core,
+                       core->admin.marked && alone && !in_transition (core) &&
+                         !bitmaps_pages_urgent (core->bitmaps) &&
+                         !core->disk.map_writing);
+    return;
+  }
+  if (prepare_disconnect (core, resync_refusal (core), !record->both)) {
+    own (core)->asked = own (core)->marked = true;
+    link_drop_now (core, REASON_RESYNC_FULL);
+    bitmaps_compare_all (core->bitmaps);
+  }
+}
+
+/* --------------------------------------------------------- snapshots */
+
+static void
+advance_snapshot (struct core *core)
+{
+  struct admin *admin = own (core);
+
+  if (!admin->asked) {
+    admin->asked = snapshot_begin (core, admin->command.snapshot,
+                                   admin->command.id, false);
+    if (admin->asked && admin->command.size != 0)
+      snapshot_set_size (core, admin->command.size);
+    if (admin->asked)
+      snapshot_advance (core);
+  }
+  if (admin->asked && !snapshot_runs (core))
+    answer_now (core, core->snapshot.why);
+  else if (core->now_ms >= admin->deadline_ms)
+    answer (core, ETIMEDOUT,
+            admin->asked ? REASON_SNAPSHOT_TIMEOUT_HERE
+                         : REASON_SNAPSHOT_BUSY_HERE);
+}
+
+/* ----------------------------------------------------- all commands */
+
+void
+on_admin (struct core *core, const struct core_event *event)
+{
+  struct core_action *action;
+
+  if (core->admin.busy) {
+    action = core_emit (core, ACT_ADMIN_DONE);
+    action->slot = event->slot;
+    action->error = EBUSY;
+    action->reason = REASON_ADMIN_BUSY;
+    return;
+  }
+  *own (core) = (struct admin){
+    .busy = true,
+    .slot = event->slot,
+    .command = event->command,
+    .to_me = event->command.to == ADMIN_TO_ME ||
+      (event->command.to == ADMIN_TO_OTHER && !core_is_primary (core)),
+    .deadline_ms = core->now_ms + 2 * core->config.dead_ms + CORE_RETRY_MS,
+  };
+}
+
+void
+admin_advance (struct core *core)
+{
+  if (!core->admin.busy)
+    return;
+  if (core->stopping) {
+    answer (core, ESHUTDOWN, REASON_STOPPING);
+    return;
+  }
+  switch (core->admin.command.kind) {
+  case ADMIN_SWITCH: advance_switch (core); break;
+  case ADMIN_FORCE: advance_force (core); break;
+  case ADMIN_DISCARD: advance_discard (core); break;
+  case ADMIN_VERIFY:
+    answer_now (core, verify_begin (core, &core->admin.command));
+    break;
+  case ADMIN_VERIFY_STOP: answer_now (core, verify_stop (core)); break;
+  case ADMIN_PAUSE: advance_pause (core); break;
+  case ADMIN_RESUME: answer_now (core, resume (core)); break;
+  case ADMIN_RESYNC: advance_resync (core); break;
+  case ADMIN_RESIZE:
+    answer_now (core, resize_begin (core, &core->admin.command));
+    break;
+  case ADMIN_SNAPSHOT: advance_snapshot (core); break;
+  case ADMIN_KINDS: break;
+  }
+}
+
+uint64_t
+admin_deadline (const struct core *core)
+{
+  return core->admin.busy ? core->admin.deadline_ms : UINT64_MAX;
+}

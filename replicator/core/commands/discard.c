@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * discard.c: gives up this copy in favour of the peer's after a fork.  Only
+ * this file changes core->discard.
+ *
+ * A copy is given up
+ *
+ *   - by the operator, with duetctl discard;
+ *   - if its generations since the fork are idle (gen_can_discard);
+ *   - with overruled=resync, if take --fence has chosen the peer's copy.  If
+ *     take --fence has chosen both copies, they stay diverged.
+ *
+ * The node records its copy as outdated and drops the link.  The next handshake
+ * makes it the target of a resync.  For an overruled copy, that handshake waits
+ * until a snapshot has the overruled state.  The resync goes ahead if the
+ * snapshot fails, because the cluster has decided against this copy.
+ *
+ * A proxy that was served in a discarded generation still sends it, and no node
+ * accepts that.  So the record lists these generations, and the refusal tells
+ * the proxy to forget its generation.  Only the node that gave them up may tell
+ * that.  To any other node, an unknown generation can also mean that its own
+ * copy was restored from a backup.
+ */
+#include <errno.h>
+
+#include "core/clients/client-requests.h"
+#include "core/internal.h"
+
+static struct discard *
+own (struct core *core)
+{
+  return (struct discard *) &core->discard;
+}
+
+/* ------------------------------------------------------------- deciding */
+
+/* Returns this node's enum wire_fencing. */
+uint32_t
+discard_fencing (const struct core *core)
+{
+  return (core->record.overrules ? WIRE_OVERRULES : 0u) |
+    (core->config.overruled == OVERRULED_RESYNC ? WIRE_CAN_BE_OVERRULED : 0u);
+}
+
+/* Does the copy WINNER replace the other one?  MINE and THEIRS are the enum
+ * wire_fencing of the other node and of WINNER's node.
+ */
+static bool
+is_overruled (uint32_t mine, uint32_t theirs, const struct gen_record *winner)
+{
+  return (mine & WIRE_CAN_BE_OVERRULED) != 0 && (mine & WIRE_OVERRULES) == 0 &&
+    (theirs & WIRE_OVERRULES) != 0 && winner->data == DATA_CURRENT;
+}
+
+/* Records the generations that only this copy has. */
+static void
+note_generations (struct core *core, bool overruled)
+{
+  const struct gen_record *record = &core->record;
+  const struct gen_record *peer = &core->peer.hello.record;
+  uint32_t count = gen_fork (record, peer);
+  struct gen_discarded discarded = {
+    .same_data = count <= record->idle && gen_fork (peer, record) <= peer->idle,
+    .overruled = overruled,
+  };
+
+  for (uint32_t i = 0; i < count && i < GEN_DISCARDED; i++)
+    discarded.ids[i] = record->history[i].gen.id;
+  record_discard (core, &discarded);
+}
+
+/* Gives up this copy, which has diverged from that of the linked peer.  The
+ * caller drops the link.
+ */
+void
+discard_begin (struct core *core, bool overruled)
+{
+  note_generations (core, overruled);
+  record_outdate (core);
+  client_end (core, true, ESHUTDOWN);
+}
+
+/* Called if the handshake finds a fork.  If this copy loses without a command,
+ * gives it up and returns the reason.  Otherwise returns NONE.
+ */
+enum reason
+discard_if_decided (struct core *core)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  bool is_idle = gen_can_discard (&core->record, peer);
+
+  if (!is_idle &&
+      !is_overruled (discard_fencing (core), core->peering.fencing, peer))
+    return REASON_NONE;
+  discard_begin (core, !is_idle);
+  return is_idle ? REASON_NEVER_ANSWERED : REASON_OVERRULED;
+}
+
+/* Is the peer about to give up its copy, because of the same handshake? */
+bool
+discard_is_peers_turn (const struct core *core)
+{
+  return gen_can_discard (&core->peer.hello.record, &core->record) ||
+    is_overruled (core->peering.fencing, discard_fencing (core), &core->record);
+}
+
+static bool
+is_listed (const struct gen_record *record, struct gen_id generation)
+{
+  for (uint32_t i = 0; i < GEN_DISCARDED && generation.id != 0; i++)
+    if (record->discarded.ids[i] == generation.id)
+      return true;
+  return false;
+}
+
+/* Called when this node becomes the target of a resync.  If its disk has failed
+ * in idle generations, the peer's older copy is the source (gen_decide).  With
+ * clients=one, proxies may have read in those generations.
+ */
+void
+discard_note_target (struct core *core)
+{
+  const struct gen_record *record = &core->record;
+  uint32_t count = gen_fork (record, &core->peer.hello.record);
+
+  if (core->config.clients == CLIENTS_ONE && count > 0 &&
+      count <= record->idle && !is_listed (record, gen_current (record)))
+    note_generations (core, false);
+}
+
+enum gen_fate
+core_fate (const struct core *core, struct gen_id generation)
+{
+  const struct gen_record *record = &core->record;
+
+  /* Until the resync begins, promote --force can make this copy count again. */
+  if (!is_listed (record, generation) || !core_record_saved (core) ||
+      (gen_knows (record, generation) && record->data == DATA_CURRENT &&
+       !record->outdated))
+    return GEN_VALID;
+  return record->discarded.same_data ? GEN_UNWRITTEN : GEN_LOST;
+}
+
+/* --------------------------------------------------- the overruled state */
+
+/* Is this copy overruled, and not overwritten yet? */
+bool
+discard_is_overruled (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return record->outdated && record->data == DATA_CURRENT &&
+    record->discarded.overruled && is_listed (record, gen_current (record));
+}
+
+/* The snapshot has the id of the overruled generation.  So a node that was
+ * restarted in between does not make a second snapshot.
+ */
+bool
+discard_awaits_snapshot (const struct core *core)
+{
+  return core->discard.snapshot_busy ||
+    (discard_is_overruled (core) && core->config.overruled_keep_ms > 0 &&
+     core->discard.snapshot_done != gen_current (&core->record).id &&
+     !core->disk.failed && !core->stopping);
+}
+
+void
+discard_advance (struct core *core)
+{
+  struct core_action *action;
+
+  if (!discard_awaits_snapshot (core) || core->discard.snapshot_busy ||
+      core->requests.local > 0 || !core_record_saved (core))
+    return;
+  own (core)->snapshot_busy = true;
+  action = core_emit (core, ACT_SNAPSHOT);
+  action->slot = SNAPSHOT_OVERRULED;
+  action->seq = gen_current (&core->record).id;
+  action->version = WIRE_SNAPSHOT_MAKE;
+}
+
+void
+discard_snapshot_done (struct core *core, uint64_t id)
+{
+  assert (core->discard.snapshot_busy);
+  *own (core) = (struct discard){ .snapshot_done = id };
+}

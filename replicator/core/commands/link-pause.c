@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * link-pause.c: a link that the operator has paused.  Only this file changes
+ * core->pause.
+ *
+ * Before the link is dropped, the backup records durably that its copy is
+ * outdated, and reports that.  This is called resigning.  The backup cannot
+ * take over any more, so the primary goes solo.  If the link were dropped
+ * first, two clients could make both nodes solo.
+ *
+ * The backup goes through these phases:
+ *
+ *   RESIGN_WANTED    its operator or the primary asked it to resign; it waits
+ *                    until no other change is in progress
+ *   RESIGN_SAVING    it is making the "outdated" flag durable
+ *   RESIGN_REPORTED  it has told the primary, which then drops the link and
+ *                    goes on alone
+ *
+ * Until a resync begins, the backup's copy stays as it was at the pause.  The
+ * operator can make that copy valid again with promote --force.  The copy also
+ * becomes valid if the primary never served alone, and the primary's own copy
+ * is now failed or possibly outdated.
+ *
+ * Paused nodes still exchange hellos, and then drop the link.  So each knows
+ * which copy is newer.  A node pauses the link only if it is solo, or if its
+ * copy is outdated, which lets the peer go solo.  So a pause never leaves both
+ * nodes waiting for each other.
+ *
+ * A pause is not stored.  A restarted node reconnects, which causes at worst an
+ * early resync.
+ */
+#include "admin.h"
+#include "core/internal.h"
+#include "core/pair/lease.h"
+#include "link-pause.h"
+#include "core/state/link.h"
+
+static struct pause *
+own (struct core *core)
+{
+  return (struct pause *) &core->pause;
+}
+
+/* --------------------------------------------------------------- resigning */
+
+/* Makes this backup begin to resign, that is, to give up its right to take
+ * over. The administrator of either node can request this.
+ */
+void
+pause_resign (struct core *core)
+{
+  if (core->this_link.resigning == RESIGN_NONE)
+    core->this_link.resigning = RESIGN_WANTED;
+}
+
+void
+on_resign (struct core *core)
+{
+  if (core->peering.relation != REL_SYNC || core_is_primary (core) ||
+      core->record.primary == 0) {
+    link_error (core, REASON_BAD_RESIGN_REQUEST);
+    return;
+  }
+  pause_resign (core);
+}
+
+static bool
+may_resign (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    !core_is_primary (core) && core->record.primary != 0 &&
+    core->change.kind == GEN_NONE && core_record_saved (core) &&
+    core->peering.switching == SWITCH_NONE && !core->disk.failed &&
+    !core->stopping;
+}
+
+void
+pause_advance (struct core *core)
+{
+  if (core->this_link.resigning == RESIGN_WANTED && may_resign (core)) {
+    record_outdate (core);
+    core->this_link.resigning = RESIGN_SAVING;
+  }
+  if (core->this_link.resigning == RESIGN_SAVING && core_record_saved (core) &&
+      !core->disk.failed) {
+    core->this_link.resigning = RESIGN_REPORTED;
+    if (admin_pauses (core) && core->admin.asked)
+      pause_begin (core);
+    link_send (core, WIRE_RESIGNED)->frame.arg = core->pause.here;
+    heartbeat_await_answer (core);
+  }
+}
+
+/* The backup has marked its copy as outdated, so this node goes solo. */
+void
+on_resigned (struct core *core, uint64_t paused)
+{
+  if (core->peering.relation != REL_SYNC || !core_is_primary (core)) {
+    link_error (core, REASON_BAD_RESIGNATION);
+    return;
+  }
+  alone_peer_resigned (core);
+  pause_set_peer (core, paused != 0);
+  lease_resigned (core);
+  link_drop_now (core, REASON_PEER_RESIGNED);
+  admin_backup_resigned (core);
+}
+
+/* ------------------------------------------------------------ paused links */
+
+/* May this node stay without its peer indefinitely? */
+bool
+pause_is_safe (const struct core *core)
+{
+  return !core->record.both || core->record.data != DATA_CURRENT ||
+    core->record.outdated;
+}
+
+/* Records that the administrator of this node has paused the link. */
+void
+pause_begin (struct core *core)
+{
+  own (core)->here = true;
+}
+
+void
+pause_end (struct core *core)
+{
+  own (core)->here = false;
+  reconnect_in (core, 0);
+}
+
+/* THERE is true if the administrator of the peer has paused the link. */
+void
+pause_set_peer (struct core *core, bool there)
+{
+  own (core)->there = there;
+}
+
+/* Is the node of RECORD unable to take over, even after a restart? */
+static bool
+cannot_take_over (const struct gen_record *record)
+{
+  return record->outdated || record->data == DATA_SYNCING ||
+    record->data == DATA_FAILED || record->possibly_outdated;
+}
+
+/* Called at the end of the handshake.  If either node has paused the link,
+ * drops the link and returns true.
+ *
+ * A paused link normally counts as a failed attempt to reach the peer, which
+ * can allow this node to serve alone.  It does not count as one if VERDICT
+ * shows that the peer's copy may be newer.
+ */
+bool
+pause_handshake (struct core *core, enum gen_verdict verdict)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  bool there = (core->peer.hello.features & WIRE_PAUSED) != 0;
+
+  pause_set_peer (core, there);
+  if (verdict >= GEN_REFUSE_VOLUME || (!core->pause.here && !there))
+    return false;
+  if (verdict == GEN_SOURCE && core->record.both && cannot_take_over (peer))
+    alone_peer_resigned (core);
+  reconnect_refused (core, verdict != GEN_SOURCE && verdict != GEN_DIVERGED);
+  link_drop_now (core, there ? REASON_PAUSED_THERE : REASON_PAUSED_HERE);
+  return true;
+}
+
+/* Returns a reason that says which node has paused the link, or REASON_NONE if
+ * the link is not paused.
+ */
+enum reason
+pause_reason (const struct core *core)
+{
+  if (core->phase == LINK_DECIDED)
+    return REASON_NONE;
+  if (core->pause.here)
+    return REASON_PAUSED_HERE;
+  return core->pause.there ? REASON_PAUSED_THERE : REASON_NONE;
+}

@@ -1,0 +1,676 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot.c: creates and deletes snapshots, and ensures that a snapshot has
+ * the same content on both nodes.
+ *
+ * The primary starts no write until all running writes are over, so both copies
+ * are equal.  Then its store creates the snapshot, and the backup is told to do
+ * the same.  This message is sent in order with the data frames, so both
+ * snapshots contain the same writes.  Writes continue when this node's store
+ * has the snapshot.  The command ends when both have it.  A command is in one
+ * of these phases:
+ *
+ *   waiting   for a resize, a reconcile or a switchover to end
+ *   holding   no write begins; running ones end
+ *   running   both stores create the snapshot
+ *   asked     this backup has forwarded the command to the primary
+ *
+ * If either store fails, or the link is lost meanwhile, the snapshot is deleted
+ * on both: the peer may serve by then, and this copy may be outdated.  If the
+ * peer's copy is outdated, the primary creates the snapshot only in its own
+ * store.
+ *
+ * The start and the end of a rollback are also commands that both stores carry
+ * out, in sequence with the data frames (rollback.c).
+ *
+ * To delete or release a snapshot, the peer goes first.  If it refuses, for
+ * example because a client reads the snapshot there, nothing has changed.  If
+ * the peer is away, the engine remembers the command and repeats it when the
+ * peer is back (EV_SNAPSHOT_MISSED).
+ *
+ * The core knows a snapshot only by its number, which is never used again.  The
+ * engine has its name.
+ */
+#include <errno.h>
+
+#include "admin.h"
+#include "core/clients/client-requests.h"
+#include "core/pair/handshake.h"
+#include "core/internal.h"
+#include "core/state/link.h"
+#include "resize.h"
+#include "rollback.h"
+#include "snapshot.h"
+
+static struct snapshot *
+own (struct core *core)
+{
+  return (struct snapshot *) &core->snapshot;
+}
+
+static enum wire_snapshot_result
+result_of (int error)
+{
+  switch (error) {
+  case 0: return WIRE_SNAPSHOT_OK;
+  case EEXIST: return WIRE_SNAPSHOT_EXISTS;
+  case ENOENT: return WIRE_SNAPSHOT_MISSING;
+  case EBUSY:
+  case ETXTBSY: return WIRE_SNAPSHOT_READ;
+  case EMFILE: return WIRE_SNAPSHOT_MANY;
+  case ENOSPC:
+  case EDQUOT: return WIRE_SNAPSHOT_SPACE;
+  default: return WIRE_SNAPSHOT_ERROR;
+  }
+}
+
+static enum reason
+reason_of (uint64_t result, bool here)
+{
+  switch (result) {
+  case WIRE_SNAPSHOT_OK: return REASON_NONE;
+  case WIRE_SNAPSHOT_EXISTS:
+    return here ? REASON_SNAPSHOT_EXISTS_HERE : REASON_SNAPSHOT_EXISTS_THERE;
+  case WIRE_SNAPSHOT_MISSING: return REASON_SNAPSHOT_NONE;
+  case WIRE_SNAPSHOT_READ:
+    return here ? REASON_SNAPSHOT_IN_USE : REASON_SNAPSHOT_READ_THERE;
+  case WIRE_SNAPSHOT_MANY: return REASON_SNAPSHOT_TOO_MANY;
+  case WIRE_SNAPSHOT_SPACE:
+    return here ? REASON_SNAPSHOT_FULL_HERE : REASON_SNAPSHOT_FULL_THERE;
+  case WIRE_SNAPSHOT_BUSY: return REASON_SNAPSHOT_BUSY_THERE;
+  case WIRE_SNAPSHOT_NOT_NOW: return REASON_SNAPSHOT_NOT_NOW;
+  default:
+    return here ? REASON_SNAPSHOT_ERROR_HERE : REASON_SNAPSHOT_ERROR_THERE;
+  }
+}
+
+bool
+snapshot_runs (const struct core *core)
+{
+  return core->snapshot.phase != SNAPSHOT_OFF;
+}
+
+/* Do writes have to wait? */
+bool
+snapshot_holds (const struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  return snapshot->phase == SNAPSHOT_HOLDING ||
+    (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_busy &&
+     snapshot->op == WIRE_SNAPSHOT_MAKE);
+}
+
+/* ---------------------------------------------------------------- begin */
+
+/* Returns false if another command is in progress. */
+bool
+snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
+                bool for_peer)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (snapshot_runs (core))
+    return false;
+  *snapshot = (struct snapshot){
+    .phase = SNAPSHOT_WAITING,
+    .op = op,
+    .id = id,
+    .limit = core->limit,
+    .for_peer = for_peer,
+    .deadline_ms = core->now_ms + core->config.dead_ms + CORE_RETRY_MS / 2,
+    .held_ms = snapshot->held_ms,
+  };
+  return true;
+}
+
+void
+snapshot_set_size (struct core *core, uint64_t size)
+{
+  own (core)->limit = size < core->size ? size : 0;
+}
+
+static void
+answer_peer (struct core *core, uint64_t id, uint64_t result)
+{
+  struct core_action *action = link_send (core, WIRE_SNAPSHOT_DONE);
+
+  action->frame.arg = id;
+  action->frame.offset = result;
+  action->frame.length = (uint32_t) core->snapshot.held_ms;
+}
+
+static void
+finish (struct core *core, uint64_t result, enum reason why)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot->phase = SNAPSHOT_OFF;
+  snapshot->why = why;
+  if (snapshot->for_peer && core->phase == LINK_DECIDED &&
+      core->link == snapshot->link && !core->disk.failed)
+    answer_peer (core, snapshot->id, result);
+}
+
+/* -------------------------------------------------------- preconditions */
+
+static bool
+is_linked (const struct core *core)
+{
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_SYNC ||
+     core->peering.relation == REL_SOURCE ||
+     core->peering.relation == REL_TARGET);
+}
+
+/* Must the command be forwarded, because the peer is the primary? */
+static bool
+asks_peer (const struct core *core)
+{
+  return is_linked (core) && !core_is_primary (core) &&
+    core->record.primary != 0 && core->peering.relation != REL_SOURCE;
+}
+
+static enum reason
+refusal (const struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  if (core->disk.failed || core->record.data == DATA_FAILED)
+    return REASON_STORE_FAILED;
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && !rollback_decides (core))
+    return REASON_NOT_SERVING;
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0 &&
+      is_linked (core) && !link_can (core, WIRE_CAN_SNAPSHOT))
+    return REASON_SNAPSHOT_PEER_OLD;
+  if (snapshot->op != WIRE_SNAPSHOT_MAKE)
+    return REASON_NONE;
+  if (core->record.data == DATA_BLANK)
+    return REASON_SNAPSHOT_BLANK;
+  if (is_linked (core) && !link_can (core, WIRE_CAN_SNAPSHOT) &&
+      core->peering.relation != REL_SOURCE)
+    return REASON_SNAPSHOT_PEER_OLD;
+  if (is_linked (core) && core->record.primary == 0)
+    return REASON_NO_PRIMARY;
+  return REASON_NONE;
+}
+
+/* Returns REASON_CHANGE_RUNS if the snapshot command must wait because the
+ * nodes' roles are changing, as in a switchover.  Otherwise returns NONE.
+ */
+static enum reason
+role_wait_reason (const struct core *core)
+{
+  return (core->peering.relation == REL_SYNC &&
+          admin_role_is_changing (core)) ||
+      core->this_link.resign_asked
+    ? REASON_CHANGE_RUNS
+    : REASON_NONE;
+}
+
+/* Returns why the creation of a snapshot must wait, or NONE if it can proceed.
+ * With NONE, all up-to-date copies will be identical once the running writes
+ * have finished.
+ */
+static enum reason
+create_wait_reason (const struct core *core)
+{
+  if (resize_runs (core))
+    return REASON_GROWING;
+  if (!core_may_serve (core))
+    return REASON_NOT_SERVING;
+  if (core->peering.relation == REL_SYNC && core->resync.phase != SYNC_OFF)
+    return REASON_RECONCILING;
+  return role_wait_reason (core);
+}
+
+/* Returns why the command must wait, or NONE if it can begin. */
+static enum reason
+wait_reason (const struct core *core)
+{
+  /* The store is still executing a snapshot command from the former primary.
+   * That command could overwrite the record of this rollback, so wait.
+   */
+  if (core->snapshot.op == WIRE_SNAPSHOT_ROLLBACK &&
+      core->this_link.snapshot_busy)
+    return REASON_CHANGE_RUNS;
+  switch (core->snapshot.op) {
+  case WIRE_SNAPSHOT_MAKE: return create_wait_reason (core);
+  /* Wait until any change of roles has finished.  If the rollback were recorded
+   * during the change, the new primary would overwrite that record with its
+   * own.
+   */
+  case WIRE_SNAPSHOT_ROLLBACK: return role_wait_reason (core);
+  default: return REASON_NONE;
+  }
+}
+
+/* -------------------------------------------------------------- running */
+
+static void
+send_to_peer (struct core *core, enum wire_snapshot op)
+{
+  struct snapshot *snapshot = own (core);
+  struct core_action *action = link_send (core, WIRE_SNAPSHOT);
+
+  action->frame.arg = snapshot->id;
+  action->frame.offset = op;
+  action->frame.payload_length = WIRE_SNAPSHOT_LABEL;
+  if (op == WIRE_SNAPSHOT_ROLLBACK)
+    action->frame.seq = snapshot->limit;
+  snapshot->peer_busy = true;
+  snapshot->link = core->link;
+}
+
+static void
+carry_out (struct core *core, enum wire_snapshot op)
+{
+  struct core_action *action = core_emit (core, ACT_SNAPSHOT);
+
+  action->slot = SNAPSHOT_FOR_ME;
+  action->seq = core->snapshot.id;
+  action->version = op;
+  if (op == WIRE_SNAPSHOT_ROLLBACK)
+    action->length = core->snapshot.limit;
+  own (core)->local_busy = true;
+  own (core)->local_ms = core->now_ms;
+}
+
+/* Returns true if this node must wait for the peer's answer before it carries
+ * out the operation in its own store.  That applies to deleting or releasing a
+ * snapshot, because the peer may refuse to do so.
+ */
+static bool
+peer_is_first (const struct snapshot *snapshot)
+{
+  return !snapshot->alone && snapshot->undo_error == WIRE_SNAPSHOT_OK &&
+    (snapshot->op == WIRE_SNAPSHOT_DELETE ||
+     snapshot->op == WIRE_SNAPSHOT_RELEASE);
+}
+
+/* Must the peer carry out the operation, too? */
+static bool
+wants_peer (const struct core *core)
+{
+  return is_linked (core) && link_can (core, WIRE_CAN_SNAPSHOT) &&
+    (core->snapshot.op != WIRE_SNAPSHOT_MAKE ||
+     core->peering.relation == REL_SYNC);
+}
+
+static void
+run (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot->phase = SNAPSHOT_RUNNING;
+  snapshot->deadline_ms = core->now_ms + core->config.dead_ms;
+  snapshot->here = snapshot->there = WIRE_SNAPSHOT_OK;
+  snapshot->alone = !wants_peer (core);
+  if (!snapshot->alone)
+    send_to_peer (core, snapshot->op);
+  snapshot->local_due = peer_is_first (snapshot);
+  /* If the peer goes first, extend the deadline.  Before the peer answers, it
+   * may wait for clients that are about to disconnect from the snapshot.
+   */
+  if (snapshot->local_due)
+    snapshot->deadline_ms += CORE_RETRY_MS * 3 / 4;
+  else
+    carry_out (core, snapshot->op);
+}
+
+/* Sends the peer a command that it missed: to delete a snapshot, or to release
+ * (free) a snapshot's data.
+ */
+static void
+repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot_begin (core, op, id, false);
+  snapshot->phase = SNAPSHOT_RUNNING;
+  snapshot->deadline_ms = core->now_ms + core->config.dead_ms;
+  send_to_peer (core, op);
+}
+
+/* Deletes the snapshot or frees its data on this node, unless the peer refused
+ * to do the same.
+ */
+static void
+follow_peer (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  snapshot->local_due = false;
+  if (snapshot->there == WIRE_SNAPSHOT_OK ||
+      snapshot->there == WIRE_SNAPSHOT_MISSING)
+    carry_out (core, snapshot->op);
+}
+
+/* Reports the result of an operation on an existing snapshot, such as a
+ * deletion, a release or a rollback.  The cleanup after a failed creation is a
+ * deletion too.  A missing snapshot is an error only if neither node has it.
+ */
+static void
+finish_change (struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+  uint64_t here = snapshot->here, there = snapshot->there;
+
+  if (snapshot->undo_error != WIRE_SNAPSHOT_OK)
+    finish (core, snapshot->undo_error,
+            reason_of (snapshot->undo_error, snapshot->undo_is_local));
+  else if (here != WIRE_SNAPSHOT_OK && here != WIRE_SNAPSHOT_MISSING)
+    finish (core, here, reason_of (here, true));
+  else if (!snapshot->alone && there != WIRE_SNAPSHOT_OK &&
+           there != WIRE_SNAPSHOT_MISSING)
+    finish (core, there, reason_of (there, false));
+  else if (here == WIRE_SNAPSHOT_MISSING &&
+           (snapshot->alone || there == WIRE_SNAPSHOT_MISSING))
+    finish (core, here, reason_of (here, true));
+  else
+    finish (core, WIRE_SNAPSHOT_OK, REASON_NONE);
+}
+
+static void
+finish_running (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK)
+    rollback_sent (core);
+  if (snapshot->op != WIRE_SNAPSHOT_MAKE) {
+    finish_change (core);
+    return;
+  }
+  if (snapshot->here == WIRE_SNAPSHOT_OK &&
+      snapshot->there == WIRE_SNAPSHOT_OK) {
+    finish (core, WIRE_SNAPSHOT_OK, REASON_NONE);
+    return;
+  }
+  if (core->disk.failed) {
+    finish (core, WIRE_SNAPSHOT_ERROR, REASON_STORE_FAILED);
+    return;
+  }
+  /* One node has failed to create the snapshot, so delete it on both. */
+  snapshot->undo_is_local = snapshot->here != WIRE_SNAPSHOT_OK;
+  snapshot->undo_error = snapshot->undo_is_local ? snapshot->here
+                                                 : snapshot->there;
+  snapshot->op = WIRE_SNAPSHOT_DELETE;
+  run (core);
+}
+
+static void
+advance_waiting (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+  enum reason why = refusal (core);
+
+  if (why != REASON_NONE) {
+    finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
+    return;
+  }
+  if (snapshot->op == WIRE_SNAPSHOT_MAKE && asks_peer (core) &&
+      !snapshot->for_peer) {
+    snapshot->phase = SNAPSHOT_ASKED;
+    /* Allow extra time, because the primary answers only after it has waited
+     * for in-flight writes and created the snapshot.
+     */
+    snapshot->deadline_ms += core->config.dead_ms + CORE_RETRY_MS / 4;
+    send_to_peer (core, WIRE_SNAPSHOT_ASK);
+    return;
+  }
+  why = wait_reason (core);
+  if (why == REASON_NONE && snapshot->op != WIRE_SNAPSHOT_MAKE)
+    run (core);
+  else if (why == REASON_NONE) {
+    snapshot->phase = SNAPSHOT_HOLDING;
+    snapshot->hold_ms = core->now_ms;
+  }
+  else if (core->now_ms >= snapshot->deadline_ms)
+    finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
+}
+
+/* In this phase, new writes are held back.  Creates the snapshot once the
+ * running writes have ended.  If a precondition is no longer met, returns to
+ * SNAPSHOT_WAITING, which lets the new writes proceed.
+ */
+static void
+advance_holding (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (refusal (core) != REASON_NONE || wait_reason (core) != REASON_NONE)
+    snapshot->phase = SNAPSHOT_WAITING;
+  else if (!client_writes (core))
+    run (core);
+  else if (core->now_ms >= snapshot->deadline_ms)
+    finish (core, WIRE_SNAPSHOT_NOT_NOW, REASON_SNAPSHOT_WRITES_HANG);
+}
+
+/* ------------------------------------------------------------ at the peer */
+
+/* Carries out the peer's command.  The primary requests a new snapshot only
+ * after this node has written all earlier frames.
+ */
+static void
+on_peers_command (struct core *core, const struct wire_frame *frame)
+{
+  struct core_action *action;
+
+  if (core->this_link.snapshot_busy) {
+    /* The previous command has timed out on the peer, but still runs here. */
+    answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
+    return;
+  }
+  if (frame->offset == WIRE_SNAPSHOT_MAKE &&
+      (core->peering.relation != REL_SYNC || core_is_primary (core) ||
+       core->record.primary == 0 ||
+       core->target.applied_seq != core->target.rx_seq)) {
+    link_error (core, REASON_BAD_SNAPSHOT);
+    return;
+  }
+  core->this_link.snapshot_busy = true;
+  action = core_emit (core, ACT_SNAPSHOT);
+  action->slot = SNAPSHOT_FOR_PEER;
+  action->seq = frame->arg;
+  action->version = frame->offset;
+  if (frame->offset == WIRE_SNAPSHOT_ROLLBACK)
+    action->length = frame->seq;
+}
+
+void
+on_snapshot (struct core *core, const struct wire_frame *frame)
+{
+  if (core->disk.failed)
+    return;
+  if (!link_can (core, WIRE_CAN_SNAPSHOT) ||
+      frame->offset > WIRE_SNAPSHOT_ROLLBACK ||
+      (frame->arg == 0 && frame->offset != WIRE_SNAPSHOT_ROLLBACK)) {
+    link_error (core, REASON_BAD_SNAPSHOT);
+    return;
+  }
+  if (frame->offset != WIRE_SNAPSHOT_ASK)
+    on_peers_command (core, frame);
+  else if (snapshot_begin (core, WIRE_SNAPSHOT_MAKE, frame->arg, true))
+    own (core)->link = core->link;
+  else
+    answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
+}
+
+/* --------------------------------------------------------------- answers */
+
+/* Handles the peer's answer to a snapshot command that this node has sent or
+ * forwarded.
+ */
+void
+on_snapshot_done (struct core *core, const struct wire_frame *frame)
+{
+  struct snapshot *snapshot = own (core);
+  uint64_t result = frame->offset;
+
+  /* Ignore a late answer to a command that has timed out. */
+  if (!snapshot->peer_busy || frame->arg != snapshot->id)
+    return;
+  snapshot->peer_busy = false;
+  snapshot->there = result;
+  if (snapshot->phase == SNAPSHOT_ASKED) {
+    snapshot->held_ms = frame->length;
+    finish (core, result, reason_of (result, false));
+  }
+}
+
+void
+on_snapshot_made (struct core *core, const struct core_event *event)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (event->slot == SNAPSHOT_OVERRULED) {
+    discard_snapshot_done (core, event->seq);
+    return;
+  }
+  if (event->slot == SNAPSHOT_FOR_ME) {
+    assert (snapshot->local_busy && event->seq == snapshot->id);
+    snapshot->local_busy = false;
+    snapshot->here = result_of (event->error);
+    if (snapshot->op == WIRE_SNAPSHOT_MAKE)
+      snapshot->held_ms = core->now_ms - snapshot->hold_ms;
+    return;
+  }
+  if (event->link != core->link || core->phase != LINK_DECIDED ||
+      !core->this_link.snapshot_busy)
+    return;
+  core->this_link.snapshot_busy = false;
+  if (!core->disk.failed)
+    answer_peer (core, event->seq, result_of (event->error));
+}
+
+void
+snapshot_link_lost (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  /* The peer did not confirm the new snapshot or the rollback, and could take
+   * over without it.  So the operation counts as failed.
+   */
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->peer_busy &&
+      (snapshot->op == WIRE_SNAPSHOT_MAKE ||
+       (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0)) &&
+      core->record.both)
+    snapshot->there = WIRE_SNAPSHOT_NOT_NOW;
+  snapshot->peer_busy = false;
+  if (snapshot->phase == SNAPSHOT_ASKED)
+    finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_LINK_LOST);
+}
+
+/* Send the list of this node's snapshots to the peer. */
+static void
+send_list (struct core *core)
+{
+  struct core_action *action;
+
+  if (core->this_link.listed || core->phase != LINK_DECIDED ||
+      core->disk.failed || !link_can (core, WIRE_CAN_SNAPSHOT))
+    return;
+  core->this_link.listed = true;
+  action = link_send (core, WIRE_SNAPSHOTS);
+  action->frame.arg = core->rollback;
+  action->frame.offset = core->limit;
+}
+
+void
+on_snapshots (struct core *core, const struct core_event *event)
+{
+  bool is_resized = core->limit != event->bytes;
+
+  rollback_note (core, event->seq, event->bytes);
+  core->this_link.listed = false;
+  /* Disconnect the proxies. They reconnect at once and see the new size. */
+  if (is_resized)
+    client_end (core, false, ESHUTDOWN);
+}
+
+void
+snapshot_advance (struct core *core)
+{
+  struct snapshot *snapshot = own (core);
+
+  send_list (core);
+  if (snapshot->phase == SNAPSHOT_WAITING)
+    advance_waiting (core);
+  if (snapshot->phase == SNAPSHOT_HOLDING)
+    advance_holding (core);
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_due &&
+      !snapshot->peer_busy)
+    follow_peer (core);
+  if (snapshot->phase == SNAPSHOT_RUNNING && !snapshot->local_busy &&
+      !snapshot->peer_busy)
+    finish_running (core);
+  if (snapshot->peer_busy && core->now_ms >= snapshot->deadline_ms &&
+      !snapshot->local_busy) {
+    snapshot->peer_busy = false;
+    finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_TIMEOUT_THERE);
+  }
+}
+
+uint64_t
+snapshot_deadline (const struct core *core)
+{
+  return snapshot_runs (core) && core->now_ms < core->snapshot.deadline_ms
+    ? core->snapshot.deadline_ms
+    : UINT64_MAX;
+}
+
+/* ----------------------------------------------- what the peer has missed */
+
+/* May this node resend the snapshot commands that the peer missed?  It may do
+ * so only if its own copy is up to date.  If the operator discarded this copy,
+ * the commands could delete snapshots from the copy that the operator chose to
+ * keep.
+ */
+bool
+core_may_send_missed (const struct core *core)
+{
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_SYNC ||
+     core->peering.relation == REL_SOURCE) &&
+    link_can (core, WIRE_CAN_SNAPSHOT) && !core->disk.failed &&
+    !core->stopping && core->record.data == DATA_CURRENT &&
+    !core->record.outdated && !snapshot_runs (core);
+}
+
+/* Must this node forget the snapshot commands that the peer missed?  It must if
+ * its copy was discarded.  A backup that resigned for a pause is outdated too,
+ * but the peer's history continues from its copy, so its commands stay valid.
+ */
+bool
+core_must_forget_missed (const struct core *core)
+{
+  if (!core->record.outdated)
+    return false;
+  return !core->record.both ||
+    (core->phase == LINK_DECIDED &&
+     !gen_knows (&core->peer.hello.record, gen_current (&core->record)));
+}
+
+void
+on_snapshot_missed (struct core *core, const struct core_event *event)
+{
+  if (core_may_send_missed (core))
+    repeat_at_peer (core, (enum wire_snapshot) event->version, event->seq);
+}
+
+/* ----------------------------------------------------------- invariants */
+
+void
+snapshot_check (const struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_busy &&
+      snapshot->op == WIRE_SNAPSHOT_MAKE)
+    assert (!client_writes (core));
+  if (snapshot->local_busy)
+    assert (snapshot->phase == SNAPSHOT_RUNNING);
+  if (snapshot->peer_busy)
+    assert (core->phase == LINK_DECIDED && core->link == snapshot->link);
+}

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * switchover.c: the planned change of the primary (GEN_SWITCH).  Only this file
+ * changes core->switchover.
+ *
+ * The backup requests the role.  The primary finishes its running requests,
+ * ends its clients' connections, and grants the request.  Then the backup
+ * creates a generation, which the former primary adopts (handshake.c).
+ */
+#include <errno.h>
+
+#include "core/internal.h"
+#include "switchover.h"
+
+void
+switchover_request (struct core *core, const struct conn *conn, uint64_t how)
+{
+  if (core->peering.switching != SWITCH_NONE)
+    return;
+  peering_switch (core, SWITCH_ASKED, core->now_ms + flush_timeout_ms (core));
+  *(struct switchover *) &core->switchover = (struct switchover){
+    .client = conn->open.proxied ? conn->open.client : 0,
+    .session = conn->open.proxied ? conn->open.session : 0,
+    .next_ms = core->now_ms + CORE_RETRY_MS,
+  };
+  link_send (core, WIRE_SWITCH_REQUEST)->frame.arg = how;
+}
+
+void
+on_switch_request (struct core *core, uint64_t how)
+{
+  bool mine = core_is_primary (core);
+  bool possible = core->peering.relation == REL_SYNC &&
+    core->change.kind == GEN_NONE && core_record_saved (core) &&
+    !core->disk.failed && !core->stopping &&
+    (mine || core->record.primary == 0);
+
+  if (core->phase != LINK_DECIDED) {
+    link_error (core, REASON_BAD_SWITCH_REQUEST);
+    return;
+  }
+  /* If both nodes request to be the first primary, the lower id wins. */
+  if (possible && core->peering.switching == SWITCH_ASKED &&
+      core->record.node > core->peer.hello.record.node)
+    peering_switch (core, SWITCH_NONE, 0);
+  if (!possible || core->peering.switching != SWITCH_NONE ||
+      core->this_link.resign_asked || snapshot_runs (core) ||
+      (mine &&
+       (core->resync.phase != SYNC_OFF || !core->peering.peer_joined ||
+        resize_runs (core) ||
+        (client_any_plain (core) && !(how & WIRE_SWITCH_END_PLAIN))))) {
+    link_send (core, WIRE_SWITCH_DENY)->frame.arg = admin_why_denied (core);
+    return;
+  }
+  peering_switch (core, SWITCH_GRANTING,
+                  core->now_ms + flush_timeout_ms (core));
+}
+
+/* Grants the switchover when all requests have ended and are durable. */
+void
+switchover_advance (struct core *core)
+{
+  if (core->peering.switching == SWITCH_GRANTING && !client_running (core) &&
+      !verify_runs (core) && flush_covers_all (core)) {
+    assert (core->unacked.count == 0); /* so both copies are equal */
+    client_end (core, true, ESHUTDOWN);
+    peering_switch (core, SWITCH_GRANTED, core->peering.switch_deadline_ms);
+    etcd_switch_granted (core);
+    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = counter_granted (core);
+  }
+}
+
+void
+on_switch_grant (struct core *core, uint64_t counted)
+{
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
+      core->peering.switching == SWITCH_GRANTING ||
+      core->peering.switching == SWITCH_GRANTED) {
+    link_error (core, REASON_BAD_GRANT);
+    return;
+  }
+  if (core->peering.switching == SWITCH_NONE || core->disk.failed ||
+      core->change.kind != GEN_NONE) {
+    link_drop_now (core, REASON_SWITCH_TOO_LATE);
+    return;
+  }
+  /* If this node became the primary, clients could write past the end of the
+   * peer's smaller copy.
+   */
+  if (core->peer.hello.record.size < core->size) {
+    link_drop_now (core, REASON_SMALLER_THERE);
+    return;
+  }
+  change_bind_link (core);
+  peering_await_adoption (core);
+  counter_grant_received (core, counted != 0);
+  heartbeat_await_answer (core);
+  peering_switch (core, SWITCH_NONE, 0);
+  lease_resigned (core);
+  if (core_uses_etcd (core)) {
+    peering_switch_granted (core, true);
+    return;
+  }
+  change_begin (core, GEN_SWITCH, core->switchover.client,
+                core->switchover.session);
+}
+
+void
+on_switch_deny (struct core *core, uint64_t why)
+{
+  admin_denied (core, why);
+  /* End the switchover only if this node's request is still open.  If both
+   * nodes asked at once, this node may be granting the peer's request by now,
+   * and that switchover must continue.
+   */
+  if (core->peering.switching == SWITCH_ASKED)
+    peering_switch (core, SWITCH_NONE, 0);
+}

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * data-receive.c: handles the data frames that a backup or the target of a
+ * resync receives from its peer.  Only this file changes core->target.
+ *
+ * Frames are applied in order and acknowledged once they are durable.  With
+ * durability=flush, a backup also sends WIRE_RECEIVED as soon as it has written
+ * them.
+ */
+#include "data-receive.h"
+#include "core/clients/disk.h"
+#include "core/clients/flush.h"
+#include "core/internal.h"
+#include "core/state/link.h"
+#include "core/resync/resync-source.h"
+#include "core/state/write-counter.h"
+
+static struct target *
+own (struct core *core)
+{
+  return (struct target *) &core->target;
+}
+
+/* Resets the sequence numbers for a new link.  If a frame from the previous
+ * link completes later, on_applied ignores it.
+ */
+void
+target_link_up (struct core *core)
+{
+  struct target *target = own (core);
+
+  target->rx_seq = target->issued_seq = target->applied_seq = 0;
+  target->reply_seq = target->durable_seq = target->ack_seq = 0;
+}
+
+/* Frames of this generation are accepted from now on. */
+void
+target_follow (struct core *core, struct gen_id gen)
+{
+  own (core)->gen = gen;
+}
+
+static bool
+accepts_data (const struct core *core)
+{
+  if (core->disk.failed)
+    return false;
+  if (core->peering.relation == REL_TARGET)
+    return core->this_link.map_sent;
+  return core->peering.relation == REL_SYNC && core->record.primary != 0 &&
+    !core_is_primary (core);
+}
+
+/* Records how many bytes are left to resync, as reported by the source. */
+void
+target_set_missing (struct core *core, uint64_t bytes)
+{
+  struct this_link *link = &core->this_link;
+
+  if (core->peering.relation != REL_TARGET || bytes == 0)
+    return;
+  link->missing_bytes = bytes;
+  if (link->missing_max_bytes < bytes)
+    link->missing_max_bytes = bytes;
+}
+
+void
+target_send_map (struct core *core)
+{
+  core->this_link.map_sent = true;
+  send_region_map (core);
+}
+
+/* Sends the region map later, when the store is synced. */
+void
+target_defer_map (struct core *core)
+{
+  core->this_link.map_due = true;
+}
+
+/* Called when this node is in sync again.  Forgets that the region map was
+ * sent, so that the next switchover does not assume that the peer has it.
+ */
+void
+target_ended (struct core *core)
+{
+  core->this_link.map_sent = false;
+}
+
+void
+on_data (struct core *core, const struct wire_frame *frame)
+{
+  struct target *target = own (core);
+  uint32_t at;
+
+  if (core->disk.failed)
+    return;
+  if (core->peering.relation == REL_TARGET &&
+      frame->gen.epoch > target->gen.epoch)
+    target->gen = frame->gen;
+  if (!accepts_data (core) || frame->seq != target->rx_seq + 1 ||
+      !gen_id_equal (frame->gen, target->gen) ||
+      frame->offset + frame->length > core->record.size ||
+      target->rx_seq - target->applied_seq >= CORE_SENT_MAX) {
+    link_error (core, REASON_BAD_DATA);
+    return;
+  }
+  target->rx_seq = frame->seq;
+  if ((frame->flags & WIRE_RESYNC) != 0)
+    target_set_missing (core, frame->arg);
+  bitmaps_note_write (core->bitmaps, frame->offset, frame->length,
+                      core->now_ms);
+  at = (uint32_t) (frame->seq % CORE_SENT_MAX);
+  target->frames[at].offset = frame->offset;
+  target->frames[at].length = frame->length;
+  target->frames[at].durable = !core_uses_flush (core) ||
+    core->peering.relation == REL_TARGET || (frame->flags & WIRE_RESYNC) != 0;
+}
+
+void
+on_applied (struct core *core, const struct core_event *event)
+{
+  struct target *target = own (core);
+
+  if (event->error != 0) {
+    core_fail (core, event->error, REASON_DATA_ERROR);
+    return;
+  }
+  if (event->link != core->link || core->phase != LINK_DECIDED)
+    return;
+  assert (event->seq <= target->issued_seq);
+  counter_wrote (core);
+  while (event->seq > target->applied_seq) {
+    target->applied_seq++;
+    if (target->frames[target->applied_seq % CORE_SENT_MAX].durable)
+      target->durable_seq = target->applied_seq;
+    target->since_ms = core->now_ms;
+  }
+}
+
+/* Records that a resync is overwriting this copy, then sends the region map.
+ * From then on, the source trusts this node's hashes, so any data that a
+ * previous process left in the page cache must be made durable first.
+ */
+static void
+advance_target_state (struct core *core)
+{
+  if (core->record.data != DATA_SYNCING && core->change.kind == GEN_NONE &&
+      !core->this_link.map_sent) {
+    if (bitmaps_pages_urgent (core->bitmaps) || core->disk.map_writing)
+      return;
+    record_overwrite (core);
+  }
+  if (!core->this_link.map_sent && core_record_saved (core) &&
+      core_synced (core))
+    target_send_map (core);
+}
+
+/* Reports to the source which frames are durable, and which are only written.
+ */
+static void
+reply (struct core *core)
+{
+  struct target *target = own (core);
+
+  if (!core_record_saved (core))
+    return;
+  if (target->durable_seq > target->ack_seq) {
+    target->ack_seq = target->durable_seq;
+    link_send (core, WIRE_ACK)->frame.seq = target->durable_seq;
+    if (target->reply_seq < target->ack_seq)
+      target->reply_seq = target->ack_seq;
+  }
+  if (target->applied_seq > target->reply_seq) {
+    target->reply_seq = target->applied_seq;
+    link_send (core, WIRE_RECEIVED)->frame.seq = target->applied_seq;
+  }
+}
+
+/* Issues the writes of the next frames whose region bits are durable (invariant
+ * I5 in docs/architecture.md).
+ */
+static void
+apply_frames (struct core *core)
+{
+  struct target *target = own (core);
+  struct core_action *action;
+
+  while (target->issued_seq < target->rx_seq && core_has_room (core)) {
+    uint32_t at = (uint32_t) ((target->issued_seq + 1) % CORE_SENT_MAX);
+
+    if (!bitmaps_set_regions (core->bitmaps, target->frames[at].offset,
+                              target->frames[at].length))
+      break;
+    if (target->issued_seq == target->applied_seq)
+      target->since_ms = core->now_ms;
+    action = core_emit (core, ACT_APPLY);
+    action->seq = ++target->issued_seq;
+    action->durable = target->frames[at].durable;
+  }
+}
+
+void
+target_advance (struct core *core)
+{
+  if (core->phase != LINK_DECIDED || core->disk.failed)
+    return;
+  if (core->peering.relation == REL_TARGET)
+    advance_target_state (core);
+  if (core->this_link.map_due && core_synced (core)) {
+    core->this_link.map_due = false;
+    send_region_map (core);
+  }
+  apply_frames (core);
+  reply (core);
+}

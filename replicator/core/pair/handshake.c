@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * handshake.c: acts on the result of the handshake, in which the nodes exchange
+ * their records (WIRE_HELLO_FRAME).  Also sends new generations to the peer,
+ * and adopts those of the peer.
+ *
+ * A node sends a generation only after it is durable on that node.
+ */
+#include <errno.h>
+
+#include "core/clients/active-regions.h"
+#include "core/clients/client-requests.h"
+#include "data-receive.h"
+#include "core/clients/flush.h"
+#include "handshake.h"
+#include "core/clients/holder.h"
+#include "core/internal.h"
+#include "lease.h"
+#include "core/commands/link-pause.h"
+#include "core/state/link.h"
+#include "core/commands/resize.h"
+#include "core/resync/resync-source.h"
+#include "serve-alone.h"
+#include "core/state/write-counter.h"
+
+static void
+send_adopt (struct core *core, enum gen_kind kind)
+{
+  holder_replicate (core);
+  link_fill_hello (core);
+  link_send (core, WIRE_ADOPT)->frame.arg = kind;
+  counter_adopt_sent (core);
+  peering_await_adoption (core);
+  heartbeat_await_answer (core);
+}
+
+/* ------------------------------------------------------- the handshake */
+
+static void
+create_volume (struct core *core)
+{
+  if (core->record.data == DATA_BLANK) {
+    record_create (core);
+    if (!core->record.both)
+      bitmaps_compare_all (core->bitmaps);
+  }
+  peering_decided (core, REL_CREATE);
+  change_await (core, GEN_CREATE, false);
+  change_bind_link (core);
+}
+
+/* With peer=none, a new volume has only one copy.  A peer that is added later
+ * is blank.
+ */
+void
+create_without_peer (struct core *core)
+{
+  if (core->config.alone && core->record.data == DATA_BLANK)
+    record_create (core);
+}
+
+/* Makes this node the target of a resync.  Afterwards, target_advance records
+ * that this copy is being overwritten, and sends the region map.
+ */
+static void
+become_target (struct core *core)
+{
+  client_end (core, true, ESHUTDOWN);
+  peering_decided (core, REL_TARGET);
+  discard_note_target (core);
+  target_follow (core, gen_current (&core->peer.hello.record));
+  /* A blank or failed copy may differ anywhere.  All bits of this node's region
+   * map are set, so that the full comparison survives a crash of either node.
+   */
+  if (core->record.data == DATA_BLANK || core->record.data == DATA_FAILED)
+    bitmaps_compare_all (core->bitmaps);
+  /* The histories forked, and this copy is discarded because it served no
+   * client after the fork.  Its dirty bits may be incomplete, so compare all
+   * regions.  For example, this node (A) now connects to B, but since the fork
+   * it was in sync with C, a replacement or clone of B.  A then cleared its
+   * dirty bits because it matched C, even in regions where it still differs
+   * from B.  A generation that its only client has abandoned (generation.c) had
+   * no link, so its dirty bits are complete.
+   */
+  if (core->record.idle > 0 &&
+      (core->record.outdated || core->record.history[0].client == 0) &&
+      !gen_knows (&core->peer.hello.record, gen_current (&core->record)))
+    bitmaps_compare_all (core->bitmaps);
+  bitmaps_forget (core->bitmaps);
+  /* The resync does not rewrite blocks that are already equal, so sync the
+   * store to make those blocks durable too.
+   */
+  if (core_uses_flush (core))
+    core_want_sync (core);
+}
+
+static void
+become_member (struct core *core)
+{
+  peering_joined (core);
+  target_follow (core, gen_current (&core->record));
+  if (core_is_primary (core))
+    source_start (core);
+  else {
+    client_end (core, true, ESHUTDOWN);
+    bitmaps_forget (core->bitmaps);
+    resync_end (core);
+    if (core->record.primary != 0)
+      target_defer_map (core);
+  }
+}
+
+/* Resumes an interrupted switchover.  This node granted the switchover, and the
+ * peer created the new generation, but the link was lost before this node
+ * adopted that generation.  Both copies are still up to date, so the peer sends
+ * the generation again.  This node sends its region map first, and adopts the
+ * generation afterwards.
+ */
+static void
+grant_again (struct core *core)
+{
+  client_end (core, true, ESHUTDOWN);
+  peering_decided (core, REL_SYNC);
+  peering_switch (core, SWITCH_GRANTED, core->now_ms + core->config.dead_ms);
+  target_send_map (core);
+}
+
+static void
+refuse (struct core *core, enum gen_verdict verdict)
+{
+  peer_refused (core,
+                gen_refusal (verdict, &core->record, &core->peer.hello.record));
+  /* A node of another volume or pair is not the peer, so the attempt to reach
+   * the peer has failed.  But if the link is refused because of a newer copy or
+   * different settings, the peer counts as reachable, and this node must not
+   * serve without it.
+   */
+  if (verdict != GEN_REFUSE_STALE && verdict != GEN_REFUSE_ARBITER &&
+      verdict != GEN_REFUSE_DURABILITY)
+    reconnect_refused (core, false);
+  alone_outdate_if_older (core, verdict);
+  link_bye (core, verdict, core->peer.refused);
+}
+
+/* Handles a split brain, in which each copy has generations that the other does
+ * not know.  discard.c decides whether this copy is given up.
+ */
+static void
+diverge (struct core *core)
+{
+  enum reason discarded;
+
+  peering_decided (core, REL_DIVERGED);
+  discarded = discard_if_decided (core);
+  if (discarded != REASON_NONE)
+    link_drop_now (core, discarded);
+  else if (core->record.both)
+    client_end (core, true, ESHUTDOWN);
+}
+
+static bool
+same_arbiter (const struct core *core)
+{
+  const struct wire_hello *peer = &core->peer.hello;
+
+  return ((peer->features & WIRE_ETCD) != 0) == core_uses_etcd (core) &&
+    peer->lease_ms == core->config.lease_ms &&
+    peer->grace_ms == core->config.grace_ms;
+}
+
+void
+handshake_decide (struct core *core)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  enum gen_verdict verdict = gen_decide (&core->record, peer);
+
+  if (verdict < GEN_REFUSE_VOLUME && !same_arbiter (core))
+    verdict = GEN_REFUSE_ARBITER;
+  if (verdict < GEN_REFUSE_VOLUME &&
+      ((core->peer.hello.features & WIRE_CACHED) != 0) !=
+        core_uses_flush (core))
+    verdict = GEN_REFUSE_DURABILITY;
+  /* If the nodes are in sync, each must have recorded both copies as up to
+   * date.
+   */
+  if (verdict == GEN_SYNC && !(core->record.both && peer->both)) {
+    link_error (core, REASON_BAD_GENERATION);
+    return;
+  }
+  link_enter (core, LINK_DECIDED);
+  peer_identified (core);
+  alone_reset (core);
+  heartbeat_progress (core);
+  heartbeat_await_answer (core);
+  if (verdict == GEN_SOURCE)
+    record_reinstate (core);
+  if (pause_handshake (core, verdict) || resize_handshake (core, verdict)) {
+    alone_outdate_if_older (core, verdict);
+    return;
+  }
+  counter_handshake (core, verdict);
+  if (verdict <= GEN_CREATE_PEER)
+    record_set_peer (core, verdict != GEN_TARGET);
+  switch (verdict) {
+  case GEN_SYNC: become_member (core); break;
+  case GEN_ADOPT_MINE:
+    become_member (core);
+    send_adopt (core, GEN_SWITCH);
+    break;
+  case GEN_ADOPT_PEER: grant_again (core); break;
+  case GEN_SOURCE:
+    peering_decided (core, REL_SOURCE);
+    source_start (core);
+    break;
+  case GEN_TARGET: become_target (core); break;
+  case GEN_CREATE_MINE: create_volume (core); break;
+  case GEN_CREATE_PEER: peering_decided (core, REL_CREATE); break;
+  case GEN_DIVERGED: diverge (core); break;
+  default: refuse (core, verdict); break;
+  }
+  /* The primary's lease begins when this ping is answered. */
+  if (core_uses_etcd (core) && core->phase == LINK_DECIDED)
+    heartbeat_ping (core);
+}
+
+/* Do both nodes support ABILITY? */
+bool
+link_can (const struct core *core, enum wire_ability ability)
+{
+  return (core->peering.abilities & (uint64_t) ability) != 0;
+}
+
+void
+on_hello (struct core *core, const struct wire_hello *hello,
+          const struct wire_frame *frame)
+{
+  if (core->peering.hello_received ||
+      (core->phase != LINK_DRAINING && core->phase != LINK_HELLO)) {
+    link_error (core, REASON_BAD_HELLO);
+    return;
+  }
+  peering_hello (core, hello, frame);
+  /* A hello proves that the peer lost the previous link.  The peer's lease
+   * ended with that link, so this node need not wait for the lease to expire.
+   */
+  lease_resigned (core);
+}
+
+/* ---------------------------------------------- generations by message */
+
+static bool
+may_adopt (const struct core *core, uint64_t kind)
+{
+  switch (kind) {
+  case GEN_CREATE:
+    return core->peering.relation == REL_CREATE &&
+      (core->record.data == DATA_BLANK ||
+       core->peer.hello.record.data == DATA_BLANK);
+  case GEN_JOIN:
+    return core->peering.relation == REL_TARGET &&
+      core->record.data == DATA_SYNCING;
+  case GEN_SWITCH:
+    return core->peering.relation == REL_SYNC &&
+      core->peering.switching == SWITCH_GRANTED;
+  default: return false;
+  }
+}
+
+void
+on_adopt (struct core *core, const struct core_event *event)
+{
+  uint64_t kind = event->frame->arg;
+
+  /* If the disk has failed, ignore the frame, because adopting the generation
+   * would mark this copy as up to date.  No reply is needed: disk.c reports the
+   * failure to the peer.
+   */
+  if (core->disk.failed)
+    return;
+  if (core->phase != LINK_DECIDED || core->change.kind != GEN_NONE ||
+      !may_adopt (core, kind) ||
+      event->hello->record.node != core->peer.hello.record.node ||
+      event->hello->record.history_count == 0 || !event->hello->record.both) {
+    link_error (core, REASON_BAD_GENERATION);
+    return;
+  }
+  record_adopt (core, &event->hello->record);
+  change_await (core, (enum gen_kind) kind, true);
+  change_bind_link (core);
+  target_follow (core, gen_current (&core->record));
+}
+
+void
+on_adopted (struct core *core)
+{
+  if (core->phase != LINK_DECIDED || core->peering.peer_joined ||
+      !core->record.both ||
+      (core->peering.relation != REL_SYNC &&
+       core->peering.relation != REL_CREATE)) {
+    link_error (core, REASON_BAD_ADOPTION);
+    return;
+  }
+  peering_joined (core);
+  counter_adopted (core);
+}
+
+/* Called when a new generation is durable on this node.  If both copies are up
+ * to date in that generation, sends the generation to the peer, or confirms its
+ * adoption.
+ */
+void
+announce_generation (struct core *core, enum gen_kind kind)
+{
+  bool same_link = core->phase == LINK_DECIDED &&
+    core->change.link == core->link;
+
+  if (kind == GEN_SOLO || kind == GEN_TAKEOVER || kind == GEN_FORCE ||
+      !same_link)
+    return;
+  if (core->change.adopts) {
+    peering_joined (core);
+    peering_switch (core, SWITCH_NONE, 0);
+    if (kind == GEN_SWITCH)
+      clear_switched (core);
+    target_ended (core);
+    etcd_forget_key (core);
+    counter_joined (core);
+    link_send (core, WIRE_ADOPTED);
+    return;
+  }
+  if (kind == GEN_CREATE && !core->record.both) {
+    /* Only this node has the data of the new volume.  Drop the link to force a
+     * new handshake, which makes the peer the target of a resync.
+     */
+    link_drop_now (core, REASON_CREATED_FROM_DATA);
+    return;
+  }
+  if (kind == GEN_JOIN)
+    source_joined (core);
+  peering_switch (core, SWITCH_NONE, 0);
+  send_adopt (core, kind);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resync-holes.h: a resync skips regions that are holes on both nodes.
+ */
+#ifndef DUET_CORE_RESYNC_HOLES_H
+#define DUET_CORE_RESYNC_HOLES_H
+
+#include "core/structures/bitmaps.h"
+#include "core.h"
+
+struct holes {
+  enum {
+    HOLES_OFF,
+    HOLES_NEXT,  /* continue with the next map page */
+    HOLES_HERE,  /* waiting for EV_HOLES */
+    HOLES_THERE, /* waiting for the peer's WIRE_HOLES */
+  } phase;
+  bool asked; /* target: a request of the peer is in progress */
+  uint32_t page;
+  uint64_t ticket; /* number of the newest ACT_HOLES */
+  uint64_t since_ms;
+  uint8_t bits[BITMAPS_PAGE_BYTES];
+};
+
+void holes_start (struct core *core);
+bool holes_wanted (const struct core *core);
+void holes_reset (struct core *core);
+void holes_advance (struct core *core);
+void on_holes_request (struct core *core, const struct wire_frame *frame);
+void on_holes (struct core *core, const struct core_event *event);
+void on_holes_reply (struct core *core, const struct wire_frame *frame,
+                     const uint8_t *payload);
+
+#endif /* DUET_CORE_RESYNC_HOLES_H */

@@ -1,0 +1,544 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * record.c: the persistent record.  Only this file changes core->record.
+ *
+ * Each function is one transition: it asserts what must hold before, changes
+ * the fields that belong together, and has the superblock written.  The states
+ * of this copy are:
+ *
+ *   blank ---create---> current ---fail---> failed
+ *     |                  ^   |               |  ^
+ *     |              adopt   overwrite       |  |
+ *     |                  |   v               |  |
+ *     +--overwrite---> syncing <--overwrite--+  |
+ *                         |                     |
+ *                         +--------fail---------+
+ *
+ * A current copy serves no client while it is outdated (the peer's copy
+ * replaces it) or possibly outdated (the peer's copy may hold more).
+ */
+#include <string.h>
+
+#include "core/clients/flush.h"
+#include "core/internal.h"
+#include "core/pair/lease.h"
+
+/* core->record is const so that other source files cannot change it (see OWNED
+ * in internal.h).  Casting const away is legal, because struct core is
+ * allocated on the heap.
+ */
+static struct gen_record *
+writable (const struct gen_record *record)
+{
+  return (struct gen_record *) record;
+}
+
+static struct saving *
+saving_of (struct core *core)
+{
+  return (struct saving *) &core->saving;
+}
+
+/* Schedules a write of the superblock.  If BINDING is true, the node waits
+ * until the write is durable (core_record_saved).
+ */
+static void
+save (struct core *core, bool binding)
+{
+  struct saving *saving = saving_of (core);
+
+  record_check (&core->record);
+  saving->version++;
+  if (binding)
+    saving->binding = saving->version;
+}
+
+void
+record_write (struct core *core)
+{
+  struct saving *saving = saving_of (core);
+
+  if (saving->writing != 0 || saving->durable == saving->version)
+    return;
+  saving->writing = saving->version;
+  saving->began_ms = core->now_ms;
+  core_emit (core, ACT_PERSIST_SB)->version = saving->version;
+}
+
+void
+record_written (struct core *core, uint64_t version)
+{
+  saving_of (core)->writing = 0;
+  saving_of (core)->durable = version;
+}
+
+void
+record_check (const struct gen_record *record)
+{
+  assert (record->node != 0);
+  if (record->data == DATA_BLANK)
+    assert (record->history_count == 0);
+  if (record->data == DATA_CURRENT)
+    assert (record->history_count > 0);
+  assert (record->idle <= record->history_count);
+  if (record->possibly_outdated)
+    assert (record->both && record->cached);
+}
+
+void
+record_load (struct core *core, const struct gen_record *stored)
+{
+  /* If a crash interrupted a resize, the store undid that resize and reset
+   * grow_to when it opened the files.
+   */
+  assert (stored->grow_to == 0);
+  *writable (&core->record) = *stored;
+}
+
+/* Called when the node starts.  If the node last ran with durability=flush and
+ * was in sync with its peer, it may have lost unflushed writes that the peer
+ * has, so its copy is possibly outdated.
+ */
+void
+record_start (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  record->possibly_outdated = record->cached && record->both &&
+    record->data == DATA_CURRENT;
+  if (core_uses_flush (core) && !record->cached) {
+    record->cached = true;
+    save (core, true);
+  }
+}
+
+/* ---------------------------------------------------- state of the copy */
+
+/* Creates the volume.  Normally, both copies start as up to date.  But this
+ * copy is the only up-to-date one if no peer is configured, or if this node's
+ * file already contains data.  In the second case, the peer gets the data by a
+ * resync.
+ */
+void
+record_create (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+  bool alone = core->config.alone || record->has_data;
+
+  assert (record->data == DATA_BLANK);
+  record->volume = core_random (core);
+  gen_advance (record, GEN_CREATE, core_random (core), 0, 0);
+  record->data = DATA_CURRENT;
+  record->both = !alone;
+  record->primary = alone ? record->node : 0;
+  record->answered = alone;
+  record->has_data = false;
+  save (core, true);
+}
+
+/* Marks this copy as outdated, so that the peer's copy will replace it. */
+void
+record_outdate (struct core *core)
+{
+  assert (core->record.data == DATA_CURRENT ||
+          core->record.data == DATA_FAILED);
+  writable (&core->record)->outdated = true;
+  writable (&core->record)->overrules = false;
+  save (core, true);
+}
+
+/* Records which generations this copy has given up. */
+void
+record_discard (struct core *core, const struct gen_discarded *discarded)
+{
+  writable (&core->record)->discarded = *discarded;
+  save (core, true);
+}
+
+/* Records that take --fence has chosen this copy.  From then on, the copy is
+ * not discarded automatically, even if no client writes to it.
+ */
+void
+record_overrule (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (!record->both);
+  record->overrules = true;
+  record->idle = 0;
+  save (core, true);
+}
+
+/* Clears the "outdated" flag, which this node set so that the peer could serve
+ * alone.  Called if the peer never answered a client as a solo node, and the
+ * peer's copy is now failed or possibly outdated.  In that case, the local copy
+ * still has all acknowledged writes.
+ */
+void
+record_reinstate (struct core *core)
+{
+  if (!core->record.outdated)
+    return;
+  writable (&core->record)->outdated = false;
+  save (core, true);
+}
+
+/* Marks this copy as possibly outdated. Called if the peer is linked to a third
+ * node, such as a clone of this one, and so may have newer writes.
+ */
+void
+record_suspect (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (record->data == DATA_CURRENT && record->both);
+  record->cached = record->possibly_outdated = true;
+  save (core, true);
+}
+
+/* Records that a resync is overwriting this copy. */
+void
+record_overwrite (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (record->data != DATA_SYNCING);
+  record->volume = core->peer.hello.record.volume;
+  record->data = DATA_SYNCING;
+  record->has_data = false;
+  save (core, true);
+}
+
+/* Reverts a new generation that is not known outside this node yet, so that the
+ * generation does not keep the peer from serving.  With arbiter=etcd nothing is
+ * reverted, because etcd already knows the generation.  The size and
+ * record.holder are kept.
+ */
+static void
+revert_generation (struct core *core)
+{
+  struct gen_record *record = writable (&core->record), now = *record;
+
+  if (core->change.kind == GEN_NONE || core->change.kind == GEN_CREATE ||
+      core->change.adopts || core_uses_etcd (core))
+    return;
+  *record = core->previous;
+  record->size = now.size;
+  record->grow_to = now.grow_to;
+  record->made_size = now.made_size;
+  record->holder = now.holder;
+  record->holder_pending = now.holder_pending;
+}
+
+void
+record_fail (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  revert_generation (core);
+  if (record->data != DATA_CURRENT && record->data != DATA_SYNCING)
+    return;
+  record->data = DATA_FAILED;
+  save (core, true);
+}
+
+/* ---------------------------------------------------------- generations */
+
+/* Is a request in progress after which a generation is not idle? */
+static bool
+ends_idle (const struct core *core)
+{
+  return core->config.clients == CLIENTS_ONE ? core->requests.writes > 0
+                                             : core->requests.used > 0;
+}
+
+/* Counts the new generation in record->idle, the number of recent generations
+ * in which no client was answered.  This count allows the copy to be discarded
+ * automatically after a split brain (gen_can_discard).
+ *
+ * Resetting the count costs a write of the superblock before the first answer.
+ * So the generation is not counted if a request is already waiting.
+ *
+ * A generation that only one proxy may use increases a nonzero count, but
+ * leaves a count of 0 unchanged.  In that case, another rule applies: the copy
+ * can be discarded if the proxy moved to the peer without getting an answer
+ * from this node.  The session numbers reveal such a move (is_abandoned in
+ * generation.c).
+ *
+ * With clients=one, a generation is idle until its first write.  Proxies on
+ * both hosts may read while the volume has no holder, so every generation is
+ * counted.
+ */
+static void
+note_idle (struct core *core, enum gen_kind kind)
+{
+  struct gen_record *record = writable (&core->record);
+  uint32_t idle = core->previous.idle;
+  bool alone = kind == GEN_SOLO || kind == GEN_TAKEOVER;
+  bool begins = alone && core->previous.both &&
+    (record->history[0].client == 0 || core->config.clients == CLIENTS_ONE);
+
+  if (ends_idle (core) || (!alone && kind != GEN_JOIN))
+    return;
+  if (idle > 0 || begins)
+    record->idle = idle < record->history_count ? idle + 1 : idle;
+}
+
+static void
+advance (struct core *core, enum gen_kind kind, uint64_t id, uint64_t client,
+         uint64_t session)
+{
+  struct gen_record *record = writable (&core->record);
+
+  gen_advance (record, kind, id, client, session);
+  record->history[0].made_s = (uint32_t) core->wall_s;
+}
+
+/* Makes this node the primary of the new generation. */
+static void
+become_primary (struct core *core, enum gen_kind kind)
+{
+  struct gen_record *record = writable (&core->record);
+
+  record->primary = record->node;
+  record->both = gen_keeps_both (kind);
+  record->outdated = record->possibly_outdated = false;
+  if (record->both)
+    record->overrules = false;
+  else
+    record->holder_pending = false;
+  save (core, true);
+}
+
+/* Creates a generation for CLIENT's SESSION, or for all clients if CLIENT is 0.
+ */
+void
+record_make (struct core *core, enum gen_kind kind, uint64_t client,
+             uint64_t session)
+{
+  struct gen_record *record = writable (&core->record);
+  bool replaces = kind == GEN_SOLO && !record->both && client != 0 &&
+    record->history[0].client == client;
+
+  assert (core->change.kind == GEN_NONE);
+  assert (record->data == DATA_CURRENT);
+  if (kind == GEN_FORCE)
+    record->outdated = false;
+  else
+    assert (!record->outdated && !record->possibly_outdated);
+  if (kind == GEN_TAKEOVER || kind == GEN_SWITCH)
+    assert (!core_is_primary (core));
+  if (kind == GEN_JOIN || kind == GEN_SWITCH)
+    assert (record->both == (kind == GEN_SWITCH));
+
+  *writable (&core->previous) = *record;
+  if (replaces)
+    gen_replace (record, core_random (core), session);
+  else {
+    advance (core, kind, core_random (core), client, session);
+    note_idle (core, kind);
+  }
+  become_primary (core, kind);
+}
+
+/* Sets "answered" without waiting for the first reply to a client, so that this
+ * node accepts any client.  Call this only if the peer cannot have taken over,
+ * or if the operator chose this node to serve.
+ */
+void
+record_confirm (struct core *core)
+{
+  assert (core->record.answered || core->change.kind != GEN_NONE);
+  writable (&core->record)->answered = true;
+}
+
+/* Adopts a generation that the peer has created. */
+void
+record_adopt (struct core *core, const struct gen_record *peer)
+{
+  gen_adopt (writable (&core->record), peer);
+  save (core, true);
+}
+
+/* Called when the key in etcd shows that the peer completed a switchover.  The
+ * argument MADE is the generation that the peer created.  Adopts that
+ * generation, and records the peer as the primary.
+ */
+void
+record_adopt_switch (struct core *core, struct gen_id made)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (record->both && record->primary != record->peer);
+  advance (core, GEN_SWITCH, made.id, 0, 0);
+  record->primary = record->peer;
+  save (core, true);
+}
+
+/* Records a generation to request from etcd.  Each retry uses the same id. */
+void
+record_attempt (struct core *core, enum gen_kind kind)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (record->data == DATA_CURRENT);
+  assert (record->attempt.kind == GEN_NONE);
+  record->attempt = (struct generation){
+    .gen = { gen_current (record).epoch + 1, core_random (core) },
+    .kind = kind,
+  };
+  record->attempt_revision = core->etcd.revision;
+  save (core, false);
+}
+
+/* Called when etcd has accepted the requested generation. Adds it to the
+ * history, with this node as the primary.
+ */
+void
+record_attempt_done (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+  struct generation made = record->attempt;
+
+  assert (made.kind != GEN_NONE);
+  record->attempt = (struct generation){ .kind = GEN_NONE };
+  record->attempt_revision = 0;
+  advance (core, (enum gen_kind) made.kind, made.gen.id, 0, 0);
+  become_primary (core, (enum gen_kind) made.kind);
+}
+
+/* Forgets the requested generation, once it is certain that etcd will never
+ * accept it.
+ */
+void
+record_attempt_failed (struct core *core)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (record->attempt.kind != GEN_NONE);
+  record->attempt = (struct generation){ .kind = GEN_NONE };
+  record->attempt_revision = 0;
+  save (core, false);
+}
+
+/* --------------------------------------------- holder, clients and peer */
+
+/* Records HOLDER.  If BINDING is true, clients wait until it is durable. */
+void
+record_hold (struct core *core, const struct gen_holder *holder, bool binding)
+{
+  assert (holder->turn <= holder->turns);
+  writable (&core->record)->holder = *holder;
+  save (core, binding);
+}
+
+/* PENDING is true if the backup may not know yet which client may write. */
+void
+record_hold_pending (struct core *core, bool pending)
+{
+  if (core->record.holder_pending == pending)
+    return;
+  writable (&core->record)->holder_pending = pending;
+  save (core, false);
+}
+
+/* Called before requests are started.  If one of them ends the idle
+ * generations, resets record.idle to 0, so that this copy can no longer be
+ * discarded automatically (gen_can_discard).  Requests wait until the updated
+ * superblock is durable.
+ */
+void
+record_serve (struct core *core)
+{
+  if (core->record.idle == 0 || !ends_idle (core))
+    return;
+  writable (&core->record)->idle = 0;
+  save (core, false);
+  saving_of (core)->serving = core->saving.version;
+}
+
+void
+record_answer (struct core *core)
+{
+  assert (core->record.idle == 0 || !ends_idle (core));
+  if (core->record.answered)
+    return;
+  writable (&core->record)->answered = true;
+  save (core, false);
+}
+
+/* Records the peer's node id.  IS_NEWEST is true if this copy has all writes
+ * that the peer's copy has.
+ */
+void
+record_set_peer (struct core *core, bool is_newest)
+{
+  struct gen_record *record = writable (&core->record);
+  uint64_t peer = core->peer.hello.record.node;
+
+  if (is_newest)
+    record->possibly_outdated = false;
+  if (record->peer == peer)
+    return;
+  record->peer = peer;
+  save (core, true);
+}
+
+/* --------------------------------------------------------- other fields */
+
+/* Records that all writes of an earlier run with durability=flush are durable.
+ */
+void
+record_flushed (struct core *core)
+{
+  assert (!core->record.possibly_outdated);
+  writable (&core->record)->cached = false;
+  save (core, false);
+}
+
+/* Records that a resize may extend the data file to TO bytes. */
+void
+record_grow (struct core *core, uint64_t to)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (to > record->size);
+  if (record->grow_to < to)
+    record->grow_to = to;
+  save (core, false);
+}
+
+/* Records the new SIZE, after the data file and the metadata have grown. */
+void
+record_grown (struct core *core, uint64_t size)
+{
+  struct gen_record *record = writable (&core->record);
+
+  assert (size > record->size && size <= record->grow_to);
+  if (record->made_size == 0)
+    record->made_size = record->size;
+  record->size = size;
+  record->grow_to = 0;
+  save (core, false);
+}
+
+/* Removes an aborted resize from the record, after the data file has been
+ * restored to its old length.
+ */
+void
+record_grow_undone (struct core *core)
+{
+  if (core->record.grow_to == 0)
+    return;
+  writable (&core->record)->grow_to = 0;
+  save (core, false);
+}
+
+void
+record_compared (struct core *core, struct gen_compared compared)
+{
+  if (memcmp (&core->record.compared, &compared, sizeof compared) == 0)
+    return;
+  writable (&core->record)->compared = compared;
+  save (core, false);
+}

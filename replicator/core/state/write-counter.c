@@ -1,0 +1,539 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * write-counter.c: detects a copy that was restored to an older state, and
+ * determines which parts of the peer's copy a resync must compare.  Only this
+ * file changes core->counters.
+ *
+ * Write counters.  A node that was restored from a snapshot or a backup comes
+ * back with old data and old metadata.  So both nodes have a counter.  While
+ * the link is up, a node that is writing increases its counter about once a
+ * second.  The node stores the new value with its region map, and then sends
+ * the value to the peer.  The peer makes the value durable before any dirty bit
+ * of a region is cleared.
+ *
+ * If a node returns with a lower counter than the peer remembers, the node's
+ * copy has lost writes that it once had.  All of its data is then compared.
+ * This method has two limits:
+ *
+ *   - Writes of a solo node are not counted.  The dirty bits of their regions
+ *     stay set until the nodes reconnect.
+ *   - A restore to the last second before both nodes stopped is not detected.
+ *
+ * Clones of a node start with the same counter.  To tell them apart, a node
+ * adds a small number to its counter at the start of each link.  Each process
+ * chooses that number at random.
+ *
+ * Comparison.  If all writes have gone through this node since the copies were
+ * last equal, this node has a dirty bit for each block that the peer missed.
+ * Other regions then need no comparison.
+ *
+ * The counter does not reveal a restore that undid only the writes since the
+ * peer's last increase.  This node therefore remembers the blocks that the peer
+ * acknowledged since that increase, and resyncs them if the peer restarts.
+ *
+ * If the peer refuses this node because a clone has taken its place, this copy
+ * is possibly outdated from then on.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "core/clients/client-requests.h"
+#include "core/pair/etcd.h"
+#include "core/clients/flush.h"
+#include "core/pair/handshake.h"
+#include "core/internal.h"
+#include "link.h"
+#include "write-counter.h"
+
+enum {
+  RECENT = 65536, /* maximum number of acknowledged frames to remember */
+  /* After receiving this many frames, a node increases its counter without
+   * waiting for the next one-second tick.  The sender can then forget these
+   * frames before its list of RECENT entries overflows.
+   */
+  RECENT_URGENT = RECENT / 4,
+  JUMP_MAX = 16,
+};
+
+struct recent {
+  uint64_t seq;
+  uint64_t offset, length;
+  uint64_t ms;
+};
+
+static struct counters *
+own (struct core *core)
+{
+  return (struct counters *) &core->counters;
+}
+
+bool
+counter_init (struct core *core)
+{
+  if (core->config.disabled & WIRE_CAN_COUNT)
+    return true;
+  own (core)->recent = calloc (RECENT, sizeof *core->counters.recent);
+  return core->counters.recent != NULL;
+}
+
+void
+core_load_count (struct core *core, struct meta_count count)
+{
+  own (core)->count = count;
+  own (core)->durable = own (core)->taken = count.own;
+}
+
+struct meta_count
+core_count (const struct core *core)
+{
+  return core->counters.count;
+}
+
+/* ------------------------------------------------------------- counting */
+
+static void
+count_up (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  counters->count.own = counters->count.own >= META_UNKNOWN - 1
+    ? 1
+    : counters->count.own + 1;
+  /* counting_ms is the time of the oldest write that is waiting for an increase
+   * of the counter to become durable.  If an earlier increase is still being
+   * saved, keep that older time.
+   */
+  if (counters->counting_ms == 0)
+    counters->counting_ms = counters->wrote_ms;
+  counters->wrote_ms = 0;
+  counters->counted_seq = core->target.applied_seq;
+  bitmaps_want_first (core->bitmaps);
+}
+
+/* Starts counting writes on this link.  Called when both nodes have checked
+ * each other's counter.
+ */
+void
+counter_begin (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (core->this_link.counting || !link_can (core, WIRE_CAN_COUNT))
+    return;
+  core->this_link.counting = true;
+  if (counters->count.own < META_UNKNOWN - JUMP_MAX)
+    counters->count.own += (uint32_t) (core->config.boot % JUMP_MAX);
+  count_up (core);
+}
+
+void
+counter_wrote (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (counters->wrote_ms == 0)
+    counters->wrote_ms = core->now_ms;
+  if (core->this_link.counting && counters->durable == counters->count.own &&
+      core->target.applied_seq - counters->counted_seq >= RECENT_URGENT)
+    count_up (core);
+}
+
+/* Called about once a second.  Increases the counter if there were writes. */
+void
+counter_tick (struct core *core)
+{
+  const struct counters *counters = &core->counters;
+
+  if (core->this_link.counting && counters->wrote_ms != 0 &&
+      counters->durable == counters->count.own)
+    count_up (core);
+}
+
+/* Must the write of the superblock wait?  The counter of a replaced peer must
+ * be erased on disk before the superblock names the new peer.  Otherwise the
+ * old counter would be compared with the new peer's.
+ */
+bool
+counter_forgets_peer (const struct core *core)
+{
+  return core->counters.forgets != FORGETS_NOTHING;
+}
+
+/* Called when a write of the region map's first page begins.  That page holds
+ * the counters.
+ */
+void
+counter_saving (struct core *core)
+{
+  own (core)->taken = core->counters.count.own;
+  if (core->counters.forgets == FORGETS_PEER)
+    own (core)->forgets = FORGETS_NOW;
+}
+
+/* Called when this node lets the peer become the primary.  Returns true if the
+ * write counter was increased after this node's last write, and the new value
+ * is durable.  If not, increases the counter now.
+ */
+bool
+counter_granted (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (!core->this_link.counting)
+    return false;
+  if (counters->wrote_ms == 0 && counters->durable == counters->count.own)
+    return true;
+  count_up (core);
+  return false;
+}
+
+/* Called when the peer lets this node become the primary.  COUNTED is true if
+ * the peer durably increased its write counter after its last write.  If
+ * COUNTED is false, a restore of the peer's files could undo the uncounted
+ * writes without lowering the counter.  So this node does not rely on the
+ * peer's counter until the peer sends a new value.
+ */
+void
+counter_grant_received (struct core *core, bool counted)
+{
+  if (!counted)
+    own (core)->peer_counts = false;
+}
+
+/* Called when a write of the region map has become durable.  If it has saved
+ * the newest counter, sends that counter to the peer, ahead of any frame that
+ * depends on it.
+ */
+void
+counter_durable (struct core *core)
+{
+  struct counters *counters = own (core);
+  struct core_action *action;
+
+  if (counters->forgets == FORGETS_NOW)
+    counters->forgets = FORGETS_NOTHING;
+  if (counters->taken == counters->durable)
+    return;
+  counters->durable = counters->taken;
+  if (counters->durable != counters->count.own)
+    return;
+  counters->counting_ms = 0;
+  if (!core->this_link.counting)
+    return;
+  action = link_send (core, WIRE_COUNT);
+  action->frame.arg = counters->durable;
+  action->frame.seq = counters->counted_seq;
+}
+
+/* Removes the frames up to SEQ from "recent", because the peer increased its
+ * write counter after it stored them.
+ */
+static void
+forget_recent (struct counters *counters, uint64_t seq)
+{
+  while (counters->recent_count > 0 &&
+         counters->recent[counters->recent_head].seq <= seq) {
+    counters->recent_head = (counters->recent_head + 1) % RECENT;
+    counters->recent_count--;
+  }
+  if (counters->missed_seq <= seq)
+    counters->missed_ms = 0;
+}
+
+/* Handles WIRE_COUNT, in which the peer reports its write counter.
+ *
+ * A backup or resync target sends its own counter with its region map.  The
+ * first WIRE_COUNT shows that the peer has checked that value.  Only then does
+ * this node start to increase its counter.  Otherwise, if the link were lost
+ * before the check, the increased value could hide that this node's files were
+ * restored to an older state.
+ */
+void
+on_count (struct core *core, const struct wire_frame *frame)
+{
+  if (core->phase == LINK_DECIDED &&
+      (core->peering.relation == REL_SYNC ||
+       core->peering.relation == REL_TARGET))
+    counter_begin (core);
+  if (!core->this_link.counting || frame->arg == 0 ||
+      frame->arg >= META_UNKNOWN || frame->seq > core->stream.tx_seq) {
+    link_error (core, REASON_BAD_COUNT);
+    return;
+  }
+  own (core)->count.peer = (uint32_t) frame->arg;
+  own (core)->peer_counts = true;
+  bitmaps_want_first (core->bitmaps);
+  forget_recent (own (core), frame->seq);
+}
+
+/* Remembers a data frame that the peer has acknowledged, so that its range can
+ * be resynced if the peer is restored to an older state.
+ */
+void
+counter_acked (struct core *core, uint64_t seq, uint64_t offset,
+               uint64_t length)
+{
+  struct counters *counters = own (core);
+
+  if (!core->this_link.counting)
+    return;
+  if (counters->recent_count == RECENT) {
+    counters->known = false;
+    if (counters->missed_ms == 0)
+      counters->missed_ms = core->now_ms;
+    counters->missed_seq = seq;
+    return;
+  }
+  counters->recent[(counters->recent_head + counters->recent_count++) %
+                   RECENT] = (struct recent){ seq, offset, length,
+                                              core->now_ms };
+}
+
+/* Returns a time such that both nodes have durably counted all earlier writes
+ * in their write counters.  Bits of regions that were written later must stay
+ * set.
+ */
+uint64_t
+counter_covered_ms (const struct core *core)
+{
+  const struct counters *counters = &core->counters;
+  const uint64_t since[] = {
+    counters->wrote_ms,
+    counters->counting_ms,
+    counters->missed_ms,
+    counters->recent_count > 0 ? counters->recent[counters->recent_head].ms : 0,
+  };
+  uint64_t ms = core->now_ms;
+  unsigned i;
+
+  if (!core->this_link.counting)
+    return ms;
+  if (!counters->peer_counts)
+    return 0;
+  for (i = 0; i < sizeof since / sizeof since[0]; i++)
+    if (since[i] != 0 && since[i] < ms)
+      ms = since[i];
+  return ms;
+}
+
+/* ------------------------------------------------------------ handshake */
+
+/* Is the peer's copy unchanged since the link was lost?  Frames from this node
+ * that arrived late do not count as a change.
+ */
+static bool
+peer_is_unchanged (const struct core *core)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  const struct counters *counters = &core->counters;
+
+  if (counters->node != peer->node || peer->outdated ||
+      peer->possibly_outdated ||
+      (core_uses_flush (core) && counters->boot != core->peer.hello.boot))
+    return false;
+  if (peer->data == DATA_SYNCING)
+    return counters->target;
+  return peer->data == DATA_CURRENT &&
+    gen_id_equal (gen_current (peer), counters->gen);
+}
+
+/* Adds a recently acknowledged range to the resync, in case the peer's files
+ * were restored to a state without that data.  A large range is compared.  A
+ * small range is simply sent, because that is faster.
+ */
+static void
+resync_recent (struct core *core, const struct recent *recent)
+{
+  if (recent->length < BITMAPS_CHUNK / 8)
+    bitmaps_dirty (core->bitmaps, recent->offset, recent->length);
+  else
+    bitmaps_compare_range (core->bitmaps, recent->offset, recent->length);
+}
+
+/* The handshake has ended with VERDICT.  Determines which part of the peer's
+ * copy has to be compared.
+ */
+void
+counter_handshake (struct core *core, enum gen_verdict verdict)
+{
+  struct counters *counters = own (core);
+  bool source = verdict == GEN_SOURCE || verdict == GEN_ADOPT_MINE ||
+    (verdict == GEN_SYNC && core_is_primary (core));
+  bool restarted = counters->boot != core->peer.hello.boot,
+       counted = counters->peer_counts;
+  uint32_t i;
+
+  if (!source || !peer_is_unchanged (core) || !link_can (core, WIRE_CAN_COUNT))
+    counters->known = false;
+  counters->node = core->peer.hello.record.node;
+  counters->peer_counts = false;
+  /* Sequence number 0 means that the frame was sent on an earlier link. */
+  for (i = 0; i < counters->recent_count; i++)
+    counters->recent[(counters->recent_head + i) % RECENT].seq = 0;
+  if (core->record.peer != counters->node && counters->count.peer != 0) {
+    counters->count.peer = 0;
+    counters->forgets = FORGETS_PEER;
+    bitmaps_want_first (core->bitmaps);
+  }
+  /* Only the source of a resync continues below.  The other node keeps its list
+   * of recently acknowledged frames (counters->recent), because it may be the
+   * source on the next link.
+   */
+  if (!source)
+    return;
+  /* A source that is not the primary was the backup until now.  It does not
+   * know which blocks the former primary lost, for example in a power cut or a
+   * restore.  So it compares all regions that are set in its region map.
+   *
+   * A primary also compares these regions if the peer restarted and the list of
+   * recently acknowledged frames may be incomplete.  That happens, for example,
+   * after an interrupted switchover.  The peer's region map is not enough then.
+   * The peer's files may have been restored to an older state before the
+   * restart, and an older region map lacks the recent dirty bits.
+   */
+  if (!core_is_primary (core) ||
+      (restarted && (!counted || counters->missed_seq != 0)))
+    bitmaps_compare_active (core->bitmaps);
+  for (i = 0; restarted && i < counters->recent_count; i++)
+    resync_recent (core,
+                   &counters->recent[(counters->recent_head + i) % RECENT]);
+  counters->missed_seq = 0;
+  counters->boot = core->peer.hello.boot;
+}
+
+/* Checks whether either copy was restored to an older state.  FRAME, the first
+ * frame of the peer's region map, carries the peer's counter and the last
+ * counter that the peer received from this node (or from a clone of it).
+ *
+ * A peer that reports "possibly_outdated" is treated as restored.  The
+ * exception is durability=flush, where every power cut sets that flag.  In that
+ * mode it is enough to compare the regions that are set in the region map.
+ */
+void
+counter_compare (struct core *core, const struct wire_frame *frame)
+{
+  struct counters *counters = own (core);
+  uint64_t theirs = frame->seq, known = frame->length;
+
+  if (!link_can (core, WIRE_CAN_COUNT))
+    return;
+  core->this_link.peer_behind = theirs < counters->count.peer ||
+    (core->peer.hello.record.possibly_outdated && !core_uses_flush (core)) ||
+    (core->peer.hello.record.data == DATA_CURRENT &&
+     gen_joined_since (&core->record, gen_current (&core->peer.hello.record)));
+  core->this_link.behind = counters->durable < known;
+  if (core->this_link.peer_behind || core->this_link.behind)
+    counters->known = false;
+  /* A backup node whose files were restored must learn that its copy is old.
+   * Keep the higher counter, so that the next handshake detects the restore
+   * again if this link is lost.
+   */
+  if (core->peering.relation != REL_SYNC || !core->this_link.peer_behind)
+    counters->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
+  bitmaps_want_first (core->bitmaps);
+  if (counters->count.own < known || counters->count.own == META_UNKNOWN)
+    counters->count.own = (uint32_t) known;
+}
+
+/* Records that this copy is older than the peer remembers. */
+void
+counter_set_behind (struct core *core)
+{
+  own (core)->behind = true;
+}
+
+void
+counter_demote (struct core *core)
+{
+  client_end (core, true, ESHUTDOWN);
+  bitmaps_compare_all (core->bitmaps);
+  record_overwrite (core);
+  counter_set_behind (core);
+}
+
+/* Called when this node has adopted the peer's generation.  The local copy is
+ * now up to date.
+ */
+void
+counter_joined (struct core *core)
+{
+  own (core)->known = own (core)->behind = false;
+  counter_begin (core);
+}
+
+/* Called when a local write has failed.  The write may have succeeded on the
+ * peer, so this node no longer knows exactly where the copies differ.
+ */
+void
+counter_write_failed (struct core *core)
+{
+  own (core)->known = false;
+}
+
+/* Called when the peer refuses a connection because another node, such as a
+ * clone of this one, has taken this node's place.  The peer and that other node
+ * may have accepted writes, so this copy is recorded as possibly outdated.
+ */
+void
+counter_replaced (struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (!record->both || record->data != DATA_CURRENT || record->outdated ||
+      record->possibly_outdated || core->change.kind != GEN_NONE ||
+      etcd_undecided (core))
+    return;
+  peer_replaced (core);
+  record_suspect (core);
+}
+
+/* Called when the peer's whole region map has arrived.  If the copies were
+ * believed to be in sync, but one was restored to an older state, ends the link
+ * and returns false; that copy then gets a resync.  If both were restored, the
+ * backup's copy counts as the outdated one.
+ */
+bool
+counter_map_received (struct core *core)
+{
+  struct counters *counters = own (core);
+  bool behind = core->this_link.behind,
+       peer_behind = core->this_link.peer_behind;
+
+  if (behind || peer_behind)
+    bitmaps_compare_all (core->bitmaps);
+  if (core->peering.relation == REL_SYNC && peer_behind) {
+    link_bye (core, WIRE_BYE_BEHIND, REASON_RESTORED_THERE_FULL);
+    return false;
+  }
+  if (core->peering.relation == REL_SYNC && behind) {
+    counter_demote (core);
+    link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
+    return false;
+  }
+  counters->known = true;
+  counters->target = core->peering.relation == REL_SOURCE;
+  counters->gen = gen_current (&core->record);
+  counter_begin (core);
+  return true;
+}
+
+/* Records that the current generation was sent to the peer, which may adopt it
+ * at any time from now on.
+ */
+void
+counter_adopt_sent (struct core *core)
+{
+  own (core)->gen = gen_current (&core->record);
+}
+
+/* Called when the peer confirms that it has adopted the current generation.  If
+ * that took no resync, both copies are known to be equal.
+ */
+void
+counter_adopted (struct core *core)
+{
+  own (core)->target = false;
+  if (core->resync.phase == SYNC_OFF && core_is_primary (core))
+    own (core)->known = true;
+  counter_begin (core);
+}

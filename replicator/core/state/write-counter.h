@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * write-counter.h: detects a copy that was restored to an older state.
+ */
+#ifndef DUET_CORE_WRITE_COUNTER_H
+#define DUET_CORE_WRITE_COUNTER_H
+
+#include "core.h"
+#include "format/meta.h"
+
+/* The write counters, and what this node knows of the peer's copy. */
+struct counters {
+  struct meta_count count; /* the counters to be saved on disk */
+  /* This node's counter at the start of the latest write of the region map. */
+  uint32_t taken;
+  uint32_t durable;
+  /* Time of the oldest write since the counter was last increased; 0: none. */
+  uint64_t wrote_ms;
+  /* Time of the oldest write that is waiting for an increase of the counter to
+   * become durable.
+   */
+  uint64_t counting_ms;
+  /* The last frame from the peer that this node stored before it last increased
+   * its counter.
+   */
+  uint64_t counted_seq;
+  enum {
+    FORGETS_NOTHING,
+    FORGETS_PEER, /* the counter of a replaced peer must be erased on disk */
+    /* A write of the region map is now erasing the replaced peer's counter. */
+    FORGETS_NOW,
+  } forgets;
+  /* Used when this node is the source of a resync: */
+  /* True if each block that the peer may be missing is dirty, marked for
+   * comparison, or in "recent".  Then no other region has to be compared.
+   */
+  bool known;
+  uint64_t node, boot; /* the peer's ids at the last handshake */
+  struct gen_id gen;   /* the newest generation that the peer may be in */
+  bool target;         /* the peer was the target of a resync */
+  /* Frames that the peer has acknowledged since it last reported its write
+   * counter.
+   */
+  struct recent *recent;
+  uint32_t recent_head, recent_count;
+  bool behind; /* this copy was older than the peer remembered */
+  /* The peer has sent a counter since the handshake.  Until then, a restore of
+   * the peer would not be detected.
+   */
+  bool peer_counts;
+  /* Frames that did not fit into "recent": the number of the newest, and the
+   * time of the oldest.
+   */
+  uint64_t missed_seq, missed_ms;
+};
+
+bool counter_init (struct core *core);
+void counter_begin (struct core *core);
+void counter_wrote (struct core *core);
+void counter_tick (struct core *core);
+bool counter_forgets_peer (const struct core *core);
+void counter_saving (struct core *core);
+bool counter_granted (struct core *core);
+void counter_grant_received (struct core *core, bool counted);
+void counter_durable (struct core *core);
+void on_count (struct core *core, const struct wire_frame *frame);
+void counter_acked (struct core *core, uint64_t seq, uint64_t offset,
+                    uint64_t length);
+uint64_t counter_covered_ms (const struct core *core);
+void counter_handshake (struct core *core, enum gen_verdict verdict);
+void counter_compare (struct core *core, const struct wire_frame *frame);
+void counter_set_behind (struct core *core);
+void counter_demote (struct core *core);
+void counter_joined (struct core *core);
+void counter_write_failed (struct core *core);
+void counter_replaced (struct core *core);
+bool counter_map_received (struct core *core);
+void counter_adopt_sent (struct core *core);
+void counter_adopted (struct core *core);
+
+#endif /* DUET_CORE_WRITE_COUNTER_H */

@@ -1,0 +1,577 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * backup.c: saves a snapshot as a qcow2 file: either all data, or what was
+ * written since an older snapshot.  The file of the older snapshot is then the
+ * backing file.
+ *
+ * The snapshot is read over NBD, if possible from the node that does not serve.
+ * qemu-nbd writes the file, and qemu-img can restore it without duet.  Until
+ * the file is complete, it is called FILE.part.  FILE.part.state records which
+ * snapshot is being saved and how much was copied.  So an interrupted backup
+ * resumes when the same command is run again.
+ *
+ * A complete file has a label with the id of its snapshot.  So an incremental
+ * backup never gets the wrong backing file.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "duetctl/commands.h"
+#include "format/zeros.h"
+#include "qcow2.h"
+#include "duetctl/nbd.h"
+#include "exportname.h"
+#include "base/fileio.h"
+
+enum {
+  PIECE = 1024 * 1024,                 /* size of one read or write */
+  CHECKPOINT_BYTES = 16 * 1024 * 1024, /* bytes between two checkpoints */
+  /* Low priority, because clients of the volume may run on this machine. */
+  NICE = 19,
+  SHOW_MS = 500,
+  RETRY_MS = 500,     /* pause between searches for a node with the snapshot */
+  TIMEOUT_MS = 30000, /* time limit for finding a node */
+  READ_TRIES = 3,     /* attempts to read one piece, for each node */
+  LINE = 1024,
+};
+
+struct backup {
+  const struct backup_options *options;
+  char *part, *state, *base, *export;
+  /* Description of the snapshot, as its nodes report it. */
+  char identity[LINE];
+  bool answered; /* a node has answered, with or without the snapshot */
+  struct nbd_handle *source, *image;
+  unsigned node; /* index of the source in options->from */
+  struct plan plan;
+  uint64_t done; /* how many bytes of the plan were copied */
+  uint64_t began_ms, shown_ms, copied;
+};
+
+/* --------------------------------------------------------------- source */
+
+static int
+look_for_backup (void *opaque, const char *name, const char *description)
+{
+  bool *found = opaque;
+
+  *found |= name[0] == '\0' && strstr (description, "state=backup") != NULL;
+  return 0;
+}
+
+/* Opens the snapshot on the node at URI.  Fails if it differs from the snapshot
+ * that was opened earlier, or if ONLY_BACKUP is true and the node is not in the
+ * state "backup".
+ */
+static bool
+open_at (struct backup *backup, const char *uri, bool only_backup)
+{
+  struct nbd_handle *nbd = connect_node (uri);
+  bool is_backup = false;
+  char *identity = NULL;
+  nbd_list_callback look = { .callback = look_for_backup,
+                             .user_data = &is_backup };
+
+  if (nbd == NULL)
+    return false;
+  backup->answered = true;
+  if ((!only_backup || (nbd_opt_list (nbd, look) != -1 && is_backup)) &&
+      nbd_set_export_name (nbd, backup->export) == 0 && nbd_opt_go (nbd) == 0)
+    identity = nbd_get_export_description (nbd);
+  if (identity != NULL && strstr (identity, " id=") != NULL &&
+      (backup->identity[0] == '\0' ||
+       strcmp (backup->identity, identity) == 0)) {
+    snprintf (backup->identity, sizeof backup->identity, "%s", identity);
+    backup->source = nbd;
+  }
+  else
+    nbd_close (nbd);
+  free (identity);
+  return backup->source != NULL;
+}
+
+/* Tries to open the snapshot on each node in turn, starting at index FIRST. */
+static bool
+open_from (struct backup *backup, unsigned first, bool only_backup)
+{
+  const struct backup_options *options = backup->options;
+
+  for (unsigned i = 0; i < options->from_count; i++) {
+    backup->node = (first + i) % options->from_count;
+    if (open_at (backup, options->from[backup->node], only_backup))
+      return true;
+  }
+  return false;
+}
+
+/* Opens the snapshot, if possible at the node that does not serve. */
+static bool
+open_source (struct backup *backup)
+{
+  return open_from (backup, 0, true) || open_from (backup, 0, false);
+}
+
+static void
+complain_of_source (const struct backup *backup)
+{
+  const struct backup_options *options = backup->options;
+
+  if (!backup->answered)
+    complain ("no node can be reached to read the snapshot %s: %s",
+              options->name, connect_error ());
+  else if (options->since == NULL)
+    complain ("no node can read the snapshot %s: duetctl snapshot list shows\n"
+              "whether it exists, or was released.",
+              options->name);
+  else
+    complain (
+      "no node can read the snapshot %s and tell what was written since\n"
+      "%s: is either deleted, or lost?  See duetctl snapshot list.\n"
+      "Without --since the whole volume is copied.",
+      options->name, options->since);
+}
+
+/* Reopens the snapshot after a failed read.  Tries the other node first, and
+ * keeps trying all nodes for up to TIMEOUT_MS.
+ */
+static bool
+open_again (struct backup *backup)
+{
+  uint64_t began_ms = clock_ms ();
+
+  nbd_close (backup->source);
+  backup->source = NULL;
+  while (!open_from (backup, backup->node + 1, false)) {
+    if (clock_ms () - began_ms > TIMEOUT_MS)
+      return false;
+    sleep_ms (RETRY_MS);
+  }
+  return true;
+}
+
+/* ---------------------------------------------------------------- state */
+
+/* Returns how much of this snapshot an earlier run has copied, or 0.  Ignores
+ * the state files of an older release, whose backups could have gaps.
+ */
+static uint64_t
+read_state (const struct backup *backup)
+{
+  char line[LINE] = "", end = '\0';
+  uint64_t offset = 0;
+  FILE *file = fopen (backup->state, "r");
+
+  if (file == NULL)
+    return 0;
+  if (fgets (line, sizeof line, file) != NULL) {
+    line[strcspn (line, "\n")] = '\0';
+    if (strcmp (line, backup->identity) != 0 ||
+        fscanf (file, "copied %" SCNu64 "%c", &offset, &end) != 2 ||
+        end != '\n' || offset > backup->plan.size)
+      offset = 0;
+  }
+  fclose (file);
+  return offset;
+}
+
+/* Flushes the image, and records that all data before OFFSET is durable. */
+static bool
+write_state (struct backup *backup, uint64_t offset)
+{
+  char *path;
+
+  if (nbd_flush (backup->image, 0) == -1)
+    return false;
+  if (asprintf (&path, "%s.new", backup->state) == -1)
+    abort ();
+  FILE *file = fopen (path, "w");
+  bool written = file != NULL &&
+    fprintf (file, "%s\ncopied %" PRIu64 "\n", backup->identity, offset) > 0 &&
+    fflush (file) == 0 && fsync (fileno (file)) == 0;
+
+  written &= file != NULL && fclose (file) == 0 &&
+    rename (path, backup->state) == 0;
+  free (path);
+  return written;
+}
+
+/* Makes the directory entry of PATH durable.  Ignores the error of network file
+ * systems that cannot do that.
+ */
+static bool
+sync_folder (const char *path)
+{
+  return fileio_sync_folder (path) == 0 || errno == EINVAL ||
+    errno == EOPNOTSUPP;
+}
+
+/* Creates a new backup file.  The state file of any earlier backup is durably
+ * deleted first.  Otherwise the old state could reappear after a power failure,
+ * and be mistaken for the state of the new backup.
+ */
+static bool
+begin_image (const struct backup *backup)
+{
+  if ((unlink (backup->state) == -1 && errno != ENOENT) ||
+      !sync_folder (backup->state)) {
+    complain ("%s: %s", backup->state, strerror (errno));
+    return false;
+  }
+  return qcow2_create (backup->part, backup->base, backup->plan.size);
+}
+
+/* ----------------------------------------------------------------- copy */
+
+static void
+backup_progress (struct backup *backup)
+{
+  uint64_t now_ms = clock_ms ();
+  char done[SIZE_TEXT], total[SIZE_TEXT];
+
+  if (!isatty (STDERR_FILENO) || now_ms - backup->shown_ms < SHOW_MS)
+    return;
+  backup->shown_ms = now_ms;
+  fprintf (
+    stderr, "\r%3u %%  %s of %s   ",
+    (unsigned) (backup->plan.total > 0 ? backup->done * 100 / backup->plan.total
+                                       : 100),
+    size_text (backup->done, done), size_text (backup->plan.total, total));
+}
+
+static void
+limit_rate (const struct backup *backup)
+{
+  uint64_t rate = backup->options->rate, due_ms, passed_ms;
+
+  if (rate == 0)
+    return;
+  due_ms = backup->copied * 1000 / rate;
+  passed_ms = clock_ms () - backup->began_ms;
+  if (due_ms > passed_ms)
+    sleep_ms (due_ms - passed_ms);
+}
+
+static void
+complain_of_image (const struct backup *backup)
+{
+  int error = nbd_get_errno ();
+
+  complain ("%s: %s\n"
+            "When that is fixed, run the same command again to resume.",
+            backup->part, error != 0 ? strerror (error) : nbd_get_error ());
+}
+
+static bool
+copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
+{
+  static uint8_t buffer[PIECE];
+  unsigned tries = READ_TRIES * backup->options->from_count;
+
+  if (zero) {
+    if (nbd_zero (backup->image, length, offset, 0) == 0)
+      return true;
+    complain_of_image (backup);
+    return false;
+  }
+  while (nbd_pread (backup->source, buffer, length, offset, 0) == -1) {
+    complain ("%s", nbd_get_error ());
+    if (--tries == 0) {
+      complain ("no node can read the snapshot at offset %" PRIu64
+                ".  See the logs of the nodes.\n"
+                "When that is fixed, run the same command again to resume.",
+                offset);
+      return false;
+    }
+    if (!open_again (backup)) {
+      complain (
+        "no node that has the snapshot can be reached.  Run the same command "
+        "again\n"
+        "later to resume.");
+      return false;
+    }
+  }
+  backup->copied += length;
+  limit_rate (backup);
+  if ((is_zeros (buffer, length)
+         ? nbd_zero (backup->image, length, offset, 0)
+         : nbd_pwrite (backup->image, buffer, length, offset, 0)) == 0)
+    return true;
+  complain_of_image (backup);
+  return false;
+}
+
+static uint64_t
+piece_length (const struct extent *extent)
+{
+  return extent->zero || extent->length < PIECE ? extent->length : PIECE;
+}
+
+/* Copies again what an interrupted run has written beyond its last checkpoint,
+ * FROM.  A power failure may have damaged these ranges, and the plan of this
+ * run does not always include them.
+ */
+static bool
+copy_again (struct backup *backup, uint64_t from)
+{
+  struct plan written = { .size = backup->plan.size };
+  bool copied = make_plan (&written, backup->image, PLAN_FLAGGED);
+  uint64_t length;
+
+  clip_plan (&written, from);
+  for (size_t i = 0; i < written.count; i++) {
+    struct extent extent = written.list[i];
+
+    for (; copied && extent.length > 0;
+         extent.offset += length, extent.length -= length) {
+      length = piece_length (&extent);
+      copied = copy_piece (backup, extent.offset, length, false);
+    }
+  }
+  free (written.list);
+  return copied;
+}
+
+static bool
+copy_all (struct backup *backup)
+{
+  uint64_t checkpoint = backup->done, length;
+
+  for (size_t i = 0; i < backup->plan.count; i++) {
+    struct extent extent = backup->plan.list[i];
+
+    for (; extent.length > 0;
+         extent.offset += length, extent.length -= length) {
+      length = piece_length (&extent);
+      if (!copy_piece (backup, extent.offset, length, extent.zero))
+        return false;
+      backup->done += length;
+      backup_progress (backup);
+      if (backup->done - checkpoint < CHECKPOINT_BYTES)
+        continue;
+      checkpoint = backup->done;
+      if (!write_state (backup, extent.offset + length)) {
+        complain ("%s: cannot save the progress: %s", backup->state,
+                  strerror (errno));
+        return false;
+      }
+    }
+  }
+  if (isatty (STDERR_FILENO))
+    fprintf (stderr, "\r%40s\r", "");
+  return true;
+}
+
+/* Copies the data, starting at offset FROM.  If FROM is not 0, an earlier run
+ * already copied the data before that offset.
+ */
+static bool
+copy_from (struct backup *backup, uint64_t from)
+{
+  backup->began_ms = clock_ms ();
+  if (from > 0 && !copy_again (backup, from))
+    return false;
+  clip_plan (&backup->plan, from);
+  backup->done = backup->plan.total;
+  for (size_t i = 0; i < backup->plan.count; i++)
+    backup->done -= backup->plan.list[i].length;
+  return copy_all (backup);
+}
+
+/* ----------------------------------------------------------- entry points */
+
+/* Makes the label of a backup file from the snapshot id that follows KEY in the
+ * export description IDENTITY.
+ */
+static void
+label_of (const char *identity, const char *key, char label[QCOW2_LABEL])
+{
+  const char *id = strstr (identity, key);
+
+  snprintf (label, QCOW2_LABEL, "duet-%.16s",
+            id != NULL ? id + strlen (key) : "");
+}
+
+static bool
+sync_file (const char *path)
+{
+  int fd = open (path, O_RDONLY | O_CLOEXEC);
+  bool synced = fd != -1 && fsync (fd) == 0;
+
+  if (fd != -1)
+    close (fd);
+  return synced;
+}
+
+static bool
+finish (struct backup *backup, bool resumed)
+{
+  const char *file = backup->options->file;
+  char label[QCOW2_LABEL];
+
+  label_of (backup->identity, " id=", label);
+  if (nbd_flush (backup->image, 0) == -1 ||
+      nbd_shutdown (backup->image, 0) == -1) {
+    complain ("%s: %s", backup->part, nbd_get_error ());
+    return false;
+  }
+  nbd_close (backup->image);
+  backup->image = NULL;
+  if (!qcow2_finish (backup->part, label, resumed))
+    return false;
+  /* The user may release the snapshot as soon as this command exits, so the
+   * file must be durable by then.
+   */
+  if (!sync_file (backup->part) || rename (backup->part, file) == -1 ||
+      !sync_folder (file)) {
+    complain ("%s: %s", file, strerror (errno));
+    return false;
+  }
+  unlink (backup->state);
+  return true;
+}
+
+static bool
+check_base (const struct backup *backup)
+{
+  const char *since = backup->options->since;
+  char label[QCOW2_LABEL], *which;
+  enum qcow2_state state;
+
+  label_of (backup->identity, " since=", label);
+  state = qcow2_check (backup->base, label, &which);
+  switch (state) {
+  case QCOW2_INTACT: break;
+  case QCOW2_OTHER:
+    complain ("%s is not a finished backup of this volume's snapshot %s.\n"
+              "Without --since all of the volume is copied.",
+              which, since);
+    break;
+  case QCOW2_CHANGED:
+    complain (
+      "%s was written to after it was finished, perhaps by a virtual machine\n"
+      "or a mount: it does not hold the snapshot any more, and an increment "
+      "on top\n"
+      "of it would be damaged.  Make a full backup, without --since.\n"
+      "To use a backup, write to a file on top of it:\n"
+      "qemu-img create -f qcow2 -F qcow2 -b BACKUP.qcow2 scratch.qcow2",
+      which);
+    break;
+  case QCOW2_UNREADABLE:
+    complain ("%s cannot be read, or a file that it needs: keep all files of a "
+              "chain\ntogether.  Without --since all of the volume is copied.",
+              which);
+    break;
+  }
+  free (which);
+  return state == QCOW2_INTACT;
+}
+
+/* Finds the file of the older snapshot, which must be in the same folder. */
+static bool
+find_base (struct backup *backup)
+{
+  const struct backup_options *options = backup->options;
+  const char *slash = strrchr (options->file, '/');
+  int folder = slash != NULL ? (int) (slash + 1 - options->file) : 0;
+
+  if (asprintf (&backup->base, "%.*s%s.qcow2", folder, options->file,
+                options->since) == -1)
+    abort ();
+  if (access (backup->base, R_OK) == 0)
+    return check_base (backup);
+  complain ("%s: %s\nThis file has to be the backup of %s.", backup->base,
+            strerror (errno), options->since);
+  return false;
+}
+
+static bool
+make_backup (struct backup *backup)
+{
+  const struct backup_options *options = backup->options;
+  uint64_t from;
+  int64_t size;
+
+  if (access (options->file, F_OK) == 0) {
+    complain ("%s already exists: choose another name, or remove it.",
+              options->file);
+    return false;
+  }
+  if (!qcow2_await_unlock (backup->part)) {
+    complain (
+      "%s is in use: another duetctl backup is writing this file.  Wait until "
+      "it has finished.",
+      backup->part);
+    return false;
+  }
+  if (!check_snapshot (options))
+    return false;
+  if (!open_source (backup)) {
+    complain_of_source (backup);
+    return false;
+  }
+  size = nbd_get_size (backup->source);
+  backup->plan.size = (uint64_t) size;
+  if (size <= 0 || (options->since != NULL && !find_base (backup)) ||
+      !make_plan (&backup->plan, backup->source,
+                  options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
+    return false;
+  /* An older release may have left a part that others can read.  Some file
+   * systems have no permissions, so an error is ignored.
+   */
+  chmod (backup->part, S_IRUSR | S_IWUSR);
+  from = access (backup->part, F_OK) == 0 ? read_state (backup) : 0;
+  if (from == 0 && !begin_image (backup))
+    return false;
+  backup->image = qcow2_open (backup->part);
+  return backup->image != NULL && copy_from (backup, from) &&
+    finish (backup, from > 0);
+}
+
+int
+run_backup (const struct command_line *line)
+{
+  struct backup_options options = backup_options (line);
+  struct backup backup = { .options = &options };
+  char copied[SIZE_TEXT], size[SIZE_TEXT], took[SIZE_TEXT];
+  uint64_t began_us = clock_us ();
+  char *only = line->volume == NULL && line->socket == NULL ? only_volume ()
+                                                            : NULL;
+  int status = find_nodes (&options, line->socket,
+                           only != NULL ? only : line->volume);
+
+  free (only);
+  if (status != EXIT_OK)
+    return status;
+  if (asprintf (&backup.part, "%s.part", options.file) == -1 ||
+      asprintf (&backup.state, "%s.part.state", options.file) == -1 ||
+      asprintf (&backup.export, EXPORTNAME_SNAPSHOT "%s%s%s", options.name,
+                options.since != NULL ? "/" : "",
+                options.since != NULL ? options.since : "") == -1)
+    abort ();
+  setpriority (PRIO_PROCESS, 0, NICE);
+  /* Only the owner may read the backup.  qemu-img inherits the mask. */
+  umask (S_IRWXG | S_IRWXO);
+  bool made = make_backup (&backup);
+
+  nbd_close (backup.source);
+  nbd_close (backup.image);
+  if (made)
+    printf ("%s: %s of %s copied in %s\n", options.file,
+            size_text (backup.copied, copied),
+            size_text (backup.plan.size, size),
+            duration_text (clock_us () - began_us, took));
+  free (backup.part);
+  free (backup.state);
+  free (backup.base);
+  free (backup.export);
+  free (backup.plan.list);
+  free_nodes (&options);
+  return made ? EXIT_OK : EXIT_REFUSED;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * all-volumes.c: take, switchover and discard with --all.  Each command handles
+ * the volumes of this machine in the order of their names.  It prints a result
+ * for each volume, and continues after a failure.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "duetctl/commands.h"
+#include "format/reasons.h"
+#include "duetctl/volume/volumes.h"
+
+/* The volume that a step works on. */
+struct target {
+  const struct command_line *line;
+  const struct volume *volume;
+  char host[CONF_HOST]; /* the name of this machine */
+  char *socket;         /* NULL: this machine is not a node of the volume */
+  /* For discard: the volumes whose loss was shown to the user. */
+  json_t *shown;
+};
+
+static int
+skip (const struct target *target, const char *why)
+{
+  printf ("%s: skipped: %s\n", target->volume->name, why);
+  return EXIT_OK;
+}
+
+static json_t *
+ask_status (const struct target *target, int *status)
+{
+  return ask_and_check (target->socket,
+                        json_pack ("{s:s}", "command", "status"), status);
+}
+
+static bool
+is_true (const json_t *object, const char *key)
+{
+  return json_is_true (json_object_get (object, key));
+}
+
+/* Calls STEP for each volume.  Returns the exit status of the first step that
+ * has failed, or EXIT_OK.
+ */
+static int
+for_each_volume (struct target *target, int (*step) (const struct target *))
+{
+  struct volumes volumes;
+  int first = EXIT_OK;
+  size_t failed = 0;
+
+  if (!read_volumes (&volumes))
+    return EXIT_REFUSED;
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+    int status = EXIT_REFUSED;
+
+    target->volume = volume;
+    complain_about (volume->name);
+    if (volume->conf == NULL)
+      complain ("%s", volume->error);
+    else {
+      target->socket = conf_this_node (volume->conf, target->host) != -1
+        ? volume_control (volume->name, volume->conf)
+        : NULL;
+      status = step (target);
+      free (target->socket);
+    }
+    complain_about (NULL);
+    fflush (stdout);
+    failed += status != EXIT_OK;
+    first = first != EXIT_OK ? first : status;
+  }
+  if (failed > 0)
+    complain ("%s has failed for %zu of %zu volumes.",
+              target->line->command->name, failed, volumes.count);
+  else if (volumes.count == 0)
+    printf ("There is no volume here.\n");
+  volumes_free (&volumes);
+  return first;
+}
+
+/* -------------------------------------------------------------------- take */
+
+static int
+take_one (const struct target *target)
+{
+  const char *clients = conf_value (target->volume->conf, "clients");
+  json_t *node = target->socket == NULL
+    ? NULL
+    : ask_quietly (target->socket, json_pack ("{s:s}", "command", "status"));
+  bool exclusive = is_true (node, "exclusive") ||
+    (clients != NULL && strcmp (clients, "one") == 0);
+  bool held = is_holder (target->host,
+                         text (json_object_get (node, "holder"), "host"));
+  bool served = is_true (node, "serving") ||
+    is_true (json_object_get (node, "peer"), "serving");
+
+  json_decref (node);
+  if (!exclusive)
+    return skip (target, "it does not have clients=one");
+  if (held && served)
+    return skip (target, "this host is the holder already");
+  complain_about (NULL); /* take_volume names the volume itself */
+  return take_volume (target->volume->name,
+                      is_given (target->line, OPTION_FENCE));
+}
+
+int
+run_take_all (const struct command_line *line)
+{
+  return for_each_volume (&(struct target){ .line = line }, take_one);
+}
+
+/* -------------------------------------------------------------- switchover */
+
+/* Does the node TO, which is "this", "peer" or "other", serve already? */
+static bool
+serves_already (const json_t *node, const char *to)
+{
+  bool here = is_true (node, "serving");
+  bool there = is_true (json_object_get (node, "peer"), "serving");
+
+  return here != there && strcmp (to, here ? "this" : "peer") == 0;
+}
+
+static int
+switch_to (const struct target *target, const char *to)
+{
+  int status;
+  json_t *answer = ask_switchover (target->socket, to,
+                                   is_given (target->line, OPTION_END_PLAIN));
+
+  if (strcmp (text (answer, "error"), reason_text (REASON_NO_PRIMARY)) == 0) {
+    json_decref (answer);
+    return skip (target, "no node is primary yet");
+  }
+  answer = check_answer (answer, &status);
+  if (answer != NULL)
+    printf ("%s: this node is %s now\n", target->volume->name,
+            text (json_object_get (answer, "status"), "state"));
+  json_decref (answer);
+  return status;
+}
+
+static int
+switch_one (const struct target *target)
+{
+  const char *to = target->line->options[OPTION_TO];
+  json_t *node;
+  int status;
+
+  if (target->socket == NULL)
+    return skip (target, "this host has no node of it");
+  node = ask_status (target, &status);
+  if (node == NULL)
+    return status;
+  /* With the default of a single volume, "other", this host would become
+   * primary for the volumes that the other host serves.
+   */
+  to = switchover_target (to != NULL ? to : "peer", node);
+  if (to == NULL)
+    status = EXIT_USAGE;
+  else if (serves_already (node, to))
+    skip (target,
+          is_true (node, "serving") ? "this node serves already"
+                                    : "the peer serves already");
+  else
+    status = switch_to (target, to);
+  json_decref (node);
+  return status;
+}
+
+int
+run_switchover_all (const struct command_line *line)
+{
+  return for_each_volume (&(struct target){ .line = line }, switch_one);
+}
+
+/* ----------------------------------------------------------------- discard */
+
+/* Returns why the diverged copy of NODE must stay, or NULL. */
+static const char *
+discard_refusal (const json_t *node)
+{
+  if (!json_is_object (json_object_get (node, "diverged")))
+    return "the peer is not connected.  Start the peer, or repair the link";
+  /* After a split brain, each host may have the newer copy of some volumes. */
+  if (is_true (node, "serving") && client_connections (node) > 0)
+    return "clients use this copy.  Stop them, or discard the peer's copy";
+  return NULL;
+}
+
+static bool
+is_diverged (const json_t *node)
+{
+  return status_is (node, "diverged") ||
+    json_is_object (json_object_get (node, "diverged"));
+}
+
+/* Shows what the volume would lose.  discard_one reports any error. */
+static int
+show_one (const struct target *target)
+{
+  json_t *node = target->socket == NULL
+    ? NULL
+    : ask_quietly (target->socket, json_pack ("{s:s}", "command", "status"));
+  const json_t *diverged = json_object_get (node, "diverged");
+  uint64_t since = number (diverged, "since");
+  char size[SIZE_TEXT], when[SIZE_TEXT];
+
+  if (node != NULL && discard_refusal (node) == NULL) {
+    printf ("%s: would lose at most %s, written since %s\n",
+            target->volume->name,
+            size_text (number (diverged, "dirty_bytes"), size),
+            since != 0 ? date_text (since, when) : "an unknown time");
+    json_object_set_new (target->shown, target->volume->name, json_true ());
+  }
+  json_decref (node);
+  return EXIT_OK;
+}
+
+static int
+discard_copy (const struct target *target, const json_t *node)
+{
+  const char *name = target->volume->name, *why = discard_refusal (node);
+  char size[SIZE_TEXT];
+  json_t *answer;
+  int status;
+
+  if (why == NULL && target->shown != NULL && !is_true (target->shown, name))
+    why = "its state has changed meanwhile.  Run the command again";
+  if (why != NULL) {
+    complain ("not discarded: %s.", why);
+    return EXIT_REFUSED;
+  }
+  answer = ask_and_check (target->socket,
+                          json_pack ("{s:s}", "command", "discard"), &status);
+  if (answer != NULL)
+    printf (
+      "%s: discarded, with at most %s of writes; the peer resyncs it\n", name,
+      size_text (number (json_object_get (node, "diverged"), "dirty_bytes"),
+                 size));
+  json_decref (answer);
+  return status;
+}
+
+static int
+discard_one (const struct target *target)
+{
+  json_t *node;
+  int status;
+
+  if (target->socket == NULL)
+    return skip (target, "this host has no node of it");
+  node = ask_status (target, &status);
+  if (node != NULL)
+    status = is_diverged (node) ? discard_copy (target, node)
+                                : skip (target, "it has not diverged");
+  json_decref (node);
+  return status;
+}
+
+int
+run_discard_all (const struct command_line *line)
+{
+  struct target target = { .line = line };
+  int status = EXIT_REFUSED;
+
+  if (!is_given (line, OPTION_YES)) {
+    target.shown = json_object ();
+    for_each_volume (&target, show_one);
+  }
+  if (json_object_size (target.shown) == 0 ||
+      confirm ("Discard these copies of this host?"))
+    status = for_each_volume (&target, discard_one);
+  else
+    complain ("nothing was changed.");
+  json_decref (target.shown);
+  return status;
+}

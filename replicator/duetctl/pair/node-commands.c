@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * node-commands.c: commands that send one request to a node, and duetctl wait.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "duetctl/commands.h"
+#include "core.h"
+#include "duetctl/duetctl.h"
+#include "base/suggest.h"
+
+enum { WAIT_POLL_MS = 100 };
+
+void
+show_json (const json_t *answer)
+{
+  json_dumpf (answer, stdout, JSON_INDENT (2) | JSON_PRESERVE_ORDER);
+  printf ("\n");
+}
+
+int
+run_status (const struct command_line *line)
+{
+  int status;
+  json_t *answer = ask_and_check (
+    line->socket, json_pack ("{s:s}", "command", "status"), &status);
+
+  if (answer == NULL)
+    return status;
+  if (is_given (line, OPTION_WATCH) && !is_given (line, OPTION_JSON)) {
+    json_decref (answer);
+    return watch_status (line->socket, line->times);
+  }
+  if (is_given (line, OPTION_JSON))
+    show_json (answer);
+  else
+    show_status (stdout, answer);
+  json_decref (answer);
+  return status;
+}
+
+/* ---------------------------------------------------- promote, discard */
+
+/* Sends REQUEST and prints the new state of the node. */
+static int
+send_command (const struct command_line *line, json_t *request)
+{
+  int status;
+  json_t *answer = ask_and_check (line->socket, request, &status);
+  const json_t *node = json_object_get (answer, "status");
+
+  if (answer == NULL)
+    return status;
+  if (is_given (line, OPTION_JSON))
+    show_json (answer);
+  else
+    printf ("this node is %s now: %s\n", text (node, "state"),
+            text (node, "reason"));
+  json_decref (answer);
+  return status;
+}
+
+/* Like send_command, but also shows the progress of the resync that follows. */
+static int
+send_and_follow (const struct command_line *line, json_t *request)
+{
+  int status = send_command (line, request);
+
+  if (status == EXIT_OK && !is_given (line, OPTION_JSON))
+    follow_resync (line->socket);
+  return status;
+}
+
+int
+run_promote (const struct command_line *line)
+{
+  if (!is_given (line, OPTION_FORCE)) {
+    complain ("promote makes a node serve although its copy may be outdated.\n"
+              "Make sure that the peer does not serve, then use --force.\n"
+              "If both nodes are healthy, use duetctl switchover.");
+    return EXIT_USAGE;
+  }
+  return send_command (
+    line, json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
+}
+
+static void
+show_loss (const json_t *status)
+{
+  const json_t *diverged = json_object_get (status, "diverged");
+  time_t since = (time_t) number (diverged, "since");
+  char size[SIZE_TEXT], when[SIZE_TEXT] = "an unknown time";
+  struct tm local;
+
+  if (since != 0 && localtime_r (&since, &local) != NULL)
+    strftime (when, sizeof when, "%Y-%m-%d %H:%M:%S", &local);
+  printf ("Both copies were written independently.\n"
+          "This copy, at node %s, was changed since %s,\n"
+          "in at most %" PRIu64 " blocks, %s.  These writes would be lost,\n"
+          "and the peer's copy would replace this one.\n",
+          node_name (status, text (status, "node")), when,
+          number (diverged, "dirty_blocks"),
+          size_text (number (diverged, "dirty_bytes"), size));
+}
+
+bool
+confirm (const char *question)
+{
+  char line[16];
+
+  printf ("%s  Type yes: ", question);
+  fflush (stdout);
+  return fgets (line, sizeof line, stdin) != NULL &&
+    strcmp (line, "yes\n") == 0;
+}
+
+int
+run_discard (const struct command_line *line)
+{
+  int status;
+  json_t *answer = ask_and_check (
+    line->socket, json_pack ("{s:s}", "command", "status"), &status);
+
+  if (answer == NULL)
+    return status;
+  if (!json_is_object (json_object_get (answer, "diverged"))) {
+    complain ("this node is %s, not diverged: there is nothing to discard.",
+              text (answer, "state"));
+    json_decref (answer);
+    return EXIT_REFUSED;
+  }
+  if (!is_given (line, OPTION_JSON))
+    show_loss (answer);
+  json_decref (answer);
+  if (!is_given (line, OPTION_YES) && !confirm ("Discard this copy?")) {
+    complain ("nothing was changed.");
+    return EXIT_REFUSED;
+  }
+  return send_and_follow (line, json_pack ("{s:s}", "command", "discard"));
+}
+
+int
+run_pause (const struct command_line *line)
+{
+  return send_command (line, json_pack ("{s:s}", "command", "pause"));
+}
+
+int
+run_resume (const struct command_line *line)
+{
+  return send_command (line, json_pack ("{s:s}", "command", "resume"));
+}
+
+static void
+show_resync_plan (const json_t *status)
+{
+  char size[SIZE_TEXT];
+  const json_t *peer = json_object_get (status, "peer");
+
+  printf ("All of the peer's copy, at node %s,\n"
+          "would be compared with this one, %s by hash, and what differs is\n"
+          "sent.  Until that ends, the peer is not in sync: it cannot take\n"
+          "over, and this node serves alone.\n",
+          node_name (status, text (peer, "node")),
+          size_text (number (status, "size_bytes"), size));
+}
+
+int
+run_resync (const struct command_line *line)
+{
+  int status;
+  json_t *answer;
+
+  if (!is_given (line, OPTION_FULL)) {
+    complain ("known differences are sent automatically.\n"
+              "To compare all data and send what differs, use --full.");
+    return EXIT_USAGE;
+  }
+  if (!is_given (line, OPTION_YES)) {
+    bool serves;
+
+    answer = ask_and_check (line->socket,
+                            json_pack ("{s:s}", "command", "status"), &status);
+    if (answer == NULL)
+      return status;
+    serves = json_is_true (json_object_get (answer, "serving"));
+    if (serves)
+      show_resync_plan (answer);
+    else
+      complain ("this node is %s, and cannot be the source of a resync.",
+                text (answer, "state"));
+    json_decref (answer);
+    if (!serves)
+      return EXIT_REFUSED;
+    if (!confirm ("Go on?")) {
+      complain ("nothing was changed.");
+      return EXIT_REFUSED;
+    }
+  }
+  return send_and_follow (
+    line, json_pack ("{s:s, s:b}", "command", "resync", "full", 1));
+}
+
+int
+run_verify_stop (const struct command_line *line)
+{
+  return send_command (
+    line, json_pack ("{s:s, s:b}", "command", "verify", "stop", 1));
+}
+
+/* ----------------------------------------------------------------- wait */
+
+void
+sleep_ms (uint64_t ms)
+{
+  struct timespec pause = { .tv_sec = (time_t) (ms / 1000),
+                            .tv_nsec = (long) (ms % 1000) * 1000000 };
+
+  nanosleep (&pause, NULL);
+}
+
+/* The words for `duetctl wait`: all states of a node, and two more conditions.
+ */
+#define STATE_WORD(name, word) word,
+static const char *const wait_conditions[] = {
+  CORE_STATES (STATE_WORD) "insync", "serving"
+};
+
+bool
+is_wait_condition (const char *word)
+{
+  for (size_t i = 0; i < sizeof wait_conditions / sizeof wait_conditions[0];
+       i++)
+    if (strcmp (word, wait_conditions[i]) == 0)
+      return true;
+  return false;
+}
+
+static void
+report_unknown_state (const char *word)
+{
+  enum { COUNT = sizeof wait_conditions / sizeof wait_conditions[0] };
+  const char *meant = suggest (word, wait_conditions, COUNT);
+
+  if (meant != NULL) {
+    complain ("wait %s: there is no such state; do you mean \"%s\"?", word,
+              meant);
+    return;
+  }
+  complain ("wait %s: there is no such state.  The states are:", word);
+  for (size_t i = 0; i < COUNT; i++)
+    fprintf (stderr, " %s", wait_conditions[i]);
+  fprintf (stderr, "\n");
+}
+
+bool
+status_is (const json_t *status, const char *word)
+{
+  const char *state = text (status, "state");
+  const json_t *peer = json_object_get (status, "peer");
+  bool member = strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0;
+
+  if (strcmp (word, "serving") == 0)
+    return json_is_true (json_object_get (status, "serving"));
+  if (strcmp (word, "insync") == 0)
+    return member && json_is_true (json_object_get (peer, "connected")) &&
+      !json_is_object (json_object_get (status, "resync"));
+  return strcmp (state, word) == 0;
+}
+
+int
+run_wait (const struct command_line *line)
+{
+  uint64_t began_ms = clock_ms (), passed_ms;
+  struct progress progress = { .since_ms = 0 };
+
+  if (!is_wait_condition (line->words[0])) {
+    report_unknown_state (line->words[0]);
+    return EXIT_USAGE;
+  }
+  for (;;) {
+    json_t *status = ask_quietly (line->socket,
+                                  json_pack ("{s:s}", "command", "status"));
+    bool reached = status != NULL && status_is (status, line->words[0]);
+
+    if (status == NULL && access (line->socket, W_OK) == -1 &&
+        errno == EACCES) {
+      complain_connect (line->socket, errno);
+      return EXIT_UNREACHABLE;
+    }
+    passed_ms = clock_ms () - began_ms;
+    if (reached)
+      clear_line ();
+    else
+      show_waiting (&progress, status);
+    if (!reached && is_given (line, OPTION_TIMEOUT) &&
+        passed_ms >= line->timeout_ms) {
+      clear_line ();
+      if (status == NULL)
+        complain ("gave up waiting for %s: the node cannot be reached.",
+                  line->words[0]);
+      else
+        complain ("gave up waiting for %s: the node is %s: %s.", line->words[0],
+                  text (status, "state"), text (status, "reason"));
+      json_decref (status);
+      return EXIT_TIMEOUT;
+    }
+    json_decref (status);
+    if (reached)
+      return EXIT_OK;
+    sleep_ms (WAIT_POLL_MS);
+  }
+}

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * upgrade.c: restarts the nodes of this machine with the installed version and
+ * the present configuration.  A node is only restarted while its peer serves
+ * and both copies are in sync, so that clients see no more than a switchover.
+ * "duetctl restart" also restarts a node that needs it and serves no client.
+ */
+#include <fnmatch.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "duetctl/commands.h"
+#include "duetctl/volume/volumes.h"
+#include "duetctl/duetctl.h"
+
+#define RUN_FOLDER  "/run/duet/"
+#define SOCKET      "/control"
+#define ALL_SOCKETS RUN_FOLDER "*" SOCKET
+
+enum {
+  POLL_MS = 100,
+  /* How long to wait for a node to answer and to connect to its peer. */
+  START_MS = 60000,
+};
+
+/* Returns the volume whose unit has created the socket PATH, or NULL.  The
+ * caller frees the result.
+ */
+static char *
+volume_of (const char *path)
+{
+  const char *name = path + strlen (RUN_FOLDER);
+  size_t length;
+
+  if (strncmp (path, RUN_FOLDER, strlen (RUN_FOLDER)) != 0)
+    return NULL;
+  length = strcspn (name, "/");
+  if (length == 0 || strcmp (name + length, SOCKET) != 0)
+    return NULL;
+  return strndup (name, length);
+}
+
+static bool
+restart_unit (const char *volume)
+{
+  char *unit;
+  int status;
+
+  if (asprintf (&unit, "duet@%s.service", volume) == -1)
+    return false;
+
+  const char *words[] = { "systemctl", "restart", unit, NULL };
+  status = run_program (words);
+  free (unit);
+  return status == 0;
+}
+
+/* Does the node run an older version than the installed one?  The first release
+ * does not report its version.
+ */
+static bool
+is_outdated (const json_t *status)
+{
+  return json_object_get (status, "version") == NULL ||
+    json_is_true (json_object_get (status, "replaced"));
+}
+
+/* Waits until both copies are in sync.  Returns the last status of the node, or
+ * NULL.
+ */
+static json_t *
+wait_insync (const char *path)
+{
+  uint64_t until_ms = clock_ms () + START_MS;
+  json_t *status = NULL;
+
+  for (;;) {
+    json_decref (status);
+    status = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
+    /* A resync may take hours, so the time limit does not apply while it runs.
+     */
+    if ((status != NULL && status_is (status, "insync")) ||
+        (clock_ms () > until_ms &&
+         strcmp (text (status, "state"), "syncing") != 0))
+      return status;
+    sleep_ms (POLL_MS);
+  }
+}
+
+/* If this node is the primary, lets its peer take over.  Returns the exit
+ * status.
+ */
+static int
+switch_over (const char *path, const json_t *node)
+{
+  int status = EXIT_OK;
+  json_t *answer;
+
+  if (!status_is (node, "primary"))
+    return EXIT_OK;
+  answer = ask_and_check (
+    path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"),
+    &status);
+  json_decref (answer);
+  return status;
+}
+
+/* Is the node out of service, so that a restart can help and disturbs no
+ * client?  A candidate could serve at any moment, so it counts only if its
+ * status advises a restart.
+ */
+static bool
+is_out_of_service (const json_t *node)
+{
+  return status_is (node, "failed") || status_is (node, "waiting") ||
+    (status_is (node, "candidate") &&
+     strstr (text (node, "reason"), "restart") != NULL);
+}
+
+static int
+restart_unused (const char *volume)
+{
+  if (!restart_unit (volume)) {
+    complain ("%s: systemctl restart duet@%s has failed.\n"
+              "journalctl -u duet@%s shows why.",
+              volume, volume, volume);
+    return EXIT_REFUSED;
+  }
+  printf ("%s: served no client; restarted (see duetctl status %s)\n", volume,
+          volume);
+  return EXIT_OK;
+}
+
+static int
+upgrade_node (const char *path, const char *volume, bool always, bool *done)
+{
+  int status;
+  json_t *node = ask_and_check (path, json_pack ("{s:s}", "command", "status"),
+                                &status);
+
+  if (node == NULL)
+    return status;
+  if (!always && !is_outdated (node))
+    printf ("%s: runs the installed version, %s\n", volume,
+            text (node, "version"));
+  else if (always && is_out_of_service (node))
+    status = restart_unused (volume);
+  else if (!status_is (node, "insync")) {
+    complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
+              "When it is (duetctl wait insync), run this command again.",
+              volume, text (node, "state"), text (node, "reason"));
+    status = EXIT_REFUSED;
+  }
+  else if ((status = switch_over (path, node)) == EXIT_OK) {
+    printf ("%s: the peer serves; restarting this node\n", volume);
+    fflush (stdout);
+    if (!restart_unit (volume)) {
+      complain ("%s: systemctl restart duet@%s has failed; the peer serves.\n"
+                "journalctl -u duet@%s shows why.",
+                volume, volume, volume);
+      status = EXIT_REFUSED;
+    }
+    else {
+      json_decref (node);
+      node = wait_insync (path);
+      *done = node != NULL && status_is (node, "insync");
+      if (*done)
+        printf ("%s: runs %s, in sync\n", volume, text (node, "version"));
+      else {
+        complain ("%s: restarted, but not in sync: %s: %s.", volume,
+                  text (node, "state"), text (node, "reason"));
+        status = EXIT_TIMEOUT;
+      }
+    }
+  }
+  json_decref (node);
+  return status;
+}
+
+/* The result of restarting one or more nodes. */
+struct restarts {
+  bool always;    /* also restart nodes that run the installed version */
+  unsigned count; /* of nodes found */
+  bool done;      /* a node was restarted, and is in sync again */
+  int status;     /* of the first node that has failed, or EXIT_OK */
+};
+
+static void
+restart_node (struct restarts *all, const char *path, const char *volume)
+{
+  int status = EXIT_USAGE;
+
+  if (volume == NULL)
+    complain ("%s: no unit duet@VOLUME has started this node: restart it "
+              "yourself, when its peer serves.",
+              path);
+  else
+    status = upgrade_node (path, volume, all->always, &all->done);
+  if (all->status == EXIT_OK)
+    all->status = status;
+  all->count++;
+}
+
+/* Restarts the nodes whose control sockets match PATTERN. */
+static void
+restart_matching (struct restarts *all, const char *pattern)
+{
+  glob_t found = { .gl_pathc = 0 };
+
+  if (glob (pattern, 0, NULL, &found) != 0)
+    return;
+  for (size_t i = 0; i < found.gl_pathc; i++) {
+    char *volume = volume_of (found.gl_pathv[i]);
+
+    restart_node (all, found.gl_pathv[i], volume);
+    free (volume);
+  }
+  globfree (&found);
+}
+
+/* Restarts the nodes for which VOLUME.conf sets another path with control=. */
+static void
+restart_configured (struct restarts *all)
+{
+  struct volumes volumes;
+  char error[CONF_ERROR];
+
+  if (!volumes_read (&volumes, error)) {
+    complain ("%s", error);
+    all->status = EXIT_REFUSED;
+    return;
+  }
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+    char *path = volume_control (volume->name, volume->conf);
+
+    if (path != NULL && access (path, F_OK) == 0 &&
+        fnmatch (ALL_SOCKETS, path, FNM_PATHNAME) != 0)
+      restart_node (all, path, volume->name);
+    free (path);
+  }
+  volumes_free (&volumes);
+}
+
+/* Restarts the node that VOLUME or -s selects.  If neither is given, restarts
+ * all nodes on this machine.
+ */
+static int
+restart_given (const struct command_line *line, bool always)
+{
+  struct restarts all = { .always = always, .status = EXIT_OK };
+  char name[CONF_VOLUME], *path;
+
+  if (line->volume != NULL) {
+    path = find_node (line->volume, name);
+    if (path == NULL)
+      return EXIT_UNREACHABLE;
+    restart_node (&all, path, name);
+    free (path);
+  }
+  else if (line->socket != NULL)
+    restart_matching (&all, line->socket);
+  else if (!check_access ())
+    return EXIT_REFUSED;
+  else {
+    restart_matching (&all, ALL_SOCKETS);
+    restart_configured (&all);
+  }
+  if (all.count == 0) {
+    complain ("%s: no node runs here.",
+              line->socket != NULL ? line->socket : RUN_FOLDER);
+    return EXIT_UNREACHABLE;
+  }
+  if (all.done)
+    printf ("Now run the same command on the other node.\n");
+  return all.status;
+}
+
+int
+run_restart (const struct command_line *line)
+{
+  return restart_given (line, true);
+}
+
+int
+run_upgrade (const struct command_line *line)
+{
+  return restart_given (line, false);
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * verify.c: starts a comparison of both copies, and shows its progress and
+ * result.  The node continues even if this command is interrupted.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "duetctl/commands.h"
+#include "duetctl/duetctl.h"
+
+enum { PROGRESS_MS = 200 };
+
+/* Shows the progress in one line, which is overwritten each time. */
+static void
+show_comparison (const json_t *verify, bool active)
+{
+  uint64_t checked = number (verify, "checked_bytes");
+  uint64_t total = number (verify, "total_bytes");
+  uint64_t speed = number (verify, "bytes_per_second");
+  char size[SIZE_TEXT], rate[SIZE_TEXT], rest[SIZE_TEXT];
+
+  clear_line ();
+  if (!active || !on_terminal ())
+    return;
+  show_bar (stdout, "verify", checked, total);
+  printf ("of %s, %s/s", size_text (total, size), size_text (speed, rate));
+  if (speed > 0 && total > checked)
+    printf (", %s left", clock_text ((total - checked) / speed, rest));
+  printf (", %" PRIu64 " differ", number (verify, "different_blocks"));
+  fflush (stdout);
+}
+
+static int
+show_result (const json_t *verify)
+{
+  const json_t *list = json_object_get (verify, "differences");
+  uint64_t blocks = number (verify, "different_blocks");
+  const char *ended = json_string_value (json_object_get (verify, "ended"));
+  char size[SIZE_TEXT];
+  size_t i;
+
+  for (i = 0; i < json_array_size (list); i++) {
+    const json_t *range = json_array_get (list, i);
+
+    printf ("differs: %" JSON_INTEGER_FORMAT " bytes at %" JSON_INTEGER_FORMAT
+            "\n",
+            json_integer_value (json_array_get (range, 1)),
+            json_integer_value (json_array_get (range, 0)));
+  }
+  printf ("%s compared: ", size_text (number (verify, "checked_bytes"), size));
+  if (blocks == 0)
+    printf ("both copies are the same\n");
+  else if (json_is_true (json_object_get (verify, "repair")))
+    printf ("%" PRIu64 " %s sent again\n", blocks,
+            blocks == 1 ? "block differed and was"
+                        : "blocks differed and were");
+  else
+    printf ("%" PRIu64 " %s; --repair sends the primary's data\n", blocks,
+            blocks == 1 ? "block differs" : "blocks differ");
+  if (ended != NULL) {
+    complain ("the comparison was not completed: %s.", ended);
+    return EXIT_REFUSED;
+  }
+  return blocks == 0 ? EXIT_OK : EXIT_DIFFERENT;
+}
+
+int
+run_verify (const struct command_line *line)
+{
+  const char *path = line->socket;
+  int status;
+  bool active = true, json = is_given (line, OPTION_JSON);
+  json_t *request = json_pack ("{s:s, s:b, s:I}", "command", "verify", "repair",
+                               is_given (line, OPTION_REPAIR), "rate",
+                               (json_int_t) line->rate);
+  json_t *answer = ask_and_check (path, request, &status);
+
+  if (answer == NULL)
+    return status;
+  watch_interrupt ();
+  while (active) {
+    json_decref (answer);
+    sleep_ms (PROGRESS_MS);
+    answer = ask_progress (path, &status);
+    if (answer == NULL)
+      return status;
+
+    const json_t *verify = json_object_get (answer, "verify");
+    active = json_is_true (json_object_get (verify, "active")) ||
+      json_is_object (json_object_get (answer, "resync"));
+    if (!json)
+      show_comparison (verify, active);
+    check_interrupt (
+      "the nodes continue to compare: duetctl status shows what they find, "
+      "duetctl verify --stop ends it.");
+  }
+
+  json_t *verify = json_object_get (answer, "verify");
+  if (json) {
+    show_json (verify);
+    status = number (verify, "different_blocks") == 0 ? EXIT_OK
+                                                      : EXIT_DIFFERENT;
+    if (json_is_string (json_object_get (verify, "ended")))
+      status = EXIT_REFUSED;
+  }
+  else
+    status = show_result (verify);
+  json_decref (answer);
+  return status;
+}

@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * clients.c: finds the clients of a volume, for "duetctl clients", and for
+ * commands that would disconnect them.
+ *
+ * A node knows only its own connections.  A proxy can have clients that no node
+ * knows, for example while no node serves.  So the node and the proxy of each
+ * host are examined.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "clients.h"
+#include "base/clock.h"
+#include "duetctl/commands.h"
+
+enum {
+  LINE = 512,
+  CONNECTING = 2,  /* SS_CONNECTING of linux/net.h: not accepted yet */
+  CONNECTED = 3,   /* SS_CONNECTED */
+  LEAVE_MS = 2000, /* how long to wait for clients to disconnect */
+  POLL_MS = 200,
+};
+
+/* Returns the number of connections to the volume's proxy on this host. */
+static json_int_t
+proxy_connections (const char *volume)
+{
+  FILE *sockets = fopen ("/proc/net/unix", "re");
+  char line[LINE], path[LINE];
+  json_int_t count = 0;
+
+  snprintf (path, sizeof path, " " PROXY_SOCKET "\n", volume);
+  while (sockets != NULL && fgets (line, sizeof line, sockets) != NULL) {
+    unsigned state;
+
+    /* Columns: Num RefCount Protocol Flags Type St Inode Path */
+    count += strstr (line, path) != NULL &&
+      sscanf (line, "%*s %*s %*s %*s %*s %x", &state) == 1 &&
+      (state == CONNECTED || state == CONNECTING);
+  }
+  if (sockets != NULL)
+    fclose (sockets);
+  return count;
+}
+
+/* Describes a host.  Takes over PROXY, the number of its proxy's connections.
+ * STATUS is that of its node.  Both are NULL if they are unknown.
+ */
+static json_t *
+host_json (const char *name, json_t *proxy, const json_t *status)
+{
+  /* Older nodes cannot tell an idle proxy from a client. */
+  json_t *names = json_object_get (status, "active_clients");
+
+  return json_pack (
+    "{s:s, s:o?, s:o?, s:O?, s:O?}", "host", name, "proxy_connections", proxy,
+    "node_connections",
+    names != NULL ? json_integer ((json_int_t) client_connections (status))
+                  : NULL,
+    "node_clients", names, "holder",
+    json_object_get (json_object_get (status, "holder"), "host"));
+}
+
+static json_t *
+this_host (const struct client_query *query)
+{
+  char name[CONF_HOST] = "this host";
+  char *control = volume_control (query->volume, query->conf);
+  json_t *status = control == NULL
+    ? NULL
+    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
+  int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
+  json_t *host = host_json (me != -1 ? query->conf->nodes[me].name : name,
+                            json_integer (proxy_connections (query->volume)),
+                            status);
+
+  json_decref (status);
+  free (control);
+  return host;
+}
+
+static json_t *
+other_host (const struct client_query *query)
+{
+  const char *clients[] = { "clients", query->volume, "--second", "--json",
+                            NULL };
+  const char *status[] = { "status", query->volume, "--json", NULL };
+  json_t *answer, *host;
+
+  if (query->peer_via == NULL)
+    return host_json (query->peer->name, NULL, NULL);
+  answer = peer_ask_quietly (query->peer_via, query->peer, clients);
+  host = json_incref (json_array_get (answer, 0));
+  if (host != NULL)
+    json_object_set_new (host, "host", json_string (query->peer->name));
+  else {
+    /* An older duetctl does not have the command "clients". */
+    json_decref (answer);
+    answer = peer_ask_quietly (query->peer_via, query->peer, status);
+    host = host_json (query->peer->name, NULL, answer);
+  }
+  json_decref (answer);
+  return host;
+}
+
+/* Returns an array with an object for each host, this host first. */
+static json_t *
+find_clients (const struct client_query *query)
+{
+  json_t *hosts = json_pack ("[o]", this_host (query));
+
+  if (query->peer != NULL)
+    json_array_append_new (hosts, other_host (query));
+  return hosts;
+}
+
+static bool
+is_known (const json_t *host)
+{
+  return json_is_integer (json_object_get (host, "proxy_connections")) ||
+    json_is_integer (json_object_get (host, "node_connections"));
+}
+
+static bool
+has_clients (const json_t *hosts)
+{
+  const json_t *host;
+  size_t i;
+
+  json_array_foreach (hosts, i, host)
+    if (number (host, "proxy_connections") > 0 ||
+        number (host, "node_connections") > 0)
+      return true;
+  return false;
+}
+
+static void
+show_host (FILE *out, const json_t *host)
+{
+  uint64_t proxy = number (host, "proxy_connections");
+  uint64_t node = number (host, "node_connections");
+  const char *name = text (host, "host");
+
+  if (!is_known (host))
+    fprintf (out, "  %s: its clients are unknown\n", name);
+  else if (proxy == 0 && node == 0)
+    fprintf (out, "  %s: no clients\n", name);
+  if (proxy > 0)
+    fprintf (out, "  %s: %" PRIu64 " client connection%s to the proxy\n", name,
+             proxy, proxy == 1 ? "" : "s");
+  if (node > 0) {
+    fprintf (out, "  %s: %" PRIu64 " client connection%s to the node: ", name,
+             node, node == 1 ? "" : "s");
+    list_names (out, json_object_get (host, "node_clients"));
+    fprintf (out, "\n");
+  }
+}
+
+static void
+show_hosts (FILE *out, const json_t *hosts)
+{
+  const char *holder = json_string_value (
+    json_object_get (json_array_get (hosts, 0), "holder"));
+  const json_t *host;
+  size_t i;
+
+  json_array_foreach (hosts, i, host) {
+    show_host (out, host);
+  }
+  if (holder != NULL)
+    fprintf (out, "  The holder is %s.\n", holder);
+}
+
+void
+clients_show (const struct client_query *query)
+{
+  json_t *hosts = find_clients (query);
+
+  printf ("Clients of %s%s:\n", query->volume,
+          has_clients (hosts) ? ", which is in use" : "");
+  show_hosts (stdout, hosts);
+  json_decref (hosts);
+}
+
+/* Is the other host the holder, while its clients are unknown? */
+static bool
+may_be_used_there (const json_t *hosts)
+{
+  const json_t *here = json_array_get (hosts, 0);
+  const json_t *there = json_array_get (hosts, 1);
+
+  return there != NULL && !is_known (there) &&
+    is_holder (text (there, "host"), text (here, "holder"));
+}
+
+bool
+clients_check_none (const struct client_query *query)
+{
+  uint64_t until_ms = clock_ms () + LEAVE_MS;
+  json_t *hosts = find_clients (query);
+  bool none = false;
+
+  /* A client that has just disconnected is still counted briefly. */
+  while (has_clients (hosts) && clock_ms () < until_ms) {
+    json_decref (hosts);
+    sleep_ms (POLL_MS);
+    hosts = find_clients (query);
+  }
+  if (has_clients (hosts)) {
+    complain ("%s is in use.  Disconnect its clients first:", query->volume);
+    show_hosts (stderr, hosts);
+  }
+  else if (may_be_used_there (hosts))
+    complain ("%s may be in use: %s is its holder, and cannot be asked for its "
+              "clients.\n"
+              "If that host is off, first run: duetctl take %s --fence",
+              query->volume, query->peer->name, query->volume);
+  else
+    none = true;
+  json_decref (hosts);
+  return none;
+}
+
+int
+run_clients (const struct command_line *line)
+{
+  struct client_query query = { .volume = line->words[0],
+                                .peer_via = line->options[OPTION_PEER_VIA] };
+  struct volume_conf *conf;
+
+  /* The first host also needs an answer if the volume is missing here. */
+  if (!is_volume (query.volume) && !is_given (line, OPTION_SECOND)) {
+    report_no_volume (query.volume);
+    return EXIT_NO_VOLUME;
+  }
+  query.conf = conf = read_volume_conf (query.volume);
+  query.peer = other_node (conf);
+  if (is_given (line, OPTION_JSON)) {
+    json_t *hosts = find_clients (&query);
+
+    show_json (hosts);
+    json_decref (hosts);
+  }
+  else
+    clients_show (&query);
+  conf_free (conf);
+  return EXIT_OK;
+}

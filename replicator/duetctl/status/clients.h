@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * clients.h: the clients of a volume on both hosts.
+ */
+#ifndef DUET_DUETCTL_CLIENTS_H
+#define DUET_DUETCTL_CLIENTS_H
+
+#include "duetctl/volume/volumes.h"
+
+/* The hosts of a volume that are to be queried. */
+struct client_query {
+  const char *volume;
+  const struct volume_conf *conf; /* NULL: missing or invalid */
+  const struct conf_node *peer;   /* NULL: there is no other node */
+  const char *peer_via;           /* NULL: the other host is not queried */
+};
+
+/* Prints the clients of each host. */
+void clients_show (const struct client_query *query);
+/* Checks that the volume has no client.  If the other host was not queried, or
+ * does not answer, checks that it is not the holder.  Returns false after
+ * printing an error.
+ */
+bool clients_check_none (const struct client_query *query);
+
+#endif /* DUET_DUETCTL_CLIENTS_H */

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * list.c: duetctl list: shows all volumes of this machine, or the disk space of
+ * both hosts.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "conf/exposure.h"
+#include "duetctl/volume/task.h"
+#include "duetctl/volume/volumes.h"
+#include "duetctl/duetctl.h"
+
+static const char exposure_warning[] =
+  "the NBD port needs no key, so " EXPOSURE_RISK
+  ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)";
+
+bool
+read_volumes (struct volumes *volumes)
+{
+  char error[CONF_ERROR];
+  bool read = volumes_read (volumes, error);
+
+  if (!read)
+    complain ("%s", error);
+  return read;
+}
+
+bool
+has_several_volumes (void)
+{
+  struct volumes volumes;
+  char error[CONF_ERROR];
+  bool several = volumes_read (&volumes, error) && volumes.count > 1;
+
+  volumes_free (&volumes);
+  return several;
+}
+
+static const char *
+bytes_text (const json_t *volume, const char *key, char buffer[SIZE_TEXT])
+{
+  const json_t *bytes = json_object_get (volume, key);
+
+  return json_is_integer (bytes)
+    ? size_text ((uint64_t) json_integer_value (bytes), buffer)
+    : "-";
+}
+
+static void
+widen (int *width, const char *value)
+{
+  int length = (int) strlen (value);
+
+  *width = length > *width ? length : *width;
+}
+
+static void
+show_volumes (json_t *list)
+{
+  char size[SIZE_TEXT], used[SIZE_TEXT], holder[HOLDER_TEXT];
+  int name_width = 6, server_width = 9, holder_width = 6;
+  json_t *volume;
+  size_t i;
+
+  json_array_foreach (list, i, volume) {
+    widen (&name_width, text (volume, "volume"));
+    widen (&server_width, text (volume, "served_by"));
+    widen (&holder_width,
+           holder_text (json_object_get (volume, "holder"), holder));
+  }
+  printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width, "VOLUME",
+          "STATE", "SIZE", "USED", server_width, "SERVED BY", holder_width,
+          "HOLDER", "PROBLEM");
+  json_array_foreach (list, i, volume) {
+    printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width,
+            text (volume, "volume"), text (volume, "state"),
+            bytes_text (volume, "size_bytes", size),
+            bytes_text (volume, "used_bytes", used), server_width,
+            text (volume, "served_by"), holder_width,
+            holder_text (json_object_get (volume, "holder"), holder),
+            text (volume, "problem"));
+  }
+}
+
+/* Adds the disk space of both hosts to each volume in LIST, so that each JSON
+ * object is self-contained.
+ */
+static void
+add_hosts (json_t *list, const char *peer_via)
+{
+  /* pair.conf is optional. */
+  json_t *hosts = is_volume (PAIR_NAME) ? hosts_json (peer_via) : json_array ();
+  json_t *volume;
+  size_t i;
+
+  json_array_foreach (list, i, volume) {
+    json_object_set (volume, "hosts", hosts);
+  }
+  json_decref (hosts);
+}
+
+static bool
+is_exposed (const struct volume *volume)
+{
+  return volume->conf != NULL && exposure_of_conf (volume->conf);
+}
+
+/* Adds the key "warnings" to each object in LIST, which is in the order of
+ * VOLUMES.
+ */
+static void
+add_warnings (json_t *list, const struct volumes *volumes)
+{
+  json_t *volume;
+  size_t i;
+
+  json_array_foreach (list, i, volume) {
+    json_object_set_new (volume, "warnings",
+                         is_exposed (&volumes->list[i])
+                           ? json_pack ("[s]", exposure_warning)
+                           : json_array ());
+  }
+}
+
+/* Prints one warning for all volumes that it applies to. */
+static void
+show_warnings (const struct volumes *volumes)
+{
+  size_t count = 0;
+
+  for (size_t i = 0; i < volumes->count; i++)
+    if (is_exposed (&volumes->list[i]))
+      printf ("%s%s", count++ == 0 ? "warning: " : ", ", volumes->list[i].name);
+  if (count > 0)
+    printf (": %s\n", exposure_warning);
+}
+
+/* Lists the create and delete commands that at least one node has yet to
+ * finish.
+ */
+static void
+show_tasks (void)
+{
+  DIR *folder = opendir (conf_folder ());
+  char volume[CONF_VOLUME];
+  enum task_kind kind;
+
+  while (folder != NULL && task_next (folder, volume, &kind))
+    printf ("%s: not yet %s on both nodes: duetctl finish %s\n", volume,
+            kind == TASK_CREATE ? "created" : "deleted", volume);
+  if (folder != NULL)
+    closedir (folder);
+}
+
+int
+list_volumes (const char *peer_via, bool json)
+{
+  struct volumes volumes;
+  json_t *list;
+
+  if (!read_volumes (&volumes))
+    return EXIT_REFUSED;
+  list = volumes_json (&volumes, -1);
+  if (list == NULL)
+    complain ("out of memory");
+  else if (json) {
+    add_hosts (list, peer_via);
+    add_warnings (list, &volumes);
+    show_json (list);
+  }
+  else if (volumes.count == 0)
+    printf ("There is no volume here: duetctl create VOLUME SIZE\n");
+  else
+    show_volumes (list);
+  if (!json) {
+    show_tasks ();
+    show_warnings (&volumes);
+  }
+  json_decref (list);
+  volumes_free (&volumes);
+  return EXIT_OK;
+}
+
+/* -------------------------------------------------------------------- hosts */
+
+/* Returns this host's free and total disk space for volumes.  Measures /var/lib
+ * if the data folder does not exist yet.
+ */
+static json_t *
+this_host (const char *name)
+{
+  struct statvfs found;
+
+  if (statvfs (DATA_FOLDER, &found) == -1 && statvfs ("/var/lib", &found) == -1)
+    return json_pack ("{s:s, s:n, s:n}", "host", name, "free_bytes",
+                      "total_bytes");
+  return json_pack ("{s:s, s:I, s:I}", "host", name, "free_bytes",
+                    (json_int_t) (found.f_bavail * found.f_frsize),
+                    "total_bytes",
+                    (json_int_t) (found.f_blocks * found.f_frsize));
+}
+
+/* Asks PEER for its disk space.  The sizes are null if it cannot be reached or
+ * has an older duetctl.
+ */
+static json_t *
+other_host (const char *peer_via, const struct conf_node *peer)
+{
+  const char *words[] = { "list", "--hosts", "--json", NULL };
+  json_t *list = peer_via != NULL ? peer_ask (peer_via, peer, words) : NULL;
+  json_t *host = json_array_get (list, 0), *found;
+
+  found = json_pack ("{s:s, s:O?, s:O?}", "host", peer->name, "free_bytes",
+                     json_object_get (host, "free_bytes"), "total_bytes",
+                     json_object_get (host, "total_bytes"));
+  json_decref (list);
+  return found;
+}
+
+json_t *
+hosts_json (const char *peer_via)
+{
+  char host[CONF_HOST];
+  struct volume_conf *pair = read_pair ();
+  json_t *hosts = json_array ();
+  int me = pair != NULL ? conf_this_node (pair, host) : -1;
+
+  if (me != -1) {
+    json_array_append_new (hosts, this_host (pair->nodes[me].name));
+    if (pair->node_count == CONF_NODES)
+      json_array_append_new (hosts,
+                             other_host (peer_via, &pair->nodes[1 - me]));
+  }
+  conf_free (pair);
+  return hosts;
+}
+
+int
+list_hosts (const char *peer_via, bool json)
+{
+  json_t *hosts = hosts_json (peer_via);
+  char free_text[SIZE_TEXT], total[SIZE_TEXT];
+  const json_t *host;
+  size_t i;
+  int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
+
+  if (json)
+    show_json (hosts);
+  else if (status == EXIT_OK)
+    printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
+  json_array_foreach (json ? NULL : hosts, i, host) {
+    printf ("%-16s  %10s  %10s\n", text (host, "host"),
+            bytes_text (host, "free_bytes", free_text),
+            bytes_text (host, "total_bytes", total));
+  }
+  json_decref (hosts);
+  return status;
+}

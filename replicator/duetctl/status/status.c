@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * status.c: shows the status of a node as a table, once or continuously.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "duetctl/duetctl.h"
+
+enum { WATCH_MS = 500 };
+
+static void
+show_members (FILE *out, const json_t *status)
+{
+  const json_t *members = json_object_get (status, "members");
+
+  fprintf (out, "members     ");
+  if (json_array_size (members) == 0)
+    fprintf (out, "none yet");
+  for (size_t i = 0; i < json_array_size (members); i++) {
+    const char *member = json_string_value (json_array_get (members, i));
+
+    if (member == NULL)
+      member = "-";
+    fprintf (out, "%s%s%s", i > 0 ? ", " : "", node_name (status, member),
+             strcmp (member, text (status, "node")) == 0 ? " (this node)" : "");
+  }
+  fprintf (out, "\n");
+}
+
+static void
+show_peer (FILE *out, const json_t *status)
+{
+  const json_t *peer = json_object_get (status, "peer");
+  bool connected = json_is_true (json_object_get (peer, "connected"));
+
+  fprintf (out, "peer        ");
+  if (json_is_string (json_object_get (peer, "name")))
+    fprintf (out, "%s at ", text (peer, "name"));
+  fprintf (out, "%s, %s", text (peer, "address"),
+           connected ? "connected" : "not connected");
+  if (json_is_string (json_object_get (peer, "state")))
+    fprintf (out, ", %s", text (peer, "state"));
+  if (json_is_true (json_object_get (peer, "serving")))
+    fprintf (out, ", serving clients");
+  if (json_is_string (json_object_get (status, "paused")))
+    fprintf (out, ", paused");
+  fprintf (out, "\n");
+}
+
+/* Shows the last comparison of both copies. */
+static void
+show_compared (FILE *out, const json_t *status)
+{
+  const json_t *compared = json_object_get (status, "compared");
+  uint64_t compared_s = number (compared, "time");
+  uint64_t blocks = number (compared, "different_blocks");
+  char date[SIZE_TEXT], size[SIZE_TEXT];
+
+  if (!json_is_object (compared))
+    return;
+  fprintf (out, "compared    ");
+  if (blocks > 0)
+    fprintf (out, "%s differ, found %s, not repaired\n",
+             size_text (number (compared, "different_bytes"), size),
+             date_text (number (compared, "found"), date));
+  else if (compared_s > 0)
+    fprintf (out, "%s, both copies were the same or were repaired\n",
+             date_text (compared_s, date));
+  else
+    fprintf (out, "never by this node\n");
+}
+
+static void
+show_space (FILE *out, const json_t *status)
+{
+  const json_t *space = json_object_get (status, "space");
+  char used[SIZE_TEXT], left[SIZE_TEXT];
+
+  if (json_is_object (space))
+    fprintf (out, "space       %s used by the data file, %s free\n",
+             size_text (number (space, "used_bytes"), used),
+             size_text (number (space, "free_bytes"), left));
+}
+
+/* Shows how much data the outdated copy has missed, if this node knows that. */
+static void
+show_dirty (FILE *out, const json_t *status)
+{
+  const json_t *peer = json_object_get (status, "peer");
+  uint64_t stale_bytes = number (status, "filling_total_bytes");
+  char buffer[SIZE_TEXT];
+
+  if (strcmp (text (status, "state"), "failed") == 0 ||
+      strcmp (text (peer, "state"), "failed") == 0)
+    fprintf (out,
+             "dirty       not known: a copy that has failed is compared as "
+             "a whole\n");
+  else if (stale_bytes > 0)
+    fprintf (
+      out, "dirty       this copy is behind by %s\n",
+      size_text (stale_bytes - number (status, "filling_done_bytes"), buffer));
+  else if (strcmp (text (status, "state"), "syncing") == 0 &&
+           number (status, "dirty_bytes") == 0)
+    fprintf (out, "dirty       the peer knows how far this copy is behind\n");
+  else
+    fprintf (out, "dirty       %s\n",
+             size_text (number (status, "dirty_bytes"), buffer));
+}
+
+/* Shows the version of the node, and whether it should be restarted.  Nodes of
+ * the first release do not report it.
+ */
+static void
+show_version (FILE *out, const json_t *status)
+{
+  const char *version = text (status, "version");
+  const json_t *peer = json_object_get (status, "peer");
+  const char *peer_version = json_string_value (
+    json_object_get (peer, "version"));
+
+  fprintf (out, "version     %s", version);
+  if (json_is_true (json_object_get (status, "replaced")))
+    fprintf (out, "; another version is installed: duetctl upgrade");
+  else if (json_is_true (json_object_get (peer, "connected")) &&
+           strcmp (version, "-") != 0 &&
+           (peer_version == NULL || strcmp (version, peer_version) != 0))
+    fprintf (out, "; the peer runs %s",
+             peer_version != NULL ? peer_version : "an earlier one");
+  fprintf (out, "\n");
+}
+
+void
+show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
+{
+  enum { WIDTH = 20 };
+  double part = total > 0 ? (double) done / (double) total : 1;
+  int i;
+
+  fprintf (out, "%-11s [", name);
+  for (i = 0; i < WIDTH; i++)
+    fputc (i < (int) (part * WIDTH) ? '#' : '.', out);
+  fprintf (out, "] %d %%, ", (int) (part * 100));
+}
+
+/* Shows the state of the etcd arbiter, if the volume uses one. */
+static void
+show_arbiter (FILE *out, const json_t *status)
+{
+  const json_t *arbiter = json_object_get (status, "arbiter");
+  const json_t *reason = json_object_get (arbiter, "reason");
+  const json_t *attempt = json_object_get (arbiter, "attempt");
+
+  if (strcmp (text (arbiter, "kind"), "etcd") != 0)
+    return;
+  fprintf (out, "arbiter     etcd, ");
+  if (json_is_string (reason))
+    fprintf (out, "does not answer: %s", json_string_value (reason));
+  else if (!json_is_true (json_object_get (arbiter, "reached")))
+    fprintf (out, "not asked yet");
+  else
+    fprintf (out, "%s",
+             json_is_false (json_object_get (arbiter, "writable"))
+               ? "answers reads, but refuses writes"
+               : "answers");
+  if (json_is_string (attempt))
+    fprintf (out, "; waits for \"%s\"", json_string_value (attempt));
+  fprintf (out, "\n");
+}
+
+static void
+show_resync (FILE *out, const json_t *status)
+{
+  const json_t *resync = json_object_get (status, "resync");
+  uint64_t rate = number (resync, "bytes_per_second");
+  uint64_t done, total;
+  char buffer[SIZE_TEXT];
+
+  if (!resync_of (status, &done, &total) && !json_is_object (resync)) {
+    fprintf (out, "resync      %s\n",
+             strcmp (text (status, "state"), "syncing") == 0
+               ? "waits for the peer"
+               : "none");
+    return;
+  }
+  if (total == 0) {
+    fprintf (out, "resync      starting\n");
+    return;
+  }
+  if (done > total)
+    done = total;
+  show_bar (out, "resync", done, total);
+  fprintf (out, "%s of ", size_text (done, buffer));
+  fprintf (out, "%s", size_text (total, buffer));
+  if (rate > 0) {
+    fprintf (out, ", %s/s", size_text (rate, buffer));
+    fprintf (out, ", %s left", clock_text ((total - done) / rate, buffer));
+  }
+  fprintf (out, "\n");
+}
+
+static void
+show_unreadable (FILE *out, const json_t *unreadable)
+{
+  const json_t *ranges = json_object_get (unreadable, "ranges");
+  json_t *range;
+  size_t i;
+
+  json_array_foreach (ranges, i, range) {
+    fprintf (out,
+             "unreadable  %" JSON_INTEGER_FORMAT " bytes at "
+             "%" JSON_INTEGER_FORMAT "\n",
+             json_integer_value (json_array_get (range, 1)),
+             json_integer_value (json_array_get (range, 0)));
+  }
+}
+
+static void
+show_clients (FILE *out, const json_t *clients)
+{
+  if (json_array_size (clients) == 0)
+    return;
+  fprintf (out, "clients     ");
+  list_names (out, clients);
+  fprintf (out, "\n");
+}
+
+static void
+show_snapshots (FILE *out, const json_t *snapshots)
+{
+  char size[SIZE_TEXT];
+
+  if (number (snapshots, "count") > 0)
+    fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
+             number (snapshots, "count"),
+             size_text (number (snapshots, "disk_bytes"), size));
+}
+
+/* Shows an enlargement in progress, or the last one if it has failed. */
+static void
+show_resize (FILE *out, const json_t *status)
+{
+  const json_t *resize = json_object_get (status, "resize");
+  const char *ended = json_string_value (json_object_get (resize, "ended"));
+  char size[SIZE_TEXT];
+
+  if (number (status, "growing_to_bytes") > 0)
+    fprintf (out, "growing     to %s\n",
+             size_text (number (status, "growing_to_bytes"), size));
+  else if (ended != NULL)
+    fprintf (out, "resize      not to %s: %s\n",
+             size_text (number (resize, "to_bytes"), size), ended);
+}
+
+static void
+show_requests (FILE *out, json_t *requests)
+{
+  const char *kind;
+  json_t *figures;
+  char bytes[SIZE_TEXT], p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
+
+  fprintf (out, "\n%-8s %12s %12s %8s %10s %10s %10s\n", "requests", "count",
+           "bytes", "errors", "p50", "p99", "max");
+  json_object_foreach (requests, kind, figures) {
+    fprintf (out, "%-8s %12" PRIu64 " %12s %8" PRIu64 " %10s %10s %10s\n", kind,
+             number (figures, "count"),
+             size_text (number (figures, "bytes"), bytes),
+             number (figures, "errors"),
+             duration_text (number (figures, "p50_us"), p50),
+             duration_text (number (figures, "p99_us"), p99),
+             duration_text (number (figures, "max_us"), max));
+  }
+}
+
+static void
+show_costs (FILE *out, const json_t *status)
+{
+  const json_t *link = json_object_get (status, "link");
+  uint64_t syncs = number (status, "fdatasyncs");
+  uint64_t callers = number (status, "sync_callers");
+  char buffer[SIZE_TEXT];
+
+  fprintf (out, "\nfdatasync   %" PRIu64, syncs);
+  if (syncs > 0)
+    fprintf (out, " for %" PRIu64 " requests and frames, %.1f each", callers,
+             (double) callers / (double) syncs);
+  fprintf (out, "\nsent        %" PRIu64 " frames, ",
+           number (link, "frames_sent"));
+  fprintf (out, "%s\n", size_text (number (link, "bytes_sent"), buffer));
+  fprintf (out, "received    %" PRIu64 " frames, ",
+           number (link, "frames_received"));
+  fprintf (out, "%s\n", size_text (number (link, "bytes_received"), buffer));
+  fprintf (out, "memory      %s\n",
+           size_text (number (status, "rss_bytes"), buffer));
+}
+
+static void
+show_warnings (FILE *out, const json_t *warnings)
+{
+  size_t i;
+  json_t *warning;
+
+  json_array_foreach (warnings, i, warning) {
+    fprintf (out, "warning     %s\n", json_string_value (warning));
+  }
+}
+
+void
+show_status (FILE *out, const json_t *status)
+{
+  const json_t *generation = json_object_get (status, "generation");
+  bool serving = json_is_true (json_object_get (status, "serving"));
+  char buffer[SIZE_TEXT], holder[HOLDER_TEXT];
+
+  fprintf (out, "volume      %s, %s\n",
+           text (status,
+                 json_is_string (json_object_get (status, "volume_name"))
+                   ? "volume_name"
+                   : "volume"),
+           size_text (number (status, "size_bytes"), buffer));
+  fprintf (out, "node        %s\n", node_name (status, text (status, "node")));
+  fprintf (out, "state       %s, %s clients\n", text (status, "state"),
+           serving ? "serving" : "not serving");
+  fprintf (out, "reason      %s\n", text (status, "reason"));
+  show_warnings (out, json_object_get (status, "warnings"));
+  if (number (generation, "epoch") == 0)
+    fprintf (out, "generation  none yet\n");
+  else
+    fprintf (out, "generation  %" PRIu64 ".%s\n", number (generation, "epoch"),
+             text (generation, "id"));
+  show_members (out, status);
+  if (json_is_true (json_object_get (status, "exclusive")))
+    fprintf (out, "holder      %s\n",
+             holder_text (json_object_get (status, "holder"), holder));
+  show_peer (out, status);
+  show_arbiter (out, status);
+  show_dirty (out, status);
+  if (strcmp (text (status, "durability"), "flush") == 0)
+    fprintf (out, "unflushed   %s\n",
+             size_text (number (status, "unflushed_bytes"), buffer));
+  show_clients (out, json_object_get (status, "clients"));
+  show_snapshots (out, json_object_get (status, "snapshots"));
+  show_resync (out, status);
+  show_resize (out, status);
+  show_compared (out, status);
+  show_unreadable (out, json_object_get (status, "unreadable"));
+  show_space (out, status);
+  show_version (out, status);
+  show_requests (out, json_object_get (status, "requests"));
+  show_costs (out, status);
+}
+
+/* --------------------------------------------------------------- watching */
+
+/* Returns the table as text, which the caller frees, or NULL if there is no
+ * memory.
+ */
+static char *
+table_text (const char *path, const json_t *status)
+{
+  char *table = NULL;
+  size_t size;
+  FILE *out = open_memstream (&table, &size);
+
+  if (out == NULL)
+    return NULL;
+  if (status != NULL)
+    show_status (out, status);
+  else
+    fprintf (out, "%s: the node cannot be reached; trying again\n", path);
+  fclose (out);
+  return table;
+}
+
+/* Returns how many of the LENGTH characters of LINE fit into COLUMNS.  Prefers
+ * to end at a blank, if there is one in the second half.
+ */
+static int
+fitting (const char *line, int length, int columns)
+{
+  if (length <= columns)
+    return length;
+  for (int i = columns; i > columns / 2; i--)
+    if (line[i] == ' ')
+      return i;
+  return columns;
+}
+
+/* Draws as much of the status table as fits, starting in the terminal's upper
+ * left corner.  Erases what remains of the previous table.  Long lines are
+ * wrapped rather than cut off, because the explanation of a node's state ends
+ * with what the user should do.
+ */
+static void
+draw (const char *table, bool first)
+{
+  enum { INDENT = 12 };
+  struct winsize size = { .ws_row = 24, .ws_col = 80 };
+  int row = 1;
+
+  ioctl (STDOUT_FILENO, TIOCGWINSZ, &size);
+  printf ("%s", first ? "\033[2J\033[H" : "\033[H");
+  while (row < size.ws_row && *table != '\0') {
+    int length = (int) strcspn (table, "\n"), indent = 0;
+
+    do {
+      int part = fitting (table, length, size.ws_col - indent);
+
+      printf ("%*s%.*s\033[K\n", indent, "", part, table);
+      part += part < length && table[part] == ' ';
+      table += part;
+      length -= part;
+      indent = size.ws_col > 2 * INDENT ? INDENT : 0;
+    } while (++row < size.ws_row && length > 0);
+    table += length;
+    table += *table == '\n';
+  }
+  printf ("\033[J");
+}
+
+int
+watch_status (const char *path, uint64_t times)
+{
+  bool terminal = isatty (STDOUT_FILENO) != 0;
+
+  for (uint64_t i = 0; times == 0 || i < times; i++) {
+    if (i > 0)
+      sleep_ms (WATCH_MS);
+
+    json_t *status = ask_quietly (path,
+                                  json_pack ("{s:s}", "command", "status"));
+    char *table = table_text (path, status);
+
+    if (table != NULL && terminal)
+      draw (table, i == 0);
+    else if (table != NULL)
+      printf ("%s%s", i > 0 ? "\n" : "", table);
+    free (table);
+    json_decref (status);
+    if (fflush (stdout) != 0)
+      break;
+  }
+  return EXIT_OK;
+}

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * clone.c: creates the data of a new volume from an NBD export, for example
+ * from a snapshot of another volume.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "format/zeros.h"
+#include "image.h"
+#include "duetctl/nbd.h"
+#include "duetctl/run.h"
+#include "duetctl/duetctl.h"
+#include "exportname.h"
+#include "base/fileio.h"
+
+enum { PIECE = 4 * 1024 * 1024 }; /* bytes copied at a time */
+
+bool
+image_is_remote (const char *from)
+{
+  return strncmp (from, "nbd", 3) == 0 && strstr (from, "://") != NULL;
+}
+
+bool
+image_is_snapshot (const char *from)
+{
+  return strncmp (from, EXPORTNAME_SNAPSHOT, strlen (EXPORTNAME_SNAPSHOT)) ==
+    0 &&
+    strrchr (from, '@') != NULL;
+}
+
+/* Opens the export in the URI. */
+static struct nbd_handle *
+open_uri (const char *uri)
+{
+  struct nbd_handle *nbd = connect_node (uri);
+
+  if (nbd != NULL && nbd_opt_go (nbd) == 0)
+    return nbd;
+  complain ("--from=%s: %s", uri, connect_error ());
+  nbd_close (nbd);
+  return NULL;
+}
+
+/* Opens "snapshot/NAME@VOLUME" at the first node that has it. */
+static struct nbd_handle *
+open_snapshot (const char *from)
+{
+  char *export = strdup (from), *volume = strrchr (export, '@');
+  struct backup_options nodes = { .name = NULL };
+  struct nbd_handle *nbd = NULL;
+
+  *volume++ = '\0';
+  if (!is_volume (volume))
+    report_no_volume (volume);
+  else if (find_nodes (&nodes, NULL, volume) == EXIT_OK) {
+    for (unsigned i = 0; i < nodes.from_count && nbd == NULL; i++) {
+      nbd = connect_node (nodes.from[i]);
+      if (nbd != NULL &&
+          (nbd_set_export_name (nbd, export) == -1 || nbd_opt_go (nbd) == -1)) {
+        nbd_close (nbd);
+        nbd = NULL;
+      }
+    }
+    if (nbd == NULL)
+      complain ("--from=%s: no node serves this snapshot: duetctl snapshot "
+                "list %s",
+                from, volume);
+  }
+  free_nodes (&nodes);
+  free (export);
+  return nbd;
+}
+
+bool
+image_connect (const char *from, struct image *image)
+{
+  int64_t size;
+
+  image->path = strdup (from);
+  image->nbd = image_is_snapshot (from) ? open_snapshot (from)
+                                        : open_uri (from);
+  if (image->nbd == NULL)
+    return false;
+  size = nbd_get_size (image->nbd);
+  image->size = size > 0 ? (uint64_t) size : 0;
+  snprintf (image->format, sizeof image->format, "raw");
+  return true;
+}
+
+/* ------------------------------------------------------------------- copy */
+
+static bool
+copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
+             uint8_t *buffer)
+{
+  uint64_t end = extent->offset + extent->length, length;
+
+  for (uint64_t at = extent->offset; at < end; at += length) {
+    length = end - at < PIECE ? end - at : PIECE;
+    if (run_was_interrupted ())
+      return false;
+    if (nbd_pread (from, buffer, length, at, 0) == -1) {
+      complain ("%s", nbd_get_error ());
+      return false;
+    }
+    /* Do not write zeros, so that holes stay holes. */
+    if (!is_zeros (buffer, length) &&
+        fileio_write (to, buffer, length, at) == -1) {
+      complain ("%s", strerror (errno));
+      return false;
+    }
+  }
+  return true;
+}
+
+static bool
+copy_plan (const struct image *image, const struct plan *plan, int to)
+{
+  uint8_t *buffer = malloc (PIECE);
+  uint64_t done = 0;
+  bool copied = buffer != NULL;
+
+  for (size_t i = 0; i < plan->count && copied; i++) {
+    copied = copy_extent (image->nbd, to, &plan->list[i], buffer);
+    done += plan->list[i].length;
+    if (on_terminal ()) {
+      clear_line ();
+      show_bar (stdout, "copy", done, plan->total);
+      fflush (stdout);
+    }
+  }
+  clear_line ();
+  free (buffer);
+  return copied;
+}
+
+bool
+image_copy_remote (const struct image *image, const char *file)
+{
+  struct plan plan = { .size = image->size };
+  struct extent whole = { .length = image->size };
+  int to = open (file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  bool copied = false;
+
+  if (to == -1) {
+    complain ("%s: %s", file, strerror (errno));
+    return false;
+  }
+  /* If the server cannot report which ranges are zero, read the whole image. */
+  if (nbd_can_meta_context (image->nbd, LIBNBD_CONTEXT_BASE_ALLOCATION) != 1)
+    copied = copy_plan (
+      image, &(struct plan){ .list = &whole, .count = 1, .total = image->size },
+      to);
+  else if (make_plan (&plan, image->nbd, PLAN_DATA))
+    copied = copy_plan (image, &plan, to);
+  free (plan.list);
+  close (to);
+  return copied;
+}

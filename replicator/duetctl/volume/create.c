@@ -1,0 +1,506 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * create.c: creates a volume on both nodes of the pair.
+ *
+ * The command can recover from a power failure after any of its steps:
+ *
+ *   write the task file (task.h)
+ *   write the configuration, with free ports, and copy the --from image, if any
+ *   do the same on the other node, and start its units
+ *   start the units here; the nodes connect, and the volume can be used
+ *   delete the task file
+ *
+ * Until the nodes are connected, a repeated command starts from the beginning.
+ * After that a client may have written to the volume, and a repeated command
+ * only does the missing steps.  If the other node cannot be reached, the volume
+ * has one copy, and the task file stays until the other node has its copy.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "create.h"
+#include "delete.h"
+#include "duetctl/run.h"
+#include "task.h"
+#include "duetctl/duetctl.h"
+#include "base/values.h"
+
+enum {
+  POLL_MS = 100,
+  CONNECT_MS = 10000, /* how long to wait for the nodes to connect */
+  UNDO_MS = 10000,    /* with --timeout: limit for the deletion on the peer */
+};
+
+/* ------------------------------------------------------------------- checks */
+
+uint64_t
+creation_size (const struct creation *creation)
+{
+  uint64_t size = 0;
+
+  values_size (creation->request->size, &size);
+  return size;
+}
+
+static bool
+check_request (const struct volume_request *request)
+{
+  const struct conf_option *size = option_find (&node_table, "size");
+  char why[OPTION_ERROR];
+  uint64_t bytes;
+
+  if (!check_new_name (request->name))
+    return false;
+  if (option_parse (size, request->size, &bytes, why))
+    return true;
+  complain ("%s: %s; for example 256G.", request->size, why);
+  return false;
+}
+
+/* Returns false after printing an error. */
+static bool
+open_image (struct creation *creation)
+{
+  const struct volume_request *request = creation->request;
+  struct image *image = &creation->image;
+  char text[VALUES_TEXT];
+
+  if (request->from == NULL)
+    return true;
+  if (!image_open (request->from, request->format, image))
+    return false;
+  if (image->size <= creation_size (creation))
+    return true;
+  complain (
+    "--from=%s holds a disk of %s: make the volume as large, or larger.",
+    request->from, values_size_text (image->size, text));
+  return false;
+}
+
+/* --------------------------------------------------------- without the peer */
+/* Starts the node without a peer, so that it serves at once.  After that,
+ * writes the configuration with both nodes.
+ */
+static int
+start_alone (struct creation *creation)
+{
+  const char *name = creation->request->name;
+  int status = EXIT_REFUSED;
+
+  creation->alone = true;
+  if (rewrite_conf (creation) && start_units (name) == EXIT_OK)
+    status = wait_for_peer (creation);
+  creation->alone = false;
+  if (status != EXIT_OK)
+    return status;
+  stop_units (name);
+  return rewrite_conf (creation) ? start_units (name) : EXIT_REFUSED;
+}
+
+/* ---------------------------------------------------------------- the peer */
+
+static const struct conf_node *
+peer_of (const struct creation *creation)
+{
+  return &creation->pair->nodes[1 - creation->me];
+}
+
+static bool
+is_on_peer (const struct creation *creation)
+{
+  return !creation->request->second && creation->request->peer_via != NULL &&
+    creation->pair->node_count == CONF_NODES;
+}
+
+/* Creates the volume with the port offset creation->number on the other node.
+ * With ATTEMPT, the other node prints no message if the ports are in use.
+ */
+static int
+create_on_peer (const struct creation *creation, bool attempt)
+{
+  const struct volume_request *request = creation->request;
+  const struct conf_node *peer = peer_of (creation);
+  char number[32];
+  const char *words[8] = { "create", request->name, request->size, number,
+                           "--second" };
+  size_t count = 5;
+  int status;
+
+  if (attempt)
+    words[count++] = "--attempt";
+  if (request->keep)
+    words[count++] = "--keep";
+  /* If the deletion of an earlier volume with this name is still pending,
+   * complete it first, on both nodes.
+   */
+  status = delete_resume (request->name, true);
+  if (status != EXIT_OK)
+    return status;
+  snprintf (number, sizeof number, "--number=%ld", creation->number);
+  status = peer_run (request->peer_via, peer, words);
+  if (status != EXIT_OK && status != EXIT_TAKEN && status != PEER_LOST)
+    complain ("%s: not created on %s (%s %s).", request->name, peer->name,
+              request->peer_via, peer->address);
+  return status;
+}
+
+/* Finds a port offset whose ports are free on both nodes, and creates the
+ * volume on the other node.  Returns the exit status, or PEER_LOST.
+ */
+static int
+create_on_both (struct creation *creation)
+{
+  bool any_number = creation->request->number < 0;
+  int status;
+
+  while ((status = create_on_peer (creation, any_number)) == EXIT_TAKEN &&
+         any_number) {
+    creation->number++;
+    status = write_new_conf (creation);
+    if (status != EXIT_OK)
+      return status;
+  }
+  return status == EXIT_TAKEN ? EXIT_REFUSED : status;
+}
+
+static int
+defer_peer (const struct creation *creation)
+{
+  const char *peer = peer_of (creation)->name;
+
+  printf (
+    "%s: %s cannot be reached.  The volume can be used, with one copy, and %s "
+    "gets its copy\n"
+    "when it is back.\n",
+    creation->request->name, peer, peer);
+  finish_later ();
+  return EXIT_OK;
+}
+
+static void
+show_second_step (const struct creation *creation)
+{
+  const struct volume_request *request = creation->request;
+
+  printf ("%s: this node waits for %s.  Run this there, as root:\n"
+          "  duetctl create %s %s --second --number=%ld%s\n",
+          request->name, peer_of (creation)->name, request->name, request->size,
+          creation->number, request->keep ? " --keep" : "");
+}
+
+/* ----------------------------------------------------------- a new volume */
+
+/* Writes the task file from which the command can be repeated (task.h).  Call
+ * this before the first change.
+ */
+static bool
+write_task (const struct creation *creation)
+{
+  const struct volume_request *request = creation->request;
+  json_t *task = json_pack (
+    "{s:s, s:s?, s:s?, s:s?, s:b, s:b, s:I}", "size", request->size, "from",
+    creation->image.path, "format", request->format, "peer_via",
+    request->peer_via, "keep", (int) request->keep, "second",
+    (int) request->second, "number", (json_int_t) request->number);
+  bool written = task != NULL && task_write (request->name, TASK_CREATE, task);
+
+  json_decref (task);
+  return written;
+}
+
+/* Deletes what this command has created on this node.  If KEEP is true, the
+ * data file existed before the command, and is left in place.
+ */
+static void
+undo_creation (const struct creation *creation, bool keep)
+{
+  const char *name = creation->request->name;
+
+  stop_units (name);
+  unlink (creation->path);
+  if (!keep)
+    delete_data (name, creation->file);
+  task_end (name, TASK_CREATE);
+}
+
+/* Copies the image to the volume's data.  Returns the exit status. */
+static int
+import (struct creation *creation)
+{
+  char what[IMAGE_CONTENTS];
+
+  if (creation->request->from == NULL)
+    return EXIT_OK;
+  if (!image_import (&creation->image, creation->file,
+                     creation_size (creation)))
+    return EXIT_REFUSED;
+  creation->wrapped = image_is_wrapped (creation->file, what);
+  return !creation->wrapped || rewrite_conf (creation) ? EXIT_OK : EXIT_REFUSED;
+}
+
+/* Deletes the volume after a failure: here, and on the other node if
+ * MADE_THERE is true.
+ */
+static void
+abort_creation (const struct creation *creation, bool made_there)
+{
+  const struct volume_request *request = creation->request;
+  char id[ID_TEXT];
+  bool known;
+
+  if (run_was_interrupted ())
+    complain ("%s: %s; the incomplete volume is deleted.", request->name,
+              run_timed_out () ? "the time limit is over" : "interrupted");
+  run_release_signals ();
+  run_set_timeout (0);
+  /* Stop the node before reading its volume id, which identifies the volume to
+   * delete on the peer.  A running node could still connect to its peer and get
+   * an id after the read.
+   */
+  stop_units (request->name);
+  known = existing_volume_id (NULL, creation->file, id);
+  undo_creation (creation, request->keep);
+  if (!made_there)
+    return;
+  run_set_timeout (request->timeout_ms != 0 ? UNDO_MS : 0);
+  delete_made_on_peer (
+    request, peer_of (creation),
+    port_of_number (creation->pair, "link-port", creation->number),
+    known ? id : NULL);
+}
+
+/* Creates the volume on both nodes.  Sets *AWAY if the other node cannot be
+ * reached.  Returns the exit status.
+ */
+static int
+create_and_start (struct creation *creation, bool *away)
+{
+  const struct volume_request *request = creation->request;
+  bool made_there = false;
+  int status = write_new_conf (creation);
+
+  if (status == EXIT_OK) {
+    existing_clear_leftovers (creation);
+    status = import (creation);
+  }
+  if (status == EXIT_OK && is_on_peer (creation) && !*away) {
+    status = create_on_both (creation);
+    made_there = status == EXIT_OK || status == PEER_LOST;
+    *away = status == PEER_LOST;
+    if (*away)
+      status = EXIT_OK;
+  }
+  if (status == EXIT_OK && !run_was_interrupted ())
+    status = *away ? start_alone (creation) : start_units (request->name);
+  if (status == EXIT_OK && !run_was_interrupted ())
+    return status;
+  if (run_timed_out ())
+    status = EXIT_TIMEOUT;
+  abort_creation (creation, made_there);
+  return status == EXIT_OK ? EXIT_REFUSED : status;
+}
+
+static int
+create_from_scratch (struct creation *creation)
+{
+  const struct volume_request *request = creation->request;
+  bool away = creation->peer_is_away;
+  int status;
+
+  if (run_timed_out ()) {
+    complain ("%s: the time limit is over; nothing was created.",
+              request->name);
+    return EXIT_TIMEOUT;
+  }
+  if (!existing_check_free (creation) || !open_image (creation) ||
+      !write_task (creation))
+    return EXIT_REFUSED;
+  run_catch_signals ();
+  status = create_and_start (creation, &away);
+  run_release_signals ();
+  if (status != EXIT_OK)
+    return status;
+  if (is_on_peer (creation) || creation->pair->node_count < CONF_NODES) {
+    status = wait_for_peer (creation);
+    if (status != EXIT_OK && request->timeout_ms != 0)
+      abort_creation (creation, is_on_peer (creation) && !away);
+    else if (status != EXIT_OK)
+      complain ("%s stays, and serves when the cause is fixed.  To cancel it: "
+                "duetctl delete %s",
+                request->name, request->name);
+    else if (away)
+      return defer_peer (creation);
+  }
+  else if (!request->second)
+    show_second_step (creation);
+  if (status == EXIT_OK)
+    task_end (request->name, TASK_CREATE);
+  return status;
+}
+
+/* ------------------------------------------------ an interrupted command */
+
+/* Completes the command on the other node, after either node lost power. */
+static int
+finish_on_peer (struct creation *creation)
+{
+  const char *name = creation->request->name;
+  uint64_t until_ms = clock_ms () + CONNECT_MS;
+  int status;
+
+  if (!is_on_peer (creation) || is_connected (name))
+    return EXIT_OK;
+  if (creation->peer_is_away)
+    return PEER_LOST;
+  status = create_on_peer (creation, false);
+  /* The creation may have failed only because the volume already exists on the
+   * other node.  That node may still be starting, so wait for it to connect.
+   */
+  while (status != EXIT_OK && status != PEER_LOST && clock_ms () < until_ms) {
+    if (is_connected (name))
+      return EXIT_OK;
+    sleep_ms (POLL_MS);
+  }
+  return status == EXIT_TAKEN ? EXIT_REFUSED : status;
+}
+
+/* Completes an interrupted "duetctl create" that had already connected the
+ * nodes.  A client may have used the volume since then.  So the volume is kept,
+ * instead of being deleted and created from scratch.
+ */
+static int
+resume_creation (struct creation *creation, const struct volume_conf *conf)
+{
+  const char *name = creation->request->name;
+  int status;
+
+  creation->conf_written = true;
+  creation->number = (long) conf->link_port - (long) creation->pair->link_port;
+  if (conf->node_count != creation->pair->node_count) {
+    stop_units (name);
+    if (!rewrite_conf (creation))
+      return EXIT_REFUSED;
+  }
+  status = start_units (name);
+  if (status == EXIT_OK)
+    status = finish_on_peer (creation);
+  if (status == PEER_LOST)
+    return defer_peer (creation);
+  if (status == EXIT_OK)
+    status = wait_for_peer (creation);
+  if (status == EXIT_OK)
+    task_end (name, TASK_CREATE);
+  return status;
+}
+
+/* Runs "duetctl finish" on the other node, because the same create may have
+ * been started and interrupted there.  Returns false after printing an error if
+ * that node refuses the login.
+ */
+static bool
+let_peer_finish (struct creation *creation)
+{
+  const struct volume_request *request = creation->request;
+  const char *words[] = { "finish", request->name, NULL };
+  enum peer_answer peer;
+
+  if (!is_on_peer (creation))
+    return true;
+  peer = peer_reach (request->peer_via, peer_of (creation));
+  creation->peer_is_away = peer == PEER_AWAY;
+  /* Skip this step in "duetctl finish", or each node would wait for the other.
+   */
+  if (peer == PEER_READY && !is_finishing ())
+    creation->peer_has_finished = peer_run_quietly (request->peer_via,
+                                                    peer_of (creation),
+                                                    words) == EXIT_OK;
+  return peer != PEER_REFUSES;
+}
+
+static int
+create_locked (struct creation *creation, const struct existing *before)
+{
+  const char *name = creation->request->name;
+  struct existing now;
+  /* Perhaps an old volume of this name was not deleted completely. */
+  int status = delete_resume (name, false);
+
+  if (status != EXIT_OK)
+    return status;
+  now = existing_find_volume (creation);
+  if (existing_is_repeated (creation, before, &now))
+    status = resume_creation (creation, now.conf);
+  else if (now.exists && !existing_is_unfinished (creation, &now)) {
+    report_volume_exists (creation);
+    status = EXIT_REFUSED;
+  }
+  else {
+    if (now.exists || now.begun)
+      undo_creation (creation, creation->request->keep || now.keep);
+    status = create_from_scratch (creation);
+  }
+  conf_free (now.conf);
+  return status;
+}
+
+/* ----------------------------------------------------------- entry points */
+
+static int
+create (struct creation *creation)
+{
+  const struct volume_request *request = creation->request;
+  struct existing before = existing_find_volume (creation);
+  int status = EXIT_REFUSED, lock = -1;
+
+  /* Take the lock only after let_peer_finish: the other node may run duetctl on
+   * this node, and that process needs the lock.
+   */
+  if (let_peer_finish (creation))
+    lock = task_lock (request->name, !request->second);
+  /* Meanwhile, another command may have completed or deleted the volume. */
+  if (lock != -1 && is_finishing () &&
+      !task_exists (request->name, TASK_CREATE))
+    status = EXIT_OK;
+  else if (lock != -1)
+    status = create_locked (creation, &before);
+  if (lock != -1)
+    close (lock);
+  conf_free (before.conf);
+  return status;
+}
+
+int
+create_volume (const struct volume_request *request)
+{
+  struct creation creation = {
+    .request = request,
+    .number = request->number >= 0 ? request->number : 0,
+  };
+  char host[CONF_HOST];
+  int status = EXIT_REFUSED;
+
+  if (!check_request (request))
+    return EXIT_USAGE;
+  run_set_timeout (request->timeout_ms);
+  creation.pair = read_pair ();
+  if (creation.pair == NULL)
+    return status;
+  creation.me = conf_this_node (creation.pair, host);
+  creation.path = conf_path (request->name);
+  creation.file = volume_file (request->name, NULL);
+  if (creation.me == -1)
+    complain ("%s: this machine is %s, and no node= line has that name.",
+              creation.pair->path, host);
+  else if (creation.path != NULL && creation.file != NULL &&
+           check_pair (creation.pair))
+    status = create (&creation);
+  image_close (&creation.image);
+  conf_free (creation.pair);
+  free (creation.path);
+  free (creation.file);
+  return status;
+}

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * create.h: a volume that is being created on this host.
+ *
+ *   create.c    the steps on both hosts
+ *   new-conf.c  its configuration, and the choice of its ports
+ *   existing.c  files of an earlier volume in the same place
+ *   units.c     starts its systemd units, and waits until it serves
+ */
+#ifndef DUET_DUETCTL_CREATE_H
+#define DUET_DUETCTL_CREATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "image.h"
+#include "volumes.h"
+#include "base/json-values.h"
+
+struct creation {
+  const struct volume_request *request;
+  /* pair.conf: the nodes and settings that all volumes share. */
+  struct volume_conf *pair;
+  char *path, *file; /* paths of the configuration and of the data */
+  struct image image;
+  /* Index of this machine in pair->nodes. */
+  int me;
+  /* The volume's number: an offset that is added to each port of pair.conf. */
+  long number;
+  bool conf_written; /* this command has written the configuration */
+  bool wrapped;      /* the raw data looks like an image file or an archive */
+  bool peer_is_away, peer_has_finished;
+  bool alone; /* the configuration names only this node, for its first start */
+};
+
+uint64_t creation_size (const struct creation *creation);
+
+/* --------------------------------------------------------- configuration */
+
+/* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
+ * false after printing an error.
+ */
+bool check_pair (const struct volume_conf *pair);
+/* Writes the volume's configuration.  Its ports are those of pair.conf plus an
+ * offset (creation->number).  Unless an offset was requested, the lowest offset
+ * that gives free ports is used.  Returns the exit status.
+ */
+int write_new_conf (struct creation *creation);
+/* Writes the configuration again.  Returns false after printing an error. */
+bool rewrite_conf (struct creation *creation);
+void report_volume_exists (const struct creation *creation);
+
+/* --------------------------------------------------------- earlier files */
+
+/* Checks that the path of the data is free, and has no data of an earlier
+ * volume.  Returns false after printing an error.
+ */
+bool existing_check_free (const struct creation *creation);
+/* Deletes the leftovers of an earlier volume: the node's metadata file and the
+ * proxy's state files.  Does nothing with --keep.
+ */
+void existing_clear_leftovers (const struct creation *creation);
+
+/* How far a volume has been used, in order of how much would be lost by
+ * deleting it.
+ */
+enum data_use {
+  USE_NONE,      /* no data was ever written */
+  USE_CONNECTED, /* the nodes connected, but no client used the volume */
+  USE_IMPORTED,  /* an image was imported; no client has changed it */
+  USE_SERVED,
+};
+
+/* Returns how the volume with the data FILE was used.  CONF may be NULL. */
+enum data_use data_use (const struct volume_conf *conf, const char *file);
+
+/* Reads the volume's id from its metadata.  Returns false if there is none yet,
+ * because the nodes have never connected.
+ */
+bool existing_volume_id (const struct volume_conf *conf, const char *file,
+                         char id[ID_TEXT]);
+
+/* What this node already has under the name of the new volume. */
+struct existing {
+  /* "begun" is true if an interrupted create has left its task file. */
+  bool exists, begun;
+  bool keep; /* the interrupted command had --keep */
+  struct volume_conf *conf;
+  enum data_use use;
+};
+
+struct existing existing_find_volume (const struct creation *creation);
+/* Was FOUND left behind by an interrupted create, and can it be replaced
+ * without loss of data?  After a power failure or a lost connection, the second
+ * node may have such a volume without the first node's knowledge.
+ */
+bool existing_is_unfinished (const struct creation *creation,
+                             const struct existing *found);
+/* Has an earlier call of this command, here or on the other node, already
+ * created the volume?
+ */
+bool existing_is_repeated (const struct creation *creation,
+                           const struct existing *before,
+                           const struct existing *now);
+
+/* -------------------------------------------------------------------- units */
+
+/* Waits until both nodes are connected, or until the only node serves.  Returns
+ * the exit status.
+ */
+int wait_for_peer (const struct creation *creation);
+/* Is the node of the volume NAME connected to its peer? */
+bool is_connected (const char *name);
+
+#endif /* DUET_DUETCTL_CREATE_H */

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * delete-task.c: the task file (task.h) of a deletion, and its steps on both
+ * nodes.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "create.h"
+#include "delete.h"
+#include "duetctl/run.h"
+#include "task.h"
+#include "duetctl/duetctl.h"
+
+enum { IDS_TEXT = 256 };
+
+static bool
+task_flag (const json_t *task, const char *key)
+{
+  return json_is_true (json_object_get (task, key));
+}
+
+/* Adds the ports and the id of the local volume to TASK.  Existing entries are
+ * kept.  They belong to an older volume of this name, which the other node has
+ * yet to delete.
+ */
+static void
+add_volume (json_t *task, const struct volume_conf *conf, const char *file)
+{
+  static const char *const keys[] = { "link-port", "nbd-port", "http",
+                                      "proxy-http" };
+  char id[ID_TEXT];
+
+  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+    if (port_of_number (conf, keys[i], 0) != 0)
+      json_array_append_new (json_object_get (task, "ports"),
+                             json_integer (port_of_number (conf, keys[i], 0)));
+  if (existing_volume_id (conf, file, id))
+    json_array_append_new (json_object_get (task, "ids"), json_string (id));
+}
+
+json_t *
+delete_make_task (const struct volume_request *request,
+                  const struct volume_conf *conf, const struct conf_node *peer)
+{
+  json_t *before = task_read (request->name, TASK_DELETE);
+  char *file = volume_file (request->name, conf);
+  bool disposable = conf != NULL && file != NULL &&
+    delete_loses_nothing (request->name, conf, file);
+  json_t *task = json_pack (
+    "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", 1, "data",
+    request->data || disposable || (conf == NULL && task_flag (before, "data")),
+    "unused", 0, "file", file, "peer_via", request->peer_via, "peer",
+    peer != NULL ? peer->name : NULL, "address",
+    peer != NULL ? peer->address : NULL, "ports", "ids");
+
+  if (conf == NULL && json_is_string (json_object_get (before, "file")))
+    json_object_set (task, "file", json_object_get (before, "file"));
+  if (request->peer_via == NULL &&
+      json_is_string (json_object_get (before, "peer_via"))) {
+    json_object_set (task, "peer_via", json_object_get (before, "peer_via"));
+    json_object_set (task, "peer", json_object_get (before, "peer"));
+    json_object_set (task, "address", json_object_get (before, "address"));
+  }
+  json_array_extend (json_object_get (task, "ports"),
+                     json_object_get (before, "ports"));
+  json_array_extend (json_object_get (task, "ids"),
+                     json_object_get (before, "ids"));
+  if (conf != NULL && file != NULL)
+    add_volume (task, conf, file);
+  json_decref (before);
+  free (file);
+  return task;
+}
+
+/* -------------------------------------------------------------- both nodes */
+
+/* Writes "--ids=ID,ID" to OPTION.  Returns false if there is no id. */
+static bool
+join_ids (const json_t *task, char option[IDS_TEXT])
+{
+  const json_t *ids = json_object_get (task, "ids"), *id;
+  size_t i;
+  int length = snprintf (option, IDS_TEXT, "--ids=");
+
+  json_array_foreach (ids, i, id)
+    if (length < IDS_TEXT)
+      length += snprintf (option + length, (size_t) (IDS_TEXT - length), "%s%s",
+                          i > 0 ? "," : "", json_string_value (id));
+  return json_array_size (ids) > 0;
+}
+
+/* Does the peer have the volume?  Asks for its list of volumes, because the
+ * exit status of an older duetctl does not reveal this.  If no list arrives,
+ * assumes that the volume exists.
+ */
+static bool
+has_peer_volume (const char *via, const struct conf_node *peer,
+                 const char *name)
+{
+  const char *words[] = { "list", "--json", NULL };
+  json_t *list = peer_ask (via, peer, words);
+  bool has = list == NULL;
+  const json_t *volume;
+  size_t i;
+
+  json_array_foreach (list, i, volume)
+    has = has || strcmp (text (volume, "volume"), name) == 0;
+  json_decref (list);
+  return has;
+}
+
+/* Deletes the volume on the other node.  Returns the exit status, or PEER_LOST.
+ */
+static int
+delete_on_peer (const char *name, const json_t *task)
+{
+  struct conf_node peer = { .name = text (task, "peer"),
+                            .address = text (task, "address") };
+  char ids[IDS_TEXT];
+  const char *via = text (task, "peer_via");
+  const char *words[9] = { "delete", name, "--yes", "--second" };
+  size_t count = 4, older;
+  int status;
+
+  if (task_flag (task, "data"))
+    words[count++] = "--data";
+  older = count;
+  if (join_ids (task, ids))
+    words[count++] = ids;
+  if (task_flag (task, "unused"))
+    words[count++] = "--unused";
+  if (task_flag (task, "if_unused"))
+    words[count++] = "--if-unused";
+  status = peer_run (via, &peer, words);
+  /* An older duetctl does not know --if-unused, or even --ids. */
+  if (status == EXIT_USAGE && task_flag (task, "if_unused")) {
+    words[--count] = NULL;
+    status = peer_run (via, &peer, words);
+  }
+  if (status == EXIT_USAGE && !task_flag (task, "unused")) {
+    words[older] = NULL;
+    status = peer_run (via, &peer, words);
+  }
+  if (status == EXIT_REFUSED && !has_peer_volume (via, &peer, name))
+    status = EXIT_OK;
+  return status == EXIT_NO_VOLUME ? EXIT_OK : status;
+}
+
+/* ------------------------------------------------------------------ steps */
+
+static int
+carry_out_here (const char *name, json_t *task)
+{
+  int status = EXIT_OK;
+
+  if (task_flag (task, "here")) {
+    status = delete_here (name, text (task, "file"), task_flag (task, "data"));
+    json_object_set_new (task, "here", json_false ());
+    if (status == EXIT_OK && !task_write (name, TASK_DELETE, task))
+      status = EXIT_REFUSED;
+  }
+  return status;
+}
+
+int
+delete_carry_out (const char *name, json_t *task, bool peer_is_away)
+{
+  int status = carry_out_here (name, task);
+
+  if (status == EXIT_OK &&
+      json_is_string (json_object_get (task, "peer_via"))) {
+    status = peer_is_away ? PEER_LOST : delete_on_peer (name, task);
+    if (status == PEER_LOST) {
+      printf (
+        "%s: %s cannot be reached.  It deletes the volume when it is back.\n",
+        name, text (task, "peer"));
+      finish_later ();
+    }
+    else if (status != EXIT_OK)
+      complain (
+        "%s: not deleted on %s yet.  When that is fixed, run the same command "
+        "again.\nOtherwise, duetctl finish deletes it there, at the latest "
+        "after the next boot.",
+        name, text (task, "peer"));
+  }
+  if (status == EXIT_OK)
+    task_end (name, TASK_DELETE);
+  return status;
+}
+
+int
+delete_resume (const char *name, bool on_peer)
+{
+  json_t *task = task_read (name, TASK_DELETE);
+  int status = EXIT_OK;
+
+  if (task != NULL)
+    status = on_peer ? delete_carry_out (name, task, false)
+                     : carry_out_here (name, task);
+  json_decref (task);
+  return status;
+}
+
+void
+delete_made_on_peer (const struct volume_request *request,
+                     const struct conf_node *peer, unsigned link_port,
+                     const char *id)
+{
+  json_t *task = json_pack (
+    "{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[]}", "here", 0, "data",
+    !request->keep, "unused", id == NULL, "peer_via", request->peer_via, "peer",
+    peer->name, "address", peer->address, "ports", (int) link_port, "ids");
+
+  if (id != NULL)
+    json_array_append_new (json_object_get (task, "ids"), json_string (id));
+  if (task != NULL && task_write (request->name, TASK_DELETE, task))
+    delete_carry_out (request->name, task, false);
+  json_decref (task);
+}

@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * delete.c: deletes the units and the configuration of a volume, and its data
+ * if the user wants that.
+ *
+ * First, the command writes its task file (task.h).  Then it deletes the volume
+ * on this node, and after that on the other node.  Finally, it removes the task
+ * file.  Each step can be repeated.  If the other node cannot be reached, the
+ * task file stays.  The name can be used again at once on this node.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "duetctl/status/clients.h"
+#include "create.h"
+#include "delete.h"
+#include "duetctl/run.h"
+#include "task.h"
+#include "volumes.h"
+#include "duetctl/duetctl.h"
+
+/* Shows what is about to be deleted, before the user is asked to confirm. */
+static void
+show_volume (const struct volume_request *request,
+             const struct client_query *clients)
+{
+  char *file = volume_file (request->name, clients->conf);
+  char *control = volume_control (request->name, clients->conf);
+  json_t *status = control == NULL
+    ? NULL
+    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
+  char size[SIZE_TEXT];
+
+  if (status != NULL)
+    printf ("%s: %s, %s\n", request->name,
+            size_text (number (status, "size_bytes"), size),
+            text (status, "state"));
+  else
+    printf ("%s: does not run here\n", request->name);
+  clients_show (clients);
+  printf ("Its systemd units and its configuration are removed%s.\n"
+          "Its data, %s, %s.\n",
+          request->peer_via != NULL ? " on both nodes" : " on this node", file,
+          request->data ? "is deleted" : "stays");
+  json_decref (status);
+  free (control);
+  free (file);
+}
+
+/* Deletes the file whose path is START followed by END, unless it is a device.
+ * START may be NULL.  Returns false after printing an error.
+ */
+static bool
+delete_file (const char *start, const char *end)
+{
+  char *path;
+  bool deleted;
+
+  if (start == NULL || strncmp (start, "/dev/", 5) == 0)
+    return true;
+  if (asprintf (&path, "%s%s", start, end) == -1)
+    abort ();
+  deleted = unlink (path) == 0 || errno == ENOENT;
+  if (!deleted)
+    complain ("%s: %s", path, strerror (errno));
+  free (path);
+  return deleted;
+}
+
+static bool
+delete_proxy_state (const char *path)
+{
+  static const char *const ends[] = { "", ".new", ".turn", ".turn.new",
+                                      ".lock" };
+  bool deleted = true;
+
+  for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++)
+    deleted &= delete_file (path, ends[i]);
+  return deleted;
+}
+
+bool
+delete_default_proxy_state (const char *name)
+{
+  char *state;
+
+  if (asprintf (&state, PROXY_FOLDER "/%s.state", name) == -1)
+    abort ();
+  bool deleted = delete_proxy_state (state);
+  free (state);
+  return deleted;
+}
+
+bool
+delete_data (const char *name, const char *file)
+{
+  bool deleted = delete_file (file, "");
+
+  deleted &= delete_file (file, ".duet");
+  deleted &= delete_default_proxy_state (name);
+  return deleted;
+}
+
+/* Deletes the files that meta= and proxy-state= name. */
+static bool
+delete_configured (const struct volume_conf *conf)
+{
+  return conf == NULL ||
+    (delete_file (conf_value (conf, "meta"), "") &&
+     delete_proxy_state (conf_value (conf, "proxy-state")));
+}
+
+/* Deletes the snapshot folder PATH.  Files that a node did not create are left
+ * alone, and the folder then stays as well.
+ */
+static bool
+delete_snapshots (const char *path)
+{
+  DIR *folder = path != NULL ? opendir (path) : NULL;
+  const struct dirent *entry;
+
+  if (folder == NULL)
+    return path != NULL && errno == ENOENT;
+  while ((entry = readdir (folder)) != NULL) {
+    const char *end = strrchr (entry->d_name, '.');
+
+    if (strcmp (entry->d_name, "index") == 0 ||
+        (end != NULL &&
+         (strcmp (end, ".old") == 0 || strcmp (end, ".limit") == 0)))
+      unlinkat (dirfd (folder), entry->d_name, 0);
+  }
+  closedir (folder);
+  if (rmdir (path) == 0)
+    return true;
+  complain ("%s: %s", path, strerror (errno));
+  return false;
+}
+
+bool
+delete_loses_nothing (const char *name, const struct volume_conf *conf,
+                      const char *file)
+{
+  json_t *begun = task_read (name, TASK_CREATE);
+  bool fresh = begun != NULL && !json_is_true (json_object_get (begun, "keep"));
+  enum data_use use = data_use (conf, file);
+
+  json_decref (begun);
+  return use == USE_NONE || (use < USE_SERVED && fresh);
+}
+
+int
+delete_here (const char *name, const char *file, bool with_data)
+{
+  char *path = conf_path (name), error[CONF_ERROR];
+  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
+  char *snapshots = volume_snapshots (name, conf);
+  bool data = with_data || delete_loses_nothing (name, conf, file);
+  int status = EXIT_REFUSED;
+
+  stop_units (name);
+  if (data &&
+      (!delete_data (name, file) || !delete_configured (conf) ||
+       !delete_snapshots (snapshots)))
+    ;
+  else if (path != NULL && unlink (path) == -1 && errno != ENOENT)
+    complain ("%s: %s", path, strerror (errno));
+  else {
+    task_end (name, TASK_CREATE);
+    printf ("%s: deleted%s%s%s\n", name, data ? "" : "; ", data ? "" : file,
+            data ? "" : " is still there");
+    status = EXIT_OK;
+  }
+  conf_free (conf);
+  free (path);
+  free (snapshots);
+  return status;
+}
+
+/* ------------------------------------------------------------ the command */
+
+/* Is this the volume to delete, and not a newer one of the same name? */
+static bool
+is_requested_volume (const struct volume_request *request,
+                     const struct volume_conf *conf, const char *file)
+{
+  char id[ID_TEXT];
+
+  if (request->unused && data_use (conf, file) == USE_SERVED)
+    return false;
+  return request->ids == NULL || !existing_volume_id (conf, file, id) ||
+    strstr (request->ids, id) != NULL;
+}
+
+/* Deletes the volume on the second node, at the request of the first one. */
+static int
+delete_second (const struct volume_request *request,
+               const struct volume_conf *conf)
+{
+  char *file = volume_file (request->name, conf);
+  struct client_query clients = { .volume = request->name, .conf = conf };
+  int status = EXIT_NO_VOLUME;
+
+  if (file != NULL &&
+      (is_volume (request->name) || task_exists (request->name, TASK_CREATE)) &&
+      is_requested_volume (request, conf, file))
+    status = !request->if_unused || clients_check_none (&clients)
+      ? delete_here (request->name, file, request->data)
+      : EXIT_REFUSED;
+  task_end (request->name, TASK_DELETE);
+  free (file);
+  return status;
+}
+
+/* Asks the user, and checks the clients, as far as the options demand. */
+static bool
+may_delete (const struct volume_request *request,
+            const struct client_query *clients)
+{
+  if (!request->confirmed) {
+    show_volume (request, clients);
+    if (!confirm ("Delete it?"))
+      return false;
+  }
+  return !request->if_unused || clients_check_none (clients);
+}
+
+static int
+delete_first (const struct volume_request *request,
+              const struct volume_conf *conf, const struct conf_node *peer)
+{
+  struct client_query clients = { request->name, conf, peer, NULL };
+  enum peer_answer answer = PEER_READY;
+  json_t *task;
+  int status = EXIT_REFUSED;
+
+  if (request->peer_via != NULL && peer != NULL)
+    answer = peer_reach (request->peer_via, peer);
+  if (answer == PEER_READY)
+    clients.peer_via = request->peer_via;
+  if (answer == PEER_REFUSES || !may_delete (request, &clients)) {
+    complain ("%s: nothing was changed.", request->name);
+    return status;
+  }
+  task = delete_make_task (request, conf, peer);
+  /* The other host checks its own clients when it is back. */
+  if (request->if_unused && answer == PEER_AWAY)
+    json_object_set_new (task, "if_unused", json_true ());
+  if (task != NULL && task_write (request->name, TASK_DELETE, task))
+    status = delete_carry_out (request->name, task, answer == PEER_AWAY);
+  if (status == EXIT_OK && peer != NULL &&
+      !json_is_string (json_object_get (task, "peer_via")))
+    printf ("Run the same command on %s.\n", peer->name);
+  json_decref (task);
+  return status == PEER_LOST ? EXIT_OK : status;
+}
+
+/* Deletes a volume that exists only on the other node.  An interrupted command
+ * can leave such a volume behind.
+ */
+static int
+delete_there (const struct volume_request *request,
+              const struct conf_node *peer)
+{
+  struct client_query clients = { request->name, NULL, peer,
+                                  request->peer_via };
+  const char *words[] = { "delete",
+                          request->name,
+                          "--yes",
+                          "--second",
+                          request->data ? "--data" : NULL,
+                          NULL };
+  bool ready = peer != NULL && request->peer_via != NULL &&
+    request->confirmed && peer_reach (request->peer_via, peer) == PEER_READY;
+
+  if (ready && !may_delete (request, &clients))
+    return EXIT_REFUSED;
+  if (!ready || peer_run (request->peer_via, peer, words) != EXIT_OK) {
+    report_no_volume (request->name);
+    return EXIT_NO_VOLUME;
+  }
+  return EXIT_OK;
+}
+
+static int
+delete_locked (const struct volume_request *request)
+{
+  struct volume_conf *conf = read_volume_conf (request->name);
+  struct volume_conf *pair = conf == NULL ? read_volume_conf (PAIR_NAME) : NULL;
+  const struct conf_node *peer = other_node (conf != NULL ? conf : pair);
+  int status;
+
+  if (request->second)
+    status = delete_second (request, conf);
+  else if (is_volume (request->name) ||
+           task_exists (request->name, TASK_DELETE) ||
+           task_exists (request->name, TASK_CREATE))
+    status = delete_first (request, conf, peer);
+  else
+    status = delete_there (request, peer);
+  conf_free (conf);
+  conf_free (pair);
+  return status;
+}
+
+int
+delete_volume (const struct volume_request *request)
+{
+  /* For a user, a missing volume is an ordinary error.  duetctl on the other
+   * node, which passes --second, needs a separate exit status for it.
+   */
+  int absent = request->second ? EXIT_NO_VOLUME : EXIT_REFUSED;
+  int status = EXIT_REFUSED, lock;
+
+  if (!conf_is_volume (request->name) ||
+      strcmp (request->name, PAIR_NAME) == 0) {
+    report_no_volume (request->name);
+    return absent;
+  }
+  lock = task_lock (request->name, !request->second);
+  if (lock != -1) {
+    status = delete_locked (request);
+    close (lock);
+  }
+  return status == EXIT_NO_VOLUME ? absent : status;
+}

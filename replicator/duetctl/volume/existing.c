@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * existing.c: looks for files of an earlier volume, or of an interrupted
+ * command, at the path where a new volume's data will be stored.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "format/meta.h"
+#include "create.h"
+#include "task.h"
+#include "duetctl/duetctl.h"
+#include "base/fileio.h"
+#include "store/metafile.h"
+
+/* Returns the volume on this node whose data is FILE, or NULL.  The caller
+ * frees the result.
+ */
+static char *
+owner_of (const char *file)
+{
+  struct volumes volumes;
+  char *owner = NULL;
+
+  if (!read_volumes (&volumes))
+    return NULL;
+  for (size_t i = 0; i < volumes.count && owner == NULL; i++) {
+    char *data_file = volume_file (volumes.list[i].name, volumes.list[i].conf);
+
+    if (data_file != NULL && strcmp (data_file, file) == 0)
+      owner = strdup (volumes.list[i].name);
+    free (data_file);
+  }
+  volumes_free (&volumes);
+  return owner;
+}
+
+/* Returns the path of the metadata file.  The path is derived from the data
+ * file's name alone, so this works even if the data file was deleted.  The
+ * caller frees the result.
+ */
+static char *
+metadata_of (const struct creation *creation)
+{
+  char *path;
+
+  return asprintf (&path, "%s.duet", creation->file) != -1 ? path : NULL;
+}
+
+bool
+existing_check_free (const struct creation *creation)
+{
+  const char *host = creation->pair->nodes[creation->me].name;
+  char *owner = owner_of (creation->file), *meta = metadata_of (creation);
+  bool is_free = false;
+
+  if (owner != NULL)
+    complain ("%s is the data of the volume %s on %s: choose another name.",
+              creation->file, owner, host);
+  else if (is_being_written (creation->file) ||
+           (meta != NULL && is_being_written (meta)))
+    complain ("%s is in use by a program that runs on %s: choose another name.",
+              creation->file, host);
+  else if (creation->request->keep || access (creation->file, F_OK) == -1)
+    is_free = true;
+  else
+    complain (
+      "%s is left from a deleted volume of this name on %s.\n"
+      "Use --keep to continue with that volume, on both nodes.  If its data "
+      "is not\n"
+      "needed, delete it, or move it away, on both nodes.",
+      creation->file, host);
+  free (owner);
+  free (meta);
+  return is_free;
+}
+
+void
+existing_clear_leftovers (const struct creation *creation)
+{
+  static const char *const states[] = { "state", "state.turn" };
+  char *meta = metadata_of (creation), *state;
+
+  if (creation->request->keep)
+    return;
+  if (meta != NULL)
+    unlink (meta);
+  for (size_t i = 0; i < 2; i++)
+    if (asprintf (&state, PROXY_FOLDER "/%s.%s", creation->request->name,
+                  states[i]) != -1) {
+      unlink (state);
+      free (state);
+    }
+  free (meta);
+}
+
+/* -------------------------------------------------------------------- use */
+
+/* Reads the record in the metadata.  Returns false and sets errno after an
+ * error.  errno is ENOENT if there is no metadata.
+ */
+static bool
+read_record (const char *path, struct gen_record *record)
+{
+  uint8_t slots[META_SLOTS * META_SLOT] = { 0 };
+  uint64_t sequence;
+  unsigned newest;
+  int fd = open (path, O_RDONLY | O_CLOEXEC);
+  bool read = false;
+
+  if (fd == -1)
+    return false;
+  errno = EIO;
+  if (fileio_read_up_to (fd, slots, sizeof slots, 0) != -1) {
+    enum meta_reason reason = meta_newest (slots, record, &sequence, &newest);
+
+    read = reason == META_OK;
+    /* Treat empty metadata as missing.  It is left by a node that was stopped
+     * during its first start, and the node will create it again.
+     */
+    errno = reason == META_EMPTY ? ENOENT : EINVAL;
+  }
+  int saved = errno;
+  close (fd);
+  errno = saved;
+  return read;
+}
+
+static bool
+has_data (const char *file)
+{
+  int fd = open (file, O_RDONLY | O_CLOEXEC);
+  bool has = fd == -1 ? errno != ENOENT
+                      : lseek (fd, 0, SEEK_DATA) != -1 || errno != ENXIO;
+
+  if (fd != -1)
+    close (fd);
+  return has;
+}
+
+/* Infers from the generation history whether the volume was used.  With two
+ * nodes, the first client starts a second generation.  A single node stays in
+ * the first generation, so its volume has to be counted as used.
+ */
+static enum data_use
+use_of_record (const struct gen_record *record)
+{
+  if (record->history_count == 0)
+    return USE_NONE;
+  return record->history_count == 1 && record->history[0].kind == GEN_CREATE &&
+      record->both
+    ? USE_CONNECTED
+    : USE_SERVED;
+}
+
+/* Like read_record, for the metadata that belongs to the data FILE.  errno is
+ * ENOENT if no node was ever started with FILE.
+ */
+static bool
+read_metadata (const struct volume_conf *conf, const char *file,
+               struct gen_record *record)
+{
+  const char *meta = conf != NULL ? conf_value (conf, "meta") : NULL;
+  char *beside = NULL;
+  bool read;
+
+  if (meta != NULL)
+    return read_record (meta, record);
+  if (asprintf (&beside, "%s.duet", file) == -1)
+    return false;
+  read = read_record (beside, record);
+  free (beside);
+  return read;
+}
+
+enum data_use
+data_use (const struct volume_conf *conf, const char *file)
+{
+  enum data_use use = USE_NONE;
+  struct gen_record record;
+
+  if (read_metadata (conf, file, &record))
+    use = use_of_record (&record);
+  else if (errno != ENOENT)
+    use = USE_SERVED;
+  if (use == USE_SERVED || !has_data (file))
+    return use;
+  return use == USE_NONE ? USE_IMPORTED : USE_SERVED;
+}
+
+bool
+existing_volume_id (const struct volume_conf *conf, const char *file,
+                    char id[ID_TEXT])
+{
+  struct gen_record record;
+
+  if (!read_metadata (conf, file, &record) || record.volume == 0)
+    return false;
+  id_text (record.volume, id);
+  return true;
+}
+
+/* --------------------------------------------------------------- the volume */
+
+struct existing
+existing_find_volume (const struct creation *creation)
+{
+  const char *name = creation->request->name;
+  char error[CONF_ERROR];
+  json_t *task = task_read (name, TASK_CREATE);
+  struct existing found = {
+    .exists = is_volume (name),
+    .begun = task != NULL,
+    .keep = json_is_true (json_object_get (task, "keep")),
+    .use = USE_SERVED,
+  };
+  char *file;
+
+  if (found.exists)
+    found.conf = conf_read (creation->path, error);
+  file = volume_file (name, found.conf);
+  if (file != NULL)
+    found.use = data_use (found.conf, file);
+  json_decref (task);
+  free (file);
+  return found;
+}
+
+bool
+existing_is_unfinished (const struct creation *creation,
+                        const struct existing *found)
+{
+  const struct volume_request *request = creation->request;
+  enum data_use disposable = found->begun ? USE_IMPORTED
+    : request->second                     ? USE_CONNECTED
+                                          : USE_NONE;
+
+  if (!found->exists)
+    return found->begun;
+  if (found->conf == NULL)
+    return false;
+  if (request->keep || found->keep)
+    return found->begun ||
+      (request->second &&
+       found->conf->link_port ==
+         port_of_number (creation->pair, "link-port", creation->number));
+  /* If a command of the other node arrives late, it must not delete a volume
+   * that works.
+   */
+  if (found->use == USE_CONNECTED && !found->begun &&
+      is_connected (request->name))
+    return false;
+  return found->use <= disposable;
+}
+
+bool
+existing_is_repeated (const struct creation *creation,
+                      const struct existing *before, const struct existing *now)
+{
+  const char *size = now->conf != NULL ? conf_value (now->conf, "size") : NULL;
+  bool by_peer = creation->peer_has_finished &&
+    (!before->exists || before->use < USE_SERVED);
+
+  return !creation->request->second && now->exists && now->use == USE_SERVED &&
+    (before->begun || now->begun || by_peer) && size != NULL &&
+    strcmp (size, creation->request->size) == 0;
+}

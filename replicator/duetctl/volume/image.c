@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * image.c: checks the disk image from which a volume is created, and copies it.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "image.h"
+#include "duetctl/run.h"
+#include "volumes.h"
+#include "duetctl/duetctl.h"
+#include "store/contents.h"
+
+enum {
+  SECTOR = 512,
+  INFO_MS = 60000,
+  /* Nonzero exit statuses of "qemu-img check" that do not indicate damage. */
+  CHECK_LEAKS = 3,
+  CHECK_UNSUPPORTED = 63,
+};
+
+/* --------------------------------------------------------------- in use */
+
+/* Is the file on a local disk?  On a network file system, F_SETLEASE cannot be
+ * used to find out whether the file is being written.
+ */
+static bool
+is_local (int fd)
+{
+  struct statfs found;
+  uint32_t type;
+
+  if (fstatfs (fd, &found) == -1)
+    return false;
+  type = (uint32_t) found.f_type;
+  return type != NFS_SUPER_MAGIC && type != CIFS_SUPER_MAGIC &&
+    type != SMB2_SUPER_MAGIC;
+}
+
+bool
+is_being_written (const char *path)
+{
+  struct stat stat;
+  int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  bool in_use = false;
+
+  if (fd == -1)
+    return false;
+  /* The kernel grants a read lease only if no program has opened the file for
+   * writing.  For a block device, an open with O_EXCL fails if the device is
+   * mounted or belongs to another device (md, LVM).
+   */
+  if (fstat (fd, &stat) == 0 && S_ISBLK (stat.st_mode)) {
+    int alone = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
+
+    in_use = alone == -1 && errno == EBUSY;
+    if (alone != -1)
+      close (alone);
+  }
+  else if (is_local (fd)) {
+    in_use = fcntl (fd, F_SETLEASE, F_RDLCK) == -1 && errno == EAGAIN;
+    fcntl (fd, F_SETLEASE, F_UNLCK);
+  }
+  close (fd);
+  return in_use;
+}
+
+/* --------------------------------------------------------------- format */
+
+static bool
+ends_with (const char *path, const char *end)
+{
+  size_t length = strlen (path), cut = strlen (end);
+
+  return length > cut && strcasecmp (path + length - cut, end) == 0;
+}
+
+bool
+image_is_wrapped (const char *path, char what[IMAGE_CONTENTS])
+{
+  struct contents contents;
+  int fd = open (path, O_RDONLY | O_CLOEXEC);
+  off_t size = fd != -1 ? lseek (fd, 0, SEEK_END) : -1;
+  bool wrapped = size > 0 &&
+    contents_probe (fd, (uint64_t) size, &contents) == 0 && contents.wrapped;
+
+  if (wrapped)
+    snprintf (what, IMAGE_CONTENTS, "%s", contents.what);
+  if (fd != -1)
+    close (fd);
+  return wrapped;
+}
+
+/* Returns another file that the image needs, or NULL. */
+static const char *
+needed_file (const json_t *info, const char *path)
+{
+  const json_t *data = json_object_get (
+    json_object_get (info, "format-specific"), "data");
+  const char *backing = json_string_value (
+    json_object_get (info, "backing-filename"));
+  const char *outside = json_string_value (json_object_get (data, "data-file"));
+  const json_t *extent;
+  size_t i;
+
+  if (backing != NULL || outside != NULL)
+    return backing != NULL ? backing : outside;
+  /* A VMDK can consist of several files. */
+  json_array_foreach (json_object_get (data, "extents"), i, extent) {
+    const char *name = json_string_value (json_object_get (extent, "filename"));
+
+    if (name != NULL && strcmp (name, path) != 0)
+      return name;
+  }
+  return NULL;
+}
+
+/* -------------------------------------------------------------- refusals */
+
+/* Checks that PATH is a raw disk.  Returns false after printing an error. */
+static bool
+check_raw_disk (const char *from, const char *path)
+{
+  char what[IMAGE_CONTENTS];
+  struct stat stat;
+
+  if (image_is_wrapped (path, what)) {
+    complain (
+      "--from=%s is %s: unpack or convert it first.  If a disk really looks "
+      "like this, use --format=raw.",
+      from, what);
+    return false;
+  }
+  if (lstat (path, &stat) == 0 && S_ISREG (stat.st_mode) &&
+      (stat.st_size == 0 || stat.st_size % SECTOR != 0)) {
+    complain (
+      "--from=%s has %jd bytes, and a disk consists of sectors of %d: was it "
+      "copied completely?  If it is a disk, use --format=raw.",
+      from, (intmax_t) stat.st_size, SECTOR);
+    return false;
+  }
+  return true;
+}
+
+/* If the user gave no --format, qemu-img detects the image's format.  This
+ * function checks that it is safe to import the image in that format.  Returns
+ * false after printing an error.
+ */
+static bool
+check_found_format (const char *from, const struct image *image,
+                    const json_t *info)
+{
+  const char *needed = needed_file (info, image->path);
+  struct stat stat;
+
+  if (strcmp (image->format, "raw") == 0)
+    return check_raw_disk (from, image->path);
+  if (needed != NULL) {
+    complain (
+      "--from=%s needs another file, %s, which would be copied, too.  In this "
+      "way, an untrusted image\n"
+      "could read any file of this machine.  If you trust it, use --format=%s.",
+      from, needed, image->format);
+    return false;
+  }
+  if (ends_with (image->path, ".raw") ||
+      (lstat (image->path, &stat) == 0 && S_ISBLK (stat.st_mode))) {
+    complain (
+      "--from=%s should be raw, and has the content of a %s image.  Give its "
+      "format: --format=raw or --format=%s.",
+      from, image->format, image->format);
+    return false;
+  }
+  return true;
+}
+
+static bool
+check_complete (const char *from, const struct image *image)
+{
+  const char *check[] = { "qemu-img",    "check",     "-f",
+                          image->format, image->path, NULL };
+  int status;
+
+  if (strcmp (image->format, "raw") == 0)
+    return true;
+  status = run_quietly (check);
+  if (status == 0 || status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
+    return true;
+  complain (
+    "--from=%s is damaged, or was not copied completely: run qemu-img check "
+    "-f %s on it.",
+    from, image->format);
+  return false;
+}
+
+/* Is this a VHD of fixed size?  qemu-img treats it as raw, because its header
+ * is at the end.
+ */
+static bool
+is_fixed_vhd (const char *path)
+{
+  char what[IMAGE_CONTENTS];
+
+  return image_is_wrapped (path, what) && strcmp (what, "a VHD image") == 0;
+}
+
+/* Runs "qemu-img info" on image->path, and fills in the format and virtual size
+ * of IMAGE.  If FORMAT is NULL, the format is detected.  Returns false after
+ * printing an error.
+ */
+static bool
+ask_qemu (const char *from, const char *format, struct image *image)
+{
+  const char *words[] = { "qemu-img",
+                          "info",
+                          "--output=json",
+                          image->path,
+                          format != NULL ? "-f" : NULL,
+                          format,
+                          NULL };
+  json_t *info = run_for_json_limited (words, INFO_MS);
+  const char *found = json_string_value (json_object_get (info, "format"));
+  bool valid = false;
+
+  if (found != NULL && format == NULL && strcmp (found, "raw") == 0 &&
+      is_fixed_vhd (image->path))
+    valid = ask_qemu (from, "vpc", image);
+  else if (found == NULL)
+    complain (
+      "--from=%s: no volume was created, because qemu-img (of the package "
+      "qemu-utils) cannot read it.",
+      from);
+  else {
+    /* If the guest has encrypted its disk, copy the encrypted data. */
+    if (format == NULL && strcmp (found, "luks") == 0)
+      found = "raw";
+    snprintf (image->format, sizeof image->format, "%s", found);
+    image->size = (uint64_t) json_integer_value (
+      json_object_get (info, "virtual-size"));
+    if (strcmp (image->format, "raw") != 0 &&
+        json_is_true (json_object_get (info, "encrypted")))
+      complain ("--from=%s is encrypted: decrypt it with qemu-img convert "
+                "-f %s.",
+                from, image->format);
+    else
+      valid = (format != NULL || check_found_format (from, image, info)) &&
+        check_complete (from, image);
+  }
+  json_decref (info);
+  return valid;
+}
+
+/* ---------------------------------------------------------- entry points */
+
+bool
+image_open (const char *from, const char *format, struct image *image)
+{
+  struct stat stat;
+
+  *image = (struct image){ .size = 0 };
+  if (image_is_remote (from) || image_is_snapshot (from)) {
+    if (image_connect (from, image))
+      return true;
+    image_close (image);
+    return false;
+  }
+  /* Make the path absolute, so that qemu-img does not read "NAME:" as a
+   * protocol.
+   */
+  *image = (struct image){ .path = realpath (from, NULL) };
+  if (image->path == NULL || access (image->path, R_OK) == -1)
+    complain ("--from=%s: %s", from, strerror (errno));
+  else if (lstat (image->path, &stat) == -1 ||
+           (!S_ISREG (stat.st_mode) && !S_ISBLK (stat.st_mode)))
+    complain ("--from=%s is neither a file nor a disk.", from);
+  else if (is_being_written (image->path))
+    complain ("--from=%s is in use: a copy would mix old and new data.  Stop "
+              "the program that writes to it, or copy a snapshot of it.",
+              from);
+  else if (ask_qemu (from, format, image))
+    return true;
+  image_close (image);
+  return false;
+}
+
+void
+image_close (struct image *image)
+{
+  nbd_close (image->nbd);
+  free (image->path);
+  *image = (struct image){ .size = 0 };
+}
+
+/* ----------------------------------------------------------------- the copy */
+
+/* Copies the image to the sparse raw file TO. */
+static bool
+copy_image (const struct image *image, const char *to)
+{
+  const char *words[12] = { "qemu-img", "convert" };
+  size_t count = 2;
+  mode_t mask;
+  int status;
+
+  if (image->nbd != NULL)
+    return image_copy_remote (image, to);
+  if (on_terminal ())
+    words[count++] = "-p";
+  words[count++] = "-f";
+  words[count++] = image->format;
+  words[count++] = "-O";
+  words[count++] = "raw";
+  words[count++] = image->path;
+  words[count++] = to;
+  /* Other users must not open the file while it is being filled. */
+  mask = umask (S_IRWXG | S_IRWXO);
+  status = run_program (words);
+  umask (mask);
+  if (status != 0)
+    return false;
+  if (!is_being_written (image->path))
+    return true;
+  complain ("%s was opened for writing while it was copied: the copy would mix "
+            "old and new data.",
+            image->path);
+  return false;
+}
+
+/* Extends the data file to the size of the volume.  The new part reads as
+ * zeros.  Returns false after printing an error.
+ */
+static bool
+extend_file (const char *file, uint64_t size)
+{
+  const struct passwd *user = getpwnam ("duet");
+  int fd = open (file, O_RDWR | O_CLOEXEC);
+  bool fits = fd != -1 && ftruncate (fd, (off_t) size) == 0 &&
+    fchmod (fd, 0600) == 0 &&
+    (user == NULL || fchown (fd, user->pw_uid, user->pw_gid) == 0) &&
+    fsync (fd) == 0;
+
+  if (!fits)
+    complain ("%s: %s", file, strerror (errno));
+  if (fd != -1)
+    close (fd);
+  return fits;
+}
+
+bool
+image_import (const struct image *image, const char *file, uint64_t size)
+{
+  const struct passwd *user = getpwnam ("duet");
+
+  /* systemd creates this folder, but only when the first node starts. */
+  if (mkdir (DATA_FOLDER, 0750) == 0 && user != NULL &&
+      chown (DATA_FOLDER, user->pw_uid, user->pw_gid) == -1)
+    complain ("%s: %s", DATA_FOLDER, strerror (errno));
+  if (copy_image (image, file) && extend_file (file, size))
+    return true;
+  unlink (file);
+  return false;
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * names.c: the names of new volumes, and the names of hosts.
+ */
+#include <string.h>
+#include <strings.h>
+#include <sys/un.h>
+
+#include "duetctl/duetctl.h"
+#include "exportname.h"
+#include "volumes.h"
+
+/* The path of the proxy's socket is the first one to become too long. */
+enum {
+  NAME_LENGTH = sizeof ((struct sockaddr_un *) 0)->sun_path -
+    (sizeof PROXY_SOCKET - (sizeof "%s" - 1))
+};
+
+bool
+check_new_name (const char *name)
+{
+  if (!conf_is_volume (name) || strcmp (name, PAIR_NAME) == 0)
+    complain (
+      "%s: a volume's name consists of letters, digits, _ . and -, and must "
+      "not be \"pair\".",
+      name);
+  else if (strlen (name) > NAME_LENGTH)
+    complain ("%s: this name has %zu characters, and the limit is %d.  Choose "
+              "a shorter name.",
+              name, strlen (name), NAME_LENGTH);
+  else
+    return true;
+  return false;
+}
+
+bool
+is_host (const char *a, const char *b)
+{
+  size_t length = strcspn (a, ".");
+
+  return length == strcspn (b, ".") && strncasecmp (a, b, length) == 0;
+}
+
+bool
+is_holder (const char *host, const char *holder)
+{
+  char stored[EXPORTNAME_HOST_MAX];
+
+  snprintf (stored, sizeof stored, "%.*s", EXPORTNAME_HOST_MAX - 1, host);
+  return is_host (stored, holder);
+}

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * start.c: duet-start runs the nbdkit that VOLUME.conf describes.  `duetctl
+ * check` shows its command line, or the errors in VOLUME.conf.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "duetctl/commands.h"
+#include "conf/exposure.h"
+#include "conf/volumes.h"
+#include "conf/server-command.h"
+#include "duetctl/duetctl.h"
+
+static int
+refuse_start (const char *error)
+{
+  fprintf (stderr, "duet-start: %s\n", error);
+  return EX_CONFIG;
+}
+
+static int
+start (const struct volume_conf *conf, const char *volume, bool proxy,
+       bool print)
+{
+  struct command *command = new_command (conf, volume, proxy);
+  int status = EX_OK;
+
+  if (!print)
+    prepare_keys (command, conf, proxy);
+  if (command->error != NULL)
+    status = refuse_start (command->error);
+  else if (print)
+    print_command (stdout, command);
+  else {
+    print_converted (stderr, "duet-start: ", conf, proxy);
+    /* With DUET_CONF, the plugin can report the line of an invalid parameter.
+     */
+    setenv ("DUET_CONF", conf->path, 1);
+    execvp (command->words[0], command->words);
+    fprintf (stderr, "duet-start: %s: %s\n", command->words[0],
+             strerror (errno));
+    status = EX_UNAVAILABLE;
+  }
+  free_command (command);
+  return status;
+}
+
+int
+start_main (int count, char **words)
+{
+  bool print = count > 1 && strcmp (words[1], "--print") == 0;
+  struct volume_conf *conf;
+  char error[CONF_ERROR];
+  const char *role, *volume;
+  char *path;
+  int status;
+
+  words += 1 + print;
+  count -= 1 + print;
+  if (count != 2 ||
+      (strcmp (words[0], "node") != 0 && strcmp (words[0], "proxy") != 0))
+    return refuse_start ("usage: duet-start [--print] node|proxy VOLUME");
+  role = words[0];
+  volume = words[1];
+  path = conf_path (volume);
+  if (path == NULL) {
+    snprintf (error, sizeof error,
+              "%.200s: a volume's name consists of letters, digits, _ . and -",
+              volume);
+    return refuse_start (error);
+  }
+  conf = conf_read (path, error);
+  status = conf != NULL
+    ? start (conf, volume, strcmp (role, "proxy") == 0, print)
+    : refuse_start (error);
+  conf_free (conf);
+  free (path);
+  return status;
+}
+
+/* ------------------------------------------------------------ duetctl check */
+
+/* Prints the command that the volume's unit would run.  pair.conf has no units,
+ * so it is only checked.  Returns false after printing an error.
+ */
+static bool
+show_command (const struct volume_conf *conf, const char *volume, bool proxy)
+{
+  struct command *command = new_command (conf, volume, proxy);
+  bool good = command->error == NULL;
+
+  if (!good)
+    complain ("%s", command->error);
+  else if (!is_pair_conf (volume, conf)) {
+    printf ("%s@%s would run%s:\n  ", proxy ? "duetproxy" : "duet", volume,
+            proxy ? " at a client" : " here");
+    print_command (stdout, command);
+  }
+  free_command (command);
+  return good;
+}
+
+static bool
+check_volume (const char *volume)
+{
+  char error[CONF_ERROR], host[CONF_HOST];
+  char *path = conf_path (volume);
+  struct volume_conf *conf;
+  bool good;
+  int me;
+
+  if (path == NULL) {
+    report_no_volume (volume);
+    return false;
+  }
+  if (access (path, F_OK) == -1 && errno == ENOENT) {
+    report_no_volume (volume);
+    free (path);
+    return false;
+  }
+  conf = conf_read (path, error);
+  free (path);
+  if (conf == NULL) {
+    complain ("%s", error);
+    return false;
+  }
+  me = conf_this_node (conf, host);
+  if (is_pair_conf (volume, conf))
+    printf ("%s: settings for new volumes\n", conf->path);
+  else
+    printf ("%s: volume %s\n", conf->path, volume);
+  for (int i = 0; i < conf->node_count; i++)
+    printf ("node %s at %s%s\n", conf->nodes[i].name, conf->nodes[i].address,
+            i == me ? ", this machine" : "");
+  if (me == -1)
+    printf (
+      "this machine, %s, is not a node of the volume, but may be a client\n",
+      host);
+  print_converted (stdout, "", conf, false);
+  print_converted (stdout, "", conf, true);
+  good = me == -1 || show_command (conf, volume, false);
+  good = show_command (conf, volume, true) && good;
+  if (exposure_of_conf (conf))
+    printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
+            ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",
+            conf->path);
+  conf_free (conf);
+  return good;
+}
+
+int
+run_check (const struct command_line *line)
+{
+  const char *path = conf_folder ();
+  char found[CONF_VOLUME];
+  unsigned count = 0;
+  bool good = true;
+  DIR *folder;
+
+  if (!check_access ())
+    return EXIT_REFUSED;
+  if (line->volume != NULL)
+    return check_volume (line->volume) ? EXIT_OK : EXIT_REFUSED;
+  folder = opendir (path);
+  if (folder == NULL) {
+    complain ("%s: %s\n"
+              "Each volume needs such a file: see duet-start(1).",
+              path, strerror (errno));
+    return EXIT_REFUSED;
+  }
+  while (conf_next (folder, found)) {
+    if (count++ > 0)
+      printf ("\n");
+    good = check_volume (found) && good;
+  }
+  closedir (folder);
+  if (count == 0)
+    complain ("%s: there is no VOLUME.conf in it: duet-start(1).", path);
+  return good && count > 0 ? EXIT_OK : EXIT_REFUSED;
+}

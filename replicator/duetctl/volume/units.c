@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * units.c: starts and stops the systemd units of a volume on this machine, and
+ * waits until its node serves.
+ */
+#include <libnbd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "conf/volumes.h"
+#include "create.h"
+#include "delete.h"
+#include "duetctl/run.h"
+#include "duetctl/duetctl.h"
+
+enum {
+  POLL_MS = 100,
+  CONNECT_MS = 60000,       /* how long to wait for the nodes to connect */
+  FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
+};
+
+static bool
+is_enabled (const char *unit)
+{
+  const char *words[] = { "systemctl", "is-enabled", unit, NULL };
+
+  return run_quietly (words) == 0;
+}
+
+/* Starts or stops UNIT without waiting for other jobs.  The caller may belong
+ * to a unit that is being stopped and is ordered after UNIT.  An ordinary job
+ * would then wait for its own caller.
+ */
+static int
+run_job (const char *verb, const char *unit)
+{
+  const char *words[] = { "systemctl", verb,
+                          "--quiet",   "--job-mode=ignore-dependencies",
+                          unit,        NULL };
+
+  return run_program (words);
+}
+
+/* Enables and starts both units.  "duetctl finish" retries as long as the peer
+ * is away, and each "systemctl enable" would reload systemd.  So units that are
+ * enabled already are only started.
+ */
+static int
+enable_and_start (const char *node, const char *socket)
+{
+  const char *enable[] = {
+    "systemctl", "enable", "--quiet", node, socket, NULL
+  };
+  int status = is_enabled (node) && is_enabled (socket) ? 0
+                                                        : run_program (enable);
+
+  if (status == 0)
+    status = run_job ("start", socket);
+  return status == 0 ? run_job ("start", node) : status;
+}
+
+static bool
+is_disk_full (void)
+{
+  struct statvfs disk;
+
+  return statvfs (DATA_FOLDER, &disk) == 0 && disk.f_blocks > 0 &&
+    ((uint64_t) disk.f_bavail * disk.f_frsize < FULL_BYTES ||
+     (disk.f_files > 0 && disk.f_favail == 0));
+}
+
+int
+start_units (const char *name)
+{
+  char *node, *socket;
+  int status = EXIT_REFUSED;
+
+  if (asprintf (&node, "duet@%s.service", name) == -1)
+    return status;
+  if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {
+    if (enable_and_start (node, socket) == 0)
+      status = EXIT_OK;
+    else if (is_disk_full ())
+      complain ("%s: its units do not start, and " DATA_FOLDER " is full.  "
+                "Make room there.",
+                name);
+    else
+      complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
+                name, name);
+    free (socket);
+  }
+  free (node);
+  return status;
+}
+
+/* Connects to the volume once through this machine's proxy.  That selects the
+ * first primary, which snapshots and resizes need.  With clients=any, the proxy
+ * also needs this connection before it can fail over (docs/architecture.md,
+ * "Who may serve").
+ */
+static void
+use_once (const char *name)
+{
+  uint64_t until_ms = clock_ms () + CONNECT_MS;
+  struct nbd_handle *nbd = nbd_create ();
+  char *path;
+
+  if (nbd == NULL || asprintf (&path, PROXY_SOCKET, name) == -1) {
+    nbd_close (nbd);
+    return;
+  }
+  if (nbd_aio_connect_unix (nbd, path) == 0)
+    while (nbd_aio_is_connecting (nbd) > 0 && clock_ms () < until_ms &&
+           !run_timed_out () && nbd_poll (nbd, POLL_MS) != -1)
+      ;
+  if (nbd_aio_is_ready (nbd) > 0)
+    nbd_shutdown (nbd, 0);
+  else
+    complain ("%s: cannot connect: journalctl -u duetproxy@%s shows why.", path,
+              name);
+  nbd_close (nbd);
+  free (path);
+}
+
+/* Returns NULL if the node does not answer. */
+static json_t *
+ask_status (const char *name)
+{
+  char *control = volume_control (name, NULL);
+  json_t *status = control == NULL
+    ? NULL
+    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
+
+  free (control);
+  return status;
+}
+
+int
+wait_for_peer (const struct creation *creation)
+{
+  const char *name = creation->request->name;
+  uint64_t until_ms = clock_ms () + CONNECT_MS;
+  json_t *status = NULL;
+  bool ready = false;
+  bool own_limit = creation->request->timeout_ms != 0;
+
+  while (!ready && !run_was_interrupted () &&
+         (own_limit || clock_ms () < until_ms)) {
+    json_decref (status);
+    status = ask_status (name);
+    ready = status != NULL &&
+      (status_is (status, "insync") || status_is (status, "solo"));
+    if (!ready)
+      sleep_ms (POLL_MS);
+  }
+  if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
+    use_once (name);
+    json_decref (status);
+    status = ask_status (name);
+  }
+  if (ready && !creation->alone)
+    printf ("%s: %s: %s\n", name, text (status, "state"),
+            text (status, "reason"));
+  else if (!ready)
+    complain ("%s: its node was started and does not serve: %s.", name,
+              text (status, "reason"));
+  json_decref (status);
+  return ready ? EXIT_OK : EXIT_TIMEOUT;
+}
+
+bool
+is_connected (const char *name)
+{
+  json_t *status = ask_status (name);
+  bool connected = json_is_true (
+    json_object_get (json_object_get (status, "peer"), "connected"));
+
+  json_decref (status);
+  return connected;
+}
+
+void
+stop_units (const char *name)
+{
+  char *units[4] = { NULL }, *socket;
+
+  force_detach (name);
+  if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
+      asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
+      asprintf (&units[2], "duet@%s.service", name) != -1 &&
+      asprintf (&units[3], "duet-attach@%s.service", name) != -1) {
+    const char *words[] = { "systemctl", "disable", "--quiet", units[3],
+                            units[0],    units[1],  units[2],  NULL };
+
+    run_program (words);
+    run_job ("stop", units[3]);
+    for (int i = 0; i < 3; i++)
+      run_job ("stop", units[i]);
+  }
+  for (int i = 0; i < 4; i++)
+    free (units[i]);
+  /* systemd leaves the file of a stopped socket unit. */
+  if (asprintf (&socket, PROXY_SOCKET, name) != -1) {
+    unlink (socket);
+    free (socket);
+  }
+}

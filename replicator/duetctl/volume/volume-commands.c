@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * volume-commands.c: parses the command line for the functions that create,
+ * list, rename and delete volumes.
+ */
+#include <stdlib.h>
+
+#include "duetctl/commands.h"
+#include "volumes.h"
+
+static struct volume_request
+volume_request (const struct command_line *line)
+{
+  return (struct volume_request){
+    .name = line->words[0],
+    .from = line->options[OPTION_FROM],
+    .format = line->options[OPTION_FORMAT],
+    .peer_via = line->options[OPTION_PEER_VIA],
+    .ids = line->options[OPTION_IDS],
+    .number = -1,
+    .timeout_ms = line->timeout_ms,
+    .if_unused = is_given (line, OPTION_IF_UNUSED),
+    .unused = is_given (line, OPTION_UNUSED),
+    .second = is_given (line, OPTION_SECOND),
+    .attempt = is_given (line, OPTION_ATTEMPT),
+    .keep = is_given (line, OPTION_KEEP),
+    .data = is_given (line, OPTION_DATA),
+    .confirmed = is_given (line, OPTION_YES),
+  };
+}
+
+/* Parses TEXT, the value of --number (the volume's port offset).  If the value
+ * is invalid, prints an error and returns false.
+ */
+static bool
+read_number (const char *text, long *number)
+{
+  char *end;
+
+  *number = strtol (text, &end, 10);
+  if (end != text && *end == '\0' && *number >= 0 && *number <= NUMBER_MAX)
+    return true;
+  complain ("--number=%s: the number must be from 0 to %d.", text, NUMBER_MAX);
+  return false;
+}
+
+int
+run_create (const struct command_line *line)
+{
+  struct volume_request request = volume_request (line);
+  const char *number = line->options[OPTION_NUMBER];
+
+  request.size = line->words[1];
+  if (number != NULL && !read_number (number, &request.number))
+    return EXIT_USAGE;
+  if (is_given (line, OPTION_TIMEOUT) && request.timeout_ms == 0) {
+    complain ("--timeout must be greater than 0.");
+    return EXIT_USAGE;
+  }
+  if (request.second && number == NULL) {
+    complain ("--second needs the --number that the other node has printed.");
+    return EXIT_USAGE;
+  }
+  if (request.from != NULL && (request.second || request.keep)) {
+    complain ("--from is only for a new volume, on its first node.");
+    return EXIT_USAGE;
+  }
+  return create_volume (&request);
+}
+
+int
+run_delete (const struct command_line *line)
+{
+  const struct volume_request request = volume_request (line);
+
+  return delete_volume (&request);
+}
+
+int
+run_rename (const struct command_line *line)
+{
+  struct volume_request request = volume_request (line);
+
+  request.new_name = line->words[1];
+  return rename_volume (&request);
+}
+
+int
+run_finish (const struct command_line *line)
+{
+  return finish_volumes (line->volume);
+}
+
+int
+run_list (const struct command_line *line)
+{
+  const char *peer_via = line->options[OPTION_PEER_VIA];
+  bool json = is_given (line, OPTION_JSON);
+
+  return is_given (line, OPTION_HOSTS) ? list_hosts (peer_via, json)
+                                       : list_volumes (peer_via, json);
+}

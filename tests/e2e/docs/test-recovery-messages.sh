@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# docs/recovery.md agrees with the code: its generated tables are up to date,
+# the code uses each message, and the tests that it names exist.
+. "$(dirname "$0")/../lib/functions.sh"
+
+table=replicator/format/reason-table.h
+document=docs/recovery.md
+
+# generate SED_SCRIPT: updates $dir/new.md from an edited copy of the table.
+generate ()
+{
+  sed "$1" $table > "$dir/table.h"
+  cp $document "$dir/new.md"
+  docs/update-messages.py "$dir/table.h" "$dir/new.md" 2> "$dir/error"
+}
+
+# expect_refusal SED_SCRIPT MESSAGE
+expect_refusal ()
+{
+  ! generate "$1" || fail "the generator accepts this edit: $1"
+  grep -q "$2" "$dir/error" || fail "$1: $(cat "$dir/error")"
+}
+
+generate '' || fail "$(cat "$dir/error")"
+diff $document "$dir/new.md" || fail "$document is outdated: run make docs"
+
+# A new entry becomes a row, or is refused.  It is never left out.
+generate '/--- Failed resize/a /* What to do: c */\nADVICE (NEW, "a", "b")'
+grep -qxF '| `a: b` | c |' "$dir/new.md" || fail 'the new row is missing'
+expect_refusal '/--- Failed resize/a REASON (NEW, "a")' 'NEW .*What to do'
+expect_refusal '$a REASON (NEW, MACRO)' 'cannot read .*NEW'
+expect_refusal '1a REASON (NEW, "a")' 'NEW is in no section'
+expect_refusal '$a /* --- New */' '"New" must name exactly one'
+
+unused=$(comm -23 \
+  <(tr -d '\n' < $table | grep -oP '(REASON|ADVICE) \( *\K\w+' | sort) \
+  <(grep -rhoP --include='*.c' '\bREASON_\K\w+' replicator | sort -u))
+[ -z "$unused" ] || fail "no code uses these reasons: $unused"
+
+# The messages outside of the generated tables are those of replicator/net.
+while IFS= read -r message; do
+  grep -rqF "\"$message\"" replicator/net ||
+    fail "no code has this message: $message"
+done < <(sed '/^<!-- From /,/^$/d' $document | grep -oP '^\| `\K[^`]+(?=` \|)')
+
+while read -r name; do
+  [ -e tests/e2e/*/"$name.sh" ] || [ -e "tests/unit/$name.c" ] ||
+    [ -e "tests/sim/stories/$name.txt" ] || fail "there is no test $name"
+done < <(grep -oP '\b(test-|check-|story \K)[a-z0-9-]+' $document)

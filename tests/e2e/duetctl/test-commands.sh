@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# duetctl(1) has the same commands, arguments and options as duetctl --help.
+# shellcheck source=tests/e2e/lib/functions.sh
+. "$(dirname "$0")/../lib/functions.sh"
+
+manual=docs/man/duetctl.pod
+
+"$DUETCTL" --help > "$dir/help"
+[ "$(wc -l < "$dir/help")" -le 36 ] || fail 'more than one screen of help'
+sed -n 's/^  \([a-z]\)/ \1/p' "$dir/help" > "$dir/summaries"
+[ "$(wc -l < "$dir/summaries")" -ge 11 ] || fail "$(cat "$dir/help")"
+while IFS= read -r line; do
+  grep -qxF "$line" "$manual" || fail "not in duetctl(1): $line"
+done < "$dir/summaries"
+
+# The section of each command begins with its synopsis, which can have more
+# than one line.
+awk '/^=head2 / { wanted = 1; next }
+     wanted && /^ / { printf "%s%s", /^  / ? "" : "\n", $0; found = 1; next }
+     found { wanted = found = 0 }' "$manual" |
+  sed -n 's/^ duetctl //p' > "$dir/synopses"
+
+# arguments: prints the lines of standard input without their options.
+arguments ()
+{
+  sed 's/ *\[*--[^ ]*//g; s/ *$//' | sort -u
+}
+
+while read -r command _; do
+  "$DUETCTL" "$command" --help
+done < "$dir/summaries" > "$dir/details"
+sed -n 's/^\(Usage:\|      \) duetctl //p' "$dir/details" | arguments \
+  > "$dir/usage"
+arguments < "$dir/synopses" | diff "$dir/usage" - ||
+  fail 'the arguments differ: < duetctl --help, > duetctl(1)'
+
+# options: prints the names of all options in standard input.
+options ()
+{
+  { grep -o -e ' \[*--[a-z-]*' || true; } | tr -d ' [' | sort -u
+}
+
+# "snapshot" has the options of all commands that begin with it.
+while read -r command _; do
+  "$DUETCTL" "$command" --help | sed -n 's/^      --/ --/p' |
+    options > "$dir/taken"
+  { grep "^$command\( \|\$\)" "$dir/synopses" || fail "$command"; } |
+    options | diff "$dir/taken" - ||
+    fail "$command: the options differ: < duetctl --help, > duetctl(1)"
+done < "$dir/summaries"

@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# duetctl restart and upgrade find each node of a host, even if control= puts
+# its socket in another place.  upgrade restarts a node only if the plugin was
+# replaced.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/hosts-functions.sh
+
+# restarts VOLUMES ARGUMENT...: duetctl must restart exactly these VOLUMES.
+restarts ()
+{
+  duetctl_at alpha "${@:2}" || fail "$(cat "$dir/says")"
+  [ "$(sed -n 's/: runs .*, in sync$//p' "$dir/says" | xargs)" = "$1" ] ||
+    fail "${*:2}: expected '$1': $(cat "$dir/says")"
+}
+
+start_hosts
+for volume in usual moved; do
+  duetctl_at alpha create $volume 16M --peer-via=ssh ||
+    fail "$(cat "$dir/says")"
+done
+on_machine alpha systemctl stop duet@moved.service
+echo control=/var/lib/duet/moved.ctl >> "$(root_of alpha)/etc/duet/moved.conf"
+on_machine alpha systemctl start duet@moved.service
+for volume in usual moved; do
+  wait_for 30 "duetctl_at alpha wait insync $volume --timeout 1" ||
+    fail "$(cat "$dir/says")"
+done
+
+restarts moved restart moved
+restarts 'usual moved' restart
+restarts '' upgrade
+plugin=$(root_of alpha)$(pkg-config --variable=plugindir nbdkit)
+plugin+=/nbdkit-duet-plugin.so
+cp "$plugin" "$plugin.new"
+mv "$plugin.new" "$plugin"
+restarts 'usual moved' upgrade
+restarts '' upgrade
+
+# The status of a failed node advises a restart, although the pair is not in
+# sync.  The file gets its size back first, as the status advises, too.
+state_is ()
+{
+  duetctl_at alpha status usual --json || true
+  [ "$(jq -r .state "$dir/says")" = "$1" ]
+}
+on_machine alpha truncate -s 8M /var/lib/duet/usual.img
+wait_for 30 'state_is failed' || fail "$(cat "$dir/says")"
+on_machine alpha truncate -s 16M /var/lib/duet/usual.img
+duetctl_at alpha restart usual || fail "$(cat "$dir/says")"
+wait_for 60 'duetctl_at alpha wait insync usual --timeout 1' ||
+  fail "$(cat "$dir/says")"

@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# duetctl acts on whole hosts: --all handles each volume, delete and rename see
+# the clients of the other host, and a failed create --timeout leaves nothing.
+# shellcheck source=tests/e2e/lib/functions.sh
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/hosts-functions.sh
+
+start_hosts
+
+run () { duetctl_at "$@" || fail "$*: $(cat "$dir/says")"; }
+said () { grep -q -e "$1" "$dir/says" || fail "$1: $(cat "$dir/says")"; }
+
+long=$(printf 'n%.0s' {1..87})
+refused_at 2 'the limit is 87' alpha create "${long}x" 16M --peer-via=ssh
+run alpha create one 16M --peer-via=ssh
+run alpha create two 16M --peer-via=ssh --timeout=100
+refused_at 2 'the limit is 87' alpha rename two "${long}x" --peer-via=ssh
+
+# alpha is evacuated although the roles are mixed.
+run alpha switchover one --to=alpha
+run alpha switchover two --to=beta
+run alpha switchover --all
+said 'one: this node is backup now'
+said 'two: skipped: the peer serves already'
+run alpha discard --all --yes
+said 'two: skipped: it has not diverged'
+
+# beta has a client, and the commands run on alpha.
+on_machine beta systemd-run --unit=guest qemu-io -f raw -c 'write 0 4k' \
+  -c 'sleep 600000' 'nbd+unix:///?socket=/run/duetproxy/two.sock'
+wait_for 20 'on_machine alpha duetctl clients two | grep "holder is beta"'
+refused_at 1 'beta: 1 client connection to the proxy' alpha delete two \
+  --peer-via=ssh < /dev/null
+refused_at 1 'two is in use' alpha delete two --yes --if-unused --peer-via=ssh
+refused_at 1 'two may be in use' alpha delete two --yes --if-unused
+refused_at 1 'two is in use' alpha rename two "$long" --peer-via=ssh
+on_machine beta systemctl stop guest
+run alpha rename two "$long" --peer-via=ssh
+run alpha wait insync "$long" --timeout=60
+
+run alpha take one
+run alpha take --all
+said 'one: skipped: this host is the holder already'
+said "$long is held by alpha now"
+
+# --all continues after a failure, and wait waits for a stopped node.
+on_machine alpha systemctl stop "duet@$long"
+refused_at 3 'has failed for 1 of 2' alpha switchover --all --to=this
+said '^one: '
+refused_at 4 'gave up waiting' alpha wait insync "$long" --timeout=0.2
+
+run alpha delete "$long" --data --yes --if-unused --peer-via=ssh
+for name in alpha beta; do
+  left=$(on_machine "$name" ls /run/duetproxy)
+  [ "$left" = one.sock ] || fail "sockets of $name: $left"
+done
+
+# The node of beta starts, but never connects.
+on_machine beta sh -c 'cd /etc/systemd/system; mkdir duet@late.service.d
+  printf "[Service]\nType=simple\nExecStart=\nExecStart=sleep 600\n" \
+    > duet@late.service.d/silent.conf'
+refused_at 4 'time limit is over' alpha create late 16M --timeout=6 \
+  --peer-via=ssh
+no_trace_of late

@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The commands in docs/libvirt.md work as written.  A libvirt guest on a volume
+# is started, and is live-migrated between two hosts while it writes.  The
+# migration also works if a node dies during it.  If the guest's host dies, the
+# guest can be started on the other host.  A proxy exits when its guest has
+# migrated away.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/hosts-functions.sh
+. tests/e2e/lib/counter-functions.sh
+
+[ -z "$SAN" ] || skip 'the installed programs are built without sanitizers'
+require_command libvirtd virsh qemu-system-x86_64 qemu-img
+
+# proxy_has_ended MACHINE
+proxy_has_ended ()
+{
+  wait_for 20 "! on_machine $1 systemctl is-active duetproxy@vm1.service" ||
+    fail "the proxy on $1 has not ended"
+}
+
+# Starts Debian's libvirt without AppArmor and cgroups.
+start_libvirt ()
+{
+  on_machine "$1" libvirtd -d
+}
+
+after_cut () { :; }
+
+after_return ()
+{
+  start_libvirt alpha
+  wait_for 60 'on_machine beta duetctl wait insync vm1 --timeout=1' ||
+    fail "$(on_machine beta duetctl list)"
+  counts alpha vm1
+}
+
+blocks_of docs/libvirt.md "$dir/libvirt"
+start_hosts
+for name in alpha beta; do
+  examples=$(root_of "$name")/usr/share/doc/nbdkit-plugin-duet/examples
+  install -D -t "$examples" docs/examples/libvirt-hook
+  on_machine "$name" bash -e -c '
+    id libvirt-qemu ||
+      useradd --system --user-group --home-dir /var/lib/libvirt libvirt-qemu
+    mkdir -p /etc/libvirt /var/log/libvirt/qemu
+    printf "%s\n" "security_driver = \"none\"" "namespaces = []" \
+      "cgroup_controllers = []" "stdio_handler = \"file\"" \
+      > /etc/libvirt/qemu.conf'
+done
+make_disk "/proc/${init[alpha]}/root/root/disk.qcow2"
+
+# Run each command block of the document, and check its effect.
+for block in "$dir"/libvirt/???; do
+  mkdir "$block.only"
+  mv "$block" "$block.at" "$block.only"
+  run_blocks "$block.only"
+  case $(cat "$block.only/${block##*/}") in
+    *hooks*)
+      start_libvirt alpha
+      start_libvirt beta
+      ;;
+    *'virsh define'*) counts alpha vm1 ;;
+    *//beta/system*)
+      counts alpha vm1
+      proxy_has_ended alpha
+      ;;
+    *//alpha/system*)
+      counts alpha vm1
+      proxy_has_ended beta
+      ;;
+    *'virsh start'*) counts beta vm1 ;;
+  esac
+done
+
+# Migrate back to alpha, and kill the primary during the migration.
+on_machine beta virsh migrate --live --persistent vm1 qemu+ssh://alpha/system \
+  > "$dir/move.out" 2>&1 &
+move=$!
+tracked+=("$move")
+on_machine beta systemctl kill --signal=KILL duet@vm1.service
+wait "$move" || fail "$(cat "$dir/move.out")"
+counts alpha vm1
+on_machine beta systemctl start duet@vm1
+on_machine alpha duetctl wait insync vm1 --timeout=60

@@ -1,0 +1,307 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# guide-functions.sh: the commands of a document, run as they stand there;
+# and for those of docs/guide.md and docs/failover.md machines of their own.
+# Sourced after functions.sh.
+#
+# Commands are the blocks that are indented by four columns.  Above each of
+# those in these two stands where it is run, as a comment:
+#
+#   <!-- at here -->          in a copy of the sources
+#   <!-- at alone -->         there, with a network, processes and mounts of
+#                             their own, all such blocks in one shell
+#   <!-- at alpha beta -->    on both of these machines, one after the other
+#   <!-- at kernel -->        on the client whose kernel has nbd
+#   <!-- not run -->
+#   <!-- alpha loses its power -->, <!-- alpha has its power again -->
+#   <!-- a newer version was built -->
+#
+# A machine is a test host (tests/proxmox/boot-host.sh) on a switch, with a real
+# systemd and sshd.  Its root folder is an overlay over this machine's, so
+# installed files are gone when the test ends.
+
+# code_of FILE HEADING: the indented lines below that heading.
+code_of ()
+{
+  sed -n "/^##* $2\$/,/^##* [^R]/s/^    //p" "$1"
+}
+
+# blocks_of FILE FOLDER: each block becomes FOLDER/NUMBER with its commands
+# and FOLDER/NUMBER.at with where it is run.
+blocks_of ()
+{
+  mkdir "$2"
+  awk -v folder="$2" '
+    function open (where) {
+      file = sprintf ("%s/%03d", folder, ++number)
+      print where > (file ".at")
+      close (file ".at")
+      printf "" > file
+      inside = 0
+    }
+    /^<!-- at .* -->$/ { sub (/^<!-- at /, ""); sub (/ -->$/, ""); open($0) }
+    /^<!-- not run -->$/ { open("nowhere") }
+    /^<!-- .* power.* -->$/ { open($2 " " $3); file = "" }
+    /^<!-- a newer version was built -->$/ { open("newer version"); file = "" }
+    /^    / {
+      if (file == "") { print FILENAME ":" NR ": where?"; bad = 1; exit }
+      inside = 1
+      print substr ($0, 5) > file
+    }
+    /^[^ ]/ { if (inside) file = "" }
+    END { exit bad }' "$1" || fail "a block of $1 does not say where it is run"
+}
+
+# -------------------------------------------------------------- machines
+
+. tests/e2e/lib/etcd-functions.sh
+
+hosts_dir=$dir/hosts
+# shellcheck disable=SC2034 # make_host wants it
+address=([alpha]=192.0.2.1 [beta]=192.0.2.2 [gamma]=192.0.2.3)
+boot_host=$PWD/tests/proxmox/boot-host.sh
+declare -A init=()         # machine -> its first process
+
+# prepare_machines NAME...: creates them, but does not boot them.
+prepare_machines ()
+{
+  local name
+  require_root
+  require_command ip nft nsenter unshare /lib/systemd/systemd /usr/sbin/sshd ssh
+  findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
+  make_switch
+  at_exit remove_machines
+  for name; do
+    make_host "$name"
+    tests/proxmox/prepare-host.sh create "$hosts_dir/$name"
+    tests/proxmox/prepare-host.sh trust "$hosts_dir/$name"
+    echo "$name" > "$hosts_dir/$name/upper/name-of-machine"
+  done
+}
+
+# make_machines NAME...: each is switched on.
+make_machines ()
+{
+  local name
+  prepare_machines "$@"
+  for name; do
+    boot_machine "$name"
+  done
+}
+
+boot_machine ()
+{
+  local name=$1 here=$hosts_dir/$1 process
+  "$boot_host" "$name" "$here" "$net-$name" > "$here/boot.out" 2>&1 \
+    < /dev/null &
+  process=$!
+  pid[$name]=$process
+  wait_for 120 "is_up $name || ! is_alive $process" && is_up "$name" ||
+    fail "$name does not boot: $(cat "$here/boot.out")"
+}
+
+# is_up NAME: true when the machine has booted.  Sets init[NAME].
+is_up ()
+{
+  local child=
+  read -r child _ < "/proc/${pid[$1]}/task/${pid[$1]}/children" || true
+  [ -e "/proc/$child/root/run/host-is-up" ] && init[$1]=$child
+}
+
+# journal_of NAME [ARGUMENT...]: prints the log of all boots, also if the
+# machine is off.  The arguments are for journalctl.
+journal_of ()
+{
+  journalctl -q --no-pager -D "$hosts_dir/$1/upper/var/log/journal" "${@:2}"
+}
+
+# Runs after the machines were killed.
+remove_machines ()
+{
+  local name cgroup
+  for name in "${hosts[@]}"; do
+    cgroup=$(findmnt -t cgroup2 -n -f -o TARGET)/$net-$name
+    wait_for 20 "[ ! -d '$cgroup' ] || find '$cgroup' -depth -type d -delete"
+    [ "$status" -eq 0 ] || [ "$status" -eq 77 ] || journal_of "$name" -n 25
+  done
+}
+
+# shut_down NAME [SECONDS]: the machine must power off within SECONDS.
+shut_down ()
+{
+  on_machine "$1" systemctl --no-block start poweroff.target
+  wait_for "${2:-60}" "! is_alive ${pid[$1]}" ||
+    fail "$1 does not shut down: $(on_machine "$1" systemctl list-jobs)"
+  wait_nbdkit "$1" || true
+  ip -n "$net-$1" link set dev eth0 down
+}
+
+# cut_power NAME: no process of it does anything any more, and nobody hears
+# of that.
+cut_power ()
+{
+  ip -n "$net-$1" link set dev eth0 down
+  kill_nbdkit "$1"
+  wait_for 20 "! [ -e /proc/${init[$1]} ]"
+}
+
+give_power ()
+{
+  ip -n "$net-$1" link set dev eth0 up
+  boot_machine "$1"
+}
+
+# on_machine NAME COMMAND...: as root, in its home; and only there, whatever
+# went wrong before.
+on_machine ()
+{
+  local name=$1
+  shift
+  [ "$(cat "/proc/${init[$name]}/root/name-of-machine")" = "$name" ] ||
+    fail "no machine $name"
+  nsenter --target "${init[$name]}" --mount --uts --ipc --net --pid --root \
+    env -i -C /root HOME=/root LC_ALL=C DEBIAN_FRONTEND=noninteractive \
+    PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin bash -c '
+      [ "$(cat /name-of-machine)" = "$0" ] && exec "$@"' "$name" "$@" \
+    < /dev/null
+}
+
+# A stand-in for scp: into the home of root on that machine.
+make_scp ()
+{
+  local name
+  mkdir -p "$dir/bin"
+  {
+    echo '#!/bin/sh'
+    echo 'for to; do :; done'
+    echo 'case $to in'
+    for name in "${!init[@]}"; do
+      echo "root@$name:) to=/proc/${init[$name]}/root/root/ ;;"
+    done
+    echo '*) exit 1 ;; esac'
+    echo '[ -e "${to%root/}name-of-machine" ] || exit 1'
+    echo 'while [ $# -gt 1 ]; do cp "$1" "$to" || exit 1; shift; done'
+  } > "$dir/bin/scp"
+  chmod +x "$dir/bin/scp"
+}
+
+# What the last block has said, when the test has ended in it.
+show_block ()
+{
+  [ "$status" -eq 0 ] || [ ! -s "${last_block:-}.out" ] ||
+    tail -n 30 "$last_block.out"
+}
+before_kills show_block
+
+# run_blocks FOLDER: all of them, in order.
+run_blocks ()
+{
+  local block start_ms log
+  exec {log}>&1
+  for block in "$1"/???; do
+    start_ms=$(now_ms)
+    last_block=$block
+    run_block "$block" "$(cat "$block.at")" > "$block.out" 2>&1 ||
+      fail "$(echo "status $? at $(cat "$block.at"):"
+              cat "$block")"
+    echo "at $(cat "$block.at"): $(($(now_ms) - start_ms)) ms"
+  done
+}
+
+# run_block FILE WHERE: with the status of the first command that fails.
+run_block ()
+{
+  local name next
+  case $2 in
+    here) in_copy bash -e "$1" ;;
+    alone)
+      cat "$1" >> "$dir/alone"
+      next=${1%???}$(printf %03d $((10#${1##*/} + 1)))
+      [ "$(cat "$next.at" 2> /dev/null)" = alone ] || run_alone
+      ;;
+    kernel) run_kernel_block "$1" ;;
+    nowhere) ;;
+    'newer version') make_newer && after_newer ;;
+    # They end the test themselves, with a message for its log.
+    *' loses') cut_power "${2% *}" && after_cut >&"$log" 2>&1 ;;
+    *' has') give_power "${2% *}" && after_return >&"$log" 2>&1 ;;
+    *)
+      for name in $2; do
+        on_machine "$name" bash -e -c "$(cat "$1")" || return
+      done
+      ;;
+  esac
+}
+
+# Packages are made of what is built already, and once for all tests.
+in_copy ()
+{
+  mkdir -p "$dir/bin"
+  ln -sf "$PWD/tests/tools/stand-in-make.sh" "$dir/bin/make"
+  (cd "$dir/duet" && env -u MAKEFLAGS -u MAKELEVEL -u BUILD -u SAN -u CC \
+    DEB_BUILD_OPTIONS=noautodbgsym PREBUILT=yes PATH="$dir/bin:$PATH" "$@" \
+    < /dev/null)
+}
+
+# The packages again, with a higher version: what is installed is another file
+# then, as after an upgrade.
+make_newer ()
+{
+  local package version
+  for package in "$dir"/duet/build/deb/*.deb; do
+    rm -rf "$dir/newer"
+    dpkg-deb -R "$package" "$dir/newer"
+    version=$(sed -n 's/^Version: //p' "$dir/newer/DEBIAN/control")
+    sed -i "s/$version/$version.1/" "$dir/newer/DEBIAN/control"
+    rm "$package"
+    dpkg-deb --root-owner-group -b "$dir/newer" "$package"
+  done
+  # Machines that had no power are others to the one that was there.
+  make_scp
+}
+
+run_alone ()
+{
+  in_copy unshare --net --mount --pid --fork --kill-child --mount-proc \
+    --propagation private bash -e -c \
+    'ip link set lo up; . "$1"' - "$dir/alone"
+}
+
+# ask_proxy CODE: python with h, connected to the proxy on gamma.
+ask_proxy ()
+{
+  nsenter --target "${init[gamma]}" --mount --net --root \
+    env -C / timeout 100 /usr/bin/python3 -c "
+import nbd
+h = nbd.NBD()
+h.connect_unix('/run/duetproxy/disk.sock')
+$1" < /dev/null
+}
+
+# write_cut, read_cut: something to look for, through the proxy.
+write_cut ()
+{
+  ask_proxy 'h.pwrite (b"cut" * 4096, 12345); h.flush ()'
+}
+
+read_cut ()
+{
+  ask_proxy 'assert h.pread (3 * 4096, 12345) == b"cut" * 4096'
+}
+
+# copy_sources: $dir/duet, as built as what is here.
+copy_sources ()
+{
+  mkdir "$dir/duet"
+  cp -a Makefile LICENSE README.md nbdkit-plugin replicator include docs \
+    tests bench "$dir/duet"
+  mkdir -p build-deps
+  ln -s "$PWD/build-deps" "$dir/duet/build-deps"
+  # The objects know their sources by relative names; packages are made
+  # somewhere else.
+  mkdir "$dir/duet/build"
+  ln -s "$BUILD"/* "$dir/duet/build/"
+  rm -f "$dir/duet/build/deb"
+  # Or what was built here would be linked again, for a later time.
+  cp "$BUILD/version" "$dir/duet/version"
+}

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A network outage shorter than dead= does not close the link, despite TCP's
+# exponential retransmission backoff.  A longer outage closes the link.
+# shellcheck source=tests/e2e/lib/net-functions.sh
+. "$(dirname "$0")/../lib/net-functions.sh"
+. tests/e2e/lib/volume-functions.sh
+
+# outage SECONDS: drops all packets for SECONDS.
+outage ()
+{
+  line loss 100
+  sleep "$1"
+  line loss 0
+}
+
+open_line
+start_distant a dead=2000
+start_distant b dead=2000
+wait_insync
+nbdsh "nbd://10.9.0.1:${nbd_port[a]}" 'h.pwrite (b"x" * 4096, 0)'
+for i in 1 2 3; do
+  outage 1.4
+  sleep 1.6 # long enough for the nodes to detect a lost link
+  [ "$(lost)" = 0 ] || fail "outage $i ended the link"
+done
+[ "$(node_state a) $(node_state b)" = 'primary backup' ] ||
+  fail "a is $(node_state a), b is $(node_state b)"
+outage 2.6
+[ "$(lost)" -gt 0 ] || fail 'a long outage did not close the link'
+wait_insync

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# The proxy's units under systemd: a reload keeps the clients, and the socket
+# survives a wrong or missing VOLUME.conf.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/hosts-functions.sh
+
+require_command qemu-io qemu-nbd
+start_hosts
+duetctl_at alpha create vm 16M --peer-via=ssh || fail "$(cat "$dir/says")"
+root=$(root_of alpha)
+
+# reads SOCKET
+reads ()
+{
+  on_machine alpha timeout 60 qemu-io -f raw -c 'read 0 4k' "nbd:unix:$1" |
+    grep -q '^read 4096/4096'
+}
+
+failed_starts ()
+{
+  journal_of alpha -t duet-start | grep -c 'vm.conf' || true
+}
+
+# qemu-nbd does not reconnect.
+on_machine alpha systemd-run --quiet --unit=client qemu-nbd --persistent \
+  --format=raw --socket=/run/client nbd:unix:/run/duetproxy/vm.sock
+wait_for 20 'reads /run/client'
+on_machine alpha systemctl reload duetproxy@vm || fail 'the reload has failed'
+reads /run/client || fail 'the client has lost its connection'
+on_machine alpha systemctl stop client
+
+# A client waits until the file is corrected.
+cp -p "$root/etc/duet/vm.conf" "$dir/vm.conf"
+for damage in 'echo nonsense=1 >>' rm; do
+  on_machine alpha systemctl stop duetproxy@vm.service
+  on_machine alpha bash -c "$damage /etc/duet/vm.conf"
+  before=$(failed_starts)
+  reads /run/duetproxy/vm.sock &
+  client=$!
+  tracked+=("$client")
+  wait_for 30 '[ "$(failed_starts)" -ge $((before + 2)) ]'
+  cp -p "$dir/vm.conf" "$root/etc/duet/vm.conf"
+  wait "$client" || fail "$damage: the client was not served"
+done
+
+on_machine alpha systemctl stop duetproxy@vm.socket
+[ ! -e "$root/run/duetproxy/vm.sock" ] || fail 'the socket file has stayed'

@@ -1,0 +1,108 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Snapshots are created on either node while a client writes and the nodes are
+# killed in turn.  Each snapshot is a point-in-time image of the volume, and is
+# equal on both nodes.  The backup serves snapshots, although it refuses clients
+# of the volume.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/volume-functions.sh
+
+require_command nbdcopy qemu-img
+SIZE=16M
+blocks=1024
+
+# Writes one block at a time.  Each block is filled with the write's number.
+write_numbers ()
+{
+  nbdsh "$proxy_uri" "
+i = 0
+while not os.path.exists('$dir/enough'):
+    i += 1
+    h.pwrite(i.to_bytes(8, 'little') * 512, i * 37 % $blocks * 4096)"
+}
+
+# one_moment FILE: FILE must have all writes up to some number, and none after.
+one_moment ()
+{
+  /usr/bin/python3 - "$1" << END
+import sys
+data = open(sys.argv[1], 'rb').read()
+last = [int.from_bytes(data[b * 4096:b * 4096 + 8], 'little')
+        for b in range($blocks)]
+newest = max(last)
+for b in range($blocks):
+    assert data[b * 4096:b * 4096 + 4096] == \
+        last[b].to_bytes(8, 'little') * 512, ('torn', b)
+for i in range(max(1, newest - $blocks + 1), newest + 1):
+    assert last[i * 37 % $blocks] == i, (i, newest, last[i * 37 % $blocks])
+END
+}
+
+make_one ()
+{
+  local nodes=(a b)
+  ctl "${nodes[RANDOM % 2]}" snapshot create "$1"
+}
+
+start_node a
+start_node b
+start_proxy state="$dir/proxy.state"
+write_numbers &
+writer=$!
+tracked+=("$writer")
+for round in {1..9}; do
+  wait_insync
+  wait_for 30 "make_one s$round || grep -q already '$dir/says'" ||
+    fail "$(cat "$dir/says")"
+  [ $((round % 3)) = 0 ] || continue
+  wait_primary
+  victim=$([ "$round" = 6 ] && echo "$first" || echo "$second")
+  kill_node "$victim"
+  wait_for 30 "ctl $(peer_of "$victim") snapshot create alone$round" ||
+    fail "$(cat "$dir/says")"
+  grep -q 'was created' "$dir/says"
+  start_node "$victim"
+done
+is_alive "$writer" || fail 'the client got an error'
+nbdcopy "nbd+unix:///snapshot/s1?socket=$dir/proxy.sock" "$dir/s1.proxy"
+one_moment "$dir/s1.proxy"
+touch "$dir/enough"
+wait "$writer"
+wait_insync
+
+both=0
+for name in $("$DUETCTL" -s "$dir/a.ctl" snapshot list --json |
+              jq -r '.snapshots[].name'); do
+  found=0
+  for node in a b; do
+    nbdcopy "$(node_uri $node)/snapshot/$name" "$dir/$name.$node" \
+      2> /dev/null || continue
+    one_moment "$dir/$name.$node"
+    found=$((found + 1))
+  done
+  [ "$found" -gt 0 ] || fail "neither node has $name"
+  [ "$found" = 1 ] || cmp "$dir/$name.a" "$dir/$name.b" ||
+    fail "$name differs"
+  both=$((both + found - 1))
+done
+[ "$both" -ge 9 ] || fail "only $both snapshots on both nodes"
+
+# The backup refuses clients of the volume itself.  Snapshots are read-only.
+wait_primary
+! nbdinfo "$(node_uri "$second")" > "$dir/says" 2>&1 ||
+  fail 'the backup serves the volume'
+qemu-img convert -O qcow2 "$(node_uri "$second")/snapshot/s9" "$dir/s9.qcow2"
+qemu-img compare "$dir/s9.qcow2" "$dir/s9.$second"
+! nbdsh "$(node_uri "$second")/snapshot/s9" \
+  'h.set_strict_mode(0); h.pwrite(b"x", 0)' 2> "$dir/says" ||
+  fail 'a snapshot was written'
+grep -q 'not permitted' "$dir/says" || fail "$(cat "$dir/says")"
+
+# Deleting a snapshot on one node removes its files on both nodes.
+for name in $("$DUETCTL" -s "$dir/a.ctl" snapshot list --json |
+              jq -r '.snapshots[].name'); do
+  ctl "$first" snapshot delete "$name" || fail "$(cat "$dir/says")"
+done
+wait_for 10 '[ "$(ls "$dir/a.img.snapshots" "$dir/b.img.snapshots" |
+                  grep -c old)" = 0 ]' || fail 'snapshot files remain'
+identical

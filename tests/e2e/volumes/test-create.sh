@@ -1,0 +1,137 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# duetctl create detects an image's format from its content.  It refuses an
+# image that it cannot copy before it creates anything.  If the creation fails
+# on one host, nothing remains on either host.  No error message suggests
+# removing the data of another volume.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/hosts-functions.sh
+
+start_hosts
+home=$(root_of alpha)/root
+cd "$home" || fail "no $home"
+
+# ---------------------------------------------------------------- images
+
+head -c 3000000 /dev/urandom > disk.raw
+truncate -s 8M disk.raw
+convert () { qemu-img convert -f raw -O "$1" "${@:3}" disk.raw "$2"; }
+convert qcow2 server-cloudimg-amd64.img
+convert vmdk old.vmdk
+convert vmdk stream.vmdk -o subformat=streamOptimized
+convert vdi old.vdi
+convert vhdx old.vhdx
+convert vpc azure.vhd -o subformat=fixed,force_size
+cp disk.raw plain.img
+
+# create_from IMAGE [OPTION...]: creates a volume from IMAGE, checks its content
+# on both hosts, and deletes it.
+create_from ()
+{
+  local name
+  duetctl_at alpha create vm 16M --from="$1" --peer-via=ssh "${@:2}" ||
+    fail "$1: $(cat "$dir/says")"
+  on_machine alpha duetctl wait insync vm --timeout=60
+  for name in alpha beta; do
+    cmp -n 8M "$(root_of "$name")/var/lib/duet/vm.img" "${same:-disk.raw}" ||
+      fail "$1: wrong content on $name"
+  done
+  duetctl_at alpha snapshot create before vm || fail "$(cat "$dir/says")"
+  duetctl_at alpha delete vm --data --yes --peer-via=ssh ||
+    fail "$(cat "$dir/says")"
+  no_trace_of vm
+}
+
+for image in plain.img server-cloudimg-amd64.img old.vmdk stream.vmdk old.vdi \
+             old.vhdx azure.vhd; do
+  create_from "$image"
+done
+
+# refuse_image PART IMAGE [OPTION...]
+refuse_image ()
+{
+  refused_at 1 "$1" alpha create vm "${size:-16M}" --from="$2" \
+    --peer-via=ssh "${@:3}"
+  no_trace_of vm
+}
+
+refuse_image 'No such file' none.img
+refuse_image 'neither a file' /root
+size=4M refuse_image 'a disk of 8M: make the volume as large' old.vmdk
+# A guest may have written an image header into its raw disk.
+cp server-cloudimg-amd64.img guest.raw
+refuse_image 'should be raw' guest.raw
+truncate -s 8M guest.raw
+same=guest.raw create_from guest.raw --format=raw
+# Such a header may refer to a file of the host.
+qemu-img create -q -f qcow2 -b /etc/shadow -F raw lures.img 8M
+refuse_image 'needs another file, /etc/shadow' lures.img
+qemu-img create -q -f qcow2 -b disk.raw -F raw layer.qcow2
+refuse_image 'needs another file, disk.raw' layer.qcow2
+create_from layer.qcow2 --format=qcow2
+qemu-img create -q -f qcow2 -o data_file=outside.raw outside.qcow2 8M
+refuse_image 'needs another file, outside.raw' outside.qcow2
+convert vmdk flat.vmdk -o subformat=monolithicFlat
+refuse_image 'needs another file, .*flat-flat.vmdk' flat.vmdk
+gzip -k disk.raw
+refuse_image 'is a gzip archive: unpack' disk.raw.gz
+tar -cf disk.ova disk.raw
+refuse_image 'is a tar archive: unpack' disk.ova
+head -c 1000000 server-cloudimg-amd64.img > part.qcow2
+refuse_image 'not copied completely' part.qcow2
+head -c 1000000 disk.raw > part.raw
+refuse_image 'sectors of 512' part.raw
+
+# An image is in use if a process has it open for writing, or QEMU has it open.
+exec 3<> plain.img
+refuse_image 'is in use' plain.img
+exec 3>&-
+mkfifo "$dir/monitor"
+qemu-io -f qcow2 server-cloudimg-amd64.img < "$dir/monitor" > "$dir/qemu" 2>&1 &
+tracked+=($!)
+exec 3> "$dir/monitor"
+echo 'write 0 512' >&3
+wait_for 20 "grep -q 'wrote 512' '$dir/qemu'"
+refuse_image 'is in use' server-cloudimg-amd64.img
+exec 3>&-
+
+# -------------------------------------------------- names that were used
+
+duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
+for name in alpha beta; do
+  refused_at 1 'there is a volume of this name' "$name" create vm1 16M \
+    --peer-via=ssh
+  ! grep 'move it away\|a deleted volume' "$dir/says" ||
+    fail 'the message suggests removing the data of a volume'
+done
+[ -s "$(root_of alpha)/var/lib/duetproxy/vm1.state" ] ||
+  fail 'the state file of the proxy was deleted'
+# The data file of vm1 has the default name of the data file of vm2.
+sed -i '$ a file=/var/lib/duet/vm2.img' "$(root_of alpha)/etc/duet/vm1.conf"
+refused_at 1 'vm2.img is the data of the volume vm1' alpha create vm2 16M
+sed -i '$ d' "$(root_of alpha)/etc/duet/vm1.conf"
+
+# The volume is deleted without its data.  Its name is refused until the data
+# files are removed.  Leftover metadata is no obstacle.
+duetctl_at beta delete vm1 --yes --peer-via=ssh
+refused_at 1 'vm1.img is left.*deleted' alpha create vm1 16M --peer-via=ssh
+rm "$(root_of alpha)/var/lib/duet/vm1.img"
+refused_at 1 'vm1.img is left.*on beta' alpha create vm1 16M --peer-via=ssh
+rm "$(root_of beta)/var/lib/duet/vm1.img"
+duetctl_at alpha create vm1 16M --peer-via=ssh || fail "$(cat "$dir/says")"
+
+# --------------------------------------------- a host cannot start its node
+
+# The node's unit fails at once.
+for name in alpha beta; do
+  unit=$(root_of "$name")/lib/systemd/system/duet@.service
+  sed -i.sound 's/^ExecStart=.*/ExecStart=false/' "$unit"
+  on_machine "$name" systemctl daemon-reload
+  refused_at 1 'do not start' alpha create vm3 16M --from=old.vmdk \
+    --peer-via=ssh
+  no_trace_of vm3
+  mv "$unit.sound" "$unit"
+  on_machine "$name" systemctl daemon-reload
+done
+duetctl_at alpha create vm3 16M --from=old.vmdk --peer-via=ssh ||
+  fail "$(cat "$dir/says")"
