@@ -48,7 +48,10 @@ mapfile -t c_files < <(find include replicator nbdkit-plugin tests bench \
 mapfile -t scripts < <(find replicator tests bench docs -name '*.sh' | sort
                        echo .ci/run)
 mapfile -t python_files < <(find bench docs tests -name '*.py' | sort)
-files=("${c_files[@]}" "${scripts[@]}" "${python_files[@]}" Makefile)
+mapfile -t makefiles < <(find nbdkit-plugin replicator tests bench docs \
+                              -name '*.mk' | sort
+                         echo Makefile)
+files=("${c_files[@]}" "${scripts[@]}" "${python_files[@]}" "${makefiles[@]}")
 
 # ---------------------------------------------------------------- layout
 
@@ -62,7 +65,7 @@ complain_lines < <(
   awk -v max=$columns_max '
     length ($0) > max { print FILENAME ":" FNR ": " length ($0) " columns" }
     /[ \t]$/ { print FILENAME ":" FNR ": blanks at the end" }
-    FILENAME != "Makefile" && /\t/ { print FILENAME ":" FNR ": a tab" }
+    FILENAME !~ /^Makefile$|\.mk$/ && /\t/ { print FILENAME ":" FNR ": a tab" }
     /(TODO|FIXME|XXX)[: (]/ && FILENAME != "tests/tidy.sh" {
       print FILENAME ":" FNR ": unfinished business"
     }' "${files[@]}")
@@ -85,8 +88,8 @@ complain_lines < <(
 
 # What a folder of replicator/ may include stands in its README.md, and no
 # two of them may need each other.
-declare -A room_of=([core.h]=core [wire.h]=core [exportname.h]=core
-                    [engine.h]=engine)
+declare -A room_of=([core.h]=core [wire.h]=format [exportname.h]=format
+                    [engine.h]=engine [version.h]=base)
 edges=
 for folder in replicator/*/; do
   room=$(basename "$folder")
@@ -104,8 +107,8 @@ for folder in replicator/*/; do
              sed 's/#include "\(.*\)"/\1/')
 done
 complain_lines < <(
-  grep -nE '#include "[a-z]+/' replicator/*.[ch] /dev/null |
-    sed 's/$/: files beside the folders include none of them/')
+  find replicator -maxdepth 1 -name '*.[ch]' |
+    sed 's/$/: move it into the folder of its subject/')
 tsort <<< "$edges" > /dev/null 2>&1 ||
   complain "replicator/: folders include each other in a circle:" \
     "$(tsort <<< "$edges" 2>&1 > /dev/null | tr '\n' ' ')"
@@ -170,7 +173,7 @@ for file in "${c_files[@]}"; do
   case $file in
     *.c)
       [[ " $SOURCES " == *" $file "* ]] ||
-        complain "$file: not in the Makefile"
+        complain "$file: make does not build it"
       ;;
     *.h)
       grep -qE "#include \"([^\"]*/)?$(basename "$file")\"" "${c_files[@]}" ||
@@ -179,15 +182,15 @@ for file in "${c_files[@]}"; do
   esac
 done
 
-# What scripts and the Makefile name is where they say; NAME and x stand for
-# any.
-while IFS=: read -r file line path; do
-  [ -e "${path/'$(dirname "$0")'/${file%/*}}" ] ||
-    complain "$file:$line: there is no $path"
-done < <(
-  grep -noE '("\$\(dirname "\$0"\)|\<(tests|docs|bench|nbdkit-plugin))/'\
-'[A-Za-z0-9_./-]+\.(sh|py|pl|supp|txt|json|yml)\>' "${scripts[@]}" Makefile |
-    sed 's/:"\$(/:$(/' | grep -vE '(NAME|-x)\.sh$')
+complain_lines < <(tests/tools/missing-files.py 2>&1)
+
+# run.sh names the log of a test after the file, without its folder.
+complain_lines < <(
+  find tests/e2e -name 'test-*.sh' -printf '%f\n' | sort | uniq -d |
+    sed 's/$/: two tests have this name/')
+complain_lines < <(
+  find tests/e2e -name 'test-*.sh' | grep -vE '^tests/e2e/[^/]+/[^/]+$' |
+    sed 's/$/: make check finds only tests in the folder of a subject/')
 
 # --------------------------------------------------------- planted bugs
 

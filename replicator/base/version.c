@@ -10,7 +10,7 @@
 #include "version.h"
 
 /* This is a weak default.  In installed programs, a definition that the
- * Makefile generates overrides it.
+ * build generates overrides it.
  */
 __attribute__ ((weak)) const char duet_version[] = DUET_VERSION;
 

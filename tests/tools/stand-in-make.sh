@@ -13,7 +13,8 @@ make=$(PATH=${PATH#*:} command -v make)
 cache=$(dirname "$(realpath build/duetctl)")/packages
 exec 9> "$cache.lock"
 flock 9
-inputs_hash=$(find -L Makefile LICENSE README.md version docs nbdkit-plugin \
+inputs_hash=$(find -L Makefile LICENSE README.md version docs \
+            replicator/{packaging,proxmox} \
             build/{duetctl,duetproxy,nbdkit} build/*.so -type f \
             -exec sha256sum {} + | sha256sum)
 if [ "$(cat "$cache/made-of" 2> /dev/null)" = "$inputs_hash" ]; then

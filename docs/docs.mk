@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# docs.mk: builds the man pages, and updates the generated parts of the docs.
+
+MAN_SRC := $(sort $(wildcard docs/man/*.pod))
+MAN := $(MAN_SRC:docs/man/%.pod=$(BUILD)/man/%.1)
+
+$(BUILD)/man/%.1: docs/man/%.pod
+	@mkdir -p $(@D)
+	$(call say,MAN)
+	$(Q)pod2man --section=1 --center=duet --release=duet \
+	  --name=$(shell echo $* | tr a-z A-Z) $< $@
+
+.PHONY: docs-update
+docs-update: $(PLUGINS) $(BUILD)/nbdkit
+	docs/update-messages.py replicator/format/reason-table.h docs/recovery.md
+	docs/update-options.sh $(BUILD) duet docs/man/nbdkit-duet-plugin.pod
+	docs/update-options.sh $(BUILD) duetproxy \
+	  docs/man/nbdkit-duetproxy-plugin.pod

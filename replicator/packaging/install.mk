@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# install.mk: where `make install` puts each file.
+
+prefix ?= /usr/local
+bindir ?= $(prefix)/bin
+libexecdir ?= $(prefix)/libexec
+mandir ?= $(prefix)/share/man
+docdir ?= $(prefix)/share/doc/duet
+unitdir ?= $(prefix)/lib/systemd/system
+sysusersdir ?= $(prefix)/lib/sysusers.d
+tmpfilesdir ?= $(prefix)/lib/tmpfiles.d
+udevdir ?= $(prefix)/lib/udev/rules.d
+completiondir ?= $(prefix)/share/bash-completion/completions
+# nbdkit finds plugins by short name in this folder only.
+plugindir ?= $(call pkg_once,plugindir,--variable=plugindir nbdkit)
+
+PACKAGING := replicator/packaging
+SYSTEMD := $(PACKAGING)/systemd
+EXAMPLES := $(wildcard docs/examples/*)
+
+DOCUMENTS := $(filter-out docs/performance.md docs/testing.md,\
+  $(wildcard docs/*.md))
+
+# All that is installed.
+.PHONY: installed
+installed: $(PLUGINS) $(BUILD)/duetctl $(BUILD)/duetproxy $(MAN) \
+  $(BUILD)/nbdkit
+
+# If duet has built its own nbdkit, that server and its filters are installed
+# too, for the systemd units.
+own_place = $(prefix)/lib/duet/nbdkit
+own_nbdkit = $(patsubst %/sbin/nbdkit,%,\
+  $(filter %/inst/sbin/nbdkit,$(realpath $(BUILD)/nbdkit)))
+
+.PHONY: install-files
+install-files: installed
+	install -d $(addprefix $(DESTDIR),$(plugindir) $(bindir) \
+	  $(libexecdir)/duet $(mandir)/man1 $(unitdir) $(sysusersdir) \
+	  $(tmpfilesdir) $(udevdir) $(completiondir) $(docdir)/examples \
+	  $(docdir)/docs)
+	install -m 755 $(PLUGINS) $(DESTDIR)$(plugindir)
+	install -m 755 $(BUILD)/duetctl $(BUILD)/duetproxy $(DESTDIR)$(bindir)
+	install -m 755 $(SYSTEMD)/duet-start.sh \
+	  $(DESTDIR)$(libexecdir)/duet/duet-start
+	install -m 755 $(SYSTEMD)/duet-detach.sh \
+	  $(DESTDIR)$(libexecdir)/duet/duet-detach
+	rm -rf $(DESTDIR)$(own_place)
+	[ -z '$(own_nbdkit)' ] || { set -e; \
+	  install -d $(addprefix $(DESTDIR)$(own_place)/,sbin filters); \
+	  install -m 755 $(own_nbdkit)/sbin/nbdkit $(DESTDIR)$(own_place)/sbin; \
+	  install -m 644 $(own_nbdkit)/lib/nbdkit/filters/*.so \
+	    $(DESTDIR)$(own_place)/filters; \
+	  sed 's|@plugindir@|$(plugindir)|' $(PACKAGING)/own-nbdkit.sh \
+	    > $(DESTDIR)$(own_place)/nbdkit; \
+	  chmod 755 $(DESTDIR)$(own_place)/nbdkit; }
+	install -m 644 $(MAN) $(DESTDIR)$(mandir)/man1
+	for unit in duet duetproxy duet-attach; do \
+	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
+	    $(SYSTEMD)/$$unit@.service.in \
+	    > $(DESTDIR)$(unitdir)/$$unit@.service || exit 1; \
+	done
+	install -m 644 $(SYSTEMD)/duetproxy@.socket $(DESTDIR)$(unitdir)
+	sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/duet-finish.service.in \
+	  > $(DESTDIR)$(unitdir)/duet-finish.service
+	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants
+	ln -sf ../duet-finish.service $(DESTDIR)$(unitdir)/multi-user.target.wants
+	install -m 644 $(SYSTEMD)/duet.sysusers $(DESTDIR)$(sysusersdir)/duet.conf
+	install -m 644 $(SYSTEMD)/duet.tmpfiles $(DESTDIR)$(tmpfilesdir)/duet.conf
+	install -m 644 $(PACKAGING)/60-duet.rules $(DESTDIR)$(udevdir)
+	install -m 644 $(PACKAGING)/duetctl.bash-completion \
+	  $(DESTDIR)$(completiondir)/duetctl
+	install -m 644 $(EXAMPLES) $(DESTDIR)$(docdir)/examples
+	install -m 644 README.md $(DESTDIR)$(docdir)
+	install -m 644 $(DOCUMENTS) $(DESTDIR)$(docdir)/docs
+	@[ -n '$(DESTDIR)' ] || $(PACKAGING)/after-install.sh $(unitdir) \
+	  $(sysusersdir) $(tmpfilesdir)
+
+# Volumes, configuration and keys stay.
+.PHONY: uninstall-files
+uninstall-files:
+	rm -f $(addprefix $(DESTDIR)$(plugindir)/,$(notdir $(PLUGINS))) \
+	  $(addprefix $(DESTDIR)$(bindir)/,duetctl duetproxy) \
+	  $(DESTDIR)$(completiondir)/duetctl \
+	  $(addprefix $(DESTDIR)$(mandir)/man1/,$(notdir $(MAN))) \
+	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
+	    duetproxy@.socket duet-attach@.service duet-finish.service \
+	    multi-user.target.wants/duet-finish.service) \
+	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
+	  $(DESTDIR)$(udevdir)/60-duet.rules
+	rm -rf $(DESTDIR)$(libexecdir)/duet $(DESTDIR)$(own_place) \
+	  $(DESTDIR)$(docdir)

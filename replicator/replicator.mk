@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# replicator.mk: builds the library, duetctl and duetproxy.  New files in the
+# folders named here need no entry.
+
+# Pure: no system calls, clock, threads, allocation after start.
+# `make tidy` looks at what these objects import.
+PURE := $(sort $(wildcard $(foreach folder,\
+  core core/* format nbd proxy/core,replicator/$(folder)/*.c)))
+
+# Shells: the I/O layers that carry out the decisions of the pure parts.
+SHELLS := $(sort $(wildcard $(foreach folder,\
+  base engine store snapshot link arbiter admin proxy conf net kernel,\
+    replicator/$(folder)/*.c)))
+
+LIBRARY := $(PURE) $(SHELLS)
+DUETCTL_SRC := $(sort $(wildcard $(foreach folder,\
+  duetctl duetctl/*,replicator/$(folder)/*.c)))
+DUETPROXY_SRC := $(sort $(wildcard replicator/duetproxy/*.c))
+SOURCES += $(LIBRARY) $(DUETCTL_SRC) $(DUETPROXY_SRC)
+
+# The version is linked only into the installed programs, so that the tests
+# need not be linked again after each commit.
+.PHONY: version
+version: ;
+$(BUILD)/version: version
+	@mkdir -p $(@D)
+	@replicator/packaging/version.sh > $@.new
+	@if cmp -s $@.new $@; then rm $@.new; else mv $@.new $@; fi
+
+$(BUILD)/obj/version.o: $(BUILD)/version include/version.h
+	@mkdir -p $(@D)
+	$(call say,CC)
+	$(Q)printf '#include "version.h"\nconst char duet_version[] = "%s";\n' \
+	  "$$(cat $<)" | \
+	  $(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -x c -c -o $@ -
+
+# The status page, converted so that page.c can include it.
+$(BUILD)/gen/page.inc: replicator/admin/page.pl replicator/admin/page.html
+	@mkdir -p $(@D)
+	$(call say,PAGE)
+	$(Q)perl $^ > $@
+
+$(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
+  $(BUILD)/gen/page.inc
+$(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
+  CPPFLAGS_ALL += -I$(BUILD)/gen
+
+# q instead of r: objects of different folders may have the same name.
+$(BUILD)/libduet.a: $(call obj,$(LIBRARY))
+	@rm -f $@
+	$(call say,AR)
+	$(Q)$(AR) qcs $@ $^
+
+$(BUILD)/libduet-check.a: $(call checkobj,$(LIBRARY))
+	@rm -f $@
+	$(call say,AR)
+	$(Q)$(AR) qcs $@ $^
+
+$(BUILD)/duetctl: $(call obj,$(DUETCTL_SRC)) $(BUILD)/obj/version.o \
+    $(BUILD)/libduet.a
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_CORE) $(LIBS_NBD)
+
+$(BUILD)/duetproxy: $(call obj,$(DUETPROXY_SRC)) $(BUILD)/obj/version.o \
+    $(BUILD)/libduet.a
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_CORE)

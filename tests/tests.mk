@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# tests.mk: builds and runs the tests.  They are found by folder and name:
+#
+#   unit/check-NAME.c          a unit test program
+#   e2e/SUBJECT/test-NAME.sh   an end-to-end test
+#   tools/tool-NAME.c          a program that end-to-end tests call
+#   tools/preload-NAME.c       a library that they preload, to simulate faults
+#   linear/linear*.c           the linearizability checker of tool-history
+
+# ------------------------------------------------------------ programs
+
+UNIT_SRC := $(sort $(wildcard tests/unit/check-*.c))
+LINEAR_SRC := $(sort $(wildcard tests/linear/linear*.c))
+TOOL_SRC := $(sort $(wildcard tests/tools/tool-*.c))
+PRELOAD_SRC := $(sort $(wildcard tests/tools/preload-*.c))
+# Preloaded into nbdkit by tests of sanitizer builds.
+SAN_FIRST_SRC := tests/tools/sanitizer-first.c
+SOURCES += $(UNIT_SRC) $(LINEAR_SRC) $(TOOL_SRC) $(PRELOAD_SRC) $(SAN_FIRST_SRC)
+
+UNIT := $(UNIT_SRC:tests/unit/%.c=$(BUILD)/tests/%)
+TOOLS := $(TOOL_SRC:tests/tools/%.c=$(BUILD)/tests/%)
+PRELOAD := $(PRELOAD_SRC:tests/tools/%.c=$(BUILD)/tests/%.so)
+SAN_FIRST := $(if $(SAN),$(BUILD)/sanitizer-first.so)
+
+include tests/sim/sim.mk
+include tests/fuzz/fuzz.mk
+
+.PHONY: tests
+tests: $(UNIT) $(SIM) $(STORY) $(EXPLORE) $(FUZZERS) $(TOOLS) $(PRELOAD) \
+  $(SAN_FIRST) $(BENCHES)
+
+# Only tests and benchmarks may include the headers in tests/.
+$(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: CPPFLAGS_ALL += -Itests
+
+$(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
+    $(BUILD)/libduet-check.a
+	@mkdir -p $(@D)
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_CHECK) \
+	  $(LIBS_NBD) $(LIBS_CORE)
+
+$(BUILD)/tests/check-linear $(BUILD)/tests/check-linear-random: \
+    $(call checkobj,$(LINEAR_SRC))
+$(BUILD)/tests/tool-history: $(call obj,$(LINEAR_SRC))
+
+$(TOOLS): $(BUILD)/tests/%: $(BUILD)/obj/tests/tools/%.o $(BUILD)/libduet.a
+	@mkdir -p $(@D)
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_NBD) $(LIBS_CORE)
+
+$(PRELOAD): $(BUILD)/tests/%.so: $(BUILD)/obj/tests/tools/%.o
+	@mkdir -p $(@D)
+	$(call say,LD)
+	$(Q)$(CC) $(CFLAGS_ALL) -shared $(LDFLAGS_ALL) -o $@ $^
+
+$(BUILD)/sanitizer-first.so: $(call obj,$(SAN_FIRST_SRC))
+	$(call say,LD)
+	$(Q)$(CC) -shared -Wl,-z,initfirst $(LDFLAGS_ALL) -o $@ $^
+
+# ---------------------------------------------------------------- runs
+
+# Tests in a virtual machine.  `make check` runs only test-kernel-short.
+KERNEL := $(sort $(wildcard tests/e2e/kernel/test-kernel-*.sh))
+# Sanitizers add nothing to the tests of mutants and kernel, so they skip them.
+E2E := $(filter-out $(if $(SAN),tests/e2e/tools/test-sim-mutants.sh) \
+  $(filter-out $(if $(SAN),,tests/e2e/kernel/test-kernel-short.sh),$(KERNEL)),\
+  $(sort $(wildcard tests/e2e/*/test-*.sh)))
+# Single-threaded programs, which are not run under TSan.
+ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS)
+
+# Installs the large tools that some of the chosen tests need.  If QEMU, the
+# browser or promtool cannot be installed, these tests are skipped.
+.PHONY: deps-optional
+deps-optional:
+	@$(if $(filter $(KERNEL) %/test-volumes.sh %/test-hosts.sh,$(E2E)),\
+	  $(MAKE) deps-kernel || true)
+	@$(if $(filter %/test-page.sh,$(E2E)),$(MAKE) deps-page || true)
+	@$(if $(filter %/test-metrics.sh %/test-alerts.sh,$(E2E)),\
+	  tests/tools/promtool-fetch.sh build-deps/promtool || true)
+
+.PHONY: check-built
+check-built: all tests
+	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' \
+	  tests/run.sh $(UNIT) \
+	  $(if $(filter thread,$(SAN)),,$(ONE_THREAD)) $(E2E)
+
+# T is the name of one test of any kind, with or without the prefix.
+T ?=
+only = $(patsubst test-%,%,$(patsubst check-%,%,$(basename $(notdir $(T)))))
+one_unit = $(filter %/check-$(only),$(UNIT))
+one_program = $(filter %/$(only) %/fuzz-$(only),$(ONE_THREAD))
+one_script = $(wildcard tests/e2e/*/test-$(only).sh)
+one_story = $(wildcard tests/sim/stories/$(only).txt)
+one = $(one_unit) $(one_program) $(one_script)
+
+.PHONY: test-built
+test-built:
+	@[ -n '$(strip $(one) $(one_story))' ] || \
+	  { echo "make test T=NAME: there is no test named '$(T)'"; exit 2; }
+	@$(MAKE) $(all_processors) $(one_unit) \
+	  $(one_program) $(if $(one_script),all tests) $(if $(one_story),$(STORY))
+	@$(if $(strip $(one)),BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' \
+	  tests/run.sh $(one))
+	@$(if $(one_story),$(STORY) $(one_story))
+
+.PHONY: check-kernel-built
+check-kernel-built: all $(TOOLS)
+	@BUILD=$(BUILD) JOBS=$(or $(JOBS),$(shell nproc)) \
+	  TIMEOUT=$(or $(TIMEOUT),1800) tests/run.sh $(KERNEL)
+
+.PHONY: linear-built
+linear-built: all tests
+	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' \
+	  tests/linear/linear.sh $(or $(SECONDS),600) $(SEED)
+
+.PHONY: daily-built
+daily-built: all tests
+	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' RUN_SECONDS=$(or $(SECONDS),600) \
+	  SEED=$(SEED) tests/e2e/snapshot/test-daily.sh
+
+.PHONY: hosts-built
+hosts-built: all deb
+	@tests/hosts/run.py $(DEB) --seconds $(or $(SECONDS),600) \
+	  $(if $(SEED),--seed $(SEED)) --logs $(BUILD)/hosts $(HOSTS_FLAGS)
+
+.PHONY: demo-built
+demo-built: all $(TOOLS)
+	@BUILD=$(BUILD) tests/e2e/demo.sh
+
+.PHONY: tidy-built
+tidy-built: $(call obj,$(PURE))
+	@SOURCES='$(SOURCES)' PURE='$(call obj,$(PURE))' tests/tidy.sh
