@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Fills the tables of messages in recovery.md from reason-table.h.
+"""Fills the tables of messages in messages.md from reason-table.h.
 
 Usage: update-messages.py REASON_TABLE DOCUMENT
 
@@ -8,6 +8,9 @@ In DOCUMENT, a marker above each table names a section of REASON_TABLE.  The
 head of the table stays, and each entry of the section becomes a row.  The first
 column has the message.  The other columns come from the comment above the
 entry: a line that begins with "Meaning:" fills the column "meaning".
+
+In these comments, a link to "#heading" leads to DOCUMENT if DOCUMENT has the
+heading, and otherwise to recovery.md.
 """
 
 import re
@@ -49,6 +52,14 @@ def format_row(entry: re.Match[str], columns: list[str]) -> str:
     return f'| {" | ".join(cells)} |\n'
 
 
+def resolve_links(rows: str, document: str) -> str:
+    anchors = {re.sub(r'[^\w -]', '', heading).lower().replace(' ', '-')
+               for heading in re.findall(r'^#+ (.+)$', document, re.M)}
+    return re.sub(r'\]\(#([\w-]+)\)',
+                  lambda link: link[0] if link[1] in anchors
+                  else f'](recovery.md#{link[1]})', rows)
+
+
 def fill_tables(source: str, document: str) -> str:
     preamble, *parts = SECTION.split(source)
     names = parts[::2]
@@ -66,9 +77,9 @@ def fill_tables(source: str, document: str) -> str:
         if rest := ENTRY.sub('', section).strip():
             raise Mismatch(f'cannot read "{rest.splitlines()[0]}"; write it '
                            'like the other entries')
-        return table['head'] + ''.join(
-            format_row(entry, table['columns'].split(' | '))
-            for entry in ENTRY.finditer(section))
+        rows = ''.join(format_row(entry, table['columns'].split(' | '))
+                       for entry in ENTRY.finditer(section))
+        return table['head'] + resolve_links(rows, document)
 
     return TABLE.sub(fill, document)
 

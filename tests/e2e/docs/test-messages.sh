@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# docs/recovery.md agrees with the code: its generated tables are up to date,
-# the code uses each message, and the tests that it names exist.
+# docs/messages.md agrees with the code: its generated tables are up to date,
+# and the code uses each message.
 . "$(dirname "$0")/../lib/functions.sh"
 
 table=replicator/format/reason-table.h
-document=docs/recovery.md
+document=docs/messages.md
 
 # generate SED_SCRIPT: updates $dir/new.md from an edited copy of the table.
 generate ()
@@ -43,8 +43,3 @@ while IFS= read -r message; do
   grep -rqF "\"$message\"" replicator/net ||
     fail "no code has this message: $message"
 done < <(sed '/^<!-- From /,/^$/d' $document | grep -oP '^\| `\K[^`]+(?=` \|)')
-
-while read -r name; do
-  [ -e tests/e2e/*/"$name.sh" ] || [ -e "tests/unit/$name.c" ] ||
-    [ -e "tests/sim/stories/$name.txt" ] || fail "there is no test $name"
-done < <(grep -oP '\b(test-|check-|story \K)[a-z0-9-]+' $document)

@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# Links between the pages, the sections that messages and man pages name, and
+# the tests that docs/testing.md lists for each failure exist.
+. "$(dirname "$0")/../lib/functions.sh"
+
+cat > "$dir/wrong.md" << 'END'
+# Here
+[right](#here), [wrong](#there), [wrong](missing.md)
+END
+cat > "$dir/wrong.c" << 'END'
+"see \"No whole copy\" in docs/recovery.md", "see \"No such "
+"section\" in docs/recovery.md"
+END
+[ "$(tests/tools/references.py "$dir"/wrong.{md,c} | wc -l)" = 3 ] ||
+  fail 'references.py does not find the three wrong references'
+
+mapfile -t sources < <(find replicator nbdkit-plugin -name '*.[ch]')
+wrong=$(tests/tools/references.py README.md docs/*.md docs/man/*.pod \
+          "${sources[@]}")
+[ -z "$wrong" ] || fail "$wrong"
+
+names=$(sed -n '/^## Tests of each failure/,/^## Two/p' docs/testing.md |
+          grep -oP '\b(test-|check-|story \K)[a-z0-9-]+')
+for name in $names; do
+  compgen -G "tests/e2e/*/$name.sh" > /dev/null ||
+    [ -e "tests/unit/$name.c" ] || [ -e "tests/sim/stories/$name.txt" ] ||
+    fail "there is no test $name"
+done
