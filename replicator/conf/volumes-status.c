@@ -9,30 +9,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/clock.h"
-#include "net/socketfile.h"
 #include "base/values.h"
+#include "net/control-query.h"
 #include "volumes.h"
 
-enum {
-  ANSWER_BYTES = 65536, /* longest answer */
-  BUSY_MS = 20,         /* pause before a busy node is asked again */
-};
-
-static const char request[] = "{\"command\":\"status\"}\n";
+enum { BUSY_MS = 20 }; /* pause before a busy node is asked again */
 
 struct query {
   const struct volume *volume;
   int me; /* index of this machine in conf->nodes; -1: not listed */
   char *control;
-  int fd;     /* -1: not connected */
-  int failed; /* errno of the request; 0: no answer yet, or answered */
-  char *text;
-  size_t length;
+  struct control_query exchange;
+  int failed;    /* errno of the request; 0: no answer yet, or answered */
   json_t *entry; /* the volume's entry in the result; NULL until it is built */
 };
 
@@ -179,58 +170,30 @@ volume_json (const struct query *query, const json_t *status)
 
 /* --------------------------------------------------------------- asking */
 
-/* Sends the request.  It is so short that the buffer of the socket has room for
- * all of it.
- */
 static void
 ask (struct query *query)
 {
-  int fd = socketfile_connect (query->control);
+  json_t *request = json_pack ("{s:s}", "command", "status");
 
-  if (fd != -1 &&
-      send (fd, request, sizeof request - 1, MSG_NOSIGNAL) ==
-        (ssize_t) sizeof request - 1) {
-    query->fd = fd;
-    query->failed = 0;
-    return;
+  query->failed = 0;
+  if (!control_query_connect (&query->exchange, query->control, 0) ||
+      !control_query_send (&query->exchange, request)) {
+    query->failed = errno;
+    control_query_end (&query->exchange);
   }
-  query->failed = errno;
-  if (fd != -1)
-    close (fd);
+  json_decref (request);
 }
 
-static void
-end (struct query *query)
-{
-  if (query->fd != -1)
-    close (query->fd);
-  query->fd = -1;
-  free (query->text);
-  query->text = NULL;
-}
-
-/* Reads what has arrived.  The answer is one line. */
 static void
 receive (struct query *query)
 {
-  ssize_t got = -1;
+  json_t *status = control_query_receive (&query->exchange);
 
-  if (query->text == NULL)
-    query->text = malloc (ANSWER_BYTES);
-  if (query->text != NULL)
-    got = recv (query->fd, query->text + query->length,
-                ANSWER_BYTES - query->length, 0);
-  if (got == -1 && query->text != NULL && (errno == EAGAIN || errno == EINTR))
+  if (status == NULL && errno == EAGAIN)
     return;
-  if (got > 0) {
-    query->length += (size_t) got;
-    if (query->text[query->length - 1] != '\n' && query->length < ANSWER_BYTES)
-      return;
-    json_t *status = json_loadb (query->text, query->length, 0, NULL);
-    query->entry = volume_json (query, status);
-    json_decref (status);
-  }
-  end (query);
+  query->entry = volume_json (query, status);
+  json_decref (status);
+  control_query_end (&query->exchange);
 }
 
 /* Waits until all nodes have answered, UNTIL_MS has passed, or STOP is
@@ -254,8 +217,9 @@ ask_all (struct query *queries, struct pollfd *polled, size_t count,
         ask (&queries[i]);
       if (is_busy (&queries[i]) && wait_ms > BUSY_MS)
         wait_ms = BUSY_MS;
-      any = any || queries[i].fd != -1 || is_busy (&queries[i]);
-      polled[i] = (struct pollfd){ .fd = queries[i].fd, .events = POLLIN };
+      any = any || queries[i].exchange.fd != -1 || is_busy (&queries[i]);
+      polled[i] = (struct pollfd){ .fd = queries[i].exchange.fd,
+                                   .events = POLLIN };
     }
     polled[count] = (struct pollfd){ .fd = stop, .events = POLLIN };
     if (!any)
@@ -290,12 +254,12 @@ volumes_json (const struct volumes *volumes, int stop)
       .volume = volume,
       .me = volume->conf != NULL ? conf_this_node (volume->conf, host) : -1,
       .control = volume_control (volume->name, volume->conf),
-      .fd = -1,
+      .exchange = { .fd = -1 },
     };
   }
   ask_all (queries, polled, count, clock_ms () + VOLUMES_MS, stop);
   for (size_t i = 0; i < count; i++) {
-    end (&queries[i]);
+    control_query_end (&queries[i].exchange);
     if (queries[i].entry == NULL)
       queries[i].entry = volume_json (&queries[i], NULL);
     json_array_append_new (list, queries[i].entry);

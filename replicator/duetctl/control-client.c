@@ -9,19 +9,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "format/reasons.h"
+#include "net/control-query.h"
 #include "duetctl.h"
 
-enum {
-  ANSWER_BYTES = 1024 * 1024, /* longest answer */
-  ANSWER_S = 10,              /* how long to wait for a silent node */
-};
+enum { ANSWER_S = 10 }; /* how long to wait for a silent node */
 
 static bool silent;
 static const char *subject;
@@ -99,97 +95,12 @@ complain_connect (const char *path, int failed)
               "Is it stopped, or busy with other commands?",
               path);
     break;
+  case ENAMETOOLONG:
+    complain ("%s: the path of a socket has at most %zu bytes.", path,
+              sizeof ((struct sockaddr_un *) NULL)->sun_path - 1);
+    break;
   default: complain ("%s: %s", path, strerror (failed));
   }
-}
-
-/* Returns a file descriptor, or -1 after printing an error. */
-static int
-connect_node (const char *path)
-{
-  struct sockaddr_un address = { .sun_family = AF_UNIX };
-  struct timeval wait = { .tv_sec = ANSWER_S };
-
-  if (strlen (path) >= sizeof address.sun_path) {
-    complain ("%s: the path of a socket has at most %zu bytes.", path,
-              sizeof address.sun_path - 1);
-    return -1;
-  }
-  strcpy (address.sun_path, path);
-
-  int fd = socket (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd == -1) {
-    complain ("socket: %s", strerror (errno));
-    return -1;
-  }
-  setsockopt (fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof wait);
-  setsockopt (fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof wait);
-  if (connect (fd, (const struct sockaddr *) &address, sizeof address) == -1) {
-    complain_connect (path, errno);
-    close (fd);
-    return -1;
-  }
-  return fd;
-}
-
-/* Sends the request.  It is so short that the buffer of the socket has room for
- * all of it.
- */
-static bool
-send_request (int fd, json_t *request)
-{
-  char *line = json_dumps (request, JSON_COMPACT);
-
-  if (line == NULL)
-    return false;
-
-  struct iovec parts[] = {
-    { .iov_base = line, .iov_len = strlen (line) },
-    { .iov_base = (char[]){ '\n' }, .iov_len = 1 },
-  };
-  struct msghdr message = { .msg_iov = parts, .msg_iovlen = 2 };
-  ssize_t sent = sendmsg (fd, &message, MSG_NOSIGNAL);
-  bool whole = sent == (ssize_t) (parts[0].iov_len + 1);
-
-  free (line);
-  return whole;
-}
-
-/* Reads one line into BUFFER, without its newline.  Returns false and sets
- * errno after an error.  errno is 0 if the node has closed the connection
- * within a line.
- */
-static bool
-receive_line (int fd, char *buffer, size_t *length)
-{
-  *length = 0;
-  errno = 0;
-  while (*length < ANSWER_BYTES) {
-    ssize_t got = recv (fd, buffer + *length, ANSWER_BYTES - *length, 0);
-
-    if (got == -1 && errno == EINTR)
-      continue;
-    if (got == -1)
-      return false;
-    if (got == 0) {
-      errno = 0;
-      return false;
-    }
-    /* The socket may belong to another kind of server, such as an NBD server.
-     */
-    if (buffer[0] != '{') {
-      errno = EPROTO;
-      return false;
-    }
-    char *end = memchr (buffer + *length, '\n', (size_t) got);
-    if (end != NULL) {
-      *length = (size_t) (end - buffer);
-      return true;
-    }
-    *length += (size_t) got;
-  }
-  errno = EMSGSIZE;
-  return false;
 }
 
 static void
@@ -211,7 +122,7 @@ complain_answer (const char *path, int failed)
     complain ("%s: no answer in %d s.\n"
               "Is the node stopped, or its disk hanging?",
               path, ANSWER_S);
-  else if (failed == 0 || failed == ECONNRESET || failed == EPIPE)
+  else if (failed == ECONNRESET || failed == EPIPE)
     complain ("%s: the node hung up without an answer.\n"
               "It may be shutting down: try again, then look at its log.",
               path);
@@ -235,41 +146,25 @@ await_answer (const char *path, int fd)
 static json_t *
 exchange (const char *path, json_t *request, bool patient)
 {
-  char *buffer = malloc (ANSWER_BYTES);
+  struct control_query query = { .fd = -1 };
   json_t *answer = NULL;
-  size_t length;
-  int fd = -1;
 
-  if (buffer == NULL || request == NULL) {
+  if (request == NULL)
     complain ("out of memory");
-    goto out;
-  }
-  fd = connect_node (path);
-  if (fd == -1)
-    goto out;
-  if (!send_request (fd, request)) {
+  else if (!control_query_connect (&query, path, ANSWER_S))
+    complain_connect (path, errno);
+  else if (!control_query_send (&query, request))
     complain_answer (path, errno);
-    goto out;
-  }
-  if (patient)
-    await_answer (path, fd);
-  if (!receive_line (fd, buffer, &length)) {
-    complain_answer (path, errno);
+  else {
     if (patient)
+      await_answer (path, query.fd);
+    answer = control_query_receive (&query);
+    if (answer == NULL)
+      complain_answer (path, errno);
+    if (answer == NULL && patient)
       complain ("the result of the command is unknown: see duetctl status.");
-    goto out;
   }
-  answer = json_loadb (buffer, length, 0, NULL);
-  if (!json_is_object (answer)) {
-    complain_not_a_node (path);
-    json_decref (answer);
-    answer = NULL;
-  }
-
-out:
-  if (fd != -1)
-    close (fd);
-  free (buffer);
+  control_query_end (&query);
   json_decref (request);
   return answer;
 }

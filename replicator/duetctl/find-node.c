@@ -15,14 +15,9 @@
 #include "duetctl/volume/volumes.h"
 #include "duetctl.h"
 #include "base/suggest.h"
-
-#define RUN_FOLDER "/run/duet"
+#include "running-nodes.h"
 
 enum { NODES_MAX = 64 /* limit on the volumes listed in an error message */ };
-
-struct node {
-  char *volume, *socket;
-};
 
 static bool
 is_socket (const char *path)
@@ -51,41 +46,19 @@ socket_of (const char *volume)
   return found;
 }
 
-static size_t
-add_node (struct node *nodes, size_t count, const char *volume)
-{
-  for (size_t i = 0; i < count; i++)
-    if (strcmp (nodes[i].volume, volume) == 0)
-      return count;
-  if (count == NODES_MAX || !conf_is_volume (volume))
-    return count;
-  nodes[count].socket = socket_of (volume);
-  if (nodes[count].socket == NULL)
-    return count;
-  nodes[count].volume = strdup (volume);
-  return nodes[count].volume != NULL ? count + 1 : count;
-}
-
-/* Adds the volumes that have a folder for their sockets, then those that have a
- * configuration file.
+/* Does the name of NODE's volume lead to NODE?  It does not if control= was
+ * changed after the node had started.
  */
-static size_t
-add_all (struct node *nodes)
+static bool
+has_name (const struct running_node *node)
 {
-  DIR *running = opendir (RUN_FOLDER), *files = opendir (conf_folder ());
-  const struct dirent *entry;
-  char volume[CONF_VOLUME];
-  size_t count = 0;
+  char *path = node->volume != NULL && conf_is_volume (node->volume)
+    ? socket_of (node->volume)
+    : NULL;
+  bool same = path != NULL && strcmp (path, node->socket) == 0;
 
-  while (running != NULL && (entry = readdir (running)) != NULL)
-    count = add_node (nodes, count, entry->d_name);
-  while (files != NULL && conf_next (files, volume))
-    count = add_node (nodes, count, volume);
-  if (running != NULL)
-    closedir (running);
-  if (files != NULL)
-    closedir (files);
-  return count;
+  free (path);
+  return same;
 }
 
 bool
@@ -224,7 +197,7 @@ only_volume (void)
  * this machine, or several are.
  */
 static void
-report_volume_needed (const struct node *nodes, size_t count)
+report_volume_needed (const char *const *names, size_t count)
 {
   char *only = count == 0 ? only_volume () : NULL;
 
@@ -240,35 +213,53 @@ report_volume_needed (const struct node *nodes, size_t count)
     complain ("several volumes run here: give the name of one.");
     fprintf (stderr, "Running volumes:");
     for (size_t i = 0; i < count; i++)
-      fprintf (stderr, " %s", nodes[i].volume);
+      fprintf (stderr, " %s", names[i]);
     fprintf (stderr, "%s\n", count == NODES_MAX ? " ..." : "");
   }
   free (only);
 }
 
+static char *
+find_named_node (const char *volume, char name[CONF_VOLUME])
+{
+  char *found = conf_is_volume (volume) ? socket_of (volume) : NULL;
+
+  if (found != NULL)
+    snprintf (name, CONF_VOLUME, "%s", volume);
+  else
+    report_no_node (volume);
+  return found;
+}
+
+static char *
+find_only_node (char name[CONF_VOLUME])
+{
+  struct running_nodes nodes;
+  const char *names[NODES_MAX];
+  char error[CONF_ERROR], *found = NULL;
+  size_t count = 0;
+
+  /* If the configuration cannot be read, the default sockets are still listed.
+   */
+  running_nodes_list (&nodes, error);
+  for (size_t i = 0; i < nodes.count && count < NODES_MAX; i++)
+    if (has_name (&nodes.list[i]))
+      names[count++] = nodes.list[i].volume;
+  if (count == 1)
+    found = find_named_node (names[0], name);
+  else
+    report_volume_needed (names, count);
+  running_nodes_free (&nodes);
+  return found;
+}
+
 char *
 find_node (const char *volume, char name[CONF_VOLUME])
 {
-  struct node nodes[NODES_MAX];
-  size_t count;
-  char *found = NULL;
-
   if (!check_access ())
     return NULL;
-  count = volume != NULL ? add_node (nodes, 0, volume) : add_all (nodes);
-  if (count == 1) {
-    found = strdup (nodes[0].socket);
-    snprintf (name, CONF_VOLUME, "%s", nodes[0].volume);
-  }
-  if (found == NULL && volume != NULL)
-    report_no_node (volume);
-  else if (found == NULL)
-    report_volume_needed (nodes, count);
-  for (size_t i = 0; i < count; i++) {
-    free (nodes[i].volume);
-    free (nodes[i].socket);
-  }
-  return found;
+  return volume != NULL ? find_named_node (volume, name)
+                        : find_only_node (name);
 }
 
 char *

@@ -10,8 +10,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { TLS_KEY_MIN = 16 }; /* shortest pre-shared key, in bytes */
-
 /* The tls- options.  Either "psk" is set, or "ca", "cert" and "key".  If all
  * are NULL, the link has no TLS.
  */

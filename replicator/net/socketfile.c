@@ -9,14 +9,16 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "socketfile.h"
 
 int
-socketfile_connect (const char *path)
+socketfile_connect (const char *path, unsigned wait_s)
 {
+  const struct timeval limit = { .tv_sec = wait_s };
   struct sockaddr_un address = { .sun_family = AF_UNIX };
   int fd, failed;
 
@@ -25,9 +27,15 @@ socketfile_connect (const char *path)
     return -1;
   }
   strcpy (address.sun_path, path);
-  fd = socket (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (fd == -1 ||
-      connect (fd, (const struct sockaddr *) &address, sizeof address) == 0)
+  fd = socket (
+    AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (wait_s == 0 ? SOCK_NONBLOCK : 0), 0);
+  if (fd == -1)
+    return -1;
+  if (wait_s > 0) {
+    setsockopt (fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+    setsockopt (fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+  }
+  if (connect (fd, (const struct sockaddr *) &address, sizeof address) == 0)
     return fd;
   failed = errno;
   close (fd);
@@ -51,7 +59,7 @@ socketfile_remove_stale (const char *path, const char *option, char *error,
               option);
     return false;
   }
-  fd = socketfile_connect (path);
+  fd = socketfile_connect (path, 0);
   failed = fd == -1 && errno != EAGAIN ? errno : 0;
   if (fd != -1)
     close (fd);

@@ -16,8 +16,9 @@
 bool socketfile_remove_stale (const char *path, const char *option, char *error,
                               size_t error_size);
 
-/* Returns a non-blocking connection to the socket PATH, or -1 with errno set.
+/* Returns a connection to the socket PATH, or -1 with errno set.  Connecting,
+ * sending and receiving each block for at most WAIT_S, which may be 0.
  */
-int socketfile_connect (const char *path);
+int socketfile_connect (const char *path, unsigned wait_s);
 
 #endif /* DUET_SOCKETFILE_H */

@@ -114,19 +114,6 @@ on_pull_timeout (gnutls_transport_ptr_t opaque, unsigned ms)
 
 /* ------------------------------------------------------------- life cycle */
 
-void
-tls_context_clear (struct tls_context *context)
-{
-  if (context->certificate != NULL)
-    gnutls_certificate_free_credentials (context->certificate);
-  if (context->psk_client != NULL)
-    gnutls_psk_free_client_credentials (context->psk_client);
-  if (context->psk_server != NULL)
-    gnutls_psk_free_server_credentials (context->psk_server);
-  if (context->priority != NULL)
-    gnutls_priority_deinit (context->priority);
-}
-
 /* Sets the keys, and how the other side is verified.  Returns an error of
  * GnuTLS, or 0.
  */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * tls.h: TLS for a channel.  Only channel.c calls these functions.  The keys
- * are in a struct tls_context, which link/tls-context.c or proxy/tls-files.c
- * creates.
+ * are in a struct tls_context, which tls-keys.c fills.
  */
 #ifndef DUET_TLS_H
 #define DUET_TLS_H
@@ -43,6 +42,7 @@ struct tls_context {
   gnutls_certificate_credentials_t certificate;
   gnutls_psk_client_credentials_t psk_client; /* may be NULL on a server */
   gnutls_psk_server_credentials_t psk_server; /* may be NULL on a client */
+  struct tls_psks *psks; /* the keys that psk_server accepts on the link */
   bool verify_peer;      /* the other side must have a certificate, too */
   const char *peer_name; /* name in the other side's certificate; NULL: any */
   /* Explains why a handshake has failed, in words for the user.  If it is NULL
@@ -51,9 +51,6 @@ struct tls_context {
   const char *(*explain) (const struct tls_context *context,
                           const struct tls_failure *failure);
 };
-
-/* Frees the parts of CONTEXT that belong to GnuTLS. */
-void tls_context_clear (struct tls_context *context);
 
 /* tls_new creates the TLS state of a channel, or returns NULL if there is no
  * memory.  The functions after it implement the corresponding channel

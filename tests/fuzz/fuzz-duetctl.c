@@ -38,6 +38,7 @@ node_socket (void)
 #define socket(domain, kind, p) node_socket ()
 #define connect(fd, address, n) 0
 /* clang-format off: the macros are for what stands above */
+#include "net/socketfile.c"
 #include "duetctl/commands.c"
 #include "duetctl/control-client.c"
 #include "duetctl/status/events.c"

@@ -18,7 +18,7 @@ static size_t node_says_length;
 
 /* Returns a socket on which the node has already replied and disconnected. */
 static int
-connect_fake_node (void)
+fake_node (void)
 {
   int ends[2];
 
@@ -31,11 +31,13 @@ connect_fake_node (void)
 }
 
 /* The other end of the socket is closed, so send only pretends to succeed. */
-#define socketfile_connect(path)       connect_fake_node ()
-#define send(fd, bytes, length, flags) ((ssize_t) (length))
+#define socketfile_connect(path, wait) \
+  ((void) (path), (void) (wait), fake_node ())
+#define send(fd, bytes, length, flags) ((void) (fd), (ssize_t) (length))
 #define conf_this_node(conf, host)     ((void) (host), 0)
-/* clang-format off: this include must follow the macros */
+/* clang-format off: these includes must follow the macros */
 #include "conf/volumes-status.c"
+#include "net/control-query.c"
 /* clang-format on */
 
 int

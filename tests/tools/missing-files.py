@@ -20,7 +20,7 @@ SOURCE = re.compile(r"\w\w\.(c|h|mk|pod)$|^test-.*\.sh$|-functions\.sh$")
 IGNORED = re.compile(r"NAME|SUBJECT|TARGET|-x\.sh$|^self\.|^docs/d$"
                      r"|^bench/out|^tests/tool-"
                      r"|linux/|^drivers/|^sysexits\.h$|^config\.h$")
-# In C, only comments and strings count: "event.c" may be a member of a struct.
+# In C, only comments and strings count: in code, a dot may select a member.
 C_TOKEN = re.compile(r'(/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\n)|[^/"\n]+', re.DOTALL)
 
 

@@ -5,8 +5,6 @@
  * and both copies are in sync, so that clients see no more than a switchover.
  * "duetctl restart" also restarts a node that needs it and serves no client.
  */
-#include <fnmatch.h>
-#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,33 +13,13 @@
 #include "duetctl/commands.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
-
-#define RUN_FOLDER  "/run/duet/"
-#define SOCKET      "/control"
-#define ALL_SOCKETS RUN_FOLDER "*" SOCKET
+#include "duetctl/running-nodes.h"
 
 enum {
   POLL_MS = 100,
   /* How long to wait for a node to answer and to connect to its peer. */
   START_MS = 60000,
 };
-
-/* Returns the volume whose unit has created the socket PATH, or NULL.  The
- * caller frees the result.
- */
-static char *
-volume_of (const char *path)
-{
-  const char *name = path + strlen (RUN_FOLDER);
-  size_t length;
-
-  if (strncmp (path, RUN_FOLDER, strlen (RUN_FOLDER)) != 0)
-    return NULL;
-  length = strcspn (name, "/");
-  if (length == 0 || strcmp (name + length, SOCKET) != 0)
-    return NULL;
-  return strndup (name, length);
-}
 
 static bool
 restart_unit (const char *volume)
@@ -204,45 +182,25 @@ restart_node (struct restarts *all, const char *path, const char *volume)
   all->count++;
 }
 
-/* Restarts the nodes whose control sockets match PATTERN. */
+/* Restarts the nodes whose control sockets match PATTERN, or all nodes if
+ * PATTERN is NULL.
+ */
 static void
-restart_matching (struct restarts *all, const char *pattern)
+restart_running (struct restarts *all, const char *pattern)
 {
-  glob_t found = { .gl_pathc = 0 };
-
-  if (glob (pattern, 0, NULL, &found) != 0)
-    return;
-  for (size_t i = 0; i < found.gl_pathc; i++) {
-    char *volume = volume_of (found.gl_pathv[i]);
-
-    restart_node (all, found.gl_pathv[i], volume);
-    free (volume);
-  }
-  globfree (&found);
-}
-
-/* Restarts the nodes for which VOLUME.conf sets another path with control=. */
-static void
-restart_configured (struct restarts *all)
-{
-  struct volumes volumes;
+  struct running_nodes nodes;
   char error[CONF_ERROR];
+  bool complete = pattern != NULL ? running_nodes_match (&nodes, pattern, error)
+                                  : running_nodes_list (&nodes, error);
 
-  if (!volumes_read (&volumes, error)) {
+  for (size_t i = 0; i < nodes.count; i++)
+    if (!nodes.list[i].is_alias)
+      restart_node (all, nodes.list[i].socket, nodes.list[i].volume);
+  running_nodes_free (&nodes);
+  if (!complete) {
     complain ("%s", error);
     all->status = EXIT_REFUSED;
-    return;
   }
-  for (size_t i = 0; i < volumes.count; i++) {
-    const struct volume *volume = &volumes.list[i];
-    char *path = volume_control (volume->name, volume->conf);
-
-    if (path != NULL && access (path, F_OK) == 0 &&
-        fnmatch (ALL_SOCKETS, path, FNM_PATHNAME) != 0)
-      restart_node (all, path, volume->name);
-    free (path);
-  }
-  volumes_free (&volumes);
 }
 
 /* Restarts the node that VOLUME or -s selects.  If neither is given, restarts
@@ -261,14 +219,10 @@ restart_given (const struct command_line *line, bool always)
     restart_node (&all, path, name);
     free (path);
   }
-  else if (line->socket != NULL)
-    restart_matching (&all, line->socket);
-  else if (!check_access ())
+  else if (line->socket == NULL && !check_access ())
     return EXIT_REFUSED;
-  else {
-    restart_matching (&all, ALL_SOCKETS);
-    restart_configured (&all);
-  }
+  else
+    restart_running (&all, line->socket);
   if (all.count == 0) {
     complain ("%s: no node runs here.",
               line->socket != NULL ? line->socket : RUN_FOLDER);
