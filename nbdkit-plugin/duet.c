@@ -23,6 +23,7 @@
 #include "admin/node-http.h"
 #include "base/notice.h"
 #include "conf/parameters.h"
+#include "node-parameters.h"
 #include "base/process.h"
 #include "server-address.h"
 #include "version.h"
@@ -61,7 +62,7 @@ duet_load (void)
 static int
 duet_config (const char *key, const char *value)
 {
-  return node_parameter (&options, key, value);
+  return node_parameters_set (&options, key, value);
 }
 
 static int
@@ -140,7 +141,7 @@ is_permanent (int error)
 {
   return error == EINVAL || error == EFBIG || error == EEXIST ||
     (!options.http.expose && is_exposed (options.http.address)) ||
-    (!options.config.insecure && !tls_is_wanted (&options.config.tls) &&
+    (!options.config.insecure && !tls_context_is_wanted (&options.config.tls) &&
      (is_exposed (options.config.listen) || is_exposed (options.config.peer)));
 }
 

@@ -62,14 +62,14 @@ duetproxy_load (void)
 static int
 duetproxy_config (const char *key, const char *value)
 {
-  return proxy_parameter (&options, key, value);
+  return parameters_set_proxy (&options, key, value);
 }
 
 static int
 duetproxy_config_complete (void)
 {
   server_address_remove_old ();
-  return proxy_parameters_complete (&options);
+  return parameters_complete_proxy (&options);
 }
 
 /* Can nbdkit process several requests of a connection at a time?  nbdkit 1.32.4

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "conf/parameters.h"
+#include "node-parameters.h"
 
 /* Checks the options for etcd.  This needs libcurl, so it is kept out of the
  * option table, which is also linked into duetctl.
@@ -52,8 +53,8 @@ set (struct node_options *options, const char *name, const char *value,
 }
 
 int
-node_parameter (struct node_options *options, const char *name,
-                const char *value)
+node_parameters_set (struct node_options *options, const char *name,
+                     const char *value)
 {
   char error[OPTION_ERROR];
 
@@ -147,7 +148,7 @@ complete (struct node_options *options, char error[OPTION_ERROR])
   wrong = check_required (config);
   if (wrong == NULL)
     wrong = check_etcd_options (config);
-  if (wrong == NULL && config->insecure && tls_is_wanted (&config->tls))
+  if (wrong == NULL && config->insecure && tls_context_is_wanted (&config->tls))
     wrong = "insecure=yes and the tls- parameters exclude each other";
   if (wrong != NULL) {
     snprintf (error, OPTION_ERROR, "%s", wrong);
@@ -157,7 +158,7 @@ complete (struct node_options *options, char error[OPTION_ERROR])
     free ((char *) config->listen);
     config->listen = NULL;
   }
-  return tls_check (&config->tls, error, OPTION_ERROR) == 0
+  return tls_context_check (&config->tls, error, OPTION_ERROR) == 0
     ? check_times (&config->core, error)
     : -1;
 }

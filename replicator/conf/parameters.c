@@ -89,8 +89,8 @@ add_node (struct proxy_options *options, const char *value,
 }
 
 int
-proxy_parameter (struct proxy_options *options, const char *name,
-                 const char *value)
+parameters_set_proxy (struct proxy_options *options, const char *name,
+                      const char *value)
 {
   char error[OPTION_ERROR];
   int result = strcmp (name, "node") == 0
@@ -101,7 +101,7 @@ proxy_parameter (struct proxy_options *options, const char *name,
 }
 
 int
-proxy_parameters_complete (struct proxy_options *options)
+parameters_complete_proxy (struct proxy_options *options)
 {
   struct proxy_config *config = &options->config;
   char error[OPTION_ERROR] = "node= is missing: give the URI of each node";

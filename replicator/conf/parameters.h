@@ -1,25 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * parameters.h: the parameters of nodes and proxies, from the command line of
- * nbdkit or duetproxy.
+ * parameters.h: the parameters of a proxy, from the command line of nbdkit or
+ * duetproxy, and the errors in the parameters of proxies and nodes.
  */
 #ifndef DUET_PARAMETERS_H
 #define DUET_PARAMETERS_H
 
 #include "table.h"
 
-/* The *_parameter functions read one parameter.  Call *_parameters_complete
- * after the last one, to set the defaults and make the checks that the option
- * table (conf/table.c) cannot express.  All return 0, or report an error and
- * return -1.  The caller zeroes OPTIONS first, and frees it with options_free.
+/* Reads one parameter.  Returns 0, or reports an error and returns -1.  The
+ * caller zeroes OPTIONS first, and frees it with options_free.
  */
-int node_parameter (struct node_options *options, const char *name,
-                    const char *value);
-int node_parameters_complete (struct node_options *options);
+int parameters_set_proxy (struct proxy_options *options, const char *name,
+                          const char *value);
 
-int proxy_parameter (struct proxy_options *options, const char *name,
-                     const char *value);
-int proxy_parameters_complete (struct proxy_options *options);
+/* Call this after the last parameter.  Sets the defaults, and makes the checks
+ * that the option table (table.c) cannot express.  Returns 0, or reports an
+ * error and returns -1.
+ */
+int parameters_complete_proxy (struct proxy_options *options);
 
 /* Reports ERROR, a configuration error that a restart cannot fix.  NAME is the
  * parameter whose value is wrong.  Pass NULL if the combination of parameters

@@ -208,7 +208,8 @@ add_proxy (struct command *command, const struct volume_conf *conf,
 }
 
 struct command *
-new_command (const struct volume_conf *conf, const char *volume, bool proxy)
+server_command_new (const struct volume_conf *conf, const char *volume,
+                    bool proxy)
 {
   struct command *command = calloc (1, sizeof *command);
 
@@ -308,8 +309,8 @@ clean_keys (struct command *command, const struct volume_conf *conf)
 }
 
 void
-prepare_keys (struct command *command, const struct volume_conf *conf,
-              bool proxy)
+server_command_prepare_keys (struct command *command,
+                             const struct volume_conf *conf, bool proxy)
 {
   const struct conf_line *line = conf_find (conf, "nbd-tls-certificates");
 
@@ -335,7 +336,7 @@ print_word (FILE *out, const char *word)
 }
 
 void
-print_command (FILE *out, const struct command *command)
+server_command_print (FILE *out, const struct command *command)
 {
   for (size_t i = 0; i < command->count; i++) {
     print_word (out, command->words[i]);
@@ -345,8 +346,8 @@ print_command (FILE *out, const struct command *command)
 }
 
 void
-print_converted (FILE *out, const char *prefix, const struct volume_conf *conf,
-                 bool proxy)
+server_command_print_converted (FILE *out, const char *prefix,
+                                const struct volume_conf *conf, bool proxy)
 {
   for (size_t i = 0; i < conf->count; i++) {
     const struct conf_line *line = &conf->lines[i];
@@ -360,7 +361,7 @@ print_converted (FILE *out, const char *prefix, const struct volume_conf *conf,
 }
 
 void
-free_command (struct command *command)
+server_command_free (struct command *command)
 {
   for (size_t i = 0; i < command->count; i++)
     free (command->words[i]);

@@ -2,8 +2,8 @@
 /*
  * server-command.h: the command line of the nbdkit that VOLUME.conf describes.
  */
-#ifndef DUET_DUETCTL_SERVER_COMMAND_H
-#define DUET_DUETCTL_SERVER_COMMAND_H
+#ifndef DUET_SERVER_COMMAND_H
+#define DUET_SERVER_COMMAND_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,25 +22,26 @@ struct command {
 /* Creates the command for the node of VOLUME on this machine.  If PROXY is
  * true, creates the command for the volume's proxy instead.
  */
-struct command *new_command (const struct volume_conf *conf, const char *volume,
-                             bool proxy);
+struct command *server_command_new (const struct volume_conf *conf,
+                                    const char *volume, bool proxy);
 
 /* Checks the keys and certificates between clients and nodes.  Call this before
  * the command runs.  nbdkit does not accept key files with DOS line ends or a
  * byte order mark, so it gets a clean copy of such a file, beside the control
  * socket.
  */
-void prepare_keys (struct command *command, const struct volume_conf *conf,
-                   bool proxy);
-void free_command (struct command *command);
+void server_command_prepare_keys (struct command *command,
+                                  const struct volume_conf *conf, bool proxy);
+void server_command_free (struct command *command);
 
 /* Prints the command, escaped so that it can be pasted into a shell. */
-void print_command (FILE *out, const struct command *command);
+void server_command_print (FILE *out, const struct command *command);
 
 /* Prints each value that was converted to canonical form, such as "1s" to
  * "1000".
  */
-void print_converted (FILE *out, const char *prefix,
-                      const struct volume_conf *conf, bool proxy);
+void server_command_print_converted (FILE *out, const char *prefix,
+                                     const struct volume_conf *conf,
+                                     bool proxy);
 
-#endif /* DUET_DUETCTL_SERVER_COMMAND_H */
+#endif /* DUET_SERVER_COMMAND_H */

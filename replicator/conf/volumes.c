@@ -10,7 +10,7 @@
 #include "volumes.h"
 
 bool
-is_pair_conf (const char *name, const struct volume_conf *conf)
+volume_is_pair_conf (const char *name, const struct volume_conf *conf)
 {
   return strcmp (name, PAIR_NAME) == 0 && conf != NULL &&
     conf_find (conf, "size") == NULL && conf_find (conf, "file") == NULL;
@@ -42,7 +42,7 @@ add_volume (struct volumes *volumes, const char *volume_name)
   volume = &list[volumes->count];
   volume->name = name;
   volume->conf = conf_read (path, volume->error);
-  if (is_pair_conf (name, volume->conf))
+  if (volume_is_pair_conf (name, volume->conf))
     clear_volume (volume);
   else
     volumes->count++;

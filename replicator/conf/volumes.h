@@ -34,7 +34,7 @@ struct volumes {
 /* Is this the shared file pair.conf rather than a volume?  A real volume may
  * also be named "pair"; its file is recognized by a size= or file= line.
  */
-bool is_pair_conf (const char *name, const struct volume_conf *conf);
+bool volume_is_pair_conf (const char *name, const struct volume_conf *conf);
 
 /* Lists the volumes that have a configuration file.  On failure, returns false
  * with a message in ERROR.

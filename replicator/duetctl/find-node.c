@@ -270,7 +270,7 @@ find_future_node (const char *volume, char name[CONF_VOLUME])
   const char *wanted = volume != NULL ? volume : only;
   struct volume_conf *conf = wanted != NULL ? read_volume_conf (wanted) : NULL;
 
-  if (conf != NULL && !is_pair_conf (wanted, conf) &&
+  if (conf != NULL && !volume_is_pair_conf (wanted, conf) &&
       conf_this_node (conf, host) != -1) {
     found = volume_control (wanted, conf);
     snprintf (name, CONF_VOLUME, "%s", wanted);

@@ -289,8 +289,9 @@ add_configured (struct backup_options *options, const char *volume)
   static const char key[] = "node=";
   char error[CONF_ERROR], *path = conf_path (volume);
   struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
-  struct command *command = conf != NULL ? new_command (conf, volume, true)
-                                         : NULL;
+  struct command *command = conf != NULL
+    ? server_command_new (conf, volume, true)
+    : NULL;
 
   if (conf == NULL)
     complain ("%s", path != NULL ? error : "this is not a valid volume name");
@@ -301,7 +302,7 @@ add_configured (struct backup_options *options, const char *volume)
       if (strncmp (command->words[i], key, strlen (key)) == 0)
         add_node (options, command->words[i] + strlen (key));
   if (command != NULL)
-    free_command (command);
+    server_command_free (command);
   conf_free (conf);
   free (path);
 }

@@ -50,7 +50,7 @@ on_claimed (struct proxy_claim *claim, const char *error)
 bool
 client_take_claim (struct client *client, const struct nbd_message *message)
 {
-  const uint8_t *bytes = input_bytes (&client->input);
+  const uint8_t *bytes = buffer_input_bytes (&client->input);
 
   for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
     if (!nbd_server_informs (&client->nbd, message, bytes, names[i].name))

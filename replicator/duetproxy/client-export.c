@@ -181,7 +181,7 @@ ask_for_snapshot (struct client *client, const uint8_t *name, size_t length)
 bool
 client_await_export (struct client *client, const struct nbd_message *option)
 {
-  const uint8_t *bytes = input_bytes (&client->input), *name;
+  const uint8_t *bytes = buffer_input_bytes (&client->input), *name;
   size_t length;
 
   if (nbd_server_needs_list (&client->nbd, option))
@@ -210,7 +210,7 @@ client_export (struct client *client, const struct nbd_message *option,
   if (nbd_server_needs_list (&client->nbd, option))
     *snapshots = client->snapshot->snapshot.list;
   else if (nbd_server_needs_export (&client->nbd, option) &&
-           nbd_server_snapshot (option, input_bytes (&client->input),
+           nbd_server_snapshot (option, buffer_input_bytes (&client->input),
                                 &length) != NULL)
     return &client->snapshot->export;
   return &client->export;
@@ -225,7 +225,8 @@ client_answered (struct client *client, const struct nbd_message *option)
   const struct client_snapshot *asked = client->snapshot;
   size_t length;
   bool is_chosen = client->nbd.phase == NBD_SERVING &&
-    nbd_server_snapshot (option, input_bytes (&client->input), &length) != NULL;
+    nbd_server_snapshot (option, buffer_input_bytes (&client->input),
+                         &length) != NULL;
 
   if (asked == NULL)
     return;

@@ -110,12 +110,12 @@ reads_snapshot (const struct client *client)
 static void
 save_input (const struct client *client, struct handover *handover)
 {
-  size_t count = input_count (&client->input);
+  size_t count = buffer_input_count (&client->input);
 
   save_inflight (client, handover);
   handover_put (handover, count);
   if (count > 0)
-    handover_put_bytes (handover, input_bytes (&client->input), count);
+    handover_put_bytes (handover, buffer_input_bytes (&client->input), count);
 }
 
 /* Saves a client.  A client that reads a snapshot is saved with the mark
@@ -200,7 +200,7 @@ load_input (struct client *client, struct handover *handover)
 
   if (handover->failed || length == 0)
     return !handover->failed;
-  if (input_reserve (input, input_count (input) + length) == -1)
+  if (buffer_input_reserve (input, buffer_input_count (input) + length) == -1)
     return false;
   handover_get_bytes (handover, input->chunk->bytes + input->end, length);
   input->end += length;

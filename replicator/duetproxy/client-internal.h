@@ -139,6 +139,6 @@ void client_take_request (struct client *client,
  */
 bool client_send (struct client *client, const uint8_t *bytes, size_t length);
 /* Frees a task whose answer was sent, or is not needed any more. */
-void task_free (struct task *task);
+void client_free_task (struct task *task);
 
 #endif /* DUET_CLIENT_INTERNAL_H */

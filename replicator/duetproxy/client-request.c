@@ -60,12 +60,12 @@ task_new (struct client *client, const struct nbd_message *message)
 }
 
 void
-task_free (struct task *task)
+client_free_task (struct task *task)
 {
   struct client *client = task->client;
 
-  chunk_unref (task->payload);
-  chunk_unref (task->request.chunk);
+  buffer_chunk_unref (task->payload);
+  buffer_chunk_unref (task->request.chunk);
   free (task->extents.list);
   if (task->head != task->room)
     free (task->head);
@@ -89,10 +89,10 @@ queue_answer (struct task *task)
   struct client *client = task->client;
 
   TAILQ_REMOVE (&client->inflight, task, inflight);
-  chunk_unref (task->payload);
+  buffer_chunk_unref (task->payload);
   task->payload = NULL;
   if (client->stage == CLIENT_DISCONNECTED)
-    task_free (task);
+    client_free_task (task);
   else
     STAILQ_INSERT_TAIL (&client->answers, task, next);
   client_schedule (client);
@@ -249,8 +249,8 @@ client_take_request (struct client *client, const struct nbd_message *message)
     return;
   }
   if (message->command == NBD_CMD_WRITE) {
-    task->payload = chunk_ref (client->input.chunk);
-    task->data = input_bytes (&client->input) + message->header;
+    task->payload = buffer_chunk_ref (client->input.chunk);
+    task->data = buffer_input_bytes (&client->input) + message->header;
   }
   fill_call (client, task);
   task->request.done = on_done;

@@ -74,10 +74,10 @@ client_close (struct client *client)
   client->stage = CLIENT_DISCONNECTED;
   client_cancel_export (client, waits);
   channel_close (&client->channel);
-  input_free (&client->input);
+  buffer_input_free (&client->input);
   while ((task = STAILQ_FIRST (&client->answers)) != NULL) {
     STAILQ_REMOVE_HEAD (&client->answers, next);
-    task_free (task);
+    client_free_task (task);
   }
   /* clients_flush frees the client when its last task has ended. */
   client_schedule (client);
@@ -109,11 +109,12 @@ unshare (struct client *client)
     if (request->chunk == NULL || task->body_length > SHARED_MAX ||
         request->chunk->size <= SHARED_MAX)
       continue;
-    chunk = chunk_new (proxy_pool (client->clients->proxy), task->body_length);
+    chunk = buffer_chunk_new (proxy_pool (client->clients->proxy),
+                              task->body_length);
     if (chunk == NULL)
       return;
     memcpy (chunk->bytes, task->body, task->body_length);
-    chunk_unref (request->chunk);
+    buffer_chunk_unref (request->chunk);
     request->chunk = chunk;
     task->body = chunk->bytes;
   }
@@ -155,7 +156,7 @@ advance (struct client *client, size_t count)
          client->written >= task->head_length + task->body_length) {
     client->written -= task->head_length + task->body_length;
     STAILQ_REMOVE_HEAD (&client->answers, next);
-    task_free (task);
+    client_free_task (task);
   }
 }
 
@@ -211,7 +212,7 @@ take_option (struct client *client, const struct nbd_message *message)
 {
   static uint8_t bytes[NBD_ANSWER_MAX];
   struct nbd_query query = { .message = message,
-                             .bytes = input_bytes (&client->input) };
+                             .bytes = buffer_input_bytes (&client->input) };
   enum nbd_next next;
   size_t length;
 
@@ -239,8 +240,8 @@ client_take_messages (struct client *client)
   if (client->clients->paused)
     return;
   while (client->stage == CLIENT_READS && input->chunk != NULL) {
-    parsed = nbd_server_parse (&client->nbd, input_bytes (input),
-                               input_count (input), &message);
+    parsed = nbd_server_parse (&client->nbd, buffer_input_bytes (input),
+                               buffer_input_count (input), &message);
     client->need = message.size;
     if (parsed == NBD_BROKEN) {
       notice_error (
@@ -306,11 +307,11 @@ receive (struct client *client)
   ssize_t count;
 
   do {
-    if (input_reserve (input, client->need) == -1) {
+    if (buffer_input_reserve (input, client->need) == -1) {
       client_close (client);
       return;
     }
-    room = input_space (input);
+    room = buffer_input_space (input);
     count = channel_receive (&client->channel, input->chunk->bytes + input->end,
                              room, &why);
     if (count == 0)
@@ -356,7 +357,7 @@ secure (struct client *client)
   client->need = 1;
   /* Requests may have arrived with the end of the handshake. */
   receive (client);
-  input_trim (&client->input);
+  buffer_input_trim (&client->input);
 }
 
 static void
@@ -378,7 +379,7 @@ on_ready (struct proxy_source *source, uint32_t events)
   if (client->stage == CLIENT_READS && (client->events & EPOLLIN) &&
       (events & (EPOLLIN | EPOLLRDHUP | EPOLLHUP | EPOLLERR))) {
     receive (client);
-    input_trim (&client->input);
+    buffer_input_trim (&client->input);
   }
   else if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
     client_close (client);
@@ -507,7 +508,7 @@ clients_flush (struct clients *clients)
     }
     if (client->stage == CLIENT_STARTS_TLS && client->tasks == 0 &&
         client->channel.tls == NULL) {
-      if (input_count (&client->input) > 0)
+      if (buffer_input_count (&client->input) > 0)
         /* The client has sent data before TLS has begun. */
         client_close (client);
       else

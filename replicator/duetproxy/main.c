@@ -176,7 +176,7 @@ read_parameters (char **words)
       return -1;
     }
     *equals = '\0';
-    result = proxy_parameter (&options, *words, equals + 1);
+    result = parameters_set_proxy (&options, *words, equals + 1);
     *equals = '=';
     if (result == -1)
       return -1;
@@ -185,7 +185,7 @@ read_parameters (char **words)
     notice_error ("--exit-with-parent needs -f");
     return -1;
   }
-  return proxy_parameters_complete (&options);
+  return parameters_complete_proxy (&options);
 }
 
 /* ------------------------------------------------------------------- start */

@@ -41,14 +41,14 @@ read_command (const char *path, char error[CONF_ERROR])
   end = strrchr (volume, '.');
   if (end != NULL)
     *end = '\0';
-  /* The sockets are open already.  LISTEN_FDS makes new_command omit -U. */
+  /* The sockets are open already.  With LISTEN_FDS, the command has no -U. */
   setenv ("LISTEN_FDS", "0", 1);
-  command = new_command (conf, volume, true);
+  command = server_command_new (conf, volume, true);
   unsetenv ("LISTEN_FDS");
-  prepare_keys (command, conf, true);
+  server_command_prepare_keys (command, conf, true);
   if (command->error != NULL) {
     snprintf (error, CONF_ERROR, "%s", command->error);
-    free_command (command);
+    server_command_free (command);
     command = NULL;
   }
   free (copy);
@@ -123,5 +123,5 @@ reread_conf (char **words)
     if (checks)
       exit (EXIT_FAILURE);
   }
-  free_command (command);
+  server_command_free (command);
 }

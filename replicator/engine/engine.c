@@ -76,7 +76,7 @@ open_parts (struct engine *engine, char *error, size_t error_size)
   const uint8_t *map;
   uint64_t map_bytes;
 
-  if (tls_is_wanted (&config->tls)) {
+  if (tls_context_is_wanted (&config->tls)) {
     engine->tls = tls_context_new (&config->tls, config->peer, error,
                                    error_size);
     errno = EINVAL;

@@ -36,14 +36,15 @@ struct link_context {
 /* ------------------------------------------------------------ parameters */
 
 bool
-tls_is_wanted (const struct tls_config *config)
+tls_context_is_wanted (const struct tls_config *config)
 {
   return config->psk != NULL || config->ca != NULL || config->cert != NULL ||
     config->key != NULL;
 }
 
 int
-tls_check (const struct tls_config *config, char *error, size_t error_size)
+tls_context_check (const struct tls_config *config, char *error,
+                   size_t error_size)
 {
   bool x509 = config->ca != NULL || config->cert != NULL || config->key != NULL;
   const char *missing = config->ca == NULL ? "tls-ca"

@@ -27,8 +27,9 @@ struct tls_config {
 /* Checks that these options are complete and may be used together.  Returns -1
  * with a message if not.
  */
-int tls_check (const struct tls_config *config, char *error, size_t error_size);
-bool tls_is_wanted (const struct tls_config *config);
+int tls_context_check (const struct tls_config *config, char *error,
+                       size_t error_size);
+bool tls_context_is_wanted (const struct tls_config *config);
 
 /* Creates a TLS context from the files named in CONFIG.  PEER is HOST:PORT.  On
  * failure, returns NULL with a message in ERROR.

@@ -9,15 +9,15 @@
 
 #include "buffer.h"
 
-/* If a receive buffer's chunk has less free space than this, input_reserve
- * moves the unprocessed bytes to a new chunk.  Exception: if there are at least
- * ROOM_MIN unprocessed bytes, and the rest of their message fits into the
- * current chunk, they are not moved.
+/* If a receive buffer's chunk has less free space than this,
+ * buffer_input_reserve moves the unprocessed bytes to a new chunk.  Exception:
+ * if there are at least ROOM_MIN unprocessed bytes, and the rest of their
+ * message fits into the current chunk, they are not moved.
  */
 enum { ROOM_MIN = 16 << 10 };
 
 struct chunk *
-chunk_new (struct pool *pool, size_t size)
+buffer_chunk_new (struct pool *pool, size_t size)
 {
   struct chunk *chunk = pool->spare;
 
@@ -37,14 +37,14 @@ chunk_new (struct pool *pool, size_t size)
 }
 
 struct chunk *
-chunk_ref (struct chunk *chunk)
+buffer_chunk_ref (struct chunk *chunk)
 {
   chunk->refs++;
   return chunk;
 }
 
 void
-chunk_unref (struct chunk *chunk)
+buffer_chunk_unref (struct chunk *chunk)
 {
   struct pool *pool;
 
@@ -65,7 +65,7 @@ chunk_unref (struct chunk *chunk)
 }
 
 void
-pool_empty (struct pool *pool)
+buffer_pool_empty (struct pool *pool)
 {
   while (pool->spare != NULL) {
     struct chunk *chunk = pool->spare;
@@ -77,7 +77,7 @@ pool_empty (struct pool *pool)
 }
 
 void
-pool_trim (struct pool *pool)
+buffer_pool_trim (struct pool *pool)
 {
   if (pool->needs_trim && !pool->freed)
     malloc_trim (0);
@@ -86,7 +86,7 @@ pool_trim (struct pool *pool)
 }
 
 int
-input_reserve (struct input *input, size_t need)
+buffer_input_reserve (struct input *input, size_t need)
 {
   size_t count = input->end - input->begin;
   struct chunk *chunk = input->chunk, *next;
@@ -98,28 +98,29 @@ input_reserve (struct input *input, size_t need)
         (count >= ROOM_MIN || chunk->size - input->end >= ROOM_MIN))
       return 0;
   }
-  next = chunk_new (input->pool, need > BUFFER_CHUNK ? need : BUFFER_CHUNK);
+  next = buffer_chunk_new (input->pool,
+                           need > BUFFER_CHUNK ? need : BUFFER_CHUNK);
   if (next == NULL)
     return -1;
   if (count > 0)
     memcpy (next->bytes, chunk->bytes + input->begin, count);
-  chunk_unref (chunk);
+  buffer_chunk_unref (chunk);
   *input = (struct input){ input->pool, next, 0, count };
   return 0;
 }
 
 void
-input_free (struct input *input)
+buffer_input_free (struct input *input)
 {
-  chunk_unref (input->chunk);
+  buffer_chunk_unref (input->chunk);
   input->chunk = NULL;
   input->begin = input->end = 0;
 }
 
 void
-input_trim (struct input *input)
+buffer_input_trim (struct input *input)
 {
   if (input->chunk != NULL && input->chunk->refs == 1 &&
       input->begin == input->end)
-    input_free (input);
+    buffer_input_free (input);
 }

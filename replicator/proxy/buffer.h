@@ -26,7 +26,7 @@ enum {
 struct pool {
   struct chunk *spare;
   unsigned count;
-  bool freed;      /* chunks were freed since pool_trim */
+  bool freed;      /* chunks were freed since buffer_pool_trim */
   bool needs_trim; /* malloc may still have the memory of freed chunks */
 };
 
@@ -41,15 +41,15 @@ struct chunk {
 /* Creates a chunk of SIZE bytes with one reference.  Returns NULL if there is
  * no memory.
  */
-struct chunk *chunk_new (struct pool *pool, size_t size);
-struct chunk *chunk_ref (struct chunk *chunk);
-void chunk_unref (struct chunk *chunk); /* Does nothing for NULL. */
-void pool_empty (struct pool *pool);
+struct chunk *buffer_chunk_new (struct pool *pool, size_t size);
+struct chunk *buffer_chunk_ref (struct chunk *chunk);
+void buffer_chunk_unref (struct chunk *chunk); /* Does nothing for NULL. */
+void buffer_pool_empty (struct pool *pool);
 /* Releases freed memory to the system; call this every few seconds.  The
  * release is skipped if a chunk was freed since the previous call, because
  * under heavy load the memory would soon be needed again.
  */
-void pool_trim (struct pool *pool);
+void buffer_pool_trim (struct pool *pool);
 
 /* The receive buffer of a connection.  The bytes of the chunk from "begin" to
  * "end" are not processed yet.
@@ -61,13 +61,13 @@ struct input {
 };
 
 static inline const uint8_t *
-input_bytes (const struct input *input)
+buffer_input_bytes (const struct input *input)
 {
   return input->chunk->bytes + input->begin;
 }
 
 static inline size_t
-input_count (const struct input *input)
+buffer_input_count (const struct input *input)
 {
   return input->end - input->begin;
 }
@@ -75,19 +75,19 @@ input_count (const struct input *input)
 /* Makes room for a message of NEED bytes, which begins with the buffered data,
  * and for at least one more byte.  Returns -1 if there is no memory.
  */
-int input_reserve (struct input *input, size_t need);
+int buffer_input_reserve (struct input *input, size_t need);
 
 /* Returns the free space after the buffered data.  The caller receives into it,
  * and then increases input->end.
  */
 static inline size_t
-input_space (const struct input *input)
+buffer_input_space (const struct input *input)
 {
   return input->chunk->size - input->end;
 }
 
-void input_free (struct input *input);
+void buffer_input_free (struct input *input);
 /* Returns the chunk to the pool, if it has no data and no other reference. */
-void input_trim (struct input *input);
+void buffer_input_trim (struct input *input);
 
 #endif /* DUET_BUFFER_H */

@@ -103,7 +103,7 @@ forget_sendings (struct conn *conn)
     TAILQ_REMOVE (&conn->sendings, sending, next);
     conn->proxy->sendings[sending->cookie & INDEX_MASK] = NULL;
     sending->conn = NULL;
-    chunk_unref (sending->chunk);
+    buffer_chunk_unref (sending->chunk);
     sending->chunk = NULL;
   }
 }
@@ -122,7 +122,7 @@ conn_close (struct conn *conn)
   forget_sendings (conn);
   conn->unwritten = NULL;
   conn->load = 0;
-  input_free (&conn->input);
+  buffer_input_free (&conn->input);
   STAILQ_INSERT_TAIL (&conn->proxy->closed, conn, closed);
 }
 
@@ -184,7 +184,7 @@ finish (struct conn *conn, struct sending *sending)
   conn->proxy->sendings[sending->cookie & INDEX_MASK] = NULL;
   sending->conn = NULL;
   if (error != 0) {
-    chunk_unref (sending->chunk);
+    buffer_chunk_unref (sending->chunk);
     sending->chunk = NULL;
   }
   sending->answered (sending, error);
@@ -206,12 +206,12 @@ put_data (struct conn *conn, struct sending *sending, uint64_t offset,
   sending->got += length;
   if (to == NULL) {
     if (length == whole && bytes != NULL && sending->chunk == NULL) {
-      sending->chunk = chunk_ref (conn->input.chunk);
+      sending->chunk = buffer_chunk_ref (conn->input.chunk);
       sending->data = bytes;
       return 0;
     }
     if (sending->chunk == NULL)
-      sending->chunk = chunk_new (&conn->proxy->pool, whole);
+      sending->chunk = buffer_chunk_new (&conn->proxy->pool, whole);
     if (sending->chunk == NULL)
       return ENOMEM;
     sending->data = to = sending->chunk->bytes;
@@ -288,7 +288,8 @@ take_next (struct conn *conn)
   size_t length;
   int parsed, error;
 
-  parsed = nbd_client_parse (input_bytes (input), input_count (input), &reply);
+  parsed = nbd_client_parse (buffer_input_bytes (input),
+                             buffer_input_count (input), &reply);
   conn->need = NBD_CHUNK_BYTES;
   if (parsed <= 0)
     return parsed == 0 ? EAGAIN : EPROTO;
@@ -308,10 +309,10 @@ take_next (struct conn *conn)
   if (length > UPSTREAM_REPLY_MAX)
     return EPROTO;
   conn->need = reply.header + length;
-  if (input_count (input) < conn->need)
+  if (buffer_input_count (input) < conn->need)
     return EAGAIN;
   error = take_reply (conn, sending, &reply,
-                      input_bytes (input) + reply.header);
+                      buffer_input_bytes (input) + reply.header);
   if (error != 0)
     return error;
   input->begin += conn->need;
@@ -334,11 +335,11 @@ receive (struct conn *conn)
   int error;
 
   do {
-    if (input_reserve (input, conn->need) == -1) {
+    if (buffer_input_reserve (input, conn->need) == -1) {
       fail_conn (conn, ENOMEM);
       return;
     }
-    room = input_space (input);
+    room = buffer_input_space (input);
     count = channel_receive (&conn->channel, input->chunk->bytes + input->end,
                              room, &why);
     if (count == 0)
@@ -498,5 +499,5 @@ on_ready (struct proxy_source *source, uint32_t events)
     write_requests (conn);
   if (conn->channel.fd != -1 && (events & ~(uint32_t) EPOLLOUT))
     receive (conn);
-  input_trim (&conn->input);
+  buffer_input_trim (&conn->input);
 }

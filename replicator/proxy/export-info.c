@@ -35,7 +35,7 @@ on_check (struct proxy_request *request, int error)
 }
 
 void
-waits_init (struct proxy *proxy)
+export_info_init (struct proxy *proxy)
 {
   TAILQ_INIT (&proxy->waits);
   proxy->first = (struct proxy_request){
@@ -152,7 +152,7 @@ is_heartbeat_due (const struct proxy *proxy)
 }
 
 void
-waits_step (struct proxy *proxy)
+export_info_step (struct proxy *proxy)
 {
   uint64_t now_ms = proxy->now_us / 1000;
   struct proxy_wait *wait, *next;

@@ -205,7 +205,7 @@ struct proxy {
   /* Connections to free at the end of this event loop iteration. */
   struct conn_list closed;
   struct pool pool;
-  uint64_t trim_ms; /* time of the next pool_trim */
+  uint64_t trim_ms; /* time of the next buffer_pool_trim */
 
   /* The session that a node has just accepted, while route_step decides whether
    * to use it.
@@ -431,8 +431,8 @@ void request_record_generation (struct proxy *proxy);
 
 /* --------------------------------------------------------- export-info.c */
 
-void waits_init (struct proxy *proxy);
-void waits_step (struct proxy *proxy);
+void export_info_init (struct proxy *proxy);
+void export_info_step (struct proxy *proxy);
 
 /* ------------------------------------------------------ unflushed.c */
 

@@ -201,7 +201,7 @@ end_round (struct proxy *proxy)
     users_step (proxy);
     claim_step (proxy);
     requests_saved (proxy);
-    waits_step (proxy);
+    export_info_step (proxy);
     unflushed_step (proxy);
     requests_enter (proxy);
     if (proxy->may_send)
@@ -265,7 +265,7 @@ tick (struct proxy *proxy)
   session_tick (proxy);
   if (proxy->now_us / 1000 >= proxy->trim_ms) {
     proxy->trim_ms = proxy->now_us / 1000 + TRIM_MS;
-    pool_trim (&proxy->pool);
+    buffer_pool_trim (&proxy->pool);
   }
   proxy->tick_ms = 0;
 }

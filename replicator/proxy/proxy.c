@@ -397,7 +397,7 @@ proxy_new (const struct proxy_config *config, char *error, size_t error_size)
   TAILQ_INIT (&proxy->snapshots);
   init_nodes (proxy);
   init_host (proxy);
-  waits_init (proxy);
+  export_info_init (proxy);
   if (init_state (proxy, error, error_size)) {
     if (init_files (proxy) == 0)
       return proxy;
@@ -545,6 +545,6 @@ proxy_free (struct proxy *proxy)
   close_file (proxy->state_lock);
   inflight_free (proxy->table);
   unflushed_end (proxy);
-  pool_empty (&proxy->pool);
+  buffer_pool_empty (&proxy->pool);
   free (proxy);
 }

@@ -227,7 +227,8 @@ struct proxy_request {
    */
   void (*done) (struct proxy_request *request, int error);
 
-  /* The data of a read, if call.in was NULL.  Valid until chunk_unref. */
+  /* The data of a read, if call.in was NULL.  Valid until buffer_chunk_unref.
+   */
   struct chunk *chunk;
   const uint8_t *data;
 

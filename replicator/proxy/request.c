@@ -88,7 +88,7 @@ end (struct proxy_request *request, int error)
     leave_table (proxy, request);
   unflushed_discard (proxy, request);
   if (error != 0) {
-    chunk_unref (request->chunk);
+    buffer_chunk_unref (request->chunk);
     request->chunk = NULL;
   }
   request->stage = REQUEST_NEW;
@@ -362,7 +362,7 @@ allocate_read_buffer (struct proxy *proxy, struct proxy_request *request)
   if (request->call.kind != UPSTREAM_PREAD || request->call.in != NULL ||
       request->call.length <= proxy->info.payload_max_bytes)
     return true;
-  request->chunk = chunk_new (&proxy->pool, request->call.length);
+  request->chunk = buffer_chunk_new (&proxy->pool, request->call.length);
   if (request->chunk == NULL)
     return false;
   request->data = request->call.in = request->chunk->bytes;

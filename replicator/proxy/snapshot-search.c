@@ -268,7 +268,7 @@ on_end (struct proxy_task *task)
 }
 
 struct search *
-search_begin (const struct search *wanted)
+snapshot_search_begin (const struct search *wanted)
 {
   struct search *search = malloc (sizeof *search);
 
@@ -291,7 +291,7 @@ search_begin (const struct search *wanted)
 }
 
 void
-search_cancel (struct search *search)
+snapshot_search_cancel (struct search *search)
 {
   search->owner = NULL;
   proxy_kick (search->cancel);

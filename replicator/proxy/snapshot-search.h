@@ -42,8 +42,8 @@ struct search {
 /* Begins a search.  Returns NULL if memory runs out or the search thread cannot
  * be created.  Loop thread only.
  */
-struct search *search_begin (const struct search *wanted);
+struct search *snapshot_search_begin (const struct search *wanted);
 /* Cancels a search whose result is no longer needed.  Loop thread only. */
-void search_cancel (struct search *search);
+void snapshot_search_cancel (struct search *search);
 
 #endif /* DUET_SNAPSHOT_SEARCH_H */

@@ -41,7 +41,7 @@ begin_search (struct proxy_snapshot *snapshot)
 
   memcpy (wanted.name, snapshot->name, sizeof wanted.name);
   memcpy (wanted.description, snapshot->description, sizeof wanted.description);
-  snapshot->search = search_begin (&wanted);
+  snapshot->search = snapshot_search_begin (&wanted);
   snapshot->search_ms = proxy->now_us / 1000 + PROXY_RETRY_MS / 2;
 }
 
@@ -283,7 +283,7 @@ static void
 stop (struct proxy_snapshot *snapshot)
 {
   if (snapshot->search != NULL)
-    search_cancel (snapshot->search);
+    snapshot_search_cancel (snapshot->search);
   snapshot->search = NULL;
   disconnect (snapshot);
   end_requests (snapshot, ESHUTDOWN, false);

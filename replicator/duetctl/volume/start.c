@@ -27,17 +27,17 @@ static int
 start (const struct volume_conf *conf, const char *volume, bool proxy,
        bool print)
 {
-  struct command *command = new_command (conf, volume, proxy);
+  struct command *command = server_command_new (conf, volume, proxy);
   int status = EX_OK;
 
   if (!print)
-    prepare_keys (command, conf, proxy);
+    server_command_prepare_keys (command, conf, proxy);
   if (command->error != NULL)
     status = refuse_start (command->error);
   else if (print)
-    print_command (stdout, command);
+    server_command_print (stdout, command);
   else {
-    print_converted (stderr, "duet-start: ", conf, proxy);
+    server_command_print_converted (stderr, "duet-start: ", conf, proxy);
     /* With DUET_CONF, the plugin can report the line of an invalid parameter.
      */
     setenv ("DUET_CONF", conf->path, 1);
@@ -46,7 +46,7 @@ start (const struct volume_conf *conf, const char *volume, bool proxy,
              strerror (errno));
     status = EX_UNAVAILABLE;
   }
-  free_command (command);
+  server_command_free (command);
   return status;
 }
 
@@ -91,17 +91,17 @@ start_main (int count, char **words)
 static bool
 show_command (const struct volume_conf *conf, const char *volume, bool proxy)
 {
-  struct command *command = new_command (conf, volume, proxy);
+  struct command *command = server_command_new (conf, volume, proxy);
   bool good = command->error == NULL;
 
   if (!good)
     complain ("%s", command->error);
-  else if (!is_pair_conf (volume, conf)) {
+  else if (!volume_is_pair_conf (volume, conf)) {
     printf ("%s@%s would run%s:\n  ", proxy ? "duetproxy" : "duet", volume,
             proxy ? " at a client" : " here");
-    print_command (stdout, command);
+    server_command_print (stdout, command);
   }
-  free_command (command);
+  server_command_free (command);
   return good;
 }
 
@@ -130,7 +130,7 @@ check_volume (const char *volume)
     return false;
   }
   me = conf_this_node (conf, host);
-  if (is_pair_conf (volume, conf))
+  if (volume_is_pair_conf (volume, conf))
     printf ("%s: settings for new volumes\n", conf->path);
   else
     printf ("%s: volume %s\n", conf->path, volume);
@@ -141,8 +141,8 @@ check_volume (const char *volume)
     printf (
       "this machine, %s, is not a node of the volume, but may be a client\n",
       host);
-  print_converted (stdout, "", conf, false);
-  print_converted (stdout, "", conf, true);
+  server_command_print_converted (stdout, "", conf, false);
+  server_command_print_converted (stdout, "", conf, true);
   good = me == -1 || show_command (conf, volume, false);
   good = show_command (conf, volume, true) && good;
   if (exposure_of_conf (conf))
