@@ -189,16 +189,20 @@ hosts: $(if $(PVE_SRC),deps-proxmox,deps-kernel)
 
 # ---------------------------------------------------- benchmarks and docs
 
-.PHONY: bench bench-compare docs
+.PHONY: bench bench-docs bench-compare docs
 
 ## make bench          tables, plots and results.json in bench/out
-##   BENCH=full        eighteen minutes; quick: two; smoke: seconds
+##   BENCH=full        half an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
 ##   PARTS="jobs pauses figures growth counts proxies processor
-##          lines idle snapshots"
+##          lines idle snapshots drbd"
 ##   OUT=bench/out
 bench: deps-bench
 	@$(MAKE) bench-built
+
+## make bench-docs     measure, and update the figures in the documentation
+bench-docs: deps-bench
+	@$(MAKE) bench-docs-built
 
 ## make bench-compare  speed relative to another build
 ##   WITH=../old/build ROUNDS=20 PARTS="jobs lines"

@@ -20,9 +20,15 @@ $(BENCHES): $(BUILD)/bench/%: $(BUILD)/obj/bench/%.o \
 BENCH ?= full
 
 .PHONY: bench-built
-bench-built: all $(BENCHES) $(BUILD)/tests/preload-sync-delay.so
+bench-built: all $(BENCHES) $(BUILD)/tests/preload-sync-delay.so \
+    $(BUILD)/tests/tool-pause
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' OUT='$(OUT)' \
 	  PARTS='$(PARTS)' bench/run.py
+
+.PHONY: bench-docs-built
+bench-docs-built:
+	@$(MAKE) bench-built BENCH=manual
+	bench/manual.py $(or $(OUT),bench/out)
 
 .PHONY: bench-compare-built
 bench-compare-built: all $(BENCHES)

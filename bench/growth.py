@@ -116,7 +116,7 @@ def resync_by_size(bench):
 
 
 def clients(bench):
-    """4K random writes by 1 to 8 clients of depth 4."""
+    """4K random writes by more and more clients of depth 4."""
     area, tools = bench.scale.area, bench.tools
     pair = Pair(tools, 'clients', area).start()
     uris = {'duet': pair.uri('a'),
@@ -125,7 +125,7 @@ def clients(bench):
                                     'fuamode=force')}
     bench.fill(pair.uri('a'), area)
     rows = []
-    for count in range(1, 9):
+    for count in range(1, bench.scale.clients + 1):
         bench.say(f'growth: {count} clients')
         figures = {name: [] for name in uris}
         for turn in range(bench.scale.rounds):

@@ -145,7 +145,7 @@ class Contest:
 def run(bench):
     """{job: {contestant: [figures of each round]}}, and the floors."""
     contest = Contest(bench)
-    jobs = job_list()
+    jobs = {name: job_list()[name] for name in bench.scale.jobs}
     results = {name: {c: [] for c in contestants
                       if c == 'floor' or c in contest.uri}
                for name, (_, _, contestants) in jobs.items()}

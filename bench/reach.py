@@ -39,8 +39,8 @@ def to_floor(results, job, of, floor):
 
 def compare(results, job, of, to, field='per_second', to_job=None):
     jobs = results['jobs']['jobs']
-    first = jobs[job].get(of)
-    second = jobs[to_job or job].get(to)
+    first = jobs.get(job, {}).get(of)
+    second = jobs.get(to_job or job, {}).get(to)
     if not first or not second:
         return None
     return ratios([f[field] for f in first], [f[field] for f in second])

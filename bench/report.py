@@ -5,6 +5,7 @@ import json
 import os
 import statistics
 
+import drbd
 import idle
 import plot
 import proxies
@@ -241,10 +242,19 @@ def snapshots_lines(results):
         (name, f'{p99:.2f}') for name, p99 in backups['p99_ms'].items()])
 
 
+def drbd_lines(results: dict) -> list[str]:
+    if 'skipped' in results['drbd']:
+        return ['', f'DRBD: skipped: {results["drbd"]["skipped"]}']
+    return section('4K writes with fsync, in emulated machines',
+                   *drbd.table(results['drbd']))
+
+
 # ----------------------------------------------------------------- plots
 
 def draw_jobs(out, results):
     jobs = results['jobs']['jobs']
+    if len(jobs) < len(job_list()):  # the plots need every depth
+        return
     for rw in ('write', 'read'):
         names = [f'{rw}-{depth}' for depth in DEPTHS]
         plot.bars(out, f'{rw}s', f'4K random {rw}s', 'per second',
@@ -336,7 +346,8 @@ def draw_growth(out, results):
 LINES = {'jobs': jobs_lines, 'pauses': pauses_lines, 'figures': figures_lines,
          'growth': growth_lines, 'counts': counts_lines,
          'proxies': proxies_lines, 'processor': processor_lines,
-         'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines}
+         'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
+         'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """run.py: measure duet beside its contestants, and draw it.
 
-`make bench` calls it.  BENCH=full (eighteen minutes), quick (two) or smoke
+`make bench` calls it.  BENCH=full (half an hour), manual (what
+docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
-PARTS="jobs pauses figures growth counts proxies processor lines idle snapshots"
-chooses.
+PARTS="jobs pauses figures growth counts proxies processor lines idle snapshots
+drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -23,11 +24,13 @@ import tempfile
 import time
 
 import counts
+import drbd
 import figures
 import growth
 import idle
 import jobs
 import lines
+import manual
 import pauses
 import processor
 import proxies
@@ -60,6 +63,9 @@ class Scale:
     line_bytes: int    # that go over each
     line_rounds: int
     volumes: int       # that nobody uses
+    clients: int = 8   # the most that write at the same time
+    drbd_rounds: int = 0
+    jobs: tuple = tuple(jobs.job_list())
 
 
 SCALES = {
@@ -67,7 +73,7 @@ SCALES = {
                   (0, 10, 25, 50, 75, 90, 100),
                   (10 * MIB, 100 * MIB, GIB, 4 * GIB), 3,
                   (GIB, 16 * GIB, 256 * GIB, 1024 * GIB), 4, 4000,
-                  tuple(lines.LINES), 64 * MIB, 2, 100),
+                  tuple(lines.LINES), 64 * MIB, 2, 100, drbd_rounds=3),
     'quick': Scale(128 * MIB, 3, 0.15, 0.05, 5, 1, 1, (0, 50, 100),
                    (10 * MIB, 100 * MIB), 1, (GIB, 256 * GIB), 2, 1000,
                    tuple(lines.LINES), 16 * MIB, 1, 20),
@@ -75,10 +81,13 @@ SCALES = {
                    (4 * MIB,), 0.1, (64 * MIB,), 1, 50,
                    ('5',), 4 * MIB, 1, 2),
 }
+SCALES['manual'] = dataclasses.replace(
+    SCALES['full'], jobs=tuple(manual.JOBS), figure_s=3,
+    dirty=(100 * MIB, GIB), sizes=(GIB, 1024 * GIB), clients=2)
 PARTS = {'jobs': jobs, 'pauses': pauses, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,
-         'snapshots': snapshots}
+         'snapshots': snapshots, 'drbd': drbd}
 
 
 class Bench:
@@ -167,7 +176,8 @@ def main():
     build = os.path.abspath(os.environ.get('BUILD', 'build'))
     out = os.path.abspath(os.environ.get('OUT') or f'{TOP}/bench/out')
     where = os.environ.get('DIR') or build
-    parts = (os.environ.get('PARTS') or ' '.join(PARTS)).split()
+    parts = (os.environ.get('PARTS', '').split()
+             or (manual.PARTS if mode == 'manual' else PARTS))
     if mode not in SCALES or not set(parts) <= set(PARTS):
         sys.exit(__doc__)
     os.makedirs(out, exist_ok=True)

@@ -4,7 +4,7 @@
 # DRBD and duet run the same workloads in turn, on the same two machines.  In
 # the end, the two copies of each must be equal.  The test prints the
 # throughput.  The processors are emulated, so the figures reflect CPU cost, not
-# disk speed.
+# disk speed.  FIGURES names a file for the raw figures (bench/drbd.py).
 #
 #   machine 1: fio --- /dev/drbd0 ------------------- machine 2: drbd
 #                  --- /dev/nbd0 --- duetproxy
@@ -171,6 +171,7 @@ for who in $contestants; do
   in_guest "umount /mnt/$who"
 done
 
+[ -z "${FIGURES:-}" ] || cp "$dir/figures" "$FIGURES"
 contestants='drbd proxy file'
 show ext4 'ext4, fsync each 4 KiB'
 contestants='drbd node proxy file'

@@ -6,7 +6,8 @@
 
 [ -z "$SAN" ] || skip 'measures programs without sanitizers'
 mkdir "$dir/data"
-BUILD=$BUILD BENCH=smoke DIR=$dir/data OUT=$dir/out PYTHONDONTWRITEBYTECODE=1 \
+export PYTHONDONTWRITEBYTECODE=1
+BUILD=$BUILD BENCH=smoke DIR=$dir/data OUT=$dir/out \
   bench/run.py > "$dir/table" 2> "$dir/bench.log"
 
 # Each contestant has been measured as often as the mode says, each figure
@@ -53,4 +54,30 @@ for plot in "${plots[@]}"; do
   ! command -v gnuplot > /dev/null || [ -s "$dir/out/$plot.png" ] ||
     fail "no $plot.png"
 done
+
+# The results fill every block of the documentation.  DRBD takes too long for
+# this test, so its part is first missing, and then made up.
+mkdir -p "$dir/pages/docs/plots"
+for page in README.md docs/performance.md; do
+  sed '/^<!-- From bench/,/^<!-- end/{/^<!--/!d}' $page > "$dir/pages/$page"
+done
+! bench/manual.py --into "$dir/pages" "$dir/out" 2> "$dir/error" &&
+  grep -q 'drbd was skipped' "$dir/error" || fail 'a part may be left out'
+mkdir "$dir/more"
+jq '{mode, machine, drbd: {rates: ({drbd: [100], proxy: [25]} |
+  {"depth-1": ., "depth-32": ., ext4: .})}}' "$dir/out/results.json" \
+  > "$dir/more/results.json"
+for plot in "${plots[@]}"; do
+  touch "$dir/out/$plot.png" # in case there is no gnuplot
+done
+if jq -e '.jobs.jobs["write-32"].mirror' "$dir/out/results.json" > /dev/null
+then
+  bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
+  grep -qF '**0.25 times**' "$dir/pages/README.md" || fail 'no DRBD in README'
+  ! grep -A 1 '^<!-- From' "$dir"/pages/{README,docs/performance}.md |
+    grep '<!-- end' || fail 'a block is empty'
+  diff <(ls docs/plots) <(ls "$dir/pages/docs/plots")
+else
+  echo 'skip: the figures of the documentation: no qemu-storage-daemon here'
+fi
 [ -z "$(ls "$dir/data")" ] || fail 'it left files behind'

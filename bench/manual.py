@@ -1,0 +1,260 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: BSD-3-Clause
+"""Writes the results of a benchmark into README.md and docs/performance.md.
+
+Usage: manual.py [--into FOLDER] RESULTS...
+
+RESULTS is the output folder of `make bench`.  If a run was split with PARTS=,
+name all its folders.  FOLDER contains README.md and docs/.
+
+The pages have measured figures only between the lines
+"<!-- From bench/manual.py: NAME -->" and "<!-- end -->".  This program replaces
+all these blocks and the plots, so that all figures are from the same run.
+"""
+
+import argparse
+import json
+import re
+import shutil
+import statistics
+import sys
+import textwrap
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import Any
+
+import drbd
+
+# The contents of results.json: the machine, and an entry for each part.
+Results = dict[str, Any]
+
+TOP = Path(__file__).resolve().parent.parent
+PAGES = ('README.md', 'docs/performance.md')
+PARTS = ('jobs', 'pauses', 'figures', 'growth', 'idle', 'snapshots', 'drbd')
+PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
+BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
+                   r'(<!-- end -->\n)')
+WIDTH = 90
+MIB = 1 << 20
+
+# For each job of jobs.py that the page shows: its row, and its unit.
+JOBS = {
+    'write-1': ('4 KiB write, depth 1', 'IOPS'),
+    'write-32': ('4 KiB write, depth 32', 'IOPS'),
+    'write-unaligned-32': ('unaligned 4 KiB write, depth 32', 'IOPS'),
+    'seqwrite': ('128 KiB sequential write, depth 8', 'MB/s'),
+    'read-1': ('4 KiB read, depth 1', 'IOPS'),
+    'read-32': ('4 KiB read, depth 32', 'IOPS'),
+    'seqread': ('128 KiB sequential read, depth 8', 'MB/s'),
+    'cached-write-32': ('`durability=flush`: 4 KiB write, depth 32', 'IOPS'),
+    'cached-seqwrite': ('`durability=flush`: 128 KiB sequential write', 'MB/s'),
+}
+# For each column, its contestants.  A job has at most one of them.
+COLUMNS = {
+    'duet': ('proxy', 'cachedproxy'),
+    'duet without a proxy': ('duet', 'cached'),
+    "QEMU's mirror": ('mirror',),
+    'one copy': ('fua', 'file'),
+}
+PAUSES = {'primary killed': "the primary's process is killed",
+          'backup killed': "the backup's process is killed",
+          'primary stopped': 'the primary stops responding',
+          'backup stopped': 'the backup stops responding'}
+SNAPSHOT_WRITES = {
+    'first': 'first write to a piece after a snapshot',
+    'kept': 'later writes to that piece',
+    'noted': 'first write to a piece after a released snapshot'}
+
+
+class Unusable(Exception):
+    """The results cannot fill the pages; the text says what to do."""
+
+
+def number(value: float) -> str:
+    """Rounds to two digits, because two runs rarely agree on the third."""
+    rounded = float(f'{value:.2g}')
+    return f'{rounded:,.0f}' if rounded >= 10 else f'{rounded:g}'
+
+
+def table(head: list[str], rows: Iterable[Iterable[object]]) -> str:
+    def line(cells: Iterable[object]) -> str:
+        return '| ' + ' | '.join(map(str, cells)) + ' |\n'
+
+    return (line(head) + '|---' + '|---:' * (len(head) - 1) + '|\n'
+            + ''.join(map(line, rows)))
+
+
+def paragraph(text: str, bullet: bool = False) -> str:
+    return textwrap.fill(text, WIDTH, initial_indent='* ' * bullet,
+                         subsequent_indent='  ' * bullet,
+                         break_on_hyphens=False) + '\n'
+
+
+def median(rounds: Iterable[dict[str, float]], field: str) -> float:
+    return statistics.median(figures[field] for figures in rounds)
+
+
+def machine(results: Results) -> str:
+    info = results['machine']
+    count, _, model = info['processors'].partition('x ')
+    nbdkit, qemu = (info['versions'][name].split()[1]
+                    for name in ('nbdkit', 'qemu'))
+    linux = re.sub(r'[-+].*', '', info['kernel'])
+    return paragraph(
+        f'Measured on {info["date"].split()[0]}: {count} processors ({model}), '
+        f'{info["memory_bytes"] / (1 << 30):.0f} GiB of memory, '
+        f'{info["data"].split()[-1]}, Linux {linux}, nbdkit {nbdkit}, '
+        f'QEMU {qemu}.')
+
+
+def requests(results: Results) -> str:
+    def cell(job: str, names: tuple[str, ...]) -> str:
+        measured = results['jobs']['jobs'][job]
+        rounds = next((measured[n] for n in names if n in measured), None)
+        if rounds is None:
+            return ''
+        if JOBS[job][1] == 'MB/s':
+            return number(median(rounds, 'bytes_per_second') / 1e6)
+        return number(median(rounds, 'per_second'))
+
+    return table(['requests', 'unit', *COLUMNS], (
+        [*row, *(cell(job, names) for names in COLUMNS.values())]
+        for job, row in JOBS.items()))
+
+
+def pauses(results: Results) -> str:
+    return table(['failure', 'trials', 'median pause, ms', 'longest, ms'], (
+        [title, pause['count'], number(pause['median']), number(pause['max'])]
+        for kind, title in PAUSES.items()
+        if (pause := results['pauses'].get(kind))))
+
+
+def resync(results: Results) -> str:
+    return table(['missed data', 'resync, s', 'while a client writes, s',
+                  "that client's p99 latency, ms"], (
+        [f'{row["dirty"] // MIB} MiB', number(row['seconds']),
+         number(row['loaded_seconds']), number(row['p99_ms'])]
+        for row in results['growth']['dirty']))
+
+
+def snapshot_writes(results: Results) -> str:
+    def speed(state: str, depth: str) -> str:
+        rounds = results['snapshots']['writes'][state][depth]
+        ratio = statistics.median(with_['per_second'] / without['per_second']
+                                  for without, with_ in rounds)
+        return f'{ratio:.2f}'
+
+    return table(['4 KiB write rate (no snapshots = 1)', 'depth 1', 'depth 32'],
+                 ([title, speed(state, '1'), speed(state, '32')]
+                  for state, title in SNAPSHOT_WRITES.items()))
+
+
+def backups(results: Results) -> str:
+    part = results['snapshots']
+    pause = statistics.median(part['pauses_ms']['32'])
+    size = f'{part["backups"]["size"] // MIB} MiB'
+    return table(['operation', 'time'], [
+        ['longest write at depth 32 while a snapshot is created',
+         f'{number(pause)} ms'],
+        [f'full backup of {size}',
+         f'{number(part["backups"]["full"]["seconds"])} s'],
+        ['incremental backup after 1 % of the pieces have changed',
+         f'{number(part["backups"]["part"]["seconds"])} s']])
+
+
+def idle(results: Results) -> str:
+    return table(['idle process', 'memory, MiB', '% of a processor'], (
+        [title, number((used['bytes'] + used['kernel_bytes']) / MIB),
+         number(used['processor_percent'])]
+        for title, used in (('node', results['idle']['serving']),
+                            ('proxy', results['idle']['proxy']))))
+
+
+def versus_drbd(results: Results) -> str:
+    return table(*drbd.table(results['drbd']))
+
+
+def summary(results: Results) -> str:
+    writes = results['jobs']['jobs']['write-32']
+    to_mirror = (median(writes['proxy'], 'per_second')
+                 / median(writes['mirror'], 'per_second'))
+    to_drbd = drbd.relative(results['drbd'], 'depth-32', 'proxy')
+    pause = results['pauses']['primary killed']['median']
+    return paragraph(
+        f'With 32 durable 4 KiB writes in flight, duet reaches '
+        f"**{number(to_mirror)} times** the rate of QEMU's mirror, and "
+        f'**{number(to_drbd)} times** the rate of DRBD (in emulated machines).',
+        bullet=True) + paragraph(
+        f"If the primary's process is killed, the client waits "
+        f'**{number(pause)} ms**. If its machine fails, the client waits a '
+        'little longer than the timeout `dead=` (one second).', bullet=True)
+
+
+BLOCKS: dict[str, Callable[[Results], str]] = {
+    'machine': machine, 'requests': requests, 'pauses': pauses,
+    'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
+    'idle': idle, 'drbd': versus_drbd, 'summary': summary}
+
+
+def load(folders: list[Path]) -> tuple[Results, list[Path]]:
+    """Returns the results of all FOLDERS, and the files of the plots."""
+    results: Results = {}
+    plots: list[Path] = []
+    for folder in folders:
+        more = json.loads((folder / 'results.json').read_text('utf-8'))
+        if results and (machine(more), more['mode']) != (machine(results),
+                                                         results['mode']):
+            raise Unusable(f'{folder} is from another machine, day or BENCH= '
+                           f'than {folders[0]}; measure all parts together')
+        results.update(more)
+        if 'figures' in more:
+            plots = [folder / name for name in PLOTS]
+    for part in PARTS:
+        if part not in results:
+            raise Unusable(f'the part {part} was not measured; run make bench '
+                           f'BENCH=manual PARTS={part} with another OUT=')
+        if why := results[part].get('skipped'):
+            raise Unusable(f'the part {part} was skipped: {why}')
+    if 'mirror' not in results['jobs']['jobs']['write-32'] or not all(
+            plot.exists() for plot in plots):
+        raise Unusable("QEMU's mirror or the plots are missing; run make "
+                       'deps-bench, and measure again')
+    return results, plots
+
+
+def fill(page: str, results: Results) -> str:
+    def block(match: re.Match[str]) -> str:
+        if match[2] not in BLOCKS:
+            raise Unusable(f'a page names the unknown block "{match[2]}"; use '
+                           f'one of: {", ".join(BLOCKS)}')
+        return match[1] + BLOCKS[match[2]](results) + match[3]
+
+    return BLOCK.sub(block, page)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        usage=argparse.SUPPRESS, description=__doc__,
+        formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument('--into', type=Path, default=TOP)
+    parser.add_argument('results', type=Path, nargs='+')
+    args = parser.parse_args()
+    try:
+        results, plots = load(args.results)
+        if args.into == TOP and results['mode'] not in ('manual', 'full'):
+            raise Unusable(f'BENCH={results["mode"]} is too short for '
+                           'published figures; run make bench-docs')
+        pages = {name: fill((args.into / name).read_text('utf-8'), results)
+                 for name in PAGES}
+        for name, text in pages.items():
+            (args.into / name).write_text(text, 'utf-8')
+        for plot in plots:
+            shutil.copy(plot, args.into / 'docs/plots' / plot.name)
+    except Unusable as problem:
+        sys.exit(f'manual.py: {problem}')
+    except OSError as error:
+        sys.exit(f'manual.py: {error.filename}: {error.strerror}')
+
+
+if __name__ == '__main__':
+    main()
