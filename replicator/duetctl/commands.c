@@ -18,7 +18,7 @@ const struct duetctl_command duetctl_commands[] = {
     GROUP_STATE, SCOPE_NODE, "once json", run_events },
   { "wait", "STATE [VOLUME]",
     "wait until a node is in a state, or insync, or serving", GROUP_STATE,
-    SCOPE_FUTURE_NODE, "timeout", run_wait },
+    SCOPE_FUTURE_NODE, "timeout snapshots", run_wait },
 
   { "create", "VOLUME SIZE", "create a volume on both nodes of pair.conf",
     GROUP_VOLUMES, SCOPE_VOLUMES,
@@ -108,6 +108,8 @@ const struct command_option command_options[] = {
   { OPTION_TIMEOUT, "create", "timeout", "=SECONDS",
     "give up after this time, and delete the volume" },
   { OPTION_TIMEOUT, NULL, "timeout", "=SECONDS", "give up after this time" },
+  { OPTION_SNAPSHOTS, NULL, "snapshots", "",
+    "also wait until each snapshot has two copies" },
   { OPTION_TO, NULL, "to", "=WHICH", "this, peer, other, or a node's name" },
   { OPTION_END_PLAIN, NULL, "end-plain", "",
     "disconnect clients that use no proxy" },
