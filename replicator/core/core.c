@@ -4,7 +4,7 @@
  * out.
  *
  * A step first records the event.  Then each rule checks whether its conditions
- * hold now (core_advance).  Rules look at the state, not at the event.  So an
+ * hold now (apply_rules).  Rules look at the state, not at the event.  So an
  * event that comes early, late or twice does no harm.
  *
  * What holds in each state that users see (invariants.c checks it):
@@ -247,29 +247,59 @@ core_may_serve (const struct core *core)
 /* ------------------------------------------------------------ the step */
 
 static void
-core_advance (struct core *core)
+advance_pause (struct core *core)
+{
+  pause_advance (core, admin_pauses (core) && core->admin.asked);
+}
+
+/* Lets each protocol act on the new state.  If one of them drops the link, the
+ * next one already sees the state without that link.
+ */
+static void
+apply_rules (struct core *core)
+{
+  static void (*const rules[]) (struct core * core) = {
+    resize_advance, /* first, because the handshake waits for a resize */
+    handshake_advance,
+    switchover_advance,
+    disk_notify_peer,
+    reconnect_advance,
+    alone_try_solo,
+    heartbeat_advance,
+    etcd_advance,
+    alone_advance,
+    target_advance,
+    flush_advance,
+    rollback_advance,
+    holder_advance,
+    snapshot_advance,
+    discard_advance,
+    client_advance,
+    source_advance,
+    verify_advance,
+    disk_failure_advance_full,
+    disk_failure_advance_hung,
+    admin_advance,
+    advance_pause,
+  };
+
+  for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+    rules[i](core);
+    if (core->link_lost)
+      link_events_react (core);
+  }
+}
+
+static void
+advance (struct core *core)
 {
   unsigned rounds = 0;
   bool again;
 
   do {
     again = change_finish (core);
-    resize_advance (core); /* first, because the handshake waits for a resize */
-    link_advance (core);
-    etcd_advance (core);
-    alone_advance (core);
-    target_advance (core);
-    flush_advance (core);
-    rollback_advance (core);
-    holder_advance (core);
-    snapshot_advance (core);
-    discard_advance (core);
-    client_advance (core);
-    source_advance (core);
-    verify_advance (core);
-    disk_advance (core);
-    admin_advance (core);
-    pause_advance (core);
+    link_events_react (core);
+    apply_rules (core);
     again |= core->change.kind != GEN_NONE && core_record_saved (core) &&
       core_synced (core);
     rounds++;
@@ -291,13 +321,17 @@ on_stop (struct core *core)
 static void
 on_tick (struct core *core)
 {
-  link_tick (core);
+  liveness_check_answer (core);
+  switchover_tick (core);
+  liveness_tick (core);
+  reconnect_tick (core);
+  link_events_react (core);
   clear_tick (core);
   disk_save_map (core);
 }
 
 static void
-dispatch (struct core *core, const struct core_event *event)
+handle_event (struct core *core, const struct core_event *event)
 {
   switch (event->type) {
   case EV_START:
@@ -315,15 +349,15 @@ dispatch (struct core *core, const struct core_event *event)
   case EV_OPEN: on_open (core, event); break;
   case EV_CLOSE: on_close (core, event->slot); break;
   case EV_REQUEST: on_request (core, event); break;
-  case EV_LOCAL_DONE: on_local_done (core, event); break;
-  case EV_LINK_UP: on_link_up (core, event); break;
-  case EV_LINK_DOWN: on_link_down (core, event); break;
-  case EV_CONNECT_FAILED: on_connect_failed (core, event); break;
-  case EV_FRAME: on_frame (core, event); break;
+  case EV_LOCAL_DONE: store_events_on_local_done (core, event); break;
+  case EV_LINK_UP: link_events_on_up (core, event); break;
+  case EV_LINK_DOWN: link_events_on_down (core, event); break;
+  case EV_CONNECT_FAILED: link_events_on_connect_failed (core, event); break;
+  case EV_FRAME: dispatch_frame (core, event); break;
   case EV_APPLIED: on_applied (core, event); break;
-  case EV_SB_DURABLE: on_sb_durable (core, event); break;
-  case EV_MAP_DURABLE: on_map_durable (core, event); break;
-  case EV_STORE_SYNCED: on_store_synced (core, event); break;
+  case EV_SB_DURABLE: store_events_on_superblock (core, event); break;
+  case EV_MAP_DURABLE: store_events_on_map (core, event); break;
+  case EV_STORE_SYNCED: store_events_on_synced (core, event); break;
   case EV_CHUNK_DONE: on_chunk_done (core, event); break;
   case EV_CHUNK_FREE: chunk_buffer_free (core, event->slot); break;
   case EV_HANGUP: on_hangup (core, event->slot); break;
@@ -332,15 +366,30 @@ dispatch (struct core *core, const struct core_event *event)
   case EV_STORE_SHORT: core_fail (core, EIO, REASON_DATA_SHORTER); break;
   case EV_LINK_CLOSING: on_link_closing (core, event); break;
   case EV_ARBITER: on_arbiter (core, event); break;
-  case EV_STORE_FLUSHED: on_store_flushed (core, event); break;
+  case EV_STORE_FLUSHED: store_events_on_flushed (core, event); break;
   case EV_GROWN: on_grown (core, event); break;
   case EV_METADATA_FULL: on_metadata_full (core, event); break;
-  case EV_STORE_ROOM: on_store_room (core); break;
+  case EV_STORE_ROOM: store_events_on_room (core); break;
   case EV_HOLES: on_holes (core, event); break;
   case EV_SNAPSHOT: on_snapshot_made (core, event); break;
   case EV_SNAPSHOTS: on_snapshots (core, event); break;
   case EV_SNAPSHOT_MISSED: on_snapshot_missed (core, event); break;
   }
+}
+
+/* Was this process suspended?  The sign is a timer that is late by more than
+ * half of dead_ms.  That is reliable, because the timer is always set for the
+ * next heartbeat or for an operation in progress.
+ */
+static bool
+was_suspended (const struct core *core, uint64_t now_ms)
+{
+  uint64_t dead_ms = core->config.dead_ms, due_ms;
+
+  if (now_ms - core->now_ms <= dead_ms)
+    return false;
+  due_ms = core_deadline (core);
+  return now_ms > due_ms && now_ms - due_ms > dead_ms / 2;
 }
 
 const struct core_actions *
@@ -350,13 +399,15 @@ core_step (struct core *core, const struct core_event *event)
   assert (event->now_ms >= core->now_ms);
   core->out.count = 0;
   core->out.more = false;
-  disk_note_time (core, event->now_ms);
+  if (was_suspended (core, event->now_ms))
+    disk_note_awake (core, event->now_ms);
   core->now_ms = event->now_ms;
   core->wall_s = event->wall_s;
   core->random ^= event->random;
   heartbeat_note_path (core, &event->path);
-  dispatch (core, event);
-  core_advance (core);
+  handle_event (core, event);
+  link_events_react (core);
+  advance (core);
   if (!core_has_room (core))
     core->out.more = true;
   return &core->out;
@@ -366,10 +417,10 @@ uint64_t
 core_deadline (const struct core *core)
 {
   static uint64_t (*const parts[]) (const struct core *core) = {
-    link_deadline,     heartbeat_deadline, reconnect_deadline, open_deadline,
-    disk_deadline,     admin_deadline,     verify_deadline,    etcd_deadline,
-    lease_deadline,    speed_deadline,     clear_deadline,     flush_deadline,
-    snapshot_deadline, alone_deadline,
+    switchover_deadline, liveness_deadline, reconnect_deadline, open_deadline,
+    disk_deadline,       admin_deadline,    verify_deadline,    etcd_deadline,
+    lease_deadline,      speed_deadline,    clear_deadline,     flush_deadline,
+    snapshot_deadline,   alone_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;
   size_t i;

@@ -19,6 +19,11 @@
 #include "core/clients/client-requests.h"
 #include "core/clients/client-sessions.h"
 #include "core.h"
+#include "core/store-events.h"
+#include "core/pair/disk-failure.h"
+#include "core/pair/liveness.h"
+#include "core/dispatch.h"
+#include "core/link-events.h"
 #include "core/pair/data-receive.h"
 #include "core/pair/data-send.h"
 #include "core/commands/discard.h"
@@ -79,6 +84,7 @@ struct core {
   /* The peer, and whether this node may serve without it. */
   OWNED enum link_phase phase;        /* link.c */
   OWNED uint32_t link;                /* link.c; number of the link */
+  OWNED bool link_lost;               /* link.c; see link_events_react */
   OWNED struct heartbeat heartbeat;   /* heartbeat.c */
   OWNED struct reconnect reconnect;   /* reconnect.c */
   OWNED struct peer peer;             /* peering.c */

@@ -104,6 +104,7 @@ check_requests (const struct core *core)
 static void
 check_link (const struct core *core)
 {
+  assert (!core->link_lost);
   if (core->phase != LINK_DECIDED) {
     assert (core->peering.relation == REL_NONE);
     assert (core->resync.phase == SYNC_OFF);

@@ -238,7 +238,7 @@ open_linked (struct core *core, struct conn *conn)
       core_uses_etcd (core))
     return ANSWER (OPEN_YES, REASON_NONE);
   if (conn->ping == 0)
-    conn->ping = heartbeat_ping (core);
+    conn->ping = liveness_ping (core);
   return core->heartbeat.pong_token >= conn->ping
     ? ANSWER (OPEN_YES, REASON_NONE)
     : ANSWER (OPEN_WAIT, REASON_OPEN_ASKING_PEER);

@@ -355,6 +355,9 @@ on_request (struct core *core, const struct core_event *event)
   list_add (core, R_HELD, event->slot);
 }
 
+/* Records the result of a request's local I/O.  An error may drop the link.  So
+ * the caller lets the protocols react before it calls requests_continue.
+ */
 void
 on_local_done (struct core *core, const struct core_event *event)
 {
@@ -379,7 +382,12 @@ on_local_done (struct core *core, const struct core_event *event)
      * so that the copies are compared again.
      */
     link_drop_now (core, REASON_RESYNC_WRITE_FAILED);
-  maybe_finish (core, event->slot);
+}
+
+void
+requests_continue (struct core *core, uint32_t slot)
+{
+  maybe_finish (core, slot);
 }
 
 uint32_t

@@ -95,5 +95,6 @@ bool client_any_plain (const struct core *core);
 bool client_running (const struct core *core);
 void client_find_oldest (struct core *core);
 bool client_writes (const struct core *core);
+void requests_continue (struct core *core, uint32_t slot);
 
 #endif /* DUET_CORE_CLIENT_REQUESTS_H */

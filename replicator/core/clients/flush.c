@@ -310,20 +310,17 @@ advance_backup (struct core *core)
   core_emit (core, ACT_FLUSH_STORE)->version = f->target_version;
 }
 
+/* Called when the ACT_FLUSH_STORE numbered VERSION has succeeded. */
 void
-on_store_flushed (struct core *core, const struct core_event *event)
+flush_store_done (struct core *core, uint64_t version)
 {
   struct flush *f = own (core);
 
-  if (event->error != 0) {
-    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
-    return;
-  }
-  if (f->target_version == event->version) {
+  if (f->target_version == version) {
     f->target_version = 0;
     link_send (core, WIRE_FLUSHED)->frame.arg = f->begun;
   }
-  if (f->running && f->local_version == event->version) {
+  if (f->running && f->local_version == version) {
     f->local_done = true;
     maybe_flushed (core);
   }

@@ -65,7 +65,7 @@ uint64_t flush_clear_before (const struct core *core, uint64_t idle_before_ms);
 uint64_t flush_timeout_ms (const struct core *core);
 void on_flush (struct core *core, uint64_t number);
 void on_flushed (struct core *core, uint64_t number);
-void on_store_flushed (struct core *core, const struct core_event *event);
+void flush_store_done (struct core *core, uint64_t version);
 void flush_advance (struct core *core);
 uint64_t flush_deadline (const struct core *core);
 

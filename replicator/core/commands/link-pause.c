@@ -29,7 +29,6 @@
  * A pause is not stored.  A restarted node reconnects, which causes at worst an
  * early resync.
  */
-#include "admin.h"
 #include "core/internal.h"
 #include "core/pair/lease.h"
 #include "link-pause.h"
@@ -74,8 +73,10 @@ may_resign (const struct core *core)
     !core->stopping;
 }
 
+/* PAUSES is true if this node resigns because its own operator pauses the link.
+ */
 void
-pause_advance (struct core *core)
+pause_advance (struct core *core, bool pauses)
 {
   if (core->this_link.resigning == RESIGN_WANTED && may_resign (core)) {
     record_outdate (core);
@@ -84,26 +85,28 @@ pause_advance (struct core *core)
   if (core->this_link.resigning == RESIGN_SAVING && core_record_saved (core) &&
       !core->disk.failed) {
     core->this_link.resigning = RESIGN_REPORTED;
-    if (admin_pauses (core) && core->admin.asked)
+    if (pauses)
       pause_begin (core);
     link_send (core, WIRE_RESIGNED)->frame.arg = core->pause.here;
     heartbeat_await_answer (core);
   }
 }
 
-/* The backup has marked its copy as outdated, so this node goes solo. */
-void
+/* The backup has marked its copy as outdated, so this node goes solo.  Returns
+ * false if the frame violates the protocol.
+ */
+bool
 on_resigned (struct core *core, uint64_t paused)
 {
   if (core->peering.relation != REL_SYNC || !core_is_primary (core)) {
     link_error (core, REASON_BAD_RESIGNATION);
-    return;
+    return false;
   }
   alone_peer_resigned (core);
   pause_set_peer (core, paused != 0);
   lease_resigned (core);
   link_drop_now (core, REASON_PEER_RESIGNED);
-  admin_backup_resigned (core);
+  return true;
 }
 
 /* ------------------------------------------------------------ paused links */

@@ -22,9 +22,9 @@ struct pause {
 };
 
 void on_resign (struct core *core);
-void on_resigned (struct core *core, uint64_t paused);
+bool on_resigned (struct core *core, uint64_t paused);
 void pause_resign (struct core *core);
-void pause_advance (struct core *core);
+void pause_advance (struct core *core, bool pauses);
 bool pause_is_safe (const struct core *core);
 void pause_begin (struct core *core);
 void pause_end (struct core *core);

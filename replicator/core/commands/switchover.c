@@ -116,3 +116,24 @@ on_switch_deny (struct core *core, uint64_t why)
   if (core->peering.switching == SWITCH_ASKED)
     peering_switch (core, SWITCH_NONE, 0);
 }
+
+/* Ends a switchover that takes too long. */
+void
+switchover_tick (struct core *core)
+{
+  if (core->peering.switching == SWITCH_NONE ||
+      core->now_ms < core->peering.switch_deadline_ms)
+    return;
+  if (core->peering.switching == SWITCH_ASKED)
+    peering_switch (core, SWITCH_NONE, 0);
+  else
+    link_drop_now (core, REASON_SWITCH_NOT_COMPLETED);
+}
+
+uint64_t
+switchover_deadline (const struct core *core)
+{
+  return core->peering.switching != SWITCH_NONE
+    ? core->peering.switch_deadline_ms
+    : UINT64_MAX;
+}

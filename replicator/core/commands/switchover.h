@@ -21,5 +21,7 @@ void switchover_advance (struct core *core);
 void on_switch_request (struct core *core, uint64_t how);
 void on_switch_grant (struct core *core, uint64_t counted);
 void on_switch_deny (struct core *core, uint64_t why);
+void switchover_tick (struct core *core);
+uint64_t switchover_deadline (const struct core *core);
 
 #endif /* DUET_CORE_SWITCHOVER_H */

@@ -168,8 +168,8 @@ same_arbiter (const struct core *core)
     peer->grace_ms == core->config.grace_ms;
 }
 
-void
-handshake_decide (struct core *core)
+static void
+decide (struct core *core)
 {
   const struct gen_record *peer = &core->peer.hello.record;
   enum gen_verdict verdict = gen_decide (&core->record, peer);
@@ -220,7 +220,31 @@ handshake_decide (struct core *core)
   }
   /* The primary's lease begins when this ping is answered. */
   if (core_uses_etcd (core) && core->phase == LINK_DECIDED)
-    heartbeat_ping (core);
+    liveness_ping (core);
+}
+
+static void
+send_hello (struct core *core)
+{
+  struct core_action *hello;
+
+  link_fill_hello (core);
+  link_enter (core, LINK_HELLO);
+  hello = link_send (core, WIRE_HELLO_FRAME);
+  hello->frame.arg = WIRE_ABILITIES & ~core->config.disabled;
+  hello->frame.offset = core->config.version;
+  hello->frame.seq = core->record.idle;
+  hello->frame.length = discard_fencing (core);
+}
+
+void
+handshake_advance (struct core *core)
+{
+  if (core->phase == LINK_DRAINING && core_drained (core) &&
+      !resize_runs (core))
+    send_hello (core);
+  if (core->phase == LINK_HELLO && core->peering.hello_received)
+    decide (core);
 }
 
 /* Do both nodes support ABILITY? */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * heartbeat.h: detects a peer that is dead or too slow.
+ * heartbeat.h: the timers of the link.
  */
 #ifndef DUET_CORE_HEARTBEAT_H
 #define DUET_CORE_HEARTBEAT_H
@@ -28,14 +28,11 @@ void heartbeat_received (struct core *core);
 void heartbeat_progress (struct core *core);
 /* Sets the deadline for the peer's answer to dead_ms from now. */
 void heartbeat_await_answer (struct core *core);
-bool heartbeat_misses_answer (const struct core *core);
 void heartbeat_note_path (struct core *core, const struct core_path *path);
-/* Sends a ping, and returns its number. */
-uint64_t heartbeat_ping (struct core *core);
-void on_ping (struct core *core, uint64_t token);
-void on_pong (struct core *core, uint64_t token);
-void heartbeat_tick (struct core *core);
 void heartbeat_advance (struct core *core);
-uint64_t heartbeat_deadline (const struct core *core);
+uint64_t heartbeat_stalled_at (const struct core *core, uint64_t factor);
+uint64_t heartbeat_alive_ms (const struct core *core);
+uint64_t heartbeat_next_ping (struct core *core);
+void heartbeat_answered (struct core *core, uint64_t token);
 
 #endif /* DUET_CORE_HEARTBEAT_H */

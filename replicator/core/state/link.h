@@ -74,14 +74,10 @@ struct core_action *link_send (struct core *core, enum wire_type type);
 void link_drop_now (struct core *core, enum reason reason);
 /* Sends WIRE_BYE with the code WHY, and drops the link. */
 void link_bye (struct core *core, uint64_t why, enum reason reason);
-void on_link_up (struct core *core, const struct core_event *event);
-void on_link_down (struct core *core, const struct core_event *event);
-void on_connect_failed (struct core *core, const struct core_event *event);
-void on_frame (struct core *core, const struct core_event *event);
-void link_tick (struct core *core);
-void link_advance (struct core *core);
-uint64_t link_deadline (const struct core *core);
 void link_error (struct core *core, enum reason reason);
 void link_fill_hello (struct core *core);
+void link_up (struct core *core, uint32_t number);
+void link_down (struct core *core);
+void link_loss_handled (struct core *core);
 
 #endif /* DUET_CORE_LINK_H */

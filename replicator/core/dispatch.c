@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * dispatch.c: passes each frame from the peer to the protocol that handles it.
+ */
+#include "core/internal.h"
+#include "core/commands/rollback.h"
+
+static void
+on_bye (struct core *core, uint64_t why)
+{
+  enum reason reason = REASON_PEER_ENDED_LINK;
+
+  if (why < GEN_VERDICT_COUNT && why >= GEN_REFUSE_VOLUME)
+    reason = REASON_PEER_REFUSED;
+  else if (why == WIRE_BYE_STOP)
+    reason = REASON_PEER_STOPPED;
+  else if (why == WIRE_BYE_STORE) {
+    peer_failed (core);
+    reason = REASON_PEER_FAILED;
+  }
+  else if (why == WIRE_BYE_PAUSE)
+    reason = REASON_PAUSED_THERE;
+  else if (why == WIRE_BYE_AHEAD)
+    reason = REASON_RESTORED_THERE;
+  else if (why == WIRE_BYE_BEHIND && core->peering.relation == REL_SYNC &&
+           !core_is_primary (core) && core->record.data == DATA_CURRENT &&
+           core->change.kind == GEN_NONE) {
+    reason = REASON_RESTORED_HERE;
+    counter_demote (core);
+  }
+  pause_set_peer (core, why == WIRE_BYE_PAUSE);
+  lease_resigned (core);
+  link_drop_now (core, reason);
+}
+
+/* The peer's disk has failed, and the peer has recorded the failure durably.
+ * So the peer cannot serve or be promoted before a resync.
+ */
+static void
+on_peer_failed (struct core *core)
+{
+  if (core->peering.relation == REL_SYNC) {
+    alone_peer_resigned (core);
+    record_reinstate (core);
+  }
+  lease_resigned (core);
+  peer_failed (core);
+  link_drop_now (core, REASON_PEER_FAILED);
+}
+
+/* Handles the peer's request for the contents or hashes of local blocks. */
+static void
+on_blocks_wanted (struct core *core, const struct wire_frame *frame)
+{
+  bool content = frame->type == WIRE_READ_REQUEST;
+
+  if ((content || core->peering.relation != REL_TARGET) &&
+      (core->peering.relation != REL_SYNC || core_is_primary (core))) {
+    link_error (core, REASON_BAD_HASH_REQUEST);
+    return;
+  }
+  if (frame->length > (content ? BITMAPS_BLOCK : BITMAPS_CHUNK) ||
+      frame->offset + frame->length > core->record.size) {
+    link_error (core, REASON_BAD_HASH_RANGE);
+    return;
+  }
+  if (!content)
+    target_set_missing (core, frame->seq);
+  core_emit (core, ACT_HASH)->frame = *frame;
+}
+
+static void
+on_backup_resigned (struct core *core, uint64_t paused)
+{
+  if (!on_resigned (core, paused))
+    return;
+  link_events_react (core);
+  admin_backup_resigned (core);
+}
+
+static void
+on_decided_frame (struct core *core, const struct core_event *event)
+{
+  const struct wire_frame *frame = event->frame;
+
+  if (core->phase != LINK_DECIDED) {
+    link_error (core, REASON_BAD_EARLY_FRAME);
+    return;
+  }
+  switch ((enum wire_type) frame->type) {
+  case WIRE_WRITE:
+  case WIRE_ZERO: on_data (core, frame); break;
+  case WIRE_ACK: on_ack (core, frame->seq); break;
+  case WIRE_NACK:
+  case WIRE_HANDOVER: on_peer_failed (core); break;
+  case WIRE_PONG: on_pong (core, frame->arg); break;
+  case WIRE_MARKS: on_marks (core, frame, event->payload); break;
+  case WIRE_HASH_REPLY: on_hash_reply (core, frame); break;
+  case WIRE_CLEAR: on_clear (core, frame, event->payload); break;
+  case WIRE_ADOPT: on_adopt (core, event); break;
+  case WIRE_ADOPTED: on_adopted (core); break;
+  case WIRE_SWITCH_REQUEST: on_switch_request (core, frame->arg); break;
+  case WIRE_SWITCH_GRANT: on_switch_grant (core, frame->arg); break;
+  case WIRE_SWITCH_DENY: on_switch_deny (core, frame->arg); break;
+  case WIRE_SWITCH_OFFER: on_switch_offer (core, frame->arg); break;
+  case WIRE_RESIGN: on_resign (core); break;
+  case WIRE_RESIGNED: on_backup_resigned (core, frame->arg); break;
+  case WIRE_PING: on_ping (core, frame->arg); break;
+  case WIRE_RECEIVED: on_received (core, frame->seq); break;
+  case WIRE_FLUSH: on_flush (core, frame->arg); break;
+  case WIRE_FLUSHED: on_flushed (core, frame->arg); break;
+  case WIRE_COUNT: on_count (core, frame); break;
+  case WIRE_HOLES_REQUEST: on_holes_request (core, frame); break;
+  case WIRE_HOLES: on_holes_reply (core, frame, event->payload); break;
+  case WIRE_RESIZE: on_resize (core, frame->arg); break;
+  case WIRE_RESIZED: on_resized (core, frame->arg, frame->offset); break;
+  case WIRE_SNAPSHOT: on_snapshot (core, frame); break;
+  case WIRE_SNAPSHOT_DONE: on_snapshot_done (core, frame); break;
+  case WIRE_SNAPSHOTS:
+    on_peers_rollback (core, frame->arg, frame->offset);
+    break;
+  case WIRE_HOLDER_FRAME: on_holder (core, event); break;
+  case WIRE_HELD: on_held (core, frame->arg); break;
+  case WIRE_HASH_REQUEST:
+  case WIRE_READ_REQUEST: on_blocks_wanted (core, frame); break;
+  case WIRE_READ_REPLY: break; /* handled by the engine */
+  default: link_error (core, REASON_BAD_FRAME); break;
+  }
+}
+
+void
+dispatch_frame (struct core *core, const struct core_event *event)
+{
+  if (event->link != core->link || core->phase == LINK_NONE ||
+      core->phase == LINK_DROPPING)
+    return;
+  heartbeat_received (core);
+  if (event->frame->type == WIRE_HELLO_FRAME)
+    on_hello (core, event->hello, event->frame);
+  else if (event->frame->type == WIRE_BYE)
+    on_bye (core, event->frame->arg);
+  else
+    on_decided_frame (core, event);
+}

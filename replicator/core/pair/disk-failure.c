@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * disk-failure.c: reacts to a disk that has failed, hangs or is full.
+ *
+ * If an operation on this node's files takes longer than dead_ms, the status
+ * reports a slow disk.  After CORE_STALL_FACTOR times dead_ms, a primary treats
+ * its own disk as failed and hands its role over, provided that the backup is
+ * in sync.  The reason is that a hung system call can neither be cancelled nor
+ * waited for.
+ *
+ * The former primary counts as failed even if all its system calls return a
+ * moment later.  Those calls may have changed the data after the peer took over
+ * (invariants I1 and I8 in docs/architecture.md).
+ *
+ * A full disk fails a copy until there is room again.  Both disks are often
+ * full at the same time, and two failed copies cannot resync each other.  So a
+ * backup fails only for a data frame that it has not answered, and a primary
+ * fails only when all its data frames are answered.  A solo node does not fail:
+ * its clients get the error.
+ */
+#include <errno.h>
+
+#include "core/internal.h"
+
+/* Marks this copy as failed.  It serves no client until it has been resynced.
+ */
+void
+core_fail (struct core *core, int error, enum reason reason)
+{
+  if (!disk_set_failed (core, error, reason))
+    return;
+  /* Do not grant a switchover: a grant means that both copies are equal, and
+   * this one may have missed a write.
+   */
+  if (core->peering.switching == SWITCH_GRANTING)
+    peering_switch (core, SWITCH_NONE, 0);
+  record_fail (core);
+  change_abort (core);
+  /* If the peer is up to date, proxies get ESHUTDOWN, which makes them fail
+   * over to it.  All other clients get the disk's error.
+   */
+  if (core->record.both)
+    client_end (core, false, ESHUTDOWN);
+  client_end (core, true, error);
+  disk_prepare_notice (core, reason);
+}
+
+/* Does the peer wait for this node to store something? */
+static bool
+peer_waits (const struct core *core)
+{
+  return core->peering.relation == REL_TARGET ||
+    (core->peering.relation == REL_SYNC &&
+     core->target.rx_seq > core->target.reply_seq);
+}
+
+void
+disk_failure_advance_full (struct core *core)
+{
+  int leaving = disk_leaving_error (core);
+
+  if (leaving != 0 && disk_may_fail_over (core) &&
+      core->unacked.seen == core->unacked.count)
+    core_fail (core, leaving, REASON_DATA_ERROR);
+  if (core->disk.metadata_full == 0)
+    return;
+  if (peer_waits (core))
+    core_fail (core, core->disk.metadata_full, REASON_DATA_ERROR);
+  /* The peer must not wait for a report or a hello that needs the metadata. */
+  if (core->this_link.notice_pending || core->phase == LINK_DRAINING)
+    link_bye (core, WIRE_BYE_STORE, REASON_METADATA_FULL);
+}
+
+void
+disk_failure_advance_hung (struct core *core)
+{
+  if (core->requests.local > 0 && core->now_ms >= disk_late_at (core, 1))
+    client_find_oldest (core);
+  disk_update_late (core);
+  if (core->disk.late && disk_may_fail_over (core) &&
+      core->now_ms >= disk_late_at (core, CORE_STALL_FACTOR))
+    core_fail (core, EIO, REASON_DISK_HANGS);
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * disk-failure.h: a disk that has failed, hangs or is full.
+ */
+#ifndef DUET_CORE_DISK_FAILURE_H
+#define DUET_CORE_DISK_FAILURE_H
+
+#include "core.h"
+
+void core_fail (struct core *core, int error, enum reason reason);
+void disk_failure_advance_full (struct core *core);
+void disk_failure_advance_hung (struct core *core);
+
+#endif /* DUET_CORE_DISK_FAILURE_H */

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * store-events.c: passes the results of operations on this node's files to the
+ * owners of the state.  An error fails this copy (disk-failure.c).
+ */
+#include "core/internal.h"
+
+void
+store_events_on_local_done (struct core *core, const struct core_event *event)
+{
+  on_local_done (core, event);
+  link_events_react (core);
+  requests_continue (core, event->slot);
+}
+
+void
+store_events_on_synced (struct core *core, const struct core_event *event)
+{
+  if (event->error != 0)
+    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
+  else
+    disk_synced (core, event->version);
+}
+
+void
+store_events_on_flushed (struct core *core, const struct core_event *event)
+{
+  if (event->error != 0)
+    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
+  else
+    flush_store_done (core, event->version);
+}
+
+void
+store_events_on_map (struct core *core, const struct core_event *event)
+{
+  disk_map_written (core, event->error);
+  if (event->error != 0)
+    core_fail (core, event->error, REASON_METADATA_ERROR);
+}
+
+/* If the superblock cannot be written, the failure cannot be recorded either:
+ * the peer is notified now, and the link ends.
+ */
+void
+store_events_on_superblock (struct core *core, const struct core_event *event)
+{
+  disk_superblock_written (core);
+  if (event->error == 0) {
+    record_written (core, event->version);
+    return;
+  }
+  core_fail (core, event->error, REASON_METADATA_ERROR);
+  record_written (core, core->saving.version);
+  disk_cancel_notice (core);
+  link_bye (core, WIRE_BYE_STORE, REASON_METADATA_ERROR);
+}
+
+bool
+core_awaits_room (const struct core *core)
+{
+  return core->disk.failed && core->disk.only_full && !core->stopping &&
+    core->phase == LINK_NONE && core_drained (core) &&
+    core->saving.durable == core->saving.version && !resize_runs (core);
+}
+
+/* The node continues as after a restart: its copy stays failed until a resync
+ * has compared all data.
+ */
+void
+store_events_on_room (struct core *core)
+{
+  if (!core_awaits_room (core))
+    return;
+  disk_recover (core);
+  alone_reset (core);
+  resize_resume (core);
+  disk_restart_sync (core);
+  reconnect_now (core);
+}
