@@ -15,6 +15,7 @@ FOLDERS = ("bench", "docs", "include", "nbdkit-plugin", "replicator", "tests")
 NOT_TEXT = re.compile(r"\.(png|pyc)$|^tests/fuzz/corpus/|^bench/out/")
 # Variables, patterns, URLs and system headers are no names.
 NAME = re.compile(r"(?<![\w$/.*%<{}@+\\-])[\w.][\w./@-]*[\w/](?![\w*$%{<-])")
+TOP = re.compile(r"(\$PWD|\{TOP\})/")
 SOURCE = re.compile(r"\w\w\.(c|h|mk|pod)$|^test-.*\.sh$|-functions\.sh$")
 # Placeholders, results of a build, and files of other projects.
 IGNORED = re.compile(r"NAME|SUBJECT|TARGET|-x\.sh$|^self\.|^docs/d$"
@@ -37,7 +38,7 @@ def mentions(file: Path) -> Iterator[tuple[int, str]]:
     if file.suffix in (".c", ".h"):
         text = C_TOKEN.sub(lambda token: token[1] or " ", text)
     for number, line in enumerate(text.split("\n"), 1):
-        for name in NAME.findall(line):
+        for name in NAME.findall(TOP.sub(" ", line)):
             is_path = name.startswith(tuple(f"{top}/" for top in FOLDERS))
             if (is_path or SOURCE.search(name)) and not IGNORED.search(name):
                 yield number, name

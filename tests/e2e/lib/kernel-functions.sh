@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2120
 #
 # kernel-functions.sh: a virtual machine with a kernel that has nbd, under
-# software emulation.  Sourced after functions.sh by tests/test-kernel-*.sh.
+# software emulation.  Sourced after functions.sh by each test-kernel-*.sh.
 #
 #   test on the host --- second serial line ---> kernel-init.sh in the guest
 #   nodes on the host <-- 10.0.2.2, user network -- duetproxy in the guest
