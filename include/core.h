@@ -349,7 +349,9 @@ struct core_command {
   /* RESIZE, ROLLBACK: the new size in bytes.  With ROLLBACK, 0 keeps the size.
    */
   uint64_t size;
-  /* SNAPSHOT: the operation to run; never WIRE_SNAPSHOT_ASK. */
+  /* SNAPSHOT: the operation to run; never WIRE_SNAPSHOT_ASK.  RESERVE, HOLD and
+   * COMMIT create a snapshot in steps, and CANCEL ends such a creation.
+   */
   enum wire_snapshot snapshot;
   /* SNAPSHOT: id of the snapshot.  MAKE needs an unused id.  ROLLBACK with id 0
    * ends the rollback.

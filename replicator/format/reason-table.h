@@ -6,9 +6,10 @@
  * two parts joined by a colon.  reasons.h includes this file to define the
  * identifiers, and reasons.c includes it to define the texts.
  *
- * `make docs` turns each section of this file into a table of docs/recovery.md.
+ * `make docs` turns each section of this file into a table of docs/messages.md.
  * The comment above an entry is Markdown, and fills the other columns of the
- * entry's row.
+ * entry's row.  A link to "#heading" leads to messages.md if that page has the
+ * heading, and otherwise to recovery.md.
  */
 
 /* --- Cloned clients */
@@ -260,8 +261,8 @@ ADVICE (BLANK_THERE_NOT_CHOSEN,
 /* --- State syncing */
 
 /* Meaning: a resync is running. The status of the other node shows its progress
- * What to do: wait. If there is no progress, see "A resync makes no progress"
- * below this table
+ * What to do: wait. If there is no progress, see
+ * [A resync makes no progress](#a-resync-makes-no-progress)
  */
 REASON (RESYNC_TARGET, "being brought up to date by the peer")
 
@@ -1757,6 +1758,21 @@ REASON (SNAPSHOT_BLANK, "this node is blank, so there is no data to keep")
  */
 ADVICE (SNAPSHOT_WRITES_HANG, "writes in progress do not finish",
         "see the status")
+
+/* Command: snapshot create --volumes
+ * What to do: check the status of the primary, for example for a lost link or a
+ * slow disk, and try again
+ */
+ADVICE (SNAPSHOT_HOLD_ENDED,
+        "this volume could not wait until all volumes were ready",
+        "see the status, and try again")
+
+/* Command: snapshot create --volumes
+ * What to do: upgrade the other node, or run `duetctl switchover --to=this`
+ */
+ADVICE (SNAPSHOT_PEER_NO_GROUPS,
+        "the primary's version of duet has no snapshots of several volumes",
+        "upgrade the peer, or make this node the primary")
 
 /* --- Interrupted verify */
 

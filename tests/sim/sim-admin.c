@@ -53,6 +53,11 @@ hear (struct sim *sim, const struct sim_event *event)
                                .slot = node->wanted_number };
   uint64_t limit_ms = 2 * sim->dead_ms + CORE_RETRY_MS;
 
+  /* Snapshot commands wait for slow disks, and a switchover waits for them. */
+  if (sim->snapshots &&
+      (node->wanted.kind == ADMIN_SNAPSHOT ||
+       node->wanted.kind == ADMIN_SWITCH))
+    limit_ms = 8 * (CORE_STALL_FACTOR * sim->dead_ms + CORE_RETRY_MS);
   late.a = node->wanted_number;
   sim_after (sim, (limit_ms + limit_ms / 50 + SLACK_MS) * SIM_MS, late);
   node_step (sim, node, &wanted);
