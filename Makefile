@@ -195,7 +195,7 @@ hosts: $(if $(PVE_SRC),deps-proxmox,deps-kernel)
 ##   BENCH=full        half an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
 ##   PARTS="jobs pauses figures growth counts proxies processor
-##          lines idle snapshots drbd"
+##          lines idle snapshots snapshot_scale drbd"
 ##   OUT=bench/out
 bench: deps-bench
 	@$(MAKE) bench-built

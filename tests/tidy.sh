@@ -161,11 +161,14 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
     "${new_scripts[@]}" 2>&1)
 [ ${#new_python[@]} -eq 0 ] || complain_lines < <(
   flake8 --max-line-length=$columns_max "${new_python[@]}" 2>&1)
-# Imported files that are exempt are not checked.
-mapfile -t typed < <(printf '%s\n' "${new_python[@]}" | grep '^[^t]')
-[ ${#typed[@]} -eq 0 ] || complain_lines < <(
-  mypy --strict --follow-imports=skip --no-error-summary \
-    --cache-dir=/dev/null "${typed[@]}" 2>&1)
+# Imported files that are exempt are not checked.  Each pattern has its own
+# call, because modules in different folders have the same names.
+for pattern in '^(bench|docs)/' '^tests/daily/' '/missing-files'; do
+  mapfile -t typed < <(printf '%s\n' "${new_python[@]}" | grep -E "$pattern")
+  [ ${#typed[@]} -eq 0 ] || complain_lines < <(
+    mypy --strict --follow-imports=skip --no-error-summary \
+      --cache-dir=/dev/null "${typed[@]}" 2>&1)
+done
 
 # ------------------------------------------------------------ dead files
 
