@@ -138,113 +138,13 @@ core_takes_data (const struct core *core)
   return !core->disk.failed;
 }
 
-/* ---------------------------------------------------- small services */
-
-/* Returns a nonzero random number.  Each event supplies only 64 random bits,
- * which splitmix64 (Steele, Lea, Flood 2014) expands into as many numbers as
- * the step needs.
- */
-uint64_t
-core_random (struct core *core)
-{
-  uint64_t z = core->random += UINT64_C (0x9e3779b97f4a7c15);
-
-  z = (z ^ (z >> 30)) * UINT64_C (0xbf58476d1ce4e5b9);
-  z = (z ^ (z >> 27)) * UINT64_C (0x94d049bb133111eb);
-  z ^= z >> 31;
-  return z != 0 ? z : 1;
-}
-
-struct core_action *
-core_emit (struct core *core, enum core_action_type type)
-{
-  struct core_action *action;
-
-  assert (core->out.count < CORE_ACTIONS_MAX);
-  action = &core->out.list[core->out.count++];
-  *action = (struct core_action){ .type = type, .link = core->link };
-  return action;
-}
-
-/* Is there room for the actions of one more request or chunk? */
-bool
-core_has_room (const struct core *core)
-{
-  enum { MOST_PER_REQUEST = 80, END_OF_STEP = 1200 };
-
-  return core->out.count + MOST_PER_REQUEST + END_OF_STEP < CORE_ACTIONS_MAX;
-}
-
-bool
-core_record_saved (const struct core *core)
-{
-  return core->saving.durable >= core->saving.binding;
-}
-
-bool
-core_is_primary (const struct core *core)
-{
-  return core->record.primary == core->record.node;
-}
-
-/* Have all operations on the files and all generation changes finished?  The
- * node waits for that before a handshake or a change of its role.
- */
-bool
-core_drained (const struct core *core)
-{
-  unsigned i;
-
-  if (core->snapshot.local_busy || discard_awaits_snapshot (core))
-    return false;
-  if (core->requests.local > 0 || core->disk.map_writing ||
-      !core_record_saved (core) || core->change.kind != GEN_NONE ||
-      etcd_undecided (core))
-    return false;
-  for (i = 0; i < CORE_CHUNKS_MAX; i++)
-    if (core->chunks[i].state == CHUNK_READING || core->chunks[i].buffer_busy)
-      return false;
-  return true;
-}
-
-/* May requests start, and may their replies be sent?  This enforces invariants
- * I2 and I7 in docs/architecture.md.
- */
-bool
-core_may_serve (const struct core *core)
-{
-  if (core->record.data != DATA_CURRENT || core->record.outdated ||
-      core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
-      !core_record_saved (core) || !core_synced (core) ||
-      !core_is_primary (core))
-    return false;
-  if (core->saving.durable < core->saving.serving)
-    return false;
-  if (core->record.possibly_outdated || alone_searching (core) ||
-      etcd_is_ahead (core))
-    return false;
-  if (!lease_holds (core))
-    return false;
-  /* No request starts during the handshake (LINK_HELLO), or while the node
-   * waits for running requests to finish before the handshake (LINK_DRAINING).
-   * LINK_DRAINING has one exception: while etcd has not decided on a requested
-   * generation, the handshake cannot begin anyway, so requests may start.
-   */
-  if (core->phase == LINK_HELLO ||
-      (core->phase == LINK_DRAINING && !etcd_undecided (core)))
-    return false;
-  if (!core->record.both)
-    return core->peering.relation != REL_TARGET;
-  if (link_can (core, WIRE_CAN_SNAPSHOT) && !rollback_is_replicated (core))
-    return false;
-  if (!holder_is_replicated (core))
-    return false;
-  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
-    core->resync.phase != SYNC_MARKS && core->peering.peer_joined &&
-    core->peering.switching != SWITCH_GRANTED;
-}
-
 /* ------------------------------------------------------------ the step */
+
+static void
+advance_requests (struct core *core)
+{
+  client_advance (core, snapshot_holds (core));
+}
 
 static void
 advance_pause (struct core *core)
@@ -274,7 +174,8 @@ apply_rules (struct core *core)
     holder_advance,
     snapshot_advance,
     discard_advance,
-    client_advance,
+    open_advance,
+    advance_requests,
     source_advance,
     verify_advance,
     disk_failure_advance_full,
@@ -297,7 +198,7 @@ advance (struct core *core)
   bool again;
 
   do {
-    again = change_finish (core);
+    again = adoption_advance (core);
     link_events_react (core);
     apply_rules (core);
     again |= core->change.kind != GEN_NONE && core_record_saved (core) &&

@@ -26,7 +26,7 @@ on_bye (struct core *core, uint64_t why)
            !core_is_primary (core) && core->record.data == DATA_CURRENT &&
            core->change.kind == GEN_NONE) {
     reason = REASON_RESTORED_HERE;
-    counter_demote (core);
+    data_receive_demote (core);
   }
   pause_set_peer (core, why == WIRE_BYE_PAUSE);
   lease_resigned (core);
@@ -108,7 +108,10 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_PING: on_ping (core, frame->arg); break;
   case WIRE_RECEIVED: on_received (core, frame->seq); break;
   case WIRE_FLUSH: on_flush (core, frame->arg); break;
-  case WIRE_FLUSHED: on_flushed (core, frame->arg); break;
+  case WIRE_FLUSHED:
+    if (on_flushed (core, frame->arg))
+      client_flushed (core, frame->arg);
+    break;
   case WIRE_COUNT: on_count (core, frame); break;
   case WIRE_HOLES_REQUEST: on_holes_request (core, frame); break;
   case WIRE_HOLES: on_holes_reply (core, frame, event->payload); break;

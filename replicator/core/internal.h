@@ -19,6 +19,15 @@
 #include "core/clients/client-requests.h"
 #include "core/clients/client-sessions.h"
 #include "core.h"
+#include "core/state/overruled.h"
+#include "core/state/etcd-key.h"
+#include "core/state/alone.h"
+#include "core/pair/adoption.h"
+#include "core/pair/new-generation.h"
+#include "core/pair/data-ack.h"
+#include "core/state/conns.h"
+#include "core/state/role.h"
+#include "core/state/action.h"
 #include "core/store-events.h"
 #include "core/pair/disk-failure.h"
 #include "core/pair/liveness.h"
@@ -76,7 +85,7 @@ struct core {
   OWNED struct saving saving;               /* record.c */
   OWNED struct change change;               /* generation-change.c */
   OWNED struct disk disk;                   /* disk.c */
-  OWNED struct discard discard;             /* discard.c */
+  OWNED struct overruled overruled;         /* overruled.c */
   OWNED struct counters counters;           /* write-counter.c */
   OWNED uint64_t size; /* resize.c; durable size of the copies */
   struct bitmaps *bitmaps;
@@ -91,17 +100,18 @@ struct core {
   OWNED struct peering peering;       /* peering.c */
   OWNED struct switchover switchover; /* switchover.c */
   OWNED struct pause pause;           /* link-pause.c */
-  OWNED struct alone alone;           /* serve-alone.c */
+  OWNED struct alone alone;           /* alone.c */
   OWNED struct etcd etcd;             /* etcd.c */
+  OWNED struct etcd_key etcd_key;     /* etcd-key.c */
   OWNED struct lease lease;           /* lease.c */
   OWNED struct holder holder;         /* holder.c */
   struct this_link this_link;
   struct wire_hello hello; /* scratch for HELLO and ADOPT */
 
   /* Data frames. */
-  struct stream stream;
-  struct unacked unacked;
-  OWNED struct target target; /* data-receive.c */
+  OWNED struct stream stream;   /* data-send.c */
+  OWNED struct unacked unacked; /* data-send.c */
+  OWNED struct target target;   /* data-receive.c */
 
   /* Resync. */
   OWNED struct resync resync;                 /* resync-progress.c */
@@ -110,7 +120,7 @@ struct core {
   OWNED struct clearing clearing;             /* active-regions.c */
 
   /* Clients. */
-  OWNED struct conns conns;       /* client-accept.c */
+  OWNED struct conns conns;       /* conns.c */
   OWNED struct sessions sessions; /* client-sessions.c */
   OWNED struct requests requests; /* client-requests.c */
   OWNED struct flush flush;       /* flush.c */
@@ -143,12 +153,22 @@ core_add_time (uint64_t a, uint64_t b)
   return a > UINT64_MAX - b ? UINT64_MAX : a + b;
 }
 
-uint64_t core_random (struct core *core);
-struct core_action *core_emit (struct core *core, enum core_action_type type);
-bool core_has_room (const struct core *core);
-bool core_record_saved (const struct core *core);
-bool core_may_serve (const struct core *core);
-bool core_is_primary (const struct core *core);
-bool core_drained (const struct core *core);
+static inline bool
+core_is_primary (const struct core *core)
+{
+  return core->record.primary == core->record.node;
+}
+
+static inline bool
+core_uses_etcd (const struct core *core)
+{
+  return core->config.arbiter == ARBITER_ETCD;
+}
+
+static inline bool
+core_uses_flush (const struct core *core)
+{
+  return core->config.durability == DURABILITY_FLUSH;
+}
 
 #endif /* DUET_CORE_INTERNAL_H */

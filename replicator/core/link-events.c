@@ -93,7 +93,7 @@ link_events_on_up (struct core *core, const struct core_event *event)
   alone_link_up (core);
   heartbeat_start (core);
   lease_reset (core);
-  core->stream = (struct stream){ 0 };
+  data_send_link_up (core);
   target_link_up (core);
   flush_link_up (core);
   if (core->disk.failed || core->stopping)

@@ -268,7 +268,7 @@ core_view (const struct core *core, struct core_view *view)
     .queue_ms = writes_wait_for_ack (core) ? frames_oldest_ms (core) : 0,
     .verify = core->verify.view,
     .resize = core->grow.view,
-    .arbiter_reached = core->etcd.reached,
+    .arbiter_reached = core->etcd_key.reached,
     .attempt = (enum gen_kind) core->record.attempt.kind,
     .lease_left_ms = lease_left_ms (core),
     .grace_left_ms = lease_wait_ms (core),

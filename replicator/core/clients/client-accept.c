@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client-accept.c: accepts or refuses the connections of clients, and is the
- * only file that changes core->conns.  A client that connects waits until the
- * node knows the answer.  That may take a round trip to the peer, a switchover,
- * or a new solo generation.
+ * client-accept.c: accepts or refuses the connections of clients.  A client
+ * that connects waits until the node knows the answer.  That may take a round
+ * trip to the peer, a switchover, or a new solo generation.
  *
  * An accepted session belongs to the present generation and ends with it
  * (invariants I2 and I7 in docs/architecture.md).
@@ -52,12 +51,6 @@
 #include "core/commands/rollback.h"
 #include "core/pair/serve-alone.h"
 #include "core/status-view.h"
-
-static struct conns *
-own (struct core *core)
-{
-  return (struct conns *) &core->conns;
-}
 
 /* A request to take or release the volume is answered before the proxy's
  * ROUTE_OPEN_MS, so that the proxy learns whether it may still take effect.
@@ -352,6 +345,25 @@ open_try (struct core *core, struct conn *conn)
   return open_unlinked (core, conn);
 }
 
+/* With clients=one, assigns a fencing token to an accepted client.  If the
+ * client asked to take or release the exclusive right to write, does that too.
+ * Returns false if the client must wait.
+ */
+static bool
+admit (struct core *core, struct conn *conn)
+{
+  if (!holder_is_enforced (core))
+    return true;
+  if (!holder_assign_turn (core, conn))
+    return false;
+  if (conn->open.take &&
+      (!core_may_serve (core) || !requests_acquire (core, conn)))
+    return false;
+  if (conn->open.release)
+    holder_release (core, conn);
+  return holder_is_saved (core, conn);
+}
+
 /* During a rollback, only the client that restores the snapshot is accepted.  A
  * serving node refuses the others without calling open_try, which could create
  * a generation for them.
@@ -364,46 +376,12 @@ open_unless_rollback (struct core *core, struct conn *conn)
 
   if (reason == REASON_NONE || !core_may_serve (core))
     answer = open_try (core, conn);
-  if (reason == REASON_NONE && answer.verdict == OPEN_YES)
-    answer.reason = holder_admit (core, conn);
-  if (reason == REASON_NONE && answer.reason == REASON_HOLDER_SAVING)
-    answer.verdict = OPEN_WAIT;
+  if (reason == REASON_NONE && answer.verdict == OPEN_YES &&
+      !admit (core, conn))
+    return ANSWER (OPEN_WAIT, REASON_HOLDER_SAVING);
   return reason != REASON_NONE && answer.verdict == OPEN_YES
     ? ANSWER (OPEN_NO, reason)
     : answer;
-}
-
-static void
-answer_open (struct core *core, uint32_t slot, struct open_answer answer)
-{
-  struct conn *conn = &own (core)->list[slot];
-  struct core_action *action = core_emit (core, ACT_OPEN_DONE);
-
-  action->slot = slot;
-  action->reason = answer.reason;
-  action->version = conn->newest;
-  if (answer.verdict == OPEN_YES && conn->open.counts_turns)
-    action->seq = conn->turn;
-  own (core)->opening--;
-  if (answer.verdict == OPEN_YES) {
-    conn->state = CONN_OPEN;
-    if (conn->open.proxied) {
-      change_proxied (core);
-      session_served (core, &conn->open);
-    }
-    return;
-  }
-  action->error = ESHUTDOWN;
-  conn->state = CONN_FREE;
-  own (core)->used--;
-}
-
-/* Refuse the client that waits in SLOT. */
-void
-open_refuse (struct core *core, uint32_t slot, enum reason reason)
-{
-  assert (core->conns.list[slot].state == CONN_OPENING);
-  answer_open (core, slot, ANSWER (OPEN_NO, reason));
 }
 
 /* Accepts or refuses each waiting client for which a decision is now possible.
@@ -419,36 +397,31 @@ open_advance (struct core *core)
       continue;
     if (!core_has_room (core))
       return;
-    answer = open_unless_rollback (core, &own (core)->list[i]);
+    answer = open_unless_rollback (core, open_conn (core, i));
     if (answer.verdict == OPEN_WAIT &&
         core->now_ms >= core->conns.list[i].deadline_ms)
       answer.verdict = OPEN_NO;
-    if (answer.verdict != OPEN_WAIT)
-      answer_open (core, i, answer);
+    if (answer.verdict == OPEN_YES)
+      conns_accept (core, i);
+    else if (answer.verdict == OPEN_NO)
+      open_refuse (core, i, answer.reason);
   }
 }
 
 void
 on_open (struct core *core, const struct core_event *event)
 {
-  struct conn *conn = &own (core)->list[event->slot];
+  uint64_t begin_ms = alone_searching (core) ? core->alone.search_until_ms
+                                             : core->now_ms;
+  struct conn *conn = conns_add (core, event->slot, &event->open,
+                                 begin_ms + core->config.dead_ms + 1000);
   enum reason reason;
 
-  assert (event->slot < CORE_CONNS_MAX && conn->state == CONN_FREE);
-  *conn = (struct conn){
-    .state = CONN_OPENING,
-    .open = event->open,
-    .deadline_ms = (alone_searching (core) ? core->alone.search_until_ms
-                                           : core->now_ms) +
-      core->config.dead_ms + 1000,
-  };
   /* With clients=any, the proxy reports that the volume cannot be taken. */
   conn->open.fence &= core->config.clients == CLIENTS_ONE;
   if ((conn->open.take || conn->open.release) &&
       conn->deadline_ms > core->now_ms + CLAIM_ANSWER_MS)
     conn->deadline_ms = core->now_ms + CLAIM_ANSWER_MS;
-  own (core)->used++;
-  own (core)->opening++;
   if (!event->open.proxied)
     return;
   reason = session_note (core, &event->open, &conn->newest);
@@ -469,54 +442,4 @@ open_deadline (const struct core *core)
         core->conns.list[i].deadline_ms < deadline)
       deadline = core->conns.list[i].deadline_ms;
   return deadline;
-}
-
-/* ------------------------------------------------- accepted connections */
-
-struct conn *
-open_conn (struct core *core, uint32_t slot)
-{
-  return &own (core)->list[slot];
-}
-
-/* Ends a connection: its requests get ESHUTDOWN from now on. */
-void
-open_end (struct core *core, uint32_t slot)
-{
-  struct conn *conn = &own (core)->list[slot];
-
-  if (conn->state != CONN_OPEN)
-    return;
-  conn->state = CONN_ENDED;
-  core_emit (core, ACT_CONN_ENDED)->slot = slot;
-}
-
-void
-on_close (struct core *core, uint32_t slot)
-{
-  struct conn *conn = &own (core)->list[slot];
-
-  assert (conn->state == CONN_OPEN || conn->state == CONN_ENDED);
-  assert (conn->requests == 0);
-  session_closed (core, &conn->open);
-  conn->state = CONN_FREE;
-  own (core)->used--;
-}
-
-/* Increments the connection's request count if BEGINS is true, and decrements
- * it otherwise.
- */
-void
-open_count_request (struct core *core, uint32_t slot, bool begins)
-{
-  struct conn *conn = &own (core)->list[slot];
-
-  if (begins) {
-    assert (conn->state == CONN_OPEN);
-    conn->requests++;
-  }
-  else {
-    assert (conn->requests > 0);
-    conn->requests--;
-  }
 }

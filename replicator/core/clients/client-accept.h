@@ -1,53 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * client-accept.h: connections of clients.
+ * client-accept.h: accepts or refuses clients.
  */
 #ifndef DUET_CORE_CLIENT_ACCEPT_H
 #define DUET_CORE_CLIENT_ACCEPT_H
 
 #include "core.h"
 
-enum conn_state { CONN_FREE, CONN_OPENING, CONN_OPEN, CONN_ENDED };
-
-struct conn {
-  enum conn_state state;
-  struct core_open open;
-  uint32_t requests;    /* number of requests in progress */
-  uint64_t deadline_ms; /* OPENING: the client is refused at this time */
-  /* Before it is accepted, a client may have to wait for an operation.  The
-   * next three fields identify such operations by their sequence numbers.
-   */
-  /* This node's attempt to reach the peer.  The node goes solo for this client
-   * only after this attempt fails.  0: none.
-   */
-  uint64_t attempt;
-  uint64_t ping;   /* ping that the peer must answer; 0: none */
-  uint64_t read;   /* etcd read that must succeed; 0: none */
-  uint64_t newest; /* newer session that caused a refusal; 0: none */
-  bool asked_switch;
-  /* With clients=one, the client's fencing token, or "turn" (holder.c). */
-  bool has_turn;
-  uint64_t turn;
-  /* With clients=one, each update of record.holder has a serial number.  The
-   * update with this number must reach the peer before the client is accepted;
-   * 0: none.
-   */
-  uint64_t known;
-};
-
-struct conns {
-  struct conn list[CORE_CONNS_MAX];
-  uint32_t used, opening;
-};
-
 void on_open (struct core *core, const struct core_event *event);
-void open_refuse (struct core *core, uint32_t slot, enum reason reason);
 void open_advance (struct core *core);
-/* Returns a non-const pointer, so that holder.c can update its own fields. */
-struct conn *open_conn (struct core *core, uint32_t slot);
-void open_end (struct core *core, uint32_t slot);
-void on_close (struct core *core, uint32_t slot);
-void open_count_request (struct core *core, uint32_t slot, bool begins);
 uint64_t open_deadline (const struct core *core);
 
 #endif /* DUET_CORE_CLIENT_ACCEPT_H */

@@ -115,8 +115,8 @@ client_unlock (struct core *core, uint32_t tag)
   while (ranges_next (core->ranges, &tag)) {
     if (tag < CORE_REQUESTS_MAX)
       client_locked (core, tag);
-    else
-      source_chunk_locked (core, tag - CORE_REQUESTS_MAX);
+    else if (!chunk_locked (core, tag - CORE_REQUESTS_MAX))
+      client_unlock (core, tag);
   }
 }
 
@@ -261,14 +261,13 @@ replicate (struct core *core, uint32_t slot)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (flush_holds_back (core) || snapshot_holds (core) ||
-      disk_leaving_error (core) != 0)
+  if (flush_holds_back (core) || disk_leaving_error (core) != 0)
     return false;
   if (!writes_go_to_peer (core))
     bitmaps_dirty (core->bitmaps, r->offset, r->length);
   else if (writes_are_deferred (core))
     writes_defer (core, r->offset, r->length);
-  else if (!frames_room_for_write (core, r->kind == REQ_WRITE ? r->length : 0))
+  else if (!writes_have_room (core, r->kind == REQ_WRITE ? r->length : 0))
     return false;
   else {
     r->peer_needed = writes_wait_for_ack (core);
@@ -299,7 +298,7 @@ start_local (struct core *core, uint32_t slot)
 
 /* Carries out a READY request, unless it has to wait. */
 static void
-carry_out (struct core *core, uint32_t slot)
+carry_out (struct core *core, uint32_t slot, bool hold_writes)
 {
   struct request *r = &own (core)->list[slot];
 
@@ -311,7 +310,7 @@ carry_out (struct core *core, uint32_t slot)
   r->peer_needed = false;
   if (r->kind == REQ_FLUSH)
     flush_begin_request (core, r);
-  if (is_write (r) && !replicate (core, slot))
+  if (is_write (r) && (hold_writes || !replicate (core, slot)))
     return;
   r->redo = false;
   move_to (core, slot, R_RUNNING);
@@ -522,19 +521,6 @@ client_solo (struct core *core)
   own (core)->were_served = false;
 }
 
-/* Is a client without a proxy connected? */
-bool
-client_any_plain (const struct core *core)
-{
-  uint32_t i;
-
-  for (i = 0; i < CORE_CONNS_MAX && core->conns.used > 0; i++)
-    if (core->conns.list[i].state == CONN_OPEN &&
-        !core->conns.list[i].open.proxied)
-      return true;
-  return false;
-}
-
 bool
 client_running (const struct core *core)
 {
@@ -586,8 +572,8 @@ client_fence (struct core *core, const struct core_open *open)
  * the sessions that it replaces, and aborts their requests.  Returns true when
  * all these requests have ended.
  */
-bool
-client_replace (struct core *core, const struct gen_holder *next)
+static bool
+replace_holder (struct core *core, const struct gen_holder *next)
 {
   enum { END_OF_STEP = 1200 };
   bool over = true;
@@ -612,6 +598,22 @@ client_replace (struct core *core, const struct gen_holder *next)
     over &= r->state == R_FREE;
   }
   return over;
+}
+
+/* Returns true if CONN may write now.  Otherwise, begins or continues to make
+ * its client the volume's only writer (the holder).
+ */
+bool
+requests_acquire (struct core *core, struct conn *conn)
+{
+  struct gen_holder next;
+
+  if (holder_may_write (core, conn, &next))
+    return true;
+  if (!replace_holder (core, &next))
+    return false;
+  holder_take (core, &next);
+  return false;
 }
 
 void
@@ -680,7 +682,7 @@ refuse_marking (struct core *core)
 }
 
 static void
-advance_requests (struct core *core)
+advance_requests (struct core *core, bool hold_writes)
 {
   uint32_t slot, next;
 
@@ -696,7 +698,7 @@ advance_requests (struct core *core)
          core_has_room (core)) {
     const struct request *r = &core->requests.list[slot];
 
-    if (is_write (r) && !holder_acquire (core, open_conn (core, r->conn)))
+    if (is_write (r) && !requests_acquire (core, open_conn (core, r->conn)))
       break;
     start (core, slot);
   }
@@ -705,18 +707,17 @@ advance_requests (struct core *core)
     next = core->requests.list[slot].next;
     if (!core_has_room (core))
       break;
-    carry_out (core, slot);
+    carry_out (core, slot, hold_writes);
   }
 }
 
+/* If HOLD_WRITES is true, no write is carried out. */
 void
-client_advance (struct core *core)
+client_advance (struct core *core, bool hold_writes)
 {
   bool serving;
   uint32_t i;
 
-  if (core->conns.opening > 0)
-    open_advance (core);
   advance_marking (core);
   if (core->requests.used > 0 && core_may_serve (core))
     record_serve (core);
@@ -726,7 +727,7 @@ client_advance (struct core *core)
       maybe_finish (core, i);
   own (core)->were_served = serving;
   if (serving && core->peering.switching != SWITCH_GRANTING)
-    advance_requests (core);
+    advance_requests (core, hold_writes);
   if (serving)
     refuse_marking (core);
 }

@@ -7,6 +7,8 @@
 
 #include "core.h"
 
+struct conn;
+
 /*
  * A request is in the list of exactly one state:
  *
@@ -80,21 +82,20 @@ struct requests {
 
 void client_init (struct core *core);
 void client_fence (struct core *core, const struct core_open *open);
-bool client_replace (struct core *core, const struct gen_holder *next);
 void on_hangup (struct core *core, uint32_t slot);
 void on_request (struct core *core, const struct core_event *event);
 void on_local_done (struct core *core, const struct core_event *event);
-void client_advance (struct core *core);
+void client_advance (struct core *core, bool hold_writes);
 void client_end (struct core *core, bool plain_too, int error);
 void client_link_lost (struct core *core);
 void client_acked (struct core *core, uint32_t slot, uint64_t seq);
 void client_flushed (struct core *core, uint64_t number);
 void client_unlock (struct core *core, uint32_t tag);
 void client_solo (struct core *core);
-bool client_any_plain (const struct core *core);
 bool client_running (const struct core *core);
 void client_find_oldest (struct core *core);
 bool client_writes (const struct core *core);
 void requests_continue (struct core *core, uint32_t slot);
+bool requests_acquire (struct core *core, struct conn *conn);
 
 #endif /* DUET_CORE_CLIENT_REQUESTS_H */

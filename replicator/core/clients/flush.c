@@ -38,12 +38,6 @@ own (struct core *core)
   return (struct flush *) &core->flush;
 }
 
-bool
-core_uses_flush (const struct core *core)
-{
-  return core->config.durability == DURABILITY_FLUSH;
-}
-
 /* Does this node start flushes?  Only the node that serves clients does. */
 static bool
 is_flusher (const struct core *core)
@@ -147,7 +141,8 @@ maybe_flushed (struct core *core)
   flushed (f, f->began_bytes, f->began_ms, f->mutual);
 }
 
-void
+/* Handles WIRE_FLUSHED.  Returns false if the frame violates the protocol. */
+bool
 on_flushed (struct core *core, uint64_t number)
 {
   struct flush *f = own (core);
@@ -155,12 +150,12 @@ on_flushed (struct core *core, uint64_t number)
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
       number > f->asked || number < f->done) {
     link_error (core, REASON_BAD_FLUSH_DONE);
-    return;
+    return false;
   }
   f->done = number;
   heartbeat_progress (core);
   maybe_flushed (core);
-  client_flushed (core, number);
+  return true;
 }
 
 /* Have both nodes flushed since the last write? */
@@ -254,7 +249,8 @@ is_due (const struct core *core)
   if (f->running || !is_flusher (core))
     return false;
   if (core->peering.switching == SWITCH_GRANTING)
-    return !client_running (core) && !flush_covers_all (core);
+    return core->requests.lists[R_RUNNING].head == NO_SLOT &&
+      !flush_covers_all (core);
   return f->wrote - f->durable >= core->config.flush_bytes ||
     (f->oldest_ms != 0 && core->now_ms >= f->oldest_ms + core->config.flush_ms);
 }

@@ -51,7 +51,6 @@ struct flush {
   bool sync_due;    /* an fdatasync is due, because the link was lost */
 };
 
-bool core_uses_flush (const struct core *core);
 void flush_link_up (struct core *core);
 void flush_link_lost (struct core *core);
 void flush_sends (struct core *core);
@@ -64,7 +63,7 @@ bool flush_covers_all (const struct core *core);
 uint64_t flush_clear_before (const struct core *core, uint64_t idle_before_ms);
 uint64_t flush_timeout_ms (const struct core *core);
 void on_flush (struct core *core, uint64_t number);
-void on_flushed (struct core *core, uint64_t number);
+bool on_flushed (struct core *core, uint64_t number);
 void flush_store_done (struct core *core, uint64_t version);
 void flush_advance (struct core *core);
 uint64_t flush_deadline (const struct core *core);

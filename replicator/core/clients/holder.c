@@ -487,42 +487,46 @@ holds (const struct gen_holder *holder, const struct conn *conn)
                              : conn->turn <= holder->turn);
 }
 
-/* Returns true if CONN may write now.  Otherwise, begins or continues to make
- * its client the volume's only writer (the holder).
+/* Returns true if CONN may write now.  Otherwise sets *NEXT to the record that
+ * makes its client the volume's only writer (the holder).
  */
 bool
-holder_acquire (struct core *core, struct conn *conn)
+holder_may_write (struct core *core, struct conn *conn, struct gen_holder *next)
 {
   const struct gen_holder *now = &core->record.holder;
-  struct gen_holder next = *now;
   bool same = is_held (now) && conn->open.client == now->client;
 
+  *next = *now;
   if (!holder_is_enforced (core) || conn->open.rollback != 0)
     return true;
   if (!conn->has_turn)
     assign_turn (core, conn);
   if (holds (now, conn))
     return true;
-  next.turn = conn->turn;
+  next->turn = conn->turn;
   /* If the volume's first client does not use fencing tokens, assign_turn gives
    * it token 1 without updating the counter "turns".  Update the counter now.
    */
-  if (next.turns < next.turn)
-    next.turns = next.turn;
-  next.client = conn->open.client;
-  memcpy (next.host, conn->open.host, sizeof next.host);
+  if (next->turns < next->turn)
+    next->turns = next->turn;
+  next->client = conn->open.client;
+  memcpy (next->host, conn->open.host, sizeof next->host);
   if (!same) {
-    next.since_s = core->wall_s;
-    memcpy (next.fenced, now->host, sizeof next.fenced);
+    next->since_s = core->wall_s;
+    memcpy (next->fenced, now->host, sizeof next->fenced);
   }
-  if (!client_replace (core, &next))
-    return false;
-  set_holder (core, &next, true);
   return false;
 }
 
-static void
-release (struct core *core, const struct conn *conn)
+/* Records the new holder, after the sessions that it replaces have ended. */
+void
+holder_take (struct core *core, const struct gen_holder *next)
+{
+  set_holder (core, next, true);
+}
+
+void
+holder_release (struct core *core, const struct conn *conn)
 {
   struct gen_holder next = core->record.holder;
 
@@ -537,15 +541,12 @@ release (struct core *core, const struct conn *conn)
   set_holder (core, &next, true);
 }
 
-/* Assigns a fencing token to an accepted client.  If the client asked to take
- * or release the exclusive right to write, does that too.  Returns why the
- * client must wait, or NONE.
+/* Assigns a fencing token to a client that is about to be accepted.  Returns
+ * false if that has to wait.
  */
-enum reason
-holder_admit (struct core *core, struct conn *conn)
+bool
+holder_assign_turn (struct core *core, struct conn *conn)
 {
-  if (!holder_is_enforced (core))
-    return REASON_NONE;
   /* If another client took the right to write while this client was waiting,
    * this client's fencing token is obsolete.  Drop the token, so that
    * assign_turn runs again below.
@@ -557,18 +558,19 @@ holder_admit (struct core *core, struct conn *conn)
    */
   if (!conn->has_turn && is_authority (core) &&
       link_can (core, WIRE_CAN_HOLD) && core->holder.known == 0)
-    return REASON_HOLDER_SAVING;
+    return false;
   if (!conn->has_turn)
     assign_turn (core, conn);
-  if (conn->open.take &&
-      (!core_may_serve (core) || !holder_acquire (core, conn)))
-    return REASON_HOLDER_SAVING;
-  if (conn->open.release)
-    release (core, conn);
+  return true;
+}
+
+/* Are the holder and the fencing token of CONN durable on each up-to-date node?
+ */
+bool
+holder_is_saved (const struct core *core, const struct conn *conn)
+{
   return core->saving.durable >= core->holder.version &&
-      holder_is_replicated (core) && is_known (core, conn->known)
-    ? REASON_NONE
-    : REASON_HOLDER_SAVING;
+    holder_is_replicated (core) && is_known (core, conn->known);
 }
 
 void

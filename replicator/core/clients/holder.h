@@ -45,9 +45,13 @@ bool holder_is_passive (const struct core_open *open);
 bool holder_is_free (const struct core *core);
 bool holder_plain_may_promote (const struct core *core);
 bool holder_may_promote (const struct core *core, const struct core_open *open);
-enum reason holder_admit (struct core *core, struct conn *conn);
-bool holder_acquire (struct core *core, struct conn *conn);
 bool holder_replaces (const struct gen_holder *next, const struct conn *conn);
 void holder_check (const struct core *core);
+bool holder_may_write (struct core *core, struct conn *conn,
+                       struct gen_holder *next);
+void holder_take (struct core *core, const struct gen_holder *next);
+void holder_release (struct core *core, const struct conn *conn);
+bool holder_assign_turn (struct core *core, struct conn *conn);
+bool holder_is_saved (const struct core *core, const struct conn *conn);
 
 #endif /* DUET_CORE_HOLDER_H */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * discard.c: gives up this copy in favour of the peer's after a fork.  Only
- * this file changes core->discard.
+ * discard.c: gives up this copy in favour of the peer's after a fork.
  *
  * A copy is given up
  *
@@ -25,14 +24,6 @@
 
 #include "core/clients/client-requests.h"
 #include "core/internal.h"
-
-static struct discard *
-own (struct core *core)
-{
-  return (struct discard *) &core->discard;
-}
-
-/* ------------------------------------------------------------- deciding */
 
 /* Returns this node's enum wire_fencing. */
 uint32_t
@@ -104,15 +95,6 @@ discard_is_peers_turn (const struct core *core)
     is_overruled (core->peering.fencing, discard_fencing (core), &core->record);
 }
 
-static bool
-is_listed (const struct gen_record *record, struct gen_id generation)
-{
-  for (uint32_t i = 0; i < GEN_DISCARDED && generation.id != 0; i++)
-    if (record->discarded.ids[i] == generation.id)
-      return true;
-  return false;
-}
-
 /* Called when this node becomes the target of a resync.  If its disk has failed
  * in idle generations, the peer's older copy is the source (gen_decide).  With
  * clients=one, proxies may have read in those generations.
@@ -124,7 +106,8 @@ discard_note_target (struct core *core)
   uint32_t count = gen_fork (record, &core->peer.hello.record);
 
   if (core->config.clients == CLIENTS_ONE && count > 0 &&
-      count <= record->idle && !is_listed (record, gen_current (record)))
+      count <= record->idle &&
+      !record_has_discarded (record, gen_current (record)))
     note_generations (core, false);
 }
 
@@ -134,55 +117,9 @@ core_fate (const struct core *core, struct gen_id generation)
   const struct gen_record *record = &core->record;
 
   /* Until the resync begins, promote --force can make this copy count again. */
-  if (!is_listed (record, generation) || !core_record_saved (core) ||
+  if (!record_has_discarded (record, generation) || !core_record_saved (core) ||
       (gen_knows (record, generation) && record->data == DATA_CURRENT &&
        !record->outdated))
     return GEN_VALID;
   return record->discarded.same_data ? GEN_UNWRITTEN : GEN_LOST;
-}
-
-/* --------------------------------------------------- the overruled state */
-
-/* Is this copy overruled, and not overwritten yet? */
-bool
-discard_is_overruled (const struct core *core)
-{
-  const struct gen_record *record = &core->record;
-
-  return record->outdated && record->data == DATA_CURRENT &&
-    record->discarded.overruled && is_listed (record, gen_current (record));
-}
-
-/* The snapshot has the id of the overruled generation.  So a node that was
- * restarted in between does not make a second snapshot.
- */
-bool
-discard_awaits_snapshot (const struct core *core)
-{
-  return core->discard.snapshot_busy ||
-    (discard_is_overruled (core) && core->config.overruled_keep_ms > 0 &&
-     core->discard.snapshot_done != gen_current (&core->record).id &&
-     !core->disk.failed && !core->stopping);
-}
-
-void
-discard_advance (struct core *core)
-{
-  struct core_action *action;
-
-  if (!discard_awaits_snapshot (core) || core->discard.snapshot_busy ||
-      core->requests.local > 0 || !core_record_saved (core))
-    return;
-  own (core)->snapshot_busy = true;
-  action = core_emit (core, ACT_SNAPSHOT);
-  action->slot = SNAPSHOT_OVERRULED;
-  action->seq = gen_current (&core->record).id;
-  action->version = WIRE_SNAPSHOT_MAKE;
-}
-
-void
-discard_snapshot_done (struct core *core, uint64_t id)
-{
-  assert (core->discard.snapshot_busy);
-  *own (core) = (struct discard){ .snapshot_done = id };
 }

@@ -7,6 +7,8 @@
  * durability=flush, a backup also sends WIRE_RECEIVED as soon as it has written
  * them.
  */
+#include <errno.h>
+
 #include "data-receive.h"
 #include "core/clients/disk.h"
 #include "core/clients/flush.h"
@@ -64,6 +66,24 @@ target_set_missing (struct core *core, uint64_t bytes)
     link->missing_max_bytes = bytes;
 }
 
+static void
+send_region_map (struct core *core)
+{
+  uint32_t page, pages = bitmaps_pages (core->bitmaps);
+
+  for (page = 0; page < pages; page++) {
+    struct core_action *action = link_send (core, WIRE_MARKS);
+
+    action->frame.offset = page;
+    action->frame.arg = pages;
+    action->frame.payload_length = BITMAPS_PAGE_BYTES;
+    if (page == 0 && link_can (core, WIRE_CAN_COUNT)) {
+      action->frame.seq = core->counters.durable;
+      action->frame.length = core->counters.count.peer;
+    }
+  }
+}
+
 void
 target_send_map (struct core *core)
 {
@@ -85,6 +105,18 @@ void
 target_ended (struct core *core)
 {
   core->this_link.map_sent = false;
+}
+
+/* Called if this copy was restored to an older state.  The node ends its
+ * clients, and becomes the target of a resync that compares all data.
+ */
+void
+data_receive_demote (struct core *core)
+{
+  client_end (core, true, ESHUTDOWN);
+  bitmaps_compare_all (core->bitmaps);
+  record_overwrite (core);
+  counter_set_behind (core);
 }
 
 void

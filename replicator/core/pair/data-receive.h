@@ -35,5 +35,6 @@ void target_ended (struct core *core);
 void on_data (struct core *core, const struct wire_frame *frame);
 void on_applied (struct core *core, const struct core_event *event);
 void target_advance (struct core *core);
+void data_receive_demote (struct core *core);
 
 #endif /* DUET_CORE_DATA_RECEIVE_H */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * data-send.c: data frames to the peer, for clients' writes and for a resync,
- * and their acknowledgements.
+ * data-send.c: data frames to the peer, for clients' writes and for a resync.
+ * Only this file changes core->stream and core->unacked.  data-ack.c handles the
+ * acknowledgements.
  *
  * A dirty bit is cleared only by an acknowledgement (invariant I6 in
  * docs/architecture.md).  When the link is lost, frames_lost sets the bits of
@@ -16,21 +17,22 @@
 #include "core/resync/resync-source.h"
 #include "core/state/write-counter.h"
 
-/* Is there room in the send window for a client's write of COST bytes?  A part
- * of the window is reserved for chunks.  Otherwise, clients could fill the
- * window and starve a resync.
- */
-bool
-frames_room_for_write (const struct core *core, uint64_t cost)
+static struct unacked *
+own (struct core *core)
 {
-  enum {
-    FRAMES_PER_STEP = 80,
-    FOR_CHUNKS = CORE_CHUNKS_MAX * CORE_CHUNK_FRAMES
-  };
-  uint64_t bytes = core->unacked.bytes - core->unacked.chunk_bytes;
+  return (struct unacked *) &core->unacked;
+}
 
-  return core->unacked.count + FRAMES_PER_STEP + FOR_CHUNKS <= CORE_SENT_MAX &&
-    (bytes == 0 || bytes + cost <= writes_queue_max (core));
+static struct stream *
+stream_of (struct core *core)
+{
+  return (struct stream *) &core->stream;
+}
+
+void
+data_send_link_up (struct core *core)
+{
+  *stream_of (core) = (struct stream){ 0 };
 }
 
 /* QUEUED is the number of unsent frames.  They may be delayed for batching
@@ -75,11 +77,11 @@ frames_send (struct core *core, const struct wire_frame *frame, uint32_t slot,
   action->frame.offset = frame->offset;
   action->frame.length = frame->length;
   action->frame.payload_length = frame->type == WIRE_WRITE ? frame->length : 0;
-  action->frame.seq = ++core->stream.tx_seq;
+  action->frame.seq = ++stream_of (core)->tx_seq;
   if (resync)
     action->frame.arg = bitmaps_dirty_bytes (core->bitmaps);
-  sent = &core->unacked.frames[(core->unacked.head + core->unacked.count++) %
-                               CORE_SENT_MAX];
+  sent = &own (core)->frames[(core->unacked.head + own (core)->count++) %
+                             CORE_SENT_MAX];
   *sent = (struct sent){
     .seq = core->stream.tx_seq,
     .sent_ms = core->now_ms,
@@ -89,9 +91,9 @@ frames_send (struct core *core, const struct wire_frame *frame, uint32_t slot,
     .request = resync ? NO_SLOT : slot,
     .chunk = resync ? slot : NO_SLOT,
   };
-  core->unacked.bytes += sent->cost;
+  own (core)->bytes += sent->cost;
   if (resync)
-    core->unacked.chunk_bytes += sent->cost;
+    own (core)->chunk_bytes += sent->cost;
   else
     speed_client_sent (core);
   return core->stream.tx_seq;
@@ -123,13 +125,20 @@ frames_send_request (struct core *core, uint32_t slot)
   return seq;
 }
 
+/* Records that a client's write was not sent, but recorded as dirty. */
+void
+data_send_note_deferred (struct core *core)
+{
+  stream_of (core)->deferred_seq = core->stream.tx_seq;
+}
+
 /* Called when the link is lost.  Sets the dirty bits for all unacknowledged
  * frames, because the peer may not have received them.
  */
 void
 frames_lost (struct core *core)
 {
-  struct unacked *unacked = &core->unacked;
+  struct unacked *unacked = own (core);
   uint32_t i;
 
   for (i = 0; i < unacked->count; i++) {
@@ -148,70 +157,59 @@ pop_sent (struct core *core)
   const struct sent *sent = &core->unacked.frames[core->unacked.head];
 
   counter_acked (core, sent->seq, sent->offset, sent->length);
-  core->unacked.bytes -= core->unacked.frames[core->unacked.head].cost;
-  core->unacked.head = (core->unacked.head + 1) % CORE_SENT_MAX;
-  core->unacked.count--;
+  own (core)->bytes -= sent->cost;
+  if (sent->chunk != NO_SLOT)
+    own (core)->chunk_bytes -= sent->cost;
+  own (core)->head = (core->unacked.head + 1) % CORE_SENT_MAX;
+  own (core)->count--;
   if (core->unacked.seen > 0)
-    core->unacked.seen--;
+    own (core)->seen--;
 }
 
-/* Handles WIRE_RECEIVED: the peer has written all frames up to SEQ, but has not
- * flushed them.  That is enough to complete a client's write, because its
- * region bit stays set until a flush.  Resync chunks must still wait for
- * WIRE_ACK.
+/* The peer has written all frames up to SEQ, but has not flushed them.  Copies
+ * the next of these frames to *SENT.  Returns false if none is left.
+ */
+bool
+data_send_next_received (struct core *core, uint64_t seq, struct sent *sent)
+{
+  struct unacked *unacked = own (core);
+
+  if (unacked->seen == unacked->count)
+    return false;
+  *sent = unacked->frames[(unacked->head + unacked->seen) % CORE_SENT_MAX];
+  if (sent->seq > seq)
+    return false;
+  unacked->seen++;
+  return true;
+}
+
+/* Removes the clients' writes that the peer has written.  The frames of chunks
+ * stay until they are durable.
  */
 void
-on_received (struct core *core, uint64_t seq)
+data_send_remove_received (struct core *core)
 {
-  const struct sent *sent;
-
-  if (!core_is_source (core) || !core_uses_flush (core) ||
-      seq > core->stream.tx_seq) {
-    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_RECEIVED);
-    return;
-  }
-  heartbeat_progress (core);
-  while (core->unacked.seen < core->unacked.count) {
-    sent = &core->unacked.frames[(core->unacked.head + core->unacked.seen) %
-                                 CORE_SENT_MAX];
-    if (sent->seq > seq)
-      break;
-    core->unacked.seen++;
-    if (sent->chunk == NO_SLOT)
-      client_acked (core, sent->request, sent->seq);
-  }
   while (core->unacked.seen > 0 &&
          core->unacked.frames[core->unacked.head].chunk == NO_SLOT)
     pop_sent (core);
 }
 
-void
-on_ack (struct core *core, uint64_t seq)
+/* The peer has made all frames up to SEQ durable.  Moves the next of these
+ * frames to *SENT.  *SEEN is set if data_send_next_received has returned that
+ * frame.  If no frame is left, records SEQ and returns false.
+ */
+bool
+data_send_next_acked (struct core *core, uint64_t seq, struct sent *sent,
+                      bool *seen)
 {
-  if (!core_is_source (core) || seq > core->stream.tx_seq ||
-      seq < core->stream.acked_seq) {
-    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_ACK);
-    return;
-  }
-  while (core->unacked.count > 0) {
-    const struct sent sent = core->unacked.frames[core->unacked.head];
-    bool seen = core->unacked.seen > 0;
+  const struct sent *oldest = &core->unacked.frames[core->unacked.head];
 
-    if (sent.seq > seq)
-      break;
-    pop_sent (core);
-    speed_flow_acked (core, sent.cost);
-    writes_clear_acked (core, &sent);
-    if (sent.chunk != NO_SLOT) {
-      core->unacked.chunk_bytes -= sent.cost;
-      if (chunk_acked (core, sent.chunk))
-        speed_chunk_acked (core, &core->chunks[sent.chunk]);
-    }
-    else if (!seen) {
-      resync_client_acked (core, sent.cost);
-      client_acked (core, sent.request, sent.seq);
-    }
+  if (core->unacked.count == 0 || oldest->seq > seq) {
+    stream_of (core)->acked_seq = seq;
+    return false;
   }
-  core->stream.acked_seq = seq;
-  heartbeat_progress (core);
+  *sent = *oldest;
+  *seen = core->unacked.seen > 0;
+  pop_sent (core);
+  return true;
 }

@@ -39,7 +39,6 @@ struct stream {
   uint64_t deferred_seq;
 };
 
-bool frames_room_for_write (const struct core *core, uint64_t cost);
 /* Sends FRAME, and returns its sequence number.  SLOT is a chunk if RESYNC is
  * true, and otherwise a request.
  */
@@ -49,7 +48,12 @@ uint64_t frames_send (struct core *core, const struct wire_frame *frame,
 uint64_t frames_send_request (struct core *core, uint32_t slot);
 uint64_t frames_oldest_ms (const struct core *core);
 void frames_lost (struct core *core);
-void on_ack (struct core *core, uint64_t seq);
-void on_received (struct core *core, uint64_t seq);
+void data_send_link_up (struct core *core);
+void data_send_note_deferred (struct core *core);
+bool data_send_next_received (struct core *core, uint64_t seq,
+                              struct sent *sent);
+void data_send_remove_received (struct core *core);
+bool data_send_next_acked (struct core *core, uint64_t seq, struct sent *sent,
+                           bool *seen);
 
 #endif /* DUET_CORE_DATA_SEND_H */

@@ -101,49 +101,6 @@ core_arbiter_value (const struct core *core)
   return &core->etcd.value;
 }
 
-/* Remembers that this process granted a switchover in the current generation.
- */
-void
-etcd_switch_granted (struct core *core)
-{
-  own (core)->granted = gen_current (&core->record);
-}
-
-/* Invalidates the cached state of the key after a change of the generation. */
-void
-etcd_forget_key (struct core *core)
-{
-  own (core)->key = KEY_UNREAD;
-}
-
-/* Classifies the generation in the etcd key relative to this node's own. */
-static enum key_state
-classify_key (const struct core *core, const struct arbiter_answer *answer)
-{
-  const struct gen_record *record = &core->record;
-  const struct arbiter_value *value = &answer->value;
-  bool child;
-
-  if (answer->revision == 0)
-    return KEY_ABSENT;
-  if (!answer->understood || value->volume != record->volume ||
-      value->gen.epoch == 0)
-    return KEY_FOREIGN;
-  if (gen_id_equal (value->gen, gen_current (record)))
-    return KEY_MINE;
-  if (gen_holds (record, value->gen))
-    return KEY_OLDER;
-  child = gen_id_equal (value->parent, gen_current (record)) &&
-    value->gen.epoch == gen_current (record).epoch + 1;
-  if (child && value->maker == record->node && value->kind >= GEN_SOLO &&
-      value->kind <= GEN_SWITCH)
-    return KEY_OWN_CHILD;
-  if (child && value->maker == record->peer && value->kind == GEN_SWITCH &&
-      gen_id_equal (core->etcd.granted, gen_current (record)))
-    return KEY_PEER_SWITCH;
-  return KEY_AHEAD;
-}
-
 /* ------------------------------------------------- the wanted generation */
 
 /* Is the peer linked, or has it reported that it cannot serve?  If so, this
@@ -212,15 +169,6 @@ wanted_generation (const struct core *core)
 
 /* ------------------------------------------------------------- attempts */
 
-/* Is there an attempt to create a generation in etcd whose outcome is still
- * unknown?
- */
-bool
-etcd_undecided (const struct core *core)
-{
-  return core->record.attempt.kind != GEN_NONE;
-}
-
 /* Records the id of the wanted generation.  The request to etcd is sent when
  * the record is durable.
  */
@@ -256,7 +204,7 @@ attempt_done (struct core *core)
   bool here = core->phase == LINK_DECIDED && core->change.link == core->link;
 
   record_attempt_done (core);
-  own (core)->key = KEY_MINE;
+  etcd_key_set_mine (core);
   if (core->record.data != DATA_CURRENT)
     return;
   if (kind == GEN_JOIN && here && core->resync.phase == SYNC_DRAIN)
@@ -348,13 +296,6 @@ adopt_from_key (struct core *core, const struct arbiter_value *value)
   change_await (core, GEN_SWITCH, true);
 }
 
-/* Does the key hold a generation that this node does not know? */
-static bool
-key_is_later (const struct core *core)
-{
-  return core->etcd.key == KEY_AHEAD || core->etcd.key == KEY_OWN_CHILD;
-}
-
 /* Called when the contents of the etcd key rule out the generation that this
  * node wants to create.  The node tries again after WAIT_MAX_MS.
  */
@@ -364,7 +305,7 @@ refuse_wanted (struct core *core)
   own (core)->next_ms = core->now_ms + WAIT_MAX_MS;
   if (core->peering.switch_granted)
     link_drop_now (core, REASON_ETCD_SWITCH_BARRED);
-  if (key_is_later (core))
+  if (etcd_key_is_later (core))
     client_end (core, true, ESHUTDOWN);
 }
 
@@ -383,12 +324,13 @@ on_read (struct core *core, const struct arbiter_answer *answer)
     return;
   }
   if (core->phase == LINK_NONE && core_drained (core) &&
-      etcd->key == KEY_PEER_SWITCH) {
+      core->etcd_key.state == KEY_PEER_SWITCH) {
     adopt_from_key (core, &answer->value);
     return;
   }
-  etcd->allowed = etcd->key == KEY_MINE ||
-    (agreed (core) && (etcd->key == KEY_ABSENT || etcd->key == KEY_OLDER));
+  etcd->allowed = core->etcd_key.state == KEY_MINE ||
+    (agreed (core) &&
+     (core->etcd_key.state == KEY_ABSENT || core->etcd_key.state == KEY_OLDER));
   if (!etcd->allowed)
     refuse_wanted (core);
 }
@@ -398,26 +340,21 @@ on_arbiter (struct core *core, const struct core_event *event)
 {
   const struct arbiter_answer *answer = event->arbiter;
   struct etcd *etcd = own (core);
-  bool answered = answer->result == ARBITER_DONE ||
-    answer->result == ARBITER_CONFLICT;
 
   if (!etcd->in_flight || event->version != etcd->ticket)
     return;
   etcd->in_flight = false;
-  etcd->reached = answered;
-  if (answered) {
+  etcd_key_note_answer (core, answer, etcd->swap != SWAP_NONE);
+  if (core->etcd_key.reached) {
     etcd->wait_ms = 0;
     etcd->next_ms = core->now_ms;
-    etcd->revision = answer->revision;
-    etcd->key = etcd->swap != SWAP_NONE && answer->result == ARBITER_DONE
-      ? KEY_MINE
-      : classify_key (core, answer);
     if (etcd_is_ahead (core))
       client_end (core, true, ESHUTDOWN);
   }
   else
     back_off (core);
-  etcd->probe_ms = answered ? core->now_ms + CORE_PROBE_MS : etcd->next_ms;
+  etcd->probe_ms = core->etcd_key.reached ? core->now_ms + CORE_PROBE_MS
+                                          : etcd->next_ms;
   if (etcd->swap == SWAP_ATTEMPT || etcd->swap == SWAP_CANCEL)
     on_attempt_answer (core, answer);
   else if (etcd->swap == SWAP_NONE) {
@@ -442,15 +379,15 @@ should_publish (const struct core *core)
     !core->peering.switch_granted &&
     (record->primary == 0 ? record->node < record->peer
                           : core_is_primary (core)) &&
-    (core->etcd.key == KEY_ABSENT || core->etcd.key == KEY_OLDER);
+    (core->etcd_key.state == KEY_ABSENT || core->etcd_key.state == KEY_OLDER);
 }
 
 static void
 publish (struct core *core)
 {
   own (core)->value = present_value (&core->record);
-  send_request (core, ACT_KEY_CAS, SWAP_PUBLISH)->seq = core->etcd.revision;
-  own (core)->key = KEY_UNREAD;
+  send_request (core, ACT_KEY_CAS, SWAP_PUBLISH)->seq = core->etcd_key.revision;
+  etcd_forget_key (core);
 }
 
 /* Schedules a read of the key.  Returns the serial number of that read, which
@@ -467,17 +404,6 @@ bool
 etcd_read_done (const struct core *core, uint64_t number)
 {
   return core->etcd.read_done >= number;
-}
-
-/* Would etcd allow a switchover, as far as is known? */
-bool
-etcd_allows_switch (const struct core *core)
-{
-  if (!core_uses_etcd (core))
-    return true;
-  return core->etcd.reached &&
-    (core->etcd.key == KEY_MINE || core->etcd.key == KEY_ABSENT ||
-     core->etcd.key == KEY_OLDER);
 }
 
 /* Before this node serves alone, it tries once more to reach its peer.  If the
@@ -534,7 +460,7 @@ etcd_advance (struct core *core)
   if (wanted != etcd->wanted) {
     etcd->wanted = wanted;
     etcd->allowed = etcd->queried = false;
-    if (etcd->reached)
+    if (core->etcd_key.reached)
       etcd->next_ms = core->now_ms;
     if (wanted != GEN_NONE)
       probe_peer (core);
@@ -542,7 +468,7 @@ etcd_advance (struct core *core)
   if (wanted != GEN_NONE)
     follow_wanted (core);
   else if (!etcd->in_flight && core->now_ms >= etcd->next_ms) {
-    if (etcd->reached && should_publish (core))
+    if (core->etcd_key.reached && should_publish (core))
       publish (core);
     else if (core->now_ms >= etcd->probe_ms)
       send_request (core, ACT_KEY_READ, SWAP_NONE);
@@ -594,26 +520,9 @@ etcd_refuses (const struct core *core)
     return true;
   if (!etcd->queried || etcd_undecided (core))
     return false;
-  return !etcd->reached || key_is_later (core) || etcd->key == KEY_ABSENT ||
-    etcd->key == KEY_OLDER || etcd->key == KEY_FOREIGN;
-}
-
-/* Does the key hold this node's present generation? */
-bool
-etcd_confirms (const struct core *core)
-{
-  return core_uses_etcd (core) && core->etcd.reached &&
-    core->etcd.key == KEY_MINE;
-}
-
-/* Does etcd hold a newer generation although this node is solo?  That means
- * that this node was restored to an earlier state.
- */
-bool
-etcd_is_ahead (const struct core *core)
-{
-  return core_uses_etcd (core) && !core->record.both &&
-    !etcd_undecided (core) && key_is_later (core);
+  return !core->etcd_key.reached || etcd_key_is_later (core) ||
+    core->etcd_key.state == KEY_ABSENT || core->etcd_key.state == KEY_OLDER ||
+    core->etcd_key.state == KEY_FOREIGN;
 }
 
 /* The part of etcd_reason that applies while the nodes are linked. */
@@ -621,7 +530,7 @@ static enum reason
 pair_reason (const struct core *core)
 {
   const struct etcd *etcd = &core->etcd;
-  bool missed = etcd->read_done > 0 && !etcd->reached;
+  bool missed = etcd->read_done > 0 && !core->etcd_key.reached;
   bool source = core->peering.relation == REL_SOURCE;
 
   if (!source && core_is_primary (core) && !lease_holds (core))
@@ -630,7 +539,7 @@ pair_reason (const struct core *core)
     return REASON_NONE;
   if (missed)
     return source ? REASON_ETCD_JOIN_UNREACHED : REASON_ETCD_SYNC_UNREACHED;
-  return key_is_later (core) ? REASON_ETCD_BOTH_BEHIND : REASON_NONE;
+  return etcd_key_is_later (core) ? REASON_ETCD_BOTH_BEHIND : REASON_NONE;
 }
 
 /* If etcd or the lease explains this node's state, returns the reason to show
@@ -649,17 +558,17 @@ etcd_reason (const struct core *core)
        core->peering.relation == REL_SOURCE))
     return pair_reason (core);
   if (etcd_is_ahead (core))
-    return etcd->key == KEY_OWN_CHILD ? REASON_ETCD_FORGOT
-                                      : REASON_ETCD_PEER_AHEAD;
+    return core->etcd_key.state == KEY_OWN_CHILD ? REASON_ETCD_FORGOT
+                                                 : REASON_ETCD_PEER_AHEAD;
   if (!core->record.both)
     return lease_holds (core) ? REASON_NONE : REASON_ETCD_TOOK_OVER;
   if (etcd_undecided (core))
     return REASON_ETCD_ATTEMPT;
   if (core->phase != LINK_NONE)
     return REASON_NONE;
-  if (etcd->queried && !etcd->reached)
+  if (etcd->queried && !core->etcd_key.reached)
     return REASON_ETCD_ALONE_UNREACHED;
-  switch (etcd->queried ? etcd->key : KEY_UNREAD) {
+  switch (etcd->queried ? core->etcd_key.state : KEY_UNREAD) {
   case KEY_AHEAD: return REASON_ETCD_PEER_AHEAD;
   case KEY_OWN_CHILD: return REASON_ETCD_FORGOT;
   case KEY_ABSENT:

@@ -8,26 +8,6 @@
 
 #include "core.h"
 
-/* The generation in the volume's key, compared with this node's generation. */
-enum key_state {
-  KEY_UNREAD,
-  KEY_MINE,
-  KEY_ABSENT,
-  KEY_OLDER, /* an earlier generation of this node: etcd was restored */
-  /* The key names this node as the creator of a generation that this node does
-   * not know.  A node records each generation before it asks etcd, so this node
-   * was restored or cloned.
-   */
-  KEY_OWN_CHILD,
-  /* This node agreed to a switchover, and the peer created the new generation
-   * in etcd.  This node has not recorded that generation yet.
-   */
-  KEY_PEER_SWITCH,
-  /* The peer has created a generation that this node does not know. */
-  KEY_AHEAD,
-  KEY_FOREIGN, /* not a valid value for this volume */
-};
-
 /* The purpose of the compare-and-swap in flight. */
 enum etcd_swap {
   SWAP_NONE, /* the request is a read */
@@ -45,15 +25,11 @@ struct etcd {
   uint64_t ticket;   /* serial number of the newest request */
   bool in_flight;    /* that request is in flight */
   enum etcd_swap swap;
-  bool reached; /* etcd has answered the last request */
   /* next_ms is the earliest time of the next request, wait_ms is the current
    * retry delay, and probe_ms is the time of the next health check.
    */
   uint64_t next_ms, wait_ms, probe_ms;
   uint64_t read_done; /* serial number of the last finished read */
-  enum key_state key;
-  uint64_t revision;     /* the key's revision in the newest answer */
-  struct gen_id granted; /* generation of the last granted switchover */
   /* The kind of generation that this node wants to create, or GEN_NONE. */
   enum gen_kind wanted;
   /* The node reads the etcd key before it creates the wanted generation.  True
@@ -80,15 +56,9 @@ void etcd_start (struct core *core);
 void on_arbiter (struct core *core, const struct core_event *event);
 void etcd_advance (struct core *core);
 uint64_t etcd_deadline (const struct core *core);
-void etcd_switch_granted (struct core *core);
-void etcd_forget_key (struct core *core);
-bool etcd_undecided (const struct core *core);
 uint64_t etcd_read_soon (struct core *core);
 bool etcd_read_done (const struct core *core, uint64_t number);
-bool etcd_allows_switch (const struct core *core);
 bool etcd_refuses (const struct core *core);
-bool etcd_confirms (const struct core *core);
-bool etcd_is_ahead (const struct core *core);
 enum reason etcd_reason (const struct core *core);
 void etcd_check (const struct core *core);
 

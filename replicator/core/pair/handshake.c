@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * handshake.c: acts on the result of the handshake, in which the nodes exchange
- * their records (WIRE_HELLO_FRAME).  Also sends new generations to the peer,
- * and adopts those of the peer.
- *
- * A node sends a generation only after it is durable on that node.
+ * handshake.c: the nodes exchange their records (WIRE_HELLO_FRAME), and each
+ * node acts on the result of comparing them.
  */
 #include <errno.h>
 
@@ -22,19 +19,6 @@
 #include "core/resync/resync-source.h"
 #include "serve-alone.h"
 #include "core/state/write-counter.h"
-
-static void
-send_adopt (struct core *core, enum gen_kind kind)
-{
-  holder_replicate (core);
-  link_fill_hello (core);
-  link_send (core, WIRE_ADOPT)->frame.arg = kind;
-  counter_adopt_sent (core);
-  peering_await_adoption (core);
-  heartbeat_await_answer (core);
-}
-
-/* ------------------------------------------------------- the handshake */
 
 static void
 create_volume (struct core *core)
@@ -205,7 +189,7 @@ decide (struct core *core)
   case GEN_SYNC: become_member (core); break;
   case GEN_ADOPT_MINE:
     become_member (core);
-    send_adopt (core, GEN_SWITCH);
+    adoption_send (core, GEN_SWITCH);
     break;
   case GEN_ADOPT_PEER: grant_again (core); break;
   case GEN_SOURCE:
@@ -247,13 +231,6 @@ handshake_advance (struct core *core)
     decide (core);
 }
 
-/* Do both nodes support ABILITY? */
-bool
-link_can (const struct core *core, enum wire_ability ability)
-{
-  return (core->peering.abilities & (uint64_t) ability) != 0;
-}
-
 void
 on_hello (struct core *core, const struct wire_hello *hello,
           const struct wire_frame *frame)
@@ -268,99 +245,4 @@ on_hello (struct core *core, const struct wire_hello *hello,
    * ended with that link, so this node need not wait for the lease to expire.
    */
   lease_resigned (core);
-}
-
-/* ---------------------------------------------- generations by message */
-
-static bool
-may_adopt (const struct core *core, uint64_t kind)
-{
-  switch (kind) {
-  case GEN_CREATE:
-    return core->peering.relation == REL_CREATE &&
-      (core->record.data == DATA_BLANK ||
-       core->peer.hello.record.data == DATA_BLANK);
-  case GEN_JOIN:
-    return core->peering.relation == REL_TARGET &&
-      core->record.data == DATA_SYNCING;
-  case GEN_SWITCH:
-    return core->peering.relation == REL_SYNC &&
-      core->peering.switching == SWITCH_GRANTED;
-  default: return false;
-  }
-}
-
-void
-on_adopt (struct core *core, const struct core_event *event)
-{
-  uint64_t kind = event->frame->arg;
-
-  /* If the disk has failed, ignore the frame, because adopting the generation
-   * would mark this copy as up to date.  No reply is needed: disk.c reports the
-   * failure to the peer.
-   */
-  if (core->disk.failed)
-    return;
-  if (core->phase != LINK_DECIDED || core->change.kind != GEN_NONE ||
-      !may_adopt (core, kind) ||
-      event->hello->record.node != core->peer.hello.record.node ||
-      event->hello->record.history_count == 0 || !event->hello->record.both) {
-    link_error (core, REASON_BAD_GENERATION);
-    return;
-  }
-  record_adopt (core, &event->hello->record);
-  change_await (core, (enum gen_kind) kind, true);
-  change_bind_link (core);
-  target_follow (core, gen_current (&core->record));
-}
-
-void
-on_adopted (struct core *core)
-{
-  if (core->phase != LINK_DECIDED || core->peering.peer_joined ||
-      !core->record.both ||
-      (core->peering.relation != REL_SYNC &&
-       core->peering.relation != REL_CREATE)) {
-    link_error (core, REASON_BAD_ADOPTION);
-    return;
-  }
-  peering_joined (core);
-  counter_adopted (core);
-}
-
-/* Called when a new generation is durable on this node.  If both copies are up
- * to date in that generation, sends the generation to the peer, or confirms its
- * adoption.
- */
-void
-announce_generation (struct core *core, enum gen_kind kind)
-{
-  bool same_link = core->phase == LINK_DECIDED &&
-    core->change.link == core->link;
-
-  if (kind == GEN_SOLO || kind == GEN_TAKEOVER || kind == GEN_FORCE ||
-      !same_link)
-    return;
-  if (core->change.adopts) {
-    peering_joined (core);
-    peering_switch (core, SWITCH_NONE, 0);
-    if (kind == GEN_SWITCH)
-      clear_switched (core);
-    target_ended (core);
-    etcd_forget_key (core);
-    counter_joined (core);
-    link_send (core, WIRE_ADOPTED);
-    return;
-  }
-  if (kind == GEN_CREATE && !core->record.both) {
-    /* Only this node has the data of the new volume.  Drop the link to force a
-     * new handshake, which makes the peer the target of a resync.
-     */
-    link_drop_now (core, REASON_CREATED_FROM_DATA);
-    return;
-  }
-  if (kind == GEN_JOIN)
-    source_joined (core);
-  peering_switch (core, SWITCH_NONE, 0);
-  send_adopt (core, kind);
 }

@@ -27,12 +27,6 @@ own (struct core *core)
   return (struct lease *) &core->lease;
 }
 
-bool
-core_uses_etcd (const struct core *core)
-{
-  return core->config.arbiter == ARBITER_ETCD;
-}
-
 /* ----------------------------------------------------- the primary's side */
 
 /* A new link begins: answers to earlier pings do not extend the lease. */

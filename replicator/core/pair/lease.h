@@ -19,7 +19,6 @@ struct lease {
   bool peer_resigned;  /* the peer has given up its lease since granted_ms */
 };
 
-bool core_uses_etcd (const struct core *core);
 void on_link_closing (struct core *core, const struct core_event *event);
 void lease_reset (struct core *core);
 void lease_pinged (struct core *core);

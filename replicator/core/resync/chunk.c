@@ -132,3 +132,97 @@ chunk_take_deferred (struct core *core, uint32_t slot)
   chunk->deferred = 0;
   return deferred;
 }
+
+/* ----------------------------------------------------- locking and reading */
+
+/* Requests the chunk's hashes from the peer.  During a resync, the request also
+ * reports how much is left.
+ */
+void
+chunk_ask_hashes (struct core *core, uint32_t slot)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+  struct core_action *action = link_send (core, WIRE_HASH_REQUEST);
+
+  chunk_enter (core, slot, CHUNK_HASHING);
+  action->frame.offset = chunk->offset;
+  action->frame.length = (uint32_t) chunk->length;
+  action->frame.arg = slot;
+  if (!chunk->verify)
+    action->frame.seq = bitmaps_dirty_bytes (core->bitmaps);
+}
+
+/* Requests the chunk's range lock.  Returns true if the lock is acquired at
+ * once.
+ */
+bool
+chunk_lock (struct core *core, uint32_t slot)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+
+  chunk_enter (core, slot, CHUNK_LOCKING);
+  return ranges_enter (core->ranges, CORE_REQUESTS_MAX + slot, chunk->offset,
+                       chunk->length, false);
+}
+
+/* Reads the BLOCKS of the chunk, or all of them if the chunk is compared. */
+void
+chunk_read (struct core *core, uint32_t slot, uint64_t blocks)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+  struct core_action *action = core_emit (core, ACT_CHUNK);
+
+  chunk_enter (core, slot, CHUNK_READING);
+  action->slot = slot;
+  action->offset = chunk->offset;
+  action->length = chunk->length;
+  action->compare = chunk->compare;
+  action->blocks = chunk->compare ? UINT64_MAX : blocks;
+}
+
+/* Called when the chunk in SLOT has acquired its range lock. The lock blocks
+ * writes to the chunk until its frames are queued for sending.
+ *
+ * If the chunk has nothing left to send, frees it and returns false.  The caller
+ * then releases the lock.
+ */
+bool
+chunk_locked (struct core *core, uint32_t slot)
+{
+  const struct chunk *chunk = &core->chunks[slot];
+  uint64_t blocks = bitmaps_chunk_blocks (core->bitmaps, chunk->number);
+
+  assert (chunk->state == CHUNK_LOCKING);
+  if (chunk->verify) {
+    assert (core->resync.phase == SYNC_OFF);
+    chunk_ask_hashes (core, slot);
+    return true;
+  }
+  if (blocks == 0 && !chunk->compare) {
+    chunk_enter (core, slot, CHUNK_FREE);
+    return false;
+  }
+  /* Clients may have written blocks of this chunk while it waited for its lock.
+   * Those blocks are dirty, so "blocks" already includes them.  The chunk's own
+   * list of them is needed only if the chunk is compared.
+   */
+  if (!chunk->compare)
+    chunk_take_deferred (core, slot);
+  chunk_read (core, slot, blocks);
+  return true;
+}
+
+/* Is any resync chunk using the disks or the link right now?  Such a chunk may
+ * delay clients.
+ */
+bool
+chunk_any_busy (const struct core *core)
+{
+  unsigned i;
+
+  for (i = 0; i < CORE_CHUNKS_MAX && core->resync.phase != SYNC_OFF; i++)
+    if (core->chunks[i].state != CHUNK_FREE &&
+        core->chunks[i].state != CHUNK_HASHED)
+      return true;
+  return false;
+}

@@ -65,5 +65,10 @@ void chunks_note_deferred (struct core *core, uint64_t offset, uint64_t length);
 /* Returns the blocks that chunks_note_deferred has recorded, and clears them.
  */
 uint64_t chunk_take_deferred (struct core *core, uint32_t slot);
+void chunk_ask_hashes (struct core *core, uint32_t slot);
+bool chunk_lock (struct core *core, uint32_t slot);
+void chunk_read (struct core *core, uint32_t slot, uint64_t blocks);
+bool chunk_locked (struct core *core, uint32_t slot);
+bool chunk_any_busy (const struct core *core);
 
 #endif /* DUET_CORE_CHUNK_H */

@@ -109,8 +109,8 @@ writes_are_deferred (const struct core *core)
  * with arbiter=etcd, because the lease expires if heartbeats are queued for too
  * long.
  */
-uint64_t
-writes_queue_max (const struct core *core)
+static uint64_t
+queue_max (const struct core *core)
 {
   enum { MIN_BYTES = 256 * 1024, LEASE_PART = 4 };
   uint64_t max_ms = UINT64_MAX, bytes;
@@ -127,6 +127,23 @@ writes_queue_max (const struct core *core)
   return bytes > MIN_BYTES ? bytes : MIN_BYTES;
 }
 
+/* Is there room in the send window for a client's write of COST bytes?  A part
+ * of the window is reserved for chunks.  Otherwise, clients could fill the
+ * window and starve a resync.
+ */
+bool
+writes_have_room (const struct core *core, uint64_t cost)
+{
+  enum {
+    FRAMES_PER_STEP = 80,
+    FOR_CHUNKS = CORE_CHUNKS_MAX * CORE_CHUNK_FRAMES
+  };
+  uint64_t bytes = core->unacked.bytes - core->unacked.chunk_bytes;
+
+  return core->unacked.count + FRAMES_PER_STEP + FOR_CHUNKS <= CORE_SENT_MAX &&
+    (bytes == 0 || bytes + cost <= queue_max (core));
+}
+
 /* ------------------------------------------------------- deferred writes */
 
 /* Defers the replication of a client's write: marks its blocks as dirty, so
@@ -140,7 +157,7 @@ void
 writes_defer (struct core *core, uint64_t offset, uint64_t length)
 {
   bitmaps_dirty (core->bitmaps, offset, length);
-  core->stream.deferred_seq = core->stream.tx_seq;
+  data_send_note_deferred (core);
   chunks_note_deferred (core, offset, length);
 }
 

@@ -24,14 +24,6 @@
 #include "verify.h"
 #include "core/state/write-counter.h"
 
-bool
-core_is_source (const struct core *core)
-{
-  return core->phase == LINK_DECIDED &&
-    (core->peering.relation == REL_SOURCE ||
-     (core->peering.relation == REL_SYNC && core_is_primary (core)));
-}
-
 /* --------------------------------------------------- source: region map */
 
 void
@@ -61,22 +53,22 @@ source_reset (struct core *core)
   }
 }
 
-void
-send_region_map (struct core *core)
+/* Called when the peer's whole region map has arrived.  If one copy was
+ * restored to an older state, ends the link and returns true.  That copy gets a
+ * resync after the next handshake.
+ */
+static bool
+finds_restored_copy (struct core *core)
 {
-  uint32_t page, pages = bitmaps_pages (core->bitmaps);
+  enum restored restored = counter_map_received (core);
 
-  for (page = 0; page < pages; page++) {
-    struct core_action *action = link_send (core, WIRE_MARKS);
-
-    action->frame.offset = page;
-    action->frame.arg = pages;
-    action->frame.payload_length = BITMAPS_PAGE_BYTES;
-    if (page == 0 && link_can (core, WIRE_CAN_COUNT)) {
-      action->frame.seq = core->counters.durable;
-      action->frame.length = core->counters.count.peer;
-    }
+  if (restored == RESTORED_THERE)
+    link_bye (core, WIRE_BYE_BEHIND, REASON_RESTORED_THERE_FULL);
+  else if (restored == RESTORED_HERE) {
+    data_receive_demote (core);
+    link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
   }
+  return restored != RESTORED_NONE;
 }
 
 void
@@ -99,7 +91,7 @@ on_marks (struct core *core, const struct wire_frame *frame,
   else
     bitmaps_merge_page (core->bitmaps, page, payload);
   resync_page (core);
-  if (page + 1 < pages || !counter_map_received (core))
+  if (page + 1 < pages || finds_restored_copy (core))
     return;
   resync_copy (core);
   holes_start (core);
@@ -143,21 +135,6 @@ any_chunk (const struct core *core)
   return false;
 }
 
-/* Is any resync chunk using the disks or the link right now?  Such a chunk may
- * delay clients.
- */
-bool
-source_is_busy (const struct core *core)
-{
-  unsigned i;
-
-  for (i = 0; i < CORE_CHUNKS_MAX && core->resync.phase != SYNC_OFF; i++)
-    if (core->chunks[i].state != CHUNK_FREE &&
-        core->chunks[i].state != CHUNK_HASHED)
-      return true;
-  return false;
-}
-
 /* The next chunk to send: one that a client waits for, else the next
  * after the cursor.
  */
@@ -188,76 +165,21 @@ next_chunk (struct core *core, uint64_t *number)
   return false;
 }
 
-void
-source_lock_chunk (struct core *core, uint32_t slot)
-{
-  const struct chunk *chunk = &core->chunks[slot];
-
-  chunk_enter (core, slot, CHUNK_LOCKING);
-  if (ranges_enter (core->ranges, CORE_REQUESTS_MAX + slot, chunk->offset,
-                    chunk->length, false))
-    source_chunk_locked (core, slot);
-}
-
 static void
-read_chunk (struct core *core, uint32_t slot, uint64_t blocks)
+lock_chunk (struct core *core, uint32_t slot)
 {
-  const struct chunk *chunk = &core->chunks[slot];
-  struct core_action *action = core_emit (core, ACT_CHUNK);
-
-  chunk_enter (core, slot, CHUNK_READING);
-  action->slot = slot;
-  action->offset = chunk->offset;
-  action->length = chunk->length;
-  action->compare = chunk->compare;
-  action->blocks = chunk->compare ? UINT64_MAX : blocks;
-}
-
-/* Called when the chunk in SLOT has acquired its range lock. The lock blocks
- * writes to the chunk until its frames are queued for sending.
- */
-void
-source_chunk_locked (struct core *core, uint32_t slot)
-{
-  const struct chunk *chunk = &core->chunks[slot];
-  uint64_t blocks = bitmaps_chunk_blocks (core->bitmaps, chunk->number);
-
-  assert (chunk->state == CHUNK_LOCKING);
-  if (chunk->verify) {
-    verify_locked (core, slot);
-    return;
-  }
-  if (blocks == 0 && !chunk->compare) {
-    chunk_enter (core, slot, CHUNK_FREE);
+  if (chunk_lock (core, slot) && !chunk_locked (core, slot))
     client_unlock (core, CORE_REQUESTS_MAX + slot);
-    return;
-  }
-  /* Clients may have written blocks of this chunk while it waited for its lock.
-   * Those blocks are dirty, so "blocks" already includes them.  The chunk's own
-   * list of them is needed only if the chunk is compared.
-   */
-  if (!chunk->compare)
-    chunk_take_deferred (core, slot);
-  read_chunk (core, slot, blocks);
 }
 
 static void
 start_chunk (struct core *core, uint32_t slot, uint64_t number)
 {
-  const struct chunk *chunk = &core->chunks[slot];
-  struct core_action *action;
-
   chunk_begin (core, slot, number, false);
-  if (!chunk->compare) {
-    source_lock_chunk (core, slot);
-    return;
-  }
-  chunk_enter (core, slot, CHUNK_HASHING);
-  action = link_send (core, WIRE_HASH_REQUEST);
-  action->frame.offset = chunk->offset;
-  action->frame.length = (uint32_t) chunk->length;
-  action->frame.arg = slot;
-  action->frame.seq = bitmaps_dirty_bytes (core->bitmaps);
+  if (core->chunks[slot].compare)
+    chunk_ask_hashes (core, slot);
+  else
+    lock_chunk (core, slot);
 }
 
 bool
@@ -280,7 +202,7 @@ on_hash_reply (struct core *core, const struct wire_frame *frame)
   bool wanted = core_hash_wanted (core, frame);
 
   if (wanted && core->chunks[frame->arg].verify)
-    read_chunk (core, (uint32_t) frame->arg, UINT64_MAX);
+    chunk_read (core, (uint32_t) frame->arg, UINT64_MAX);
   else if (wanted)
     chunk_enter (core, (uint32_t) frame->arg, CHUNK_HASHED);
   else
@@ -453,7 +375,8 @@ next_hashed (const struct core *core)
 static void
 pump_chunks (struct core *core)
 {
-  uint32_t most = speed_window (core), i, hashing, moving;
+  uint32_t most = speed_window (core, writes_may_be_deferred (core));
+  uint32_t i, hashing, moving;
   uint64_t number;
 
   if (most == 0)
@@ -463,7 +386,7 @@ pump_chunks (struct core *core)
     i = next_hashed (core);
     if (i == NO_SLOT)
       break;
-    source_lock_chunk (core, i);
+    lock_chunk (core, i);
   }
   for (i = 0; i < CORE_CHUNKS_MAX; i++) {
     if (core->chunks[i].state != CHUNK_FREE || core->chunks[i].buffer_busy)

@@ -22,11 +22,6 @@ void source_start (struct core *core);
 void source_reset (struct core *core);
 void source_advance (struct core *core);
 void source_joined (struct core *core);
-void source_lock_chunk (struct core *core, uint32_t slot);
-void source_chunk_locked (struct core *core, uint32_t slot);
-bool core_is_source (const struct core *core);
-bool source_is_busy (const struct core *core);
-void send_region_map (struct core *core);
 void on_chunk_done (struct core *core, const struct core_event *event);
 void on_marks (struct core *core, const struct wire_frame *frame,
                const uint8_t *payload);

@@ -48,9 +48,9 @@ speed_begin (struct core *core)
 /* ----------------------------------------------------------- decisions */
 
 uint32_t
-speed_window (const struct core *core)
+speed_window (const struct core *core, bool first_stage)
 {
-  return writes_may_be_deferred (core) && core->config.resync_rate == 0
+  return first_stage && core->config.resync_rate == 0
     ? disk_window_chunks (&core->speed.disk, core->now_ms)
     : core->speed.link.chunks;
 }
@@ -122,7 +122,7 @@ void
 speed_client_wrote (struct core *core, uint64_t took_us)
 {
   disk_window_wrote (&own (core)->disk, core->now_ms, took_us,
-                     source_is_busy (core));
+                     chunk_any_busy (core));
 }
 
 void

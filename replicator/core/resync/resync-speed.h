@@ -28,8 +28,10 @@ void speed_new (struct core *core);
 /* Resets the windows and the rate limit for a new resync. */
 void speed_begin (struct core *core);
 
-/* Returns how many chunks may be in flight, which can be 0. */
-uint32_t speed_window (const struct core *core);
+/* Returns how many chunks may be in flight, which can be 0.  FIRST_STAGE is true
+ * while clients' writes may be deferred.
+ */
+uint32_t speed_window (const struct core *core, bool first_stage);
 void speed_refill (struct core *core);
 /* Has the resync sent as much as resync-rate= allows? */
 bool speed_is_capped (const struct core *core);

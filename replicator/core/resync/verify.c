@@ -124,7 +124,8 @@ start_next (struct core *core)
   if (verify->rate != 0)
     verify->wait_ms = core->now_ms +
       core->chunks[slot].length * 1000 / verify->rate;
-  source_lock_chunk (core, slot);
+  if (chunk_lock (core, slot))
+    chunk_locked (core, slot);
 }
 
 void
@@ -153,22 +154,6 @@ verify_advance (struct core *core)
   else if (core_may_serve (core) && core->peering.switching == SWITCH_NONE &&
            core->now_ms >= verify->wait_ms && core_has_room (core))
     start_next (core);
-}
-
-/* Requests the chunk's hashes from the peer. The chunk's range is now locked,
- * so neither node is writing to it.
- */
-void
-verify_locked (struct core *core, uint32_t slot)
-{
-  const struct chunk *chunk = &core->chunks[slot];
-  struct core_action *action = link_send (core, WIRE_HASH_REQUEST);
-
-  assert (core->resync.phase == SYNC_OFF);
-  chunk_enter (core, slot, CHUNK_HASHING);
-  action->frame.offset = chunk->offset;
-  action->frame.length = (uint32_t) chunk->length;
-  action->frame.arg = slot;
 }
 
 static void

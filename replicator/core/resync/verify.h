@@ -22,7 +22,6 @@ enum reason verify_begin (struct core *core,
 enum reason verify_stop (struct core *core);
 bool verify_runs (const struct core *core);
 void verify_advance (struct core *core);
-void verify_locked (struct core *core, uint32_t slot);
 void verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
                       uint64_t peer_unreadable);
 uint64_t verify_deadline (const struct core *core);

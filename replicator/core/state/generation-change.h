@@ -15,15 +15,6 @@ struct change {
   bool proxied;  /* the present generation has accepted a proxy's session */
 };
 
-/* Creates a generation of KIND in the record.  Nothing is served, sent or
- * answered until the generation is durable.
- */
-void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
-                   uint64_t session);
-/* Like change_begin, but this node has already created the generation and added
- * it to the record.
- */
-void change_enter (struct core *core, enum gen_kind kind);
 /* Waits until the newest generation is durable.  ADOPTS is true if the peer has
  * created this generation.
  */
@@ -34,11 +25,13 @@ void change_await (struct core *core, enum gen_kind kind, bool adopts);
 void change_bind_link (struct core *core);
 /* Aborts the change, because the store has failed. */
 void change_abort (struct core *core);
-/* If a new generation has become durable, completes the change and returns
- * true.  Otherwise does nothing and returns false.
- */
-bool change_finish (struct core *core);
 /* Records that the present generation has accepted a proxy's session. */
 void change_proxied (struct core *core);
+/* If a new generation has become durable, ends the change and returns the kind
+ * of that generation.  Otherwise returns GEN_NONE.
+ */
+enum gen_kind change_finish (struct core *core);
+/* Called when a new generation has ended the sessions of all proxies. */
+void change_forget_proxied (struct core *core);
 
 #endif /* DUET_CORE_GENERATION_CHANGE_H */

@@ -98,6 +98,13 @@ peering_hello (struct core *core, const struct wire_hello *hello,
   own (core)->fencing = frame->length;
 }
 
+/* Do both nodes support ABILITY? */
+bool
+link_can (const struct core *core, enum wire_ability ability)
+{
+  return (core->peering.abilities & (uint64_t) ability) != 0;
+}
+
 /* Records the result of the handshake. */
 void
 peering_decided (struct core *core, enum relation relation)

@@ -75,5 +75,6 @@ void peering_switch (struct core *core, enum switch_phase next,
                      uint64_t deadline_ms);
 void peering_switch_granted (struct core *core, bool granted);
 void peering_lost (struct core *core, enum reason reason);
+bool link_can (const struct core *core, enum wire_ability ability);
 
 #endif /* DUET_CORE_PEERING_H */

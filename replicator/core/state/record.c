@@ -39,6 +39,21 @@ saving_of (struct core *core)
   return (struct saving *) &core->saving;
 }
 
+/* Returns a nonzero random number.  Each event supplies only 64 random bits,
+ * which splitmix64 (Steele, Lea, Flood 2014) expands into as many numbers as
+ * the step needs.
+ */
+static uint64_t
+random_id (struct core *core)
+{
+  uint64_t z = core->random += UINT64_C (0x9e3779b97f4a7c15);
+
+  z = (z ^ (z >> 30)) * UINT64_C (0xbf58476d1ce4e5b9);
+  z = (z ^ (z >> 27)) * UINT64_C (0x94d049bb133111eb);
+  z ^= z >> 31;
+  return z != 0 ? z : 1;
+}
+
 /* Schedules a write of the superblock.  If BINDING is true, the node waits
  * until the write is durable (core_record_saved).
  */
@@ -70,6 +85,13 @@ record_written (struct core *core, uint64_t version)
 {
   saving_of (core)->writing = 0;
   saving_of (core)->durable = version;
+}
+
+/* Is the record durable, apart from changes that nothing waits for? */
+bool
+core_record_saved (const struct core *core)
+{
+  return core->saving.durable >= core->saving.binding;
 }
 
 void
@@ -126,8 +148,8 @@ record_create (struct core *core)
   bool alone = core->config.alone || record->has_data;
 
   assert (record->data == DATA_BLANK);
-  record->volume = core_random (core);
-  gen_advance (record, GEN_CREATE, core_random (core), 0, 0);
+  record->volume = random_id (core);
+  gen_advance (record, GEN_CREATE, random_id (core), 0, 0);
   record->data = DATA_CURRENT;
   record->both = !alone;
   record->primary = alone ? record->node : 0;
@@ -153,6 +175,16 @@ record_discard (struct core *core, const struct gen_discarded *discarded)
 {
   writable (&core->record)->discarded = *discarded;
   save (core, true);
+}
+
+/* Is GENERATION one of those that this copy has given up? */
+bool
+record_has_discarded (const struct gen_record *record, struct gen_id generation)
+{
+  for (uint32_t i = 0; i < GEN_DISCARDED && generation.id != 0; i++)
+    if (record->discarded.ids[i] == generation.id)
+      return true;
+  return false;
 }
 
 /* Records that take --fence has chosen this copy.  From then on, the copy is
@@ -333,9 +365,9 @@ record_make (struct core *core, enum gen_kind kind, uint64_t client,
 
   *writable (&core->previous) = *record;
   if (replaces)
-    gen_replace (record, core_random (core), session);
+    gen_replace (record, random_id (core), session);
   else {
-    advance (core, kind, core_random (core), client, session);
+    advance (core, kind, random_id (core), client, session);
     note_idle (core, kind);
   }
   become_primary (core, kind);
@@ -384,10 +416,10 @@ record_attempt (struct core *core, enum gen_kind kind)
   assert (record->data == DATA_CURRENT);
   assert (record->attempt.kind == GEN_NONE);
   record->attempt = (struct generation){
-    .gen = { gen_current (record).epoch + 1, core_random (core) },
+    .gen = { gen_current (record).epoch + 1, random_id (core) },
     .kind = kind,
   };
-  record->attempt_revision = core->etcd.revision;
+  record->attempt_revision = core->etcd_key.revision;
   save (core, false);
 }
 

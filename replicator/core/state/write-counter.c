@@ -34,7 +34,6 @@
  * If the peer refuses this node because a clone has taken its place, this copy
  * is possibly outdated from then on.
  */
-#include <errno.h>
 #include <stdlib.h>
 
 #include "core/clients/client-requests.h"
@@ -442,15 +441,6 @@ counter_set_behind (struct core *core)
   own (core)->behind = true;
 }
 
-void
-counter_demote (struct core *core)
-{
-  client_end (core, true, ESHUTDOWN);
-  bitmaps_compare_all (core->bitmaps);
-  record_overwrite (core);
-  counter_set_behind (core);
-}
-
 /* Called when this node has adopted the peer's generation.  The local copy is
  * now up to date.
  */
@@ -488,11 +478,10 @@ counter_replaced (struct core *core)
 }
 
 /* Called when the peer's whole region map has arrived.  If the copies were
- * believed to be in sync, but one was restored to an older state, ends the link
- * and returns false; that copy then gets a resync.  If both were restored, the
- * backup's copy counts as the outdated one.
+ * believed to be in sync, but one was restored to an older state, returns which
+ * one.  If both were restored, the backup's copy counts as the outdated one.
  */
-bool
+enum restored
 counter_map_received (struct core *core)
 {
   struct counters *counters = own (core);
@@ -501,20 +490,15 @@ counter_map_received (struct core *core)
 
   if (behind || peer_behind)
     bitmaps_compare_all (core->bitmaps);
-  if (core->peering.relation == REL_SYNC && peer_behind) {
-    link_bye (core, WIRE_BYE_BEHIND, REASON_RESTORED_THERE_FULL);
-    return false;
-  }
-  if (core->peering.relation == REL_SYNC && behind) {
-    counter_demote (core);
-    link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
-    return false;
-  }
+  if (core->peering.relation == REL_SYNC && peer_behind)
+    return RESTORED_THERE;
+  if (core->peering.relation == REL_SYNC && behind)
+    return RESTORED_HERE;
   counters->known = true;
   counters->target = core->peering.relation == REL_SOURCE;
   counters->gen = gen_current (&core->record);
   counter_begin (core);
-  return true;
+  return RESTORED_NONE;
 }
 
 /* Records that the current generation was sent to the peer, which may adopt it

@@ -8,6 +8,9 @@
 #include "core.h"
 #include "format/meta.h"
 
+/* Which copy of a pair in sync was restored to an older state. */
+enum restored { RESTORED_NONE, RESTORED_HERE, RESTORED_THERE };
+
 /* The write counters, and what this node knows of the peer's copy. */
 struct counters {
   struct meta_count count; /* the counters to be saved on disk */
@@ -70,11 +73,10 @@ uint64_t counter_covered_ms (const struct core *core);
 void counter_handshake (struct core *core, enum gen_verdict verdict);
 void counter_compare (struct core *core, const struct wire_frame *frame);
 void counter_set_behind (struct core *core);
-void counter_demote (struct core *core);
 void counter_joined (struct core *core);
 void counter_write_failed (struct core *core);
 void counter_replaced (struct core *core);
-bool counter_map_received (struct core *core);
+enum restored counter_map_received (struct core *core);
 void counter_adopt_sent (struct core *core);
 void counter_adopted (struct core *core);
 

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * data-ack.c: handles the peer's acknowledgements of data frames.  They complete
+ * clients' writes and the chunks of a resync, and clear dirty bits.
+ */
+#include "core/internal.h"
+
+/* Handles WIRE_RECEIVED: the peer has written all frames up to SEQ, but has not
+ * flushed them.  That is enough to complete a client's write, because its
+ * region bit stays set until a flush.  Resync chunks must still wait for
+ * WIRE_ACK.
+ */
+void
+on_received (struct core *core, uint64_t seq)
+{
+  struct sent sent;
+
+  if (!core_is_source (core) || !core_uses_flush (core) ||
+      seq > core->stream.tx_seq) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_RECEIVED);
+    return;
+  }
+  heartbeat_progress (core);
+  while (data_send_next_received (core, seq, &sent))
+    if (sent.chunk == NO_SLOT)
+      client_acked (core, sent.request, sent.seq);
+  data_send_remove_received (core);
+}
+
+void
+on_ack (struct core *core, uint64_t seq)
+{
+  struct sent sent;
+  bool seen;
+
+  if (!core_is_source (core) || seq > core->stream.tx_seq ||
+      seq < core->stream.acked_seq) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_ACK);
+    return;
+  }
+  while (data_send_next_acked (core, seq, &sent, &seen)) {
+    speed_flow_acked (core, sent.cost);
+    writes_clear_acked (core, &sent);
+    if (sent.chunk != NO_SLOT) {
+      if (chunk_acked (core, sent.chunk))
+        speed_chunk_acked (core, &core->chunks[sent.chunk]);
+    }
+    else if (!seen) {
+      resync_client_acked (core, sent.cost);
+      client_acked (core, sent.request, sent.seq);
+    }
+  }
+  heartbeat_progress (core);
+}

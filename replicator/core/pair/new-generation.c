@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * new-generation.c: adds a generation to core->record, and ends the sessions of
+ * the previous one.  The callers decide whether a generation may be created.
+ * adoption.c continues when the generation is durable.
+ */
+#include <errno.h>
+
+#include "core/internal.h"
+
+/* Creates a generation of KIND in the record.  Nothing is served, sent or
+ * answered until the generation is durable.
+ */
+void
+change_begin (struct core *core, enum gen_kind kind, uint64_t client,
+              uint64_t session)
+{
+  /* A nonzero CLIENT would reserve the new generation for that client's proxy.
+   * If any clients without a proxy are connected, they stay connected, so the
+   * generation must be open to all clients.
+   */
+  if (client_any_plain (core))
+    client = session = 0;
+  record_make (core, kind, client, session);
+  change_enter (core, kind);
+}
+
+/* Like change_begin, but this node has already created the generation and added
+ * it to the record.
+ */
+void
+change_enter (struct core *core, enum gen_kind kind)
+{
+  if (kind == GEN_TAKEOVER || kind == GEN_FORCE)
+    bitmaps_compare_active (core->bitmaps);
+  if (kind != GEN_JOIN) {
+    client_end (core, false, ESHUTDOWN);
+    change_forget_proxied (core);
+    core_want_sync (core);
+  }
+  alone_reset (core);
+  change_await (core, kind, false);
+}

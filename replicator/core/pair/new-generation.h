@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * new-generation.h: this node creates a generation.
+ */
+#ifndef DUET_CORE_NEW_GENERATION_H
+#define DUET_CORE_NEW_GENERATION_H
+
+#include "core.h"
+
+void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
+                   uint64_t session);
+void change_enter (struct core *core, enum gen_kind kind);
+
+#endif /* DUET_CORE_NEW_GENERATION_H */

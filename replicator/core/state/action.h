@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * action.h: the list of actions of the present step.
+ */
+#ifndef DUET_CORE_ACTION_H
+#define DUET_CORE_ACTION_H
+
+#include "core.h"
+
+struct core_action *core_emit (struct core *core, enum core_action_type type);
+bool core_has_room (const struct core *core);
+
+#endif /* DUET_CORE_ACTION_H */

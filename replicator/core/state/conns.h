@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * conns.h: the connections of clients.
+ */
+#ifndef DUET_CORE_CONNS_H
+#define DUET_CORE_CONNS_H
+
+#include "core.h"
+
+enum conn_state { CONN_FREE, CONN_OPENING, CONN_OPEN, CONN_ENDED };
+
+struct conn {
+  enum conn_state state;
+  struct core_open open;
+  uint32_t requests;    /* number of requests in progress */
+  uint64_t deadline_ms; /* OPENING: the client is refused at this time */
+  /* Before it is accepted, a client may have to wait for an operation.  The
+   * next three fields identify such operations by their sequence numbers.
+   */
+  /* This node's attempt to reach the peer.  The node goes solo for this client
+   * only after this attempt fails.  0: none.
+   */
+  uint64_t attempt;
+  uint64_t ping;   /* ping that the peer must answer; 0: none */
+  uint64_t read;   /* etcd read that must succeed; 0: none */
+  uint64_t newest; /* newer session that caused a refusal; 0: none */
+  bool asked_switch;
+  /* With clients=one, the client's fencing token, or "turn" (holder.c). */
+  bool has_turn;
+  uint64_t turn;
+  /* With clients=one, each update of record.holder has a serial number.  The
+   * update with this number must reach the peer before the client is accepted;
+   * 0: none.
+   */
+  uint64_t known;
+};
+
+struct conns {
+  struct conn list[CORE_CONNS_MAX];
+  uint32_t used, opening;
+};
+
+struct conn *conns_add (struct core *core, uint32_t slot,
+                        const struct core_open *open, uint64_t deadline_ms);
+void conns_accept (struct core *core, uint32_t slot);
+void open_refuse (struct core *core, uint32_t slot, enum reason reason);
+struct conn *open_conn (struct core *core, uint32_t slot);
+void open_end (struct core *core, uint32_t slot);
+void on_close (struct core *core, uint32_t slot);
+void open_count_request (struct core *core, uint32_t slot, bool begins);
+bool client_any_plain (const struct core *core);
+
+#endif /* DUET_CORE_CONNS_H */

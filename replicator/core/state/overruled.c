@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * overruled.c: if take --fence has overruled this copy (discard.c), creates a
+ * snapshot of it before the resync.  Only this file changes core->overruled.
+ */
+#include "core/internal.h"
+
+static struct overruled *
+own (struct core *core)
+{
+  return (struct overruled *) &core->overruled;
+}
+
+/* Is this copy overruled, and not overwritten yet? */
+bool
+discard_is_overruled (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return record->outdated && record->data == DATA_CURRENT &&
+    record->discarded.overruled &&
+    record_has_discarded (record, gen_current (record));
+}
+
+/* The snapshot has the id of the overruled generation.  So a node that was
+ * restarted in between does not make a second snapshot.
+ */
+bool
+discard_awaits_snapshot (const struct core *core)
+{
+  return core->overruled.snapshot_busy ||
+    (discard_is_overruled (core) && core->config.overruled_keep_ms > 0 &&
+     core->overruled.snapshot_done != gen_current (&core->record).id &&
+     !core->disk.failed && !core->stopping);
+}
+
+void
+discard_advance (struct core *core)
+{
+  struct core_action *action;
+
+  if (!discard_awaits_snapshot (core) || core->overruled.snapshot_busy ||
+      core->requests.local > 0 || !core_record_saved (core))
+    return;
+  own (core)->snapshot_busy = true;
+  action = core_emit (core, ACT_SNAPSHOT);
+  action->slot = SNAPSHOT_OVERRULED;
+  action->seq = gen_current (&core->record).id;
+  action->version = WIRE_SNAPSHOT_MAKE;
+}
+
+void
+discard_snapshot_done (struct core *core, uint64_t id)
+{
+  assert (core->overruled.snapshot_busy);
+  *own (core) = (struct overruled){ .snapshot_done = id };
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * role.c: determines from the state of the other files in this folder what this
+ * node may do now.  It changes nothing.
+ */
+#include "core/commands/rollback.h"
+#include "core/internal.h"
+
+/* Have all operations on the files and all generation changes finished?  The
+ * node waits for that before a handshake or a change of its role.
+ */
+bool
+core_drained (const struct core *core)
+{
+  unsigned i;
+
+  if (core->snapshot.local_busy || discard_awaits_snapshot (core))
+    return false;
+  if (core->requests.local > 0 || core->disk.map_writing ||
+      !core_record_saved (core) || core->change.kind != GEN_NONE ||
+      etcd_undecided (core))
+    return false;
+  for (i = 0; i < CORE_CHUNKS_MAX; i++)
+    if (core->chunks[i].state == CHUNK_READING || core->chunks[i].buffer_busy)
+      return false;
+  return true;
+}
+
+/* May requests start, and may their replies be sent?  This enforces invariants
+ * I2 and I7 in docs/architecture.md.
+ */
+bool
+core_may_serve (const struct core *core)
+{
+  if (core->record.data != DATA_CURRENT || core->record.outdated ||
+      core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
+      !core_record_saved (core) || !core_synced (core) ||
+      !core_is_primary (core))
+    return false;
+  if (core->saving.durable < core->saving.serving)
+    return false;
+  if (core->record.possibly_outdated || alone_searching (core) ||
+      etcd_is_ahead (core))
+    return false;
+  if (!lease_holds (core))
+    return false;
+  /* No request starts during the handshake (LINK_HELLO), or while the node
+   * waits for running requests to finish before the handshake (LINK_DRAINING).
+   * LINK_DRAINING has one exception: while etcd has not decided on a requested
+   * generation, the handshake cannot begin anyway, so requests may start.
+   */
+  if (core->phase == LINK_HELLO ||
+      (core->phase == LINK_DRAINING && !etcd_undecided (core)))
+    return false;
+  if (!core->record.both)
+    return core->peering.relation != REL_TARGET;
+  if (link_can (core, WIRE_CAN_SNAPSHOT) && !rollback_is_replicated (core))
+    return false;
+  if (!holder_is_replicated (core))
+    return false;
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    core->resync.phase != SYNC_MARKS && core->peering.peer_joined &&
+    core->peering.switching != SWITCH_GRANTED;
+}
+
+/* Does this node send data to the peer? */
+bool
+core_is_source (const struct core *core)
+{
+  return core->phase == LINK_DECIDED &&
+    (core->peering.relation == REL_SOURCE ||
+     (core->peering.relation == REL_SYNC && core_is_primary (core)));
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * role.h: what this node may do now.
+ */
+#ifndef DUET_CORE_ROLE_H
+#define DUET_CORE_ROLE_H
+
+#include "core.h"
+
+bool core_drained (const struct core *core);
+bool core_may_serve (const struct core *core);
+bool core_is_source (const struct core *core);
+
+#endif /* DUET_CORE_ROLE_H */
