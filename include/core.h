@@ -21,6 +21,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/structures/bitmaps.h"
 #include "format/generation.h"
 #include "format/meta.h"
 #include "format/reasons.h"

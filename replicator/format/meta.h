@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "core/structures/bitmaps.h"
+#include "bitmaps-sizes.h"
 #include "generation.h"
 
 enum {

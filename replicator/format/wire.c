@@ -29,7 +29,7 @@
 
 #include <isa-l/crc.h>
 
-#include "core/structures/bitmaps.h"
+#include "bitmaps-sizes.h"
 #include "little-endian.h"
 #include "wire.h"
 #include "zeros.h"

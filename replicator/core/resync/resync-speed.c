@@ -11,8 +11,11 @@
  *   - Otherwise, or if resync-rate= is set, the window follows the delay of the
  *     send queue (resync-window-link.h).
  *
- * resync-rate= also limits the bytes per second.  "Limits of a resync" in
- * docs/performance.md shows what each window gains.
+ * resync-rate= also limits the bytes per second.
+ *
+ * Both windows trade some speed of the resync for a much lower latency of
+ * clients.  To see what a rule gains, switch it off and run the model in
+ * tests/unit/pair-model.h.
  */
 #include "core/internal.h"
 #include "resync-source.h"

@@ -22,11 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum {
-  BITMAPS_BLOCK = 4096,               /* bytes */
-  BITMAPS_CHUNK = 64 * BITMAPS_BLOCK, /* bytes: 256 KiB */
-  BITMAPS_PAGE_BYTES = 4080,          /* bytes of region bits in a map page */
-};
+#include "format/bitmaps-sizes.h"
 
 /* All three bitmaps of a volume. */
 struct bitmaps;
