@@ -153,7 +153,8 @@ enum wire_switch {
 /* arg of SWITCH_DENY.  An unknown value means "busy". */
 enum wire_deny {
   WIRE_DENY_BUSY,
-  WIRE_DENY_PLAIN, /* clients without a proxy are connected */
+  WIRE_DENY_PLAIN,    /* clients without a proxy are connected */
+  WIRE_DENY_SNAPSHOT, /* a snapshot command is in progress: ask again */
 };
 
 /* arg of RESIZED.  An unknown value means an error. */
@@ -173,6 +174,13 @@ enum wire_snapshot {
   WIRE_SNAPSHOT_ASK, /* to the primary: make a snapshot on both nodes */
   /* A rollback to this snapshot has begun; arg = 0: it has ended. */
   WIRE_SNAPSHOT_ROLLBACK,
+  /* With WIRE_CAN_GROUP, to the primary: ASK in three steps.  RESERVE: run no
+   * other snapshot command.  HOLD: hold the writes.  COMMIT: make the snapshot.
+   */
+  WIRE_SNAPSHOT_RESERVE,
+  WIRE_SNAPSHOT_HOLD,
+  WIRE_SNAPSHOT_COMMIT,
+  WIRE_SNAPSHOT_CANCEL, /* instead of HOLD or COMMIT; it gets no answer */
 };
 
 /* offset of SNAPSHOT_DONE.  An unknown value means an error. */
@@ -186,6 +194,7 @@ enum wire_snapshot_result {
   WIRE_SNAPSHOT_ERROR,
   WIRE_SNAPSHOT_BUSY,    /* another command is in progress */
   WIRE_SNAPSHOT_NOT_NOW, /* the status of the sender has the reason */
+  WIRE_SNAPSHOT_ENDED,   /* the reservation or the hold has ended */
 };
 
 /* arg of BYE, in addition to enum gen_verdict. */
@@ -239,11 +248,12 @@ enum wire_ability {
   WIRE_CAN_HOLES = 32,   /* holes-request, holes */
   WIRE_CAN_READ = 64,    /* read-request, read-reply, WIRE_UNREADABLE */
   WIRE_CAN_HOLD = 128,   /* clients=one: holder, held */
+  WIRE_CAN_GROUP = 512,  /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
 };
 
 #define WIRE_ABILITIES                                               \
   ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES | \
-               WIRE_CAN_READ | WIRE_CAN_HOLD))
+               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_GROUP))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {

@@ -17,6 +17,9 @@
  * reply.  That moment is after the start of each write that the snapshot
  * contains, and before the acknowledgement of each write that it is missing.
  * The end of the run checks that such a moment exists.
+ *
+ * A snapshot that is created in steps shows each moment between the reply to
+ * HOLD and the command COMMIT.  The snapshots of other volumes rely on that.
  */
 #include <errno.h>
 #include <string.h>
@@ -256,12 +259,60 @@ request_snapshot (struct sim *sim, const struct sim_event *event)
     cut->deleted = true;
   }
   else {
-    wanted.snapshot = WIRE_SNAPSHOT_MAKE;
+    wanted.snapshot = sim_chance (sim, 3) ? WIRE_SNAPSHOT_RESERVE
+                                          : WIRE_SNAPSHOT_MAKE;
     wanted.id = sim->cuts[sim->cut_count].id = sim->cut_count + 1;
     sim->cuts[sim->cut_count++].asked = ++sim->order;
   }
   node->wanted_gen = gen_current (core_record (node->core));
   admin_ask (sim, node, &wanted);
+}
+
+/* Makes the present the moment that CUT must show.  The next order number is
+ * kept for cut->answered.
+ */
+static void
+choose_moment (struct sim *sim, struct cut *cut)
+{
+  cut->asked = ++sim->order;
+  sim->order++;
+}
+
+/* Requests the step event->a of snapshot event->c, or sometimes cancels it. */
+static void
+request_step (struct sim *sim, const struct sim_event *event)
+{
+  struct node *node = &sim->nodes[event->node];
+  struct core_command wanted = { .kind = ADMIN_SNAPSHOT,
+                                 .snapshot = (enum wire_snapshot) event->a,
+                                 .id = event->c };
+
+  if (node->wanting) {
+    sim_after (sim, 5 * SIM_MS, *event);
+    return;
+  }
+  if (sim_chance (sim, 8))
+    wanted.snapshot = WIRE_SNAPSHOT_CANCEL;
+  if (wanted.snapshot == WIRE_SNAPSHOT_COMMIT && sim_chance (sim, 2))
+    choose_moment (sim, snapshot_find (sim, wanted.id));
+  node->wanted_gen = gen_current (core_record (node->core));
+  admin_ask (sim, node, &wanted);
+}
+
+/* Schedules the step after the one that has succeeded on NODE.  Meanwhile the
+ * other volumes of the group would carry out their step.
+ */
+static void
+schedule_step (struct sim *sim, const struct node *node)
+{
+  struct sim_event event = node_event (node, request_step);
+
+  event.a = node->wanted.snapshot + 1;
+  event.c = node->wanted.id;
+  if (node->wanted.snapshot == WIRE_SNAPSHOT_HOLD)
+    choose_moment (sim, snapshot_find (sim, node->wanted.id));
+  sim_after (sim, sim_below (sim, (sim_chance (sim, 4) ? 400 : 20) * SIM_MS),
+             event);
 }
 
 /* Asks the serving node to record a rollback to snapshot ID.  ID 0 ends it. */
@@ -407,6 +458,13 @@ snapshot_granted (struct sim *sim, const struct node *node)
     sim->rollback_gen = gen;
     return;
   }
+  if (node->wanted.snapshot == WIRE_SNAPSHOT_CANCEL)
+    return;
+  if (node->wanted.snapshot == WIRE_SNAPSHOT_RESERVE ||
+      node->wanted.snapshot == WIRE_SNAPSHOT_HOLD) {
+    schedule_step (sim, node);
+    return;
+  }
   cut = snapshot_find (sim, node->wanted.id);
   bool a = cut->tags[0] != NULL, b = cut->tags[1] != NULL;
 
@@ -418,7 +476,9 @@ snapshot_granted (struct sim *sim, const struct node *node)
     return;
   }
   if (is_authoritative)
-    cut->answered = ++sim->order;
+    cut->answered = node->wanted.snapshot == WIRE_SNAPSHOT_COMMIT
+      ? cut->asked + 1
+      : ++sim->order;
   if (cut->deleted)
     return;
   if (!a && !b)

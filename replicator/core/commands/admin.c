@@ -26,6 +26,12 @@
 #include "snapshot.h"
 #include "core/resync/verify.h"
 
+enum {
+  SWITCH_RETRY_MS = 100, /* pause after a denial because of a snapshot */
+  /* How many operations on snapshots a command waits for before it begins. */
+  TURN_OPERATIONS = 3,
+};
+
 static struct admin *
 own (struct core *core)
 {
@@ -49,7 +55,42 @@ answer_now (struct core *core, enum reason why_not)
   answer (core, why_not != REASON_NONE ? EPERM : 0, why_not);
 }
 
+static uint64_t
+usual_deadline (const struct core *core)
+{
+  return core->now_ms + 2 * core->config.dead_ms + CORE_RETRY_MS;
+}
+
+/* Returns until when the command waits for other snapshot commands. */
+static uint64_t
+turn_deadline (const struct core *core)
+{
+  return core->admin.began_ms + TURN_OPERATIONS * snapshot_patience_ms (core);
+}
+
 /* --------------------------------------------------------- switchover */
+
+static bool
+is_switching (const struct core *core)
+{
+  return core->admin.busy && core->admin.command.kind == ADMIN_SWITCH;
+}
+
+/* The primary denies a switchover during a snapshot command.  Such a command is
+ * short, so the switchover is requested again, and gets new time.
+ */
+static void
+postpone_switch (struct core *core)
+{
+  struct admin *admin = own (core);
+
+  if (!is_switching (core) || core->now_ms >= turn_deadline (core))
+    return;
+  admin->asked = false;
+  admin->denied = REASON_NONE;
+  admin->retry_ms = core->now_ms + SWITCH_RETRY_MS;
+  admin->deadline_ms = usual_deadline (core) + SWITCH_RETRY_MS;
+}
 
 /* Has the switchover ended, with the right node as the primary? */
 static bool
@@ -159,6 +200,8 @@ advance_switch (struct core *core)
     return;
   }
   why = core->admin.asked ? REASON_SWITCH_FAILED : wait_reason (core);
+  if (why == REASON_NONE && core->now_ms < core->admin.retry_ms)
+    return;
   if (why == REASON_NONE)
     ask_for_switch (core);
   else if (core->now_ms >= core->admin.deadline_ms)
@@ -186,10 +229,16 @@ on_switch_offer (struct core *core, uint64_t how)
     switchover_request (core, &operator_conn, how);
 }
 
-/* Returns the reason to send when denying the peer's switchover request. */
+/* Called when this node denies the peer's switchover request.  Returns the
+ * reason to send.
+ */
 uint64_t
-admin_why_denied (const struct core *core)
+admin_why_denied (struct core *core)
 {
+  if (snapshot_runs (core) && core->peering.switching == SWITCH_NONE) {
+    postpone_switch (core);
+    return WIRE_DENY_SNAPSHOT;
+  }
   if (core_is_primary (core) && core->resync.phase == SYNC_OFF &&
       core->peering.peer_joined && core->peering.switching == SWITCH_NONE &&
       client_any_plain (core))
@@ -202,6 +251,8 @@ admin_denied (struct core *core, uint64_t why)
 {
   own (core)->denied = why == WIRE_DENY_PLAIN ? REASON_SWITCH_PLAIN_CLIENTS
                                               : REASON_SWITCH_PEER_BUSY;
+  if (why == WIRE_DENY_SNAPSHOT)
+    postpone_switch (core);
 }
 
 /* ------------------------------------------------------ forced promotion */
@@ -567,22 +618,41 @@ advance_resync (struct core *core)
 
 /* --------------------------------------------------------- snapshots */
 
+/* Gets the result of a command that snapshot_for_admin has begun.  If that
+ * command has timed out, the result is dropped.
+ */
+void
+admin_snapshot_done (struct core *core, enum reason why_not)
+{
+  if (core->admin.busy && core->admin.command.kind == ADMIN_SNAPSHOT &&
+      core->admin.asked)
+    answer_now (core, why_not);
+}
+
+/* snapshot.c limits the time of all phases, but has to wait for this node's
+ * disk.  The administrator is answered even if that disk hangs.
+ */
+static uint64_t
+snapshot_answer_deadline (const struct core *core)
+{
+  if (!core->admin.asked)
+    return turn_deadline (core);
+  return core->snapshot.local_busy
+    ? core->snapshot.local_ms + snapshot_patience_ms (core)
+    : UINT64_MAX;
+}
+
 static void
 advance_snapshot (struct core *core)
 {
   struct admin *admin = own (core);
 
   if (!admin->asked) {
-    admin->asked = snapshot_begin (core, admin->command.snapshot,
-                                   admin->command.id, false);
-    if (admin->asked && admin->command.size != 0)
-      snapshot_set_size (core, admin->command.size);
-    if (admin->asked)
-      snapshot_advance (core);
+    admin->asked = true; /* the result may come at once */
+    admin->asked = snapshot_for_admin (core, &admin->command);
   }
-  if (admin->asked && !snapshot_runs (core))
-    answer_now (core, core->snapshot.why);
-  else if (core->now_ms >= admin->deadline_ms)
+  admin->deadline_ms = snapshot_answer_deadline (core);
+  if (admin->busy && core->now_ms >= admin->deadline_ms)
     answer (core, ETIMEDOUT,
             admin->asked ? REASON_SNAPSHOT_TIMEOUT_HERE
                          : REASON_SNAPSHOT_BUSY_HERE);
@@ -608,7 +678,8 @@ on_admin (struct core *core, const struct core_event *event)
     .command = event->command,
     .to_me = event->command.to == ADMIN_TO_ME ||
       (event->command.to == ADMIN_TO_OTHER && !core_is_primary (core)),
-    .deadline_ms = core->now_ms + 2 * core->config.dead_ms + CORE_RETRY_MS,
+    .began_ms = core->now_ms,
+    .deadline_ms = usual_deadline (core),
   };
 }
 
@@ -643,5 +714,8 @@ admin_advance (struct core *core)
 uint64_t
 admin_deadline (const struct core *core)
 {
-  return core->admin.busy ? core->admin.deadline_ms : UINT64_MAX;
+  if (!core->admin.busy)
+    return UINT64_MAX;
+  return core->now_ms < core->admin.retry_ms ? core->admin.retry_ms
+                                             : core->admin.deadline_ms;
 }

@@ -19,17 +19,19 @@ struct admin {
    * waits until that connection attempt has failed.  0: none was requested yet.
    */
   uint64_t attempt;
-  uint64_t read; /* PAUSE, RESYNC: etcd read to wait for; 0: none */
-  bool marked;   /* RESYNC: all regions are marked for comparison */
-  uint64_t deadline_ms;
+  uint64_t read;     /* PAUSE, RESYNC: etcd read to wait for; 0: none */
+  bool marked;       /* RESYNC: all regions are marked for comparison */
+  uint64_t retry_ms; /* SWITCH: the request is not repeated before this time */
+  uint64_t began_ms, deadline_ms;
 };
 
 void on_admin (struct core *core, const struct core_event *event);
 void on_switch_offer (struct core *core, uint64_t how);
 enum reason admin_out_of_sync (const struct core *core);
 bool admin_role_is_changing (const struct core *core);
-uint64_t admin_why_denied (const struct core *core);
+uint64_t admin_why_denied (struct core *core);
 void admin_denied (struct core *core, uint64_t why);
+void admin_snapshot_done (struct core *core, enum reason why_not);
 bool admin_pauses (const struct core *core);
 void admin_backup_resigned (struct core *core);
 void admin_advance (struct core *core);

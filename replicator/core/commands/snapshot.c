@@ -10,10 +10,20 @@
  * has the snapshot.  The command ends when both have it.  A command is in one
  * of these phases:
  *
- *   waiting   for a resize, a reconcile or a switchover to end
- *   holding   no write begins; running ones end
- *   running   both stores create the snapshot
- *   asked     this backup has forwarded the command to the primary
+ *   waiting    for a resize, a reconcile or a switchover to end
+ *   reserved   other snapshot commands wait; the next step is HOLD
+ *   holding    no write begins; running ones end
+ *   held       no write begins or runs; the next step is COMMIT
+ *   running    both stores create the snapshot
+ *   asked      this backup has forwarded the command or step to the primary
+ *   forwarded  at this backup, while the primary is reserved or held
+ *
+ * A snapshot of several volumes is created in steps: RESERVE, HOLD and COMMIT.
+ * duetctl sends COMMIT when all volumes have answered HOLD.  So there is a
+ * moment at which all volumes are held, and each snapshot shows that moment.
+ * This is true only if no write runs between HOLD and COMMIT, on either node.
+ * So a hold that was interrupted is never resumed: COMMIT fails.  A reservation
+ * or a hold also ends at a time limit, so that clients cannot hang forever.
  *
  * If either store fails, or the link is lost meanwhile, the snapshot is deleted
  * on both: the peer may serve by then, and this copy may be outdated.  If the
@@ -27,6 +37,8 @@
  * example because a client reads the snapshot there, nothing has changed.  If
  * the peer is away, the engine remembers the command and repeats it when the
  * peer is back (EV_SNAPSHOT_MISSED).
+ *
+ * A node runs one command at a time.  The others wait for their turn.
  *
  * The core knows a snapshot only by its number, which is never used again.  The
  * engine has its name.
@@ -78,6 +90,7 @@ reason_of (uint64_t result, bool here)
   case WIRE_SNAPSHOT_SPACE:
     return here ? REASON_SNAPSHOT_FULL_HERE : REASON_SNAPSHOT_FULL_THERE;
   case WIRE_SNAPSHOT_BUSY: return REASON_SNAPSHOT_BUSY_THERE;
+  case WIRE_SNAPSHOT_ENDED: return REASON_SNAPSHOT_HOLD_ENDED;
   case WIRE_SNAPSHOT_NOT_NOW: return REASON_SNAPSHOT_NOT_NOW;
   default:
     return here ? REASON_SNAPSHOT_ERROR_HERE : REASON_SNAPSHOT_ERROR_THERE;
@@ -97,11 +110,36 @@ snapshot_holds (const struct core *core)
   const struct snapshot *snapshot = &core->snapshot;
 
   return snapshot->phase == SNAPSHOT_HOLDING ||
+    snapshot->phase == SNAPSHOT_HELD ||
     (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_busy &&
      snapshot->op == WIRE_SNAPSHOT_MAKE);
 }
 
+/* An operation needs several fdatasyncs, and writes may be queued before it.  So
+ * it gets as much time as a disk gets before it counts as hung.
+ */
+uint64_t
+snapshot_patience_ms (const struct core *core)
+{
+  return CORE_STALL_FACTOR * core->config.dead_ms + CORE_RETRY_MS;
+}
+
+/* Gives the command the time for COUNT operations, from now on. */
+static void
+allow_time (struct core *core, uint64_t count)
+{
+  own (core)->deadline_ms = core->now_ms + count * snapshot_patience_ms (core);
+}
+
 /* ---------------------------------------------------------------- begin */
+
+static void
+begin_waiting (struct core *core)
+{
+  own (core)->phase = SNAPSHOT_WAITING;
+  own (core)->began_ms = core->now_ms;
+  allow_time (core, 1);
+}
 
 /* Returns false if another command is in progress. */
 bool
@@ -113,14 +151,16 @@ snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
   if (snapshot_runs (core))
     return false;
   *snapshot = (struct snapshot){
-    .phase = SNAPSHOT_WAITING,
-    .op = op,
+    .op = op == WIRE_SNAPSHOT_RESERVE ? WIRE_SNAPSHOT_MAKE : op,
+    .step = op,
     .id = id,
     .limit = core->limit,
     .for_peer = for_peer,
-    .deadline_ms = core->now_ms + core->config.dead_ms + CORE_RETRY_MS / 2,
+    .link = core->link,
     .held_ms = snapshot->held_ms,
+    .queued = snapshot->queued,
   };
+  begin_waiting (core);
   return true;
 }
 
@@ -140,16 +180,57 @@ answer_peer (struct core *core, uint64_t id, uint64_t result)
   action->frame.length = (uint32_t) core->snapshot.held_ms;
 }
 
+/* Is this a creation in steps that has not got its COMMIT yet? */
+static bool
+is_uncommitted (const struct core *core)
+{
+  return snapshot_runs (core) &&
+    (core->snapshot.step == WIRE_SNAPSHOT_RESERVE ||
+     core->snapshot.step == WIRE_SNAPSHOT_HOLD);
+}
+
+/* Has the last step been answered, and the next one not been requested? */
+static bool
+is_between_steps (const struct core *core)
+{
+  const struct snapshot *snapshot = &core->snapshot;
+
+  return snapshot->phase == SNAPSHOT_RESERVED ||
+    snapshot->phase == SNAPSHOT_FORWARDED ||
+    (snapshot->phase == SNAPSHOT_HELD && snapshot->step == WIRE_SNAPSHOT_HOLD);
+}
+
+/* Enters PHASE, and reports the result of the command or step. */
+static void
+report (struct core *core, enum snapshot_phase phase, uint64_t result,
+        enum reason why)
+{
+  struct snapshot *snapshot = own (core);
+  bool awaited = !is_between_steps (core);
+
+  snapshot->phase = phase;
+  snapshot->why = why;
+  if (awaited && snapshot->for_admin)
+    admin_snapshot_done (core, why);
+  if (awaited && snapshot->for_peer && core->phase == LINK_DECIDED &&
+      core->link == snapshot->link && !core->disk.failed)
+    answer_peer (core, snapshot->id, result);
+}
+
 static void
 finish (struct core *core, uint64_t result, enum reason why)
 {
-  struct snapshot *snapshot = own (core);
+  report (core, SNAPSHOT_OFF, result, why);
+}
 
-  snapshot->phase = SNAPSHOT_OFF;
-  snapshot->why = why;
-  if (snapshot->for_peer && core->phase == LINK_DECIDED &&
-      core->link == snapshot->link && !core->disk.failed)
-    answer_peer (core, snapshot->id, result);
+/* Reports that a step has succeeded.  The next step has to arrive within the
+ * time for COUNT operations.
+ */
+static void
+finish_step (struct core *core, enum snapshot_phase phase, uint64_t count)
+{
+  allow_time (core, count);
+  report (core, phase, WIRE_SNAPSHOT_OK, REASON_NONE);
 }
 
 /* -------------------------------------------------------- preconditions */
@@ -171,11 +252,21 @@ asks_peer (const struct core *core)
     core->record.primary != 0 && core->peering.relation != REL_SOURCE;
 }
 
+static bool
+frees_space (enum wire_snapshot op)
+{
+  return op == WIRE_SNAPSHOT_DELETE || op == WIRE_SNAPSHOT_RELEASE;
+}
+
 static enum reason
 refusal (const struct core *core)
 {
   const struct snapshot *snapshot = &core->snapshot;
 
+  /* If the copy has failed for lack of room, this is how room is made. */
+  if (frees_space (snapshot->op) &&
+      (!core->disk.failed || core->disk.only_full))
+    return REASON_NONE;
   if (core->disk.failed || core->record.data == DATA_FAILED)
     return REASON_STORE_FAILED;
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && !rollback_decides (core))
@@ -192,6 +283,11 @@ refusal (const struct core *core)
     return REASON_SNAPSHOT_PEER_OLD;
   if (is_linked (core) && core->record.primary == 0)
     return REASON_NO_PRIMARY;
+  if (asks_peer (core) && snapshot->for_peer)
+    return REASON_NOT_SERVING; /* the nodes have switched over meanwhile */
+  if (asks_peer (core) && is_uncommitted (core) &&
+      !link_can (core, WIRE_CAN_GROUP))
+    return REASON_SNAPSHOT_PEER_NO_GROUPS;
   return REASON_NONE;
 }
 
@@ -245,6 +341,18 @@ wait_reason (const struct core *core)
   }
 }
 
+/* Returns the time at which the command is given up.  A node that waits for its
+ * peer to return, or for the operator, gives up early.
+ */
+static uint64_t
+give_up_at (const struct core *core)
+{
+  return core->snapshot.phase == SNAPSHOT_WAITING && !is_linked (core) &&
+      core_record_saved (core) && core_synced (core)
+    ? core->snapshot.began_ms + core->config.dead_ms + CORE_RETRY_MS / 2
+    : core->snapshot.deadline_ms;
+}
+
 /* -------------------------------------------------------------- running */
 
 static void
@@ -258,8 +366,34 @@ send_to_peer (struct core *core, enum wire_snapshot op)
   action->frame.payload_length = WIRE_SNAPSHOT_LABEL;
   if (op == WIRE_SNAPSHOT_ROLLBACK)
     action->frame.seq = snapshot->limit;
-  snapshot->peer_busy = true;
+  snapshot->peer_busy = op != WIRE_SNAPSHOT_CANCEL;
   snapshot->link = core->link;
+}
+
+/* Forwards OP to the primary.  The primary answers after it has waited for its
+ * turn, for the preconditions and running writes, and for both stores.
+ */
+static void
+ask_primary (struct core *core, enum wire_snapshot op)
+{
+  own (core)->phase = SNAPSHOT_ASKED;
+  allow_time (core, 4);
+  send_to_peer (core, op);
+}
+
+/* Ends the command.  If the primary may be reserved or held for this backup,
+ * lets the primary continue.
+ */
+static void
+give_up (struct core *core, uint64_t result, enum reason why)
+{
+  enum snapshot_phase phase = core->snapshot.phase;
+
+  if (is_uncommitted (core) &&
+      (phase == SNAPSHOT_ASKED || phase == SNAPSHOT_FORWARDED))
+    send_to_peer (core, WIRE_SNAPSHOT_CANCEL);
+  own (core)->peer_busy = false;
+  finish (core, result, why);
 }
 
 static void
@@ -284,8 +418,7 @@ static bool
 peer_is_first (const struct snapshot *snapshot)
 {
   return !snapshot->alone && snapshot->undo_error == WIRE_SNAPSHOT_OK &&
-    (snapshot->op == WIRE_SNAPSHOT_DELETE ||
-     snapshot->op == WIRE_SNAPSHOT_RELEASE);
+    frees_space (snapshot->op);
 }
 
 /* Must the peer carry out the operation, too? */
@@ -293,6 +426,7 @@ static bool
 wants_peer (const struct core *core)
 {
   return is_linked (core) && link_can (core, WIRE_CAN_SNAPSHOT) &&
+    !core->disk.failed &&
     (core->snapshot.op != WIRE_SNAPSHOT_MAKE ||
      core->peering.relation == REL_SYNC);
 }
@@ -303,18 +437,13 @@ run (struct core *core)
   struct snapshot *snapshot = own (core);
 
   snapshot->phase = SNAPSHOT_RUNNING;
-  snapshot->deadline_ms = core->now_ms + core->config.dead_ms;
+  allow_time (core, 1);
   snapshot->here = snapshot->there = WIRE_SNAPSHOT_OK;
   snapshot->alone = !wants_peer (core);
   if (!snapshot->alone)
     send_to_peer (core, snapshot->op);
   snapshot->local_due = peer_is_first (snapshot);
-  /* If the peer goes first, extend the deadline.  Before the peer answers, it
-   * may wait for clients that are about to disconnect from the snapshot.
-   */
-  if (snapshot->local_due)
-    snapshot->deadline_ms += CORE_RETRY_MS * 3 / 4;
-  else
+  if (!snapshot->local_due)
     carry_out (core, snapshot->op);
 }
 
@@ -328,7 +457,6 @@ repeat_at_peer (struct core *core, enum wire_snapshot op, uint64_t id)
 
   snapshot_begin (core, op, id, false);
   snapshot->phase = SNAPSHOT_RUNNING;
-  snapshot->deadline_ms = core->now_ms + core->config.dead_ms;
   send_to_peer (core, op);
 }
 
@@ -409,25 +537,40 @@ advance_waiting (struct core *core)
     finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
     return;
   }
-  if (snapshot->op == WIRE_SNAPSHOT_MAKE && asks_peer (core) &&
-      !snapshot->for_peer) {
-    snapshot->phase = SNAPSHOT_ASKED;
-    /* Allow extra time, because the primary answers only after it has waited
-     * for in-flight writes and created the snapshot.
-     */
-    snapshot->deadline_ms += core->config.dead_ms + CORE_RETRY_MS / 4;
-    send_to_peer (core, WIRE_SNAPSHOT_ASK);
+  if (snapshot->op == WIRE_SNAPSHOT_MAKE && asks_peer (core)) {
+    ask_primary (core,
+                 is_uncommitted (core) ? snapshot->step : WIRE_SNAPSHOT_ASK);
     return;
   }
   why = wait_reason (core);
-  if (why == REASON_NONE && snapshot->op != WIRE_SNAPSHOT_MAKE)
+  if (why != REASON_NONE) {
+    if (core->now_ms >= give_up_at (core))
+      finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
+  }
+  else if (snapshot->op != WIRE_SNAPSHOT_MAKE)
     run (core);
-  else if (why == REASON_NONE) {
+  else if (snapshot->step == WIRE_SNAPSHOT_RESERVE)
+    finish_step (core, SNAPSHOT_RESERVED, 2);
+  else {
     snapshot->phase = SNAPSHOT_HOLDING;
     snapshot->hold_ms = core->now_ms;
   }
-  else if (core->now_ms >= snapshot->deadline_ms)
-    finish (core, WIRE_SNAPSHOT_NOT_NOW, why);
+}
+
+static bool
+may_hold (const struct core *core)
+{
+  return refusal (core) == REASON_NONE && wait_reason (core) == REASON_NONE;
+}
+
+/* All running writes have ended. */
+static void
+on_writes_ended (struct core *core)
+{
+  if (core->snapshot.step == WIRE_SNAPSHOT_HOLD)
+    finish_step (core, SNAPSHOT_HELD, 1);
+  else
+    run (core);
 }
 
 /* In this phase, new writes are held back.  Creates the snapshot once the
@@ -439,12 +582,77 @@ advance_holding (struct core *core)
 {
   struct snapshot *snapshot = own (core);
 
-  if (refusal (core) != REASON_NONE || wait_reason (core) != REASON_NONE)
+  if (!may_hold (core))
     snapshot->phase = SNAPSHOT_WAITING;
   else if (!client_writes (core))
-    run (core);
+    on_writes_ended (core);
   else if (core->now_ms >= snapshot->deadline_ms)
     finish (core, WIRE_SNAPSHOT_NOT_NOW, REASON_SNAPSHOT_WRITES_HANG);
+}
+
+/* ---------------------------------------------------- creation in steps */
+
+static void
+advance_held (struct core *core)
+{
+  if (!may_hold (core))
+    finish (core, WIRE_SNAPSHOT_ENDED, REASON_SNAPSHOT_HOLD_ENDED);
+  else if (core->snapshot.step == WIRE_SNAPSHOT_COMMIT)
+    run (core);
+}
+
+/* Begins the STEP HOLD or COMMIT of snapshot ID.  Returns false if the previous
+ * step is no longer in effect.
+ */
+static bool
+begin_step (struct core *core, enum wire_snapshot step, uint64_t id)
+{
+  struct snapshot *snapshot = own (core);
+
+  if (!is_between_steps (core) || snapshot->id != id ||
+      step != snapshot->step + 1)
+    return false;
+  snapshot->step = step;
+  if (snapshot->phase == SNAPSHOT_FORWARDED)
+    ask_primary (core, step);
+  else if (step == WIRE_SNAPSHOT_HOLD)
+    begin_waiting (core);
+  return true;
+}
+
+static void
+cancel (struct core *core, uint64_t id)
+{
+  if (core->snapshot.queued.id == id)
+    own (core)->queued.id = 0;
+  if (is_uncommitted (core) && core->snapshot.id == id)
+    give_up (core, WIRE_SNAPSHOT_ENDED, REASON_SNAPSHOT_HOLD_ENDED);
+}
+
+/* ------------------------------------------------ for the administrator */
+
+bool
+snapshot_for_admin (struct core *core, const struct core_command *command)
+{
+  switch (command->snapshot) {
+  case WIRE_SNAPSHOT_CANCEL:
+    cancel (core, command->id);
+    admin_snapshot_done (core, REASON_NONE);
+    return true;
+  case WIRE_SNAPSHOT_HOLD:
+  case WIRE_SNAPSHOT_COMMIT:
+    if (!begin_step (core, command->snapshot, command->id))
+      admin_snapshot_done (core, REASON_SNAPSHOT_HOLD_ENDED);
+    break;
+  default:
+    if (!snapshot_begin (core, command->snapshot, command->id, false))
+      return false;
+    own (core)->for_admin = true;
+    if (command->size != 0)
+      snapshot_set_size (core, command->size);
+  }
+  snapshot_advance (core);
+  return true;
 }
 
 /* ------------------------------------------------------------ at the peer */
@@ -484,17 +692,43 @@ on_snapshot (struct core *core, const struct wire_frame *frame)
   if (core->disk.failed)
     return;
   if (!link_can (core, WIRE_CAN_SNAPSHOT) ||
-      frame->offset > WIRE_SNAPSHOT_ROLLBACK ||
+      frame->offset > (link_can (core, WIRE_CAN_GROUP)
+                         ? WIRE_SNAPSHOT_CANCEL
+                         : WIRE_SNAPSHOT_ROLLBACK) ||
       (frame->arg == 0 && frame->offset != WIRE_SNAPSHOT_ROLLBACK)) {
     link_error (core, REASON_BAD_SNAPSHOT);
     return;
   }
-  if (frame->offset != WIRE_SNAPSHOT_ASK)
-    on_peers_command (core, frame);
-  else if (snapshot_begin (core, WIRE_SNAPSHOT_MAKE, frame->arg, true))
-    own (core)->link = core->link;
-  else
-    answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
+  switch (frame->offset) {
+  case WIRE_SNAPSHOT_ASK:
+    own (core)->queued = (struct snapshot_queued){ frame->arg,
+                                                   WIRE_SNAPSHOT_MAKE };
+    break;
+  case WIRE_SNAPSHOT_RESERVE:
+    own (core)->queued = (struct snapshot_queued){ frame->arg,
+                                                   WIRE_SNAPSHOT_RESERVE };
+    break;
+  case WIRE_SNAPSHOT_HOLD:
+  case WIRE_SNAPSHOT_COMMIT:
+    if (!core->snapshot.for_peer ||
+        !begin_step (core, (enum wire_snapshot) frame->offset, frame->arg))
+      answer_peer (core, frame->arg, WIRE_SNAPSHOT_ENDED);
+    break;
+  case WIRE_SNAPSHOT_CANCEL: cancel (core, frame->arg); break;
+  default: on_peers_command (core, frame);
+  }
+}
+
+/* Begins the backup's command if its turn has come. */
+static bool
+begin_queued (struct core *core)
+{
+  struct snapshot_queued queued = core->snapshot.queued;
+
+  if (queued.id == 0 || !snapshot_begin (core, queued.op, queued.id, true))
+    return false;
+  own (core)->queued.id = 0;
+  return true;
 }
 
 /* --------------------------------------------------------------- answers */
@@ -513,7 +747,12 @@ on_snapshot_done (struct core *core, const struct wire_frame *frame)
     return;
   snapshot->peer_busy = false;
   snapshot->there = result;
-  if (snapshot->phase == SNAPSHOT_ASKED) {
+  if (snapshot->phase != SNAPSHOT_ASKED)
+    return;
+  /* The primary's time limit for the next step is the shorter one. */
+  if (result == WIRE_SNAPSHOT_OK && is_uncommitted (core))
+    finish_step (core, SNAPSHOT_FORWARDED, 3);
+  else {
     snapshot->held_ms = frame->length;
     finish (core, result, reason_of (result, false));
   }
@@ -558,7 +797,11 @@ snapshot_link_lost (struct core *core)
       core->record.both)
     snapshot->there = WIRE_SNAPSHOT_NOT_NOW;
   snapshot->peer_busy = false;
-  if (snapshot->phase == SNAPSHOT_ASKED)
+  snapshot->queued.id = 0;
+  if (snapshot->for_peer && is_uncommitted (core))
+    snapshot->phase = SNAPSHOT_OFF; /* the next step cannot arrive */
+  if (snapshot->phase == SNAPSHOT_ASKED ||
+      snapshot->phase == SNAPSHOT_FORWARDED)
     finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_LINK_LOST);
 }
 
@@ -589,34 +832,45 @@ on_snapshots (struct core *core, const struct core_event *event)
     client_end (core, false, ESHUTDOWN);
 }
 
-void
-snapshot_advance (struct core *core)
+static void
+advance_command (struct core *core)
 {
-  struct snapshot *snapshot = own (core);
+  const struct snapshot *snapshot = &core->snapshot;
 
-  send_list (core);
   if (snapshot->phase == SNAPSHOT_WAITING)
     advance_waiting (core);
   if (snapshot->phase == SNAPSHOT_HOLDING)
     advance_holding (core);
+  if (snapshot->phase == SNAPSHOT_HELD)
+    advance_held (core);
   if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_due &&
       !snapshot->peer_busy)
     follow_peer (core);
   if (snapshot->phase == SNAPSHOT_RUNNING && !snapshot->local_busy &&
       !snapshot->peer_busy)
     finish_running (core);
-  if (snapshot->peer_busy && core->now_ms >= snapshot->deadline_ms &&
-      !snapshot->local_busy) {
-    snapshot->peer_busy = false;
-    finish (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_TIMEOUT_THERE);
-  }
+  if (core->now_ms < snapshot->deadline_ms)
+    return;
+  if (is_between_steps (core))
+    give_up (core, WIRE_SNAPSHOT_ENDED, REASON_SNAPSHOT_HOLD_ENDED);
+  else if (snapshot->peer_busy && !snapshot->local_busy)
+    give_up (core, WIRE_SNAPSHOT_ERROR, REASON_SNAPSHOT_TIMEOUT_THERE);
+}
+
+void
+snapshot_advance (struct core *core)
+{
+  send_list (core);
+  advance_command (core);
+  if (begin_queued (core))
+    advance_command (core);
 }
 
 uint64_t
 snapshot_deadline (const struct core *core)
 {
-  return snapshot_runs (core) && core->now_ms < core->snapshot.deadline_ms
-    ? core->snapshot.deadline_ms
+  return snapshot_runs (core) && core->now_ms < give_up_at (core)
+    ? give_up_at (core)
     : UINT64_MAX;
 }
 

@@ -11,17 +11,32 @@
 enum snapshot_phase {
   SNAPSHOT_OFF,
   SNAPSHOT_WAITING,
+  SNAPSHOT_RESERVED,
   SNAPSHOT_HOLDING,
+  SNAPSHOT_HELD,
   SNAPSHOT_RUNNING,
   SNAPSHOT_ASKED,
+  SNAPSHOT_FORWARDED,
+};
+
+/* A command of the backup that waits until this primary has finished another.
+ */
+struct snapshot_queued {
+  uint64_t id;           /* 0: none */
+  enum wire_snapshot op; /* MAKE or RESERVE */
 };
 
 struct snapshot {
   enum snapshot_phase phase;
   enum wire_snapshot op;
+  /* Of a creation in steps: RESERVE, HOLD or COMMIT.  Otherwise equal to the
+   * first value of "op".
+   */
+  enum wire_snapshot step;
   uint64_t id;
   uint64_t limit; /* ROLLBACK: the new value of core->limit */
   bool for_peer;  /* the backup has forwarded the command to this primary */
+  bool for_admin; /* admin.c waits for the result */
   bool alone;     /* the peer is not involved */
   /* The operation is in progress in this node's store, or at the peer. */
   bool local_busy, peer_busy;
@@ -33,9 +48,10 @@ struct snapshot {
    */
   uint64_t undo_error;
   bool undo_is_local; /* that error came from this node's store */
-  uint64_t deadline_ms, hold_ms, local_ms;
+  uint64_t began_ms, deadline_ms, hold_ms, local_ms;
   uint64_t held_ms; /* how long writes waited for the last snapshot */
   enum reason why;  /* why the command failed; NONE: it succeeded */
+  struct snapshot_queued queued;
 };
 
 bool snapshot_runs (const struct core *core);
@@ -46,6 +62,13 @@ bool snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
  * right after snapshot_begin.
  */
 void snapshot_set_size (struct core *core, uint64_t size);
+/* Begins or continues the administrator's COMMAND.  Returns false if it has to
+ * wait for another command.  admin_snapshot_done gets the result, perhaps
+ * before this function returns.
+ */
+bool snapshot_for_admin (struct core *core, const struct core_command *command);
+/* How long a command waits for a disk, on either node. */
+uint64_t snapshot_patience_ms (const struct core *core);
 void on_snapshot (struct core *core, const struct wire_frame *frame);
 void on_snapshot_done (struct core *core, const struct wire_frame *frame);
 void on_snapshot_made (struct core *core, const struct core_event *event);
