@@ -65,7 +65,7 @@ on_blocks_wanted (struct core *core, const struct wire_frame *frame)
     return;
   }
   if (!content)
-    target_set_missing (core, frame->seq);
+    link_note_missing (core, frame->seq);
   core_emit (core, ACT_HASH)->frame = *frame;
 }
 
@@ -120,7 +120,7 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_SNAPSHOT: on_snapshot (core, frame); break;
   case WIRE_SNAPSHOT_DONE: on_snapshot_done (core, frame); break;
   case WIRE_SNAPSHOTS:
-    on_peers_rollback (core, frame->arg, frame->offset);
+    link_note_rollback (core, frame->arg, frame->offset);
     break;
   case WIRE_HOLDER_FRAME: on_holder (core, event); break;
   case WIRE_HELD: on_held (core, frame->arg); break;

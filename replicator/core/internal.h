@@ -94,6 +94,7 @@ struct core {
   OWNED enum link_phase phase;        /* link.c */
   OWNED uint32_t link;                /* link.c; number of the link */
   OWNED bool link_lost;               /* link.c; see link_events_react */
+  OWNED struct this_link this_link;   /* link.c */
   OWNED struct heartbeat heartbeat;   /* heartbeat.c */
   OWNED struct reconnect reconnect;   /* reconnect.c */
   OWNED struct peer peer;             /* peering.c */
@@ -105,8 +106,7 @@ struct core {
   OWNED struct etcd_key etcd_key;     /* etcd-key.c */
   OWNED struct lease lease;           /* lease.c */
   OWNED struct holder holder;         /* holder.c */
-  struct this_link this_link;
-  struct wire_hello hello; /* scratch for HELLO and ADOPT */
+  struct wire_hello hello;            /* scratch for HELLO and ADOPT */
 
   /* Data frames. */
   OWNED struct stream stream;   /* data-send.c */
@@ -130,9 +130,10 @@ struct core {
   struct ranges *ranges;
 
   /* Commands. */
-  OWNED struct admin admin;       /* admin.c */
-  OWNED struct grow grow;         /* resize.c */
-  OWNED struct snapshot snapshot; /* snapshot.c */
+  OWNED struct admin admin;                 /* admin.c */
+  OWNED struct grow grow;                   /* resize.c */
+  OWNED struct snapshot snapshot;           /* snapshot.c */
+  OWNED struct snapshot_link snapshot_link; /* snapshot.c */
   /* rollback.c; snapshot id of the durably recorded rollback; 0: none. */
   OWNED uint64_t rollback;
   /* rollback.c; the size that clients see, if a rollback made the volume

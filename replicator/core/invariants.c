@@ -148,7 +148,7 @@ check_generation (const struct core *core)
   if (core->pause.here && !pause_is_safe (core))
     assert (admin_pauses (core) || core->stopping || core->alone.consent);
   if (core->pause.here && core->phase == LINK_DECIDED)
-    assert (core->this_link.resigning == RESIGN_REPORTED);
+    assert (core->pause.resigning == RESIGN_REPORTED);
   if (core_may_serve (core)) {
     /* Only the primary serves, and never from a copy that may be outdated (I2
      * and I7 in docs/architecture.md).

@@ -17,7 +17,10 @@ link_events_react (struct core *core)
     return;
   link_loss_handled (core);
   frames_lost (core);
-  core->this_link = (struct this_link){ 0 };
+  data_receive_link_lost (core);
+  disk_link_lost (core);
+  link_pause_link_lost (core);
+  write_counter_link_lost (core);
   lease_reset (core);
   source_reset (core);
   flush_link_lost (core);

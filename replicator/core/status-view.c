@@ -145,12 +145,12 @@ state_without_etcd (const struct core *core, enum reason *reason)
     return STATE_DIVERGED;
   }
   if (core->record.outdated && core->record.data == DATA_CURRENT) {
-    *reason = core->peer.refused != REASON_NONE  ? core->peer.refused
-      : pause_reason (core) != REASON_NONE       ? pause_reason (core)
-      : core->counters.behind                    ? REASON_RESTORED_HERE
-      : core->this_link.resigning != RESIGN_NONE ? REASON_RESIGNING
-      : discard_is_overruled (core)              ? REASON_OVERRULED
-                                                 : REASON_DISCARDED_WAITS;
+    *reason = core->peer.refused != REASON_NONE ? core->peer.refused
+      : pause_reason (core) != REASON_NONE      ? pause_reason (core)
+      : core->counters.behind                   ? REASON_RESTORED_HERE
+      : core->pause.resigning != RESIGN_NONE    ? REASON_RESIGNING
+      : discard_is_overruled (core)             ? REASON_OVERRULED
+                                                : REASON_DISCARDED_WAITS;
     return STATE_SYNCING;
   }
   if (core->record.data == DATA_SYNCING) {

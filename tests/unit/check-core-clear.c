@@ -30,7 +30,7 @@ setup (void)
   record_load (core, &(struct gen_record){ .node = ME, .primary = PEER });
   core->now_ms = SWITCHOVER_MS;
   clear_switched (core);
-  core->this_link.counting = core->counters.peer_counts = true;
+  core->counters.counting = core->counters.peer_counts = true;
   core->counters.wrote_ms = WROTE_MS;
 }
 

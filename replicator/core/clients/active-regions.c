@@ -33,7 +33,7 @@ void
 clear_switched (struct core *core)
 {
   bitmaps_forget (core->bitmaps);
-  if (!core->this_link.map_sent)
+  if (!core->target.map_sent)
     own (core)->demoted_ms = core->now_ms;
 }
 

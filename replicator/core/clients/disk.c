@@ -204,7 +204,7 @@ disk_is_full (int error)
 void
 disk_write_found_full (struct core *core, int error)
 {
-  core->this_link.full_error = error;
+  own (core)->full_error = error;
 }
 
 /* Returns the errno if this primary is about to fail for lack of room, else 0.
@@ -215,8 +215,8 @@ disk_leaving_error (const struct core *core)
 {
   if (core->disk.failed)
     return 0;
-  if (core->this_link.full_error != 0)
-    return core->this_link.full_error;
+  if (core->disk.full_error != 0)
+    return core->disk.full_error;
   return disk_may_fail_over (core) ? core->disk.metadata_full : 0;
 }
 
@@ -280,8 +280,8 @@ disk_prepare_notice (struct core *core, enum reason reason)
     link_bye (core, WIRE_BYE_STORE, reason);
     return;
   }
-  core->this_link.notice_pending = true;
-  core->this_link.notice_type = relation == REL_SYNC && core_is_primary (core)
+  own (core)->notice_pending = true;
+  own (core)->notice_type = relation == REL_SYNC && core_is_primary (core)
     ? WIRE_HANDOVER
     : WIRE_NACK;
   heartbeat_await_answer (core);
@@ -291,16 +291,24 @@ disk_prepare_notice (struct core *core, enum reason reason)
 void
 disk_cancel_notice (struct core *core)
 {
-  core->this_link.notice_pending = false;
+  own (core)->notice_pending = false;
 }
 
 void
 disk_notify_peer (struct core *core)
 {
-  if (!core->this_link.notice_pending || !core_record_saved (core))
+  if (!core->disk.notice_pending || !core_record_saved (core))
     return;
-  core->this_link.notice_pending = false;
-  link_send (core, (enum wire_type) core->this_link.notice_type)
+  own (core)->notice_pending = false;
+  link_send (core, (enum wire_type) core->disk.notice_type)
     ->frame.arg = (uint64_t) core->disk.error;
   heartbeat_await_answer (core);
+}
+
+void
+disk_link_lost (struct core *core)
+{
+  own (core)->notice_pending = false;
+  own (core)->notice_type = 0;
+  own (core)->full_error = 0;
 }

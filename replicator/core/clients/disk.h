@@ -25,6 +25,13 @@ struct disk {
   bool only_full; /* each of its errors was a lack of room */
   enum reason reason;
   int error;
+
+  /* The following fields are reset when the link is lost. */
+
+  /* Send NACK or HANDOVER when DATA_FAILED is durable. */
+  bool notice_pending;
+  uint8_t notice_type;
+  int full_error; /* errno of a write that only the backup had room for, or 0 */
 };
 
 /* Requests an fdatasync of the data file. */
@@ -54,5 +61,6 @@ void disk_prepare_notice (struct core *core, enum reason reason);
 bool disk_set_failed (struct core *core, int error, enum reason reason);
 void disk_cancel_notice (struct core *core);
 void disk_restart_sync (struct core *core);
+void disk_link_lost (struct core *core);
 
 #endif /* DUET_CORE_DISK_H */

@@ -223,7 +223,7 @@ on_switch_offer (struct core *core, uint64_t how)
   }
   if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
       core->peering.switching != SWITCH_NONE ||
-      core->this_link.resigning != RESIGN_NONE || !etcd_allows_switch (core))
+      core->pause.resigning != RESIGN_NONE || !etcd_allows_switch (core))
     link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
   else
     switchover_request (core, &operator_conn, how);
@@ -465,10 +465,8 @@ ask_to_resign (struct core *core)
   if (why != REASON_NONE)
     return why;
   own (core)->asked = true;
-  if (core_is_primary (core)) {
-    core->this_link.resign_asked = true;
-    link_send (core, WIRE_RESIGN);
-  }
+  if (core_is_primary (core))
+    link_pause_ask_backup (core);
   else
     pause_resign (core);
   return REASON_NONE;

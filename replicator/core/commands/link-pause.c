@@ -42,14 +42,22 @@ own (struct core *core)
 
 /* --------------------------------------------------------------- resigning */
 
+/* Called on the primary.  Asks the backup to resign. */
+void
+link_pause_ask_backup (struct core *core)
+{
+  own (core)->resign_asked = true;
+  link_send (core, WIRE_RESIGN);
+}
+
 /* Makes this backup begin to resign, that is, to give up its right to take
  * over. The administrator of either node can request this.
  */
 void
 pause_resign (struct core *core)
 {
-  if (core->this_link.resigning == RESIGN_NONE)
-    core->this_link.resigning = RESIGN_WANTED;
+  if (core->pause.resigning == RESIGN_NONE)
+    own (core)->resigning = RESIGN_WANTED;
 }
 
 void
@@ -78,13 +86,13 @@ may_resign (const struct core *core)
 void
 pause_advance (struct core *core, bool pauses)
 {
-  if (core->this_link.resigning == RESIGN_WANTED && may_resign (core)) {
+  if (core->pause.resigning == RESIGN_WANTED && may_resign (core)) {
     record_outdate (core);
-    core->this_link.resigning = RESIGN_SAVING;
+    own (core)->resigning = RESIGN_SAVING;
   }
-  if (core->this_link.resigning == RESIGN_SAVING && core_record_saved (core) &&
+  if (core->pause.resigning == RESIGN_SAVING && core_record_saved (core) &&
       !core->disk.failed) {
-    core->this_link.resigning = RESIGN_REPORTED;
+    own (core)->resigning = RESIGN_REPORTED;
     if (pauses)
       pause_begin (core);
     link_send (core, WIRE_RESIGNED)->frame.arg = core->pause.here;
@@ -107,6 +115,13 @@ on_resigned (struct core *core, uint64_t paused)
   lease_resigned (core);
   link_drop_now (core, REASON_PEER_RESIGNED);
   return true;
+}
+
+void
+link_pause_link_lost (struct core *core)
+{
+  own (core)->resigning = RESIGN_NONE;
+  own (core)->resign_asked = false;
 }
 
 /* ------------------------------------------------------------ paused links */

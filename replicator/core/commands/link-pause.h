@@ -15,10 +15,13 @@ enum resign_phase {
   RESIGN_REPORTED, /* the peer will drop the link */
 };
 
-/* Which operator has paused the link. */
 struct pause {
+  /* Which operator has paused the link. */
   bool here;
   bool there; /* the peer's operator, as far as known */
+  /* On the present link: */
+  enum resign_phase resigning; /* the progress of this backup */
+  bool resign_asked;           /* this primary has asked the backup to resign */
 };
 
 void on_resign (struct core *core);
@@ -31,5 +34,7 @@ void pause_end (struct core *core);
 void pause_set_peer (struct core *core, bool there);
 bool pause_handshake (struct core *core, enum gen_verdict verdict);
 enum reason pause_reason (const struct core *core);
+void link_pause_ask_backup (struct core *core);
+void link_pause_link_lost (struct core *core);
 
 #endif /* DUET_CORE_LINK_PAUSE_H */

@@ -251,7 +251,7 @@ busy_refusal (const struct core *core)
     return REASON_RESIZE_RECONCILING;
   if (core->verify.view.active)
     return REASON_RESIZE_VERIFY;
-  if (admin_role_is_changing (core) || core->this_link.resign_asked ||
+  if (admin_role_is_changing (core) || core->pause.resign_asked ||
       core->stopping)
     return REASON_RESIZE_CHANGE_RUNS;
   return REASON_NONE;

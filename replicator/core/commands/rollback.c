@@ -60,24 +60,6 @@ rollback_refusal (const struct core *core, const struct core_open *open)
                                                     : rollback_reason (core);
 }
 
-void
-on_peers_rollback (struct core *core, uint64_t id, uint64_t limit)
-{
-  core->this_link.rollback_received = true;
-  core->this_link.rollback = id;
-  core->this_link.limit = limit;
-}
-
-/* Assumes that the peer has this node's rollback state, even if it reported an
- * error.  Otherwise the state would be sent endlessly.
- */
-void
-rollback_sent (struct core *core)
-{
-  core->this_link.rollback = core->rollback;
-  core->this_link.limit = core->limit;
-}
-
 static bool
 is_same_there (const struct core *core)
 {

@@ -13,8 +13,6 @@ enum reason rollback_refusal (const struct core *core,
                               const struct core_open *open);
 bool rollback_is_replicated (const struct core *core);
 bool rollback_decides (const struct core *core);
-void on_peers_rollback (struct core *core, uint64_t id, uint64_t limit);
-void rollback_sent (struct core *core);
 void rollback_advance (struct core *core);
 
 #endif /* DUET_CORE_ROLLBACK_H */

@@ -60,6 +60,12 @@ own (struct core *core)
   return (struct snapshot *) &core->snapshot;
 }
 
+static struct snapshot_link *
+link_of (struct core *core)
+{
+  return (struct snapshot_link *) &core->snapshot_link;
+}
+
 static enum wire_snapshot_result
 result_of (int error)
 {
@@ -299,7 +305,7 @@ role_wait_reason (const struct core *core)
 {
   return (core->peering.relation == REL_SYNC &&
           admin_role_is_changing (core)) ||
-      core->this_link.resign_asked
+      core->pause.resign_asked
     ? REASON_CHANGE_RUNS
     : REASON_NONE;
 }
@@ -327,8 +333,7 @@ wait_reason (const struct core *core)
   /* The store is still executing a snapshot command from the former primary.
    * That command could overwrite the record of this rollback, so wait.
    */
-  if (core->snapshot.op == WIRE_SNAPSHOT_ROLLBACK &&
-      core->this_link.snapshot_busy)
+  if (core->snapshot.op == WIRE_SNAPSHOT_ROLLBACK && core->snapshot_link.busy)
     return REASON_CHANGE_RUNS;
   switch (core->snapshot.op) {
   case WIRE_SNAPSHOT_MAKE: return create_wait_reason (core);
@@ -505,7 +510,7 @@ finish_running (struct core *core)
   struct snapshot *snapshot = own (core);
 
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK)
-    rollback_sent (core);
+    link_assume_rollback (core);
   if (snapshot->op != WIRE_SNAPSHOT_MAKE) {
     finish_change (core);
     return;
@@ -665,7 +670,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
 {
   struct core_action *action;
 
-  if (core->this_link.snapshot_busy) {
+  if (core->snapshot_link.busy) {
     /* The previous command has timed out on the peer, but still runs here. */
     answer_peer (core, frame->arg, WIRE_SNAPSHOT_BUSY);
     return;
@@ -677,7 +682,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
     link_error (core, REASON_BAD_SNAPSHOT);
     return;
   }
-  core->this_link.snapshot_busy = true;
+  link_of (core)->busy = true;
   action = core_emit (core, ACT_SNAPSHOT);
   action->slot = SNAPSHOT_FOR_PEER;
   action->seq = frame->arg;
@@ -776,9 +781,9 @@ on_snapshot_made (struct core *core, const struct core_event *event)
     return;
   }
   if (event->link != core->link || core->phase != LINK_DECIDED ||
-      !core->this_link.snapshot_busy)
+      !core->snapshot_link.busy)
     return;
-  core->this_link.snapshot_busy = false;
+  link_of (core)->busy = false;
   if (!core->disk.failed)
     answer_peer (core, event->seq, result_of (event->error));
 }
@@ -788,6 +793,7 @@ snapshot_link_lost (struct core *core)
 {
   struct snapshot *snapshot = own (core);
 
+  *link_of (core) = (struct snapshot_link){ 0 };
   /* The peer did not confirm the new snapshot or the rollback, and could take
    * over without it.  So the operation counts as failed.
    */
@@ -811,10 +817,10 @@ send_list (struct core *core)
 {
   struct core_action *action;
 
-  if (core->this_link.listed || core->phase != LINK_DECIDED ||
+  if (core->snapshot_link.listed || core->phase != LINK_DECIDED ||
       core->disk.failed || !link_can (core, WIRE_CAN_SNAPSHOT))
     return;
-  core->this_link.listed = true;
+  link_of (core)->listed = true;
   action = link_send (core, WIRE_SNAPSHOTS);
   action->frame.arg = core->rollback;
   action->frame.offset = core->limit;
@@ -826,7 +832,7 @@ on_snapshots (struct core *core, const struct core_event *event)
   bool is_resized = core->limit != event->bytes;
 
   rollback_note (core, event->seq, event->bytes);
-  core->this_link.listed = false;
+  link_of (core)->listed = false;
   /* Disconnect the proxies. They reconnect at once and see the new size. */
   if (is_resized)
     client_end (core, false, ESHUTDOWN);

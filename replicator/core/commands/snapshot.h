@@ -54,6 +54,12 @@ struct snapshot {
   struct snapshot_queued queued;
 };
 
+/* The state that is reset when the link is lost. */
+struct snapshot_link {
+  bool listed; /* the peer knows this node's snapshots */
+  bool busy;   /* the store is running a command that the peer sent */
+};
+
 bool snapshot_runs (const struct core *core);
 bool snapshot_holds (const struct core *core);
 bool snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,

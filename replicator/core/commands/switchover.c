@@ -44,7 +44,7 @@ on_switch_request (struct core *core, uint64_t how)
       core->record.node > core->peer.hello.record.node)
     peering_switch (core, SWITCH_NONE, 0);
   if (!possible || core->peering.switching != SWITCH_NONE ||
-      core->this_link.resign_asked || snapshot_runs (core) ||
+      core->pause.resign_asked || snapshot_runs (core) ||
       (mine &&
        (core->resync.phase != SYNC_OFF || !core->peering.peer_joined ||
         resize_runs (core) ||

@@ -35,6 +35,12 @@ target_link_up (struct core *core)
   target->reply_seq = target->durable_seq = target->ack_seq = 0;
 }
 
+void
+data_receive_link_lost (struct core *core)
+{
+  own (core)->map_sent = own (core)->map_due = false;
+}
+
 /* Frames of this generation are accepted from now on. */
 void
 target_follow (struct core *core, struct gen_id gen)
@@ -48,22 +54,9 @@ accepts_data (const struct core *core)
   if (core->disk.failed)
     return false;
   if (core->peering.relation == REL_TARGET)
-    return core->this_link.map_sent;
+    return core->target.map_sent;
   return core->peering.relation == REL_SYNC && core->record.primary != 0 &&
     !core_is_primary (core);
-}
-
-/* Records how many bytes are left to resync, as reported by the source. */
-void
-target_set_missing (struct core *core, uint64_t bytes)
-{
-  struct this_link *link = &core->this_link;
-
-  if (core->peering.relation != REL_TARGET || bytes == 0)
-    return;
-  link->missing_bytes = bytes;
-  if (link->missing_max_bytes < bytes)
-    link->missing_max_bytes = bytes;
 }
 
 static void
@@ -87,7 +80,7 @@ send_region_map (struct core *core)
 void
 target_send_map (struct core *core)
 {
-  core->this_link.map_sent = true;
+  own (core)->map_sent = true;
   send_region_map (core);
 }
 
@@ -95,7 +88,7 @@ target_send_map (struct core *core)
 void
 target_defer_map (struct core *core)
 {
-  core->this_link.map_due = true;
+  own (core)->map_due = true;
 }
 
 /* Called when this node is in sync again.  Forgets that the region map was
@@ -104,7 +97,7 @@ target_defer_map (struct core *core)
 void
 target_ended (struct core *core)
 {
-  core->this_link.map_sent = false;
+  own (core)->map_sent = false;
 }
 
 /* Called if this copy was restored to an older state.  The node ends its
@@ -139,7 +132,7 @@ on_data (struct core *core, const struct wire_frame *frame)
   }
   target->rx_seq = frame->seq;
   if ((frame->flags & WIRE_RESYNC) != 0)
-    target_set_missing (core, frame->arg);
+    link_note_missing (core, frame->arg);
   bitmaps_note_write (core->bitmaps, frame->offset, frame->length,
                       core->now_ms);
   at = (uint32_t) (frame->seq % CORE_SENT_MAX);
@@ -178,13 +171,12 @@ static void
 advance_target_state (struct core *core)
 {
   if (core->record.data != DATA_SYNCING && core->change.kind == GEN_NONE &&
-      !core->this_link.map_sent) {
+      !core->target.map_sent) {
     if (bitmaps_pages_urgent (core->bitmaps) || core->disk.map_writing)
       return;
     record_overwrite (core);
   }
-  if (!core->this_link.map_sent && core_record_saved (core) &&
-      core_synced (core))
+  if (!core->target.map_sent && core_record_saved (core) && core_synced (core))
     target_send_map (core);
 }
 
@@ -239,8 +231,8 @@ target_advance (struct core *core)
     return;
   if (core->peering.relation == REL_TARGET)
     advance_target_state (core);
-  if (core->this_link.map_due && core_synced (core)) {
-    core->this_link.map_due = false;
+  if (core->target.map_due && core_synced (core)) {
+    own (core)->map_due = false;
     send_region_map (core);
   }
   apply_frames (core);

@@ -67,7 +67,7 @@ disk_failure_advance_full (struct core *core)
   if (peer_waits (core))
     core_fail (core, core->disk.metadata_full, REASON_DATA_ERROR);
   /* The peer must not wait for a report or a hello that needs the metadata. */
-  if (core->this_link.notice_pending || core->phase == LINK_DRAINING)
+  if (core->disk.notice_pending || core->phase == LINK_DRAINING)
     link_bye (core, WIRE_BYE_STORE, REASON_METADATA_FULL);
 }
 

@@ -48,7 +48,7 @@ awaits_answer (const struct core *core)
   return core->peering.relation == REL_CREATE ||
     core->resync.phase == SYNC_MARKS ||
     (core->peering.relation == REL_SYNC && !core->peering.peer_joined) ||
-    core->disk.failed || core->this_link.resigning == RESIGN_REPORTED ||
+    core->disk.failed || core->pause.resigning == RESIGN_REPORTED ||
     holder_awaits (core);
 }
 
@@ -63,7 +63,7 @@ static uint64_t
 silent_at (const struct core *core)
 {
   if (core->target.issued_seq > core->target.applied_seq ||
-      core->this_link.snapshot_busy)
+      core->snapshot_link.busy)
     return UINT64_MAX;
   return core_add_time (heartbeat_alive_ms (core), core->config.dead_ms);
 }

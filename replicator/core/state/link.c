@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * link.c: owns the phase of the link to the peer.  Any protocol may send a
- * frame or drop the link here.
+ * link.c: owns the phase of the link to the peer, and core->this_link.  Any
+ * protocol may send a frame or drop the link here.
  *
- * Dropping the link changes only the phase and core->peering.  The protocols
- * still have state of that link, until link-events.c resets it.  core_step
- * arranges this before it calls the next protocol.  So a function that has
- * dropped the link must start no new work.
+ * Dropping the link resets only this file's state and core->peering.  The
+ * protocols still have state of that link, until link-events.c resets it.
+ * core_step arranges this before it calls the next protocol.  So a function that
+ * has dropped the link must start no new work.
  */
 #include "core/internal.h"
+
+static struct this_link *
+own (struct core *core)
+{
+  return (struct this_link *) &core->this_link;
+}
 
 /* Enter the next phase (link.h). */
 void
@@ -62,12 +68,47 @@ link_fill_hello (struct core *core)
   };
 }
 
+/* ----------------------------------------------------- reports of the peer */
+
+/* Records how many bytes are left to resync, as reported by the source. */
+void
+link_note_missing (struct core *core, uint64_t bytes)
+{
+  struct this_link *link = own (core);
+
+  if (core->peering.relation != REL_TARGET || bytes == 0)
+    return;
+  link->missing_bytes = bytes;
+  if (link->missing_max_bytes < bytes)
+    link->missing_max_bytes = bytes;
+}
+
+/* Records the peer's rollback: the snapshot ID and the size LIMIT. */
+void
+link_note_rollback (struct core *core, uint64_t id, uint64_t limit)
+{
+  own (core)->rollback_received = true;
+  own (core)->rollback = id;
+  own (core)->limit = limit;
+}
+
+/* Assumes that the peer has this node's rollback state, even if it reported an
+ * error.  Otherwise the state would be sent endlessly.
+ */
+void
+link_assume_rollback (struct core *core)
+{
+  own (core)->rollback = core->rollback;
+  own (core)->limit = core->limit;
+}
+
 /* ----------------------------------------------------- loss of the link */
 
 static void
 lose (struct core *core, enum reason reason)
 {
   peering_lost (core, reason);
+  *own (core) = (struct this_link){ 0 };
   *(bool *) &core->link_lost = true; /* see OWNED */
 }
 

@@ -117,12 +117,20 @@ counter_begin (struct core *core)
 {
   struct counters *counters = own (core);
 
-  if (core->this_link.counting || !link_can (core, WIRE_CAN_COUNT))
+  if (core->counters.counting || !link_can (core, WIRE_CAN_COUNT))
     return;
-  core->this_link.counting = true;
+  own (core)->counting = true;
   if (counters->count.own < META_UNKNOWN - JUMP_MAX)
     counters->count.own += (uint32_t) (core->config.boot % JUMP_MAX);
   count_up (core);
+}
+
+void
+write_counter_link_lost (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  counters->counting = counters->restored = counters->peer_restored = false;
 }
 
 void
@@ -132,7 +140,7 @@ counter_wrote (struct core *core)
 
   if (counters->wrote_ms == 0)
     counters->wrote_ms = core->now_ms;
-  if (core->this_link.counting && counters->durable == counters->count.own &&
+  if (core->counters.counting && counters->durable == counters->count.own &&
       core->target.applied_seq - counters->counted_seq >= RECENT_URGENT)
     count_up (core);
 }
@@ -143,7 +151,7 @@ counter_tick (struct core *core)
 {
   const struct counters *counters = &core->counters;
 
-  if (core->this_link.counting && counters->wrote_ms != 0 &&
+  if (core->counters.counting && counters->wrote_ms != 0 &&
       counters->durable == counters->count.own)
     count_up (core);
 }
@@ -178,7 +186,7 @@ counter_granted (struct core *core)
 {
   struct counters *counters = own (core);
 
-  if (!core->this_link.counting)
+  if (!core->counters.counting)
     return false;
   if (counters->wrote_ms == 0 && counters->durable == counters->count.own)
     return true;
@@ -217,7 +225,7 @@ counter_durable (struct core *core)
   if (counters->durable != counters->count.own)
     return;
   counters->counting_ms = 0;
-  if (!core->this_link.counting)
+  if (!core->counters.counting)
     return;
   action = link_send (core, WIRE_COUNT);
   action->frame.arg = counters->durable;
@@ -254,7 +262,7 @@ on_count (struct core *core, const struct wire_frame *frame)
       (core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET))
     counter_begin (core);
-  if (!core->this_link.counting || frame->arg == 0 ||
+  if (!core->counters.counting || frame->arg == 0 ||
       frame->arg >= META_UNKNOWN || frame->seq > core->stream.tx_seq) {
     link_error (core, REASON_BAD_COUNT);
     return;
@@ -274,7 +282,7 @@ counter_acked (struct core *core, uint64_t seq, uint64_t offset,
 {
   struct counters *counters = own (core);
 
-  if (!core->this_link.counting)
+  if (!core->counters.counting)
     return;
   if (counters->recent_count == RECENT) {
     counters->known = false;
@@ -305,7 +313,7 @@ counter_covered_ms (const struct core *core)
   uint64_t ms = core->now_ms;
   unsigned i;
 
-  if (!core->this_link.counting)
+  if (!core->counters.counting)
     return ms;
   if (!counters->peer_counts)
     return 0;
@@ -416,18 +424,18 @@ counter_compare (struct core *core, const struct wire_frame *frame)
 
   if (!link_can (core, WIRE_CAN_COUNT))
     return;
-  core->this_link.peer_behind = theirs < counters->count.peer ||
+  own (core)->peer_restored = theirs < counters->count.peer ||
     (core->peer.hello.record.possibly_outdated && !core_uses_flush (core)) ||
     (core->peer.hello.record.data == DATA_CURRENT &&
      gen_joined_since (&core->record, gen_current (&core->peer.hello.record)));
-  core->this_link.behind = counters->durable < known;
-  if (core->this_link.peer_behind || core->this_link.behind)
+  own (core)->restored = counters->durable < known;
+  if (core->counters.peer_restored || core->counters.restored)
     counters->known = false;
   /* A backup node whose files were restored must learn that its copy is old.
    * Keep the higher counter, so that the next handshake detects the restore
    * again if this link is lost.
    */
-  if (core->peering.relation != REL_SYNC || !core->this_link.peer_behind)
+  if (core->peering.relation != REL_SYNC || !core->counters.peer_restored)
     counters->count.peer = theirs < META_UNKNOWN ? (uint32_t) theirs : 0;
   bitmaps_want_first (core->bitmaps);
   if (counters->count.own < known || counters->count.own == META_UNKNOWN)
@@ -485,8 +493,8 @@ enum restored
 counter_map_received (struct core *core)
 {
   struct counters *counters = own (core);
-  bool behind = core->this_link.behind,
-       peer_behind = core->this_link.peer_behind;
+  bool behind = core->counters.restored,
+       peer_behind = core->counters.peer_restored;
 
   if (behind || peer_behind)
     bitmaps_compare_all (core->bitmaps);

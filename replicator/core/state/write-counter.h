@@ -33,6 +33,13 @@ struct counters {
     /* A write of the region map is now erasing the replaced peer's counter. */
     FORGETS_NOW,
   } forgets;
+
+  /* The following fields are reset when the link is lost. */
+
+  bool counting; /* both nodes update their write counters */
+  /* This copy, or the peer's copy, was restored to an older state. */
+  bool restored, peer_restored;
+
   /* Used when this node is the source of a resync: */
   /* True if each block that the peer may be missing is dirty, marked for
    * comparison, or in "recent".  Then no other region has to be compared.
@@ -79,5 +86,6 @@ void counter_replaced (struct core *core);
 enum restored counter_map_received (struct core *core);
 void counter_adopt_sent (struct core *core);
 void counter_adopted (struct core *core);
+void write_counter_link_lost (struct core *core);
 
 #endif /* DUET_CORE_WRITE_COUNTER_H */
