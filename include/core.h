@@ -705,6 +705,8 @@ bool core_waits_for_ack (const struct core *core, uint32_t slot);
  * when an acknowledgement arrives.
  */
 bool core_may_batch (const struct core *core, uint32_t queued);
+/* May requests start, and may their replies be sent? */
+bool core_may_serve (const struct core *core);
 /* Returns true if reads on open connections may bypass the core until the next
  * call of core_step.  The result is true only while this node is serving and no
  * write is in progress.  So such a read sees only data that is stored on all

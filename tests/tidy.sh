@@ -127,7 +127,7 @@ saving replicator/core/state/record.c
 link_phase replicator/core/state/link.c
 change replicator/core/state/generation-change.c
 peering replicator/core/state/peering.c
-reconnect replicator/core/pair/reconnect.c
+reconnect replicator/core/state/reconnect.c
 EOF
 
 # --------------------------------------------------------------- linters

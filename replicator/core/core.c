@@ -33,29 +33,47 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/clients/active-regions.h"
-#include "core/commands/admin.h"
 #include "core/clients/client-accept.h"
 #include "core/clients/client-requests.h"
-#include "core/pair/data-receive.h"
-#include "core/clients/disk.h"
-#include "core/pair/etcd.h"
 #include "core/clients/flush.h"
-#include "core/pair/handshake.h"
-#include "core/clients/holder.h"
-#include "internal.h"
-#include "core/pair/lease.h"
+#include "core/commands/admin.h"
 #include "core/commands/link-pause.h"
-#include "core/state/link.h"
 #include "core/commands/resize.h"
+#include "core/commands/snapshot.h"
+#include "core/commands/status-view.h"
+#include "core/commands/switchover.h"
+#include "core/pair/active-regions.h"
+#include "core/pair/adoption.h"
+#include "core/pair/data-receive.h"
+#include "core/pair/disk-failure.h"
+#include "core/pair/etcd.h"
+#include "core/pair/handshake.h"
+#include "core/pair/liveness.h"
+#include "core/pair/serve-alone.h"
 #include "core/resync/resync-holes.h"
 #include "core/resync/resync-source.h"
-#include "core/commands/rollback.h"
-#include "core/pair/serve-alone.h"
-#include "core/commands/snapshot.h"
-#include "status-view.h"
+#include "core/resync/resync-speed.h"
 #include "core/resync/verify.h"
+#include "core/state/action.h"
+#include "core/state/alone.h"
+#include "core/state/chunk.h"
+#include "core/state/conns.h"
+#include "core/state/disk.h"
+#include "core/state/heartbeat.h"
+#include "core/state/holder.h"
+#include "core/state/lease.h"
+#include "core/state/link.h"
+#include "core/state/overruled.h"
+#include "core/state/reconnect.h"
+#include "core/state/record.h"
+#include "core/state/rollback.h"
 #include "core/state/write-counter.h"
+#include "core/structures/bitmaps.h"
+#include "core/structures/range-locks.h"
+#include "dispatch.h"
+#include "internal.h"
+#include "link-events.h"
+#include "store-events.h"
 
 struct core *
 core_new (const struct core_config *config, const struct gen_record *record,
@@ -170,7 +188,7 @@ apply_rules (struct core *core)
     alone_advance,
     target_advance,
     flush_advance,
-    rollback_advance,
+    snapshot_repeat_rollback,
     holder_advance,
     snapshot_advance,
     discard_advance,

@@ -2,8 +2,33 @@
 /*
  * dispatch.c: passes each frame from the peer to the protocol that handles it.
  */
-#include "core/internal.h"
-#include "core/commands/rollback.h"
+#include "core/clients/client-requests.h"
+#include "core/clients/flush.h"
+#include "core/commands/admin.h"
+#include "core/commands/link-pause.h"
+#include "core/commands/resize.h"
+#include "core/commands/snapshot.h"
+#include "core/commands/switchover.h"
+#include "core/pair/active-regions.h"
+#include "core/pair/adoption.h"
+#include "core/pair/data-ack.h"
+#include "core/pair/data-receive.h"
+#include "core/pair/handshake.h"
+#include "core/pair/liveness.h"
+#include "core/resync/resync-holes.h"
+#include "core/resync/resync-source.h"
+#include "core/state/action.h"
+#include "core/state/alone.h"
+#include "core/state/heartbeat.h"
+#include "core/state/holder.h"
+#include "core/state/lease.h"
+#include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/record.h"
+#include "core/state/write-counter.h"
+#include "dispatch.h"
+#include "internal.h"
+#include "link-events.h"
 
 static void
 on_bye (struct core *core, uint64_t why)
@@ -99,9 +124,15 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_CLEAR: on_clear (core, frame, event->payload); break;
   case WIRE_ADOPT: on_adopt (core, event); break;
   case WIRE_ADOPTED: on_adopted (core); break;
-  case WIRE_SWITCH_REQUEST: on_switch_request (core, frame->arg); break;
+  case WIRE_SWITCH_REQUEST:
+    if (on_switch_request (core, frame->arg))
+      admin_postpone_switch (core);
+    break;
   case WIRE_SWITCH_GRANT: on_switch_grant (core, frame->arg); break;
-  case WIRE_SWITCH_DENY: on_switch_deny (core, frame->arg); break;
+  case WIRE_SWITCH_DENY:
+    admin_denied (core, frame->arg);
+    on_switch_deny (core);
+    break;
   case WIRE_SWITCH_OFFER: on_switch_offer (core, frame->arg); break;
   case WIRE_RESIGN: on_resign (core); break;
   case WIRE_RESIGNED: on_backup_resigned (core, frame->arg); break;

@@ -5,13 +5,17 @@
  * except the bitmaps of large volumes.
  */
 #include "core/commands/admin.h"
-#include "core/pair/etcd.h"
-#include "core/clients/holder.h"
-#include "internal.h"
-#include "core/pair/lease.h"
 #include "core/commands/link-pause.h"
 #include "core/commands/resize.h"
 #include "core/commands/snapshot.h"
+#include "core/pair/etcd.h"
+#include "core/state/disk.h"
+#include "core/state/holder.h"
+#include "core/state/lease.h"
+#include "core/state/record.h"
+#include "core/structures/bitmaps.h"
+#include "core/structures/range-locks.h"
+#include "internal.h"
 
 /* The bitmaps are checked only up to this number of regions (a 4 GiB volume
  * with 4 MiB regions).  Checking larger bitmaps would delay heartbeats.

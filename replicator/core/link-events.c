@@ -4,7 +4,25 @@
  */
 #include <errno.h>
 
-#include "core/internal.h"
+#include "core/clients/client-requests.h"
+#include "core/clients/flush.h"
+#include "core/commands/link-pause.h"
+#include "core/commands/resize.h"
+#include "core/commands/snapshot.h"
+#include "core/pair/data-receive.h"
+#include "core/pair/data-send.h"
+#include "core/resync/resync-source.h"
+#include "core/state/alone.h"
+#include "core/state/disk.h"
+#include "core/state/heartbeat.h"
+#include "core/state/holder.h"
+#include "core/state/lease.h"
+#include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/reconnect.h"
+#include "core/state/write-counter.h"
+#include "internal.h"
+#include "link-events.h"
 
 /* If the link has just been lost or dropped, resets all state that depends on
  * it.  Operations on the data file that were started for the link may still run

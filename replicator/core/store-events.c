@@ -3,7 +3,19 @@
  * store-events.c: passes the results of operations on this node's files to the
  * owners of the state.  An error fails this copy (disk-failure.c).
  */
-#include "core/internal.h"
+#include "core/clients/client-requests.h"
+#include "core/clients/flush.h"
+#include "core/commands/resize.h"
+#include "core/pair/disk-failure.h"
+#include "core/state/alone.h"
+#include "core/state/disk.h"
+#include "core/state/link.h"
+#include "core/state/reconnect.h"
+#include "core/state/record.h"
+#include "core/state/role.h"
+#include "internal.h"
+#include "link-events.h"
+#include "store-events.h"
 
 void
 store_events_on_local_done (struct core *core, const struct core_event *event)

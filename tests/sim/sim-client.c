@@ -668,7 +668,7 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
     client->session = 0;
     client->saved = (struct gen_id){ 0, 0 };
   }
-  /* Proxies tell when they were started: core/clients/client-sessions.c. */
+  /* Proxies tell when they were started: core/state/client-sessions.c. */
   client->session = client->session >> 32 << 32 |
     (uint32_t) (sim->now_us / SIM_MS / 1000 + 1);
   if (last_served_differs (&client->last_served, client->saved))

@@ -732,7 +732,7 @@ hosts_check_open (struct sim *sim, const struct node *node, struct nbd *nbd,
 
 /* Called when both copies are equal.  From now on, each node knows the turns
  * that its peer assigned while solo.  Before that, both nodes may assign the
- * same turn, which is harmless (core/clients/holder.c).
+ * same turn, which is harmless (core/state/holder.c).
  */
 void
 hosts_equal (struct sim *sim)

@@ -26,6 +26,9 @@ $(STORY): $(call checkobj,$(STORY_SRC) $(WORLD_SRC)) \
 	$(call say,LD)
 	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_CORE)
 
+# The search rearranges the frames in flight in its copies of the cores.
+$(call checkobj,tests/sim/explore-core.c): CPPFLAGS_ALL += -DOWNED=
+
 # The search wraps calloc and free, so that it can copy the cores' memory.
 $(EXPLORE): $(call checkobj,$(EXPLORE_SRC)) $(BUILD)/libduet-check.a
 	$(call say,LD)

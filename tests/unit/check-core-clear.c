@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "check-suite.h"
-#include "core/clients/active-regions.h"
+#include "core/pair/active-regions.h"
 #define OWNED
 #include "core/internal.h"
 

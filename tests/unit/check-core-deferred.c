@@ -7,7 +7,8 @@
 #include <stdlib.h>
 
 #include "check-suite.h"
-#include "core/resync/resync-client-writes.h"
+#include "core/resync/resync-source.h"
+#include "core/resync/resync-writes.h"
 #define OWNED
 #include "core/internal.h"
 

@@ -7,7 +7,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/resync/resync-window-disk.h"
+#include "core/structures/resync-window-disk.h"
 #include "check-suite.h"
 
 enum { START_MS = 1000 };

@@ -7,7 +7,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/resync/resync-window-link.h"
+#include "core/structures/resync-window-link.h"
 #include "core/structures/bitmaps.h"
 #include "check-suite.h"
 

@@ -35,22 +35,27 @@
  *
  * With arbiter=etcd a client cannot make a node serve alone (etcd.c).
  */
-#include <errno.h>
-
+#include "core/commands/link-pause.h"
+#include "core/commands/status-view.h"
+#include "core/commands/switchover.h"
+#include "core/internal.h"
+#include "core/pair/etcd.h"
+#include "core/pair/liveness.h"
+#include "core/pair/new-generation.h"
+#include "core/state/action.h"
+#include "core/state/alone.h"
+#include "core/state/client-sessions.h"
+#include "core/state/conns.h"
+#include "core/state/disk.h"
+#include "core/state/etcd-key.h"
+#include "core/state/holder.h"
+#include "core/state/reconnect.h"
+#include "core/state/record.h"
+#include "core/state/role.h"
+#include "core/state/rollback.h"
 #include "client-accept.h"
 #include "client-requests.h"
-#include "client-sessions.h"
-#include "core/pair/etcd.h"
 #include "flush.h"
-#include "core/pair/handshake.h"
-#include "holder.h"
-#include "core/internal.h"
-#include "core/pair/lease.h"
-#include "core/commands/link-pause.h"
-#include "core/state/link.h"
-#include "core/commands/rollback.h"
-#include "core/pair/serve-alone.h"
-#include "core/status-view.h"
 
 /* A request to take or release the volume is answered before the proxy's
  * ROUTE_OPEN_MS, so that the proxy learns whether it may still take effect.

@@ -6,19 +6,24 @@
 #include <errno.h>
 #include <string.h>
 
-#include "client-accept.h"
-#include "client-requests.h"
-#include "client-sessions.h"
-#include "core/pair/data-send.h"
-#include "disk.h"
-#include "flush.h"
-#include "holder.h"
 #include "core/internal.h"
+#include "core/pair/data-send.h"
+#include "core/pair/disk-failure.h"
+#include "core/resync/resync-speed.h"
+#include "core/resync/resync-writes.h"
+#include "core/state/action.h"
+#include "core/state/chunk.h"
+#include "core/state/conns.h"
+#include "core/state/disk.h"
+#include "core/state/holder.h"
 #include "core/state/link.h"
-#include "core/resync/resync-client-writes.h"
-#include "core/resync/resync-source.h"
-#include "core/commands/snapshot.h"
+#include "core/state/peering.h"
+#include "core/state/record.h"
 #include "core/state/write-counter.h"
+#include "core/structures/bitmaps.h"
+#include "core/structures/range-locks.h"
+#include "client-requests.h"
+#include "flush.h"
 
 static struct requests *
 own (struct core *core)

@@ -25,12 +25,13 @@
  *     write there (invariant I5 in docs/architecture.md).  So each lost write
  *     is in a region with a set bit.
  */
-
-#include "client-requests.h"
-#include "disk.h"
-#include "flush.h"
 #include "core/internal.h"
+#include "core/state/action.h"
+#include "core/state/disk.h"
+#include "core/state/heartbeat.h"
 #include "core/state/link.h"
+#include "core/state/record.h"
+#include "flush.h"
 
 static struct flush *
 own (struct core *core)

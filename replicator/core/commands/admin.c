@@ -13,18 +13,27 @@
  */
 #include <errno.h>
 
-#include "admin.h"
-#include "core/clients/client-requests.h"
-#include "core/pair/etcd.h"
 #include "core/clients/flush.h"
-#include "core/pair/handshake.h"
 #include "core/internal.h"
-#include "core/pair/lease.h"
-#include "link-pause.h"
+#include "core/pair/etcd.h"
+#include "core/pair/new-generation.h"
+#include "core/resync/verify.h"
+#include "core/state/admin-reply.h"
+#include "core/state/conns.h"
+#include "core/state/disk.h"
+#include "core/state/etcd-key.h"
 #include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/reconnect.h"
+#include "core/state/record.h"
+#include "core/state/role.h"
+#include "core/structures/bitmaps.h"
+#include "admin.h"
+#include "discard.h"
+#include "link-pause.h"
 #include "resize.h"
 #include "snapshot.h"
-#include "core/resync/verify.h"
+#include "switchover.h"
 
 enum {
   SWITCH_RETRY_MS = 100, /* pause after a denial because of a snapshot */
@@ -36,23 +45,6 @@ static struct admin *
 own (struct core *core)
 {
   return (struct admin *) &core->admin;
-}
-
-static void
-answer (struct core *core, int error, enum reason reason)
-{
-  struct core_action *action = core_emit (core, ACT_ADMIN_DONE);
-
-  action->slot = core->admin.slot;
-  action->error = error;
-  action->reason = reason;
-  own (core)->busy = false;
-}
-
-static void
-answer_now (struct core *core, enum reason why_not)
-{
-  answer (core, why_not != REASON_NONE ? EPERM : 0, why_not);
 }
 
 static uint64_t
@@ -73,14 +65,14 @@ turn_deadline (const struct core *core)
 static bool
 is_switching (const struct core *core)
 {
-  return core->admin.busy && core->admin.command.kind == ADMIN_SWITCH;
+  return core->reply.due && core->admin.command.kind == ADMIN_SWITCH;
 }
 
 /* The primary denies a switchover during a snapshot command.  Such a command is
  * short, so the switchover is requested again, and gets new time.
  */
-static void
-postpone_switch (struct core *core)
+void
+admin_postpone_switch (struct core *core)
 {
   struct admin *admin = own (core);
 
@@ -102,20 +94,6 @@ switched (const struct core *core)
     core_record_saved (core) && core->peering.switching == SWITCH_NONE;
 }
 
-/* Returns why the two linked copies are not in sync.  Returns NONE if they are
- * in sync, or if the volume is being created.
- */
-enum reason
-admin_out_of_sync (const struct core *core)
-{
-  switch (core->peering.relation) {
-  case REL_SOURCE: return REASON_SWITCH_RESYNC_THERE;
-  case REL_TARGET: return REASON_SWITCH_RESYNC_HERE;
-  case REL_DIVERGED: return REASON_DIVERGED;
-  default: return REASON_NONE;
-  }
-}
-
 /* Returns why a switchover is refused, or NONE. */
 static enum reason
 switch_refusal (const struct core *core)
@@ -130,7 +108,7 @@ switch_refusal (const struct core *core)
     return core->admin.asked ? REASON_SWITCH_LINK_LOST : REASON_SWITCH_NO_PEER;
   if (core->phase != LINK_DECIDED)
     return REASON_NONE;
-  why = admin_out_of_sync (core);
+  why = peering_out_of_sync (core);
   if (why != REASON_NONE || core->peering.relation != REL_SYNC)
     return why;
   if (core->record.primary == 0)
@@ -146,17 +124,6 @@ switch_refusal (const struct core *core)
   return REASON_NONE;
 }
 
-/* Returns true while the nodes are changing which node is primary or which
- * copies count as up to date.  A change lasts until it is durable.
- */
-bool
-admin_role_is_changing (const struct core *core)
-{
-  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
-    !core_synced (core) || !core->peering.peer_joined ||
-    core->peering.switching != SWITCH_NONE;
-}
-
 /* Returns why the command must wait, or NONE if it can begin. */
 static enum reason
 wait_reason (const struct core *core)
@@ -167,7 +134,7 @@ wait_reason (const struct core *core)
     return REASON_RECONCILING;
   if (resize_runs (core))
     return REASON_GROWING;
-  if (admin_role_is_changing (core))
+  if (role_is_changing (core))
     return REASON_CHANGE_RUNS;
   return REASON_NONE;
 }
@@ -191,12 +158,12 @@ advance_switch (struct core *core)
   enum reason why;
 
   if (switched (core)) {
-    answer (core, 0, REASON_NONE);
+    admin_reply (core, 0, REASON_NONE);
     return;
   }
   why = switch_refusal (core);
   if (why != REASON_NONE) {
-    answer (core, EPERM, why);
+    admin_reply (core, EPERM, why);
     return;
   }
   why = core->admin.asked ? REASON_SWITCH_FAILED : wait_reason (core);
@@ -205,45 +172,7 @@ advance_switch (struct core *core)
   if (why == REASON_NONE)
     ask_for_switch (core);
   else if (core->now_ms >= core->admin.deadline_ms)
-    answer (core, ETIMEDOUT, why);
-}
-
-/* Called on the backup when a switchover command was given on the primary.  The
- * backup requests the primary role as if the command had been given here.
- */
-void
-on_switch_offer (struct core *core, uint64_t how)
-{
-  static const struct conn operator_conn;
-
-  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
-      core_is_primary (core) || core->record.primary == 0) {
-    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_OFFER);
-    return;
-  }
-  if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
-      core->peering.switching != SWITCH_NONE ||
-      core->pause.resigning != RESIGN_NONE || !etcd_allows_switch (core))
-    link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
-  else
-    switchover_request (core, &operator_conn, how);
-}
-
-/* Called when this node denies the peer's switchover request.  Returns the
- * reason to send.
- */
-uint64_t
-admin_why_denied (struct core *core)
-{
-  if (snapshot_runs (core) && core->peering.switching == SWITCH_NONE) {
-    postpone_switch (core);
-    return WIRE_DENY_SNAPSHOT;
-  }
-  if (core_is_primary (core) && core->resync.phase == SYNC_OFF &&
-      core->peering.peer_joined && core->peering.switching == SWITCH_NONE &&
-      client_any_plain (core))
-    return WIRE_DENY_PLAIN;
-  return WIRE_DENY_BUSY;
+    admin_reply (core, ETIMEDOUT, why);
 }
 
 void
@@ -252,7 +181,7 @@ admin_denied (struct core *core, uint64_t why)
   own (core)->denied = why == WIRE_DENY_PLAIN ? REASON_SWITCH_PLAIN_CLIENTS
                                               : REASON_SWITCH_PEER_BUSY;
   if (why == WIRE_DENY_SNAPSHOT)
-    postpone_switch (core);
+    admin_postpone_switch (core);
 }
 
 /* ------------------------------------------------------ forced promotion */
@@ -322,16 +251,16 @@ advance_force (struct core *core)
 
   if (core->admin.asked) {
     if (core->disk.failed)
-      answer (core, EIO, REASON_STORE_FAILED);
+      admin_reply (core, EIO, REASON_STORE_FAILED);
     else if (core->change.kind == GEN_NONE)
-      answer (core, 0, REASON_NONE);
+      admin_reply (core, 0, REASON_NONE);
     return;
   }
   why = etcd_refusal (core);
   if (why == REASON_NONE)
     why = force_refusal (core);
   if (why != REASON_NONE) {
-    answer (core, EPERM, why);
+    admin_reply (core, EPERM, why);
     return;
   }
   if (core->admin.attempt == 0 && core->phase == LINK_NONE && is_quiet (core) &&
@@ -343,7 +272,7 @@ advance_force (struct core *core)
     record_confirm (core);
   }
   else if (core->now_ms >= core->admin.deadline_ms)
-    answer (core, ETIMEDOUT, REASON_LINK_CHANGING);
+    admin_reply (core, ETIMEDOUT, REASON_LINK_CHANGING);
 }
 
 /* ----------------------------------------------------------- discard */
@@ -376,18 +305,18 @@ advance_discard (struct core *core)
     if (why == REASON_NONE)
       why = discard_refusal (core);
     if (why != REASON_NONE) {
-      answer (core, EPERM, why);
+      admin_reply (core, EPERM, why);
       return;
     }
     own (core)->asked = true;
     discard_begin (core, false);
   }
   if (core->disk.failed)
-    answer (core, EIO, REASON_STORE_FAILED);
+    admin_reply (core, EIO, REASON_STORE_FAILED);
   else if (core_record_saved (core)) {
     if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
       link_drop_now (core, REASON_DISCARDED);
-    answer (core, 0, REASON_NONE);
+    admin_reply (core, 0, REASON_NONE);
   }
 }
 
@@ -396,7 +325,7 @@ advance_discard (struct core *core)
 bool
 admin_pauses (const struct core *core)
 {
-  return core->admin.busy && core->admin.command.kind == ADMIN_PAUSE;
+  return core->reply.due && core->admin.command.kind == ADMIN_PAUSE;
 }
 
 /* Returns true while the link is being set up, or while the nodes are changing
@@ -480,7 +409,7 @@ admin_backup_resigned (struct core *core)
 {
   struct admin *admin = own (core);
 
-  if (!admin->busy || !admin->asked)
+  if (!core->reply.due || !admin->asked)
     return;
   if (admin->command.kind == ADMIN_PAUSE)
     pause_begin (core);
@@ -502,16 +431,16 @@ advance_resigning (struct core *core, bool done)
   bool resigned = core->pause.here || core->admin.marked;
 
   if (done)
-    answer (core, 0, REASON_NONE);
+    admin_reply (core, 0, REASON_NONE);
   else if (core->disk.failed)
-    answer (core, EIO, REASON_STORE_FAILED);
+    admin_reply (core, EIO, REASON_STORE_FAILED);
   else if (unlinked && !resigned)
-    answer (core, EPERM, REASON_SWITCH_LINK_LOST);
+    admin_reply (core, EPERM, REASON_SWITCH_LINK_LOST);
   else if (core->now_ms >= core->admin.deadline_ms) {
     if (core->pause.here && admin_pauses (core))
       pause_end (core);
-    answer (core, ETIMEDOUT,
-            resigned ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
+    admin_reply (core, ETIMEDOUT,
+                 resigned ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
   }
 }
 
@@ -527,7 +456,7 @@ prepare_disconnect (struct core *core, enum reason refusal, bool no_backup)
   enum reason why = REASON_LINK_CHANGING;
 
   if (refusal != REASON_NONE) {
-    answer (core, EPERM, refusal);
+    admin_reply (core, EPERM, refusal);
     return false;
   }
   if (!in_transition (core)) {
@@ -537,7 +466,7 @@ prepare_disconnect (struct core *core, enum reason refusal, bool no_backup)
       return true;
   }
   if (why != REASON_NONE && core->now_ms >= core->admin.deadline_ms)
-    answer (core, ETIMEDOUT, why);
+    admin_reply (core, ETIMEDOUT, why);
   return false;
 }
 
@@ -555,7 +484,7 @@ advance_pause (struct core *core)
   if (prepare_disconnect (core, pause_refusal (core), pause_is_safe (core))) {
     pause_begin (core);
     link_bye (core, WIRE_BYE_PAUSE, REASON_PAUSED_HERE);
-    answer (core, 0, REASON_NONE);
+    admin_reply (core, 0, REASON_NONE);
   }
 }
 
@@ -616,17 +545,6 @@ advance_resync (struct core *core)
 
 /* --------------------------------------------------------- snapshots */
 
-/* Gets the result of a command that snapshot_for_admin has begun.  If that
- * command has timed out, the result is dropped.
- */
-void
-admin_snapshot_done (struct core *core, enum reason why_not)
-{
-  if (core->admin.busy && core->admin.command.kind == ADMIN_SNAPSHOT &&
-      core->admin.asked)
-    answer_now (core, why_not);
-}
-
 /* snapshot.c limits the time of all phases, but has to wait for this node's
  * disk.  The administrator is answered even if that disk hangs.
  */
@@ -650,10 +568,10 @@ advance_snapshot (struct core *core)
     admin->asked = snapshot_for_admin (core, &admin->command);
   }
   admin->deadline_ms = snapshot_answer_deadline (core);
-  if (admin->busy && core->now_ms >= admin->deadline_ms)
-    answer (core, ETIMEDOUT,
-            admin->asked ? REASON_SNAPSHOT_TIMEOUT_HERE
-                         : REASON_SNAPSHOT_BUSY_HERE);
+  if (core->reply.due && core->now_ms >= admin->deadline_ms)
+    admin_reply (core, ETIMEDOUT,
+                 admin->asked ? REASON_SNAPSHOT_TIMEOUT_HERE
+                              : REASON_SNAPSHOT_BUSY_HERE);
 }
 
 /* ----------------------------------------------------- all commands */
@@ -661,18 +579,9 @@ advance_snapshot (struct core *core)
 void
 on_admin (struct core *core, const struct core_event *event)
 {
-  struct core_action *action;
-
-  if (core->admin.busy) {
-    action = core_emit (core, ACT_ADMIN_DONE);
-    action->slot = event->slot;
-    action->error = EBUSY;
-    action->reason = REASON_ADMIN_BUSY;
+  if (!admin_reply_expect (core, event->slot))
     return;
-  }
   *own (core) = (struct admin){
-    .busy = true,
-    .slot = event->slot,
     .command = event->command,
     .to_me = event->command.to == ADMIN_TO_ME ||
       (event->command.to == ADMIN_TO_OTHER && !core_is_primary (core)),
@@ -684,10 +593,10 @@ on_admin (struct core *core, const struct core_event *event)
 void
 admin_advance (struct core *core)
 {
-  if (!core->admin.busy)
+  if (!core->reply.due)
     return;
   if (core->stopping) {
-    answer (core, ESHUTDOWN, REASON_STOPPING);
+    admin_reply (core, ESHUTDOWN, REASON_STOPPING);
     return;
   }
   switch (core->admin.command.kind) {
@@ -695,14 +604,14 @@ admin_advance (struct core *core)
   case ADMIN_FORCE: advance_force (core); break;
   case ADMIN_DISCARD: advance_discard (core); break;
   case ADMIN_VERIFY:
-    answer_now (core, verify_begin (core, &core->admin.command));
+    admin_reply_result (core, verify_begin (core, &core->admin.command));
     break;
-  case ADMIN_VERIFY_STOP: answer_now (core, verify_stop (core)); break;
+  case ADMIN_VERIFY_STOP: admin_reply_result (core, verify_stop (core)); break;
   case ADMIN_PAUSE: advance_pause (core); break;
-  case ADMIN_RESUME: answer_now (core, resume (core)); break;
+  case ADMIN_RESUME: admin_reply_result (core, resume (core)); break;
   case ADMIN_RESYNC: advance_resync (core); break;
   case ADMIN_RESIZE:
-    answer_now (core, resize_begin (core, &core->admin.command));
+    admin_reply_result (core, resize_begin (core, &core->admin.command));
     break;
   case ADMIN_SNAPSHOT: advance_snapshot (core); break;
   case ADMIN_KINDS: break;
@@ -712,7 +621,7 @@ admin_advance (struct core *core)
 uint64_t
 admin_deadline (const struct core *core)
 {
-  if (!core->admin.busy)
+  if (!core->reply.due)
     return UINT64_MAX;
   return core->now_ms < core->admin.retry_ms ? core->admin.retry_ms
                                              : core->admin.deadline_ms;

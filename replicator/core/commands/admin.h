@@ -7,10 +7,8 @@
 
 #include "core.h"
 
-/* The command in progress. */
+/* The command in progress, while core->reply.due is true. */
 struct admin {
-  bool busy;
-  uint32_t slot;
   struct core_command command;
   bool to_me; /* SWITCH: this node is to become primary */
   bool asked; /* the command has begun, here or by a request to the peer */
@@ -25,15 +23,13 @@ struct admin {
   uint64_t began_ms, deadline_ms;
 };
 
-void on_admin (struct core *core, const struct core_event *event);
-void on_switch_offer (struct core *core, uint64_t how);
-enum reason admin_out_of_sync (const struct core *core);
-bool admin_role_is_changing (const struct core *core);
-uint64_t admin_why_denied (struct core *core);
+void admin_postpone_switch (struct core *core);
 void admin_denied (struct core *core, uint64_t why);
-void admin_snapshot_done (struct core *core, enum reason why_not);
+
 bool admin_pauses (const struct core *core);
 void admin_backup_resigned (struct core *core);
+
+void on_admin (struct core *core, const struct core_event *event);
 void admin_advance (struct core *core);
 uint64_t admin_deadline (const struct core *core);
 

@@ -24,6 +24,8 @@
 
 #include "core/clients/client-requests.h"
 #include "core/internal.h"
+#include "core/state/record.h"
+#include "discard.h"
 
 /* Returns this node's enum wire_fencing. */
 uint32_t

@@ -30,9 +30,13 @@
  * early resync.
  */
 #include "core/internal.h"
-#include "core/pair/lease.h"
-#include "link-pause.h"
+#include "core/state/alone.h"
+#include "core/state/heartbeat.h"
+#include "core/state/lease.h"
 #include "core/state/link.h"
+#include "core/state/reconnect.h"
+#include "core/state/record.h"
+#include "link-pause.h"
 
 static struct pause *
 own (struct core *core)

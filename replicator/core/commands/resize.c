@@ -37,25 +37,23 @@
  */
 #include <errno.h>
 
-#include "admin.h"
 #include "core/clients/client-requests.h"
-#include "core/pair/etcd.h"
 #include "core/internal.h"
-#include "link-pause.h"
+#include "core/state/action.h"
+#include "core/state/alone.h"
+#include "core/state/etcd-key.h"
 #include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/reconnect.h"
+#include "core/state/record.h"
+#include "core/state/role.h"
+#include "core/state/rollback.h"
+#include "core/structures/bitmaps.h"
+#include "link-pause.h"
 #include "resize.h"
-#include "rollback.h"
-#include "core/pair/serve-alone.h"
 #include "snapshot.h"
 
 enum { RETRY_MS = 10000 }; /* delay before GROW_TO_MATCH is retried */
-
-uint64_t
-core_size (const struct core *core)
-{
-  return core->limit != 0 && core->limit < core->size ? core->limit
-                                                      : core->size;
-}
 
 static struct grow *
 own (struct core *core)
@@ -229,7 +227,7 @@ alone_refusal (const struct core *core)
 static enum reason
 peer_refusal (const struct core *core)
 {
-  enum reason why = admin_out_of_sync (core);
+  enum reason why = peering_out_of_sync (core);
 
   if (core->pause.here || core->pause.there)
     return pause_reason (core);
@@ -251,8 +249,7 @@ busy_refusal (const struct core *core)
     return REASON_RESIZE_RECONCILING;
   if (core->verify.view.active)
     return REASON_RESIZE_VERIFY;
-  if (admin_role_is_changing (core) || core->pause.resign_asked ||
-      core->stopping)
+  if (role_is_changing (core) || core->pause.resign_asked || core->stopping)
     return REASON_RESIZE_CHANGE_RUNS;
   return REASON_NONE;
 }

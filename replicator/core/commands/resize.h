@@ -44,17 +44,22 @@ struct grow {
 };
 
 void resize_publish (struct core *core);
-void resize_resume (struct core *core);
 bool resize_runs (const struct core *core);
+void resize_resume (struct core *core);
+
 enum reason resize_begin (struct core *core,
                           const struct core_command *command);
+
 void on_resize (struct core *core, uint64_t to);
 void on_resized (struct core *core, uint64_t result, uint64_t bytes);
+
 bool resize_handshake (struct core *core, enum gen_verdict verdict);
 bool resize_is_long (const struct core *core);
 void resize_link_lost (struct core *core);
+
 void on_grown (struct core *core, const struct core_event *event);
 void resize_advance (struct core *core);
+
 void resize_check (const struct core *core);
 
 #endif /* DUET_CORE_RESIZE_H */

@@ -45,13 +45,18 @@
  */
 #include <errno.h>
 
-#include "admin.h"
 #include "core/clients/client-requests.h"
-#include "core/pair/handshake.h"
 #include "core/internal.h"
+#include "core/state/action.h"
+#include "core/state/admin-reply.h"
+#include "core/state/disk.h"
 #include "core/state/link.h"
+#include "core/state/overruled.h"
+#include "core/state/peering.h"
+#include "core/state/record.h"
+#include "core/state/role.h"
+#include "core/state/rollback.h"
 #include "resize.h"
-#include "rollback.h"
 #include "snapshot.h"
 
 static struct snapshot *
@@ -206,6 +211,17 @@ is_between_steps (const struct core *core)
     (snapshot->phase == SNAPSHOT_HELD && snapshot->step == WIRE_SNAPSHOT_HOLD);
 }
 
+/* Reports the result of a command that snapshot_for_admin has begun.  If that
+ * command has timed out, the result is dropped.
+ */
+static void
+answer_admin (struct core *core, enum reason why_not)
+{
+  if (core->reply.due && core->admin.command.kind == ADMIN_SNAPSHOT &&
+      core->admin.asked)
+    admin_reply_result (core, why_not);
+}
+
 /* Enters PHASE, and reports the result of the command or step. */
 static void
 report (struct core *core, enum snapshot_phase phase, uint64_t result,
@@ -217,7 +233,7 @@ report (struct core *core, enum snapshot_phase phase, uint64_t result,
   snapshot->phase = phase;
   snapshot->why = why;
   if (awaited && snapshot->for_admin)
-    admin_snapshot_done (core, why);
+    answer_admin (core, why);
   if (awaited && snapshot->for_peer && core->phase == LINK_DECIDED &&
       core->link == snapshot->link && !core->disk.failed)
     answer_peer (core, snapshot->id, result);
@@ -303,8 +319,7 @@ refusal (const struct core *core)
 static enum reason
 role_wait_reason (const struct core *core)
 {
-  return (core->peering.relation == REL_SYNC &&
-          admin_role_is_changing (core)) ||
+  return (core->peering.relation == REL_SYNC && role_is_changing (core)) ||
       core->pause.resign_asked
     ? REASON_CHANGE_RUNS
     : REASON_NONE;
@@ -642,12 +657,12 @@ snapshot_for_admin (struct core *core, const struct core_command *command)
   switch (command->snapshot) {
   case WIRE_SNAPSHOT_CANCEL:
     cancel (core, command->id);
-    admin_snapshot_done (core, REASON_NONE);
+    answer_admin (core, REASON_NONE);
     return true;
   case WIRE_SNAPSHOT_HOLD:
   case WIRE_SNAPSHOT_COMMIT:
     if (!begin_step (core, command->snapshot, command->id))
-      admin_snapshot_done (core, REASON_SNAPSHOT_HOLD_ENDED);
+      answer_admin (core, REASON_SNAPSHOT_HOLD_ENDED);
     break;
   default:
     if (!snapshot_begin (core, command->snapshot, command->id, false))
@@ -917,6 +932,16 @@ on_snapshot_missed (struct core *core, const struct core_event *event)
 {
   if (core_may_send_missed (core))
     repeat_at_peer (core, (enum wire_snapshot) event->version, event->seq);
+}
+
+/* Sends this node's rollback state if the peer's state differs.  This also
+ * tells the peer when a rollback has finished.
+ */
+void
+snapshot_repeat_rollback (struct core *core)
+{
+  if (rollback_is_due (core) && !snapshot_runs (core))
+    snapshot_begin (core, WIRE_SNAPSHOT_ROLLBACK, core->rollback, false);
 }
 
 /* ----------------------------------------------------------- invariants */

@@ -36,7 +36,7 @@ struct snapshot {
   uint64_t id;
   uint64_t limit; /* ROLLBACK: the new value of core->limit */
   bool for_peer;  /* the backup has forwarded the command to this primary */
-  bool for_admin; /* admin.c waits for the result */
+  bool for_admin; /* the administrator waits for the result */
   bool alone;     /* the peer is not involved */
   /* The operation is in progress in this node's store, or at the peer. */
   bool local_busy, peer_busy;
@@ -62,27 +62,34 @@ struct snapshot_link {
 
 bool snapshot_runs (const struct core *core);
 bool snapshot_holds (const struct core *core);
+/* How long a command waits for a disk, on either node. */
+uint64_t snapshot_patience_ms (const struct core *core);
+
 bool snapshot_begin (struct core *core, enum wire_snapshot op, uint64_t id,
                      bool for_peer);
 /* Sets the SIZE that the volume will have after a rollback command.  Call this
  * right after snapshot_begin.
  */
 void snapshot_set_size (struct core *core, uint64_t size);
+
 /* Begins or continues the administrator's COMMAND.  Returns false if it has to
- * wait for another command.  admin_snapshot_done gets the result, perhaps
- * before this function returns.
+ * wait for another command.  This file sends the reply, perhaps before this
+ * function returns.
  */
 bool snapshot_for_admin (struct core *core, const struct core_command *command);
-/* How long a command waits for a disk, on either node. */
-uint64_t snapshot_patience_ms (const struct core *core);
+
 void on_snapshot (struct core *core, const struct wire_frame *frame);
+
 void on_snapshot_done (struct core *core, const struct wire_frame *frame);
 void on_snapshot_made (struct core *core, const struct core_event *event);
-void on_snapshots (struct core *core, const struct core_event *event);
-void on_snapshot_missed (struct core *core, const struct core_event *event);
 void snapshot_link_lost (struct core *core);
+void on_snapshots (struct core *core, const struct core_event *event);
 void snapshot_advance (struct core *core);
 uint64_t snapshot_deadline (const struct core *core);
+
+void on_snapshot_missed (struct core *core, const struct core_event *event);
+void snapshot_repeat_rollback (struct core *core);
+
 void snapshot_check (const struct core *core);
 
 #endif /* DUET_CORE_SNAPSHOT_H */

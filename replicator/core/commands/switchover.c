@@ -9,7 +9,22 @@
  */
 #include <errno.h>
 
+#include "core/clients/client-requests.h"
+#include "core/clients/flush.h"
 #include "core/internal.h"
+#include "core/pair/new-generation.h"
+#include "core/resync/verify.h"
+#include "core/state/conns.h"
+#include "core/state/etcd-key.h"
+#include "core/state/generation-change.h"
+#include "core/state/heartbeat.h"
+#include "core/state/lease.h"
+#include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/record.h"
+#include "core/state/write-counter.h"
+#include "resize.h"
+#include "snapshot.h"
 #include "switchover.h"
 
 void
@@ -26,7 +41,23 @@ switchover_request (struct core *core, const struct conn *conn, uint64_t how)
   link_send (core, WIRE_SWITCH_REQUEST)->frame.arg = how;
 }
 
-void
+/* Returns the reason to send when denying the peer's request. */
+static uint64_t
+why_denied (const struct core *core)
+{
+  if (snapshot_runs (core) && core->peering.switching == SWITCH_NONE)
+    return WIRE_DENY_SNAPSHOT;
+  if (core_is_primary (core) && core->resync.phase == SYNC_OFF &&
+      core->peering.peer_joined && core->peering.switching == SWITCH_NONE &&
+      client_any_plain (core))
+    return WIRE_DENY_PLAIN;
+  return WIRE_DENY_BUSY;
+}
+
+/* Handles the peer's request for the primary role.  Returns true if the request
+ * is denied only until a snapshot command has ended.
+ */
+bool
 on_switch_request (struct core *core, uint64_t how)
 {
   bool mine = core_is_primary (core);
@@ -37,7 +68,7 @@ on_switch_request (struct core *core, uint64_t how)
 
   if (core->phase != LINK_DECIDED) {
     link_error (core, REASON_BAD_SWITCH_REQUEST);
-    return;
+    return false;
   }
   /* If both nodes request to be the first primary, the lower id wins. */
   if (possible && core->peering.switching == SWITCH_ASKED &&
@@ -49,11 +80,14 @@ on_switch_request (struct core *core, uint64_t how)
        (core->resync.phase != SYNC_OFF || !core->peering.peer_joined ||
         resize_runs (core) ||
         (client_any_plain (core) && !(how & WIRE_SWITCH_END_PLAIN))))) {
-    link_send (core, WIRE_SWITCH_DENY)->frame.arg = admin_why_denied (core);
-    return;
+    uint64_t why = why_denied (core);
+
+    link_send (core, WIRE_SWITCH_DENY)->frame.arg = why;
+    return why == WIRE_DENY_SNAPSHOT;
   }
   peering_switch (core, SWITCH_GRANTING,
                   core->now_ms + flush_timeout_ms (core));
+  return false;
 }
 
 /* Grants the switchover when all requests have ended and are durable. */
@@ -106,9 +140,8 @@ on_switch_grant (struct core *core, uint64_t counted)
 }
 
 void
-on_switch_deny (struct core *core, uint64_t why)
+on_switch_deny (struct core *core)
 {
-  admin_denied (core, why);
   /* End the switchover only if this node's request is still open.  If both
    * nodes asked at once, this node may be granting the peer's request by now,
    * and that switchover must continue.
@@ -136,4 +169,25 @@ switchover_deadline (const struct core *core)
   return core->peering.switching != SWITCH_NONE
     ? core->peering.switch_deadline_ms
     : UINT64_MAX;
+}
+
+/* Called on the backup when a switchover command was given on the primary.  The
+ * backup requests the primary role as if the command had been given here.
+ */
+void
+on_switch_offer (struct core *core, uint64_t how)
+{
+  static const struct conn operator_conn;
+
+  if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
+      core_is_primary (core) || core->record.primary == 0) {
+    link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_OFFER);
+    return;
+  }
+  if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
+      core->peering.switching != SWITCH_NONE ||
+      core->pause.resigning != RESIGN_NONE || !etcd_allows_switch (core))
+    link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
+  else
+    switchover_request (core, &operator_conn, how);
 }

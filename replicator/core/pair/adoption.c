@@ -4,7 +4,20 @@
  *
  * A node sends a generation only after it is durable on that node.
  */
+#include "core/clients/client-requests.h"
 #include "core/internal.h"
+#include "core/resync/resync-source.h"
+#include "core/state/etcd-key.h"
+#include "core/state/generation-change.h"
+#include "core/state/heartbeat.h"
+#include "core/state/holder.h"
+#include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/record.h"
+#include "core/state/write-counter.h"
+#include "active-regions.h"
+#include "adoption.h"
+#include "data-receive.h"
 
 /* Sends the present generation to the peer. */
 void

@@ -3,7 +3,17 @@
  * data-ack.c: handles the peer's acknowledgements of data frames.  They complete
  * clients' writes and the chunks of a resync, and clear dirty bits.
  */
+#include "core/clients/client-requests.h"
 #include "core/internal.h"
+#include "core/resync/resync-speed.h"
+#include "core/resync/resync-writes.h"
+#include "core/state/chunk.h"
+#include "core/state/heartbeat.h"
+#include "core/state/link.h"
+#include "core/state/resync-progress.h"
+#include "core/state/role.h"
+#include "data-ack.h"
+#include "data-send.h"
 
 /* Handles WIRE_RECEIVED: the peer has written all frames up to SEQ, but has not
  * flushed them.  That is enough to complete a client's write, because its

@@ -9,13 +9,17 @@
  */
 #include <errno.h>
 
-#include "data-receive.h"
-#include "core/clients/disk.h"
-#include "core/clients/flush.h"
+#include "core/clients/client-requests.h"
 #include "core/internal.h"
+#include "core/state/action.h"
+#include "core/state/disk.h"
 #include "core/state/link.h"
-#include "core/resync/resync-source.h"
+#include "core/state/peering.h"
+#include "core/state/record.h"
 #include "core/state/write-counter.h"
+#include "core/structures/bitmaps.h"
+#include "data-receive.h"
+#include "disk-failure.h"
 
 static struct target *
 own (struct core *core)

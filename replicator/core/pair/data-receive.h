@@ -20,23 +20,23 @@ struct target {
   uint64_t applied_seq, reply_seq;
   /* The newest frame that is durable, and the newest reported as durable. */
   uint64_t durable_seq, ack_seq;
+  bool map_sent; /* the region map was sent to the source */
+  bool map_due;  /* backup: send the region map after the fdatasync */
   struct {
     uint64_t offset, length;
     bool durable; /* the frame needs an fdatasync */
   } frames[CORE_SENT_MAX];
-  bool map_sent; /* the region map was sent to the source */
-  bool map_due;  /* backup: send the region map after the fdatasync */
 };
 
 void target_link_up (struct core *core);
+void data_receive_link_lost (struct core *core);
 void target_follow (struct core *core, struct gen_id gen);
 void target_send_map (struct core *core);
 void target_defer_map (struct core *core);
 void target_ended (struct core *core);
+void data_receive_demote (struct core *core);
 void on_data (struct core *core, const struct wire_frame *frame);
 void on_applied (struct core *core, const struct core_event *event);
 void target_advance (struct core *core);
-void data_receive_demote (struct core *core);
-void data_receive_link_lost (struct core *core);
 
 #endif /* DUET_CORE_DATA_RECEIVE_H */

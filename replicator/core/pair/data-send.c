@@ -8,14 +8,14 @@
  * docs/architecture.md).  When the link is lost, frames_lost sets the bits of
  * all frames that were not acknowledged.
  */
-#include "core/clients/client-requests.h"
-#include "data-send.h"
 #include "core/clients/flush.h"
 #include "core/internal.h"
+#include "core/resync/resync-speed.h"
+#include "core/state/heartbeat.h"
 #include "core/state/link.h"
-#include "core/resync/resync-client-writes.h"
-#include "core/resync/resync-source.h"
 #include "core/state/write-counter.h"
+#include "core/structures/bitmaps.h"
+#include "data-send.h"
 
 static struct unacked *
 own (struct core *core)

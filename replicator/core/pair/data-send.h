@@ -39,6 +39,8 @@ struct stream {
   uint64_t deferred_seq;
 };
 
+void data_send_link_up (struct core *core);
+uint64_t frames_oldest_ms (const struct core *core);
 /* Sends FRAME, and returns its sequence number.  SLOT is a chunk if RESYNC is
  * true, and otherwise a request.
  */
@@ -46,10 +48,8 @@ uint64_t frames_send (struct core *core, const struct wire_frame *frame,
                       uint32_t slot, bool resync);
 /* Sends the request in SLOT.  Returns the sequence number of its last frame. */
 uint64_t frames_send_request (struct core *core, uint32_t slot);
-uint64_t frames_oldest_ms (const struct core *core);
-void frames_lost (struct core *core);
-void data_send_link_up (struct core *core);
 void data_send_note_deferred (struct core *core);
+void frames_lost (struct core *core);
 bool data_send_next_received (struct core *core, uint64_t seq,
                               struct sent *sent);
 void data_send_remove_received (struct core *core);

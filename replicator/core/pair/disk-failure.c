@@ -20,7 +20,14 @@
  */
 #include <errno.h>
 
+#include "core/clients/client-requests.h"
 #include "core/internal.h"
+#include "core/state/disk.h"
+#include "core/state/generation-change.h"
+#include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/record.h"
+#include "disk-failure.h"
 
 /* Marks this copy as failed.  It serves no client until it has been resynced.
  */

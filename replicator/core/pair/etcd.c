@@ -23,10 +23,19 @@
 #include <errno.h>
 
 #include "core/clients/client-requests.h"
-#include "etcd.h"
 #include "core/internal.h"
-#include "lease.h"
+#include "core/state/action.h"
+#include "core/state/etcd-key.h"
+#include "core/state/generation-change.h"
+#include "core/state/lease.h"
 #include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/reconnect.h"
+#include "core/state/record.h"
+#include "core/state/resync-progress.h"
+#include "core/state/role.h"
+#include "etcd.h"
+#include "new-generation.h"
 
 enum {
   WAIT_MAX_MS = 1000, /* longest delay between retries */

@@ -53,11 +53,13 @@ struct etcd {
 
 void etcd_init (struct core *core);
 void etcd_start (struct core *core);
+
 void on_arbiter (struct core *core, const struct core_event *event);
-void etcd_advance (struct core *core);
-uint64_t etcd_deadline (const struct core *core);
+
 uint64_t etcd_read_soon (struct core *core);
 bool etcd_read_done (const struct core *core, uint64_t number);
+void etcd_advance (struct core *core);
+uint64_t etcd_deadline (const struct core *core);
 bool etcd_refuses (const struct core *core);
 enum reason etcd_reason (const struct core *core);
 void etcd_check (const struct core *core);

@@ -4,6 +4,11 @@
  * silent, does not acknowledge frames, or does not answer in time.
  */
 #include "core/internal.h"
+#include "core/state/heartbeat.h"
+#include "core/state/holder.h"
+#include "core/state/lease.h"
+#include "core/state/link.h"
+#include "liveness.h"
 
 /* ------------------------------------------------------------------- pings */
 

@@ -6,7 +6,15 @@
  */
 #include <errno.h>
 
+#include "core/clients/client-requests.h"
 #include "core/internal.h"
+#include "core/state/alone.h"
+#include "core/state/conns.h"
+#include "core/state/disk.h"
+#include "core/state/generation-change.h"
+#include "core/state/record.h"
+#include "core/structures/bitmaps.h"
+#include "new-generation.h"
 
 /* Creates a generation of KIND in the record.  Nothing is served, sent or
  * answered until the generation is durable.

@@ -13,7 +13,15 @@
  */
 #include <errno.h>
 
+#include "core/clients/client-requests.h"
+#include "core/clients/flush.h"
 #include "core/internal.h"
+#include "core/state/alone.h"
+#include "core/state/record.h"
+#include "core/state/role.h"
+#include "core/state/write-counter.h"
+#include "new-generation.h"
+#include "serve-alone.h"
 
 static bool
 may_go_solo (const struct core *core)

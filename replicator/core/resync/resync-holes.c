@@ -17,9 +17,12 @@
  */
 #include <string.h>
 
-#include "core/pair/handshake.h"
 #include "core/internal.h"
+#include "core/state/action.h"
 #include "core/state/link.h"
+#include "core/state/peering.h"
+#include "core/state/resync-progress.h"
+#include "core/structures/bitmaps.h"
 #include "resync-holes.h"
 
 /* For a resync below this size, searching for holes costs more than it saves.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * resync-speed.c: decides how fast a resync sends its chunks.  Only this file
- * changes core->speed.  resync-client-writes.c decides when clients wait.
+ * changes core->speed.  resync-writes.c decides when clients wait.
  *
  * The window is the number of chunks that may be in flight.
  *
@@ -18,7 +18,10 @@
  * tests/unit/pair-model.h.
  */
 #include "core/internal.h"
-#include "resync-source.h"
+#include "core/state/chunk.h"
+#include "core/structures/resync-window-disk.h"
+#include "core/structures/resync-window-link.h"
+#include "resync-speed.h"
 
 enum {
   RATE_MS = 1000, /* longest interval that one token refill covers */

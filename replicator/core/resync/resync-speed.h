@@ -7,8 +7,8 @@
 #define DUET_CORE_RESYNC_SPEED_H
 
 #include "core.h"
-#include "resync-window-disk.h"
-#include "resync-window-link.h"
+#include "core/structures/resync-window-disk.h"
+#include "core/structures/resync-window-link.h"
 
 struct chunk;
 

@@ -14,10 +14,14 @@
  *               ^                                                  |
  *               +------- [reconcile what differs] <--- compare <---+
  */
-#include "core/internal.h"
-#include "core/state/link.h"
 #include "core/commands/resize.h"
-#include "resync-source.h"
+#include "core/internal.h"
+#include "core/state/action.h"
+#include "core/state/chunk.h"
+#include "core/state/record.h"
+#include "core/state/resync-progress.h"
+#include "core/structures/bitmaps.h"
+#include "resync-speed.h"
 #include "verify.h"
 
 static struct verify *

@@ -17,6 +17,7 @@ struct verify {
   uint64_t wait_ms; /* earliest start of the next chunk */
 };
 
+void verify_forget (struct core *core);
 enum reason verify_begin (struct core *core,
                           const struct core_command *command);
 enum reason verify_stop (struct core *core);
@@ -25,6 +26,5 @@ void verify_advance (struct core *core);
 void verify_compared (struct core *core, uint32_t slot, uint64_t blocks,
                       uint64_t peer_unreadable);
 uint64_t verify_deadline (const struct core *core);
-void verify_forget (struct core *core);
 
 #endif /* DUET_CORE_VERIFY_H */

@@ -3,6 +3,7 @@
  * action.c: collects the actions that the present step returns (core->out).
  */
 #include "core/internal.h"
+#include "action.h"
 
 /* Appends an action, and returns it so that the caller can fill it in. */
 struct core_action *

@@ -21,6 +21,10 @@
  * cannot resync it now.
  */
 #include "core/internal.h"
+#include "alone.h"
+#include "etcd-key.h"
+#include "holder.h"
+#include "reconnect.h"
 
 static struct alone *
 own (struct core *core)

@@ -6,6 +6,10 @@
 #include <errno.h>
 
 #include "core/internal.h"
+#include "action.h"
+#include "client-sessions.h"
+#include "conns.h"
+#include "generation-change.h"
 
 static struct conns *
 own (struct core *core)

@@ -4,6 +4,7 @@
  * (core->etcd_key).  etcd.c reads and writes the key.
  */
 #include "core/internal.h"
+#include "etcd-key.h"
 
 static struct etcd_key *
 own (struct core *core)

@@ -3,10 +3,10 @@
  * generation-change.c: tracks a new generation until it is durable.  Only this
  * file changes core->change.
  */
-
-#include "core/clients/client-requests.h"
-#include "core/pair/handshake.h"
 #include "core/internal.h"
+#include "disk.h"
+#include "generation-change.h"
+#include "record.h"
 
 static struct change *
 own (struct core *core)

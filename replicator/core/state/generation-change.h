@@ -25,12 +25,12 @@ void change_await (struct core *core, enum gen_kind kind, bool adopts);
 void change_bind_link (struct core *core);
 /* Aborts the change, because the store has failed. */
 void change_abort (struct core *core);
-/* Records that the present generation has accepted a proxy's session. */
-void change_proxied (struct core *core);
 /* If a new generation has become durable, ends the change and returns the kind
  * of that generation.  Otherwise returns GEN_NONE.
  */
 enum gen_kind change_finish (struct core *core);
+/* Records that the present generation has accepted a proxy's session. */
+void change_proxied (struct core *core);
 /* Called when a new generation has ended the sessions of all proxies. */
 void change_forget_proxied (struct core *core);
 

@@ -9,6 +9,10 @@
  * has dropped the link must start no new work.
  */
 #include "core/internal.h"
+#include "action.h"
+#include "heartbeat.h"
+#include "link.h"
+#include "peering.h"
 
 static struct this_link *
 own (struct core *core)

@@ -44,17 +44,19 @@ struct this_link {
 };
 
 void link_enter (struct core *core, enum link_phase next);
+void link_up (struct core *core, uint32_t number);
 struct core_action *link_send (struct core *core, enum wire_type type);
+void link_fill_hello (struct core *core);
+
+void link_note_missing (struct core *core, uint64_t bytes);
+void link_note_rollback (struct core *core, uint64_t id, uint64_t limit);
+void link_assume_rollback (struct core *core);
+
 void link_drop_now (struct core *core, enum reason reason);
 /* Sends WIRE_BYE with the code WHY, and drops the link. */
 void link_bye (struct core *core, uint64_t why, enum reason reason);
 void link_error (struct core *core, enum reason reason);
-void link_fill_hello (struct core *core);
-void link_up (struct core *core, uint32_t number);
 void link_down (struct core *core);
 void link_loss_handled (struct core *core);
-void link_note_missing (struct core *core, uint64_t bytes);
-void link_note_rollback (struct core *core, uint64_t id, uint64_t limit);
-void link_assume_rollback (struct core *core);
 
 #endif /* DUET_CORE_LINK_H */

@@ -4,6 +4,9 @@
  * snapshot of it before the resync.  Only this file changes core->overruled.
  */
 #include "core/internal.h"
+#include "action.h"
+#include "overruled.h"
+#include "record.h"
 
 static struct overruled *
 own (struct core *core)

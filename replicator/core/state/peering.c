@@ -22,6 +22,7 @@
  * core->peering is reset when the link is lost.
  */
 #include "core/internal.h"
+#include "peering.h"
 
 static struct peering *
 own (struct core *core)
@@ -157,4 +158,18 @@ peering_lost (struct core *core, enum reason reason)
 {
   peer_of (core)->lost = reason;
   *own (core) = (struct peering){ .relation = REL_NONE };
+}
+
+/* Returns why the two linked copies are not in sync.  Returns NONE if they are
+ * in sync, or if the volume is being created.
+ */
+enum reason
+peering_out_of_sync (const struct core *core)
+{
+  switch (core->peering.relation) {
+  case REL_SOURCE: return REASON_SWITCH_RESYNC_THERE;
+  case REL_TARGET: return REASON_SWITCH_RESYNC_HERE;
+  case REL_DIVERGED: return REASON_DIVERGED;
+  default: return REASON_NONE;
+  }
 }

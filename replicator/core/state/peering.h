@@ -68,6 +68,7 @@ void peer_grown (struct core *core, uint64_t size);
 
 void peering_hello (struct core *core, const struct wire_hello *hello,
                     const struct wire_frame *frame);
+bool link_can (const struct core *core, enum wire_ability ability);
 void peering_decided (struct core *core, enum relation relation);
 void peering_await_adoption (struct core *core);
 void peering_joined (struct core *core);
@@ -75,6 +76,6 @@ void peering_switch (struct core *core, enum switch_phase next,
                      uint64_t deadline_ms);
 void peering_switch_granted (struct core *core, bool granted);
 void peering_lost (struct core *core, enum reason reason);
-bool link_can (const struct core *core, enum wire_ability ability);
+enum reason peering_out_of_sync (const struct core *core);
 
 #endif /* DUET_CORE_PEERING_H */

@@ -19,9 +19,9 @@
  */
 #include <string.h>
 
-#include "core/clients/flush.h"
 #include "core/internal.h"
-#include "core/pair/lease.h"
+#include "action.h"
+#include "record.h"
 
 /* core->record is const so that other source files cannot change it (see OWNED
  * in internal.h).  Casting const away is legal, because struct core is

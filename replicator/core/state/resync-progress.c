@@ -11,6 +11,8 @@
  * copy phase.  If the link is lost, the resync ends in any phase.
  */
 #include "core/internal.h"
+#include "core/structures/bitmaps.h"
+#include "resync-progress.h"
 
 static struct resync *
 own (struct core *core)

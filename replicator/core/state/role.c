@@ -3,8 +3,17 @@
  * role.c: determines from the state of the other files in this folder what this
  * node may do now.  It changes nothing.
  */
-#include "core/commands/rollback.h"
 #include "core/internal.h"
+#include "alone.h"
+#include "disk.h"
+#include "etcd-key.h"
+#include "holder.h"
+#include "lease.h"
+#include "overruled.h"
+#include "peering.h"
+#include "record.h"
+#include "role.h"
+#include "rollback.h"
 
 /* Have all operations on the files and all generation changes finished?  The
  * node waits for that before a handshake or a change of its role.
@@ -70,4 +79,15 @@ core_is_source (const struct core *core)
   return core->phase == LINK_DECIDED &&
     (core->peering.relation == REL_SOURCE ||
      (core->peering.relation == REL_SYNC && core_is_primary (core)));
+}
+
+/* Returns true while the nodes are changing which node is primary or which
+ * copies count as up to date.  A change lasts until it is durable.
+ */
+bool
+role_is_changing (const struct core *core)
+{
+  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
+    !core_synced (core) || !core->peering.peer_joined ||
+    core->peering.switching != SWITCH_NONE;
 }

@@ -36,12 +36,12 @@
  */
 #include <stdlib.h>
 
-#include "core/clients/client-requests.h"
-#include "core/pair/etcd.h"
-#include "core/clients/flush.h"
-#include "core/pair/handshake.h"
 #include "core/internal.h"
+#include "core/structures/bitmaps.h"
+#include "etcd-key.h"
 #include "link.h"
+#include "peering.h"
+#include "record.h"
 #include "write-counter.h"
 
 enum {

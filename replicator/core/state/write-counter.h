@@ -65,7 +65,9 @@ struct counters {
 };
 
 bool counter_init (struct core *core);
+
 void counter_begin (struct core *core);
+void write_counter_link_lost (struct core *core);
 void counter_wrote (struct core *core);
 void counter_tick (struct core *core);
 bool counter_forgets_peer (const struct core *core);
@@ -77,6 +79,7 @@ void on_count (struct core *core, const struct wire_frame *frame);
 void counter_acked (struct core *core, uint64_t seq, uint64_t offset,
                     uint64_t length);
 uint64_t counter_covered_ms (const struct core *core);
+
 void counter_handshake (struct core *core, enum gen_verdict verdict);
 void counter_compare (struct core *core, const struct wire_frame *frame);
 void counter_set_behind (struct core *core);
@@ -86,6 +89,5 @@ void counter_replaced (struct core *core);
 enum restored counter_map_received (struct core *core);
 void counter_adopt_sent (struct core *core);
 void counter_adopted (struct core *core);
-void write_counter_link_lost (struct core *core);
 
 #endif /* DUET_CORE_WRITE_COUNTER_H */

@@ -29,29 +29,31 @@ struct holder {
   struct gen_holder reported; /* payload of the HOLDER frame */
 };
 
+bool holder_is_enforced (const struct core *core);
+
 void holder_start (struct core *core);
-void holder_link_lost (struct core *core);
+
 void holder_replicate (struct core *core);
-void holder_advance (struct core *core);
 void on_holder (struct core *core, const struct core_event *event);
 void on_held (struct core *core, uint64_t number);
-
-bool holder_is_enforced (const struct core *core);
+void holder_link_lost (struct core *core);
 bool holder_awaits (const struct core *core);
 bool holder_is_replicated (const struct core *core);
+void holder_advance (struct core *core);
+
+bool holder_replaces (const struct gen_holder *next, const struct conn *conn);
 enum reason holder_refusal (const struct core *core,
                             const struct core_open *open);
 bool holder_is_passive (const struct core_open *open);
 bool holder_is_free (const struct core *core);
-bool holder_plain_may_promote (const struct core *core);
 bool holder_may_promote (const struct core *core, const struct core_open *open);
-bool holder_replaces (const struct gen_holder *next, const struct conn *conn);
-void holder_check (const struct core *core);
+bool holder_plain_may_promote (const struct core *core);
 bool holder_may_write (struct core *core, struct conn *conn,
                        struct gen_holder *next);
 void holder_take (struct core *core, const struct gen_holder *next);
 void holder_release (struct core *core, const struct conn *conn);
 bool holder_assign_turn (struct core *core, struct conn *conn);
 bool holder_is_saved (const struct core *core, const struct conn *conn);
+void holder_check (const struct core *core);
 
 #endif /* DUET_CORE_HOLDER_H */

@@ -6,7 +6,7 @@
  */
 #include <assert.h>
 
-#include "core/structures/bitmaps.h"
+#include "bitmaps.h"
 #include "resync-window-link.h"
 
 void

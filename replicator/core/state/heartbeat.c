@@ -4,6 +4,7 @@
  * it must answer, and the round trip time.  liveness.c acts on these timers.
  */
 #include "core/internal.h"
+#include "heartbeat.h"
 
 static struct heartbeat *
 own (struct core *core)

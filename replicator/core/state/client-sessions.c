@@ -16,8 +16,8 @@
  * Proxies of older releases do not put their start time in the session number,
  * so these rules do not apply to them.
  */
-#include "client-sessions.h"
 #include "core/internal.h"
+#include "client-sessions.h"
 
 /* A clone of a client's proxy is refused while the original proxy is connected,
  * and for this long afterwards.  The status also warns of a refused clone for

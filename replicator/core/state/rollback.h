@@ -13,6 +13,6 @@ enum reason rollback_refusal (const struct core *core,
                               const struct core_open *open);
 bool rollback_is_replicated (const struct core *core);
 bool rollback_decides (const struct core *core);
-void rollback_advance (struct core *core);
+bool rollback_is_due (const struct core *core);
 
 #endif /* DUET_CORE_ROLLBACK_H */

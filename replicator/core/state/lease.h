@@ -19,13 +19,15 @@ struct lease {
   bool peer_resigned;  /* the peer has given up its lease since granted_ms */
 };
 
-void on_link_closing (struct core *core, const struct core_event *event);
 void lease_reset (struct core *core);
 void lease_pinged (struct core *core);
 void lease_answered (struct core *core, uint64_t token);
+void on_link_closing (struct core *core, const struct core_event *event);
+
 void lease_grant (struct core *core);
 void lease_resigned (struct core *core);
 uint64_t lease_free_ms (const struct core *core);
+
 bool lease_holds (const struct core *core);
 uint64_t lease_left_ms (const struct core *core);
 uint64_t lease_wait_ms (const struct core *core);

@@ -7,19 +7,25 @@
  * the status, the log or the web page.  The engine compares the whole status
  * only when this counter changes.
  */
-#include "core/clients/client-sessions.h"
-#include "core/clients/disk.h"
+#include "core/internal.h"
+#include "core/pair/data-send.h"
 #include "core/pair/etcd.h"
-#include "core/clients/holder.h"
-#include "internal.h"
-#include "core/pair/lease.h"
-#include "core/commands/link-pause.h"
-#include "core/commands/resize.h"
-#include "core/resync/resync-source.h"
-#include "core/commands/rollback.h"
-#include "core/pair/serve-alone.h"
+#include "core/resync/resync-writes.h"
+#include "core/state/action.h"
+#include "core/state/alone.h"
+#include "core/state/client-sessions.h"
+#include "core/state/disk.h"
+#include "core/state/etcd-key.h"
+#include "core/state/holder.h"
+#include "core/state/lease.h"
+#include "core/state/overruled.h"
+#include "core/state/record.h"
+#include "core/state/rollback.h"
+#include "core/structures/bitmaps.h"
+#include "discard.h"
+#include "link-pause.h"
+#include "resize.h"
 #include "status-view.h"
-#include "core/state/write-counter.h"
 
 #define STATE_WORD(name, word) word,
 static const char *const state_words[] = { CORE_STATES (STATE_WORD) };

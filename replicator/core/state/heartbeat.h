@@ -26,13 +26,15 @@ void heartbeat_received (struct core *core);
  * arrives, and when a frame is sent while no other frame is in flight.
  */
 void heartbeat_progress (struct core *core);
-/* Sets the deadline for the peer's answer to dead_ms from now. */
-void heartbeat_await_answer (struct core *core);
 void heartbeat_note_path (struct core *core, const struct core_path *path);
-void heartbeat_advance (struct core *core);
-uint64_t heartbeat_stalled_at (const struct core *core, uint64_t factor);
-uint64_t heartbeat_alive_ms (const struct core *core);
+
 uint64_t heartbeat_next_ping (struct core *core);
 void heartbeat_answered (struct core *core, uint64_t token);
+
+/* Sets the deadline for the peer's answer to dead_ms from now. */
+void heartbeat_await_answer (struct core *core);
+uint64_t heartbeat_alive_ms (const struct core *core);
+uint64_t heartbeat_stalled_at (const struct core *core, uint64_t factor);
+void heartbeat_advance (struct core *core);
 
 #endif /* DUET_CORE_HEARTBEAT_H */

@@ -47,11 +47,12 @@
  */
 #include <string.h>
 
-#include "client-requests.h"
-#include "core/pair/handshake.h"
-#include "holder.h"
 #include "core/internal.h"
-#include "core/state/link.h"
+#include "heartbeat.h"
+#include "holder.h"
+#include "link.h"
+#include "peering.h"
+#include "record.h"
 
 static struct holder *
 own (struct core *core)

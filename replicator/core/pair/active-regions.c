@@ -5,11 +5,12 @@
  * docs/architecture.md).  The primary clears them first, then tells the backup.
  * Only this file changes core->clearing.
  */
-#include "active-regions.h"
-#include "flush.h"
+#include "core/clients/flush.h"
 #include "core/internal.h"
 #include "core/state/link.h"
 #include "core/state/write-counter.h"
+#include "core/structures/bitmaps.h"
+#include "active-regions.h"
 
 enum { TICK_MS = 1000 };
 

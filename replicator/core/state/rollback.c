@@ -16,10 +16,9 @@
  * not truncated.  If one node truncated its file before the other did, the next
  * handshake would make the smaller file grow again.
  */
-#include "core/pair/handshake.h"
 #include "core/internal.h"
+#include "peering.h"
 #include "rollback.h"
-#include "snapshot.h"
 
 /* Sets the rollback state that the store has made durable: the snapshot ID and
  * the size LIMIT.  Each is 0 if there is none.
@@ -29,6 +28,13 @@ rollback_note (struct core *core, uint64_t id, uint64_t limit)
 {
   *(uint64_t *) &core->rollback = id; /* see OWNED */
   *(uint64_t *) &core->limit = limit;
+}
+
+uint64_t
+core_size (const struct core *core)
+{
+  return core->limit != 0 && core->limit < core->size ? core->limit
+                                                      : core->size;
 }
 
 static bool
@@ -94,17 +100,14 @@ rollback_decides (const struct core *core)
     : core->peering.relation != REL_TARGET;
 }
 
-/* Sends this node's rollback state if the peer's state differs.  This also
- * tells the peer when a rollback has finished.
- */
-void
-rollback_advance (struct core *core)
+/* Must this node send its rollback state, because the peer's state differs? */
+bool
+rollback_is_due (const struct core *core)
 {
   enum relation relation = core->peering.relation;
 
-  if (core->phase == LINK_DECIDED && rollback_decides (core) &&
-      (relation == REL_SYNC || relation == REL_SOURCE) &&
-      link_can (core, WIRE_CAN_SNAPSHOT) && core->this_link.rollback_received &&
-      !is_same_there (core) && !snapshot_runs (core))
-    snapshot_begin (core, WIRE_SNAPSHOT_ROLLBACK, core->rollback, false);
+  return core->phase == LINK_DECIDED && rollback_decides (core) &&
+    (relation == REL_SYNC || relation == REL_SOURCE) &&
+    link_can (core, WIRE_CAN_SNAPSHOT) && core->this_link.rollback_received &&
+    !is_same_there (core);
 }

@@ -3,7 +3,7 @@
  * resync-window-disk.c: limits the number of resync chunks in flight, so that
  * the resync does not slow down clients' writes to this node's disk too much.
  * This limit applies in the first stage of a resync, in which clients' writes
- * are acknowledged without waiting for the peer (resync-client-writes.c).
+ * are acknowledged without waiting for the peer (resync-writes.c).
  * resync-window-disk.h has the rules.
  */
 #include "resync-window-disk.h"

@@ -5,6 +5,11 @@
  * happens to each chunk.
  */
 #include "core/internal.h"
+#include "core/structures/bitmaps.h"
+#include "core/structures/range-locks.h"
+#include "action.h"
+#include "chunk.h"
+#include "link.h"
 
 static struct chunk *
 own (struct core *core, uint32_t slot)

@@ -33,7 +33,7 @@
 #define DUET_CORE_RESYNC_WINDOW_LINK_H
 
 #include "core.h"
-#include "core/structures/latency-baseline.h"
+#include "latency-baseline.h"
 
 enum {
   /* A chunk counts as slow if its latency exceeds the recent minimum by more

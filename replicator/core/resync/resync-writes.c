@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-client-writes.c: decides when clients' writes wait during a resync.
+ * resync-writes.c: decides when clients' writes wait during a resync.
  *
  * For clients, a resync has three stages:
  *
@@ -24,7 +24,11 @@
  * equal on both nodes.
  */
 #include "core/internal.h"
-#include "resync-client-writes.h"
+#include "core/pair/data-send.h"
+#include "core/state/chunk.h"
+#include "core/state/role.h"
+#include "core/structures/bitmaps.h"
+#include "resync-writes.h"
 
 enum {
   /* The send queue is long if its delay exceeds this plus two round trips. */

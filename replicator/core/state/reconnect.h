@@ -27,14 +27,16 @@ struct reconnect {
 };
 
 uint64_t reconnect_ask (struct core *core);
-void reconnect_in (struct core *core, uint64_t delay_ms);
-void reconnect_now (struct core *core);
+
 void reconnect_succeeded (struct core *core);
 void reconnect_failed (struct core *core);
 void reconnect_refused (struct core *core, bool is_newer);
 void reconnect_later (struct core *core);
+
+void reconnect_in (struct core *core, uint64_t delay_ms);
+void reconnect_now (struct core *core);
+uint64_t reconnect_deadline (const struct core *core);
 void reconnect_tick (struct core *core);
 void reconnect_advance (struct core *core);
-uint64_t reconnect_deadline (const struct core *core);
 
 #endif /* DUET_CORE_RECONNECT_H */

@@ -16,9 +16,9 @@ struct clearing {
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
 };
 
-void clear_tick (struct core *core);
 void clear_switched (struct core *core);
 void clear_lost (struct core *core);
+void clear_tick (struct core *core);
 uint64_t clear_deadline (const struct core *core);
 void on_clear (struct core *core, const struct wire_frame *frame,
                const uint8_t *payload);

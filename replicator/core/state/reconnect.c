@@ -5,6 +5,8 @@
  * attempt starts at once.  Only this file changes core->reconnect.
  */
 #include "core/internal.h"
+#include "action.h"
+#include "reconnect.h"
 
 static struct reconnect *
 own (struct core *core)

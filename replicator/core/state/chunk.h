@@ -8,6 +8,15 @@
 
 #include "core.h"
 
+enum {
+  /* Maximum number of frames per chunk: one for each block. */
+  CORE_CHUNK_FRAMES = 64,
+  /* Number of extra chunks that may be in the hashing stage, on top of the
+   * limit on chunks in flight (speed_window).
+   */
+  CORE_CHUNKS_HASHED = 4,
+};
+
 /*
  * A chunk of a resync:
  *

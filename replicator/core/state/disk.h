@@ -38,29 +38,31 @@ struct disk {
 void core_want_sync (struct core *core);
 /* Have all requested fdatasyncs completed? */
 bool core_synced (const struct core *core);
-void disk_save (struct core *core);
+void disk_synced (struct core *core, uint64_t version);
 void disk_save_map (struct core *core);
+void disk_map_written (struct core *core, int error);
+void disk_save (struct core *core);
+void disk_superblock_written (struct core *core);
+
+void disk_note_awake (struct core *core, uint64_t now_ms);
+uint64_t disk_late_at (const struct core *core, uint64_t factor);
+bool disk_may_fail_over (const struct core *core);
+void disk_update_late (struct core *core);
+uint64_t disk_late_ms (const struct core *core);
+uint64_t disk_deadline (const struct core *core);
 
 /* Does ERROR mean that the file system or a quota is full? */
 bool disk_is_full (int error);
 void disk_write_found_full (struct core *core, int error);
 int disk_leaving_error (const struct core *core);
 void on_metadata_full (struct core *core, const struct core_event *event);
-void disk_notify_peer (struct core *core);
-void disk_note_awake (struct core *core, uint64_t now_ms);
-void disk_synced (struct core *core, uint64_t version);
-void disk_map_written (struct core *core, int error);
-void disk_superblock_written (struct core *core);
-bool disk_may_fail_over (const struct core *core);
-uint64_t disk_late_at (const struct core *core, uint64_t factor);
-void disk_update_late (struct core *core);
-uint64_t disk_late_ms (const struct core *core);
-uint64_t disk_deadline (const struct core *core);
 void disk_recover (struct core *core);
-void disk_prepare_notice (struct core *core, enum reason reason);
-bool disk_set_failed (struct core *core, int error, enum reason reason);
-void disk_cancel_notice (struct core *core);
 void disk_restart_sync (struct core *core);
+
+bool disk_set_failed (struct core *core, int error, enum reason reason);
+void disk_prepare_notice (struct core *core, enum reason reason);
+void disk_cancel_notice (struct core *core);
+void disk_notify_peer (struct core *core);
 void disk_link_lost (struct core *core);
 
 #endif /* DUET_CORE_DISK_H */

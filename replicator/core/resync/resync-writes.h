@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * resync-client-writes.h: when clients' writes wait during a resync.
+ * resync-writes.h: when clients' writes wait during a resync.
  */
-#ifndef DUET_CORE_RESYNC_CLIENT_WRITES_H
-#define DUET_CORE_RESYNC_CLIENT_WRITES_H
+#ifndef DUET_CORE_RESYNC_WRITES_H
+#define DUET_CORE_RESYNC_WRITES_H
 
 #include "core.h"
 
@@ -23,10 +23,10 @@ bool writes_wait_for_reconcile (const struct core *core,
 bool writes_may_be_deferred (const struct core *core);
 /* Should a client's write only set dirty bits now, instead of being sent? */
 bool writes_are_deferred (const struct core *core);
+bool writes_have_room (const struct core *core, uint64_t cost);
 
 void writes_defer (struct core *core, uint64_t offset, uint64_t length);
 bool writes_allow_compare (const struct core *core, uint64_t offset);
 void writes_clear_acked (struct core *core, const struct sent *sent);
-bool writes_have_room (const struct core *core, uint64_t cost);
 
-#endif /* DUET_CORE_RESYNC_CLIENT_WRITES_H */
+#endif /* DUET_CORE_RESYNC_WRITES_H */

@@ -29,7 +29,7 @@
 #define DUET_CORE_RESYNC_WINDOW_DISK_H
 
 #include "core.h"
-#include "core/structures/latency-baseline.h"
+#include "latency-baseline.h"
 
 enum {
   /* Number of write latencies from which a median is taken.  At most one write

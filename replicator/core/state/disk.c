@@ -7,6 +7,13 @@
 #include <errno.h>
 
 #include "core/internal.h"
+#include "core/structures/bitmaps.h"
+#include "action.h"
+#include "disk.h"
+#include "heartbeat.h"
+#include "link.h"
+#include "record.h"
+#include "write-counter.h"
 
 static struct disk *
 own (struct core *core)
