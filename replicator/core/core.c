@@ -99,7 +99,8 @@ core_new (const struct core_config *config, const struct gen_record *record,
   core->random = config->boot;
   core->bitmaps = bitmaps_new (record->size, record->region_size);
   core->ranges = ranges_new (CORE_REQUESTS_MAX + CORE_CHUNKS_MAX);
-  if (core->bitmaps == NULL || core->ranges == NULL || !counter_init (core)) {
+  if (core->bitmaps == NULL || core->ranges == NULL ||
+      !write_counter_init (core)) {
     core_free (core);
     return NULL;
   }
@@ -109,8 +110,8 @@ core_new (const struct core_config *config, const struct gen_record *record,
     bitmaps_loaded (core->bitmaps);
   }
   etcd_init (core);
-  client_init (core);
-  source_reset (core);
+  client_requests_init (core);
+  resync_source_reset (core);
   return core;
 }
 
@@ -161,13 +162,13 @@ core_takes_data (const struct core *core)
 static void
 advance_requests (struct core *core)
 {
-  client_advance (core, snapshot_holds (core));
+  client_requests_advance (core, snapshot_holds (core));
 }
 
 static void
 advance_pause (struct core *core)
 {
-  pause_advance (core, admin_pauses (core) && core->admin.asked);
+  link_pause_advance (core, admin_pauses (core) && core->admin.asked);
 }
 
 /* Lets each protocol act on the new state.  If one of them drops the link, the
@@ -176,25 +177,25 @@ advance_pause (struct core *core)
 static void
 apply_rules (struct core *core)
 {
-  static void (*const rules[]) (struct core * core) = {
+  static void (*const rules[]) (struct core *) = {
     resize_advance, /* first, because the handshake waits for a resize */
     handshake_advance,
     switchover_advance,
     disk_notify_peer,
     reconnect_advance,
-    alone_try_solo,
+    serve_alone_advance,
     heartbeat_advance,
     etcd_advance,
     alone_advance,
-    target_advance,
+    data_receive_advance,
     flush_advance,
     snapshot_repeat_rollback,
     holder_advance,
     snapshot_advance,
-    discard_advance,
-    open_advance,
+    overruled_advance,
+    client_accept_advance,
     advance_requests,
-    source_advance,
+    resync_source_advance,
     verify_advance,
     disk_failure_advance_full,
     disk_failure_advance_hung,
@@ -219,21 +220,21 @@ advance (struct core *core)
     again = adoption_advance (core);
     link_events_react (core);
     apply_rules (core);
-    again |= core->change.kind != GEN_NONE && core_record_saved (core) &&
-      core_synced (core);
+    again |= core->change.kind != GEN_NONE && record_is_saved (core) &&
+      disk_is_synced (core);
     rounds++;
     assert (rounds < 8);
   } while (again);
   disk_save (core);
-  view_advance (core);
+  status_view_advance (core);
 }
 
 static void
 on_stop (struct core *core)
 {
   core->stopping = true;
-  client_end (core, false, ESHUTDOWN);
-  client_end (core, true, ESHUTDOWN);
+  client_requests_end_conns (core, false, ESHUTDOWN);
+  client_requests_end_conns (core, true, ESHUTDOWN);
   link_bye (core, WIRE_BYE_STOP, REASON_STOPPING);
 }
 
@@ -245,7 +246,7 @@ on_tick (struct core *core)
   liveness_tick (core);
   reconnect_tick (core);
   link_events_react (core);
-  clear_tick (core);
+  active_regions_tick (core);
   disk_save_map (core);
 }
 
@@ -257,42 +258,44 @@ handle_event (struct core *core, const struct core_event *event)
     core->started = true;
     etcd_start (core);
     lease_grant (core);
-    speed_new (core);
-    create_without_peer (core);
-    core_want_sync (core);
+    resync_speed_new (core);
+    handshake_create_without_peer (core);
+    disk_want_sync (core);
     record_start (core);
     holder_start (core);
     alone_start (core);
     break;
   case EV_TICK: on_tick (core); break;
-  case EV_OPEN: on_open (core, event); break;
-  case EV_CLOSE: on_close (core, event->slot); break;
-  case EV_REQUEST: on_request (core, event); break;
+  case EV_OPEN: client_accept_on_open (core, event); break;
+  case EV_CLOSE: conns_on_close (core, event->slot); break;
+  case EV_REQUEST: client_requests_on_request (core, event); break;
   case EV_LOCAL_DONE: store_events_on_local_done (core, event); break;
   case EV_LINK_UP: link_events_on_up (core, event); break;
   case EV_LINK_DOWN: link_events_on_down (core, event); break;
   case EV_CONNECT_FAILED: link_events_on_connect_failed (core, event); break;
   case EV_FRAME: dispatch_frame (core, event); break;
-  case EV_APPLIED: on_applied (core, event); break;
+  case EV_APPLIED: data_receive_on_applied (core, event); break;
   case EV_SB_DURABLE: store_events_on_superblock (core, event); break;
   case EV_MAP_DURABLE: store_events_on_map (core, event); break;
   case EV_STORE_SYNCED: store_events_on_synced (core, event); break;
-  case EV_CHUNK_DONE: on_chunk_done (core, event); break;
+  case EV_CHUNK_DONE: resync_source_on_chunk_done (core, event); break;
   case EV_CHUNK_FREE: chunk_buffer_free (core, event->slot); break;
-  case EV_HANGUP: on_hangup (core, event->slot); break;
+  case EV_HANGUP: client_requests_on_hangup (core, event->slot); break;
   case EV_STOP: on_stop (core); break;
-  case EV_ADMIN: on_admin (core, event); break;
-  case EV_STORE_SHORT: core_fail (core, EIO, REASON_DATA_SHORTER); break;
-  case EV_LINK_CLOSING: on_link_closing (core, event); break;
-  case EV_ARBITER: on_arbiter (core, event); break;
+  case EV_ADMIN: admin_on_command (core, event); break;
+  case EV_STORE_SHORT:
+    disk_failure_begin (core, EIO, REASON_DATA_SHORTER);
+    break;
+  case EV_LINK_CLOSING: lease_on_link_closing (core, event); break;
+  case EV_ARBITER: etcd_on_answer (core, event); break;
   case EV_STORE_FLUSHED: store_events_on_flushed (core, event); break;
-  case EV_GROWN: on_grown (core, event); break;
-  case EV_METADATA_FULL: on_metadata_full (core, event); break;
+  case EV_GROWN: resize_on_grown (core, event); break;
+  case EV_METADATA_FULL: disk_on_metadata_full (core, event); break;
   case EV_STORE_ROOM: store_events_on_room (core); break;
-  case EV_HOLES: on_holes (core, event); break;
-  case EV_SNAPSHOT: on_snapshot_made (core, event); break;
-  case EV_SNAPSHOTS: on_snapshots (core, event); break;
-  case EV_SNAPSHOT_MISSED: on_snapshot_missed (core, event); break;
+  case EV_HOLES: resync_holes_on_found (core, event); break;
+  case EV_SNAPSHOT: snapshot_on_store_done (core, event); break;
+  case EV_SNAPSHOTS: snapshot_on_store_changed (core, event); break;
+  case EV_SNAPSHOT_MISSED: snapshot_on_missed (core, event); break;
   }
 }
 
@@ -327,7 +330,7 @@ core_step (struct core *core, const struct core_event *event)
   handle_event (core, event);
   link_events_react (core);
   advance (core);
-  if (!core_has_room (core))
+  if (!action_has_room (core))
     core->out.more = true;
   return &core->out;
 }
@@ -336,10 +339,11 @@ uint64_t
 core_deadline (const struct core *core)
 {
   static uint64_t (*const parts[]) (const struct core *core) = {
-    switchover_deadline, liveness_deadline, reconnect_deadline, open_deadline,
-    disk_deadline,       admin_deadline,    verify_deadline,    etcd_deadline,
-    lease_deadline,      speed_deadline,    clear_deadline,     flush_deadline,
-    snapshot_deadline,   alone_deadline,
+    switchover_deadline,    liveness_deadline,       reconnect_deadline,
+    client_accept_deadline, disk_deadline,           admin_deadline,
+    verify_deadline,        etcd_deadline,           lease_deadline,
+    resync_speed_deadline,  active_regions_deadline, flush_deadline,
+    snapshot_deadline,      alone_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;
   size_t i;

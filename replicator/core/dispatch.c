@@ -40,7 +40,7 @@ on_bye (struct core *core, uint64_t why)
   else if (why == WIRE_BYE_STOP)
     reason = REASON_PEER_STOPPED;
   else if (why == WIRE_BYE_STORE) {
-    peer_failed (core);
+    peering_peer_failed (core);
     reason = REASON_PEER_FAILED;
   }
   else if (why == WIRE_BYE_PAUSE)
@@ -53,7 +53,7 @@ on_bye (struct core *core, uint64_t why)
     reason = REASON_RESTORED_HERE;
     data_receive_demote (core);
   }
-  pause_set_peer (core, why == WIRE_BYE_PAUSE);
+  link_pause_set_peer (core, why == WIRE_BYE_PAUSE);
   lease_resigned (core);
   link_drop_now (core, reason);
 }
@@ -69,7 +69,7 @@ on_peer_failed (struct core *core)
     record_reinstate (core);
   }
   lease_resigned (core);
-  peer_failed (core);
+  peering_peer_failed (core);
   link_drop_now (core, REASON_PEER_FAILED);
 }
 
@@ -91,13 +91,13 @@ on_blocks_wanted (struct core *core, const struct wire_frame *frame)
   }
   if (!content)
     link_note_missing (core, frame->seq);
-  core_emit (core, ACT_HASH)->frame = *frame;
+  action_emit (core, ACT_HASH)->frame = *frame;
 }
 
 static void
 on_backup_resigned (struct core *core, uint64_t paused)
 {
-  if (!on_resigned (core, paused))
+  if (!link_pause_on_resigned (core, paused))
     return;
   link_events_react (core);
   admin_backup_resigned (core);
@@ -114,47 +114,47 @@ on_decided_frame (struct core *core, const struct core_event *event)
   }
   switch ((enum wire_type) frame->type) {
   case WIRE_WRITE:
-  case WIRE_ZERO: on_data (core, frame); break;
-  case WIRE_ACK: on_ack (core, frame->seq); break;
+  case WIRE_ZERO: data_receive_on_frame (core, frame); break;
+  case WIRE_ACK: data_ack_on_durable (core, frame->seq); break;
   case WIRE_NACK:
   case WIRE_HANDOVER: on_peer_failed (core); break;
-  case WIRE_PONG: on_pong (core, frame->arg); break;
-  case WIRE_MARKS: on_marks (core, frame, event->payload); break;
-  case WIRE_HASH_REPLY: on_hash_reply (core, frame); break;
-  case WIRE_CLEAR: on_clear (core, frame, event->payload); break;
-  case WIRE_ADOPT: on_adopt (core, event); break;
-  case WIRE_ADOPTED: on_adopted (core); break;
+  case WIRE_PONG: liveness_on_pong (core, frame->arg); break;
+  case WIRE_MARKS: resync_source_on_marks (core, frame, event->payload); break;
+  case WIRE_HASH_REPLY: resync_source_on_hash_reply (core, frame); break;
+  case WIRE_CLEAR: active_regions_on_clear (core, frame, event->payload); break;
+  case WIRE_ADOPT: adoption_on_adopt (core, event); break;
+  case WIRE_ADOPTED: adoption_on_adopted (core); break;
   case WIRE_SWITCH_REQUEST:
-    if (on_switch_request (core, frame->arg))
+    if (switchover_on_request (core, frame->arg))
       admin_postpone_switch (core);
     break;
-  case WIRE_SWITCH_GRANT: on_switch_grant (core, frame->arg); break;
+  case WIRE_SWITCH_GRANT: switchover_on_grant (core, frame->arg); break;
   case WIRE_SWITCH_DENY:
     admin_denied (core, frame->arg);
-    on_switch_deny (core);
+    switchover_on_deny (core);
     break;
-  case WIRE_SWITCH_OFFER: on_switch_offer (core, frame->arg); break;
-  case WIRE_RESIGN: on_resign (core); break;
+  case WIRE_SWITCH_OFFER: switchover_on_offer (core, frame->arg); break;
+  case WIRE_RESIGN: link_pause_on_resign (core); break;
   case WIRE_RESIGNED: on_backup_resigned (core, frame->arg); break;
-  case WIRE_PING: on_ping (core, frame->arg); break;
-  case WIRE_RECEIVED: on_received (core, frame->seq); break;
-  case WIRE_FLUSH: on_flush (core, frame->arg); break;
+  case WIRE_PING: liveness_on_ping (core, frame->arg); break;
+  case WIRE_RECEIVED: data_ack_on_received (core, frame->seq); break;
+  case WIRE_FLUSH: flush_on_request (core, frame->arg); break;
   case WIRE_FLUSHED:
-    if (on_flushed (core, frame->arg))
-      client_flushed (core, frame->arg);
+    if (flush_on_done (core, frame->arg))
+      client_requests_flushed (core, frame->arg);
     break;
-  case WIRE_COUNT: on_count (core, frame); break;
-  case WIRE_HOLES_REQUEST: on_holes_request (core, frame); break;
-  case WIRE_HOLES: on_holes_reply (core, frame, event->payload); break;
-  case WIRE_RESIZE: on_resize (core, frame->arg); break;
-  case WIRE_RESIZED: on_resized (core, frame->arg, frame->offset); break;
-  case WIRE_SNAPSHOT: on_snapshot (core, frame); break;
-  case WIRE_SNAPSHOT_DONE: on_snapshot_done (core, frame); break;
+  case WIRE_COUNT: write_counter_on_frame (core, frame); break;
+  case WIRE_HOLES_REQUEST: resync_holes_on_request (core, frame); break;
+  case WIRE_HOLES: resync_holes_on_reply (core, frame, event->payload); break;
+  case WIRE_RESIZE: resize_on_request (core, frame->arg); break;
+  case WIRE_RESIZED: resize_on_result (core, frame->arg, frame->offset); break;
+  case WIRE_SNAPSHOT: snapshot_on_request (core, frame); break;
+  case WIRE_SNAPSHOT_DONE: snapshot_on_result (core, frame); break;
   case WIRE_SNAPSHOTS:
     link_note_rollback (core, frame->arg, frame->offset);
     break;
-  case WIRE_HOLDER_FRAME: on_holder (core, event); break;
-  case WIRE_HELD: on_held (core, frame->arg); break;
+  case WIRE_HOLDER_FRAME: holder_on_frame (core, event); break;
+  case WIRE_HELD: holder_on_held (core, frame->arg); break;
   case WIRE_HASH_REQUEST:
   case WIRE_READ_REQUEST: on_blocks_wanted (core, frame); break;
   case WIRE_READ_REPLY: break; /* handled by the engine */
@@ -170,7 +170,7 @@ dispatch_frame (struct core *core, const struct core_event *event)
     return;
   heartbeat_received (core);
   if (event->frame->type == WIRE_HELLO_FRAME)
-    on_hello (core, event->hello, event->frame);
+    handshake_on_hello (core, event->hello, event->frame);
   else if (event->frame->type == WIRE_BYE)
     on_bye (core, event->frame->arg);
   else

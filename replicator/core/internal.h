@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * internal.h: the state of the core, and the helpers in core.c.  Private to
- * this folder.
+ * internal.h: the state of the core.  Private to this folder.
  *
  * Each NAME.h declares the state that NAME.c owns, and the functions that other
- * files may call.  docs/architecture.md lists the files.
+ * files may call.  README.md lists the layers and their files.
  */
 #ifndef DUET_CORE_INTERNAL_H
 #define DUET_CORE_INTERNAL_H

@@ -149,7 +149,7 @@ check_generation (const struct core *core)
   /* While the link is paused, this node is solo or outdated, or it is about to
    * serve alone because the peer has failed.
    */
-  if (core->pause.here && !pause_is_safe (core))
+  if (core->pause.here && !link_pause_is_safe (core))
     assert (admin_pauses (core) || core->stopping || core->alone.consent);
   if (core->pause.here && core->phase == LINK_DECIDED)
     assert (core->pause.resigning == RESIGN_REPORTED);
@@ -160,7 +160,7 @@ check_generation (const struct core *core)
     assert (record->data == DATA_CURRENT);
     assert (!record->outdated);
     assert (core_is_primary (core));
-    assert (core_record_saved (core) && core_synced (core));
+    assert (record_is_saved (core) && disk_is_synced (core));
     assert (!record->both || core->peering.relation == REL_SYNC);
     assert (!record->both || !record->possibly_outdated);
     assert (lease_holds (core));

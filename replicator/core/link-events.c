@@ -34,22 +34,22 @@ link_events_react (struct core *core)
   if (!core->link_lost)
     return;
   link_loss_handled (core);
-  frames_lost (core);
+  data_send_link_lost (core);
   data_receive_link_lost (core);
   disk_link_lost (core);
   link_pause_link_lost (core);
   write_counter_link_lost (core);
   lease_reset (core);
-  source_reset (core);
+  resync_source_reset (core);
   flush_link_lost (core);
   resize_link_lost (core);
   snapshot_link_lost (core);
   holder_link_lost (core);
   if (core->record.both) {
-    client_end (core, false, ESHUTDOWN);
+    client_requests_end_conns (core, false, ESHUTDOWN);
     alone_link_lost (core);
   }
-  client_link_lost (core);
+  client_requests_link_lost (core);
 }
 
 /* Returns the delay before the next connection attempt.  The delay is long if
@@ -98,10 +98,10 @@ link_events_on_connect_failed (struct core *core,
   if (!core->reconnect.running)
     return;
   if (event->replaced)
-    counter_replaced (core);
+    write_counter_replaced (core);
   if (event->absent)
     alone_peer_absent (core);
-  pause_set_peer (core, false);
+  link_pause_set_peer (core, false);
   reconnect_later (core);
 }
 
@@ -110,12 +110,12 @@ link_events_on_up (struct core *core, const struct core_event *event)
 {
   link_up (core, event->link);
   reconnect_succeeded (core);
-  peer_connected (core);
+  peering_connected (core);
   alone_link_up (core);
   heartbeat_start (core);
   lease_reset (core);
   data_send_link_up (core);
-  target_link_up (core);
+  data_receive_link_up (core);
   flush_link_up (core);
   if (core->disk.failed || core->stopping)
     link_bye (core, core->disk.failed ? WIRE_BYE_STORE : WIRE_BYE_STOP,

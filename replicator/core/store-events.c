@@ -20,25 +20,25 @@
 void
 store_events_on_local_done (struct core *core, const struct core_event *event)
 {
-  on_local_done (core, event);
+  client_requests_on_local_done (core, event);
   link_events_react (core);
-  requests_continue (core, event->slot);
+  client_requests_continue (core, event->slot);
 }
 
 void
 store_events_on_synced (struct core *core, const struct core_event *event)
 {
   if (event->error != 0)
-    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
+    disk_failure_begin (core, event->error, REASON_DATA_NOT_DURABLE);
   else
-    disk_synced (core, event->version);
+    disk_sync_done (core, event->version);
 }
 
 void
 store_events_on_flushed (struct core *core, const struct core_event *event)
 {
   if (event->error != 0)
-    core_fail (core, event->error, REASON_DATA_NOT_DURABLE);
+    disk_failure_begin (core, event->error, REASON_DATA_NOT_DURABLE);
   else
     flush_store_done (core, event->version);
 }
@@ -48,7 +48,7 @@ store_events_on_map (struct core *core, const struct core_event *event)
 {
   disk_map_written (core, event->error);
   if (event->error != 0)
-    core_fail (core, event->error, REASON_METADATA_ERROR);
+    disk_failure_begin (core, event->error, REASON_METADATA_ERROR);
 }
 
 /* If the superblock cannot be written, the failure cannot be recorded either:
@@ -62,7 +62,7 @@ store_events_on_superblock (struct core *core, const struct core_event *event)
     record_written (core, event->version);
     return;
   }
-  core_fail (core, event->error, REASON_METADATA_ERROR);
+  disk_failure_begin (core, event->error, REASON_METADATA_ERROR);
   record_written (core, core->saving.version);
   disk_cancel_notice (core);
   link_bye (core, WIRE_BYE_STORE, REASON_METADATA_ERROR);
@@ -72,7 +72,7 @@ bool
 core_awaits_room (const struct core *core)
 {
   return core->disk.failed && core->disk.only_full && !core->stopping &&
-    core->phase == LINK_NONE && core_drained (core) &&
+    core->phase == LINK_NONE && role_is_drained (core) &&
     core->saving.durable == core->saving.version && !resize_runs (core);
 }
 

@@ -29,7 +29,7 @@ setup (void)
   bitmaps_note_write (core->bitmaps, 0, BITMAPS_BLOCK, WROTE_MS);
   record_load (core, &(struct gen_record){ .node = ME, .primary = PEER });
   core->now_ms = SWITCHOVER_MS;
-  clear_switched (core);
+  active_regions_switched (core);
   core->counters.counting = core->counters.peer_counts = true;
   core->counters.wrote_ms = WROTE_MS;
 }
@@ -45,7 +45,7 @@ static bool
 is_dirty_at (uint64_t ms)
 {
   core->now_ms = ms;
-  clear_tick (core);
+  active_regions_tick (core);
   return (bitmaps_map (core->bitmaps)[0] & 1) != 0;
 }
 

@@ -33,9 +33,9 @@ setup (void)
   link_enter (core, LINK_HELLO);
   link_enter (core, LINK_DECIDED);
   peering_decided (core, REL_SOURCE);
-  resync_begin (core);
-  resync_copy (core);
-  speed_begin (core);
+  resync_progress_begin (core);
+  resync_progress_copy (core);
+  resync_speed_begin (core);
   core->requests.lists[R_RECONCILE].head = NO_SLOT;
   core->config.resync_rate = 1024 * BITMAPS_CHUNK;
   core->now_ms = 100;
@@ -64,7 +64,7 @@ compared (void)
   unsigned chunks = 0, i;
 
   core->out.count = 0;
-  source_advance (core);
+  resync_source_advance (core);
   for (i = 0; i < core->out.count; i++) {
     const struct core_action *action = &core->out.list[i];
 
@@ -93,7 +93,7 @@ END_TEST
  */
 START_TEST (no_chunk_is_compared_before_an_outdated_write)
 {
-  writes_defer (core, OURS * BITMAPS_CHUNK, BITMAPS_BLOCK);
+  resync_writes_defer (core, OURS * BITMAPS_CHUNK, BITMAPS_BLOCK);
   ck_assert_uint_eq (compared () & 1U << OURS, 0);
   acknowledge ();
   ck_assert_uint_ne (compared () & 1U << OURS, 0);
@@ -105,8 +105,8 @@ START_TEST (an_outdated_write_cleans_nothing)
   const struct sent sent = core->unacked.frames[0];
 
   bitmaps_forget (core->bitmaps);
-  writes_defer (core, sent.offset, sent.length);
-  writes_clear_acked (core, &sent);
+  resync_writes_defer (core, sent.offset, sent.length);
+  resync_writes_clear_acked (core, &sent);
   ck_assert (bitmaps_overlap (core->bitmaps, sent.offset, sent.length));
 }
 END_TEST

@@ -46,10 +46,10 @@ static enum reason
 open_session (uint64_t client, uint64_t count, uint32_t started_s)
 {
   struct core_open open = make_open (client, count, started_s);
-  enum reason reason = session_note (core, &open, &newest);
+  enum reason reason = client_sessions_note (core, &open, &newest);
 
   if (reason == REASON_NONE)
-    session_served (core, &open);
+    client_sessions_served (core, &open);
   return reason;
 }
 
@@ -62,7 +62,7 @@ START_TEST (older_sessions_are_refused)
   ck_assert_uint_eq (newest, UINT64_C (5) << 32 | 100);
   ck_assert_uint_eq (open_session (OTHER, 1, 100), REASON_NONE);
   ck_assert_uint_eq (open_session (ME, 6, 100), REASON_NONE);
-  ck_assert (!session_is_cloned (core));
+  ck_assert (!client_sessions_is_cloned (core));
 }
 END_TEST
 
@@ -76,7 +76,7 @@ START_TEST (a_proxy_may_be_restarted)
   /* A delayed handshake from the previous process arrives after its exit. */
   ck_assert_uint_eq (open_session (ME, 97, 148), REASON_SESSION_OLD);
   ck_assert_uint_eq (open_session (ME, 100, 149), REASON_NONE);
-  ck_assert (!session_is_cloned (core));
+  ck_assert (!client_sessions_is_cloned (core));
 }
 END_TEST
 
@@ -87,7 +87,7 @@ START_TEST (the_first_of_two_clones_is_served)
   ck_assert_uint_eq (open_session (ME, 2, 200), REASON_NONE);
   ck_assert_uint_eq (open_session (ME, 3, 100), REASON_NONE);
   ck_assert_uint_eq (open_session (ME, 4, 200), REASON_SESSION_CLONE);
-  ck_assert (session_is_cloned (core));
+  ck_assert (client_sessions_is_cloned (core));
   ck_assert_uint_eq (open_session (ME, 3, 100), REASON_NONE);
   ck_assert_uint_eq (open_session (ME, 5, 100), REASON_NONE);
   ck_assert_uint_eq (open_session (ME, 9, 200), REASON_SESSION_CLONE);
@@ -95,7 +95,7 @@ START_TEST (the_first_of_two_clones_is_served)
   /* The first proxy has been absent for longer than CLONE_MS. */
   core->now_ms += 100000;
   ck_assert_uint_eq (open_session (ME, 10, 200), REASON_NONE);
-  ck_assert (!session_is_cloned (core));
+  ck_assert (!client_sessions_is_cloned (core));
 }
 END_TEST
 
@@ -115,10 +115,11 @@ START_TEST (sessions_without_a_start_time_are_not_clones)
   for (uint64_t i = 1; i < 20; i++) {
     struct core_open open = { .proxied = true, .client = ME, .session = i };
 
-    ck_assert_uint_eq (session_note (core, &open, &newest), REASON_NONE);
-    session_served (core, &open);
+    ck_assert_uint_eq (client_sessions_note (core, &open, &newest),
+                       REASON_NONE);
+    client_sessions_served (core, &open);
   }
-  ck_assert (!session_is_cloned (core));
+  ck_assert (!client_sessions_is_cloned (core));
 }
 END_TEST
 

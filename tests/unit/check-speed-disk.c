@@ -26,7 +26,7 @@ static void
 set_up (void)
 {
   now_ms = START_MS;
-  disk_window_new (&window, now_ms);
+  resync_window_disk_new (&window, now_ms);
 }
 
 /* A client writes for MS milliseconds, without a resync. */
@@ -34,7 +34,7 @@ static void
 write_without_resync (const struct machine *machine, uint64_t ms)
 {
   for (; ms > 0; ms--)
-    disk_window_wrote (&window, ++now_ms, machine->write_us, false);
+    resync_window_disk_wrote (&window, ++now_ms, machine->write_us, false);
 }
 
 /* Runs a resync for MS milliseconds, with a client's write every EVERY_MS (0:
@@ -52,17 +52,18 @@ resync (const struct machine *machine, uint64_t ms, uint32_t every_ms)
       if (ends[i] > 0 && --ends[i] == 0) {
         in_flight--;
         chunks++;
-        disk_window_chunk_done (&window, now_ms, machine->base_rtt_ms);
+        resync_window_disk_chunk_done (&window, now_ms, machine->base_rtt_ms);
       }
     for (i = 0; i < CORE_CHUNKS_MAX; i++)
-      if (ends[i] == 0 && in_flight < disk_window_chunks (&window, now_ms)) {
+      if (ends[i] == 0 &&
+          in_flight < resync_window_disk_chunks (&window, now_ms)) {
         ends[i] = machine->chunk_ms;
         in_flight++;
       }
     if (every_ms > 0 && ms % every_ms == 0)
-      disk_window_wrote (&window, now_ms,
-                         machine->write_us + in_flight * machine->chunk_us,
-                         in_flight > 0);
+      resync_window_disk_wrote (
+        &window, now_ms, machine->write_us + in_flight * machine->chunk_us,
+        in_flight > 0);
   }
   return chunks;
 }
@@ -71,12 +72,15 @@ START_TEST (all_chunks_while_no_client_writes)
 {
   const struct machine machine = { 200, 200, 1, 0 };
 
-  disk_window_start (&window);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  resync_window_disk_start (&window);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     CORE_CHUNKS_MAX);
   write_without_resync (&machine, 100);
-  ck_assert_uint_lt (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  ck_assert_uint_lt (resync_window_disk_chunks (&window, now_ms),
+                     CORE_CHUNKS_MAX);
   now_ms += DISK_WINDOW_IDLE_MS;
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     CORE_CHUNKS_MAX);
 }
 END_TEST
 
@@ -86,12 +90,13 @@ START_TEST (few_chunks_if_each_delays_clients)
   const struct machine shared = { 200, 300, 1, 0 }, wider = { 200, 70, 1, 0 };
 
   write_without_resync (&shared, 100);
-  disk_window_start (&window);
+  resync_window_disk_start (&window);
   resync (&shared, 500, 1);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     DISK_WINDOW_MIN);
   resync (&wider, 500, 1);
-  ck_assert_uint_ge (disk_window_chunks (&window, now_ms), 3);
-  ck_assert_uint_le (disk_window_chunks (&window, now_ms), 6);
+  ck_assert_uint_ge (resync_window_disk_chunks (&window, now_ms), 3);
+  ck_assert_uint_le (resync_window_disk_chunks (&window, now_ms), 6);
 }
 END_TEST
 
@@ -101,9 +106,10 @@ START_TEST (all_chunks_if_none_delays_clients)
   const struct machine distant = { 200, 0, 50, 0 };
 
   write_without_resync (&distant, 100);
-  disk_window_start (&window);
+  resync_window_disk_start (&window);
   resync (&distant, 500, 1);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     CORE_CHUNKS_MAX);
 }
 END_TEST
 
@@ -115,9 +121,10 @@ START_TEST (a_long_round_trip_widens_the_window)
   uint64_t chunks;
 
   write_without_resync (&near, 100);
-  disk_window_start (&window);
+  resync_window_disk_start (&window);
   chunks = resync (&near, 1000, 1);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     DISK_WINDOW_MIN);
   ck_assert_uint_gt (resync (&far, 1000, 1), chunks / 10);
 }
 END_TEST
@@ -127,11 +134,13 @@ START_TEST (the_baseline_is_measured_in_a_pause)
 {
   const struct machine shared = { 200, 300, 1, 0 };
 
-  disk_window_start (&window);
+  resync_window_disk_start (&window);
   resync (&shared, 500, 0);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     CORE_CHUNKS_MAX);
   resync (&shared, 500, 1);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     DISK_WINDOW_MIN);
 }
 END_TEST
 
@@ -141,11 +150,13 @@ START_TEST (the_baseline_follows_the_load)
   const struct machine light = { 200, 0, 5, 0 }, heavy = { 3000, 0, 5, 0 };
 
   write_without_resync (&light, 100);
-  disk_window_start (&window);
+  resync_window_disk_start (&window);
   resync (&heavy, 500, 1);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), DISK_WINDOW_MIN);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     DISK_WINDOW_MIN);
   resync (&heavy, 3 * BASELINE_PERIOD_MS, 1);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     CORE_CHUNKS_MAX);
 }
 END_TEST
 
@@ -161,7 +172,7 @@ START_TEST (pauses_cost_little_time)
 
   for (i = 0; i < 4; i++) {
     set_up ();
-    disk_window_start (&window);
+    resync_window_disk_start (&window);
     ck_assert_uint_ge (resync (&shared, LONG_MS, every_ms[i]),
                        2 * (LONG_MS - LONG_MS / 20));
   }
@@ -170,9 +181,10 @@ END_TEST
 
 START_TEST (an_unknown_latency_is_ignored)
 {
-  disk_window_start (&window);
-  disk_window_wrote (&window, now_ms, 0, false);
-  ck_assert_uint_eq (disk_window_chunks (&window, now_ms), CORE_CHUNKS_MAX);
+  resync_window_disk_start (&window);
+  resync_window_disk_wrote (&window, now_ms, 0, false);
+  ck_assert_uint_eq (resync_window_disk_chunks (&window, now_ms),
+                     CORE_CHUNKS_MAX);
 }
 END_TEST
 

@@ -40,8 +40,8 @@ rounds (const struct path *path, unsigned count)
     chunks = window.chunks;
     now_ms += ack_latency_ms (path, chunks);
     for (i = 0; i < chunks; i++) {
-      link_window_acked (&window, now_ms, ack_latency_ms (path, chunks),
-                         path->client_bytes);
+      resync_window_link_acked (&window, now_ms, ack_latency_ms (path, chunks),
+                                path->client_bytes);
       ck_assert_uint_ge (window.chunks, 1);
       ck_assert_uint_le (window.chunks, CORE_CHUNKS_MAX);
     }
@@ -52,7 +52,7 @@ static void
 set_up (void)
 {
   now_ms = 1000;
-  link_window_start (&window, now_ms);
+  resync_window_link_start (&window, now_ms);
 }
 
 START_TEST (a_fast_path_is_filled)
@@ -116,7 +116,7 @@ START_TEST (writing_clients_wait_twice_as_long_at_most)
   rounds (&quiet, CORE_CHUNKS_MAX);
   ck_assert_uint_eq (window.chunks, CORE_CHUNKS_MAX);
   for (i = 0; i < 30; i++) {
-    link_window_client (&window, now_ms);
+    resync_window_link_client (&window, now_ms);
     rounds (&small, 1);
     if (i > 4)
       ck_assert_uint_le (ack_latency_ms (&small, window.chunks),
@@ -140,7 +140,7 @@ START_TEST (the_resync_gets_its_share_of_the_queue)
     struct path path = { 1, 1 * KIB, client };
 
     set_up ();
-    link_window_acked (&window, now_ms, 1, 0); /* the baseline */
+    resync_window_link_acked (&window, now_ms, 1, 0); /* the baseline */
     for (i = 0; i < 2 * CORE_CHUNKS_MAX; i++) {
       now_ms = 1000; /* so that the baseline stays */
       rounds (&path, 1);
@@ -176,15 +176,15 @@ START_TEST (up_by_one_and_down_by_half)
   for (chunks = 2; chunks < 13; chunks++)
     for (i = 0; i < chunks; i++) {
       ck_assert_uint_eq (window.chunks, chunks);
-      link_window_acked (&window, now_ms,
-                         10 + (i > 0 ? LINK_WINDOW_SLOW_MS : 0), 0);
+      resync_window_link_acked (&window, now_ms,
+                                10 + (i > 0 ? LINK_WINDOW_SLOW_MS : 0), 0);
     }
   ck_assert_uint_eq (window.chunks, 13);
   for (chunks = 6; chunks > 0; chunks /= 2) {
-    link_window_acked (&window, now_ms, 11 + LINK_WINDOW_SLOW_MS, 0);
+    resync_window_link_acked (&window, now_ms, 11 + LINK_WINDOW_SLOW_MS, 0);
     ck_assert_uint_eq (window.chunks, chunks);
   }
-  link_window_acked (&window, now_ms, UINT64_MAX, 0);
+  resync_window_link_acked (&window, now_ms, UINT64_MAX, 0);
   ck_assert_uint_eq (window.chunks, 1);
 }
 END_TEST

@@ -107,7 +107,7 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
   bool mine = core_is_primary (core);
 
   if (!alone_with_link) {
-    if (core->phase != LINK_NONE || !core_drained (core))
+    if (core->phase != LINK_NONE || !role_is_drained (core))
       return ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
     if (!flush_is_synced (core))
       return ANSWER (OPEN_WAIT, REASON_OPEN_FLUSHING);
@@ -124,8 +124,9 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
   else if (core->resync.phase == SYNC_JOIN)
     return ANSWER (OPEN_WAIT, REASON_JOINING_THERE);
   own = own && conn->open.proxied;
-  change_begin (core, mine ? GEN_SOLO : GEN_TAKEOVER,
-                own ? conn->open.client : 0, own ? conn->open.session : 0);
+  new_generation_begin (core, mine ? GEN_SOLO : GEN_TAKEOVER,
+                        own ? conn->open.client : 0,
+                        own ? conn->open.session : 0);
   return ANSWER (OPEN_WAIT, REASON_OPEN_GENERATION);
 }
 
@@ -211,7 +212,7 @@ open_by_switch (struct core *core, struct conn *conn)
       conn->read = etcd_read_soon (core);
     if (!etcd_read_done (core, conn->read))
       return ANSWER (OPEN_WAIT, REASON_ETCD_ASKING_SWITCH);
-    if (!etcd_allows_switch (core))
+    if (!etcd_key_allows_switch (core))
       return ANSWER (OPEN_NO, REASON_ETCD_NO_SWITCH_NOW);
   }
   conn->asked_switch = true;
@@ -254,7 +255,7 @@ open_unlinked (struct core *core, struct conn *conn)
       ? ANSWER (OPEN_NO, REASON_DIVERGED)
       : ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
   if (core->record.possibly_outdated)
-    return ANSWER (OPEN_NO, core_outdated_reason (core));
+    return ANSWER (OPEN_NO, status_view_outdated_reason (core));
   if (!has_proof (core, &conn->open) && core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN);
   if (!core_is_primary (core) && core->config.takeover == TAKEOVER_MANUAL &&
@@ -280,7 +281,7 @@ refuse_with_status (const struct core *core)
 {
   enum reason reason = REASON_NONE;
 
-  core_state_of (core, &reason);
+  status_view_state (core, &reason);
   return ANSWER (OPEN_NO, reason);
 }
 
@@ -325,12 +326,12 @@ open_try (struct core *core, struct conn *conn)
   if (core->record.data == DATA_SYNCING || core->peering.relation == REL_TARGET)
     return ANSWER (OPEN_NO, REASON_INCOMPLETE);
   if (core->record.outdated)
-    return pause_reason (core) != REASON_NONE
-      ? ANSWER (OPEN_NO, pause_reason (core))
+    return link_pause_reason (core) != REASON_NONE
+      ? ANSWER (OPEN_NO, link_pause_reason (core))
       : ANSWER (OPEN_NO, REASON_DISCARDED);
   if (core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
       core->phase == LINK_DROPPING || core->change.kind != GEN_NONE ||
-      !core_record_saved (core) || !core_synced (core))
+      !record_is_saved (core) || !disk_is_synced (core))
     return ANSWER (OPEN_WAIT, REASON_OPEN_CHANGE);
   if (open->proxied && older_session_runs (core, open))
     return ANSWER (OPEN_WAIT, REASON_OPEN_OLD_SESSION);
@@ -362,7 +363,7 @@ admit (struct core *core, struct conn *conn)
   if (!holder_assign_turn (core, conn))
     return false;
   if (conn->open.take &&
-      (!core_may_serve (core) || !requests_acquire (core, conn)))
+      (!core_may_serve (core) || !client_requests_acquire (core, conn)))
     return false;
   if (conn->open.release)
     holder_release (core, conn);
@@ -392,7 +393,7 @@ open_unless_rollback (struct core *core, struct conn *conn)
 /* Accepts or refuses each waiting client for which a decision is now possible.
  */
 void
-open_advance (struct core *core)
+client_accept_advance (struct core *core)
 {
   struct open_answer answer;
   uint32_t i;
@@ -400,21 +401,21 @@ open_advance (struct core *core)
   for (i = 0; i < CORE_CONNS_MAX && core->conns.opening > 0; i++) {
     if (core->conns.list[i].state != CONN_OPENING)
       continue;
-    if (!core_has_room (core))
+    if (!action_has_room (core))
       return;
-    answer = open_unless_rollback (core, open_conn (core, i));
+    answer = open_unless_rollback (core, conns_get (core, i));
     if (answer.verdict == OPEN_WAIT &&
         core->now_ms >= core->conns.list[i].deadline_ms)
       answer.verdict = OPEN_NO;
     if (answer.verdict == OPEN_YES)
       conns_accept (core, i);
     else if (answer.verdict == OPEN_NO)
-      open_refuse (core, i, answer.reason);
+      conns_refuse (core, i, answer.reason);
   }
 }
 
 void
-on_open (struct core *core, const struct core_event *event)
+client_accept_on_open (struct core *core, const struct core_event *event)
 {
   uint64_t begin_ms = alone_searching (core) ? core->alone.search_until_ms
                                              : core->now_ms;
@@ -429,15 +430,15 @@ on_open (struct core *core, const struct core_event *event)
     conn->deadline_ms = core->now_ms + CLAIM_ANSWER_MS;
   if (!event->open.proxied)
     return;
-  reason = session_note (core, &event->open, &conn->newest);
+  reason = client_sessions_note (core, &event->open, &conn->newest);
   if (reason == REASON_NONE)
-    client_fence (core, &event->open);
+    client_requests_fence (core, &event->open);
   else
-    open_refuse (core, event->slot, reason);
+    conns_refuse (core, event->slot, reason);
 }
 
 uint64_t
-open_deadline (const struct core *core)
+client_accept_deadline (const struct core *core)
 {
   uint64_t deadline = UINT64_MAX;
   uint32_t i;

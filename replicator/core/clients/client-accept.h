@@ -7,8 +7,8 @@
 
 #include "core.h"
 
-void open_advance (struct core *core);
-void on_open (struct core *core, const struct core_event *event);
-uint64_t open_deadline (const struct core *core);
+void client_accept_advance (struct core *core);
+void client_accept_on_open (struct core *core, const struct core_event *event);
+uint64_t client_accept_deadline (const struct core *core);
 
 #endif /* DUET_CORE_CLIENT_ACCEPT_H */

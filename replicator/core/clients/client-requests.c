@@ -73,7 +73,7 @@ move_to (struct core *core, uint32_t slot, enum request_state state)
 }
 
 void
-client_init (struct core *core)
+client_requests_init (struct core *core)
 {
   unsigned i;
 
@@ -112,7 +112,7 @@ client_locked (struct core *core, uint32_t slot)
  * for, if any.  Then resumes the requests and chunks that this unblocks.
  */
 void
-client_unlock (struct core *core, uint32_t tag)
+client_requests_unlock (struct core *core, uint32_t tag)
 {
   if (!ranges_entered (core->ranges, tag))
     return;
@@ -121,7 +121,7 @@ client_unlock (struct core *core, uint32_t tag)
     if (tag < CORE_REQUESTS_MAX)
       client_locked (core, tag);
     else if (!chunk_locked (core, tag - CORE_REQUESTS_MAX))
-      client_unlock (core, tag);
+      client_requests_unlock (core, tag);
   }
 }
 
@@ -134,7 +134,7 @@ release_range (struct core *core, uint32_t slot)
     bitmaps_unuse (core->bitmaps, r->offset, r->length, core->now_ms);
     r->used = false;
   }
-  client_unlock (core, slot);
+  client_requests_unlock (core, slot);
 }
 
 static void
@@ -153,8 +153,8 @@ finish (struct core *core, uint32_t slot, int error)
   r->state = R_FREE;
   own (core)->used--;
   own (core)->writes -= is_write (r);
-  open_count_request (core, r->conn, false);
-  action = core_emit (core, ACT_COMPLETE);
+  conns_count_request (core, r->conn, false);
+  action = action_emit (core, ACT_COMPLETE);
   action->slot = slot;
   action->error = error;
   release_range (core, slot);
@@ -233,7 +233,7 @@ maybe_finish (struct core *core, uint32_t slot)
     if (disk_is_full (r->error))
       disk_write_found_full (core, r->error);
     else
-      core_fail (core, r->error, REASON_DATA_ERROR);
+      disk_failure_begin (core, r->error, REASON_DATA_ERROR);
     return;
   }
   if (r->kind == REQ_FLUSH && r->error == 0)
@@ -268,17 +268,18 @@ replicate (struct core *core, uint32_t slot)
 
   if (flush_holds_back (core) || disk_leaving_error (core) != 0)
     return false;
-  if (!writes_go_to_peer (core))
+  if (!resync_writes_go_to_peer (core))
     bitmaps_dirty (core->bitmaps, r->offset, r->length);
-  else if (writes_are_deferred (core))
-    writes_defer (core, r->offset, r->length);
-  else if (!writes_have_room (core, r->kind == REQ_WRITE ? r->length : 0))
+  else if (resync_writes_are_deferred (core))
+    resync_writes_defer (core, r->offset, r->length);
+  else if (!resync_writes_have_room (core,
+                                     r->kind == REQ_WRITE ? r->length : 0))
     return false;
   else {
-    r->peer_needed = writes_wait_for_ack (core);
-    r->last_seq = frames_send_request (core, slot);
+    r->peer_needed = resync_writes_wait_for_ack (core);
+    r->last_seq = data_send_request (core, slot);
   }
-  counter_wrote (core);
+  write_counter_wrote (core);
   return true;
 }
 
@@ -287,7 +288,7 @@ static void
 start_local (struct core *core, uint32_t slot)
 {
   struct request *r = &own (core)->list[slot];
-  struct core_action *action = core_emit (core, ACT_LOCAL);
+  struct core_action *action = action_emit (core, ACT_LOCAL);
 
   r->error = 0;
   r->local_busy = true;
@@ -307,7 +308,8 @@ carry_out (struct core *core, uint32_t slot, bool hold_writes)
 {
   struct request *r = &own (core)->list[slot];
 
-  if (!r->redo && r->kind != REQ_FLUSH && writes_wait_for_reconcile (core, r)) {
+  if (!r->redo && r->kind != REQ_FLUSH &&
+      resync_writes_wait_for_reconcile (core, r)) {
     move_to (core, slot, R_RECONCILE);
     release_range (core, slot);
     return;
@@ -323,7 +325,7 @@ carry_out (struct core *core, uint32_t slot, bool hold_writes)
 }
 
 void
-on_request (struct core *core, const struct core_event *event)
+client_requests_on_request (struct core *core, const struct core_event *event)
 {
   struct request *r;
   struct core_action *action;
@@ -341,7 +343,7 @@ on_request (struct core *core, const struct core_event *event)
            event->request.length > core_size (core) - event->request.offset)
     error = event->request.kind == REQ_READ ? EINVAL : ENOSPC;
   if (error != 0) {
-    action = core_emit (core, ACT_COMPLETE);
+    action = action_emit (core, ACT_COMPLETE);
     action->slot = event->slot;
     action->error = error;
     return;
@@ -355,15 +357,16 @@ on_request (struct core *core, const struct core_event *event)
   };
   own (core)->used++;
   own (core)->writes += is_write (r);
-  open_count_request (core, r->conn, true);
+  conns_count_request (core, r->conn, true);
   list_add (core, R_HELD, event->slot);
 }
 
 /* Records the result of a request's local I/O.  An error may drop the link.  So
- * the caller lets the protocols react before it calls requests_continue.
+ * the caller lets the protocols react before it calls client_requests_continue.
  */
 void
-on_local_done (struct core *core, const struct core_event *event)
+client_requests_on_local_done (struct core *core,
+                               const struct core_event *event)
 {
   struct request *r = &own (core)->list[event->slot];
 
@@ -375,21 +378,23 @@ on_local_done (struct core *core, const struct core_event *event)
   r->again = event->again && !is_write (r);
   r->redo |= event->again && is_write (r);
   if (event->error == 0 && r->kind == REQ_WRITE)
-    speed_client_wrote (core, event->took_us);
+    resync_speed_client_wrote (core, event->took_us);
   if (event->error != 0 && is_write (r))
-    counter_write_failed (core);
+    write_counter_write_failed (core);
   if (event->error != 0 && event->fatal)
-    core_fail (core, event->error, REASON_DATA_FDATASYNC);
+    disk_failure_begin (core, event->error, REASON_DATA_FDATASYNC);
   else if (event->error != 0 && is_write (r) &&
-           core->peering.relation == REL_SOURCE && writes_go_to_peer (core))
+           core->peering.relation == REL_SOURCE &&
+           resync_writes_go_to_peer (core))
     /* The write failed here but may have succeeded on the peer.  Drop the link,
      * so that the copies are compared again.
      */
     link_drop_now (core, REASON_RESYNC_WRITE_FAILED);
 }
 
+/* Finishes or repeats the request in SLOT, unless it still has to wait. */
 void
-requests_continue (struct core *core, uint32_t slot)
+client_requests_continue (struct core *core, uint32_t slot)
 {
   maybe_finish (core, slot);
 }
@@ -401,7 +406,7 @@ core_repair_link (const struct core *core)
 
   return core->phase == LINK_DECIDED && peering->relation == REL_SYNC &&
       peering->peer_joined && core_is_primary (core) && !core->disk.failed &&
-      link_can (core, WIRE_CAN_READ)
+      peering_can (core, WIRE_CAN_READ)
     ? core->link
     : 0;
 }
@@ -429,7 +434,7 @@ core_reads_bypass (const struct core *core)
  * are durable on the peer, or merely written if durability=flush.
  */
 void
-client_acked (struct core *core, uint32_t slot, uint64_t seq)
+client_requests_acked (struct core *core, uint32_t slot, uint64_t seq)
 {
   struct request *r = &own (core)->list[slot];
 
@@ -444,7 +449,7 @@ client_acked (struct core *core, uint32_t slot, uint64_t seq)
  * restarts after each one.
  */
 void
-client_flushed (struct core *core, uint64_t number)
+client_requests_flushed (struct core *core, uint64_t number)
 {
   uint32_t slot = core->requests.lists[R_RUNNING].head;
 
@@ -473,7 +478,7 @@ conn_ends (const struct conn *conn, bool plain_too)
  * clients without a proxy.  Their requests fail with ERROR.
  */
 void
-client_end (struct core *core, bool plain_too, int error)
+client_requests_end_conns (struct core *core, bool plain_too, int error)
 {
   uint32_t i;
 
@@ -481,7 +486,7 @@ client_end (struct core *core, bool plain_too, int error)
     return;
   for (i = 0; i < CORE_CONNS_MAX; i++)
     if (conn_ends (&core->conns.list[i], plain_too))
-      open_end (core, i);
+      conns_end (core, i);
   for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
     if (core->requests.list[i].state != R_FREE &&
         conn_ends (&core->conns.list[core->requests.list[i].conn], plain_too))
@@ -494,7 +499,7 @@ client_end (struct core *core, bool plain_too, int error)
  * continue.
  */
 void
-client_link_lost (struct core *core)
+client_requests_link_lost (struct core *core)
 {
   uint32_t i;
 
@@ -517,24 +522,24 @@ client_link_lost (struct core *core)
 }
 
 /* Called when the generation in which this node serves alone has become
- * durable.  Makes the next client_advance finish the requests that were waiting
- * for it.
+ * durable.  Makes the next client_requests_advance finish the requests that
+ * were waiting for it.
  */
 void
-client_solo (struct core *core)
+client_requests_solo (struct core *core)
 {
   own (core)->were_served = false;
 }
 
 bool
-client_running (const struct core *core)
+client_requests_any_running (const struct core *core)
 {
   return core->requests.lists[R_RUNNING].head != NO_SLOT;
 }
 
 /* Is a write in progress?  The copies may differ until it has finished. */
 bool
-client_writes (const struct core *core)
+client_requests_any_write (const struct core *core)
 {
   uint32_t slot = core->requests.lists[R_RUNNING].head;
 
@@ -548,7 +553,7 @@ client_writes (const struct core *core)
  * already running (see older_session_runs).
  */
 void
-client_fence (struct core *core, const struct core_open *open)
+client_requests_fence (struct core *core, const struct core_open *open)
 {
   uint32_t i;
 
@@ -559,9 +564,9 @@ client_fence (struct core *core, const struct core_open *open)
         conn->open.session >= open->session)
       continue;
     if (conn->state == CONN_OPENING)
-      open_refuse (core, i, REASON_SESSION_REPLACED);
+      conns_refuse (core, i, REASON_SESSION_REPLACED);
     else
-      open_end (core, i);
+      conns_end (core, i);
   }
   for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++) {
     const struct request *r = &core->requests.list[i];
@@ -592,7 +597,7 @@ replace_holder (struct core *core, const struct gen_holder *next)
   for (i = 0; i < CORE_CONNS_MAX; i++)
     if (core->conns.list[i].state == CONN_OPEN &&
         holder_replaces (next, &core->conns.list[i]))
-      open_end (core, i);
+      conns_end (core, i);
   for (i = 0; i < CORE_REQUESTS_MAX; i++) {
     const struct request *r = &core->requests.list[i];
 
@@ -609,7 +614,7 @@ replace_holder (struct core *core, const struct gen_holder *next)
  * its client the volume's only writer (the holder).
  */
 bool
-requests_acquire (struct core *core, struct conn *conn)
+client_requests_acquire (struct core *core, struct conn *conn)
 {
   struct gen_holder next;
 
@@ -622,7 +627,7 @@ requests_acquire (struct core *core, struct conn *conn)
 }
 
 void
-on_hangup (struct core *core, uint32_t slot)
+client_requests_on_hangup (struct core *core, uint32_t slot)
 {
   uint32_t i;
 
@@ -630,10 +635,10 @@ on_hangup (struct core *core, uint32_t slot)
   if (core->conns.list[slot].state == CONN_FREE)
     return;
   if (core->conns.list[slot].state == CONN_OPENING) {
-    open_refuse (core, slot, REASON_CLIENT_DISCONNECTED);
+    conns_refuse (core, slot, REASON_CLIENT_DISCONNECTED);
     return;
   }
-  open_end (core, slot);
+  conns_end (core, slot);
   for (i = 0; i < CORE_REQUESTS_MAX && core->requests.used > 0; i++)
     if (core->requests.list[i].state != R_FREE &&
         core->requests.list[i].conn == slot)
@@ -642,7 +647,7 @@ on_hangup (struct core *core, uint32_t slot)
 
 /* Recomputes local_ms, because the oldest local I/O may have finished. */
 void
-client_find_oldest (struct core *core)
+client_requests_find_oldest (struct core *core)
 {
   struct requests *requests = own (core);
   uint32_t slot;
@@ -682,7 +687,7 @@ refuse_marking (struct core *core)
 
   while (core->disk.metadata_full != 0 && !core->record.both &&
          (slot = core->requests.lists[R_MARKING].head) != NO_SLOT &&
-         core_has_room (core))
+         action_has_room (core))
     finish (core, slot, core->disk.metadata_full);
 }
 
@@ -696,21 +701,22 @@ advance_requests (struct core *core, bool hold_writes)
     const struct request *r = &core->requests.list[slot];
 
     next = r->next;
-    if (!writes_wait_for_reconcile (core, r))
+    if (!resync_writes_wait_for_reconcile (core, r))
       start (core, slot);
   }
   while ((slot = core->requests.lists[R_HELD].head) != NO_SLOT &&
-         core_has_room (core)) {
+         action_has_room (core)) {
     const struct request *r = &core->requests.list[slot];
 
-    if (is_write (r) && !requests_acquire (core, open_conn (core, r->conn)))
+    if (is_write (r) &&
+        !client_requests_acquire (core, conns_get (core, r->conn)))
       break;
     start (core, slot);
   }
   for (slot = core->requests.lists[R_READY].head; slot != NO_SLOT;
        slot = next) {
     next = core->requests.list[slot].next;
-    if (!core_has_room (core))
+    if (!action_has_room (core))
       break;
     carry_out (core, slot, hold_writes);
   }
@@ -718,7 +724,7 @@ advance_requests (struct core *core, bool hold_writes)
 
 /* If HOLD_WRITES is true, no write is carried out. */
 void
-client_advance (struct core *core, bool hold_writes)
+client_requests_advance (struct core *core, bool hold_writes)
 {
   bool serving;
   uint32_t i;

@@ -80,25 +80,27 @@ struct requests {
   bool were_served;  /* core_may_serve at the end of the last core_step */
 };
 
-void client_init (struct core *core);
+void client_requests_init (struct core *core);
 
-void client_unlock (struct core *core, uint32_t tag);
-void on_request (struct core *core, const struct core_event *event);
-void on_local_done (struct core *core, const struct core_event *event);
-void requests_continue (struct core *core, uint32_t slot);
-void client_acked (struct core *core, uint32_t slot, uint64_t seq);
-void client_flushed (struct core *core, uint64_t number);
+void client_requests_unlock (struct core *core, uint32_t tag);
+void client_requests_on_request (struct core *core,
+                                 const struct core_event *event);
+void client_requests_on_local_done (struct core *core,
+                                    const struct core_event *event);
+void client_requests_continue (struct core *core, uint32_t slot);
+void client_requests_acked (struct core *core, uint32_t slot, uint64_t seq);
+void client_requests_flushed (struct core *core, uint64_t number);
 
-void client_end (struct core *core, bool plain_too, int error);
-void client_link_lost (struct core *core);
-void client_solo (struct core *core);
-bool client_running (const struct core *core);
-bool client_writes (const struct core *core);
-void client_fence (struct core *core, const struct core_open *open);
-bool requests_acquire (struct core *core, struct conn *conn);
-void on_hangup (struct core *core, uint32_t slot);
-void client_find_oldest (struct core *core);
+void client_requests_end_conns (struct core *core, bool plain_too, int error);
+void client_requests_link_lost (struct core *core);
+void client_requests_solo (struct core *core);
+bool client_requests_any_running (const struct core *core);
+bool client_requests_any_write (const struct core *core);
+void client_requests_fence (struct core *core, const struct core_open *open);
+bool client_requests_acquire (struct core *core, struct conn *conn);
+void client_requests_on_hangup (struct core *core, uint32_t slot);
+void client_requests_find_oldest (struct core *core);
 
-void client_advance (struct core *core, bool hold_writes);
+void client_requests_advance (struct core *core, bool hold_writes);
 
 #endif /* DUET_CORE_CLIENT_REQUESTS_H */

@@ -80,7 +80,7 @@ bool
 flush_is_synced (const struct core *core)
 {
   return !core_uses_flush (core) ||
-    (!core->flush.sync_due && core_synced (core));
+    (!core->flush.sync_due && disk_is_synced (core));
 }
 
 /* ----------------------------------------------------------- both nodes */
@@ -144,7 +144,7 @@ maybe_flushed (struct core *core)
 
 /* Handles WIRE_FLUSHED.  Returns false if the frame violates the protocol. */
 bool
-on_flushed (struct core *core, uint64_t number)
+flush_on_done (struct core *core, uint64_t number)
 {
   struct flush *f = own (core);
 
@@ -266,7 +266,7 @@ begin (struct core *core)
   f->began_bytes = f->wrote;
   f->began_ms = core->now_ms;
   f->local_version = ++f->version;
-  core_emit (core, ACT_FLUSH_STORE)->version = f->local_version;
+  action_emit (core, ACT_FLUSH_STORE)->version = f->local_version;
   f->mutual = core->record.both;
   f->number = f->mutual ? ask_peer (core) : 0;
 }
@@ -274,7 +274,7 @@ begin (struct core *core)
 /* ------------------------------------------------------------- backup */
 
 void
-on_flush (struct core *core, uint64_t number)
+flush_on_request (struct core *core, uint64_t number)
 {
   struct flush *f = own (core);
 
@@ -299,12 +299,12 @@ advance_backup (struct core *core)
 
   if (core->phase != LINK_DECIDED || core->disk.failed ||
       f->target_version != 0 || f->begun == f->wanted ||
-      core->target.applied_seq < f->wanted_seq || !core_record_saved (core))
+      core->target.applied_seq < f->wanted_seq || !record_is_saved (core))
     return;
   f->begun = f->wanted;
   f->target_version = ++f->version;
   f->target_ms = core->now_ms;
-  core_emit (core, ACT_FLUSH_STORE)->version = f->target_version;
+  action_emit (core, ACT_FLUSH_STORE)->version = f->target_version;
 }
 
 /* Called when the ACT_FLUSH_STORE numbered VERSION has succeeded. */
@@ -335,14 +335,14 @@ flush_advance (struct core *core)
    */
   if (!core_uses_flush (core)) {
     if (core->record.cached && !core->record.possibly_outdated &&
-        core_synced (core))
+        disk_is_synced (core))
       record_flushed (core);
     return;
   }
   if (f->sync_due && core->phase == LINK_NONE && core->requests.local == 0 &&
       !core->disk.failed) {
     f->sync_due = false;
-    core_want_sync (core);
+    disk_want_sync (core);
   }
   advance_backup (core);
   if (!core_is_primary (core)) {

@@ -56,7 +56,7 @@ void flush_link_lost (struct core *core);
 bool flush_is_synced (const struct core *core);
 
 void flush_sends (struct core *core);
-bool on_flushed (struct core *core, uint64_t number);
+bool flush_on_done (struct core *core, uint64_t number);
 bool flush_covers_all (const struct core *core);
 uint64_t flush_clear_before (const struct core *core, uint64_t idle_before_ms);
 uint64_t flush_timeout_ms (const struct core *core);
@@ -66,7 +66,7 @@ void flush_end_request (struct core *core, const struct request *r);
 void flush_wrote (struct core *core, uint64_t bytes);
 bool flush_holds_back (const struct core *core);
 
-void on_flush (struct core *core, uint64_t number);
+void flush_on_request (struct core *core, uint64_t number);
 void flush_store_done (struct core *core, uint64_t version);
 
 void flush_advance (struct core *core);

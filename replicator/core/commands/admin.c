@@ -91,7 +91,7 @@ switched (const struct core *core)
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->record.primary != 0 && core_is_primary (core) == core->admin.to_me &&
     core->peering.peer_joined && core->change.kind == GEN_NONE &&
-    core_record_saved (core) && core->peering.switching == SWITCH_NONE;
+    record_is_saved (core) && core->peering.switching == SWITCH_NONE;
 }
 
 /* Returns why a switchover is refused, or NONE. */
@@ -103,7 +103,7 @@ switch_refusal (const struct core *core)
   if (core->disk.failed || core->record.data == DATA_FAILED)
     return REASON_STORE_FAILED;
   if (core->pause.here || core->pause.there)
-    return pause_reason (core);
+    return link_pause_reason (core);
   if (core->phase == LINK_NONE || core->phase == LINK_DROPPING)
     return core->admin.asked ? REASON_SWITCH_LINK_LOST : REASON_SWITCH_NO_PEER;
   if (core->phase != LINK_DECIDED)
@@ -113,13 +113,13 @@ switch_refusal (const struct core *core)
     return why;
   if (core->record.primary == 0)
     return REASON_NO_PRIMARY;
-  if (!core->admin.asked && !etcd_allows_switch (core))
+  if (!core->admin.asked && !etcd_key_allows_switch (core))
     return REASON_SWITCH_ETCD;
   if (core->admin.asked && core->peering.switching == SWITCH_NONE &&
       core->admin.denied != REASON_NONE)
     return core->admin.denied;
   if (core_is_primary (core) && !core->admin.command.end_plain &&
-      client_any_plain (core))
+      conns_any_plain (core))
     return REASON_SWITCH_PLAIN_CLIENTS;
   return REASON_NONE;
 }
@@ -226,8 +226,8 @@ force_refusal (const struct core *core)
 static bool
 is_quiet (const struct core *core)
 {
-  return core->change.kind == GEN_NONE && core_record_saved (core) &&
-    core_synced (core) && core_drained (core);
+  return core->change.kind == GEN_NONE && record_is_saved (core) &&
+    disk_is_synced (core) && role_is_drained (core);
 }
 
 /* A promotion may be forced if the copies have diverged, if the link was
@@ -268,7 +268,7 @@ advance_force (struct core *core)
     own (core)->attempt = reconnect_ask (core);
   if (is_quiet (core) && may_force (core)) {
     own (core)->asked = true;
-    change_begin (core, GEN_FORCE, 0, 0);
+    new_generation_begin (core, GEN_FORCE, 0, 0);
     record_confirm (core);
   }
   else if (core->now_ms >= core->admin.deadline_ms)
@@ -313,7 +313,7 @@ advance_discard (struct core *core)
   }
   if (core->disk.failed)
     admin_reply (core, EIO, REASON_STORE_FAILED);
-  else if (core_record_saved (core)) {
+  else if (record_is_saved (core)) {
     if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
       link_drop_now (core, REASON_DISCARDED);
     admin_reply (core, 0, REASON_NONE);
@@ -334,8 +334,8 @@ admin_pauses (const struct core *core)
 static bool
 in_transition (const struct core *core)
 {
-  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
-    etcd_undecided (core) || core->resync.phase == SYNC_JOIN ||
+  return core->change.kind != GEN_NONE || !record_is_saved (core) ||
+    etcd_key_is_undecided (core) || core->resync.phase == SYNC_JOIN ||
     core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
     core->peering.relation == REL_CREATE;
 }
@@ -354,7 +354,7 @@ etcd_was_read (const struct core *core)
 static enum reason
 solo_refusal (const struct core *core)
 {
-  return etcd_was_read (core) && !etcd_allows_switch (core)
+  return etcd_was_read (core) && !etcd_key_allows_switch (core)
     ? REASON_ETCD_NOT_ALONE
     : REASON_NONE;
 }
@@ -375,7 +375,7 @@ pause_refusal (const struct core *core)
     return REASON_PAUSE_DIVERGED;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
     return core->record.primary == 0 ? REASON_NO_PRIMARY : solo_refusal (core);
-  if (core->phase != LINK_DECIDED && !pause_is_safe (core))
+  if (core->phase != LINK_DECIDED && !link_pause_is_safe (core))
     return REASON_PAUSE_NO_LINK;
   return REASON_NONE;
 }
@@ -397,7 +397,7 @@ ask_to_resign (struct core *core)
   if (core_is_primary (core))
     link_pause_ask_backup (core);
   else
-    pause_resign (core);
+    link_pause_resign (core);
   return REASON_NONE;
 }
 
@@ -412,7 +412,7 @@ admin_backup_resigned (struct core *core)
   if (!core->reply.due || !admin->asked)
     return;
   if (admin->command.kind == ADMIN_PAUSE)
-    pause_begin (core);
+    link_pause_begin (core);
   if (admin->command.kind == ADMIN_RESYNC) {
     bitmaps_compare_all (core->bitmaps);
     admin->marked = true;
@@ -438,7 +438,7 @@ advance_resigning (struct core *core, bool done)
     admin_reply (core, EPERM, REASON_SWITCH_LINK_LOST);
   else if (core->now_ms >= core->admin.deadline_ms) {
     if (core->pause.here && admin_pauses (core))
-      pause_end (core);
+      link_pause_end (core);
     admin_reply (core, ETIMEDOUT,
                  resigned ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
   }
@@ -477,12 +477,13 @@ advance_pause (struct core *core)
 
   if (core->admin.asked) {
     advance_resigning (core,
-                       core->pause.here && unlinked && pause_is_safe (core) &&
-                         !in_transition (core));
+                       core->pause.here && unlinked &&
+                         link_pause_is_safe (core) && !in_transition (core));
     return;
   }
-  if (prepare_disconnect (core, pause_refusal (core), pause_is_safe (core))) {
-    pause_begin (core);
+  if (prepare_disconnect (core, pause_refusal (core),
+                          link_pause_is_safe (core))) {
+    link_pause_begin (core);
     link_bye (core, WIRE_BYE_PAUSE, REASON_PAUSED_HERE);
     admin_reply (core, 0, REASON_NONE);
   }
@@ -493,7 +494,7 @@ resume (struct core *core)
 {
   if (!core->pause.here)
     return core->pause.there ? REASON_NOT_PAUSED_HERE : REASON_NOT_PAUSED;
-  pause_end (core);
+  link_pause_end (core);
   return REASON_NONE;
 }
 
@@ -577,7 +578,7 @@ advance_snapshot (struct core *core)
 /* ----------------------------------------------------- all commands */
 
 void
-on_admin (struct core *core, const struct core_event *event)
+admin_on_command (struct core *core, const struct core_event *event)
 {
   if (!admin_reply_expect (core, event->slot))
     return;

@@ -29,7 +29,7 @@ void admin_denied (struct core *core, uint64_t why);
 bool admin_pauses (const struct core *core);
 void admin_backup_resigned (struct core *core);
 
-void on_admin (struct core *core, const struct core_event *event);
+void admin_on_command (struct core *core, const struct core_event *event);
 void admin_advance (struct core *core);
 uint64_t admin_deadline (const struct core *core);
 

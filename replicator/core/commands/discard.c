@@ -70,7 +70,7 @@ discard_begin (struct core *core, bool overruled)
 {
   note_generations (core, overruled);
   record_outdate (core);
-  client_end (core, true, ESHUTDOWN);
+  client_requests_end_conns (core, true, ESHUTDOWN);
 }
 
 /* Called if the handshake finds a fork.  If this copy loses without a command,
@@ -119,7 +119,7 @@ core_fate (const struct core *core, struct gen_id generation)
   const struct gen_record *record = &core->record;
 
   /* Until the resync begins, promote --force can make this copy count again. */
-  if (!record_has_discarded (record, generation) || !core_record_saved (core) ||
+  if (!record_has_discarded (record, generation) || !record_is_saved (core) ||
       (gen_knows (record, generation) && record->data == DATA_CURRENT &&
        !record->outdated))
     return GEN_VALID;

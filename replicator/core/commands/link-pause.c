@@ -58,21 +58,21 @@ link_pause_ask_backup (struct core *core)
  * over. The administrator of either node can request this.
  */
 void
-pause_resign (struct core *core)
+link_pause_resign (struct core *core)
 {
   if (core->pause.resigning == RESIGN_NONE)
     own (core)->resigning = RESIGN_WANTED;
 }
 
 void
-on_resign (struct core *core)
+link_pause_on_resign (struct core *core)
 {
   if (core->peering.relation != REL_SYNC || core_is_primary (core) ||
       core->record.primary == 0) {
     link_error (core, REASON_BAD_RESIGN_REQUEST);
     return;
   }
-  pause_resign (core);
+  link_pause_resign (core);
 }
 
 static bool
@@ -80,7 +80,7 @@ may_resign (const struct core *core)
 {
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     !core_is_primary (core) && core->record.primary != 0 &&
-    core->change.kind == GEN_NONE && core_record_saved (core) &&
+    core->change.kind == GEN_NONE && record_is_saved (core) &&
     core->peering.switching == SWITCH_NONE && !core->disk.failed &&
     !core->stopping;
 }
@@ -88,17 +88,17 @@ may_resign (const struct core *core)
 /* PAUSES is true if this node resigns because its own operator pauses the link.
  */
 void
-pause_advance (struct core *core, bool pauses)
+link_pause_advance (struct core *core, bool pauses)
 {
   if (core->pause.resigning == RESIGN_WANTED && may_resign (core)) {
     record_outdate (core);
     own (core)->resigning = RESIGN_SAVING;
   }
-  if (core->pause.resigning == RESIGN_SAVING && core_record_saved (core) &&
+  if (core->pause.resigning == RESIGN_SAVING && record_is_saved (core) &&
       !core->disk.failed) {
     own (core)->resigning = RESIGN_REPORTED;
     if (pauses)
-      pause_begin (core);
+      link_pause_begin (core);
     link_send (core, WIRE_RESIGNED)->frame.arg = core->pause.here;
     heartbeat_await_answer (core);
   }
@@ -108,14 +108,14 @@ pause_advance (struct core *core, bool pauses)
  * false if the frame violates the protocol.
  */
 bool
-on_resigned (struct core *core, uint64_t paused)
+link_pause_on_resigned (struct core *core, uint64_t paused)
 {
   if (core->peering.relation != REL_SYNC || !core_is_primary (core)) {
     link_error (core, REASON_BAD_RESIGNATION);
     return false;
   }
   alone_peer_resigned (core);
-  pause_set_peer (core, paused != 0);
+  link_pause_set_peer (core, paused != 0);
   lease_resigned (core);
   link_drop_now (core, REASON_PEER_RESIGNED);
   return true;
@@ -132,7 +132,7 @@ link_pause_link_lost (struct core *core)
 
 /* May this node stay without its peer indefinitely? */
 bool
-pause_is_safe (const struct core *core)
+link_pause_is_safe (const struct core *core)
 {
   return !core->record.both || core->record.data != DATA_CURRENT ||
     core->record.outdated;
@@ -140,13 +140,13 @@ pause_is_safe (const struct core *core)
 
 /* Records that the administrator of this node has paused the link. */
 void
-pause_begin (struct core *core)
+link_pause_begin (struct core *core)
 {
   own (core)->here = true;
 }
 
 void
-pause_end (struct core *core)
+link_pause_end (struct core *core)
 {
   own (core)->here = false;
   reconnect_in (core, 0);
@@ -154,7 +154,7 @@ pause_end (struct core *core)
 
 /* THERE is true if the administrator of the peer has paused the link. */
 void
-pause_set_peer (struct core *core, bool there)
+link_pause_set_peer (struct core *core, bool there)
 {
   own (core)->there = there;
 }
@@ -175,12 +175,12 @@ cannot_take_over (const struct gen_record *record)
  * shows that the peer's copy may be newer.
  */
 bool
-pause_handshake (struct core *core, enum gen_verdict verdict)
+link_pause_handshake (struct core *core, enum gen_verdict verdict)
 {
   const struct gen_record *peer = &core->peer.hello.record;
   bool there = (core->peer.hello.features & WIRE_PAUSED) != 0;
 
-  pause_set_peer (core, there);
+  link_pause_set_peer (core, there);
   if (verdict >= GEN_REFUSE_VOLUME || (!core->pause.here && !there))
     return false;
   if (verdict == GEN_SOURCE && core->record.both && cannot_take_over (peer))
@@ -194,7 +194,7 @@ pause_handshake (struct core *core, enum gen_verdict verdict)
  * the link is not paused.
  */
 enum reason
-pause_reason (const struct core *core)
+link_pause_reason (const struct core *core)
 {
   if (core->phase == LINK_DECIDED)
     return REASON_NONE;

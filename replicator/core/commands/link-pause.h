@@ -25,17 +25,17 @@ struct pause {
 };
 
 void link_pause_ask_backup (struct core *core);
-void pause_resign (struct core *core);
-void on_resign (struct core *core);
-void pause_advance (struct core *core, bool pauses);
-bool on_resigned (struct core *core, uint64_t paused);
+void link_pause_resign (struct core *core);
+void link_pause_on_resign (struct core *core);
+void link_pause_advance (struct core *core, bool pauses);
+bool link_pause_on_resigned (struct core *core, uint64_t paused);
 void link_pause_link_lost (struct core *core);
 
-bool pause_is_safe (const struct core *core);
-void pause_begin (struct core *core);
-void pause_end (struct core *core);
-void pause_set_peer (struct core *core, bool there);
-bool pause_handshake (struct core *core, enum gen_verdict verdict);
-enum reason pause_reason (const struct core *core);
+bool link_pause_is_safe (const struct core *core);
+void link_pause_begin (struct core *core);
+void link_pause_end (struct core *core);
+void link_pause_set_peer (struct core *core, bool there);
+bool link_pause_handshake (struct core *core, enum gen_verdict verdict);
+enum reason link_pause_reason (const struct core *core);
 
 #endif /* DUET_CORE_LINK_PAUSE_H */

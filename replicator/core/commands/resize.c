@@ -98,7 +98,7 @@ static void
 emit_grow (struct core *core, uint64_t size)
 {
   own (core)->begun_ms = core->now_ms;
-  core_emit (core, ACT_GROW)->length = size;
+  action_emit (core, ACT_GROW)->length = size;
 }
 
 /* Aborts the resize, and restores the old length of the data file. */
@@ -210,7 +210,7 @@ grows_alone (const struct core *core)
   const struct gen_record *record = &core->record;
 
   return record->data == DATA_CURRENT && !record->both && !record->outdated &&
-    core->phase != LINK_DECIDED && !etcd_is_ahead (core);
+    core->phase != LINK_DECIDED && !etcd_key_is_ahead (core);
 }
 
 static enum reason
@@ -218,7 +218,7 @@ alone_refusal (const struct core *core)
 {
   if (alone_searching (core))
     return REASON_ALONE_SEARCHING;
-  return core->change.kind != GEN_NONE || etcd_undecided (core) ||
+  return core->change.kind != GEN_NONE || etcd_key_is_undecided (core) ||
       core->stopping
     ? REASON_RESIZE_CHANGE_RUNS
     : REASON_NONE;
@@ -230,7 +230,7 @@ peer_refusal (const struct core *core)
   enum reason why = peering_out_of_sync (core);
 
   if (core->pause.here || core->pause.there)
-    return pause_reason (core);
+    return link_pause_reason (core);
   if (core->phase != LINK_DECIDED)
     return REASON_RESIZE_NO_PEER;
   if (why != REASON_NONE)
@@ -337,7 +337,7 @@ resize_begin (struct core *core, const struct core_command *command)
  * only noted here, because this node may still be undoing a failed resize.
  */
 void
-on_resize (struct core *core, uint64_t to)
+resize_on_request (struct core *core, uint64_t to)
 {
   if (core->peering.relation != REL_SYNC || core_is_primary (core) ||
       core->record.primary == 0 || to <= core->record.size || to > INT64_MAX ||
@@ -356,11 +356,11 @@ primary_has_grown (struct core *core, uint64_t result, uint64_t bytes)
       bytes > core->size || bytes < core->peer.hello.record.size)
     link_error (core, REASON_BAD_SIZE);
   else
-    peer_grown (core, bytes);
+    peering_peer_grown (core, bytes);
 }
 
 void
-on_resized (struct core *core, uint64_t result, uint64_t bytes)
+resize_on_result (struct core *core, uint64_t result, uint64_t bytes)
 {
   struct grow *grow = own (core);
 
@@ -380,7 +380,7 @@ on_resized (struct core *core, uint64_t result, uint64_t bytes)
     return;
   }
   if (result == WIRE_RESIZED_DONE) {
-    peer_grown (core, bytes);
+    peering_peer_grown (core, bytes);
     save (core);
     return;
   }
@@ -424,10 +424,10 @@ resize_handshake (struct core *core, enum gen_verdict verdict)
     begin (core, GROW_TO_MATCH, peer_size);
   if (again) {
     reconnect_refused (core, !may_go_solo (core, verdict));
-    peer_refused (core,
-                  !smaller                        ? REASON_SMALLER_THERE
-                    : grow->failed != REASON_NONE ? grow->failed
-                                                  : REASON_SMALLER_HERE);
+    peering_refused (core,
+                     !smaller                        ? REASON_SMALLER_THERE
+                       : grow->failed != REASON_NONE ? grow->failed
+                                                     : REASON_SMALLER_HERE);
   }
   link_drop_now (core, smaller ? REASON_SMALLER_HERE : REASON_SMALLER_THERE);
   return true;
@@ -479,7 +479,7 @@ grow_failed (struct core *core, int error, uint64_t bytes)
     grow->failed = reason_of (result, true);
     grow->retry_ms = core->now_ms + RETRY_MS;
     if (core->phase == LINK_NONE)
-      peer_refused (core, grow->failed);
+      peering_refused (core, grow->failed);
   }
   grow->view.disk_bytes = result == WIRE_RESIZED_SMALL ? bytes : 0;
   report_result (core, reason_of (result, true));
@@ -487,7 +487,7 @@ grow_failed (struct core *core, int error, uint64_t bytes)
 }
 
 void
-on_grown (struct core *core, const struct core_event *event)
+resize_on_grown (struct core *core, const struct core_event *event)
 {
   struct grow *grow = own (core);
 
@@ -526,13 +526,13 @@ finish (struct core *core)
   if ((grow->cause == GROW_BY_PEER || asked_here (core)) && is_same_link (core))
     send_to_peer (core, WIRE_RESIZED_DONE, core->size);
   if (grow->cause == GROW_TO_MATCH && core->phase == LINK_NONE) {
-    peer_refused (core, REASON_NONE);
+    peering_refused (core, REASON_NONE);
     reconnect_now (core);
   }
   if (core->limit == 0)
     report_result (core, REASON_NONE);
   /* Disconnect the proxies. They reconnect at once and see the new size. */
-  client_end (core, false, ESHUTDOWN);
+  client_requests_end_conns (core, false, ESHUTDOWN);
 }
 
 void

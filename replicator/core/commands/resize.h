@@ -50,14 +50,14 @@ void resize_resume (struct core *core);
 enum reason resize_begin (struct core *core,
                           const struct core_command *command);
 
-void on_resize (struct core *core, uint64_t to);
-void on_resized (struct core *core, uint64_t result, uint64_t bytes);
+void resize_on_request (struct core *core, uint64_t to);
+void resize_on_result (struct core *core, uint64_t result, uint64_t bytes);
 
 bool resize_handshake (struct core *core, enum gen_verdict verdict);
 bool resize_is_long (const struct core *core);
 void resize_link_lost (struct core *core);
 
-void on_grown (struct core *core, const struct core_event *event);
+void resize_on_grown (struct core *core, const struct core_event *event);
 void resize_advance (struct core *core);
 
 void resize_check (const struct core *core);

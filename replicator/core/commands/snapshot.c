@@ -126,8 +126,8 @@ snapshot_holds (const struct core *core)
      snapshot->op == WIRE_SNAPSHOT_MAKE);
 }
 
-/* An operation needs several fdatasyncs, and writes may be queued before it.  So
- * it gets as much time as a disk gets before it counts as hung.
+/* An operation needs several fdatasyncs, and writes may be queued before it.
+ * So it gets as much time as a disk gets before it counts as hung.
  */
 uint64_t
 snapshot_patience_ms (const struct core *core)
@@ -294,13 +294,13 @@ refusal (const struct core *core)
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && !rollback_decides (core))
     return REASON_NOT_SERVING;
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && snapshot->id != 0 &&
-      is_linked (core) && !link_can (core, WIRE_CAN_SNAPSHOT))
+      is_linked (core) && !peering_can (core, WIRE_CAN_SNAPSHOT))
     return REASON_SNAPSHOT_PEER_OLD;
   if (snapshot->op != WIRE_SNAPSHOT_MAKE)
     return REASON_NONE;
   if (core->record.data == DATA_BLANK)
     return REASON_SNAPSHOT_BLANK;
-  if (is_linked (core) && !link_can (core, WIRE_CAN_SNAPSHOT) &&
+  if (is_linked (core) && !peering_can (core, WIRE_CAN_SNAPSHOT) &&
       core->peering.relation != REL_SOURCE)
     return REASON_SNAPSHOT_PEER_OLD;
   if (is_linked (core) && core->record.primary == 0)
@@ -308,7 +308,7 @@ refusal (const struct core *core)
   if (asks_peer (core) && snapshot->for_peer)
     return REASON_NOT_SERVING; /* the nodes have switched over meanwhile */
   if (asks_peer (core) && is_uncommitted (core) &&
-      !link_can (core, WIRE_CAN_GROUP))
+      !peering_can (core, WIRE_CAN_GROUP))
     return REASON_SNAPSHOT_PEER_NO_GROUPS;
   return REASON_NONE;
 }
@@ -368,7 +368,7 @@ static uint64_t
 give_up_at (const struct core *core)
 {
   return core->snapshot.phase == SNAPSHOT_WAITING && !is_linked (core) &&
-      core_record_saved (core) && core_synced (core)
+      record_is_saved (core) && disk_is_synced (core)
     ? core->snapshot.began_ms + core->config.dead_ms + CORE_RETRY_MS / 2
     : core->snapshot.deadline_ms;
 }
@@ -419,7 +419,7 @@ give_up (struct core *core, uint64_t result, enum reason why)
 static void
 carry_out (struct core *core, enum wire_snapshot op)
 {
-  struct core_action *action = core_emit (core, ACT_SNAPSHOT);
+  struct core_action *action = action_emit (core, ACT_SNAPSHOT);
 
   action->slot = SNAPSHOT_FOR_ME;
   action->seq = core->snapshot.id;
@@ -445,7 +445,7 @@ peer_is_first (const struct snapshot *snapshot)
 static bool
 wants_peer (const struct core *core)
 {
-  return is_linked (core) && link_can (core, WIRE_CAN_SNAPSHOT) &&
+  return is_linked (core) && peering_can (core, WIRE_CAN_SNAPSHOT) &&
     !core->disk.failed &&
     (core->snapshot.op != WIRE_SNAPSHOT_MAKE ||
      core->peering.relation == REL_SYNC);
@@ -604,7 +604,7 @@ advance_holding (struct core *core)
 
   if (!may_hold (core))
     snapshot->phase = SNAPSHOT_WAITING;
-  else if (!client_writes (core))
+  else if (!client_requests_any_write (core))
     on_writes_ended (core);
   else if (core->now_ms >= snapshot->deadline_ms)
     finish (core, WIRE_SNAPSHOT_NOT_NOW, REASON_SNAPSHOT_WRITES_HANG);
@@ -698,7 +698,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
     return;
   }
   link_of (core)->busy = true;
-  action = core_emit (core, ACT_SNAPSHOT);
+  action = action_emit (core, ACT_SNAPSHOT);
   action->slot = SNAPSHOT_FOR_PEER;
   action->seq = frame->arg;
   action->version = frame->offset;
@@ -707,12 +707,12 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
 }
 
 void
-on_snapshot (struct core *core, const struct wire_frame *frame)
+snapshot_on_request (struct core *core, const struct wire_frame *frame)
 {
   if (core->disk.failed)
     return;
-  if (!link_can (core, WIRE_CAN_SNAPSHOT) ||
-      frame->offset > (link_can (core, WIRE_CAN_GROUP)
+  if (!peering_can (core, WIRE_CAN_SNAPSHOT) ||
+      frame->offset > (peering_can (core, WIRE_CAN_GROUP)
                          ? WIRE_SNAPSHOT_CANCEL
                          : WIRE_SNAPSHOT_ROLLBACK) ||
       (frame->arg == 0 && frame->offset != WIRE_SNAPSHOT_ROLLBACK)) {
@@ -757,7 +757,7 @@ begin_queued (struct core *core)
  * forwarded.
  */
 void
-on_snapshot_done (struct core *core, const struct wire_frame *frame)
+snapshot_on_result (struct core *core, const struct wire_frame *frame)
 {
   struct snapshot *snapshot = own (core);
   uint64_t result = frame->offset;
@@ -779,12 +779,12 @@ on_snapshot_done (struct core *core, const struct wire_frame *frame)
 }
 
 void
-on_snapshot_made (struct core *core, const struct core_event *event)
+snapshot_on_store_done (struct core *core, const struct core_event *event)
 {
   struct snapshot *snapshot = own (core);
 
   if (event->slot == SNAPSHOT_OVERRULED) {
-    discard_snapshot_done (core, event->seq);
+    overruled_snapshot_done (core, event->seq);
     return;
   }
   if (event->slot == SNAPSHOT_FOR_ME) {
@@ -833,7 +833,7 @@ send_list (struct core *core)
   struct core_action *action;
 
   if (core->snapshot_link.listed || core->phase != LINK_DECIDED ||
-      core->disk.failed || !link_can (core, WIRE_CAN_SNAPSHOT))
+      core->disk.failed || !peering_can (core, WIRE_CAN_SNAPSHOT))
     return;
   link_of (core)->listed = true;
   action = link_send (core, WIRE_SNAPSHOTS);
@@ -842,7 +842,7 @@ send_list (struct core *core)
 }
 
 void
-on_snapshots (struct core *core, const struct core_event *event)
+snapshot_on_store_changed (struct core *core, const struct core_event *event)
 {
   bool is_resized = core->limit != event->bytes;
 
@@ -850,7 +850,7 @@ on_snapshots (struct core *core, const struct core_event *event)
   link_of (core)->listed = false;
   /* Disconnect the proxies. They reconnect at once and see the new size. */
   if (is_resized)
-    client_end (core, false, ESHUTDOWN);
+    client_requests_end_conns (core, false, ESHUTDOWN);
 }
 
 static void
@@ -908,7 +908,7 @@ core_may_send_missed (const struct core *core)
   return core->phase == LINK_DECIDED &&
     (core->peering.relation == REL_SYNC ||
      core->peering.relation == REL_SOURCE) &&
-    link_can (core, WIRE_CAN_SNAPSHOT) && !core->disk.failed &&
+    peering_can (core, WIRE_CAN_SNAPSHOT) && !core->disk.failed &&
     !core->stopping && core->record.data == DATA_CURRENT &&
     !core->record.outdated && !snapshot_runs (core);
 }
@@ -928,7 +928,7 @@ core_must_forget_missed (const struct core *core)
 }
 
 void
-on_snapshot_missed (struct core *core, const struct core_event *event)
+snapshot_on_missed (struct core *core, const struct core_event *event)
 {
   if (core_may_send_missed (core))
     repeat_at_peer (core, (enum wire_snapshot) event->version, event->seq);
@@ -953,7 +953,7 @@ snapshot_check (const struct core *core)
 
   if (snapshot->phase == SNAPSHOT_RUNNING && snapshot->local_busy &&
       snapshot->op == WIRE_SNAPSHOT_MAKE)
-    assert (!client_writes (core));
+    assert (!client_requests_any_write (core));
   if (snapshot->local_busy)
     assert (snapshot->phase == SNAPSHOT_RUNNING);
   if (snapshot->peer_busy)

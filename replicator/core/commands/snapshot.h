@@ -78,16 +78,17 @@ void snapshot_set_size (struct core *core, uint64_t size);
  */
 bool snapshot_for_admin (struct core *core, const struct core_command *command);
 
-void on_snapshot (struct core *core, const struct wire_frame *frame);
+void snapshot_on_request (struct core *core, const struct wire_frame *frame);
 
-void on_snapshot_done (struct core *core, const struct wire_frame *frame);
-void on_snapshot_made (struct core *core, const struct core_event *event);
+void snapshot_on_result (struct core *core, const struct wire_frame *frame);
+void snapshot_on_store_done (struct core *core, const struct core_event *event);
 void snapshot_link_lost (struct core *core);
-void on_snapshots (struct core *core, const struct core_event *event);
+void snapshot_on_store_changed (struct core *core,
+                                const struct core_event *event);
 void snapshot_advance (struct core *core);
 uint64_t snapshot_deadline (const struct core *core);
 
-void on_snapshot_missed (struct core *core, const struct core_event *event);
+void snapshot_on_missed (struct core *core, const struct core_event *event);
 void snapshot_repeat_rollback (struct core *core);
 
 void snapshot_check (const struct core *core);

@@ -41,7 +41,7 @@ core_state_name (enum core_state state)
 static enum reason
 solo_reason (const struct core *core)
 {
-  if (core->change.kind != GEN_NONE || !core_record_saved (core))
+  if (core->change.kind != GEN_NONE || !record_is_saved (core))
     return REASON_GENERATION_SAVING;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE)
     return REASON_SOLO_RESYNC;
@@ -60,7 +60,7 @@ solo_reason (const struct core *core)
 
 /* Why this copy may be outdated. */
 enum reason
-core_outdated_reason (const struct core *core)
+status_view_outdated_reason (const struct core *core)
 {
   return core->peer.replaced ? REASON_REPLACED : REASON_UNFLUSHED_LOST;
 }
@@ -77,7 +77,7 @@ unlinked_reason (const struct core *core)
   if (core->phase == LINK_DECIDED)
     return REASON_JOINING_HERE;
   if (core->record.possibly_outdated)
-    return core_outdated_reason (core);
+    return status_view_outdated_reason (core);
   if (core->config.alone)
     return REASON_ALONE_HAD_PEER;
   if (core->peer.lost != REASON_NONE)
@@ -152,16 +152,16 @@ state_without_etcd (const struct core *core, enum reason *reason)
   }
   if (core->record.outdated && core->record.data == DATA_CURRENT) {
     *reason = core->peer.refused != REASON_NONE ? core->peer.refused
-      : pause_reason (core) != REASON_NONE      ? pause_reason (core)
+      : link_pause_reason (core) != REASON_NONE ? link_pause_reason (core)
       : core->counters.behind                   ? REASON_RESTORED_HERE
       : core->pause.resigning != RESIGN_NONE    ? REASON_RESIGNING
-      : discard_is_overruled (core)             ? REASON_OVERRULED
+      : overruled_is_pending (core)             ? REASON_OVERRULED
                                                 : REASON_DISCARDED_WAITS;
     return STATE_SYNCING;
   }
   if (core->record.data == DATA_SYNCING) {
     *reason = core->peer.refused != REASON_NONE ? core->peer.refused
-      : pause_reason (core) != REASON_NONE      ? pause_reason (core)
+      : link_pause_reason (core) != REASON_NONE ? link_pause_reason (core)
       : core->counters.behind                   ? REASON_RESTORED_HERE
       : core->phase == LINK_DECIDED             ? REASON_RESYNC_TARGET
                                                 : REASON_RESYNC_WAITS;
@@ -173,7 +173,7 @@ state_without_etcd (const struct core *core, enum reason *reason)
     return STATE_SYNCING;
   }
   if (core->record.data == DATA_CURRENT && !core->record.both &&
-      (alone_searching (core) || etcd_is_ahead (core))) {
+      (alone_searching (core) || etcd_key_is_ahead (core))) {
     *reason = REASON_ALONE_SEARCHING;
     return STATE_WAITING;
   }
@@ -194,7 +194,7 @@ state_without_etcd (const struct core *core, enum reason *reason)
 }
 
 enum core_state
-core_state_of (const struct core *core, enum reason *reason)
+status_view_state (const struct core *core, enum reason *reason)
 {
   enum core_state state = state_without_etcd (core, reason);
   enum reason etcd = core->peer.refused == REASON_NONE ? etcd_reason (core)
@@ -257,7 +257,7 @@ core_view (const struct core *core, struct core_view *view)
     .link_reason = core->peer.lost,
     .paused = core->pause.here,
     .peer_paused = core->pause.there,
-    .gen_durable = core->change.kind == GEN_NONE && core_record_saved (core),
+    .gen_durable = core->change.kind == GEN_NONE && record_is_saved (core),
     .resyncing = core->phase == LINK_DECIDED && core->resync.phase != SYNC_OFF,
     .peer_state = peer_state_of (core),
     .peer_serving = peer_serves (core),
@@ -271,7 +271,8 @@ core_view (const struct core *core, struct core_view *view)
     .requests = core->requests.used,
     .conns = core->conns.used,
     .rtt_ms = core->heartbeat.rtt_ms,
-    .queue_ms = writes_wait_for_ack (core) ? frames_oldest_ms (core) : 0,
+    .queue_ms = resync_writes_wait_for_ack (core) ? data_send_oldest_ms (core)
+                                                  : 0,
     .verify = core->verify.view,
     .resize = core->grow.view,
     .arbiter_reached = core->etcd_key.reached,
@@ -280,7 +281,7 @@ core_view (const struct core *core, struct core_view *view)
     .grace_left_ms = lease_wait_ms (core),
     .disk_late_ms = disk_late_ms (core),
     .unflushed_bytes = core->flush.wrote - core->flush.durable,
-    .cloned = session_is_cloned (core),
+    .cloned = client_sessions_is_cloned (core),
     .held_ms = core->snapshot.held_ms,
     .rollback = core->rollback,
   };
@@ -290,7 +291,7 @@ core_view (const struct core *core, struct core_view *view)
   view->diverged = is_diverged (core);
   if (view->diverged)
     view->fork = gen_fork (&core->record, &core->peer.hello.record);
-  view->state = core_state_of (core, &view->reason);
+  view->state = status_view_state (core, &view->reason);
   if (view->serving && core->rollback != 0)
     view->reason = rollback_reason (core);
   late_reason (core, view->state, &view->reason);
@@ -311,24 +312,24 @@ core_view (const struct core *core, struct core_view *view)
  * values.
  */
 void
-view_advance (struct core *core)
+status_view_advance (struct core *core)
 {
   const struct reported *last = &core->reported;
   struct reported now = *last;
 
   if (!core->stopping) {
-    now.state = core_state_of (core, &now.reason);
+    now.state = status_view_state (core, &now.reason);
     late_reason (core, now.state, &now.reason);
   }
   now.linked = core->phase == LINK_DECIDED;
   now.resyncing = now.linked && core->resync.phase != SYNC_OFF;
   now.size = core_size (core);
-  if (core->change.kind == GEN_NONE && core_record_saved (core)) {
+  if (core->change.kind == GEN_NONE && record_is_saved (core)) {
     now.gen = gen_current (&core->record);
     now.holder = core->holder.binding;
   }
   if (now.state != last->state || now.reason != last->reason)
-    core_emit (core, ACT_STATE)->reason = now.reason;
+    action_emit (core, ACT_STATE)->reason = now.reason;
   else if (now.linked == last->linked && now.resyncing == last->resyncing &&
            gen_id_equal (now.gen, last->gen) && now.size == last->size &&
            now.holder == last->holder)

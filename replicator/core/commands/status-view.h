@@ -21,9 +21,10 @@ struct reported {
   uint64_t changes; /* how often the fields above have changed */
 };
 
-enum reason core_outdated_reason (const struct core *core);
-enum core_state core_state_of (const struct core *core, enum reason *reason);
+enum reason status_view_outdated_reason (const struct core *core);
+enum core_state status_view_state (const struct core *core,
+                                   enum reason *reason);
 
-void view_advance (struct core *core);
+void status_view_advance (struct core *core);
 
 #endif /* DUET_CORE_STATUS_VIEW_H */

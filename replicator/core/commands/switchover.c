@@ -5,7 +5,7 @@
  *
  * The backup requests the role.  The primary finishes its running requests,
  * ends its clients' connections, and grants the request.  Then the backup
- * creates a generation, which the former primary adopts (handshake.c).
+ * creates a generation, which the former primary adopts (adoption.c).
  */
 #include <errno.h>
 
@@ -49,7 +49,7 @@ why_denied (const struct core *core)
     return WIRE_DENY_SNAPSHOT;
   if (core_is_primary (core) && core->resync.phase == SYNC_OFF &&
       core->peering.peer_joined && core->peering.switching == SWITCH_NONE &&
-      client_any_plain (core))
+      conns_any_plain (core))
     return WIRE_DENY_PLAIN;
   return WIRE_DENY_BUSY;
 }
@@ -58,11 +58,11 @@ why_denied (const struct core *core)
  * is denied only until a snapshot command has ended.
  */
 bool
-on_switch_request (struct core *core, uint64_t how)
+switchover_on_request (struct core *core, uint64_t how)
 {
   bool mine = core_is_primary (core);
   bool possible = core->peering.relation == REL_SYNC &&
-    core->change.kind == GEN_NONE && core_record_saved (core) &&
+    core->change.kind == GEN_NONE && record_is_saved (core) &&
     !core->disk.failed && !core->stopping &&
     (mine || core->record.primary == 0);
 
@@ -79,7 +79,7 @@ on_switch_request (struct core *core, uint64_t how)
       (mine &&
        (core->resync.phase != SYNC_OFF || !core->peering.peer_joined ||
         resize_runs (core) ||
-        (client_any_plain (core) && !(how & WIRE_SWITCH_END_PLAIN))))) {
+        (conns_any_plain (core) && !(how & WIRE_SWITCH_END_PLAIN))))) {
     uint64_t why = why_denied (core);
 
     link_send (core, WIRE_SWITCH_DENY)->frame.arg = why;
@@ -94,18 +94,20 @@ on_switch_request (struct core *core, uint64_t how)
 void
 switchover_advance (struct core *core)
 {
-  if (core->peering.switching == SWITCH_GRANTING && !client_running (core) &&
-      !verify_runs (core) && flush_covers_all (core)) {
+  if (core->peering.switching == SWITCH_GRANTING &&
+      !client_requests_any_running (core) && !verify_runs (core) &&
+      flush_covers_all (core)) {
     assert (core->unacked.count == 0); /* so both copies are equal */
-    client_end (core, true, ESHUTDOWN);
+    client_requests_end_conns (core, true, ESHUTDOWN);
     peering_switch (core, SWITCH_GRANTED, core->peering.switch_deadline_ms);
-    etcd_switch_granted (core);
-    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = counter_granted (core);
+    etcd_key_switch_granted (core);
+    link_send (core, WIRE_SWITCH_GRANT)->frame.arg = write_counter_granted (
+      core);
   }
 }
 
 void
-on_switch_grant (struct core *core, uint64_t counted)
+switchover_on_grant (struct core *core, uint64_t counted)
 {
   if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
       core->peering.switching == SWITCH_GRANTING ||
@@ -125,9 +127,9 @@ on_switch_grant (struct core *core, uint64_t counted)
     link_drop_now (core, REASON_SMALLER_THERE);
     return;
   }
-  change_bind_link (core);
+  generation_change_bind_link (core);
   peering_await_adoption (core);
-  counter_grant_received (core, counted != 0);
+  write_counter_grant_received (core, counted != 0);
   heartbeat_await_answer (core);
   peering_switch (core, SWITCH_NONE, 0);
   lease_resigned (core);
@@ -135,12 +137,12 @@ on_switch_grant (struct core *core, uint64_t counted)
     peering_switch_granted (core, true);
     return;
   }
-  change_begin (core, GEN_SWITCH, core->switchover.client,
-                core->switchover.session);
+  new_generation_begin (core, GEN_SWITCH, core->switchover.client,
+                        core->switchover.session);
 }
 
 void
-on_switch_deny (struct core *core)
+switchover_on_deny (struct core *core)
 {
   /* End the switchover only if this node's request is still open.  If both
    * nodes asked at once, this node may be granting the peer's request by now,
@@ -175,7 +177,7 @@ switchover_deadline (const struct core *core)
  * backup requests the primary role as if the command had been given here.
  */
 void
-on_switch_offer (struct core *core, uint64_t how)
+switchover_on_offer (struct core *core, uint64_t how)
 {
   static const struct conn operator_conn;
 
@@ -186,7 +188,7 @@ on_switch_offer (struct core *core, uint64_t how)
   }
   if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
       core->peering.switching != SWITCH_NONE ||
-      core->pause.resigning != RESIGN_NONE || !etcd_allows_switch (core))
+      core->pause.resigning != RESIGN_NONE || !etcd_key_allows_switch (core))
     link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
   else
     switchover_request (core, &operator_conn, how);

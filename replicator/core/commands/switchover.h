@@ -17,12 +17,12 @@ struct switchover {
 
 void switchover_request (struct core *core, const struct conn *conn,
                          uint64_t how);
-bool on_switch_request (struct core *core, uint64_t how);
+bool switchover_on_request (struct core *core, uint64_t how);
 void switchover_advance (struct core *core);
-void on_switch_grant (struct core *core, uint64_t counted);
-void on_switch_deny (struct core *core);
+void switchover_on_grant (struct core *core, uint64_t counted);
+void switchover_on_deny (struct core *core);
 void switchover_tick (struct core *core);
 uint64_t switchover_deadline (const struct core *core);
-void on_switch_offer (struct core *core, uint64_t how);
+void switchover_on_offer (struct core *core, uint64_t how);
 
 #endif /* DUET_CORE_SWITCHOVER_H */

@@ -31,7 +31,7 @@ own (struct core *core)
  * regions.
  */
 void
-clear_switched (struct core *core)
+active_regions_switched (struct core *core)
 {
   bitmaps_forget (core->bitmaps);
   if (!core->target.map_sent)
@@ -39,7 +39,7 @@ clear_switched (struct core *core)
 }
 
 void
-clear_lost (struct core *core)
+active_regions_link_lost (struct core *core)
 {
   own (core)->demoted_ms = 0;
 }
@@ -54,7 +54,7 @@ clear_after_demotion (struct core *core)
   struct clearing *clearing = own (core);
 
   if (clearing->demoted_ms == 0 ||
-      counter_covered_ms (core) < clearing->demoted_ms)
+      write_counter_covered_ms (core) < clearing->demoted_ms)
     return;
   while (!core_is_primary (core) &&
          bitmaps_clear_idle (core->bitmaps, clearing->demoted_ms,
@@ -64,7 +64,7 @@ clear_after_demotion (struct core *core)
 }
 
 void
-clear_tick (struct core *core)
+active_regions_tick (struct core *core)
 {
   struct core_action *action;
   uint64_t idle_before;
@@ -73,15 +73,15 @@ clear_tick (struct core *core)
   if (core->now_ms < core->clearing.next_ms)
     return;
   own (core)->next_ms = core->now_ms + TICK_MS;
-  counter_tick (core);
+  write_counter_tick (core);
   clear_after_demotion (core);
   if (core->peering.relation != REL_SYNC || !core_is_primary (core) ||
       core->resync.phase != SYNC_OFF || !core_may_serve (core) ||
       core->now_ms < CORE_REGION_IDLE_MS)
     return;
   idle_before = flush_clear_before (core, core->now_ms - CORE_REGION_IDLE_MS);
-  if (counter_covered_ms (core) < idle_before)
-    idle_before = counter_covered_ms (core);
+  if (write_counter_covered_ms (core) < idle_before)
+    idle_before = write_counter_covered_ms (core);
   count = bitmaps_clear_idle (core->bitmaps, idle_before, own (core)->regions,
                               WIRE_REGIONS_MAX);
   if (count == 0)
@@ -91,7 +91,7 @@ clear_tick (struct core *core)
 }
 
 uint64_t
-clear_deadline (const struct core *core)
+active_regions_deadline (const struct core *core)
 {
   uint64_t next_ms = core->clearing.next_ms;
 
@@ -101,8 +101,8 @@ clear_deadline (const struct core *core)
 }
 
 void
-on_clear (struct core *core, const struct wire_frame *frame,
-          const uint8_t *payload)
+active_regions_on_clear (struct core *core, const struct wire_frame *frame,
+                         const uint8_t *payload)
 {
   uint32_t i, j;
 

@@ -16,11 +16,11 @@ struct clearing {
   uint64_t regions[WIRE_REGIONS_MAX]; /* payload of WIRE_CLEAR */
 };
 
-void clear_switched (struct core *core);
-void clear_lost (struct core *core);
-void clear_tick (struct core *core);
-uint64_t clear_deadline (const struct core *core);
-void on_clear (struct core *core, const struct wire_frame *frame,
-               const uint8_t *payload);
+void active_regions_switched (struct core *core);
+void active_regions_link_lost (struct core *core);
+void active_regions_tick (struct core *core);
+uint64_t active_regions_deadline (const struct core *core);
+void active_regions_on_clear (struct core *core, const struct wire_frame *frame,
+                              const uint8_t *payload);
 
 #endif /* DUET_CORE_ACTIVE_REGIONS_H */

@@ -26,7 +26,7 @@ adoption_send (struct core *core, enum gen_kind kind)
   holder_replicate (core);
   link_fill_hello (core);
   link_send (core, WIRE_ADOPT)->frame.arg = kind;
-  counter_adopt_sent (core);
+  write_counter_adopt_sent (core);
   peering_await_adoption (core);
   heartbeat_await_answer (core);
 }
@@ -50,7 +50,7 @@ may_adopt (const struct core *core, uint64_t kind)
 }
 
 void
-on_adopt (struct core *core, const struct core_event *event)
+adoption_on_adopt (struct core *core, const struct core_event *event)
 {
   uint64_t kind = event->frame->arg;
 
@@ -68,13 +68,13 @@ on_adopt (struct core *core, const struct core_event *event)
     return;
   }
   record_adopt (core, &event->hello->record);
-  change_await (core, (enum gen_kind) kind, true);
-  change_bind_link (core);
-  target_follow (core, gen_current (&core->record));
+  generation_change_await (core, (enum gen_kind) kind, true);
+  generation_change_bind_link (core);
+  data_receive_follow (core, gen_current (&core->record));
 }
 
 void
-on_adopted (struct core *core)
+adoption_on_adopted (struct core *core)
 {
   if (core->phase != LINK_DECIDED || core->peering.peer_joined ||
       !core->record.both ||
@@ -84,7 +84,7 @@ on_adopted (struct core *core)
     return;
   }
   peering_joined (core);
-  counter_adopted (core);
+  write_counter_adopted (core);
 }
 
 /* Called when a new generation is durable on this node.  If both copies are up
@@ -104,10 +104,10 @@ announce_generation (struct core *core, enum gen_kind kind)
     peering_joined (core);
     peering_switch (core, SWITCH_NONE, 0);
     if (kind == GEN_SWITCH)
-      clear_switched (core);
-    target_ended (core);
-    etcd_forget_key (core);
-    counter_joined (core);
+      active_regions_switched (core);
+    data_receive_ended (core);
+    etcd_key_forget (core);
+    write_counter_joined (core);
     link_send (core, WIRE_ADOPTED);
     return;
   }
@@ -119,7 +119,7 @@ announce_generation (struct core *core, enum gen_kind kind)
     return;
   }
   if (kind == GEN_JOIN)
-    source_joined (core);
+    resync_source_joined (core);
   peering_switch (core, SWITCH_NONE, 0);
   adoption_send (core, kind);
 }
@@ -130,12 +130,12 @@ announce_generation (struct core *core, enum gen_kind kind)
 bool
 adoption_advance (struct core *core)
 {
-  enum gen_kind kind = change_finish (core);
+  enum gen_kind kind = generation_change_finish (core);
 
   if (kind == GEN_NONE)
     return false;
   if (kind == GEN_SOLO || kind == GEN_TAKEOVER || kind == GEN_FORCE)
-    client_solo (core);
+    client_requests_solo (core);
   announce_generation (core, kind);
   return true;
 }

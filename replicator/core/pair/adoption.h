@@ -8,8 +8,8 @@
 #include "core.h"
 
 void adoption_send (struct core *core, enum gen_kind kind);
-void on_adopt (struct core *core, const struct core_event *event);
-void on_adopted (struct core *core);
+void adoption_on_adopt (struct core *core, const struct core_event *event);
+void adoption_on_adopted (struct core *core);
 bool adoption_advance (struct core *core);
 
 #endif /* DUET_CORE_ADOPTION_H */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * data-ack.c: handles the peer's acknowledgements of data frames.  They complete
- * clients' writes and the chunks of a resync, and clear dirty bits.
+ * data-ack.c: handles the peer's acknowledgements of data frames.  They
+ * complete clients' writes and the chunks of a resync, and clear dirty bits.
  */
 #include "core/clients/client-requests.h"
 #include "core/internal.h"
@@ -21,11 +21,11 @@
  * WIRE_ACK.
  */
 void
-on_received (struct core *core, uint64_t seq)
+data_ack_on_received (struct core *core, uint64_t seq)
 {
   struct sent sent;
 
-  if (!core_is_source (core) || !core_uses_flush (core) ||
+  if (!role_is_source (core) || !core_uses_flush (core) ||
       seq > core->stream.tx_seq) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_RECEIVED);
     return;
@@ -33,31 +33,31 @@ on_received (struct core *core, uint64_t seq)
   heartbeat_progress (core);
   while (data_send_next_received (core, seq, &sent))
     if (sent.chunk == NO_SLOT)
-      client_acked (core, sent.request, sent.seq);
+      client_requests_acked (core, sent.request, sent.seq);
   data_send_remove_received (core);
 }
 
 void
-on_ack (struct core *core, uint64_t seq)
+data_ack_on_durable (struct core *core, uint64_t seq)
 {
   struct sent sent;
   bool seen;
 
-  if (!core_is_source (core) || seq > core->stream.tx_seq ||
+  if (!role_is_source (core) || seq > core->stream.tx_seq ||
       seq < core->stream.acked_seq) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_ACK);
     return;
   }
   while (data_send_next_acked (core, seq, &sent, &seen)) {
-    speed_flow_acked (core, sent.cost);
-    writes_clear_acked (core, &sent);
+    resync_speed_flow_acked (core, sent.cost);
+    resync_writes_clear_acked (core, &sent);
     if (sent.chunk != NO_SLOT) {
       if (chunk_acked (core, sent.chunk))
-        speed_chunk_acked (core, &core->chunks[sent.chunk]);
+        resync_speed_chunk_acked (core, &core->chunks[sent.chunk]);
     }
     else if (!seen) {
-      resync_client_acked (core, sent.cost);
-      client_acked (core, sent.request, sent.seq);
+      resync_progress_client_acked (core, sent.cost);
+      client_requests_acked (core, sent.request, sent.seq);
     }
   }
   heartbeat_progress (core);

@@ -7,7 +7,7 @@
 
 #include "core.h"
 
-void on_received (struct core *core, uint64_t seq);
-void on_ack (struct core *core, uint64_t seq);
+void data_ack_on_received (struct core *core, uint64_t seq);
+void data_ack_on_durable (struct core *core, uint64_t seq);
 
 #endif /* DUET_CORE_DATA_ACK_H */

@@ -28,10 +28,10 @@ own (struct core *core)
 }
 
 /* Resets the sequence numbers for a new link.  If a frame from the previous
- * link completes later, on_applied ignores it.
+ * link completes later, data_receive_on_applied ignores it.
  */
 void
-target_link_up (struct core *core)
+data_receive_link_up (struct core *core)
 {
   struct target *target = own (core);
 
@@ -47,7 +47,7 @@ data_receive_link_lost (struct core *core)
 
 /* Frames of this generation are accepted from now on. */
 void
-target_follow (struct core *core, struct gen_id gen)
+data_receive_follow (struct core *core, struct gen_id gen)
 {
   own (core)->gen = gen;
 }
@@ -74,7 +74,7 @@ send_region_map (struct core *core)
     action->frame.offset = page;
     action->frame.arg = pages;
     action->frame.payload_length = BITMAPS_PAGE_BYTES;
-    if (page == 0 && link_can (core, WIRE_CAN_COUNT)) {
+    if (page == 0 && peering_can (core, WIRE_CAN_COUNT)) {
       action->frame.seq = core->counters.durable;
       action->frame.length = core->counters.count.peer;
     }
@@ -82,7 +82,7 @@ send_region_map (struct core *core)
 }
 
 void
-target_send_map (struct core *core)
+data_receive_send_map (struct core *core)
 {
   own (core)->map_sent = true;
   send_region_map (core);
@@ -90,7 +90,7 @@ target_send_map (struct core *core)
 
 /* Sends the region map later, when the store is synced. */
 void
-target_defer_map (struct core *core)
+data_receive_defer_map (struct core *core)
 {
   own (core)->map_due = true;
 }
@@ -99,7 +99,7 @@ target_defer_map (struct core *core)
  * sent, so that the next switchover does not assume that the peer has it.
  */
 void
-target_ended (struct core *core)
+data_receive_ended (struct core *core)
 {
   own (core)->map_sent = false;
 }
@@ -110,14 +110,14 @@ target_ended (struct core *core)
 void
 data_receive_demote (struct core *core)
 {
-  client_end (core, true, ESHUTDOWN);
+  client_requests_end_conns (core, true, ESHUTDOWN);
   bitmaps_compare_all (core->bitmaps);
   record_overwrite (core);
-  counter_set_behind (core);
+  write_counter_set_behind (core);
 }
 
 void
-on_data (struct core *core, const struct wire_frame *frame)
+data_receive_on_frame (struct core *core, const struct wire_frame *frame)
 {
   struct target *target = own (core);
   uint32_t at;
@@ -147,18 +147,18 @@ on_data (struct core *core, const struct wire_frame *frame)
 }
 
 void
-on_applied (struct core *core, const struct core_event *event)
+data_receive_on_applied (struct core *core, const struct core_event *event)
 {
   struct target *target = own (core);
 
   if (event->error != 0) {
-    core_fail (core, event->error, REASON_DATA_ERROR);
+    disk_failure_begin (core, event->error, REASON_DATA_ERROR);
     return;
   }
   if (event->link != core->link || core->phase != LINK_DECIDED)
     return;
   assert (event->seq <= target->issued_seq);
-  counter_wrote (core);
+  write_counter_wrote (core);
   while (event->seq > target->applied_seq) {
     target->applied_seq++;
     if (target->frames[target->applied_seq % CORE_SENT_MAX].durable)
@@ -180,8 +180,8 @@ advance_target_state (struct core *core)
       return;
     record_overwrite (core);
   }
-  if (!core->target.map_sent && core_record_saved (core) && core_synced (core))
-    target_send_map (core);
+  if (!core->target.map_sent && record_is_saved (core) && disk_is_synced (core))
+    data_receive_send_map (core);
 }
 
 /* Reports to the source which frames are durable, and which are only written.
@@ -191,7 +191,7 @@ reply (struct core *core)
 {
   struct target *target = own (core);
 
-  if (!core_record_saved (core))
+  if (!record_is_saved (core))
     return;
   if (target->durable_seq > target->ack_seq) {
     target->ack_seq = target->durable_seq;
@@ -214,7 +214,7 @@ apply_frames (struct core *core)
   struct target *target = own (core);
   struct core_action *action;
 
-  while (target->issued_seq < target->rx_seq && core_has_room (core)) {
+  while (target->issued_seq < target->rx_seq && action_has_room (core)) {
     uint32_t at = (uint32_t) ((target->issued_seq + 1) % CORE_SENT_MAX);
 
     if (!bitmaps_set_regions (core->bitmaps, target->frames[at].offset,
@@ -222,20 +222,20 @@ apply_frames (struct core *core)
       break;
     if (target->issued_seq == target->applied_seq)
       target->since_ms = core->now_ms;
-    action = core_emit (core, ACT_APPLY);
+    action = action_emit (core, ACT_APPLY);
     action->seq = ++target->issued_seq;
     action->durable = target->frames[at].durable;
   }
 }
 
 void
-target_advance (struct core *core)
+data_receive_advance (struct core *core)
 {
   if (core->phase != LINK_DECIDED || core->disk.failed)
     return;
   if (core->peering.relation == REL_TARGET)
     advance_target_state (core);
-  if (core->target.map_due && core_synced (core)) {
+  if (core->target.map_due && disk_is_synced (core)) {
     own (core)->map_due = false;
     send_region_map (core);
   }

@@ -28,15 +28,16 @@ struct target {
   } frames[CORE_SENT_MAX];
 };
 
-void target_link_up (struct core *core);
+void data_receive_link_up (struct core *core);
 void data_receive_link_lost (struct core *core);
-void target_follow (struct core *core, struct gen_id gen);
-void target_send_map (struct core *core);
-void target_defer_map (struct core *core);
-void target_ended (struct core *core);
+void data_receive_follow (struct core *core, struct gen_id gen);
+void data_receive_send_map (struct core *core);
+void data_receive_defer_map (struct core *core);
+void data_receive_ended (struct core *core);
 void data_receive_demote (struct core *core);
-void on_data (struct core *core, const struct wire_frame *frame);
-void on_applied (struct core *core, const struct core_event *event);
-void target_advance (struct core *core);
+void data_receive_on_frame (struct core *core, const struct wire_frame *frame);
+void data_receive_on_applied (struct core *core,
+                              const struct core_event *event);
+void data_receive_advance (struct core *core);
 
 #endif /* DUET_CORE_DATA_RECEIVE_H */

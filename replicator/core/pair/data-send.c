@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * data-send.c: data frames to the peer, for clients' writes and for a resync.
- * Only this file changes core->stream and core->unacked.  data-ack.c handles the
- * acknowledgements.
+ * Only this file changes core->stream and core->unacked.  data-ack.c handles
+ * the acknowledgements.
  *
  * A dirty bit is cleared only by an acknowledgement (invariant I6 in
- * docs/architecture.md).  When the link is lost, frames_lost sets the bits of
- * all frames that were not acknowledged.
+ * docs/architecture.md).  When the link is lost, data_send_link_lost sets the
+ * bits of all frames that were not acknowledged.
  */
 #include "core/clients/flush.h"
 #include "core/internal.h"
@@ -52,7 +52,7 @@ core_may_batch (const struct core *core, uint32_t queued)
 
 /* Returns the age of the oldest frame in flight, or 0 if there is none. */
 uint64_t
-frames_oldest_ms (const struct core *core)
+data_send_oldest_ms (const struct core *core)
 {
   return core->unacked.count > 0
     ? core->now_ms - core->unacked.frames[core->unacked.head].sent_ms
@@ -60,8 +60,8 @@ frames_oldest_ms (const struct core *core)
 }
 
 uint64_t
-frames_send (struct core *core, const struct wire_frame *frame, uint32_t slot,
-             bool resync)
+data_send_frame (struct core *core, const struct wire_frame *frame,
+                 uint32_t slot, bool resync)
 {
   struct core_action *action = link_send (core, (enum wire_type) frame->type);
   struct sent *sent;
@@ -69,7 +69,7 @@ frames_send (struct core *core, const struct wire_frame *frame, uint32_t slot,
   assert (core->unacked.count < CORE_SENT_MAX);
   if (core->unacked.count == 0) {
     heartbeat_progress (core);
-    speed_flow_begin (core);
+    resync_speed_flow_begin (core);
   }
   flush_sends (core);
   action->slot = slot;
@@ -95,13 +95,13 @@ frames_send (struct core *core, const struct wire_frame *frame, uint32_t slot,
   if (resync)
     own (core)->chunk_bytes += sent->cost;
   else
-    speed_client_sent (core);
+    resync_speed_client_sent (core);
   return core->stream.tx_seq;
 }
 
 /* Send a write, in frames of at most WIRE_PAYLOAD_MAX bytes. */
 uint64_t
-frames_send_request (struct core *core, uint32_t slot)
+data_send_request (struct core *core, uint32_t slot)
 {
   const struct request *r = &core->requests.list[slot];
   struct wire_frame frame = { .type = WIRE_ZERO };
@@ -112,7 +112,7 @@ frames_send_request (struct core *core, uint32_t slot)
     frame.flags = r->punch ? WIRE_PUNCH : 0;
     frame.offset = r->offset;
     frame.length = (uint32_t) r->length;
-    return frames_send (core, &frame, slot, false);
+    return data_send_frame (core, &frame, slot, false);
   }
   frame.type = WIRE_WRITE;
   for (done = 0; done < r->length; done += frame.length) {
@@ -120,7 +120,7 @@ frames_send_request (struct core *core, uint32_t slot)
 
     frame.offset = r->offset + done;
     frame.length = left < WIRE_PAYLOAD_MAX ? (uint32_t) left : WIRE_PAYLOAD_MAX;
-    seq = frames_send (core, &frame, slot, false);
+    seq = data_send_frame (core, &frame, slot, false);
   }
   return seq;
 }
@@ -136,7 +136,7 @@ data_send_note_deferred (struct core *core)
  * frames, because the peer may not have received them.
  */
 void
-frames_lost (struct core *core)
+data_send_link_lost (struct core *core)
 {
   struct unacked *unacked = own (core);
   uint32_t i;
@@ -156,7 +156,7 @@ pop_sent (struct core *core)
 {
   const struct sent *sent = &core->unacked.frames[core->unacked.head];
 
-  counter_acked (core, sent->seq, sent->offset, sent->length);
+  write_counter_acked (core, sent->seq, sent->offset, sent->length);
   own (core)->bytes -= sent->cost;
   if (sent->chunk != NO_SLOT)
     own (core)->chunk_bytes -= sent->cost;

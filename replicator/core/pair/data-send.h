@@ -40,16 +40,16 @@ struct stream {
 };
 
 void data_send_link_up (struct core *core);
-uint64_t frames_oldest_ms (const struct core *core);
+uint64_t data_send_oldest_ms (const struct core *core);
 /* Sends FRAME, and returns its sequence number.  SLOT is a chunk if RESYNC is
  * true, and otherwise a request.
  */
-uint64_t frames_send (struct core *core, const struct wire_frame *frame,
-                      uint32_t slot, bool resync);
+uint64_t data_send_frame (struct core *core, const struct wire_frame *frame,
+                          uint32_t slot, bool resync);
 /* Sends the request in SLOT.  Returns the sequence number of its last frame. */
-uint64_t frames_send_request (struct core *core, uint32_t slot);
+uint64_t data_send_request (struct core *core, uint32_t slot);
 void data_send_note_deferred (struct core *core);
-void frames_lost (struct core *core);
+void data_send_link_lost (struct core *core);
 bool data_send_next_received (struct core *core, uint64_t seq,
                               struct sent *sent);
 void data_send_remove_received (struct core *core);

@@ -32,7 +32,7 @@
 /* Marks this copy as failed.  It serves no client until it has been resynced.
  */
 void
-core_fail (struct core *core, int error, enum reason reason)
+disk_failure_begin (struct core *core, int error, enum reason reason)
 {
   if (!disk_set_failed (core, error, reason))
     return;
@@ -42,13 +42,13 @@ core_fail (struct core *core, int error, enum reason reason)
   if (core->peering.switching == SWITCH_GRANTING)
     peering_switch (core, SWITCH_NONE, 0);
   record_fail (core);
-  change_abort (core);
+  generation_change_abort (core);
   /* If the peer is up to date, proxies get ESHUTDOWN, which makes them fail
    * over to it.  All other clients get the disk's error.
    */
   if (core->record.both)
-    client_end (core, false, ESHUTDOWN);
-  client_end (core, true, error);
+    client_requests_end_conns (core, false, ESHUTDOWN);
+  client_requests_end_conns (core, true, error);
   disk_prepare_notice (core, reason);
 }
 
@@ -68,11 +68,11 @@ disk_failure_advance_full (struct core *core)
 
   if (leaving != 0 && disk_may_fail_over (core) &&
       core->unacked.seen == core->unacked.count)
-    core_fail (core, leaving, REASON_DATA_ERROR);
+    disk_failure_begin (core, leaving, REASON_DATA_ERROR);
   if (core->disk.metadata_full == 0)
     return;
   if (peer_waits (core))
-    core_fail (core, core->disk.metadata_full, REASON_DATA_ERROR);
+    disk_failure_begin (core, core->disk.metadata_full, REASON_DATA_ERROR);
   /* The peer must not wait for a report or a hello that needs the metadata. */
   if (core->disk.notice_pending || core->phase == LINK_DRAINING)
     link_bye (core, WIRE_BYE_STORE, REASON_METADATA_FULL);
@@ -82,9 +82,9 @@ void
 disk_failure_advance_hung (struct core *core)
 {
   if (core->requests.local > 0 && core->now_ms >= disk_late_at (core, 1))
-    client_find_oldest (core);
+    client_requests_find_oldest (core);
   disk_update_late (core);
   if (core->disk.late && disk_may_fail_over (core) &&
       core->now_ms >= disk_late_at (core, CORE_STALL_FACTOR))
-    core_fail (core, EIO, REASON_DISK_HANGS);
+    disk_failure_begin (core, EIO, REASON_DISK_HANGS);
 }

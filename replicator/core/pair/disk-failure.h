@@ -7,7 +7,7 @@
 
 #include "core.h"
 
-void core_fail (struct core *core, int error, enum reason reason);
+void disk_failure_begin (struct core *core, int error, enum reason reason);
 void disk_failure_advance_full (struct core *core);
 void disk_failure_advance_hung (struct core *core);
 

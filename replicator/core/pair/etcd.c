@@ -13,9 +13,9 @@
  *   3. It repeats the same compare-and-swap until the result is definite.
  *   4. The attempt becomes the new generation, or is dropped.
  *
- * From step 2 until the end, the node sends no hello (core_drained) and creates
- * no other generation.  Before step 2, the key is unchanged, so the node can
- * stop at any time.
+ * From step 2 until the end, the node sends no hello (role_is_drained) and
+ * creates no other generation.  Before step 2, the key is unchanged, so the
+ * node can stop at any time.
  *
  * Only one etcd request is in flight at a time.  Each has a number (its
  * ticket), so that late answers to earlier requests can be ignored.
@@ -53,7 +53,7 @@ own (struct core *core)
 void
 etcd_init (struct core *core)
 {
-  own (core)->sent = etcd_undecided (core);
+  own (core)->sent = etcd_key_is_undecided (core);
 }
 
 void
@@ -66,7 +66,7 @@ static struct core_action *
 send_request (struct core *core, enum core_action_type type,
               enum etcd_swap swap)
 {
-  struct core_action *action = core_emit (core, type);
+  struct core_action *action = action_emit (core, type);
   struct etcd *etcd = own (core);
 
   assert (!etcd->in_flight);
@@ -169,7 +169,7 @@ wanted_generation (const struct core *core)
 {
   if (core->record.data != DATA_CURRENT || core->disk.failed ||
       core->stopping || core->change.kind != GEN_NONE ||
-      !core_record_saved (core))
+      !record_is_saved (core))
     return GEN_NONE;
   if (core->phase == LINK_NONE)
     return wanted_alone (core);
@@ -190,7 +190,7 @@ begin_attempt (struct core *core, enum gen_kind kind)
   own (core)->allowed = false;
   own (core)->sent = false;
   own (core)->agreed = agreed (core);
-  change_bind_link (core);
+  generation_change_bind_link (core);
   peering_switch_granted (core, false);
 }
 
@@ -217,10 +217,10 @@ attempt_done (struct core *core)
   if (core->record.data != DATA_CURRENT)
     return;
   if (kind == GEN_JOIN && here && core->resync.phase == SYNC_DRAIN)
-    resync_join (core);
+    resync_progress_join (core);
   else if (kind == GEN_JOIN)
-    client_end (core, false, ESHUTDOWN);
-  change_enter (core, kind);
+    client_requests_end_conns (core, false, ESHUTDOWN);
+  new_generation_enter (core, kind);
   if (core->etcd.agreed && !gen_keeps_both (kind))
     record_confirm (core);
 }
@@ -301,8 +301,8 @@ static void
 adopt_from_key (struct core *core, const struct arbiter_value *value)
 {
   record_adopt_switch (core, value->gen);
-  client_end (core, true, ESHUTDOWN);
-  change_await (core, GEN_SWITCH, true);
+  client_requests_end_conns (core, true, ESHUTDOWN);
+  generation_change_await (core, GEN_SWITCH, true);
 }
 
 /* Called when the contents of the etcd key rule out the generation that this
@@ -315,7 +315,7 @@ refuse_wanted (struct core *core)
   if (core->peering.switch_granted)
     link_drop_now (core, REASON_ETCD_SWITCH_BARRED);
   if (etcd_key_is_later (core))
-    client_end (core, true, ESHUTDOWN);
+    client_requests_end_conns (core, true, ESHUTDOWN);
 }
 
 static void
@@ -332,7 +332,7 @@ on_read (struct core *core, const struct arbiter_answer *answer)
       link_drop_now (core, REASON_ETCD_SWITCH_UNREACHED);
     return;
   }
-  if (core->phase == LINK_NONE && core_drained (core) &&
+  if (core->phase == LINK_NONE && role_is_drained (core) &&
       core->etcd_key.state == KEY_PEER_SWITCH) {
     adopt_from_key (core, &answer->value);
     return;
@@ -345,7 +345,7 @@ on_read (struct core *core, const struct arbiter_answer *answer)
 }
 
 void
-on_arbiter (struct core *core, const struct core_event *event)
+etcd_on_answer (struct core *core, const struct core_event *event)
 {
   const struct arbiter_answer *answer = event->arbiter;
   struct etcd *etcd = own (core);
@@ -357,8 +357,8 @@ on_arbiter (struct core *core, const struct core_event *event)
   if (core->etcd_key.reached) {
     etcd->wait_ms = 0;
     etcd->next_ms = core->now_ms;
-    if (etcd_is_ahead (core))
-      client_end (core, true, ESHUTDOWN);
+    if (etcd_key_is_ahead (core))
+      client_requests_end_conns (core, true, ESHUTDOWN);
   }
   else
     back_off (core);
@@ -384,7 +384,7 @@ should_publish (const struct core *core)
 
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->peering.peer_joined && core->change.kind == GEN_NONE &&
-    core_record_saved (core) && core->peering.switching == SWITCH_NONE &&
+    record_is_saved (core) && core->peering.switching == SWITCH_NONE &&
     !core->peering.switch_granted &&
     (record->primary == 0 ? record->node < record->peer
                           : core_is_primary (core)) &&
@@ -396,7 +396,7 @@ publish (struct core *core)
 {
   own (core)->value = present_value (&core->record);
   send_request (core, ACT_KEY_CAS, SWAP_PUBLISH)->seq = core->etcd_key.revision;
-  etcd_forget_key (core);
+  etcd_key_forget (core);
 }
 
 /* Schedules a read of the key.  Returns the serial number of that read, which
@@ -442,7 +442,7 @@ follow_wanted (struct core *core)
       probe_peer (core);
   }
   else if (core->phase == LINK_DECIDED ||
-           (core->reconnect.failed >= etcd->attempt && core_drained (core)))
+           (core->reconnect.failed >= etcd->attempt && role_is_drained (core)))
     begin_attempt (core, etcd->wanted);
 }
 
@@ -450,7 +450,7 @@ static bool
 uses_etcd (const struct core *core)
 {
   return core_uses_etcd (core) && core->record.volume != 0 && !core->stopping &&
-    (!core->disk.failed || etcd_undecided (core));
+    (!core->disk.failed || etcd_key_is_undecided (core));
 }
 
 void
@@ -461,7 +461,7 @@ etcd_advance (struct core *core)
 
   if (!uses_etcd (core))
     return;
-  if (etcd_undecided (core)) {
+  if (etcd_key_is_undecided (core)) {
     send_attempt (core);
     return;
   }
@@ -527,7 +527,7 @@ etcd_refuses (const struct core *core)
   if (core->config.takeover == TAKEOVER_MANUAL && !core_is_primary (core) &&
       !core->alone.consent)
     return true;
-  if (!etcd->queried || etcd_undecided (core))
+  if (!etcd->queried || etcd_key_is_undecided (core))
     return false;
   return !core->etcd_key.reached || etcd_key_is_later (core) ||
     core->etcd_key.state == KEY_ABSENT || core->etcd_key.state == KEY_OLDER ||
@@ -566,12 +566,12 @@ etcd_reason (const struct core *core)
       (core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_SOURCE))
     return pair_reason (core);
-  if (etcd_is_ahead (core))
+  if (etcd_key_is_ahead (core))
     return core->etcd_key.state == KEY_OWN_CHILD ? REASON_ETCD_FORGOT
                                                  : REASON_ETCD_PEER_AHEAD;
   if (!core->record.both)
     return lease_holds (core) ? REASON_NONE : REASON_ETCD_TOOK_OVER;
-  if (etcd_undecided (core))
+  if (etcd_key_is_undecided (core))
     return REASON_ETCD_ATTEMPT;
   if (core->phase != LINK_NONE)
     return REASON_NONE;
@@ -602,7 +602,7 @@ etcd_check (const struct core *core)
   }
   if (core->etcd.allowed)
     assert (core->etcd.wanted != GEN_NONE);
-  if (!etcd_undecided (core))
+  if (!etcd_key_is_undecided (core))
     return;
   /* While the outcome of a request to create a generation in etcd is unknown,
    * the node sends no hello and creates no other generation.

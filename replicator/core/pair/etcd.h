@@ -54,7 +54,7 @@ struct etcd {
 void etcd_init (struct core *core);
 void etcd_start (struct core *core);
 
-void on_arbiter (struct core *core, const struct core_event *event);
+void etcd_on_answer (struct core *core, const struct core_event *event);
 
 uint64_t etcd_read_soon (struct core *core);
 bool etcd_read_done (const struct core *core, uint64_t number);

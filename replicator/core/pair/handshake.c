@@ -39,30 +39,30 @@ create_volume (struct core *core)
       bitmaps_compare_all (core->bitmaps);
   }
   peering_decided (core, REL_CREATE);
-  change_await (core, GEN_CREATE, false);
-  change_bind_link (core);
+  generation_change_await (core, GEN_CREATE, false);
+  generation_change_bind_link (core);
 }
 
 /* With peer=none, a new volume has only one copy.  A peer that is added later
  * is blank.
  */
 void
-create_without_peer (struct core *core)
+handshake_create_without_peer (struct core *core)
 {
   if (core->config.alone && core->record.data == DATA_BLANK)
     record_create (core);
 }
 
-/* Makes this node the target of a resync.  Afterwards, target_advance records
- * that this copy is being overwritten, and sends the region map.
+/* Makes this node the target of a resync.  Afterwards, data_receive_advance
+ * records that this copy is being overwritten, and sends the region map.
  */
 static void
 become_target (struct core *core)
 {
-  client_end (core, true, ESHUTDOWN);
+  client_requests_end_conns (core, true, ESHUTDOWN);
   peering_decided (core, REL_TARGET);
   discard_note_target (core);
-  target_follow (core, gen_current (&core->peer.hello.record));
+  data_receive_follow (core, gen_current (&core->peer.hello.record));
   /* A blank or failed copy may differ anywhere.  All bits of this node's region
    * map are set, so that the full comparison survives a crash of either node.
    */
@@ -85,22 +85,22 @@ become_target (struct core *core)
    * store to make those blocks durable too.
    */
   if (core_uses_flush (core))
-    core_want_sync (core);
+    disk_want_sync (core);
 }
 
 static void
 become_member (struct core *core)
 {
   peering_joined (core);
-  target_follow (core, gen_current (&core->record));
+  data_receive_follow (core, gen_current (&core->record));
   if (core_is_primary (core))
-    source_start (core);
+    resync_source_start (core);
   else {
-    client_end (core, true, ESHUTDOWN);
+    client_requests_end_conns (core, true, ESHUTDOWN);
     bitmaps_forget (core->bitmaps);
-    resync_end (core);
+    resync_progress_end (core);
     if (core->record.primary != 0)
-      target_defer_map (core);
+      data_receive_defer_map (core);
   }
 }
 
@@ -113,17 +113,17 @@ become_member (struct core *core)
 static void
 grant_again (struct core *core)
 {
-  client_end (core, true, ESHUTDOWN);
+  client_requests_end_conns (core, true, ESHUTDOWN);
   peering_decided (core, REL_SYNC);
   peering_switch (core, SWITCH_GRANTED, core->now_ms + core->config.dead_ms);
-  target_send_map (core);
+  data_receive_send_map (core);
 }
 
 static void
 refuse (struct core *core, enum gen_verdict verdict)
 {
-  peer_refused (core,
-                gen_refusal (verdict, &core->record, &core->peer.hello.record));
+  peering_refused (
+    core, gen_refusal (verdict, &core->record, &core->peer.hello.record));
   /* A node of another volume or pair is not the peer, so the attempt to reach
    * the peer has failed.  But if the link is refused because of a newer copy or
    * different settings, the peer counts as reachable, and this node must not
@@ -132,7 +132,7 @@ refuse (struct core *core, enum gen_verdict verdict)
   if (verdict != GEN_REFUSE_STALE && verdict != GEN_REFUSE_ARBITER &&
       verdict != GEN_REFUSE_DURABILITY)
     reconnect_refused (core, false);
-  alone_outdate_if_older (core, verdict);
+  serve_alone_outdate_if_older (core, verdict);
   link_bye (core, verdict, core->peer.refused);
 }
 
@@ -149,7 +149,7 @@ diverge (struct core *core)
   if (discarded != REASON_NONE)
     link_drop_now (core, discarded);
   else if (core->record.both)
-    client_end (core, true, ESHUTDOWN);
+    client_requests_end_conns (core, true, ESHUTDOWN);
 }
 
 static bool
@@ -182,17 +182,18 @@ decide (struct core *core)
     return;
   }
   link_enter (core, LINK_DECIDED);
-  peer_identified (core);
+  peering_identified (core);
   alone_reset (core);
   heartbeat_progress (core);
   heartbeat_await_answer (core);
   if (verdict == GEN_SOURCE)
     record_reinstate (core);
-  if (pause_handshake (core, verdict) || resize_handshake (core, verdict)) {
-    alone_outdate_if_older (core, verdict);
+  if (link_pause_handshake (core, verdict) ||
+      resize_handshake (core, verdict)) {
+    serve_alone_outdate_if_older (core, verdict);
     return;
   }
-  counter_handshake (core, verdict);
+  write_counter_handshake (core, verdict);
   if (verdict <= GEN_CREATE_PEER)
     record_set_peer (core, verdict != GEN_TARGET);
   switch (verdict) {
@@ -204,7 +205,7 @@ decide (struct core *core)
   case GEN_ADOPT_PEER: grant_again (core); break;
   case GEN_SOURCE:
     peering_decided (core, REL_SOURCE);
-    source_start (core);
+    resync_source_start (core);
     break;
   case GEN_TARGET: become_target (core); break;
   case GEN_CREATE_MINE: create_volume (core); break;
@@ -234,7 +235,7 @@ send_hello (struct core *core)
 void
 handshake_advance (struct core *core)
 {
-  if (core->phase == LINK_DRAINING && core_drained (core) &&
+  if (core->phase == LINK_DRAINING && role_is_drained (core) &&
       !resize_runs (core))
     send_hello (core);
   if (core->phase == LINK_HELLO && core->peering.hello_received)
@@ -242,8 +243,8 @@ handshake_advance (struct core *core)
 }
 
 void
-on_hello (struct core *core, const struct wire_hello *hello,
-          const struct wire_frame *frame)
+handshake_on_hello (struct core *core, const struct wire_hello *hello,
+                    const struct wire_frame *frame)
 {
   if (core->peering.hello_received ||
       (core->phase != LINK_DRAINING && core->phase != LINK_HELLO)) {

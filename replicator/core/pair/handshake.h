@@ -7,9 +7,9 @@
 
 #include "core.h"
 
-void create_without_peer (struct core *core);
+void handshake_create_without_peer (struct core *core);
 void handshake_advance (struct core *core);
-void on_hello (struct core *core, const struct wire_hello *hello,
-               const struct wire_frame *frame);
+void handshake_on_hello (struct core *core, const struct wire_hello *hello,
+                         const struct wire_frame *frame);
 
 #endif /* DUET_CORE_HANDSHAKE_H */

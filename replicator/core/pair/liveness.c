@@ -24,14 +24,14 @@ liveness_ping (struct core *core)
 }
 
 void
-on_ping (struct core *core, uint64_t token)
+liveness_on_ping (struct core *core, uint64_t token)
 {
   lease_grant (core);
   link_send (core, WIRE_PONG)->frame.arg = token;
 }
 
 void
-on_pong (struct core *core, uint64_t token)
+liveness_on_pong (struct core *core, uint64_t token)
 {
   if (token > core->heartbeat.ping_token) {
     link_error (core, REASON_BAD_PONG);

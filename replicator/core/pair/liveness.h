@@ -8,8 +8,8 @@
 #include "core.h"
 
 uint64_t liveness_ping (struct core *core);
-void on_ping (struct core *core, uint64_t token);
-void on_pong (struct core *core, uint64_t token);
+void liveness_on_ping (struct core *core, uint64_t token);
+void liveness_on_pong (struct core *core, uint64_t token);
 void liveness_check_answer (struct core *core);
 void liveness_tick (struct core *core);
 uint64_t liveness_deadline (const struct core *core);

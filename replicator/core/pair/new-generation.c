@@ -20,32 +20,32 @@
  * answered until the generation is durable.
  */
 void
-change_begin (struct core *core, enum gen_kind kind, uint64_t client,
-              uint64_t session)
+new_generation_begin (struct core *core, enum gen_kind kind, uint64_t client,
+                      uint64_t session)
 {
   /* A nonzero CLIENT would reserve the new generation for that client's proxy.
    * If any clients without a proxy are connected, they stay connected, so the
    * generation must be open to all clients.
    */
-  if (client_any_plain (core))
+  if (conns_any_plain (core))
     client = session = 0;
   record_make (core, kind, client, session);
-  change_enter (core, kind);
+  new_generation_enter (core, kind);
 }
 
-/* Like change_begin, but this node has already created the generation and added
- * it to the record.
+/* Like new_generation_begin, but this node has already created the generation
+ * and added it to the record.
  */
 void
-change_enter (struct core *core, enum gen_kind kind)
+new_generation_enter (struct core *core, enum gen_kind kind)
 {
   if (kind == GEN_TAKEOVER || kind == GEN_FORCE)
     bitmaps_compare_active (core->bitmaps);
   if (kind != GEN_JOIN) {
-    client_end (core, false, ESHUTDOWN);
-    change_forget_proxied (core);
-    core_want_sync (core);
+    client_requests_end_conns (core, false, ESHUTDOWN);
+    generation_change_forget_proxied (core);
+    disk_want_sync (core);
   }
   alone_reset (core);
-  change_await (core, kind, false);
+  generation_change_await (core, kind, false);
 }

@@ -7,8 +7,8 @@
 
 #include "core.h"
 
-void change_begin (struct core *core, enum gen_kind kind, uint64_t client,
-                   uint64_t session);
-void change_enter (struct core *core, enum gen_kind kind);
+void new_generation_begin (struct core *core, enum gen_kind kind,
+                           uint64_t client, uint64_t session);
+void new_generation_enter (struct core *core, enum gen_kind kind);
 
 #endif /* DUET_CORE_NEW_GENERATION_H */

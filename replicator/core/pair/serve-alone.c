@@ -27,7 +27,7 @@ static bool
 may_go_solo (const struct core *core)
 {
   return !core_uses_etcd (core) && core->phase == LINK_NONE &&
-    core_drained (core) && core->record.data == DATA_CURRENT &&
+    role_is_drained (core) && core->record.data == DATA_CURRENT &&
     core->record.both && !core->record.outdated && !core->disk.failed &&
     !core->stopping && flush_is_synced (core) &&
     !core->record.possibly_outdated;
@@ -38,17 +38,18 @@ may_go_solo (const struct core *core)
  * connected.
  */
 void
-alone_try_solo (struct core *core)
+serve_alone_advance (struct core *core)
 {
   if (!may_go_solo (core))
     return;
   if (core->alone.consent) {
-    change_begin (core, core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER, 0, 0);
+    new_generation_begin (
+      core, core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER, 0, 0);
     record_confirm (core);
   }
   else if (core->alone.for_plain &&
            core->reconnect.failed >= core->alone.attempt)
-    change_begin (core, GEN_SOLO, 0, 0);
+    new_generation_begin (core, GEN_SOLO, 0, 0);
 }
 
 /* Called when the link is dropped right after the handshake, without a resync.
@@ -58,7 +59,7 @@ alone_try_solo (struct core *core)
  * serve.
  */
 void
-alone_outdate_if_older (struct core *core, enum gen_verdict verdict)
+serve_alone_outdate_if_older (struct core *core, enum gen_verdict verdict)
 {
   const struct gen_record *peer = &core->peer.hello.record;
   struct gen_id mine = gen_current (&core->record);
@@ -69,6 +70,6 @@ alone_outdate_if_older (struct core *core, enum gen_verdict verdict)
   if (!is_older || !alone_is_solo (core) || core_uses_etcd (core))
     return;
   record_outdate (core);
-  counter_set_behind (core);
-  client_end (core, true, ESHUTDOWN);
+  write_counter_set_behind (core);
+  client_requests_end_conns (core, true, ESHUTDOWN);
 }

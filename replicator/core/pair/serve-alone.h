@@ -7,7 +7,7 @@
 
 #include "core.h"
 
-void alone_try_solo (struct core *core);
-void alone_outdate_if_older (struct core *core, enum gen_verdict verdict);
+void serve_alone_advance (struct core *core);
+void serve_alone_outdate_if_older (struct core *core, enum gen_verdict verdict);
 
 #endif /* DUET_CORE_SERVE_ALONE_H */

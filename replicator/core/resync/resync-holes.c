@@ -36,12 +36,12 @@ own (struct core *core)
 }
 
 void
-holes_start (struct core *core)
+resync_holes_start (struct core *core)
 {
   struct holes *holes = own (core);
 
   holes->phase = HOLES_OFF;
-  if (!link_can (core, WIRE_CAN_HOLES) ||
+  if (!peering_can (core, WIRE_CAN_HOLES) ||
       bitmaps_dirty_bytes (core->bitmaps) < RESYNC_MIN_BYTES)
     return;
   holes->phase = HOLES_NEXT;
@@ -49,13 +49,13 @@ holes_start (struct core *core)
 }
 
 bool
-holes_wanted (const struct core *core)
+resync_holes_wanted (const struct core *core)
 {
   return core->holes.phase != HOLES_OFF;
 }
 
 void
-holes_reset (struct core *core)
+resync_holes_reset (struct core *core)
 {
   own (core)->phase = HOLES_OFF;
   own (core)->asked = false;
@@ -64,7 +64,7 @@ holes_reset (struct core *core)
 static void
 find_holes (struct core *core, uint32_t page)
 {
-  struct core_action *action = core_emit (core, ACT_HOLES);
+  struct core_action *action = action_emit (core, ACT_HOLES);
 
   action->first = page;
   action->version = ++own (core)->ticket;
@@ -74,7 +74,7 @@ find_holes (struct core *core, uint32_t page)
  * that has regions to compare.
  */
 void
-holes_advance (struct core *core)
+resync_holes_advance (struct core *core)
 {
   struct holes *holes = own (core);
 
@@ -85,7 +85,7 @@ holes_advance (struct core *core)
     holes->page++;
   if (holes->page == bitmaps_pages (core->bitmaps)) {
     holes->phase = HOLES_OFF;
-    resync_measure (core);
+    resync_progress_measure (core);
     return;
   }
   holes->phase = HOLES_HERE;
@@ -96,7 +96,7 @@ holes_advance (struct core *core)
 /* Handles the peer's request to report which regions of a map page are holes.
  */
 void
-on_holes_request (struct core *core, const struct wire_frame *frame)
+resync_holes_on_request (struct core *core, const struct wire_frame *frame)
 {
   if (core->peering.relation != REL_TARGET &&
       (core->peering.relation != REL_SYNC || core_is_primary (core))) {
@@ -116,7 +116,7 @@ on_holes_request (struct core *core, const struct wire_frame *frame)
  * source asks for the target's holes next.
  */
 void
-on_holes (struct core *core, const struct core_event *event)
+resync_holes_on_found (struct core *core, const struct core_event *event)
 {
   struct holes *holes = own (core);
   struct core_action *action;
@@ -138,8 +138,8 @@ on_holes (struct core *core, const struct core_event *event)
 }
 
 void
-on_holes_reply (struct core *core, const struct wire_frame *frame,
-                const uint8_t *payload)
+resync_holes_on_reply (struct core *core, const struct wire_frame *frame,
+                       const uint8_t *payload)
 {
   struct holes *holes = own (core);
 

@@ -22,13 +22,14 @@ struct holes {
   uint8_t bits[BITMAPS_PAGE_BYTES];
 };
 
-void holes_start (struct core *core);
-bool holes_wanted (const struct core *core);
-void holes_reset (struct core *core);
-void holes_advance (struct core *core);
-void on_holes_request (struct core *core, const struct wire_frame *frame);
-void on_holes (struct core *core, const struct core_event *event);
-void on_holes_reply (struct core *core, const struct wire_frame *frame,
-                     const uint8_t *payload);
+void resync_holes_start (struct core *core);
+bool resync_holes_wanted (const struct core *core);
+void resync_holes_reset (struct core *core);
+void resync_holes_advance (struct core *core);
+void resync_holes_on_request (struct core *core,
+                              const struct wire_frame *frame);
+void resync_holes_on_found (struct core *core, const struct core_event *event);
+void resync_holes_on_reply (struct core *core, const struct wire_frame *frame,
+                            const uint8_t *payload);
 
 #endif /* DUET_CORE_RESYNC_HOLES_H */

@@ -37,28 +37,28 @@
 /* --------------------------------------------------- source: region map */
 
 void
-source_start (struct core *core)
+resync_source_start (struct core *core)
 {
-  resync_begin (core);
-  speed_begin (core);
-  core_want_sync (core);
+  resync_progress_begin (core);
+  resync_speed_begin (core);
+  disk_want_sync (core);
 }
 
 /* The link was lost: drops all chunks in progress. */
 void
-source_reset (struct core *core)
+resync_source_reset (struct core *core)
 {
   uint32_t i;
 
-  resync_end (core);
-  clear_lost (core);
-  holes_reset (core);
+  resync_progress_end (core);
+  active_regions_link_lost (core);
+  resync_holes_reset (core);
   for (i = 0; i < CORE_CHUNKS_MAX; i++) {
     const struct chunk *chunk = &core->chunks[i];
 
     if (chunk->state != CHUNK_READING &&
         (chunk->state == CHUNK_LOCKING || chunk->verify))
-      client_unlock (core, CORE_REQUESTS_MAX + i);
+      client_requests_unlock (core, CORE_REQUESTS_MAX + i);
     chunk_lost (core, i);
   }
 }
@@ -70,7 +70,7 @@ source_reset (struct core *core)
 static bool
 finds_restored_copy (struct core *core)
 {
-  enum restored restored = counter_map_received (core);
+  enum restored restored = write_counter_map_received (core);
 
   if (restored == RESTORED_THERE)
     link_bye (core, WIRE_BYE_BEHIND, REASON_RESTORED_THERE_FULL);
@@ -82,29 +82,29 @@ finds_restored_copy (struct core *core)
 }
 
 void
-on_marks (struct core *core, const struct wire_frame *frame,
-          const uint8_t *payload)
+resync_source_on_marks (struct core *core, const struct wire_frame *frame,
+                        const uint8_t *payload)
 {
   uint32_t page = core->resync.bitmaps_page,
            pages = bitmaps_pages (core->bitmaps);
 
-  if (!core_is_source (core) || core->resync.phase != SYNC_MARKS ||
+  if (!role_is_source (core) || core->resync.phase != SYNC_MARKS ||
       frame->offset != page || frame->arg != pages ||
       frame->payload_length != BITMAPS_PAGE_BYTES) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_MARKS);
     return;
   }
   if (page == 0)
-    counter_compare (core, frame);
+    write_counter_compare (core, frame);
   if (core->counters.known)
     bitmaps_join_page (core->bitmaps, page, payload);
   else
     bitmaps_merge_page (core->bitmaps, page, payload);
-  resync_page (core);
+  resync_progress_page (core);
   if (page + 1 < pages || finds_restored_copy (core))
     return;
-  resync_copy (core);
-  holes_start (core);
+  resync_progress_copy (core);
+  resync_holes_start (core);
   if (core->resync.total_bytes >= core->record.size)
     verify_forget (core);
   if (core->peering.relation == REL_SOURCE && core->record.both &&
@@ -112,11 +112,11 @@ on_marks (struct core *core, const struct wire_frame *frame,
     /* The peer has durably recorded that its copy is outdated.  It cannot be
      * promoted, so this node may go solo.
      */
-    change_begin (core,
-                  core_uses_flush (core) && !core_is_primary (core)
-                    ? GEN_TAKEOVER
-                    : GEN_SOLO,
-                  0, 0);
+    new_generation_begin (core,
+                          core_uses_flush (core) && !core_is_primary (core)
+                            ? GEN_TAKEOVER
+                            : GEN_SOLO,
+                          0, 0);
     record_confirm (core);
   }
 }
@@ -167,7 +167,7 @@ next_chunk (struct core *core, uint64_t *number)
   for (tries = 0; tries <= CORE_CHUNKS_MAX; tries++) {
     if (!bitmaps_next_chunk (core->bitmaps, core->resync.cursor, number))
       return false;
-    resync_seek (
+    resync_progress_seek (
       core, *number + 1 < bitmaps_chunks (core->bitmaps) ? *number + 1 : 0);
     if (!chunk_busy (core, *number))
       return true;
@@ -179,7 +179,7 @@ static void
 lock_chunk (struct core *core, uint32_t slot)
 {
   if (chunk_lock (core, slot) && !chunk_locked (core, slot))
-    client_unlock (core, CORE_REQUESTS_MAX + slot);
+    client_requests_unlock (core, CORE_REQUESTS_MAX + slot);
 }
 
 static void
@@ -207,7 +207,7 @@ core_hash_wanted (const struct core *core, const struct wire_frame *frame)
 }
 
 void
-on_hash_reply (struct core *core, const struct wire_frame *frame)
+resync_source_on_hash_reply (struct core *core, const struct wire_frame *frame)
 {
   bool wanted = core_hash_wanted (core, frame);
 
@@ -254,15 +254,15 @@ send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
       (lost     ? WIRE_UNREADABLE
          : zero ? WIRE_PUNCH
                 : 0);
-    frames_send (core, &frame, slot, true);
+    data_send_frame (core, &frame, slot, true);
     chunk_frame (core, slot, !zero);
-    resync_sent (core, frame.length);
-    speed_sent (core, frame.length);
+    resync_progress_sent (core, frame.length);
+    resync_speed_sent (core, frame.length);
     first = last;
   }
   chunk_enter (core, slot, chunk->unacked > 0 ? CHUNK_SENT : CHUNK_FREE);
   if (chunk->state == CHUNK_FREE)
-    speed_chunk_equal (core);
+    resync_speed_chunk_equal (core);
 }
 
 /* Handles a read error in a chunk.  If the peer has all acknowledged writes,
@@ -273,16 +273,16 @@ static void
 chunk_failed (struct core *core, int error)
 {
   if (core->peering.relation == REL_SYNC)
-    core_fail (core, error, REASON_DATA_ERROR);
+    disk_failure_begin (core, error, REASON_DATA_ERROR);
   else
     link_drop_now (core,
-                   link_can (core, WIRE_CAN_READ)
+                   peering_can (core, WIRE_CAN_READ)
                      ? REASON_RESYNC_UNREADABLE
                      : REASON_RESYNC_UNREADABLE_PEER_OLD);
 }
 
 void
-on_chunk_done (struct core *core, const struct core_event *event)
+resync_source_on_chunk_done (struct core *core, const struct core_event *event)
 {
   const struct chunk *chunk;
   uint64_t valid, blocks;
@@ -294,7 +294,8 @@ on_chunk_done (struct core *core, const struct core_event *event)
   blocks = (chunk->length + BITMAPS_BLOCK - 1) / BITMAPS_BLOCK;
   valid = blocks == 64 ? UINT64_MAX : (UINT64_C (1) << blocks) - 1;
   blocks = event->blocks & valid;
-  if (error == 0 && event->unreadable != 0 && !link_can (core, WIRE_CAN_READ))
+  if (error == 0 && event->unreadable != 0 &&
+      !peering_can (core, WIRE_CAN_READ))
     error = EIO;
   if (chunk->stale || error != 0)
     chunk_enter (core, event->slot, CHUNK_FREE);
@@ -309,7 +310,7 @@ on_chunk_done (struct core *core, const struct core_event *event)
       bitmaps_chunk_compared (core->bitmaps, chunk->number, blocks);
     send_chunk (core, event->slot, blocks, event->zeros, event->unreadable);
   }
-  client_unlock (core, CORE_REQUESTS_MAX + event->slot);
+  client_requests_unlock (core, CORE_REQUESTS_MAX + event->slot);
   if (error != 0 && !chunk->stale)
     chunk_failed (core, error);
 }
@@ -385,14 +386,15 @@ next_hashed (const struct core *core)
 static void
 pump_chunks (struct core *core)
 {
-  uint32_t most = speed_window (core, writes_may_be_deferred (core));
+  uint32_t most = resync_speed_window (core,
+                                       resync_writes_may_be_deferred (core));
   uint32_t i, hashing, moving;
   uint64_t number;
 
   if (most == 0)
     return;
   count_chunks (core, &hashing, &moving);
-  for (; moving < most && core_has_room (core); moving++, hashing--) {
+  for (; moving < most && action_has_room (core); moving++, hashing--) {
     i = next_hashed (core);
     if (i == NO_SLOT)
       break;
@@ -402,13 +404,13 @@ pump_chunks (struct core *core)
     if (core->chunks[i].state != CHUNK_FREE || core->chunks[i].buffer_busy)
       continue;
     if (moving + hashing >= most + CORE_CHUNKS_HASHED ||
-        (speed_is_capped (core) &&
+        (resync_speed_is_capped (core) &&
          core->requests.lists[R_RECONCILE].head == NO_SLOT) ||
-        !core_has_room (core) || !next_chunk (core, &number))
+        !action_has_room (core) || !next_chunk (core, &number))
       return;
     if (bitmaps_chunk_to_compare (core->bitmaps, number) &&
-        !writes_allow_compare (core, number * BITMAPS_CHUNK)) {
-      resync_seek (core, number); /* retry after the next ack */
+        !resync_writes_allow_compare (core, number * BITMAPS_CHUNK)) {
+      resync_progress_seek (core, number); /* retry after the next ack */
       return;
     }
     if (bitmaps_chunk_to_compare (core->bitmaps, number))
@@ -416,7 +418,7 @@ pump_chunks (struct core *core)
     else if (moving < most)
       moving++;
     else {
-      resync_seek (core, number); /* retry when the window has room */
+      resync_progress_seek (core, number); /* retry when the window has room */
       return;
     }
     start_chunk (core, i, number);
@@ -424,14 +426,14 @@ pump_chunks (struct core *core)
 }
 
 void
-source_advance (struct core *core)
+resync_source_advance (struct core *core)
 {
   uint64_t number;
 
   if (core->phase != LINK_DECIDED || core->resync.phase == SYNC_OFF ||
       core->resync.phase == SYNC_MARKS || core->resync.phase == SYNC_JOIN ||
-      core->change.kind != GEN_NONE || !core_record_saved (core) ||
-      !core_synced (core) || core->disk.failed)
+      core->change.kind != GEN_NONE || !record_is_saved (core) ||
+      !disk_is_synced (core) || core->disk.failed)
     return;
   /* Wait until the peer can accept data.  An up-to-date peer must first record
    * this node's generation.  If the peer is outdated, this node must first
@@ -442,28 +444,28 @@ source_advance (struct core *core)
     return;
   if (core->resync.phase == SYNC_COPY) {
     if (core->config.resync_rate != 0)
-      speed_refill (core);
-    holes_advance (core);
-    if (!holes_wanted (core) ||
+      resync_speed_refill (core);
+    resync_holes_advance (core);
+    if (!resync_holes_wanted (core) ||
         core->requests.lists[R_RECONCILE].head != NO_SLOT)
       pump_chunks (core);
-    if (holes_wanted (core) || any_chunk (core) ||
+    if (resync_holes_wanted (core) || any_chunk (core) ||
         bitmaps_next_chunk (core->bitmaps, 0, &number))
       return;
     if (core->peering.relation == REL_SYNC) {
-      resync_end (core);
+      resync_progress_end (core);
       return;
     }
     if (!rollback_is_replicated (core))
       return;
-    resync_drain (core);
+    resync_progress_drain (core);
   }
   if (core->resync.phase == SYNC_DRAIN &&
       core->stream.acked_seq >= core->resync.drain_seq &&
       !core_uses_etcd (core)) {
-    resync_join (core);
-    change_bind_link (core);
-    change_begin (core, GEN_JOIN, 0, 0);
+    resync_progress_join (core);
+    generation_change_bind_link (core);
+    new_generation_begin (core, GEN_JOIN, 0, 0);
   }
 }
 
@@ -471,9 +473,9 @@ source_advance (struct core *core)
  * are up to date (GEN_JOIN).
  */
 void
-source_joined (struct core *core)
+resync_source_joined (struct core *core)
 {
   assert (core->resync.phase == SYNC_JOIN);
-  resync_end (core);
+  resync_progress_end (core);
   peering_joined (core);
 }

@@ -9,14 +9,16 @@
 
 #include "core.h"
 
-void source_start (struct core *core);
-void source_reset (struct core *core);
-void on_marks (struct core *core, const struct wire_frame *frame,
-               const uint8_t *payload);
+void resync_source_start (struct core *core);
+void resync_source_reset (struct core *core);
+void resync_source_on_marks (struct core *core, const struct wire_frame *frame,
+                             const uint8_t *payload);
 
-void on_hash_reply (struct core *core, const struct wire_frame *frame);
-void on_chunk_done (struct core *core, const struct core_event *event);
-void source_advance (struct core *core);
-void source_joined (struct core *core);
+void resync_source_on_hash_reply (struct core *core,
+                                  const struct wire_frame *frame);
+void resync_source_on_chunk_done (struct core *core,
+                                  const struct core_event *event);
+void resync_source_advance (struct core *core);
+void resync_source_joined (struct core *core);
 
 #endif /* DUET_CORE_RESYNC_SOURCE_H */

@@ -35,18 +35,18 @@ own (struct core *core)
 }
 
 void
-speed_new (struct core *core)
+resync_speed_new (struct core *core)
 {
-  disk_window_new (&own (core)->disk, core->now_ms);
+  resync_window_disk_new (&own (core)->disk, core->now_ms);
 }
 
 void
-speed_begin (struct core *core)
+resync_speed_begin (struct core *core)
 {
   struct speed *speed = own (core);
 
-  link_window_start (&speed->link, core->now_ms);
-  disk_window_start (&speed->disk);
+  resync_window_link_start (&speed->link, core->now_ms);
+  resync_window_disk_start (&speed->disk);
   speed->tokens = 0;
   speed->refilled_ms = core->now_ms;
 }
@@ -54,15 +54,15 @@ speed_begin (struct core *core)
 /* ----------------------------------------------------------- decisions */
 
 uint32_t
-speed_window (const struct core *core, bool first_stage)
+resync_speed_window (const struct core *core, bool first_stage)
 {
   return first_stage && core->config.resync_rate == 0
-    ? disk_window_chunks (&core->speed.disk, core->now_ms)
+    ? resync_window_disk_chunks (&core->speed.disk, core->now_ms)
     : core->speed.link.chunks;
 }
 
 void
-speed_refill (struct core *core)
+resync_speed_refill (struct core *core)
 {
   struct speed *speed = own (core);
   uint64_t rate = core->config.resync_rate;
@@ -78,17 +78,17 @@ speed_refill (struct core *core)
 }
 
 bool
-speed_is_capped (const struct core *core)
+resync_speed_is_capped (const struct core *core)
 {
   return core->config.resync_rate != 0 && core->speed.tokens <= 0;
 }
 
 uint64_t
-speed_deadline (const struct core *core)
+resync_speed_deadline (const struct core *core)
 {
   if (core->resync.phase != SYNC_COPY)
     return UINT64_MAX;
-  if (speed_is_capped (core))
+  if (resync_speed_is_capped (core))
     return core->now_ms + RATE_TICK_MS;
   return core->speed.disk.paused_until_ms > core->now_ms
     ? core->speed.disk.paused_until_ms
@@ -98,48 +98,49 @@ speed_deadline (const struct core *core)
 /* -------------------------------------------------------- measurements */
 
 void
-speed_sent (struct core *core, uint64_t bytes)
+resync_speed_sent (struct core *core, uint64_t bytes)
 {
   own (core)->tokens -= (int64_t) bytes;
 }
 
 void
-speed_chunk_equal (struct core *core)
+resync_speed_chunk_equal (struct core *core)
 {
-  disk_window_chunk_done (&own (core)->disk, core->now_ms,
-                          core->heartbeat.base_rtt_ms);
+  resync_window_disk_chunk_done (&own (core)->disk, core->now_ms,
+                                 core->heartbeat.base_rtt_ms);
 }
 
 void
-speed_chunk_acked (struct core *core, const struct chunk *chunk)
+resync_speed_chunk_acked (struct core *core, const struct chunk *chunk)
 {
-  link_window_acked (&own (core)->link, core->now_ms,
-                     core->now_ms - chunk->since_ms, chunk->client_bytes);
-  speed_chunk_equal (core);
+  resync_window_link_acked (&own (core)->link, core->now_ms,
+                            core->now_ms - chunk->since_ms,
+                            chunk->client_bytes);
+  resync_speed_chunk_equal (core);
 }
 
 void
-speed_client_sent (struct core *core)
+resync_speed_client_sent (struct core *core)
 {
-  link_window_client (&own (core)->link, core->now_ms);
+  resync_window_link_client (&own (core)->link, core->now_ms);
 }
 
 void
-speed_client_wrote (struct core *core, uint64_t took_us)
+resync_speed_client_wrote (struct core *core, uint64_t took_us)
 {
-  disk_window_wrote (&own (core)->disk, core->now_ms, took_us,
-                     chunk_any_busy (core));
+  resync_window_disk_wrote (&own (core)->disk, core->now_ms, took_us,
+                            chunk_any_busy (core));
 }
 
 void
-speed_flow_begin (struct core *core)
+resync_speed_flow_begin (struct core *core)
 {
   own (core)->flow_since_ms = core->now_ms;
   own (core)->flow_bytes = 0;
 }
 
 void
-speed_flow_acked (struct core *core, uint64_t bytes)
+resync_speed_flow_acked (struct core *core, uint64_t bytes)
 {
   enum { SAMPLE_MS = 200 };
   struct speed *speed = own (core);
@@ -149,5 +150,5 @@ speed_flow_acked (struct core *core, uint64_t bytes)
   if (took_ms < SAMPLE_MS)
     return;
   speed->flow_rate = speed->flow_bytes / took_ms + 1;
-  speed_flow_begin (core);
+  resync_speed_flow_begin (core);
 }

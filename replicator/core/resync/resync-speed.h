@@ -24,34 +24,34 @@ struct speed {
 };
 
 /* Called once, when the node starts. */
-void speed_new (struct core *core);
+void resync_speed_new (struct core *core);
 /* Resets the windows and the rate limit for a new resync. */
-void speed_begin (struct core *core);
+void resync_speed_begin (struct core *core);
 
-/* Returns how many chunks may be in flight, which can be 0.  FIRST_STAGE is true
- * while clients' writes may be deferred.
+/* Returns how many chunks may be in flight, which can be 0.  FIRST_STAGE is
+ * true while clients' writes may be deferred.
  */
-uint32_t speed_window (const struct core *core, bool first_stage);
-void speed_refill (struct core *core);
+uint32_t resync_speed_window (const struct core *core, bool first_stage);
+void resync_speed_refill (struct core *core);
 /* Has the resync sent as much as resync-rate= allows? */
-bool speed_is_capped (const struct core *core);
-uint64_t speed_deadline (const struct core *core);
+bool resync_speed_is_capped (const struct core *core);
+uint64_t resync_speed_deadline (const struct core *core);
 
 /* Charges BYTES of resync data against resync-rate=. */
-void speed_sent (struct core *core, uint64_t bytes);
+void resync_speed_sent (struct core *core, uint64_t bytes);
 /* Called when a compared chunk is equal on both nodes. */
-void speed_chunk_equal (struct core *core);
+void resync_speed_chunk_equal (struct core *core);
 /* Called when the last frame of CHUNK is acknowledged. */
-void speed_chunk_acked (struct core *core, const struct chunk *chunk);
+void resync_speed_chunk_acked (struct core *core, const struct chunk *chunk);
 /* Called when a client's write is sent. */
-void speed_client_sent (struct core *core);
+void resync_speed_client_sent (struct core *core);
 /* Called when a client's write has become durable on this node after TOOK_US.
  */
-void speed_client_wrote (struct core *core, uint64_t took_us);
+void resync_speed_client_wrote (struct core *core, uint64_t took_us);
 
 /* Called when a frame is sent while no other frame is in flight. */
-void speed_flow_begin (struct core *core);
+void resync_speed_flow_begin (struct core *core);
 /* Called when a frame with BYTES of data is acknowledged. */
-void speed_flow_acked (struct core *core, uint64_t bytes);
+void resync_speed_flow_acked (struct core *core, uint64_t bytes);
 
 #endif /* DUET_CORE_RESYNC_SPEED_H */

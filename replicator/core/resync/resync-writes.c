@@ -11,7 +11,8 @@
  *      block that was written many times is sent only once.
  *   2. If clients wrote faster than the link can carry the data, stage 1 would
  *      never end.  So in stage 2, each write is sent, and waits for room in the
- *      send queue.  writes_may_be_deferred decides when this stage begins.
+ *      send queue.  resync_writes_may_be_deferred decides when this stage
+ *      begins.
  *   3. When no dirty bit is left, writes also wait for the target's
  *      acknowledgement, so that the target can become the backup.
  *
@@ -42,23 +43,24 @@ enum {
 /* ------------------------------------------------------ when writes wait */
 
 bool
-writes_go_to_peer (const struct core *core)
+resync_writes_go_to_peer (const struct core *core)
 {
-  if (!core_is_source (core))
+  if (!role_is_source (core))
     return false;
   return core->peering.relation == REL_SYNC ||
     (core->resync.phase != SYNC_OFF && core->resync.phase != SYNC_MARKS);
 }
 
 bool
-writes_wait_for_ack (const struct core *core)
+resync_writes_wait_for_ack (const struct core *core)
 {
   return core->peering.relation == REL_SYNC ||
     core->resync.phase == SYNC_DRAIN || core->resync.phase == SYNC_JOIN;
 }
 
 bool
-writes_wait_for_reconcile (const struct core *core, const struct request *r)
+resync_writes_wait_for_reconcile (const struct core *core,
+                                  const struct request *r)
 {
   return core->peering.relation == REL_SYNC &&
     bitmaps_overlap (core->bitmaps, r->offset, r->length);
@@ -83,7 +85,7 @@ serves_alone (const struct core *core)
  *     gets only a small share of the link.
  */
 bool
-writes_may_be_deferred (const struct core *core)
+resync_writes_may_be_deferred (const struct core *core)
 {
   return serves_alone (core) &&
     core->resync.done_bytes / 3 <= core->resync.total_bytes / 2 &&
@@ -97,15 +99,15 @@ long_queue_ms (const struct core *core)
 }
 
 bool
-writes_are_deferred (const struct core *core)
+resync_writes_are_deferred (const struct core *core)
 {
-  if (!writes_may_be_deferred (core))
+  if (!resync_writes_may_be_deferred (core))
     return false;
   if (core->resync.done_bytes < core->resync.total_bytes &&
       bitmaps_dirty_bytes (core->bitmaps) >
         core->resync.total_bytes / DEFER_DIVISOR)
     return true;
-  return frames_oldest_ms (core) > long_queue_ms (core);
+  return data_send_oldest_ms (core) > long_queue_ms (core);
 }
 
 /* The send queue is kept short during a resync, because the target can become
@@ -136,7 +138,7 @@ queue_max (const struct core *core)
  * window and starve a resync.
  */
 bool
-writes_have_room (const struct core *core, uint64_t cost)
+resync_writes_have_room (const struct core *core, uint64_t cost)
 {
   enum {
     FRAMES_PER_STEP = 80,
@@ -158,7 +160,7 @@ writes_have_room (const struct core *core, uint64_t cost)
  * began before the write is not valid for its blocks.
  */
 void
-writes_defer (struct core *core, uint64_t offset, uint64_t length)
+resync_writes_defer (struct core *core, uint64_t offset, uint64_t length)
 {
   bitmaps_dirty (core->bitmaps, offset, length);
   data_send_note_deferred (core);
@@ -172,7 +174,7 @@ writes_defer (struct core *core, uint64_t offset, uint64_t length)
  * block with the stale data.
  */
 bool
-writes_allow_compare (const struct core *core, uint64_t offset)
+resync_writes_allow_compare (const struct core *core, uint64_t offset)
 {
   uint32_t i;
 
@@ -194,7 +196,7 @@ writes_allow_compare (const struct core *core, uint64_t offset)
  * have been written again since.
  */
 void
-writes_clear_acked (struct core *core, const struct sent *sent)
+resync_writes_clear_acked (struct core *core, const struct sent *sent)
 {
   uint64_t end = sent->offset + sent->length, deferred, at, next;
 

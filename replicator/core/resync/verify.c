@@ -156,7 +156,7 @@ verify_advance (struct core *core)
   else if (verify->next == bitmaps_chunks (core->bitmaps))
     end (core, REASON_NONE);
   else if (core_may_serve (core) && core->peering.switching == SWITCH_NONE &&
-           core->now_ms >= verify->wait_ms && core_has_room (core))
+           core->now_ms >= verify->wait_ms && action_has_room (core))
     start_next (core);
 }
 
@@ -183,9 +183,9 @@ static void
 repair (struct core *core)
 {
   assert (core->peering.relation == REL_SYNC && core->resync.phase == SYNC_OFF);
-  resync_begin (core);
-  resync_copy (core);
-  speed_begin (core);
+  resync_progress_begin (core);
+  resync_progress_copy (core);
+  resync_speed_begin (core);
 }
 
 /* Records that BLOCKS of the chunk differ.  The range is still locked.  If this

@@ -7,7 +7,7 @@
 
 /* Appends an action, and returns it so that the caller can fill it in. */
 struct core_action *
-core_emit (struct core *core, enum core_action_type type)
+action_emit (struct core *core, enum core_action_type type)
 {
   struct core_action *action;
 
@@ -19,7 +19,7 @@ core_emit (struct core *core, enum core_action_type type)
 
 /* Is there room for the actions of one more request or chunk? */
 bool
-core_has_room (const struct core *core)
+action_has_room (const struct core *core)
 {
   enum { MOST_PER_REQUEST = 80, END_OF_STEP = 1200 };
 

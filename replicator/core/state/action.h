@@ -7,7 +7,7 @@
 
 #include "core.h"
 
-struct core_action *core_emit (struct core *core, enum core_action_type type);
-bool core_has_room (const struct core *core);
+struct core_action *action_emit (struct core *core, enum core_action_type type);
+bool action_has_room (const struct core *core);
 
 #endif /* DUET_CORE_ACTION_H */

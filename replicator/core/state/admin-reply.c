@@ -18,7 +18,7 @@ own (struct core *core)
 static void
 emit (struct core *core, uint32_t slot, int error, enum reason reason)
 {
-  struct core_action *action = core_emit (core, ACT_ADMIN_DONE);
+  struct core_action *action = action_emit (core, ACT_ADMIN_DONE);
 
   action->slot = slot;
   action->error = error;

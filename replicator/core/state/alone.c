@@ -76,7 +76,7 @@ alone_peer_absent (struct core *core)
 void
 alone_advance (struct core *core)
 {
-  if (core->peer.identified || core->peer.failed || etcd_confirms (core) ||
+  if (core->peer.identified || core->peer.failed || etcd_key_confirms (core) ||
       core->now_ms >= core->alone.search_until_ms)
     own (core)->search_until_ms = 0;
 }

@@ -175,7 +175,7 @@ void
 chunk_read (struct core *core, uint32_t slot, uint64_t blocks)
 {
   const struct chunk *chunk = &core->chunks[slot];
-  struct core_action *action = core_emit (core, ACT_CHUNK);
+  struct core_action *action = action_emit (core, ACT_CHUNK);
 
   chunk_enter (core, slot, CHUNK_READING);
   action->slot = slot;
@@ -188,8 +188,8 @@ chunk_read (struct core *core, uint32_t slot, uint64_t blocks)
 /* Called when the chunk in SLOT has acquired its range lock. The lock blocks
  * writes to the chunk until its frames are queued for sending.
  *
- * If the chunk has nothing left to send, frees it and returns false.  The caller
- * then releases the lock.
+ * If the chunk has nothing left to send, frees it and returns false.  The
+ * caller then releases the lock.
  */
 bool
 chunk_locked (struct core *core, uint32_t slot)

@@ -12,7 +12,7 @@ enum {
   /* Maximum number of frames per chunk: one for each block. */
   CORE_CHUNK_FRAMES = 64,
   /* Number of extra chunks that may be in the hashing stage, on top of the
-   * limit on chunks in flight (speed_window).
+   * limit on chunks in flight (resync_speed_window).
    */
   CORE_CHUNKS_HASHED = 4,
 };

@@ -88,7 +88,8 @@ note_clone (struct client *client, uint32_t started)
  * the number that the next session must exceed; otherwise it is set to 0.
  */
 enum reason
-session_note (struct core *core, const struct core_open *open, uint64_t *newest)
+client_sessions_note (struct core *core, const struct core_open *open,
+                      uint64_t *newest)
 {
   struct client *client = find (core, open->client);
   uint32_t started = started_s (open->session);
@@ -119,7 +120,7 @@ session_note (struct core *core, const struct core_open *open, uint64_t *newest)
  * now being served, and which one it has replaced.
  */
 void
-session_served (struct core *core, const struct core_open *open)
+client_sessions_served (struct core *core, const struct core_open *open)
 {
   struct client *client = find (core, open->client);
   uint32_t started = started_s (open->session);
@@ -133,7 +134,7 @@ session_served (struct core *core, const struct core_open *open)
 }
 
 void
-session_closed (struct core *core, const struct core_open *open)
+client_sessions_closed (struct core *core, const struct core_open *open)
 {
   struct client *client = find (core, open->client);
 
@@ -146,7 +147,7 @@ session_closed (struct core *core, const struct core_open *open)
  * because it has the client id of another running proxy?
  */
 bool
-session_is_cloned (const struct core *core)
+client_sessions_is_cloned (const struct core *core)
 {
   return core->sessions.clone_ms != 0 &&
     core->now_ms < core->sessions.clone_ms + CLONE_MS;

@@ -31,10 +31,11 @@ struct sessions {
   uint64_t clone_ms; /* when a clone was last refused; 0: never */
 };
 
-enum reason session_note (struct core *core, const struct core_open *open,
-                          uint64_t *newest);
-void session_served (struct core *core, const struct core_open *open);
-void session_closed (struct core *core, const struct core_open *open);
-bool session_is_cloned (const struct core *core);
+enum reason client_sessions_note (struct core *core,
+                                  const struct core_open *open,
+                                  uint64_t *newest);
+void client_sessions_served (struct core *core, const struct core_open *open);
+void client_sessions_closed (struct core *core, const struct core_open *open);
+bool client_sessions_is_cloned (const struct core *core);
 
 #endif /* DUET_CORE_CLIENT_SESSIONS_H */

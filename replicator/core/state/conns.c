@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * conns.c: the table of the clients' connections (core->conns).  client-accept.c
- * decides whether a client is accepted.
+ * conns.c: the table of the clients' connections (core->conns).
+ * client-accept.c decides whether a client is accepted.
  */
 #include <errno.h>
 
@@ -40,7 +40,7 @@ conns_add (struct core *core, uint32_t slot, const struct core_open *open,
 static struct core_action *
 answer (struct core *core, uint32_t slot, enum reason reason)
 {
-  struct core_action *action = core_emit (core, ACT_OPEN_DONE);
+  struct core_action *action = action_emit (core, ACT_OPEN_DONE);
 
   assert (core->conns.list[slot].state == CONN_OPENING);
   action->slot = slot;
@@ -61,14 +61,14 @@ conns_accept (struct core *core, uint32_t slot)
     action->seq = conn->turn;
   conn->state = CONN_OPEN;
   if (conn->open.proxied) {
-    change_proxied (core);
-    session_served (core, &conn->open);
+    generation_change_proxied (core);
+    client_sessions_served (core, &conn->open);
   }
 }
 
 /* Refuses the client that waits in SLOT. */
 void
-open_refuse (struct core *core, uint32_t slot, enum reason reason)
+conns_refuse (struct core *core, uint32_t slot, enum reason reason)
 {
   answer (core, slot, reason)->error = ESHUTDOWN;
   own (core)->list[slot].state = CONN_FREE;
@@ -79,31 +79,31 @@ open_refuse (struct core *core, uint32_t slot, enum reason reason)
  * connection what its client waits for.
  */
 struct conn *
-open_conn (struct core *core, uint32_t slot)
+conns_get (struct core *core, uint32_t slot)
 {
   return &own (core)->list[slot];
 }
 
 /* Ends a connection: its requests get ESHUTDOWN from now on. */
 void
-open_end (struct core *core, uint32_t slot)
+conns_end (struct core *core, uint32_t slot)
 {
   struct conn *conn = &own (core)->list[slot];
 
   if (conn->state != CONN_OPEN)
     return;
   conn->state = CONN_ENDED;
-  core_emit (core, ACT_CONN_ENDED)->slot = slot;
+  action_emit (core, ACT_CONN_ENDED)->slot = slot;
 }
 
 void
-on_close (struct core *core, uint32_t slot)
+conns_on_close (struct core *core, uint32_t slot)
 {
   struct conn *conn = &own (core)->list[slot];
 
   assert (conn->state == CONN_OPEN || conn->state == CONN_ENDED);
   assert (conn->requests == 0);
-  session_closed (core, &conn->open);
+  client_sessions_closed (core, &conn->open);
   conn->state = CONN_FREE;
   own (core)->used--;
 }
@@ -112,7 +112,7 @@ on_close (struct core *core, uint32_t slot)
  * it otherwise.
  */
 void
-open_count_request (struct core *core, uint32_t slot, bool begins)
+conns_count_request (struct core *core, uint32_t slot, bool begins)
 {
   struct conn *conn = &own (core)->list[slot];
 
@@ -128,7 +128,7 @@ open_count_request (struct core *core, uint32_t slot, bool begins)
 
 /* Is a client without a proxy connected? */
 bool
-client_any_plain (const struct core *core)
+conns_any_plain (const struct core *core)
 {
   uint32_t i;
 

@@ -43,11 +43,11 @@ struct conns {
 struct conn *conns_add (struct core *core, uint32_t slot,
                         const struct core_open *open, uint64_t deadline_ms);
 void conns_accept (struct core *core, uint32_t slot);
-void open_refuse (struct core *core, uint32_t slot, enum reason reason);
-struct conn *open_conn (struct core *core, uint32_t slot);
-void open_end (struct core *core, uint32_t slot);
-void on_close (struct core *core, uint32_t slot);
-void open_count_request (struct core *core, uint32_t slot, bool begins);
-bool client_any_plain (const struct core *core);
+void conns_refuse (struct core *core, uint32_t slot, enum reason reason);
+struct conn *conns_get (struct core *core, uint32_t slot);
+void conns_end (struct core *core, uint32_t slot);
+void conns_on_close (struct core *core, uint32_t slot);
+void conns_count_request (struct core *core, uint32_t slot, bool begins);
+bool conns_any_plain (const struct core *core);
 
 #endif /* DUET_CORE_CONNS_H */

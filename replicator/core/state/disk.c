@@ -24,25 +24,25 @@ own (struct core *core)
 /* ------------------------------------------------------- durable files */
 
 void
-core_want_sync (struct core *core)
+disk_want_sync (struct core *core)
 {
   struct disk *disk = own (core);
-  struct core_action *action = core_emit (core, ACT_SYNC_STORE);
+  struct core_action *action = action_emit (core, ACT_SYNC_STORE);
 
-  if (core_synced (core))
+  if (disk_is_synced (core))
     disk->sync_ms = core->now_ms;
   action->version = ++disk->sync_version;
 }
 
 bool
-core_synced (const struct core *core)
+disk_is_synced (const struct core *core)
 {
   return core->disk.sync_durable == core->disk.sync_version;
 }
 
 /* Records that the fdatasync numbered VERSION has succeeded. */
 void
-disk_synced (struct core *core, uint64_t version)
+disk_sync_done (struct core *core, uint64_t version)
 {
   struct disk *disk = own (core);
 
@@ -66,11 +66,11 @@ disk_save_map (struct core *core)
     return;
   own (core)->map_writing = true;
   own (core)->map_ms = core->now_ms;
-  action = core_emit (core, ACT_PERSIST_MAP);
+  action = action_emit (core, ACT_PERSIST_MAP);
   action->first = first;
   action->last = last;
   if (first == 0)
-    counter_saving (core);
+    write_counter_saving (core);
 }
 
 /* Records that the write of the region map has ended, with the errno ERROR or
@@ -84,7 +84,7 @@ disk_map_written (struct core *core, int error)
   if (error != 0)
     return;
   bitmaps_pages_durable (core->bitmaps);
-  counter_durable (core);
+  write_counter_durable (core);
 }
 
 /* Starts the metadata writes that cannot wait.  If bits of the region map were
@@ -93,9 +93,9 @@ disk_map_written (struct core *core, int error)
 void
 disk_save (struct core *core)
 {
-  if (!counter_forgets_peer (core))
+  if (!write_counter_forgets_peer (core))
     record_write (core);
-  if (bitmaps_pages_urgent (core->bitmaps) || counter_forgets_peer (core))
+  if (bitmaps_pages_urgent (core->bitmaps) || write_counter_forgets_peer (core))
     disk_save_map (core);
 }
 
@@ -137,7 +137,7 @@ busy_since (const struct core *core)
   keep_oldest (&since_ms, core->requests.local > 0, core->requests.local_ms);
   keep_oldest (&since_ms, core->saving.writing != 0, core->saving.began_ms);
   keep_oldest (&since_ms, core->disk.map_writing, core->disk.map_ms);
-  keep_oldest (&since_ms, !core_synced (core), core->disk.sync_ms);
+  keep_oldest (&since_ms, !disk_is_synced (core), core->disk.sync_ms);
   keep_oldest (&since_ms, core->flush.running && !core->flush.local_done,
                core->flush.began_ms);
   keep_oldest (&since_ms, core->flush.target_version != 0,
@@ -174,6 +174,7 @@ disk_may_fail_over (const struct core *core)
     !core->stopping;
 }
 
+/* Notes whether an operation has taken longer than dead_ms. */
 void
 disk_update_late (struct core *core)
 {
@@ -228,7 +229,7 @@ disk_leaving_error (const struct core *core)
 }
 
 void
-on_metadata_full (struct core *core, const struct core_event *event)
+disk_on_metadata_full (struct core *core, const struct core_event *event)
 {
   own (core)->metadata_full = event->error;
   own (core)->awake_ms = core->now_ms; /* the disk does not hang */
@@ -247,7 +248,7 @@ disk_recover (struct core *core)
 void
 disk_restart_sync (struct core *core)
 {
-  core_want_sync (core);
+  disk_want_sync (core);
   own (core)->sync_ms = core->now_ms;
 }
 
@@ -304,7 +305,7 @@ disk_cancel_notice (struct core *core)
 void
 disk_notify_peer (struct core *core)
 {
-  if (!core->disk.notice_pending || !core_record_saved (core))
+  if (!core->disk.notice_pending || !record_is_saved (core))
     return;
   own (core)->notice_pending = false;
   link_send (core, (enum wire_type) core->disk.notice_type)

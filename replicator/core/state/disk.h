@@ -35,10 +35,10 @@ struct disk {
 };
 
 /* Requests an fdatasync of the data file. */
-void core_want_sync (struct core *core);
+void disk_want_sync (struct core *core);
 /* Have all requested fdatasyncs completed? */
-bool core_synced (const struct core *core);
-void disk_synced (struct core *core, uint64_t version);
+bool disk_is_synced (const struct core *core);
+void disk_sync_done (struct core *core, uint64_t version);
 void disk_save_map (struct core *core);
 void disk_map_written (struct core *core, int error);
 void disk_save (struct core *core);
@@ -55,7 +55,7 @@ uint64_t disk_deadline (const struct core *core);
 bool disk_is_full (int error);
 void disk_write_found_full (struct core *core, int error);
 int disk_leaving_error (const struct core *core);
-void on_metadata_full (struct core *core, const struct core_event *event);
+void disk_on_metadata_full (struct core *core, const struct core_event *event);
 void disk_recover (struct core *core);
 void disk_restart_sync (struct core *core);
 

@@ -15,14 +15,14 @@ own (struct core *core)
 /* Remembers that this process granted a switchover in the current generation.
  */
 void
-etcd_switch_granted (struct core *core)
+etcd_key_switch_granted (struct core *core)
 {
   own (core)->granted = gen_current (&core->record);
 }
 
 /* Invalidates the cached state of the key after a change of the generation. */
 void
-etcd_forget_key (struct core *core)
+etcd_key_forget (struct core *core)
 {
   own (core)->state = KEY_UNREAD;
 }
@@ -92,14 +92,14 @@ etcd_key_is_later (const struct core *core)
  * unknown?
  */
 bool
-etcd_undecided (const struct core *core)
+etcd_key_is_undecided (const struct core *core)
 {
   return core->record.attempt.kind != GEN_NONE;
 }
 
 /* Would etcd allow a switchover, as far as is known? */
 bool
-etcd_allows_switch (const struct core *core)
+etcd_key_allows_switch (const struct core *core)
 {
   if (!core_uses_etcd (core))
     return true;
@@ -110,7 +110,7 @@ etcd_allows_switch (const struct core *core)
 
 /* Does the key hold this node's present generation? */
 bool
-etcd_confirms (const struct core *core)
+etcd_key_confirms (const struct core *core)
 {
   return core_uses_etcd (core) && core->etcd_key.reached &&
     core->etcd_key.state == KEY_MINE;
@@ -120,8 +120,8 @@ etcd_confirms (const struct core *core)
  * that this node was restored to an earlier state.
  */
 bool
-etcd_is_ahead (const struct core *core)
+etcd_key_is_ahead (const struct core *core)
 {
   return core_uses_etcd (core) && !core->record.both &&
-    !etcd_undecided (core) && etcd_key_is_later (core);
+    !etcd_key_is_undecided (core) && etcd_key_is_later (core);
 }

@@ -34,15 +34,15 @@ struct etcd_key {
   struct gen_id granted; /* generation of the last granted switchover */
 };
 
-void etcd_switch_granted (struct core *core);
-void etcd_forget_key (struct core *core);
+void etcd_key_switch_granted (struct core *core);
+void etcd_key_forget (struct core *core);
 void etcd_key_note_answer (struct core *core,
                            const struct arbiter_answer *answer, bool swapped);
 void etcd_key_set_mine (struct core *core);
 bool etcd_key_is_later (const struct core *core);
-bool etcd_undecided (const struct core *core);
-bool etcd_allows_switch (const struct core *core);
-bool etcd_confirms (const struct core *core);
-bool etcd_is_ahead (const struct core *core);
+bool etcd_key_is_undecided (const struct core *core);
+bool etcd_key_allows_switch (const struct core *core);
+bool etcd_key_confirms (const struct core *core);
+bool etcd_key_is_ahead (const struct core *core);
 
 #endif /* DUET_CORE_ETCD_KEY_H */

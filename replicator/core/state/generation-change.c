@@ -15,7 +15,7 @@ own (struct core *core)
 }
 
 void
-change_await (struct core *core, enum gen_kind kind, bool adopts)
+generation_change_await (struct core *core, enum gen_kind kind, bool adopts)
 {
   assert (core->change.kind == GEN_NONE);
   own (core)->kind = kind;
@@ -25,36 +25,36 @@ change_await (struct core *core, enum gen_kind kind, bool adopts)
 }
 
 void
-change_bind_link (struct core *core)
+generation_change_bind_link (struct core *core)
 {
   own (core)->link = core->link;
 }
 
 void
-change_abort (struct core *core)
+generation_change_abort (struct core *core)
 {
   own (core)->kind = GEN_NONE;
 }
 
 enum gen_kind
-change_finish (struct core *core)
+generation_change_finish (struct core *core)
 {
   enum gen_kind kind = core->change.kind;
 
-  if (kind == GEN_NONE || !core_record_saved (core) || !core_synced (core))
+  if (kind == GEN_NONE || !record_is_saved (core) || !disk_is_synced (core))
     return GEN_NONE;
   own (core)->kind = GEN_NONE;
   return kind;
 }
 
 void
-change_proxied (struct core *core)
+generation_change_proxied (struct core *core)
 {
   own (core)->proxied = true;
 }
 
 void
-change_forget_proxied (struct core *core)
+generation_change_forget_proxied (struct core *core)
 {
   own (core)->proxied = false;
 }

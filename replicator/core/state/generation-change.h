@@ -18,20 +18,21 @@ struct change {
 /* Waits until the newest generation is durable.  ADOPTS is true if the peer has
  * created this generation.
  */
-void change_await (struct core *core, enum gen_kind kind, bool adopts);
+void generation_change_await (struct core *core, enum gen_kind kind,
+                              bool adopts);
 /* Ties the change to the present link.  The peer is notified only if this link
  * still exists when the generation is durable.
  */
-void change_bind_link (struct core *core);
+void generation_change_bind_link (struct core *core);
 /* Aborts the change, because the store has failed. */
-void change_abort (struct core *core);
+void generation_change_abort (struct core *core);
 /* If a new generation has become durable, ends the change and returns the kind
  * of that generation.  Otherwise returns GEN_NONE.
  */
-enum gen_kind change_finish (struct core *core);
+enum gen_kind generation_change_finish (struct core *core);
 /* Records that the present generation has accepted a proxy's session. */
-void change_proxied (struct core *core);
+void generation_change_proxied (struct core *core);
 /* Called when a new generation has ended the sessions of all proxies. */
-void change_forget_proxied (struct core *core);
+void generation_change_forget_proxied (struct core *core);
 
 #endif /* DUET_CORE_GENERATION_CHANGE_H */

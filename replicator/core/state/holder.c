@@ -68,7 +68,7 @@ holder_is_enforced (const struct core *core)
 {
   return core->config.clients == CLIENTS_ONE &&
     (!core->record.both || core->phase != LINK_DECIDED ||
-     link_can (core, WIRE_CAN_HOLD));
+     peering_can (core, WIRE_CAN_HOLD));
 }
 
 static bool
@@ -97,7 +97,8 @@ set_holder (struct core *core, const struct gen_holder *next, bool binding)
 
   if (binding)
     record_hold_pending (core,
-                         core->record.both && link_can (core, WIRE_CAN_HOLD) &&
+                         core->record.both &&
+                           peering_can (core, WIRE_CAN_HOLD) &&
                            (replaces || core->record.holder_pending));
   record_hold (core, next, binding);
   holder->version = core->saving.version;
@@ -163,7 +164,7 @@ holder_replicate (struct core *core)
 {
   struct holder *holder = own (core);
 
-  if (!is_authority (core) || !link_can (core, WIRE_CAN_HOLD) ||
+  if (!is_authority (core) || !peering_can (core, WIRE_CAN_HOLD) ||
       holder->sent == holder->number || core->saving.durable < holder->version)
     return;
   holder->sent = holder->number;
@@ -210,7 +211,7 @@ on_correction (struct core *core, const struct gen_holder *reported)
  * older state.
  */
 void
-on_holder (struct core *core, const struct core_event *event)
+holder_on_frame (struct core *core, const struct core_event *event)
 {
   const struct gen_holder *now = &core->record.holder;
   bool member = core->peering.relation == REL_SYNC;
@@ -220,7 +221,7 @@ on_holder (struct core *core, const struct core_event *event)
     return;
   if (core->peering.relation < REL_SYNC ||
       core->peering.relation == REL_DIVERGED ||
-      !link_can (core, WIRE_CAN_HOLD) ||
+      !peering_can (core, WIRE_CAN_HOLD) ||
       !wire_decode_holder (event->payload, &next) ||
       next.turns > GEN_EPOCH_MAX) {
     link_error (core, REASON_BAD_HOLDER);
@@ -246,7 +247,7 @@ on_holder (struct core *core, const struct core_event *event)
 }
 
 void
-on_held (struct core *core, uint64_t number)
+holder_on_held (struct core *core, uint64_t number)
 {
   if (number > core->holder.sent) {
     link_error (core, REASON_BAD_HOLDER);
@@ -282,7 +283,7 @@ holder_awaits (const struct core *core)
 static bool
 is_known (const struct core *core, uint64_t number)
 {
-  return !core->record.both || !link_can (core, WIRE_CAN_HOLD) ||
+  return !core->record.both || !peering_can (core, WIRE_CAN_HOLD) ||
     core->holder.known >= number;
 }
 
@@ -303,7 +304,7 @@ holder_advance (struct core *core)
    */
   if ((core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET) &&
-      !link_can (core, WIRE_CAN_HOLD) && is_held (&next)) {
+      !peering_can (core, WIRE_CAN_HOLD) && is_held (&next)) {
     next.client = 0;
     memset (next.host, 0, sizeof next.host);
     set_holder (core, &next, false);
@@ -424,7 +425,7 @@ holder_plain_may_promote (const struct core *core)
 bool
 core_claim_is_pending (const struct core *core)
 {
-  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
+  return core->change.kind != GEN_NONE || !record_is_saved (core) ||
     holder_awaits (core);
 }
 
@@ -526,6 +527,7 @@ holder_take (struct core *core, const struct gen_holder *next)
   set_holder (core, next, true);
 }
 
+/* If the client of CONN is the holder, the volume has no holder from now on. */
 void
 holder_release (struct core *core, const struct conn *conn)
 {
@@ -558,7 +560,7 @@ holder_assign_turn (struct core *core, struct conn *conn)
    * fencing tokens than this node knows.
    */
   if (!conn->has_turn && is_authority (core) &&
-      link_can (core, WIRE_CAN_HOLD) && core->holder.known == 0)
+      peering_can (core, WIRE_CAN_HOLD) && core->holder.known == 0)
     return false;
   if (!conn->has_turn)
     assign_turn (core, conn);

@@ -34,8 +34,8 @@ bool holder_is_enforced (const struct core *core);
 void holder_start (struct core *core);
 
 void holder_replicate (struct core *core);
-void on_holder (struct core *core, const struct core_event *event);
-void on_held (struct core *core, uint64_t number);
+void holder_on_frame (struct core *core, const struct core_event *event);
+void holder_on_held (struct core *core, uint64_t number);
 void holder_link_lost (struct core *core);
 bool holder_awaits (const struct core *core);
 bool holder_is_replicated (const struct core *core);

@@ -64,7 +64,7 @@ lease_answered (struct core *core, uint64_t token)
  * this node has given up its lease, so the lease must end first.
  */
 void
-on_link_closing (struct core *core, const struct core_event *event)
+lease_on_link_closing (struct core *core, const struct core_event *event)
 {
   if (core->phase == LINK_NONE || event->link != core->link)
     return;

@@ -22,7 +22,7 @@ struct lease {
 void lease_reset (struct core *core);
 void lease_pinged (struct core *core);
 void lease_answered (struct core *core, uint64_t token);
-void on_link_closing (struct core *core, const struct core_event *event);
+void lease_on_link_closing (struct core *core, const struct core_event *event);
 
 void lease_grant (struct core *core);
 void lease_resigned (struct core *core);

@@ -5,8 +5,8 @@
  *
  * Dropping the link resets only this file's state and core->peering.  The
  * protocols still have state of that link, until link-events.c resets it.
- * core_step arranges this before it calls the next protocol.  So a function that
- * has dropped the link must start no new work.
+ * core_step arranges this before it calls the next protocol.  So a function
+ * that has dropped the link must start no new work.
  */
 #include "core/internal.h"
 #include "action.h"
@@ -47,7 +47,7 @@ link_up (struct core *core, uint32_t number)
 struct core_action *
 link_send (struct core *core, enum wire_type type)
 {
-  struct core_action *action = core_emit (core, ACT_SEND);
+  struct core_action *action = action_emit (core, ACT_SEND);
 
   assert (core->phase == LINK_HELLO || core->phase == LINK_DECIDED ||
           type == WIRE_HELLO_FRAME || type == WIRE_BYE);
@@ -121,7 +121,7 @@ link_drop_now (struct core *core, enum reason reason)
 {
   if (core->phase == LINK_NONE || core->phase == LINK_DROPPING)
     return;
-  core_emit (core, ACT_DROP_LINK)->reason = reason;
+  action_emit (core, ACT_DROP_LINK)->reason = reason;
   lose (core, reason);
   link_enter (core, LINK_DROPPING);
 }

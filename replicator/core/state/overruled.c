@@ -16,7 +16,7 @@ own (struct core *core)
 
 /* Is this copy overruled, and not overwritten yet? */
 bool
-discard_is_overruled (const struct core *core)
+overruled_is_pending (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
@@ -29,31 +29,31 @@ discard_is_overruled (const struct core *core)
  * restarted in between does not make a second snapshot.
  */
 bool
-discard_awaits_snapshot (const struct core *core)
+overruled_awaits_snapshot (const struct core *core)
 {
   return core->overruled.snapshot_busy ||
-    (discard_is_overruled (core) && core->config.overruled_keep_ms > 0 &&
+    (overruled_is_pending (core) && core->config.overruled_keep_ms > 0 &&
      core->overruled.snapshot_done != gen_current (&core->record).id &&
      !core->disk.failed && !core->stopping);
 }
 
 void
-discard_advance (struct core *core)
+overruled_advance (struct core *core)
 {
   struct core_action *action;
 
-  if (!discard_awaits_snapshot (core) || core->overruled.snapshot_busy ||
-      core->requests.local > 0 || !core_record_saved (core))
+  if (!overruled_awaits_snapshot (core) || core->overruled.snapshot_busy ||
+      core->requests.local > 0 || !record_is_saved (core))
     return;
   own (core)->snapshot_busy = true;
-  action = core_emit (core, ACT_SNAPSHOT);
+  action = action_emit (core, ACT_SNAPSHOT);
   action->slot = SNAPSHOT_OVERRULED;
   action->seq = gen_current (&core->record).id;
   action->version = WIRE_SNAPSHOT_MAKE;
 }
 
 void
-discard_snapshot_done (struct core *core, uint64_t id)
+overruled_snapshot_done (struct core *core, uint64_t id)
 {
   assert (core->overruled.snapshot_busy);
   *own (core) = (struct overruled){ .snapshot_done = id };

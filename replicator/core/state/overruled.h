@@ -13,9 +13,9 @@ struct overruled {
   uint64_t snapshot_done; /* id of the last one that was made or has failed */
 };
 
-bool discard_is_overruled (const struct core *core);
-bool discard_awaits_snapshot (const struct core *core);
-void discard_advance (struct core *core);
-void discard_snapshot_done (struct core *core, uint64_t id);
+bool overruled_is_pending (const struct core *core);
+bool overruled_awaits_snapshot (const struct core *core);
+void overruled_advance (struct core *core);
+void overruled_snapshot_done (struct core *core, uint64_t id);
 
 #endif /* DUET_CORE_OVERRULED_H */

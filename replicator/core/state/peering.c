@@ -40,7 +40,7 @@ peer_of (struct core *core)
 
 /* Called when a new link is up. Forgets the result of the last handshake. */
 void
-peer_connected (struct core *core)
+peering_connected (struct core *core)
 {
   peer_of (core)->identified = false;
   peer_of (core)->refused = REASON_NONE;
@@ -48,7 +48,7 @@ peer_connected (struct core *core)
 
 /* Records that the handshake has finished, so the peer's identity is known. */
 void
-peer_identified (struct core *core)
+peering_identified (struct core *core)
 {
   struct peer *peer = peer_of (core);
 
@@ -59,25 +59,25 @@ peer_identified (struct core *core)
 
 /* Records why the link was refused.  NONE clears the reason. */
 void
-peer_refused (struct core *core, enum reason reason)
+peering_refused (struct core *core, enum reason reason)
 {
   peer_of (core)->refused = reason;
 }
 
 void
-peer_failed (struct core *core)
+peering_peer_failed (struct core *core)
 {
   peer_of (core)->failed = true;
 }
 
 void
-peer_replaced (struct core *core)
+peering_replaced (struct core *core)
 {
   peer_of (core)->replaced = true;
 }
 
 void
-peer_grown (struct core *core, uint64_t size)
+peering_peer_grown (struct core *core, uint64_t size)
 {
   assert (size >= core->peer.hello.record.size);
   peer_of (core)->hello.record.size = size;
@@ -101,7 +101,7 @@ peering_hello (struct core *core, const struct wire_hello *hello,
 
 /* Do both nodes support ABILITY? */
 bool
-link_can (const struct core *core, enum wire_ability ability)
+peering_can (const struct core *core, enum wire_ability ability)
 {
   return (core->peering.abilities & (uint64_t) ability) != 0;
 }

@@ -59,16 +59,16 @@ struct peer {
   bool replaced;       /* the peer was linked to another node instead */
 };
 
-void peer_connected (struct core *core);
-void peer_identified (struct core *core);
-void peer_refused (struct core *core, enum reason reason);
-void peer_failed (struct core *core);
-void peer_replaced (struct core *core);
-void peer_grown (struct core *core, uint64_t size);
+void peering_connected (struct core *core);
+void peering_identified (struct core *core);
+void peering_refused (struct core *core, enum reason reason);
+void peering_peer_failed (struct core *core);
+void peering_replaced (struct core *core);
+void peering_peer_grown (struct core *core, uint64_t size);
 
 void peering_hello (struct core *core, const struct wire_hello *hello,
                     const struct wire_frame *frame);
-bool link_can (const struct core *core, enum wire_ability ability);
+bool peering_can (const struct core *core, enum wire_ability ability);
 void peering_decided (struct core *core, enum relation relation);
 void peering_await_adoption (struct core *core);
 void peering_joined (struct core *core);

@@ -48,7 +48,7 @@ start (struct core *core)
   reconnect->number++;
   reconnect->running = true;
   reconnect->long_timeout = timeout > shortest;
-  core_emit (core, ACT_CONNECT)->version = timeout;
+  action_emit (core, ACT_CONNECT)->version = timeout;
 }
 
 /* Requests a new attempt to connect to the peer, and returns the attempt's
@@ -71,7 +71,7 @@ reconnect_ask (struct core *core)
     start (core);
   else if (reconnect->long_timeout) {
     reconnect->long_timeout = false;
-    core_emit (core, ACT_CONNECT)->version = shortest_ms (core);
+    action_emit (core, ACT_CONNECT)->version = shortest_ms (core);
   }
   return reconnect->wanted;
 }

@@ -55,7 +55,7 @@ random_id (struct core *core)
 }
 
 /* Schedules a write of the superblock.  If BINDING is true, the node waits
- * until the write is durable (core_record_saved).
+ * until the write is durable (record_is_saved).
  */
 static void
 save (struct core *core, bool binding)
@@ -77,7 +77,7 @@ record_write (struct core *core)
     return;
   saving->writing = saving->version;
   saving->began_ms = core->now_ms;
-  core_emit (core, ACT_PERSIST_SB)->version = saving->version;
+  action_emit (core, ACT_PERSIST_SB)->version = saving->version;
 }
 
 void
@@ -89,7 +89,7 @@ record_written (struct core *core, uint64_t version)
 
 /* Is the record durable, apart from changes that nothing waits for? */
 bool
-core_record_saved (const struct core *core)
+record_is_saved (const struct core *core)
 {
   return core->saving.durable >= core->saving.binding;
 }

@@ -70,7 +70,7 @@ void record_compared (struct core *core, struct gen_compared compared);
 void record_write (struct core *core);
 void record_written (struct core *core, uint64_t version);
 void record_check (const struct gen_record *record);
-bool core_record_saved (const struct core *core);
+bool record_is_saved (const struct core *core);
 bool record_has_discarded (const struct gen_record *record,
                            struct gen_id generation);
 

@@ -29,7 +29,7 @@ enter (struct core *core, enum resync_phase next)
 }
 
 void
-resync_begin (struct core *core)
+resync_progress_begin (struct core *core)
 {
   enter (core, SYNC_MARKS);
   *own (core) = (struct resync){
@@ -39,59 +39,59 @@ resync_begin (struct core *core)
 }
 
 void
-resync_page (struct core *core)
+resync_progress_page (struct core *core)
 {
   assert (core->resync.phase == SYNC_MARKS);
   own (core)->bitmaps_page++;
 }
 
 void
-resync_copy (struct core *core)
+resync_progress_copy (struct core *core)
 {
   enter (core, SYNC_COPY);
-  resync_measure (core);
+  resync_progress_measure (core);
 }
 
 void
-resync_measure (struct core *core)
+resync_progress_measure (struct core *core)
 {
   assert (core->resync.phase == SYNC_COPY);
   own (core)->total_bytes = bitmaps_dirty_bytes (core->bitmaps);
 }
 
 void
-resync_seek (struct core *core, uint64_t chunk)
+resync_progress_seek (struct core *core, uint64_t chunk)
 {
   own (core)->cursor = chunk;
 }
 
 void
-resync_sent (struct core *core, uint64_t bytes)
+resync_progress_sent (struct core *core, uint64_t bytes)
 {
   own (core)->done_bytes += bytes;
 }
 
 void
-resync_client_acked (struct core *core, uint64_t bytes)
+resync_progress_client_acked (struct core *core, uint64_t bytes)
 {
   own (core)->client_bytes += bytes;
 }
 
 void
-resync_drain (struct core *core)
+resync_progress_drain (struct core *core)
 {
   enter (core, SYNC_DRAIN);
   own (core)->drain_seq = core->stream.tx_seq;
 }
 
 void
-resync_join (struct core *core)
+resync_progress_join (struct core *core)
 {
   enter (core, SYNC_JOIN);
 }
 
 void
-resync_end (struct core *core)
+resync_progress_end (struct core *core)
 {
   own (core)->phase = SYNC_OFF;
 }

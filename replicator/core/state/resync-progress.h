@@ -34,23 +34,23 @@ struct resync {
 };
 
 /* Starts a resync, which first waits for the peer's region map (SYNC_MARKS). */
-void resync_begin (struct core *core);
+void resync_progress_begin (struct core *core);
 /* Counts a page of the peer's region map as received and merged. */
-void resync_page (struct core *core);
+void resync_progress_page (struct core *core);
 /* Enters SYNC_COPY, in which the chunks are compared and sent. */
-void resync_copy (struct core *core);
+void resync_progress_copy (struct core *core);
 /* Sets total_bytes to the number of bytes that currently need a resync. */
-void resync_measure (struct core *core);
-void resync_seek (struct core *core, uint64_t chunk);
-void resync_sent (struct core *core, uint64_t bytes);
+void resync_progress_measure (struct core *core);
+void resync_progress_seek (struct core *core, uint64_t chunk);
+void resync_progress_sent (struct core *core, uint64_t bytes);
 /* Called when the target has acknowledged BYTES of a client's write. */
-void resync_client_acked (struct core *core, uint64_t bytes);
+void resync_progress_client_acked (struct core *core, uint64_t bytes);
 /* Enters SYNC_DRAIN, because no block is left to send or compare. */
-void resync_drain (struct core *core);
+void resync_progress_drain (struct core *core);
 /* Enters SYNC_JOIN, because the target acknowledged all data of the resync. */
-void resync_join (struct core *core);
+void resync_progress_join (struct core *core);
 /* Returns to SYNC_OFF from any phase, when the resync ends or the link is lost.
  */
-void resync_end (struct core *core);
+void resync_progress_end (struct core *core);
 
 #endif /* DUET_CORE_RESYNC_PROGRESS_H */

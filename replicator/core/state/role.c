@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * role.c: determines from the state of the other files in this folder what this
- * node may do now.  It changes nothing.
+ * role.c: determines from the core's state what this node may do now.  It
+ * changes nothing.
  */
 #include "core/internal.h"
 #include "alone.h"
@@ -19,15 +19,15 @@
  * node waits for that before a handshake or a change of its role.
  */
 bool
-core_drained (const struct core *core)
+role_is_drained (const struct core *core)
 {
   unsigned i;
 
-  if (core->snapshot.local_busy || discard_awaits_snapshot (core))
+  if (core->snapshot.local_busy || overruled_awaits_snapshot (core))
     return false;
   if (core->requests.local > 0 || core->disk.map_writing ||
-      !core_record_saved (core) || core->change.kind != GEN_NONE ||
-      etcd_undecided (core))
+      !record_is_saved (core) || core->change.kind != GEN_NONE ||
+      etcd_key_is_undecided (core))
     return false;
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
     if (core->chunks[i].state == CHUNK_READING || core->chunks[i].buffer_busy)
@@ -43,13 +43,13 @@ core_may_serve (const struct core *core)
 {
   if (core->record.data != DATA_CURRENT || core->record.outdated ||
       core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
-      !core_record_saved (core) || !core_synced (core) ||
+      !record_is_saved (core) || !disk_is_synced (core) ||
       !core_is_primary (core))
     return false;
   if (core->saving.durable < core->saving.serving)
     return false;
   if (core->record.possibly_outdated || alone_searching (core) ||
-      etcd_is_ahead (core))
+      etcd_key_is_ahead (core))
     return false;
   if (!lease_holds (core))
     return false;
@@ -59,11 +59,11 @@ core_may_serve (const struct core *core)
    * generation, the handshake cannot begin anyway, so requests may start.
    */
   if (core->phase == LINK_HELLO ||
-      (core->phase == LINK_DRAINING && !etcd_undecided (core)))
+      (core->phase == LINK_DRAINING && !etcd_key_is_undecided (core)))
     return false;
   if (!core->record.both)
     return core->peering.relation != REL_TARGET;
-  if (link_can (core, WIRE_CAN_SNAPSHOT) && !rollback_is_replicated (core))
+  if (peering_can (core, WIRE_CAN_SNAPSHOT) && !rollback_is_replicated (core))
     return false;
   if (!holder_is_replicated (core))
     return false;
@@ -74,7 +74,7 @@ core_may_serve (const struct core *core)
 
 /* Does this node send data to the peer? */
 bool
-core_is_source (const struct core *core)
+role_is_source (const struct core *core)
 {
   return core->phase == LINK_DECIDED &&
     (core->peering.relation == REL_SOURCE ||
@@ -87,7 +87,7 @@ core_is_source (const struct core *core)
 bool
 role_is_changing (const struct core *core)
 {
-  return core->change.kind != GEN_NONE || !core_record_saved (core) ||
-    !core_synced (core) || !core->peering.peer_joined ||
+  return core->change.kind != GEN_NONE || !record_is_saved (core) ||
+    !disk_is_synced (core) || !core->peering.peer_joined ||
     core->peering.switching != SWITCH_NONE;
 }

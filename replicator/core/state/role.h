@@ -7,8 +7,8 @@
 
 #include "core.h"
 
-bool core_drained (const struct core *core);
-bool core_is_source (const struct core *core);
+bool role_is_drained (const struct core *core);
+bool role_is_source (const struct core *core);
 bool role_is_changing (const struct core *core);
 
 #endif /* DUET_CORE_ROLE_H */

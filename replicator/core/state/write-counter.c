@@ -67,7 +67,7 @@ own (struct core *core)
 }
 
 bool
-counter_init (struct core *core)
+write_counter_init (struct core *core)
 {
   if (core->config.disabled & WIRE_CAN_COUNT)
     return true;
@@ -113,11 +113,11 @@ count_up (struct core *core)
  * each other's counter.
  */
 void
-counter_begin (struct core *core)
+write_counter_begin (struct core *core)
 {
   struct counters *counters = own (core);
 
-  if (core->counters.counting || !link_can (core, WIRE_CAN_COUNT))
+  if (core->counters.counting || !peering_can (core, WIRE_CAN_COUNT))
     return;
   own (core)->counting = true;
   if (counters->count.own < META_UNKNOWN - JUMP_MAX)
@@ -134,7 +134,7 @@ write_counter_link_lost (struct core *core)
 }
 
 void
-counter_wrote (struct core *core)
+write_counter_wrote (struct core *core)
 {
   struct counters *counters = own (core);
 
@@ -147,7 +147,7 @@ counter_wrote (struct core *core)
 
 /* Called about once a second.  Increases the counter if there were writes. */
 void
-counter_tick (struct core *core)
+write_counter_tick (struct core *core)
 {
   const struct counters *counters = &core->counters;
 
@@ -161,7 +161,7 @@ counter_tick (struct core *core)
  * old counter would be compared with the new peer's.
  */
 bool
-counter_forgets_peer (const struct core *core)
+write_counter_forgets_peer (const struct core *core)
 {
   return core->counters.forgets != FORGETS_NOTHING;
 }
@@ -170,7 +170,7 @@ counter_forgets_peer (const struct core *core)
  * the counters.
  */
 void
-counter_saving (struct core *core)
+write_counter_saving (struct core *core)
 {
   own (core)->taken = core->counters.count.own;
   if (core->counters.forgets == FORGETS_PEER)
@@ -182,7 +182,7 @@ counter_saving (struct core *core)
  * is durable.  If not, increases the counter now.
  */
 bool
-counter_granted (struct core *core)
+write_counter_granted (struct core *core)
 {
   struct counters *counters = own (core);
 
@@ -201,7 +201,7 @@ counter_granted (struct core *core)
  * peer's counter until the peer sends a new value.
  */
 void
-counter_grant_received (struct core *core, bool counted)
+write_counter_grant_received (struct core *core, bool counted)
 {
   if (!counted)
     own (core)->peer_counts = false;
@@ -212,7 +212,7 @@ counter_grant_received (struct core *core, bool counted)
  * depends on it.
  */
 void
-counter_durable (struct core *core)
+write_counter_durable (struct core *core)
 {
   struct counters *counters = own (core);
   struct core_action *action;
@@ -256,12 +256,12 @@ forget_recent (struct counters *counters, uint64_t seq)
  * restored to an older state.
  */
 void
-on_count (struct core *core, const struct wire_frame *frame)
+write_counter_on_frame (struct core *core, const struct wire_frame *frame)
 {
   if (core->phase == LINK_DECIDED &&
       (core->peering.relation == REL_SYNC ||
        core->peering.relation == REL_TARGET))
-    counter_begin (core);
+    write_counter_begin (core);
   if (!core->counters.counting || frame->arg == 0 ||
       frame->arg >= META_UNKNOWN || frame->seq > core->stream.tx_seq) {
     link_error (core, REASON_BAD_COUNT);
@@ -277,8 +277,8 @@ on_count (struct core *core, const struct wire_frame *frame)
  * be resynced if the peer is restored to an older state.
  */
 void
-counter_acked (struct core *core, uint64_t seq, uint64_t offset,
-               uint64_t length)
+write_counter_acked (struct core *core, uint64_t seq, uint64_t offset,
+                     uint64_t length)
 {
   struct counters *counters = own (core);
 
@@ -301,7 +301,7 @@ counter_acked (struct core *core, uint64_t seq, uint64_t offset,
  * set.
  */
 uint64_t
-counter_covered_ms (const struct core *core)
+write_counter_covered_ms (const struct core *core)
 {
   const struct counters *counters = &core->counters;
   const uint64_t since[] = {
@@ -361,7 +361,7 @@ resync_recent (struct core *core, const struct recent *recent)
  * copy has to be compared.
  */
 void
-counter_handshake (struct core *core, enum gen_verdict verdict)
+write_counter_handshake (struct core *core, enum gen_verdict verdict)
 {
   struct counters *counters = own (core);
   bool source = verdict == GEN_SOURCE || verdict == GEN_ADOPT_MINE ||
@@ -370,7 +370,8 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
        counted = counters->peer_counts;
   uint32_t i;
 
-  if (!source || !peer_is_unchanged (core) || !link_can (core, WIRE_CAN_COUNT))
+  if (!source || !peer_is_unchanged (core) ||
+      !peering_can (core, WIRE_CAN_COUNT))
     counters->known = false;
   counters->node = core->peer.hello.record.node;
   counters->peer_counts = false;
@@ -417,12 +418,12 @@ counter_handshake (struct core *core, enum gen_verdict verdict)
  * mode it is enough to compare the regions that are set in the region map.
  */
 void
-counter_compare (struct core *core, const struct wire_frame *frame)
+write_counter_compare (struct core *core, const struct wire_frame *frame)
 {
   struct counters *counters = own (core);
   uint64_t theirs = frame->seq, known = frame->length;
 
-  if (!link_can (core, WIRE_CAN_COUNT))
+  if (!peering_can (core, WIRE_CAN_COUNT))
     return;
   own (core)->peer_restored = theirs < counters->count.peer ||
     (core->peer.hello.record.possibly_outdated && !core_uses_flush (core)) ||
@@ -444,7 +445,7 @@ counter_compare (struct core *core, const struct wire_frame *frame)
 
 /* Records that this copy is older than the peer remembers. */
 void
-counter_set_behind (struct core *core)
+write_counter_set_behind (struct core *core)
 {
   own (core)->behind = true;
 }
@@ -453,17 +454,17 @@ counter_set_behind (struct core *core)
  * now up to date.
  */
 void
-counter_joined (struct core *core)
+write_counter_joined (struct core *core)
 {
   own (core)->known = own (core)->behind = false;
-  counter_begin (core);
+  write_counter_begin (core);
 }
 
 /* Called when a local write has failed.  The write may have succeeded on the
  * peer, so this node no longer knows exactly where the copies differ.
  */
 void
-counter_write_failed (struct core *core)
+write_counter_write_failed (struct core *core)
 {
   own (core)->known = false;
 }
@@ -473,15 +474,15 @@ counter_write_failed (struct core *core)
  * may have accepted writes, so this copy is recorded as possibly outdated.
  */
 void
-counter_replaced (struct core *core)
+write_counter_replaced (struct core *core)
 {
   const struct gen_record *record = &core->record;
 
   if (!record->both || record->data != DATA_CURRENT || record->outdated ||
       record->possibly_outdated || core->change.kind != GEN_NONE ||
-      etcd_undecided (core))
+      etcd_key_is_undecided (core))
     return;
-  peer_replaced (core);
+  peering_replaced (core);
   record_suspect (core);
 }
 
@@ -490,7 +491,7 @@ counter_replaced (struct core *core)
  * one.  If both were restored, the backup's copy counts as the outdated one.
  */
 enum restored
-counter_map_received (struct core *core)
+write_counter_map_received (struct core *core)
 {
   struct counters *counters = own (core);
   bool behind = core->counters.restored,
@@ -505,7 +506,7 @@ counter_map_received (struct core *core)
   counters->known = true;
   counters->target = core->peering.relation == REL_SOURCE;
   counters->gen = gen_current (&core->record);
-  counter_begin (core);
+  write_counter_begin (core);
   return RESTORED_NONE;
 }
 
@@ -513,7 +514,7 @@ counter_map_received (struct core *core)
  * at any time from now on.
  */
 void
-counter_adopt_sent (struct core *core)
+write_counter_adopt_sent (struct core *core)
 {
   own (core)->gen = gen_current (&core->record);
 }
@@ -522,10 +523,10 @@ counter_adopt_sent (struct core *core)
  * that took no resync, both copies are known to be equal.
  */
 void
-counter_adopted (struct core *core)
+write_counter_adopted (struct core *core)
 {
   own (core)->target = false;
   if (core->resync.phase == SYNC_OFF && core_is_primary (core))
     own (core)->known = true;
-  counter_begin (core);
+  write_counter_begin (core);
 }

@@ -64,30 +64,30 @@ struct counters {
   uint64_t missed_seq, missed_ms;
 };
 
-bool counter_init (struct core *core);
+bool write_counter_init (struct core *core);
 
-void counter_begin (struct core *core);
+void write_counter_begin (struct core *core);
 void write_counter_link_lost (struct core *core);
-void counter_wrote (struct core *core);
-void counter_tick (struct core *core);
-bool counter_forgets_peer (const struct core *core);
-void counter_saving (struct core *core);
-bool counter_granted (struct core *core);
-void counter_grant_received (struct core *core, bool counted);
-void counter_durable (struct core *core);
-void on_count (struct core *core, const struct wire_frame *frame);
-void counter_acked (struct core *core, uint64_t seq, uint64_t offset,
-                    uint64_t length);
-uint64_t counter_covered_ms (const struct core *core);
+void write_counter_wrote (struct core *core);
+void write_counter_tick (struct core *core);
+bool write_counter_forgets_peer (const struct core *core);
+void write_counter_saving (struct core *core);
+bool write_counter_granted (struct core *core);
+void write_counter_grant_received (struct core *core, bool counted);
+void write_counter_durable (struct core *core);
+void write_counter_on_frame (struct core *core, const struct wire_frame *frame);
+void write_counter_acked (struct core *core, uint64_t seq, uint64_t offset,
+                          uint64_t length);
+uint64_t write_counter_covered_ms (const struct core *core);
 
-void counter_handshake (struct core *core, enum gen_verdict verdict);
-void counter_compare (struct core *core, const struct wire_frame *frame);
-void counter_set_behind (struct core *core);
-void counter_joined (struct core *core);
-void counter_write_failed (struct core *core);
-void counter_replaced (struct core *core);
-enum restored counter_map_received (struct core *core);
-void counter_adopt_sent (struct core *core);
-void counter_adopted (struct core *core);
+void write_counter_handshake (struct core *core, enum gen_verdict verdict);
+void write_counter_compare (struct core *core, const struct wire_frame *frame);
+void write_counter_set_behind (struct core *core);
+void write_counter_joined (struct core *core);
+void write_counter_write_failed (struct core *core);
+void write_counter_replaced (struct core *core);
+enum restored write_counter_map_received (struct core *core);
+void write_counter_adopt_sent (struct core *core);
+void write_counter_adopted (struct core *core);
 
 #endif /* DUET_CORE_WRITE_COUNTER_H */

@@ -18,14 +18,14 @@ restart (struct disk_window *window)
 }
 
 void
-disk_window_new (struct disk_window *window, uint64_t now_ms)
+resync_window_disk_new (struct disk_window *window, uint64_t now_ms)
 {
   *window = (struct disk_window){ .chunks = DISK_WINDOW_MIN };
   baseline_start (&window->baseline_us, now_ms);
 }
 
 void
-disk_window_start (struct disk_window *window)
+resync_window_disk_start (struct disk_window *window)
 {
   restart (window);
   window->paused_until_ms = 0;
@@ -57,8 +57,8 @@ take_median (struct disk_window_samples *samples)
 }
 
 void
-disk_window_wrote (struct disk_window *window, uint64_t now_ms,
-                   uint64_t took_us, bool with_chunks)
+resync_window_disk_wrote (struct disk_window *window, uint64_t now_ms,
+                          uint64_t took_us, bool with_chunks)
 {
   struct disk_window_samples *samples = with_chunks ? &window->with_chunks
                                                     : &window->without_chunks;
@@ -101,8 +101,8 @@ least_window (uint64_t base_rtt_ms)
 }
 
 void
-disk_window_chunk_done (struct disk_window *window, uint64_t now_ms,
-                        uint64_t base_rtt_ms)
+resync_window_disk_chunk_done (struct disk_window *window, uint64_t now_ms,
+                               uint64_t base_rtt_ms)
 {
   uint32_t took_us, least = least_window (base_rtt_ms);
   uint64_t baseline_us;
@@ -135,7 +135,7 @@ disk_window_chunk_done (struct disk_window *window, uint64_t now_ms,
 }
 
 uint32_t
-disk_window_chunks (const struct disk_window *window, uint64_t now_ms)
+resync_window_disk_chunks (const struct disk_window *window, uint64_t now_ms)
 {
   if (!clients_write (window, now_ms))
     return CORE_CHUNKS_MAX;

@@ -66,22 +66,23 @@ struct disk_window {
 };
 
 /* Called once, when the node starts. */
-void disk_window_new (struct disk_window *window, uint64_t now_ms);
+void resync_window_disk_new (struct disk_window *window, uint64_t now_ms);
 
 /* Resets the window for a new resync. */
-void disk_window_start (struct disk_window *window);
+void resync_window_disk_start (struct disk_window *window);
 
 /* Records that a client's write took TOOK_US (0: unknown) to become durable on
  * this node. WITH_CHUNKS is true if resync chunks were in flight.
  */
-void disk_window_wrote (struct disk_window *window, uint64_t now_ms,
-                        uint64_t took_us, bool with_chunks);
+void resync_window_disk_wrote (struct disk_window *window, uint64_t now_ms,
+                               uint64_t took_us, bool with_chunks);
 
 /* Adjusts the window after a chunk has finished. */
-void disk_window_chunk_done (struct disk_window *window, uint64_t now_ms,
-                             uint64_t base_rtt_ms);
+void resync_window_disk_chunk_done (struct disk_window *window, uint64_t now_ms,
+                                    uint64_t base_rtt_ms);
 
 /* Returns how many chunks may be in flight: 0 during a pause. */
-uint32_t disk_window_chunks (const struct disk_window *window, uint64_t now_ms);
+uint32_t resync_window_disk_chunks (const struct disk_window *window,
+                                    uint64_t now_ms);
 
 #endif /* DUET_CORE_RESYNC_WINDOW_DISK_H */

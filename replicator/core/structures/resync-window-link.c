@@ -10,7 +10,7 @@
 #include "resync-window-link.h"
 
 void
-link_window_start (struct link_window *window, uint64_t now_ms)
+resync_window_link_start (struct link_window *window, uint64_t now_ms)
 {
   *window = (struct link_window){
     .chunks = 2,
@@ -19,14 +19,14 @@ link_window_start (struct link_window *window, uint64_t now_ms)
 }
 
 void
-link_window_client (struct link_window *window, uint64_t now_ms)
+resync_window_link_client (struct link_window *window, uint64_t now_ms)
 {
   window->idle_from_ms = now_ms + LINK_WINDOW_IDLE_MS;
 }
 
 void
-link_window_acked (struct link_window *window, uint64_t now_ms,
-                   uint64_t took_ms, uint64_t client_bytes)
+resync_window_link_acked (struct link_window *window, uint64_t now_ms,
+                          uint64_t took_ms, uint64_t client_bytes)
 {
   uint64_t baseline_ms = baseline_update (&window->baseline_ms, now_ms,
                                           took_ms);

@@ -54,15 +54,15 @@ struct link_window {
 };
 
 /* Resets the window for a new resync. */
-void link_window_start (struct link_window *window, uint64_t now_ms);
+void resync_window_link_start (struct link_window *window, uint64_t now_ms);
 
 /* Called when a client's write is sent. */
-void link_window_client (struct link_window *window, uint64_t now_ms);
+void resync_window_link_client (struct link_window *window, uint64_t now_ms);
 
 /* Adjusts the window for a chunk whose acknowledgement took TOOK_MS.
  * CLIENT_BYTES is how much client data was queued when the chunk was sent.
  */
-void link_window_acked (struct link_window *window, uint64_t now_ms,
-                        uint64_t took_ms, uint64_t client_bytes);
+void resync_window_link_acked (struct link_window *window, uint64_t now_ms,
+                               uint64_t took_ms, uint64_t client_bytes);
 
 #endif /* DUET_CORE_RESYNC_WINDOW_LINK_H */
