@@ -115,20 +115,25 @@ tsort <<< "$edges" > /dev/null 2>&1 ||
 
 # ---------------------------------------------------------------- owners
 
-# Parts of struct core that are constant for every file but one: without such a
-# cast the compiler lets nobody change them.
-while read -r part owner; do
+# An OWNED part of struct core is constant for every file but its owner: without
+# such a cast the compiler lets nobody change it.
+while read -r type owner; do
   complain_lines < <(
-    grep -rnE "\((struct|enum) $part \*\)" replicator --include='*.[ch]' |
-      grep -v "^$owner:" | sed "s|\$|: only $owner may do this|")
-done << 'EOF'
-gen_record replicator/core/state/record.c
-saving replicator/core/state/record.c
-link_phase replicator/core/state/link.c
-change replicator/core/state/generation-change.c
-peering replicator/core/state/peering.c
-reconnect replicator/core/state/reconnect.c
-EOF
+    grep -rnE "\((struct|enum) $type \*\)" replicator/core |
+      grep -v "^[^:]*/$owner:" | sed "s|\$|: only $owner may do this|")
+done < <(
+  sed -nE 's,^ *OWNED (struct|enum) (\w+) .*/\* ([a-z-]+\.c).*,\2 \3,p' \
+    replicator/core/internal.h)
+
+# ---------------------------------------------------------------- layers
+
+# shellcheck disable=SC2086  # a list, split on purpose
+complain_lines < <(tests/tools/layers.py $PURE 2>&1)
+
+mapfile -t named < <(
+  printf '%s\n' "${c_files[@]}" | grep -vxF -f tests/lint-exempt.txt |
+    grep -E '^replicator/(core|format)/' | grep '\.c$')
+complain_lines < <(tests/tools/prefixes.py "${named[@]}" 2>&1)
 
 # --------------------------------------------------------------- linters
 
