@@ -14,8 +14,10 @@
 #include "nbd.h"
 #include "exportname.h"
 
+/* Bytes per block status request.  NBD allows less than 4 GiB. */
+#define BLOCK_STATUS_BYTES (UINT64_C (4095) << 20)
+
 enum {
-  BLOCK_STATUS_BYTES = 1024 * 1024 * 1024, /* bytes per block status request */
   CONNECT_MS = 5000,
   /* Time allowed for a reconnected node to delete obsolete snapshots. */
   CATCH_UP_MS = 5000,

@@ -32,6 +32,7 @@
 
 enum {
   PIECE = 1024 * 1024,                 /* size of one read or write */
+  ZERO_PIECE = 1024 * PIECE,           /* size of one request that zeroes */
   CHECKPOINT_BYTES = 16 * 1024 * 1024, /* bytes between two checkpoints */
   /* Low priority, because clients of the volume may run on this machine. */
   NICE = 19,
@@ -310,7 +311,9 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
 static uint64_t
 piece_length (const struct extent *extent)
 {
-  return extent->zero || extent->length < PIECE ? extent->length : PIECE;
+  uint64_t most = extent->zero ? ZERO_PIECE : PIECE;
+
+  return extent->length < most ? extent->length : most;
 }
 
 /* Copies again what an interrupted run has written beyond its last checkpoint,
@@ -341,7 +344,7 @@ copy_again (struct backup *backup, uint64_t from)
 static bool
 copy_all (struct backup *backup)
 {
-  uint64_t checkpoint = backup->done, length;
+  uint64_t checkpoint = backup->copied, length;
 
   for (size_t i = 0; i < backup->plan.count; i++) {
     struct extent extent = backup->plan.list[i];
@@ -353,9 +356,9 @@ copy_all (struct backup *backup)
         return false;
       backup->done += length;
       backup_progress (backup);
-      if (backup->done - checkpoint < CHECKPOINT_BYTES)
+      if (backup->copied - checkpoint < CHECKPOINT_BYTES)
         continue;
-      checkpoint = backup->done;
+      checkpoint = backup->copied;
       if (!write_state (backup, extent.offset + length)) {
         complain ("%s: cannot save the progress: %s", backup->state,
                   strerror (errno));
@@ -491,6 +494,28 @@ find_base (struct backup *backup)
   return false;
 }
 
+/* Beyond the end of its backing file, an image reads as zeros.  So if the volume
+ * has grown, the holes of the added part are not written.
+ */
+static void
+skip_added_holes (struct plan *plan, uint64_t base_size)
+{
+  size_t remaining = 0;
+
+  for (size_t i = 0; i < plan->count; i++) {
+    struct extent extent = plan->list[i];
+
+    plan->total -= extent.length;
+    if (extent.zero && extent.offset >= base_size)
+      continue;
+    if (extent.zero && extent.length > base_size - extent.offset)
+      extent.length = base_size - extent.offset;
+    plan->total += extent.length;
+    plan->list[remaining++] = extent;
+  }
+  plan->count = remaining;
+}
+
 static bool
 make_backup (struct backup *backup)
 {
@@ -522,6 +547,8 @@ make_backup (struct backup *backup)
       !make_plan (&backup->plan, backup->source,
                   options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
     return false;
+  if (backup->base != NULL)
+    skip_added_holes (&backup->plan, qcow2_size (backup->base));
   /* An older release may have left a part that others can read.  Some file
    * systems have no permissions, so an error is ignored.
    */

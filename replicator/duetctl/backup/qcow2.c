@@ -84,6 +84,16 @@ read_chain (const char *file)
   return chain;
 }
 
+uint64_t
+qcow2_size (const char *file)
+{
+  json_t *chain = read_chain (file);
+  uint64_t size = number (json_array_get (chain, 0), "virtual-size");
+
+  json_decref (chain);
+  return size != 0 ? size : UINT64_MAX;
+}
+
 /* Returns the bitmap of IMAGE whose name begins with START, or NULL. */
 static const json_t *
 find_bitmap (const json_t *image, const char *start)

@@ -42,6 +42,9 @@ struct nbd_handle *qcow2_open (const char *file);
  */
 bool qcow2_finish (const char *file, const char *label, bool resumed);
 
+/* Returns the virtual size of FILE, or UINT64_MAX if it is unknown. */
+uint64_t qcow2_size (const char *file);
+
 enum qcow2_state {
   QCOW2_INTACT,
   QCOW2_OTHER, /* FILE has another label, or none */

@@ -4,7 +4,7 @@
  *
  * Only the ranges that were written after the snapshot are restored.  The
  * command writes the old content to the primary, like any other client, so both
- * nodes get it.
+ * nodes get it (restore.c).
  *
  * Before the first write, it creates a snapshot of the present volume, so that
  * the rollback can be undone.  It also tells the nodes that a rollback has
@@ -18,12 +18,11 @@
 
 #include "base/clock.h"
 #include "duetctl/commands.h"
-#include "format/zeros.h"
 #include "duetctl/nbd.h"
 #include "exportname.h"
+#include "restore.h"
 
 enum {
-  PIECE = 1024 * 1024,
   NAME = 64,
   LEAVE_MS = 3000, /* how long to wait for clients to disconnect */
   LEAVE_POLL_MS = 100,
@@ -38,6 +37,7 @@ struct rollback {
   char id[SIZE_TEXT];      /* id of the snapshot at the node on SOCKET */
   struct nbd_handle *from; /* the snapshot */
   struct nbd_handle *to;   /* the volume */
+  const char *uri;         /* of the node at which an export was opened last */
   /* Name of the safety snapshot, with which the rollback can be undone; "":
    * none.
    */
@@ -50,34 +50,47 @@ struct rollback {
 
 /* ------------------------------------------------------------- the nodes */
 
-/* Opens the export whose name is START followed by NAME, at any node that has
- * it.  If ID is not NULL, the export must be the snapshot with this id.
+/* Opens the export whose name is START followed by NAME, at the node URI.
+ * Returns NULL after an error.
  */
 static struct nbd_handle *
-open_export (const struct backup_options *options, const char *start,
-             const char *name, const char *id)
+open_at (const char *uri, const char *start, const char *name)
 {
-  bool another = false;
+  struct nbd_handle *nbd = connect_node (uri);
   char *export;
 
   if (asprintf (&export, "%s%s", start, name) == -1)
     abort ();
-  for (unsigned i = 0; i < options->from_count; i++) {
-    struct nbd_handle *nbd = connect_node (options->from[i]);
-    bool open = nbd != NULL && nbd_set_export_name (nbd, export) == 0 &&
-      nbd_opt_go (nbd) == 0;
+  if (nbd != NULL &&
+      (nbd_set_export_name (nbd, export) == -1 || nbd_opt_go (nbd) == -1)) {
+    nbd_close (nbd);
+    nbd = NULL;
+  }
+  free (export);
+  return nbd;
+}
 
-    if (open && (id == NULL || is_snapshot (nbd, id))) {
-      free (export);
+/* Like open_at, at any node that has the export.  Sets rollback->uri.  If ID is
+ * not NULL, the export must be the snapshot with this id.
+ */
+static struct nbd_handle *
+open_export (struct rollback *rollback, const char *start, const char *id)
+{
+  const struct backup_options *options = rollback->options;
+  bool another = false;
+
+  for (unsigned i = 0; i < options->from_count; i++) {
+    struct nbd_handle *nbd = open_at (options->from[i], start, options->name);
+
+    rollback->uri = options->from[i];
+    if (nbd != NULL && (id == NULL || is_snapshot (nbd, id)))
       return nbd;
-    }
-    another |= open;
+    another |= nbd != NULL;
     nbd_close (nbd);
   }
-  complain ("no node serves \"%s\": %s", export,
+  complain ("no node serves \"%s%s\": %s", start, options->name,
             another ? "the node has another snapshot of that name"
                     : connect_error ());
-  free (export);
   return NULL;
 }
 
@@ -253,7 +266,11 @@ make_safety (struct rollback *rollback, int *status)
                       "%Y-%m-%dT%H%M%S", &local);
   snprintf (rollback->safety + length, NAME - length, ".%03ld",
             now.tv_nsec / 1000000);
-  return send_command (rollback, "create", rollback->safety, status);
+  if (send_command (rollback, "create", rollback->safety, status))
+    return true;
+  complain ("The volume is unchanged.  A rollback first creates a snapshot of\n"
+            "the present content, so that it can be undone.");
+  return false;
 }
 
 /* Finds the safety snapshot that the interrupted rollback created: the newest
@@ -317,66 +334,20 @@ begin (struct rollback *rollback, int *status)
 
 /* --------------------------------------------------------------- writing */
 
-static bool
-restore_piece (struct rollback *rollback, uint64_t offset, uint64_t length)
+static struct nbd_handle *
+connect_again (void *opaque)
 {
-  static uint8_t old[PIECE], now[PIECE];
+  const struct rollback *rollback = opaque;
 
-  if (nbd_pread (rollback->from, old, length, offset, 0) == -1 ||
-      nbd_pread (rollback->to, now, length, offset, 0) == -1)
-    return false;
-  if (memcmp (old, now, length) == 0)
-    return true;
-  rollback->written += length;
-  return is_zeros (old, length)
-    ? nbd_zero (rollback->to, length, offset, 0) == 0
-    : nbd_pwrite (rollback->to, old, length, offset, 0) == 0;
+  return open_at (rollback->uri, EXPORTNAME_ROLLBACK, rollback->options->name);
 }
 
-/* Restores a range from the snapshot, up to the end of the snapshot. */
-static bool
-restore_range (struct rollback *rollback, uint64_t offset, uint64_t length)
-{
-  uint64_t size = (uint64_t) nbd_get_size (rollback->from);
-  uint64_t end = offset + length < size ? offset + length : size, piece;
-
-  for (; offset < end; offset += piece) {
-    piece = end - offset < PIECE ? end - offset : PIECE;
-    if (!restore_piece (rollback, offset, piece))
-      return false;
-  }
-  return true;
-}
-
-/* If the volume has grown since the snapshot, zeroes the added part.  Skips the
- * extents that are already zero, which is usually most of them.
+/* Restores each range that was written since the snapshot, up to SIZE.  If this
+ * node has no list of the changes, compares all data.
  */
 static bool
-clear_growth (struct rollback *rollback)
-{
-  struct plan plan = { .size = (uint64_t) nbd_get_size (rollback->to),
-                       .begin = (uint64_t) nbd_get_size (rollback->from) };
-  bool done = plan.begin >= plan.size ||
-    make_plan (&plan, rollback->to, PLAN_DATA);
-  uint64_t piece;
-
-  for (size_t i = 0; i < plan.count; i++)
-    for (struct extent extent = plan.list[i]; done && extent.length > 0;
-         extent.offset += piece, extent.length -= piece) {
-      piece = extent.length < PIECE ? extent.length : PIECE;
-      done = nbd_zero (rollback->to, piece, extent.offset, 0) == 0;
-      rollback->written += piece;
-    }
-  free (plan.list);
-  return done;
-}
-
-/* Copies the snapshot's content back to the volume, for each range that was
- * written since the snapshot.  If this node has no list of the changes,
- * compares the whole volume.
- */
-static bool
-restore_all (struct rollback *rollback)
+restore_changes (const struct rollback *rollback, struct restore *restore,
+                 uint64_t size)
 {
   int status;
   json_t *range,
@@ -387,29 +358,45 @@ restore_all (struct rollback *rollback)
 
   if (changes == NULL) {
     complain ("the changes are unknown: comparing the whole volume.");
-    done = restore_range (rollback, 0, (uint64_t) nbd_get_size (rollback->to));
+    return restore_range (restore, 0, size);
   }
-  json_array_foreach (json_object_get (changes, "ranges"), i, range)
-    done = done &&
-      restore_range (rollback,
-                     (uint64_t) json_integer_value (json_array_get (range, 0)),
-                     (uint64_t) json_integer_value (json_array_get (range, 1)));
+  json_array_foreach (json_object_get (changes, "ranges"), i, range) {
+    uint64_t offset = (uint64_t) json_integer_value (json_array_get (range, 0));
+    uint64_t length = (uint64_t) json_integer_value (json_array_get (range, 1));
+
+    if (done && offset < size)
+      done = restore_range (restore, offset,
+                            length < size - offset ? length : size - offset);
+  }
   json_decref (changes);
-  return done && clear_growth (rollback) && nbd_flush (rollback->to, 0) == 0;
+  return done;
+}
+
+/* If the volume has grown since the snapshot, the added part is zeroed. */
+static bool
+restore_all (struct rollback *rollback)
+{
+  uint64_t old_size = (uint64_t) nbd_get_size (rollback->from);
+  uint64_t size = (uint64_t) nbd_get_size (rollback->to);
+  struct restore *restore = restore_new (rollback->from, rollback->to,
+                                         connect_again, rollback);
+  bool done = restore_changes (rollback, restore, old_size) &&
+    (size <= old_size || restore_range (restore, old_size, size - old_size)) &&
+    restore_finish (restore);
+
+  rollback->written = restore_written (restore);
+  restore_free (restore);
+  return done;
 }
 
 static bool
 roll_back (struct rollback *rollback, int *status)
 {
-  const char *name = rollback->options->name;
   bool done;
 
-  rollback->to = open_export (rollback->options, EXPORTNAME_ROLLBACK, name,
-                              NULL);
+  rollback->to = open_export (rollback, EXPORTNAME_ROLLBACK, NULL);
   done = rollback->to != NULL && restore_all (rollback);
-  if (!done && rollback->to != NULL)
-    complain ("%s", nbd_get_error ());
-  if (rollback->to != NULL)
+  if (done)
     nbd_shutdown (rollback->to, 0);
   done = done && send_rollback (rollback, "", final_size (rollback), status);
   if (done)
@@ -463,8 +450,7 @@ run_rollback (const struct command_line *line)
   if (status == EXIT_OK && check_idle (&rollback, &status) &&
       find_id (&rollback, &status)) {
     status = EXIT_REFUSED;
-    rollback.from = open_export (&options, EXPORTNAME_SNAPSHOT, options.name,
-                                 rollback.id);
+    rollback.from = open_export (&rollback, EXPORTNAME_SNAPSHOT, rollback.id);
     if (rollback.from != NULL && begin (&rollback, &status) &&
         roll_back (&rollback, &status)) {
       report_done (&rollback);

@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * restore.c: copies ranges of a snapshot back into its volume, over NBD.
+ *
+ * The block status of both sides decides what happens to each part of a range:
+ *
+ *   snapshot  volume
+ *   hole      hole    nothing
+ *   hole      data    the volume is zeroed
+ *   data      hole    the snapshot is read and written
+ *   data      data    both are read, and the volume is written if it differs
+ *
+ * Each write waits for several fdatasyncs, which concurrent writes share.  So
+ * the parts are collected in a batch, and all writes of a batch are in flight
+ * at once.  A node runs only a few requests per connection, so a large batch
+ * uses several connections.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "duetctl/nbd.h"
+#include "format/zeros.h"
+#include "restore.h"
+
+enum {
+  GRAIN = 64 * 1024,             /* smaller holes count as data */
+  PART_BYTES = 1024 * 1024,      /* longest request */
+  BATCH_BYTES = 32 * PART_BYTES, /* data that a batch reads from each side */
+  CONNECTIONS = 16,              /* to the volume */
+  PER_CONNECTION = 16,           /* nbdkit's threads for each connection */
+  BATCH_PARTS = CONNECTIONS * PER_CONNECTION,
+};
+
+/* A read or write in flight. */
+struct request {
+  struct nbd_handle *nbd;
+  int64_t cookie;
+};
+
+struct part {
+  uint64_t offset, length;
+  uint8_t *old, *now; /* buffers for the snapshot and the volume; NULL: hole */
+};
+
+struct restore {
+  struct nbd_handle *snapshot;
+  struct nbd_handle *volume[CONNECTIONS]; /* the first is the caller's */
+  unsigned connections;
+  restore_connect *connect; /* NULL: no more connections can be opened */
+  void *opaque;
+  struct part parts[BATCH_PARTS];
+  unsigned part_count;
+  uint64_t buffered; /* bytes in use in each of the two buffers */
+  struct request requests[2 * BATCH_PARTS];
+  unsigned request_count;
+  uint64_t written;
+  uint8_t old[BATCH_BYTES], now[BATCH_BYTES];
+};
+
+static uint64_t
+least (uint64_t a, uint64_t b)
+{
+  return a < b ? a : b;
+}
+
+static bool
+complain_of_nbd (void)
+{
+  complain ("%s", connect_error ());
+  return false;
+}
+
+struct restore *
+restore_new (struct nbd_handle *snapshot, struct nbd_handle *volume,
+             restore_connect *connect, void *opaque)
+{
+  struct restore *restore = calloc (1, sizeof *restore);
+
+  if (restore == NULL)
+    abort ();
+  restore->snapshot = snapshot;
+  restore->volume[restore->connections++] = volume;
+  restore->connect = nbd_can_multi_conn (volume) == 1 ? connect : NULL;
+  restore->opaque = opaque;
+  return restore;
+}
+
+/* ----------------------------------------------------- in-flight requests */
+
+static bool
+add_request (struct restore *restore, struct nbd_handle *nbd, int64_t cookie)
+{
+  restore->requests[restore->request_count++] = (struct request){ nbd, cookie };
+  return cookie != -1 || complain_of_nbd ();
+}
+
+static struct pollfd
+poll_entry (struct nbd_handle *nbd)
+{
+  unsigned direction = nbd_aio_get_direction (nbd);
+
+  return (struct pollfd){
+    .fd = nbd_aio_in_flight (nbd) > 0 ? nbd_aio_get_fd (nbd) : -1,
+    .events = (short) ((direction & LIBNBD_AIO_DIRECTION_READ ? POLLIN : 0) |
+                       (direction & LIBNBD_AIO_DIRECTION_WRITE ? POLLOUT : 0)),
+  };
+}
+
+/* Waits until a connection can continue, and lets it send or receive. */
+static bool
+serve_connections (struct restore *restore)
+{
+  struct nbd_handle *all[CONNECTIONS + 1] = { restore->snapshot };
+  struct pollfd polled[CONNECTIONS + 1];
+  unsigned count = restore->connections + 1;
+
+  for (unsigned i = 1; i < count; i++)
+    all[i] = restore->volume[i - 1];
+  for (unsigned i = 0; i < count; i++)
+    polled[i] = poll_entry (all[i]);
+  if (poll (polled, count, -1) == -1 && errno != EINTR) {
+    complain ("cannot wait for the nodes: %s", strerror (errno));
+    return false;
+  }
+  for (unsigned i = 0; i < count; i++)
+    if (polled[i].revents != 0 && nbd_poll (all[i], 0) == -1)
+      return complain_of_nbd ();
+  return true;
+}
+
+static bool
+await_requests (struct restore *restore)
+{
+  for (unsigned i = 0; i < restore->request_count; i++) {
+    const struct request *request = &restore->requests[i];
+    int done;
+
+    while ((done = nbd_aio_command_completed (request->nbd,
+                                              (uint64_t) request->cookie)) == 0)
+      if (!serve_connections (restore))
+        return false;
+    if (done == -1)
+      return complain_of_nbd ();
+  }
+  restore->request_count = 0;
+  return true;
+}
+
+/* ---------------------------------------------------------------- a batch */
+
+/* If a connection is refused, the others do the work more slowly. */
+static void
+connect_for_batch (struct restore *restore)
+{
+  while (restore->connect != NULL &&
+         restore->connections * PER_CONNECTION < restore->part_count) {
+    struct nbd_handle *nbd = restore->connect (restore->opaque);
+
+    if (nbd != NULL)
+      restore->volume[restore->connections++] = nbd;
+    else
+      restore->connect = NULL;
+  }
+}
+
+static bool
+start_read (struct restore *restore, struct nbd_handle *nbd,
+            const struct part *part, uint8_t *buffer)
+{
+  return buffer == NULL ||
+    add_request (restore, nbd,
+                 nbd_aio_pread (nbd, buffer, part->length, part->offset,
+                                NBD_NULL_COMPLETION, 0));
+}
+
+static bool
+start_write (struct restore *restore, struct nbd_handle *nbd,
+             const struct part *part)
+{
+  bool zero = part->old == NULL || is_zeros (part->old, part->length);
+
+  if (part->old != NULL &&
+      (part->now != NULL ? memcmp (part->old, part->now, part->length) == 0
+                         : zero))
+    return true;
+  restore->written += part->length;
+  return add_request (
+    restore, nbd,
+    zero
+      ? nbd_aio_zero (nbd, part->length, part->offset, NBD_NULL_COMPLETION, 0)
+      : nbd_aio_pwrite (nbd, part->old, part->length, part->offset,
+                        NBD_NULL_COMPLETION, 0));
+}
+
+static bool
+run_batch (struct restore *restore)
+{
+  bool ok = true;
+
+  connect_for_batch (restore);
+  for (unsigned i = 0; ok && i < restore->part_count; i++) {
+    const struct part *part = &restore->parts[i];
+
+    ok = start_read (restore, restore->snapshot, part, part->old) &&
+      start_read (restore, restore->volume[i % restore->connections], part,
+                  part->now);
+  }
+  ok = ok && await_requests (restore);
+  for (unsigned i = 0; ok && i < restore->part_count; i++)
+    ok = start_write (restore, restore->volume[i % restore->connections],
+                      &restore->parts[i]);
+  restore->part_count = 0;
+  restore->buffered = 0;
+  return ok && await_requests (restore);
+}
+
+/* IN_SNAPSHOT and IN_VOLUME tell which side has data there. */
+static bool
+add_part (struct restore *restore, uint64_t offset, uint64_t length,
+          bool in_snapshot, bool in_volume)
+{
+  struct part part = { .offset = offset, .length = length };
+
+  if ((restore->part_count == BATCH_PARTS ||
+       (in_snapshot && restore->buffered + length > BATCH_BYTES)) &&
+      !run_batch (restore))
+    return false;
+  if (in_snapshot) {
+    part.old = restore->old + restore->buffered;
+    part.now = in_volume ? restore->now + restore->buffered : NULL;
+    restore->buffered += length;
+  }
+  restore->parts[restore->part_count++] = part;
+  return true;
+}
+
+/* --------------------------------------------------------- data and holes */
+
+/* A position in the data extents of one side. */
+struct cursor {
+  struct plan plan;
+  size_t next; /* the first extent that ends after the position */
+};
+
+static uint64_t
+grain_below (uint64_t offset)
+{
+  return offset - offset % GRAIN;
+}
+
+/* Moves to OFFSET, and returns true if there is data.  Lowers *END to where
+ * that may change.
+ */
+static bool
+has_data (struct cursor *cursor, uint64_t offset, uint64_t *end)
+{
+  for (; cursor->next < cursor->plan.count; cursor->next++) {
+    const struct extent *extent = &cursor->plan.list[cursor->next];
+    uint64_t from = grain_below (extent->offset);
+    uint64_t to = least (
+      grain_below (extent->offset + extent->length + GRAIN - 1),
+      cursor->plan.size);
+
+    if (offset < to) {
+      *end = least (*end, offset < from ? from : to);
+      return offset >= from;
+    }
+  }
+  return false;
+}
+
+static bool
+find_data (struct cursor *cursor, struct nbd_handle *nbd, uint64_t offset,
+           uint64_t end)
+{
+  cursor->plan.begin = offset;
+  cursor->plan.size = least (end, (uint64_t) nbd_get_size (nbd));
+  return make_plan (&cursor->plan, nbd, PLAN_DATA);
+}
+
+bool
+restore_range (struct restore *restore, uint64_t offset, uint64_t length)
+{
+  uint64_t end = offset + length, part_end;
+  struct cursor old = { .next = 0 }, now = { .next = 0 };
+  bool ok = find_data (&old, restore->snapshot, offset, end) &&
+    find_data (&now, restore->volume[0], offset, end);
+
+  for (; ok && offset < end; offset = part_end) {
+    part_end = end;
+
+    bool in_snapshot = has_data (&old, offset, &part_end);
+    bool in_volume = has_data (&now, offset, &part_end);
+
+    if (!in_snapshot && !in_volume)
+      continue;
+    part_end = least (part_end, offset + PART_BYTES);
+    ok = add_part (restore, offset, part_end - offset, in_snapshot, in_volume);
+  }
+  free (old.plan.list);
+  free (now.plan.list);
+  return ok;
+}
+
+/* The node allows several connections, so a flush on one covers all. */
+bool
+restore_finish (struct restore *restore)
+{
+  return run_batch (restore) &&
+    (nbd_flush (restore->volume[0], 0) == 0 || complain_of_nbd ());
+}
+
+uint64_t
+restore_written (const struct restore *restore)
+{
+  return restore->written;
+}
+
+/* After an error, the caller's connections may still have requests in flight
+ * that use the buffers.  The caller must only close these connections then.
+ */
+void
+restore_free (struct restore *restore)
+{
+  for (unsigned i = 1; i < restore->connections; i++) {
+    if (restore->request_count == 0)
+      nbd_shutdown (restore->volume[i], 0);
+    nbd_close (restore->volume[i]);
+  }
+  free (restore);
+}
