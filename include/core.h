@@ -319,6 +319,10 @@ enum core_event_type {
    * the disk.  Ignored unless core_awaits_room returns true.
    */
   EV_STORE_ROOM,
+  /* The disk has finished a part of long work for the snapshots.  So the
+   * operations in progress do not count as hung.
+   */
+  EV_STORE_PROGRESS,
 };
 
 /* Commands of the administrator. */
@@ -697,6 +701,12 @@ bool core_must_forget_missed (const struct core *core);
  * the restore can go undetected (core/state/write-counter.c).
  */
 uint32_t core_repair_link (const struct core *core);
+/* Is there a link to a peer that can transfer snapshots? */
+bool core_accepts_differences (const struct core *core);
+/* Returns that link if the copies are in sync, so that this node may fetch
+ * snapshots.  Otherwise returns 0.
+ */
+uint32_t core_difference_link (const struct core *core);
 /* Is the request in SLOT waiting only for the peer's acknowledgement? */
 bool core_waits_for_ack (const struct core *core, uint32_t slot);
 /* QUEUED is the number of frames that were queued but not sent yet.  Returns

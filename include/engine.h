@@ -50,6 +50,7 @@ struct engine_config {
   uint32_t region_size;
   bool existing;
   bool moved;
+  enum snapshot_when_full when_full;
   /* "listen" and "peer" are the addresses of struct link_config. */
   const char *listen;
   const char *peer;
@@ -207,6 +208,24 @@ int engine_snapshot (struct engine *engine,
                      const struct engine_snapshot_request *request, char *error,
                      size_t error_size);
 
+/* This volume's part of a snapshot of several volumes.  Begins as zeros. */
+struct engine_group {
+  struct snapshot_label label;
+  bool has_turn;  /* other commands wait */
+  bool committed; /* the snapshot may exist */
+};
+/* Checks NAME, and prepares the files of the snapshot. */
+int engine_group_prepare (struct engine *engine, struct engine_group *group,
+                          const char *name, char *error, size_t error_size);
+/* Carries out the next STEP: WIRE_SNAPSHOT_RESERVE, then HOLD, then COMMIT. */
+int engine_group_step (struct engine *engine, struct engine_group *group,
+                       enum wire_snapshot step, char *error, size_t error_size);
+/* Lets writes and other commands continue, and deletes the snapshot if it
+ * exists.  Call this unless all steps have succeeded on all volumes.
+ */
+int engine_group_cancel (struct engine *engine, struct engine_group *group,
+                         char *error, size_t error_size);
+
 struct engine_snapshot {
   /* The snapshot's details, from this node if it has the snapshot, otherwise
    * from the peer.
@@ -217,6 +236,7 @@ struct engine_snapshot {
    */
   bool here, there;
   enum snapshot_state peer_state;
+  unsigned copies; /* nodes that have it in its best state; 0: it is lost */
 };
 /* Lists the snapshots of both nodes, oldest first.  LIST has room for 2 *
  * SNAPSHOTS_MAX.
@@ -262,7 +282,7 @@ struct engine_stats {
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
-  ENGINE_WARNINGS = 12,
+  ENGINE_WARNINGS = 13,
   ENGINE_CLIENT = 80, /* longest name of a client, with its zero byte */
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
@@ -283,6 +303,10 @@ struct engine_status {
   uint32_t idle_connections; /* of idle proxies, or ended by the node */
   /* Number of snapshots on this node, and how many of them are lost. */
   uint32_t snapshots, snapshots_lost;
+  /* Snapshots that still need their second copy, and the newest of them. */
+  uint32_t snapshots_single;
+  char snapshots_single_names[4 * SNAPSHOT_NAME];
+  char snapshot_receiving[SNAPSHOT_NAME]; /* being fetched; "": none */
   uint64_t snapshot_bytes; /* disk space of this node's snapshots */
   /* Name of the snapshot that the volume is being rolled back to, if known. */
   char rollback[SNAPSHOT_NAME];

@@ -44,6 +44,7 @@ enum {
   WIRE_GREETING = 32,                  /* bytes of a greeting's payload */
   WIRE_SNAPSHOT_LABEL = 96,            /* bytes for each snapshot */
   WIRE_SNAPSHOTS_MAX = 256,            /* snapshots in one list */
+  WIRE_DIFFERENCE_BYTES = 48,          /* bytes of a request for a difference */
   WIRE_HOLDER = 32 + 2 * GEN_HOST,     /* size of a holder */
 };
 
@@ -131,7 +132,11 @@ enum {
   /* with WIRE_CAN_HOLD; source: this client may write: struct gen_holder; */  \
   /* arg = its number.  Target: this is durable; the same arg */               \
   X (WIRE_HOLDER_FRAME, "holder", true)                                        \
-  X (WIRE_HELD, "held", false)
+  X (WIRE_HELD, "held", false)                                                 \
+  /* with WIRE_CAN_DIFFERENCE: a part of a snapshot (snapshot/difference.c) */ \
+  /* arg = number of the request; the answer has the same arg */               \
+  X (WIRE_DIFFERENCE_REQUEST, "difference-request", true)                      \
+  X (WIRE_DIFFERENCE, "difference", true)
 #define WIRE_TYPE_ENUM(name, word, payload) name,
 enum wire_type { WIRE_TYPES (WIRE_TYPE_ENUM) WIRE_TYPE_COUNT };
 
@@ -248,12 +253,14 @@ enum wire_ability {
   WIRE_CAN_HOLES = 32,   /* holes-request, holes */
   WIRE_CAN_READ = 64,    /* read-request, read-reply, WIRE_UNREADABLE */
   WIRE_CAN_HOLD = 128,   /* clients=one: holder, held */
-  WIRE_CAN_GROUP = 512,  /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
+  WIRE_CAN_DIFFERENCE = 256, /* difference-request, difference */
+  WIRE_CAN_GROUP = 512,      /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
 };
 
 #define WIRE_ABILITIES                                               \
   ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES | \
-               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_GROUP))
+               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE | \
+               WIRE_CAN_GROUP))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {

@@ -5,7 +5,16 @@
 #ifndef DUET_FILEIO_H
 #define DUET_FILEIO_H
 
+#include <errno.h>
+#include <stdbool.h>
 #include <stdint.h>
+
+/* Does ERROR mean that the disk or a quota is full? */
+static inline bool
+fileio_is_full (int error)
+{
+  return error == ENOSPC || error == EDQUOT;
+}
 
 /* Reads until LENGTH bytes have arrived or the file ends.  Continues after a
  * short transfer or a signal.  Returns the number of bytes, or -1 with errno

@@ -3,6 +3,10 @@
  * client.c: requests of clients.  nbdkit's thread reports the request to
  * the core, sends the frames that the core queued (so that the peer starts
  * first), does the local read or write, and waits for the core's answer.
+ *
+ * At high depth, a wake-up costs more than the work.  So a worker is woken
+ * once, when both the fdatasync and the peer's acknowledgement are complete.
+ * Data is never copied: it is written and sent from nbdkit's buffer.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -377,9 +381,8 @@ sleep_locked (struct engine *engine, struct engine_request *request,
  * after.
  *
  * If only one worker waits for an acknowledgement, the worker reads the link
- * itself, so that the receiver thread need not wake it.  This saves 10 us for
- * each write at depth 1, a sixth of the latency with both copies in memory
- * (docs/performance.md).
+ * itself, so that the receiver thread need not wake it.  This saves a sixth of
+ * the latency at depth 1 if both copies are in memory.
  */
 static void
 wait_for_change_locked (struct engine *engine, struct engine_request *request,
@@ -535,8 +538,8 @@ engine_read (struct engine_conn *conn, void *buffer, uint64_t length,
   };
 
   if (conn->snapshot != 0)
-    return snapshots_read (store_snapshots (conn->engine->store),
-                           conn->snapshot, buffer, length, offset);
+    return snapshots_read (conn->engine->snapshots.store, conn->snapshot,
+                           buffer, length, offset);
   if (read_fast_path (conn, buffer, length, offset))
     return count_request (conn->engine, ENGINE_READ, began_us, length, 0);
   return count_request (conn->engine, ENGINE_READ, began_us, length,
@@ -556,6 +559,35 @@ engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
                         run_request (conn, &event, (void *) buffer));
 }
 
+/* Carries out a trim or zero request.  If snapshots need much of the old data,
+ * the request is divided into steps, and only one such request runs at a time.
+ * So other writes wait for one step at most, on both nodes, and the space of
+ * each step is freed before the next one is copied.
+ */
+static int
+run_zeroing (struct engine_conn *conn, const struct core_event *whole)
+{
+  struct engine_snapshots *all = &conn->engine->snapshots;
+  uint64_t offset = whole->request.offset, left = whole->request.length;
+  uint64_t size = engine_size (conn->engine);
+  struct core_event event = *whole;
+  int r = 0;
+
+  if (conn->snapshot != 0 || offset > size || left > size - offset ||
+      snapshots_zero_step (all->store, offset, left) == left)
+    return run_request (conn, &event, NULL);
+  pthread_mutex_lock (&all->zeroing);
+  for (uint64_t step; r == 0 && left > 0; offset += step, left -= step) {
+    step = snapshots_zero_step (all->store, offset, left);
+    event = *whole;
+    event.request.offset = offset;
+    event.request.length = step;
+    r = run_request (conn, &event, NULL);
+  }
+  pthread_mutex_unlock (&all->zeroing);
+  return r;
+}
+
 int
 engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset)
 {
@@ -565,7 +597,7 @@ engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset)
   };
 
   return count_request (conn->engine, ENGINE_TRIM, began_us, length,
-                        run_request (conn, &event, NULL));
+                        run_zeroing (conn, &event));
 }
 
 int
@@ -585,7 +617,7 @@ engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
     return -1;
   }
   return count_request (conn->engine, ENGINE_ZERO, began_us, length,
-                        run_request (conn, &event, NULL));
+                        run_zeroing (conn, &event));
 }
 
 /* Checks that the connection is still served, with a read of length 0.  That is
@@ -618,9 +650,9 @@ engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
   uint64_t began_us = clock_us ();
 
   if (conn->snapshot != 0)
-    return snapshots_extents (
-      store_snapshots (conn->engine->store), conn->snapshot,
-      (struct snapshot_range){ offset, length }, extent, opaque);
+    return snapshots_extents (conn->engine->snapshots.store, conn->snapshot,
+                              (struct snapshot_range){ offset, length }, extent,
+                              opaque);
   int r = check_served (conn);
 
   if (r == 0)

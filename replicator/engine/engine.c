@@ -47,10 +47,30 @@ allocate (struct engine *engine)
   engine->chunk_jobs = jobs_new (1, engine);
   engine->log_jobs = jobs_new (1, engine);
   engine->etcd_jobs = jobs_new (1, engine);
-  engine->snapshot_jobs = jobs_new (1, engine);
+  engine->snapshot_jobs = jobs_new (3, engine);
   return engine->hash_buffer != NULL && engine->jobs != NULL &&
     engine->chunk_jobs != NULL && engine->log_jobs != NULL &&
     engine->etcd_jobs != NULL && engine->snapshot_jobs != NULL;
+}
+
+static bool
+open_snapshots (struct engine *engine, uint64_t node)
+{
+  struct engine_snapshots *all = &engine->snapshots;
+  struct engine_config *config = &engine->config;
+  const struct snapshots_config snapshots_config = {
+    .beside = config->meta != NULL ? config->meta : config->file,
+    .node = node,
+    .when_full = config->when_full,
+  };
+
+  all->store = snapshots_open (engine->store, &snapshots_config, all->why,
+                               sizeof all->why);
+  if (all->store == NULL)
+    return false;
+  config->core.rollback = snapshots_rollback (all->store);
+  config->core.limit = snapshots_limit (all->store);
+  return true;
 }
 
 static bool
@@ -93,15 +113,15 @@ open_parts (struct engine *engine, char *error, size_t error_size)
   engine->store = store_open (&store_config, &record, error, error_size);
   if (engine->store == NULL)
     return false;
+  snprintf (error, error_size, "out of memory");
+  if (!open_snapshots (engine, record.node))
+    return false;
   store_on_synced (engine->store, engine_on_synced, engine);
   engine->size = store_size (engine->store);
   engine->space = store_space (engine->store);
   engine->changed = store_changed_why (engine->store)[0] != '\0';
   map = store_map (engine->store, &map_bytes);
   link_config.node = record.node;
-  engine->config.core.rollback = snapshots_rollback (
-    store_snapshots (engine->store));
-  engine->config.core.limit = snapshots_limit (store_snapshots (engine->store));
   engine->core = core_new (&config->core, &record, map, map_bytes);
   if (engine->core != NULL)
     core_load_count (engine->core, store_count (engine->store));
@@ -138,6 +158,8 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_cond_init (&engine->applied, NULL);
   pthread_mutex_init (&engine->repair.lock, NULL);
   pthread_mutex_init (&engine->snapshots.polling, NULL);
+  pthread_mutex_init (&engine->snapshots.zeroing, NULL);
+  pthread_cond_init (&engine->snapshots.transfer.wake, NULL);
   pthread_cond_init (&engine->command.wake, NULL);
   if (getrandom (&engine->random, sizeof engine->random, 0) !=
       (ssize_t) sizeof engine->random)
@@ -236,6 +258,7 @@ engine_end_requests (struct engine *engine)
     engine_step_locked (engine, &stop);
   engine->stopping = true;
   pthread_cond_broadcast (&engine->slot_free);
+  pthread_cond_broadcast (&engine->snapshots.transfer.wake);
   engine_unlock_and_send (engine);
 }
 
@@ -276,6 +299,7 @@ engine_free (struct engine *engine)
     link_free (engine->link);
   tls_context_free (engine->tls);
   core_free (engine->core);
+  snapshots_close (engine->snapshots.store);
   if (engine->store != NULL)
     store_close (engine->store);
   jobs_free (engine->jobs);
@@ -293,6 +317,8 @@ engine_free (struct engine *engine)
     sem_destroy (&engine->conns[i].wake);
   pthread_cond_destroy (&engine->applied);
   pthread_mutex_destroy (&engine->snapshots.polling);
+  pthread_mutex_destroy (&engine->snapshots.zeroing);
+  pthread_cond_destroy (&engine->snapshots.transfer.wake);
   pthread_mutex_destroy (&engine->repair.lock);
   pthread_cond_destroy (&engine->command.wake);
   pthread_cond_destroy (&engine->slot_free);

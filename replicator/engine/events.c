@@ -152,6 +152,7 @@ report_view_locked (struct engine *engine)
   }
   if (view.resyncing != before.resyncing)
     report_resync_locked (engine, &view);
+  engine_fetch_locked (engine);
 }
 
 void

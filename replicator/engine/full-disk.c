@@ -26,8 +26,7 @@ engine_wait_for_metadata_room (struct engine *engine, int error)
 
   if (!store_metadata_lacks_room (engine->store, error))
     return false;
-  if (snapshots_make_room (store_snapshots (engine->store)) &&
-      !snapshots_any (store_snapshots (engine->store)))
+  if (snapshots_make_room (engine->snapshots.store))
     return true;
   pthread_mutex_lock (&engine->lock);
   stopping = engine->stopping;

@@ -14,6 +14,9 @@
  *   log.c               the log
  *   snapshot.c          snapshot actions, and the lists of both nodes
  *   snapshot-command.c  commands for snapshots
+ *   snapshot-fetch.c    fetches the snapshots that only the peer has
+ *   snapshot-transfer.c the frames for that, in both directions
+ *   snapshot-status.c   the snapshots in the status
  *   snapshot-missed.c   deletions that the peer has missed
  *   snapshot-names.c    finds a snapshot by name
  *   snapshot-read.c     clients that read a snapshot
@@ -219,7 +222,42 @@ struct engine_missed {
   uint64_t sent_ms; /* when the change was last sent to the peer; 0: never */
 };
 
+/* The peer's request for a difference. */
+struct engine_asked {
+  uint32_t link; /* 0: there is no request */
+  uint64_t number;
+  uint8_t request[SNAPSHOT_REQUEST];
+};
+
+/* The state of snapshot-transfer.c. */
+struct engine_transfer {
+  pthread_cond_t wake; /* an answer has arrived, or the link may be lost */
+  uint64_t requests;   /* number of this node's last request */
+  uint64_t awaited;    /* the same, while its answer is missing; otherwise 0 */
+  uint8_t *answer;     /* NULL: none */
+  size_t answer_length;
+  struct engine_asked asked;
+  bool answering;  /* a job answers the peer's requests */
+  uint64_t due_us; /* resync-rate= allows the next answer at this time */
+};
+
+/* The state of snapshot-fetch.c. */
+struct engine_fetch {
+  bool running, again;       /* a job exists; another one must follow it */
+  char name[SNAPSHOT_NAME];  /* the snapshot that is being fetched, or "" */
+  int error;                 /* why the last attempt has failed, or 0 */
+  uint64_t delay_ms, due_ms; /* of the next attempt */
+};
+
 struct engine_snapshots {
+  /* These two do not change after engine_new. */
+  struct snapshots *store;
+  char why[ENGINE_LINE]; /* why some snapshots could not be opened, or "" */
+  struct engine_transfer transfer;
+  struct engine_fetch fetch;
+  atomic_uint reclaims; /* requests to free space that are not finished */
+  /* Held by a request that zeroes so much data that it works in steps. */
+  pthread_mutex_t zeroing;
   /* A thread takes this mutex before it reads the list of snapshots from the
    * store, and releases it after it has passed the result to the core.  So an
    * older result cannot replace a newer one.  Taken before engine->lock.
@@ -277,7 +315,9 @@ struct engine_samples {
 
 /* The administrator's command that is being carried out. */
 struct engine_command {
-  pthread_cond_t wake; /* signals "done" */
+  pthread_cond_t wake; /* broadcast when "done" or "turn" changes */
+  /* Each command draws a ticket, and runs when "turn" has that number. */
+  uint64_t tickets, turn;
   bool busy, done;
   int error;
   enum reason reason;
@@ -311,7 +351,7 @@ struct engine {
    */
   struct jobs *log_jobs;
   struct jobs *chunk_jobs;    /* reads the chunks of a resync */
-  struct jobs *snapshot_jobs; /* frees the space of snapshots */
+  struct jobs *snapshot_jobs; /* frees, fetches and sends snapshots */
   struct arbiter *arbiter;    /* NULL with arbiter=client */
   struct jobs *etcd_jobs;     /* requests to etcd, one thread */
   /* Size of the volume for clients; written under LOCK. */
@@ -481,6 +521,15 @@ void engine_log_state_locked (struct engine *engine);
  */
 void engine_on_synced (void *engine, struct commit_waiter *list, int error);
 
+/* admin.c: engine_admin in three parts, for callers that need more than one
+ * action in their turn.  Call them without LOCK.
+ */
+void engine_begin_turn (struct engine *engine);
+int engine_run_command (struct engine *engine,
+                        const struct core_command *command, char *error,
+                        size_t error_size);
+void engine_end_turn (struct engine *engine);
+
 /* status.c */
 /* Writes to TEXT why the node is in the state shown in VIEW, adding details
  * that only the engine knows.  LOCK is held.
@@ -544,11 +593,42 @@ void engine_ask_arbiter_locked (struct engine *engine,
   "the disk of this node's snapshots is nearly full: when it is full, they " \
   "are dropped to make room for the volume; delete or release some, or "     \
   "make room"
+#define ENGINE_SNAPSHOTS_FULL_KEEP                                             \
+  "the disk of this node's snapshots is nearly full: when it is full, writes " \
+  "fail; delete or release some snapshots, or make room"
 
-/* snapshot.c */
+/* snapshot-status.c */
 /* Adds the snapshots' statistics and warnings to STATUS; LOCK is held. */
 void engine_snapshot_status_locked (const struct engine *engine,
                                     struct engine_status *status);
+const char *engine_snapshots_full_text (const struct engine *engine);
+/* Counts the nodes that have a snapshot in its best state.  HERE and THERE are
+ * NULL if that node does not list the snapshot.
+ */
+unsigned engine_snapshot_copies (const struct snapshot_info *here,
+                                 const struct snapshot_info *there);
+
+/* snapshot-fetch.c */
+/* Looks for snapshots to fetch.  Call this now and then, and whenever the link
+ * or a list of snapshots has changed.  LOCK is held.
+ */
+void engine_fetch_locked (struct engine *engine);
+bool engine_is_barrier (const struct snapshot_label *label);
+const char *engine_fetch_error (int error);
+
+/* snapshot-transfer.c */
+/* The "ask" of struct snapshot_peer.  Fails with ENOTCONN if LINK is lost. */
+int engine_ask_difference (struct engine *engine, uint32_t link,
+                           const uint8_t *request, const uint8_t **answer,
+                           size_t *length);
+/* Frees the last answer; LOCK is held. */
+void engine_forget_difference_locked (struct engine *engine);
+/* Handles WIRE_DIFFERENCE_REQUEST and WIRE_DIFFERENCE; LOCK is held. */
+void engine_on_difference_locked (struct engine *engine, uint32_t link,
+                                  const struct wire_frame *frame,
+                                  const uint8_t *payload);
+
+/* snapshot.c */
 void engine_start_snapshots (struct engine *engine);
 /* Remembers the label of a snapshot until the snapshot is created.  LOCK is
  * held.
@@ -563,12 +643,12 @@ bool engine_snapshot_is_ordered (uint64_t what);
  * resends snapshot commands that the peer missed (snapshot-missed.c).
  */
 void engine_poll_snapshots (struct engine *engine, bool send);
+/* Is this the snapshot of an overruled state?  It stays on one node. */
+bool engine_is_overruled (const struct snapshot_label *label);
 /* Makes the snapshot ID of the overruled state, and logs the result. */
 void engine_keep_overruled (struct engine *engine, uint64_t id);
-/* Deletes one snapshot of an overruled state from LIST if it is due.  Returns
- * true if a snapshot was deleted.
- */
-bool engine_expire_overruled (struct engine *engine,
+/* Deletes one snapshot of an overruled state from LIST if it is due. */
+void engine_expire_overruled (struct engine *engine,
                               const struct engine_snapshot_list *list,
                               bool nearly_full);
 /* Queues a job for an ACT_SNAPSHOT; LOCK is held. */
@@ -602,6 +682,9 @@ struct engine_conn *engine_open_snapshot (struct engine *engine,
 void engine_close_snapshot (struct engine_conn *conn);
 
 /* snapshot-names.c */
+/* Returns the entry of LIST with this ID, or NULL. */
+const struct snapshot_info *
+engine_listed_snapshot (const struct engine_snapshot_list *list, uint64_t id);
 /* Finds a snapshot of either node by its name or id.  On failure, returns NULL
  * with a message in ERROR, and errno ENOENT (there is none) or ENOTUNIQ (there
  * are two).  LOCK is held.

@@ -68,6 +68,7 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
                             engine->config.peer, why);
   engine_step_locked (engine, &event);
   engine_end_repair_locked (engine);
+  engine_fetch_locked (engine);
   engine_unlock_and_send (engine);
 }
 
@@ -166,6 +167,14 @@ write_frame (struct engine *engine, const struct wire_frame *frame,
     store_begin_writeback (engine->store, frame->offset, frame->length);
 }
 
+static struct snapshot_write
+write_of (const struct wire_frame *frame)
+{
+  return (struct snapshot_write){ frame->offset, frame->length,
+                                  frame->type == WIRE_ZERO &&
+                                    (frame->flags & WIRE_UNREADABLE) == 0 };
+}
+
 /* Holds FRAME back if snapshots need the data that it overwrites, or if an
  * earlier frame is held.  Returns true if it did.
  */
@@ -173,13 +182,12 @@ static bool
 hold (struct engine *engine, const struct wire_frame *frame,
       const uint8_t *payload)
 {
-  struct snapshots *snapshots = store_snapshots (engine->store);
+  const struct snapshot_write write = write_of (frame);
   struct held_frames *held = &engine->held;
   uint8_t *copy = NULL;
 
   if (held->count == 0 &&
-      (!snapshots_any (snapshots) ||
-       !snapshots_would_copy (snapshots, frame->offset, frame->length)))
+      !snapshots_would_copy (engine->snapshots.store, &write))
     return false;
   if (frame->payload_length > 0) {
     copy = malloc (frame->payload_length);
@@ -200,16 +208,15 @@ static void
 release_held (struct engine *engine)
 {
   struct held_frames *held = &engine->held;
-  struct snapshot_range ranges[ENGINE_SYNC_FRAMES];
+  struct snapshot_write writes[ENGINE_SYNC_FRAMES];
   uint32_t i;
 
   if (held->count == 0)
     return;
   for (i = 0; i < held->count; i++)
-    ranges[i] = (struct snapshot_range){ held->frames[i].offset,
-                                         held->frames[i].length };
-  snapshots_before_writes (store_snapshots (engine->store), ranges,
-                           held->count);
+    writes[i] = write_of (&held->frames[i]);
+  /* If this fails, each write tries again and reports its own error. */
+  snapshots_before_writes (engine->snapshots.store, writes, held->count);
   for (i = 0; i < held->count; i++) {
     write_frame (engine, &held->frames[i], held->payloads[i]);
     free (held->payloads[i]);
@@ -266,13 +273,15 @@ is_data (const struct wire_frame *frame)
 
 /* Stores the parts of a frame that the engine needs itself. */
 static void
-note_frame_locked (struct engine *engine, const struct wire_frame *frame,
-                   const uint8_t *payload)
+note_frame_locked (struct engine *engine, uint32_t link,
+                   const struct wire_frame *frame, const uint8_t *payload)
 {
   if (frame->type == WIRE_HASH_REPLY && core_hash_wanted (engine->core, frame))
     memcpy (engine->chunks[frame->arg].hashes, payload, frame->payload_length);
   if (frame->type == WIRE_SNAPSHOT || frame->type == WIRE_SNAPSHOTS)
     engine_receive_snapshots_locked (engine, frame, payload);
+  if (frame->type == WIRE_DIFFERENCE_REQUEST || frame->type == WIRE_DIFFERENCE)
+    engine_on_difference_locked (engine, link, frame, payload);
   if (frame->type == WIRE_READ_REPLY)
     engine_on_read_reply_locked (engine, frame, payload);
   if (frame->type == WIRE_PONG)
@@ -330,7 +339,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
     event.hello = &hello;
   }
   pthread_mutex_lock (&engine->lock);
-  note_frame_locked (engine, frame, payload);
+  note_frame_locked (engine, link, frame, payload);
   woken = ack && engine->free_request_count == CORE_REQUESTS_MAX - 1;
   has_own = engine_step_frame_locked (engine, &event, &own);
   woken = woken && engine->deferred.woken_count > 0;

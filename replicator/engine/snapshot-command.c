@@ -33,7 +33,7 @@ new_snapshot (struct engine *engine, const char *name, char *error,
   /* Prepare the snapshot's files in advance, while clients can still write.  An
    * error is ignored here, because snapshots_make repeats this step.
    */
-  snapshots_prepare (store_snapshots (engine->store), label.id);
+  snapshots_prepare (engine->snapshots.store, label.id);
   return label.id;
 }
 
@@ -75,7 +75,7 @@ static int
 end_snapshot (struct engine *engine, const struct core_command *command,
               char *error, size_t error_size)
 {
-  struct snapshots *snapshots = store_snapshots (engine->store);
+  struct snapshots *snapshots = engine->snapshots.store;
 
   if (snapshots_block_readers (snapshots, command->id,
                                command->snapshot == WIRE_SNAPSHOT_DELETE
@@ -140,7 +140,7 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
 
   if (local == NULL)
     return 0;
-  count = snapshots_list (store_snapshots (engine->store), local);
+  count = snapshots_list (engine->snapshots.store, local);
   for (i = 0; i < count; i++)
     list[i] = (struct engine_snapshot){ .info = local[i], .here = true };
   free (local);
@@ -162,6 +162,11 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
     list[j].peer_state = peer->list[i].state;
   }
   pthread_mutex_unlock (&engine->lock);
+  for (i = 0; i < count; i++)
+    list[i].copies = engine_snapshot_copies (
+      list[i].here ? &list[i].info : NULL,
+      list[i].there ? &(struct snapshot_info){ .state = list[i].peer_state }
+                    : NULL);
   qsort (list, count, sizeof *list, compare_ages);
   return count;
 }
@@ -183,7 +188,7 @@ engine_changes (struct engine *engine, struct engine_interval *interval,
     return -1;
   interval->size = new.size;
   return snapshots_changes (
-    store_snapshots (engine->store),
-    (struct snapshot_interval){ old.label.id, new.label.id }, offset, changed,
-    opaque);
+    engine->snapshots.store,
+    (struct snapshot_interval){ old.label.id, new.label.id },
+    (struct snapshot_range){ offset, INT64_MAX }, changed, opaque);
 }

@@ -21,28 +21,20 @@
  */
 enum { RETRY_MS = 60000 };
 
-static const struct snapshot_info *
-find (const struct engine_snapshot_list *list, uint64_t id)
-{
-  for (uint32_t i = 0; i < list->count; i++)
-    if (list->list[i].label.id == id)
-      return &list->list[i];
-  return NULL;
-}
-
 /* Returns the operation that this node has carried out on snapshot ID. */
 static enum wire_snapshot
 missed_operation_locked (const struct engine_snapshots *all, uint64_t id)
 {
-  return find (&all->local, id) == NULL ? WIRE_SNAPSHOT_DELETE
-                                        : WIRE_SNAPSHOT_RELEASE;
+  return engine_listed_snapshot (&all->local, id) == NULL
+    ? WIRE_SNAPSHOT_DELETE
+    : WIRE_SNAPSHOT_RELEASE;
 }
 
 /* Does the peer still have to delete snapshot ID, or to free its data? */
 static bool
 is_due_locked (const struct engine_snapshots *all, uint64_t id)
 {
-  const struct snapshot_info *peer = find (&all->peer, id);
+  const struct snapshot_info *peer = engine_listed_snapshot (&all->peer, id);
 
   return peer != NULL &&
     (missed_operation_locked (all, id) == WIRE_SNAPSHOT_DELETE ||
@@ -85,8 +77,8 @@ engine_send_missed (struct engine *engine, bool send)
   engine_unlock_and_send (engine);
   if (count == 0)
     return;
-  snapshots_forget_missed (store_snapshots (engine->store), done, count);
-  count = snapshots_missed (store_snapshots (engine->store), done);
+  snapshots_forget_missed (engine->snapshots.store, done, count);
+  count = snapshots_missed (engine->snapshots.store, done);
   pthread_mutex_lock (&engine->lock);
   engine_note_missed_locked (engine, done, count);
   pthread_mutex_unlock (&engine->lock);

@@ -16,21 +16,24 @@
 
 #include "internal.h"
 
+const struct snapshot_info *
+engine_listed_snapshot (const struct engine_snapshot_list *list, uint64_t id)
+{
+  for (uint32_t i = 0; i < list->count; i++)
+    if (list->list[i].label.id == id)
+      return &list->list[i];
+  return NULL;
+}
+
 bool
 engine_is_deleted_locked (const struct engine *engine, uint64_t id)
 {
   const struct engine_snapshots *all = &engine->snapshots;
 
+  /* A snapshot that is still listed here was released, not deleted. */
   for (uint32_t i = 0; i < all->missed_count; i++)
-    if (all->missed[i].id == id) {
-      /* A snapshot that is still listed here was not deleted.  Only its data
-       * was freed.
-       */
-      for (uint32_t j = 0; j < all->local.count; j++)
-        if (all->local.list[j].label.id == id)
-          return false;
-      return true;
-    }
+    if (all->missed[i].id == id)
+      return engine_listed_snapshot (&all->local, id) == NULL;
   return false;
 }
 
@@ -161,7 +164,7 @@ engine_find_snapshot_here (struct engine *engine, const char *name,
   if (found == NULL && errno != ENOENT)
     return -1;
   if (found != NULL &&
-      snapshots_find (store_snapshots (engine->store), label.name, info) == 0 &&
+      snapshots_find (engine->snapshots.store, label.name, info) == 0 &&
       info->label.id == label.id)
     return 0;
   snprintf (error, error_size, "this node has no snapshot \"%s\"", name);

@@ -12,6 +12,8 @@
 #include "internal.h"
 #include "base/fileio.h"
 
+#define PREFIX "overruled."
+
 /* The name contains the snapshot's own creation time, in UTC.  That tells it
  * from a snapshot to which a user has given a similar name.
  */
@@ -22,7 +24,18 @@ format_name (uint64_t made_ms, char name[SNAPSHOT_NAME])
   struct tm utc = { 0 };
 
   gmtime_r (&seconds, &utc);
-  strftime (name, SNAPSHOT_NAME, "overruled.%Y%m%d-%H%M%S", &utc);
+  strftime (name, SNAPSHOT_NAME, PREFIX "%Y%m%d-%H%M%S", &utc);
+}
+
+bool
+engine_is_overruled (const struct snapshot_label *label)
+{
+  char name[SNAPSHOT_NAME];
+
+  if (strncmp (label->name, PREFIX, strlen (PREFIX)) != 0)
+    return false;
+  format_name (label->made_ms, name);
+  return strcmp (name, label->name) == 0;
 }
 
 static void
@@ -48,7 +61,7 @@ engine_keep_overruled (struct engine *engine, uint64_t id)
   struct snapshot_label label = { .id = id, .made_ms = engine_wall_ms () };
 
   format_name (label.made_ms, label.name);
-  if (snapshots_make (store_snapshots (engine->store), &label) == 0)
+  if (snapshots_make (engine->snapshots.store, &label) == 0)
     log_kept (engine, &label);
   else if (errno != EEXIST)
     engine_log (engine, "the overruled state of this copy cannot be kept: %s",
@@ -56,13 +69,12 @@ engine_keep_overruled (struct engine *engine, uint64_t id)
                                 : fileio_error (errno, engine->config.file));
 }
 
-bool
+void
 engine_expire_overruled (struct engine *engine,
                          const struct engine_snapshot_list *list,
                          bool nearly_full)
 {
   const struct core_config *config = &engine->config.core;
-  char name[SNAPSHOT_NAME];
 
   for (uint32_t i = 0; i < list->count && config->overruled != OVERRULED_KEEP;
        i++) {
@@ -72,17 +84,15 @@ engine_expire_overruled (struct engine *engine,
 
     if (!is_old && !nearly_full)
       continue;
-    format_name (label->made_ms, name);
     /* While a client reads the snapshot, the deletion fails.  The next poll
      * tries again.
      */
-    if (strcmp (name, label->name) != 0 ||
-        snapshots_delete (store_snapshots (engine->store), label->id) == -1)
+    if (!engine_is_overruled (label) ||
+        snapshots_delete (engine->snapshots.store, label->id) == -1)
       continue;
-    engine_log (engine, "the snapshot \"%s\" was deleted, because %s", name,
-                is_old ? "it is older than overruled-keep="
-                       : "the disk is nearly full");
-    return true;
+    engine_log (
+      engine, "the snapshot \"%s\" was deleted, because %s", label->name,
+      is_old ? "it is older than overruled-keep=" : "the disk is nearly full");
+    return;
   }
-  return false;
 }

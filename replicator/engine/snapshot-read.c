@@ -28,13 +28,13 @@ static uint64_t
 open_since (struct engine *engine, const char *old, uint64_t id, char *error,
             size_t error_size)
 {
-  struct snapshots *snapshots = store_snapshots (engine->store);
+  struct snapshots *snapshots = engine->snapshots.store;
   struct snapshot_info info;
 
   if (engine_find_snapshot_here (engine, old, &info, error, error_size) == 0 &&
       snapshots_changes (snapshots,
                          (struct snapshot_interval){ info.label.id, id },
-                         INT64_MAX, ignore, NULL) == 0)
+                         (struct snapshot_range){ 0, 0 }, ignore, NULL) == 0)
     return info.label.id;
   if (errno == ENOTUNIQ) {
     engine_note_refusal (error);
@@ -52,7 +52,7 @@ struct engine_conn *
 engine_open_snapshot (struct engine *engine, const char *names, char *error,
                       size_t error_size)
 {
-  struct snapshots *snapshots = store_snapshots (engine->store);
+  struct snapshots *snapshots = engine->snapshots.store;
   struct engine_conn *conn;
   struct snapshot_info info;
   const char *old = strchr (names, '/');
@@ -93,8 +93,7 @@ engine_open_snapshot (struct engine *engine, const char *names, char *error,
 void
 engine_close_snapshot (struct engine_conn *conn)
 {
-  snapshots_remove_reader (store_snapshots (conn->engine->store),
-                           conn->snapshot);
+  snapshots_remove_reader (conn->engine->snapshots.store, conn->snapshot);
   free (conn);
 }
 
@@ -172,7 +171,7 @@ gather_range (void *opaque, uint64_t offset, uint64_t length)
   struct changed_ranges *ranges = opaque;
   uint64_t end = offset + length;
 
-  ranges->stopped = offset >= ranges->end || ranges->count == ENGINE_RANGES;
+  ranges->stopped = ranges->count == ENGINE_RANGES;
   if (ranges->stopped)
     return -1;
   if (offset < ranges->first)
@@ -204,13 +203,14 @@ engine_changed_extents (struct engine_conn *conn, uint64_t length,
                         uint64_t offset,
                         const struct engine_extent_calls *calls)
 {
-  struct snapshots *snapshots = store_snapshots (conn->engine->store);
+  struct snapshots *snapshots = conn->engine->snapshots.store;
   struct changed_ranges ranges = { .first = offset, .end = offset + length };
   struct snapshot_interval interval = { conn->since, conn->snapshot };
   struct extent_report report = { .calls = calls };
 
-  if (snapshots_changes (snapshots, interval, offset, gather_range, &ranges) ==
-        -1 &&
+  if (snapshots_changes (snapshots, interval,
+                         (struct snapshot_range){ offset, length },
+                         gather_range, &ranges) == -1 &&
       !ranges.stopped)
     return -1;
   for (uint32_t i = 0; i < ranges.count; i++) {

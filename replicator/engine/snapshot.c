@@ -112,6 +112,7 @@ engine_receive_snapshots_locked (struct engine *engine,
   for (uint32_t i = 0; i < frame->payload_length / WIRE_SNAPSHOT_LABEL; i++)
     if (decode (payload + i * (size_t) WIRE_SNAPSHOT_LABEL, &info))
       peer->list[peer->count++] = info;
+  engine_fetch_locked (engine);
 }
 
 /* ------------------------------------------------------------- the list */
@@ -119,18 +120,24 @@ engine_receive_snapshots_locked (struct engine *engine,
 static void
 run_reclaim (void *opaque, void *job)
 {
-  struct engine *engine = opaque;
+  struct engine_snapshots *all = &((struct engine *) opaque)->snapshots;
+  unsigned requests;
 
   (void) job;
-  while (!atomic_load (&engine->snapshots.ending) &&
-         snapshots_reclaim (store_snapshots (engine->store)))
-    continue;
+  do {
+    requests = atomic_load (&all->reclaims);
+    while (!atomic_load (&all->ending) && snapshots_reclaim (all->store))
+      continue;
+  } while (atomic_fetch_sub (&all->reclaims, requests) > requests);
 }
 
+/* Only one job frees space, so that the other threads can transfer snapshots.
+ */
 static void
 queue_reclaim (struct engine *engine)
 {
-  jobs_add (engine->snapshot_jobs, run_reclaim, job_new (0));
+  if (atomic_fetch_add (&engine->snapshots.reclaims, 1) == 0)
+    jobs_add (engine->snapshot_jobs, run_reclaim, job_new (0));
 }
 
 static void
@@ -163,7 +170,7 @@ read_list (const struct engine *engine, struct engine_snapshot_list *list)
 {
   uint64_t disk_bytes = 0;
 
-  list->count = snapshots_list (store_snapshots (engine->store), list->list);
+  list->count = snapshots_list (engine->snapshots.store, list->list);
   for (uint32_t i = 0; i < list->count; i++) {
     disk_bytes += list->list[i].disk_bytes;
     list->list[i].changed_bytes = list->list[i].disk_bytes = 0;
@@ -189,16 +196,15 @@ engine_poll_snapshots (struct engine *engine, bool send)
     return;
   pthread_mutex_lock (&engine->snapshots.polling);
   disk_bytes = read_list (engine, now);
-  missed_count = snapshots_missed (store_snapshots (engine->store), missed);
-  rollback = snapshots_rollback (store_snapshots (engine->store));
-  limit = snapshots_limit (store_snapshots (engine->store));
-  nearly_full = snapshots_nearly_full (store_snapshots (engine->store),
-                                       &free_bytes);
+  missed_count = snapshots_missed (engine->snapshots.store, missed);
+  rollback = snapshots_rollback (engine->snapshots.store);
+  limit = snapshots_limit (engine->snapshots.store);
+  nearly_full = snapshots_nearly_full (engine->snapshots.store, &free_bytes);
   pthread_mutex_lock (&engine->lock);
   engine->snapshots.disk_bytes = disk_bytes;
   engine->snapshots.free_bytes = free_bytes;
   if (nearly_full && !engine->snapshots.nearly_full)
-    engine_log (engine, "%s", ENGINE_SNAPSHOTS_FULL);
+    engine_log (engine, "%s", engine_snapshots_full_text (engine));
   engine->snapshots.nearly_full = nearly_full;
   engine_note_missed_locked (engine, missed, missed_count);
   if (rollback != engine->snapshots.rollback ||
@@ -213,31 +219,9 @@ engine_poll_snapshots (struct engine *engine, bool send)
   pthread_mutex_unlock (&engine->snapshots.polling);
   engine_unlock_and_send (engine);
   engine_send_missed (engine, send);
-  if (engine_expire_overruled (engine, now, nearly_full))
-    queue_reclaim (engine);
+  engine_expire_overruled (engine, now, nearly_full);
+  queue_reclaim (engine);
   free (now);
-}
-
-void
-engine_snapshot_status_locked (const struct engine *engine,
-                               struct engine_status *status)
-{
-  const struct engine_snapshots *all = &engine->snapshots;
-  const struct snapshot_label *rollback = engine_snapshot_by_id_locked (
-    engine, all->rollback);
-
-  status->snapshots = all->local.count;
-  status->snapshot_bytes = all->disk_bytes;
-  for (uint32_t i = 0; i < all->local.count; i++)
-    status->snapshots_lost += all->local.list[i].state == SNAPSHOT_LOST;
-  if (status->snapshots_lost > 0)
-    snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
-              ENGINE_SNAPSHOTS_LOST);
-  if (rollback != NULL)
-    snprintf (status->rollback, SNAPSHOT_NAME, "%s", rollback->name);
-  if (all->nearly_full)
-    snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
-              ENGINE_SNAPSHOTS_FULL);
 }
 
 /* ----------------------------------------------------------- carrying out */
@@ -248,7 +232,7 @@ engine_snapshot_status_locked (const struct engine *engine,
 static int
 delete_one (struct engine *engine, const struct core_action *action)
 {
-  struct snapshots *snapshots = store_snapshots (engine->store);
+  struct snapshots *snapshots = engine->snapshots.store;
   int r = snapshots_delete (snapshots, action->seq);
 
   if (r == 0 || errno != ENOENT || action->slot == SNAPSHOT_FOR_PEER)
@@ -270,7 +254,7 @@ delete_one (struct engine *engine, const struct core_action *action)
 static int
 release_one (struct engine *engine, const struct core_action *action)
 {
-  int r = snapshots_release (store_snapshots (engine->store), action->seq);
+  int r = snapshots_release (engine->snapshots.store, action->seq);
 
   return r == -1 && errno == ENODATA && action->slot == SNAPSHOT_FOR_PEER ? 0
                                                                           : r;
@@ -279,7 +263,7 @@ release_one (struct engine *engine, const struct core_action *action)
 static int
 carry_out (struct engine *engine, const struct core_action *action)
 {
-  struct snapshots *snapshots = store_snapshots (engine->store);
+  struct snapshots *snapshots = engine->snapshots.store;
   struct snapshot_label label;
 
   if (action->slot == SNAPSHOT_OVERRULED) {
@@ -296,7 +280,8 @@ carry_out (struct engine *engine, const struct core_action *action)
   pthread_mutex_lock (&engine->lock);
   label = find_label_locked (engine, action->seq);
   pthread_mutex_unlock (&engine->lock);
-  return snapshots_make (snapshots, &label);
+  return engine_is_barrier (&label) ? snapshots_barrier (snapshots, label.id)
+                                    : snapshots_make (snapshots, &label);
 }
 
 void
@@ -321,7 +306,6 @@ engine_run_snapshot (struct engine *engine, const struct core_action *action)
    */
   engine_poll_snapshots (engine, false);
   engine_step (engine, &done);
-  queue_reclaim (engine);
 }
 
 static void
@@ -349,13 +333,12 @@ engine_snapshot_locked (struct engine *engine, const struct core_action *action)
 void
 engine_start_snapshots (struct engine *engine)
 {
-  const char *why = store_snapshots_why (engine->store);
+  const char *why = engine->snapshots.why;
 
   if (why[0] != '\0')
     engine_log (engine, "%s", why);
   uint64_t missed[SNAPSHOTS_MISSED];
-  uint32_t missed_count = snapshots_missed (store_snapshots (engine->store),
-                                            missed);
+  uint32_t missed_count = snapshots_missed (engine->snapshots.store, missed);
 
   engine_note_missed_locked (engine, missed, missed_count);
   read_list (engine, &engine->snapshots.local);

@@ -127,7 +127,7 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
     engine->command.done = true;
     engine->command.error = action->error;
     engine->command.reason = action->reason;
-    pthread_cond_signal (&engine->command.wake);
+    pthread_cond_broadcast (&engine->command.wake);
     break;
   case ACT_KEY_READ:
   case ACT_KEY_CAS: engine_ask_arbiter_locked (engine, action); break;
@@ -236,15 +236,33 @@ engine_step (struct engine *engine, struct core_event *event)
 
 /* --------------------------------------------------------------- timer */
 
+/* Tells the core that the disk is working, if the snapshots have made progress
+ * since *SEEN.  Long copying must not count as a disk that hangs.
+ */
+static void
+report_progress_locked (struct engine *engine, uint64_t *seen)
+{
+  struct core_event event = { .type = EV_STORE_PROGRESS };
+  uint64_t progress = snapshots_progress (engine->snapshots.store);
+
+  if (progress == *seen)
+    return;
+  *seen = progress;
+  engine_step_locked (engine, &event);
+  engine_unlock_and_send (engine);
+  pthread_mutex_lock (&engine->lock);
+}
+
 void *
 engine_timer (void *opaque)
 {
   enum { LONGEST_MS = 1000, POLL_MS = 1000 };
   struct engine *engine = opaque;
-  uint64_t poll_ms = 0, paused_ms = 0;
+  uint64_t poll_ms = 0, paused_ms = 0, progress = 0;
 
   pthread_mutex_lock (&engine->lock);
   while (engine->running) {
+    report_progress_locked (engine, &progress);
     uint64_t now = engine_now_ms ();
     uint64_t deadline = core_deadline (engine->core);
     struct core_event tick = { .type = EV_TICK };

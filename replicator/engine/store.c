@@ -203,6 +203,7 @@ run_poll (void *opaque, void *job)
   pthread_mutex_lock (&engine->lock);
   engine->polling = false;
   engine->space = space;
+  engine_fetch_locked (engine);
   engine->changed = engine->changed && !in_sync_locked (engine);
   if (!whole)
     engine_step_locked (engine, &event);

@@ -170,6 +170,8 @@ lengths_fit (const struct wire_frame *frame)
     return payload > 0 && payload % sizeof (uint64_t) == 0 &&
       payload / sizeof (uint64_t) <= WIRE_REGIONS_MAX;
   case WIRE_SNAPSHOT: return payload == WIRE_SNAPSHOT_LABEL;
+  case WIRE_DIFFERENCE_REQUEST: return payload == WIRE_DIFFERENCE_BYTES;
+  case WIRE_DIFFERENCE: return payload > 0;
   case WIRE_HOLDER_FRAME: return payload == WIRE_HOLDER;
   case WIRE_SNAPSHOTS:
     return payload % WIRE_SNAPSHOT_LABEL == 0 &&

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * snapshot.h: the volume as it was at certain times, and what has changed
- * since.
+ * since.  This header is the interface of the folder.
  *
  * Before a 64 KiB piece of the volume is written for the first time after the
  * newest snapshot, its old content is copied to the file of that snapshot.  So
  * a snapshot is read from its own file, from those of all newer ones, and from
  * the volume.  docs/disk-format.md describes the files.
  *
- * A snapshot never harms the volume: if the disk of the snapshots is full or
- * has an error, all snapshots are lost, and writes continue.
+ * If the disk of the snapshots has an error, all snapshots are lost, and writes
+ * continue.  For a full disk, enum snapshot_when_full decides.
  *
  * The functions return 0, or -1 with errno set.  They may block.  Any thread
  * may call them, unless their comment says otherwise.
@@ -33,6 +33,14 @@ enum {
    * the peer carries them out.
    */
   SNAPSHOTS_MISSED = 336,
+  /* Bytes of a request for a difference, and the least room for its answer. */
+  SNAPSHOT_REQUEST = 48,
+  SNAPSHOT_ANSWER_MIN = SNAPSHOT_PIECE + 4096,
+};
+
+enum snapshot_when_full {
+  SNAPSHOT_FULL_DROP, /* all snapshots are lost, and the write continues */
+  SNAPSHOT_FULL_KEEP, /* the write fails */
 };
 
 struct snapshot_label {
@@ -68,13 +76,20 @@ struct snapshot_info {
   uint64_t disk_bytes; /* size of its file on disk */
 };
 
-/* Reads the snapshots of the copy with the id NODE.  Ignores those of another
- * copy.  The first snapshot creates FOLDER.  If some snapshots cannot be read,
- * WHY explains it, and the volume is opened without them.  Otherwise WHY is "".
- * Returns NULL if there is no memory.
+struct snapshots_config {
+  const char *beside; /* the first snapshot creates BESIDE.snapshots */
+  uint64_t node;      /* id of this copy */
+  enum snapshot_when_full when_full;
+};
+
+/* Reads the snapshots of this copy, and ignores those of another one.  Until
+ * snapshots_close, STORE copies old content before each write.  If some
+ * snapshots cannot be read, WHY explains it, and they are lost.  Otherwise WHY
+ * is "".  Returns NULL if there is no memory.
  */
-struct snapshots *snapshots_open (struct store *store, const char *folder,
-                                  uint64_t node, char *why, size_t why_size);
+struct snapshots *snapshots_open (struct store *store,
+                                  const struct snapshots_config *config,
+                                  char *why, size_t why_size);
 void snapshots_close (struct snapshots *snapshots);
 
 /* Returns true if NAME is valid for a snapshot: it consists of letters, digits
@@ -127,17 +142,17 @@ int snapshots_delete_at_peer (struct snapshots *snapshots,
 
 /* Records durably that a rollback to snapshot ID has begun, or, if ID is 0,
  * that the rollback has ended.  This node need not have the snapshot.  Fails
- * with ENOSPC if the overwritten data would not fit into the newest snapshot.
+ * with ENOSPC if the rollback would fill the disk.
  *
  * LIMIT is the size of the volume in bytes if that is less than the size of the
  * data file, else 0.  New snapshots have this size.
  */
 int snapshots_set_rollback (struct snapshots *snapshots, uint64_t id,
                             uint64_t limit);
-uint64_t snapshots_rollback (const struct snapshots *snapshots);
-uint64_t snapshots_limit (const struct snapshots *snapshots);
-/* Frees some space of deleted snapshots.  This may take a moment.  Returns true
- * if there is more to do.
+uint64_t snapshots_rollback (struct snapshots *snapshots);
+uint64_t snapshots_limit (struct snapshots *snapshots);
+/* Does one short step to free the space of deleted and released snapshots.
+ * Returns false if there is nothing to do, or no room to do it.
  */
 bool snapshots_reclaim (struct snapshots *snapshots);
 
@@ -169,26 +184,32 @@ int snapshots_extents (struct snapshots *snapshots, uint64_t id,
                                       uint64_t length, bool hole),
                        void *opaque);
 
-/* Calls CHANGED for each range that was written in INTERVAL.  Begins at OFFSET,
- * in ascending order, and stops if CHANGED returns -1.  The ranges are aligned
- * to SNAPSHOT_PIECE (64 KiB), except at the end of the volume.  Fails with
+/* Calls CHANGED for each part of RANGE that was written in INTERVAL, in
+ * ascending order, and stops if CHANGED returns -1.  The parts are aligned to
+ * SNAPSHOT_PIECE (64 KiB), except at the end of the volume.  Fails with
  * ENOENT if one of the snapshots does not exist, with EINVAL if "to" is older
  * than "from", and with EIO if "from" is lost.
  */
 int snapshots_changes (struct snapshots *snapshots,
-                       struct snapshot_interval interval, uint64_t offset,
+                       struct snapshot_interval interval,
+                       struct snapshot_range range,
                        int (*changed) (void *opaque, uint64_t offset,
                                        uint64_t length),
                        void *opaque);
 
-/* Copies old content before the store writes to these ranges.  Returns -1 if
- * the store itself has failed; then nothing may be written.
+struct snapshot_write {
+  uint64_t offset, length;
+  bool zeros; /* the range is zeroed or discarded */
+};
+/* Copies old content before the store writes to these ranges.  Fails if the
+ * store itself has failed, or if the disk is full and the snapshots are kept.
+ * Then nothing may be written.
  */
 int snapshots_before_writes (struct snapshots *snapshots,
-                             const struct snapshot_range *ranges,
+                             const struct snapshot_write *writes,
                              uint32_t count);
 /* Marks all snapshots as lost and frees their space, because the store's disk
- * is full.  Returns false if there are none.
+ * is full.  Returns false if there are none, or if they are to be kept.
  */
 bool snapshots_make_room (struct snapshots *snapshots);
 
@@ -201,8 +222,60 @@ bool snapshots_nearly_full (const struct snapshots *snapshots,
 /* Returns true if there is a snapshot to preserve when the volume is written.
  */
 bool snapshots_any (const struct snapshots *snapshots);
-/* Returns true if a write to this range must copy the old content first. */
-bool snapshots_would_copy (struct snapshots *snapshots, uint64_t offset,
-                           uint64_t length);
+/* Returns true if WRITE may have to copy old content first. */
+bool snapshots_would_copy (struct snapshots *snapshots,
+                           const struct snapshot_write *write);
+/* Returns how many bytes at the start of a range can be zeroed with one batch
+ * of copies.
+ */
+uint64_t snapshots_zero_step (struct snapshots *snapshots, uint64_t offset,
+                              uint64_t length);
+/* Returns a number that increases whenever the disk has finished a part of a
+ * command, or of the copying for a write.
+ */
+uint64_t snapshots_progress (const struct snapshots *snapshots);
+
+/* ----------------------------------------------- transfer between copies */
+
+/* Answers REQUEST, which has SNAPSHOT_REQUEST bytes and asks for the difference
+ * between two snapshots.  Returns the length of ANSWER, at most ROOM.  An error
+ * is part of the answer.
+ */
+size_t snapshots_answer (struct snapshots *snapshots, const uint8_t *request,
+                         uint8_t *answer, size_t room);
+
+/* A node whose volume is in sync with this one. */
+struct snapshot_peer {
+  /* Its snapshots that this node should have, oldest first. */
+  const struct snapshot_info *list;
+  uint32_t count;
+  uint64_t newest; /* id of its newest snapshot, even if that is not listed */
+  uint64_t barrier_id; /* a new id, not 0 */
+  void *opaque;
+  /* Lets the peer call snapshots_answer.  *ANSWER is valid until the next call.
+   */
+  int (*ask) (void *opaque, const uint8_t *request, const uint8_t **answer,
+              size_t *length);
+  /* Calls snapshots_barrier at an instant when no write is in progress on
+   * either node.
+   */
+  int (*barrier) (void *opaque, uint64_t id);
+  /* Reports that a missing snapshot is being fetched. */
+  void (*began) (void *opaque, const struct snapshot_label *label);
+};
+
+/* Fetches one snapshot from PEER.  Returns 1 after progress, and 0 if there is
+ * nothing to fetch now.  Fails with ENOSPC if the disk would become nearly
+ * full, and with ESTALE if the snapshots of a node have changed meanwhile.  The
+ * next call continues where this one has stopped.  One caller at a time.
+ */
+int snapshots_receive (struct snapshots *snapshots,
+                       const struct snapshot_peer *peer);
+/* The same caller uses this instead of snapshots_receive while it cannot fetch.
+ * The space that was kept for the transfer can then be freed.
+ */
+void snapshots_pause_receiving (struct snapshots *snapshots);
+/* Does nothing unless snapshots_receive waits for the barrier ID. */
+int snapshots_barrier (struct snapshots *snapshots, uint64_t id);
 
 #endif /* DUET_SNAPSHOT_H */

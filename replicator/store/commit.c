@@ -5,6 +5,10 @@
  * An fdatasync must not count for a write that came after its beginning.  After
  * one fdatasync has failed, no later one may count.
  *
+ * A flush of the disk takes longer than the writes, and RWF_DSYNC would need
+ * one flush for each write.  A leader does not wait for more writes: rounds
+ * would be larger, but the throughput would be the same or lower.
+ *
  * The fdatasyncs run in numbered rounds, one at a time.  A caller belongs to
  * the next round that begins:
  *   - No round is running: the caller leads a new round at once, in its own

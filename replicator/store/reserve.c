@@ -49,7 +49,7 @@ reserve_write (int fd, const void *buffer, uint64_t length, uint64_t offset)
        slice++) {
     int error = errno;
 
-    if ((error != ENOSPC && error != EDQUOT) || slice == SLICES ||
+    if (!fileio_is_full (error) || slice == SLICES ||
         !filesystem_shares_blocks (fd)) {
       errno = error;
       return -1;

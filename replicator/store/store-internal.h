@@ -12,7 +12,7 @@
 
 #include "commit.h"
 #include "metafile.h"
-#include "snapshot/snapshot.h"
+#include "store.h"
 #include "unreadable.h"
 
 /* How zeros can be written without sending them to the disk. */
@@ -76,8 +76,7 @@ struct store {
   uint8_t *map;       /* as it is on disk; under known.lock after the start */
   uint64_t map_bytes; /* size of "map" */
   uint32_t bad_pages;
-  struct snapshots *snapshots;
-  char snapshots_why[STORE_WHY]; /* why some cannot be read, or "" */
+  struct store_guard guard;
   struct disk_identity known;
   struct change_detector *detector; /* NULL while the store is being opened */
   /* Why the data counts as changed by another program, or "". */
@@ -97,23 +96,14 @@ struct store {
 };
 
 /* From store.c, for unreadable.c: */
-/* Copies old content to the snapshots, before a write to this range.  Returns
- * -1 with errno if the store has failed.
- */
-int store_keep_old (struct store *store, uint64_t offset, uint64_t length);
+/* Calls the guard before a write to this range. */
+int store_keep_old (struct store *store, uint64_t offset, uint64_t length,
+                    bool zeros);
 /* Like store_write, but neither copies old content nor updates the list of
  * unreadable blocks.
  */
 int store_overwrite (struct store *store, const void *buffer, uint64_t offset,
                      uint64_t length);
-
-/* From store.c, for the snapshots: */
-/* Checks whether reads may return old data, because an fdatasync has failed.
- * Then returns -1 with errno.
- */
-int store_check (const struct store *store);
-/* Returns the next offset, from OFFSET on, that may have data. */
-uint64_t store_next_data (const struct store *store, uint64_t offset);
 
 /* A buffer for a message to the user. */
 struct store_message {

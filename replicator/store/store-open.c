@@ -397,25 +397,6 @@ store_undo (struct store *store)
   errno = saved;
 }
 
-static int
-open_snapshots (struct store *store, const struct store_config *config,
-                const struct gen_record *record,
-                const struct store_message *message)
-{
-  const char *beside = config->meta != NULL ? config->meta : config->file;
-  char *path;
-
-  if (asprintf (&path, "%s.snapshots", beside) != -1) {
-    store->snapshots = snapshots_open (store, path, record->node,
-                                       store->snapshots_why,
-                                       sizeof store->snapshots_why);
-    free (path);
-  }
-  return store->snapshots != NULL
-    ? 0
-    : store_refuse (message, ENOMEM, "out of memory");
-}
-
 /* Tests how zeros can be written, with an unnamed file next to the data.
  * Without this test, the first client that requests only fast zeros might have
  * to wait for slow ones.  What cannot be tested is found out when it is used.
@@ -482,8 +463,6 @@ open_volume (struct store *store, const struct store_config *config,
     return store_refuse (message, errno, "%s: %m", store->path);
   forget_doubtful (store, record);
   store_fill_reserve (store);
-  if (open_snapshots (store, config, record, message) == -1)
-    return -1;
   store->detector = detector_new (store->fd, store->is_device, store->size,
                                   store->meta);
   return store->detector != NULL

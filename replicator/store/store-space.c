@@ -64,6 +64,15 @@ store_space (const struct store *store)
   return space;
 }
 
+bool
+store_shares_disk (const struct store *store, const char *path)
+{
+  struct stat data, other;
+
+  return !store->is_device && fstat (store->fd, &data) == 0 &&
+    stat (path, &other) == 0 && data.st_dev == other.st_dev;
+}
+
 static bool
 is_roomy (struct store_space space)
 {
@@ -83,7 +92,7 @@ probe_fits (const struct store *store)
   if (fd == -1)
     return true;
   fits = fileio_write_zeros (fd, PROBE_BYTES, 0) == 0 ||
-    (errno != ENOSPC && errno != EDQUOT);
+    !fileio_is_full (errno);
   close (fd);
   return fits;
 }
@@ -98,8 +107,7 @@ store_fill_reserve (struct store *store)
 bool
 store_metadata_lacks_room (struct store *store, int error)
 {
-  return (error == ENOSPC || error == EDQUOT) &&
-    metafile_is_writable (store->meta);
+  return fileio_is_full (error) && metafile_is_writable (store->meta);
 }
 
 bool

@@ -9,7 +9,9 @@
  *
  * The data file has each byte of the volume at the same offset, and nothing
  * else.  Reads and writes of any offset and length use the page cache.  The
- * core's range locks prevent conflicts.
+ * core's range locks prevent conflicts.  O_DIRECT is not faster if folios are
+ * small, and it drops pages from the cache, so that later reads would come from
+ * the disk.
  *
  * Long writes are split at multiples of PIECE.  The page cache stores each
  * pwrite in one large folio.  A later write of 4 KiB checks all blocks of its
@@ -47,7 +49,6 @@ store_close (struct store *store)
 {
   if (store == NULL)
     return;
-  snapshots_close (store->snapshots);
   if (store->detector != NULL && commit_error (store->commit) == 0)
     detector_stop (store->detector, store->size);
   detector_free (store->detector);
@@ -100,16 +101,10 @@ store_changed_why (const struct store *store)
   return store->changed_why;
 }
 
-struct snapshots *
-store_snapshots (const struct store *store)
+void
+store_set_guard (struct store *store, const struct store_guard *guard)
 {
-  return store->snapshots;
-}
-
-const char *
-store_snapshots_why (const struct store *store)
-{
-  return store->snapshots_why;
+  store->guard = guard != NULL ? *guard : (struct store_guard){ 0 };
 }
 
 static bool
@@ -149,22 +144,22 @@ store_check (const struct store *store)
 }
 
 int
-store_keep_old (struct store *store, uint64_t offset, uint64_t length)
+store_keep_old (struct store *store, uint64_t offset, uint64_t length,
+                bool zeros)
 {
-  const struct snapshot_range range = { offset, length };
+  const struct store_guard *guard = &store->guard;
 
-  return snapshots_any (store->snapshots)
-    ? snapshots_before_writes (store->snapshots, &range, 1)
+  return guard->before_write != NULL
+    ? guard->before_write (guard->opaque, offset, length, zeros)
     : 0;
 }
 
-/* Deletes all snapshots to make room for the volume, because the disk is full.
- */
+/* Returns true if the disk was full, and the guard has freed space. */
 static bool
 make_room (struct store *store)
 {
-  return (errno == ENOSPC || errno == EDQUOT) &&
-    snapshots_make_room (store->snapshots);
+  return fileio_is_full (errno) && store->guard.make_room != NULL &&
+    store->guard.make_room (store->guard.opaque);
 }
 
 int
@@ -242,7 +237,7 @@ store_write (struct store *store, const void *buffer, uint64_t offset,
              uint64_t length)
 {
   check_range (store, offset, length);
-  if (store_keep_old (store, offset, length) == -1 ||
+  if (store_keep_old (store, offset, length, false) == -1 ||
       store_overwrite (store, buffer, offset, length) == -1)
     return -1;
   return unreadable_was_written (store, offset, length);
@@ -455,7 +450,7 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
   if (length == 0)
     return 0;
   if (detector_begin_writes (store->detector) == -1 ||
-      store_keep_old (store, offset, length) == -1)
+      store_keep_old (store, offset, length, true) == -1)
     return -1;
   identity_note_write (store, offset, length);
   followed = detector_before_write (store->detector, NULL, offset, length);

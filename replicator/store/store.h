@@ -18,7 +18,6 @@
 #include "format/meta.h"
 #include "base/latency.h"
 
-struct snapshots;
 struct store;
 
 enum {
@@ -91,10 +90,23 @@ uint32_t store_bad_pages (const struct store *store);
  */
 const char *store_changed_why (const struct store *store);
 
-/* Returns the snapshots of the volume.  Writes copy old content to them. */
-struct snapshots *store_snapshots (const struct store *store);
-/* Explains why some snapshots could not be opened, or "". */
-const char *store_snapshots_why (const struct store *store);
+/* Protects the old content of the volume; the snapshots set this. */
+struct store_guard {
+  /* Called before a range is changed.  If it fails, so does the write. */
+  int (*before_write) (void *opaque, uint64_t offset, uint64_t length,
+                       bool zeros);
+  /* Called if the disk is full.  Returns true if it has freed space. */
+  bool (*make_room) (void *opaque);
+  void *opaque;
+};
+/* GUARD may be NULL.  No write may be in progress. */
+void store_set_guard (struct store *store, const struct store_guard *guard);
+/* Checks whether reads may return old data, because an fdatasync has failed.
+ * Then returns -1 with errno.
+ */
+int store_check (const struct store *store);
+/* Returns the next offset, from OFFSET on, that may have data. */
+uint64_t store_next_data (const struct store *store, uint64_t offset);
 
 /* -1 with errno: it cannot be read, or an fdatasync has failed, after which
  * the page cache may lack what was written.
@@ -181,6 +193,8 @@ struct store_space {
   uint64_t size_bytes; /* size of the file system */
 };
 struct store_space store_space (const struct store *store);
+/* Is PATH in the file system of the data file? */
+bool store_shares_disk (const struct store *store, const char *path);
 /* Reserves space for the metadata, see reserve.c.  Call this now and then. */
 void store_fill_reserve (struct store *store);
 /* A store_save_* has failed with ERROR.  May it be repeated when there is room?

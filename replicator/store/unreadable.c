@@ -371,7 +371,7 @@ store_invalidate (struct store *store, uint64_t offset, uint64_t length)
 
   for (at = 0; at < sizeof block; at += sizeof filling)
     memcpy (block + at, filling, sizeof filling);
-  if (store_keep_old (store, offset, length) == -1)
+  if (store_keep_old (store, offset, length, false) == -1)
     return -1;
   /* Durably mark the range as invalid before overwriting it. */
   pthread_mutex_lock (&unreadable->lock);

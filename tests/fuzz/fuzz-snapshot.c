@@ -97,7 +97,7 @@ lay_out (struct fuzz_input input)
 
 /* ----------------------------------------------------------- the files */
 
-static char folder[FUZZ_PATH];
+static char folder[FUZZ_PATH], data_path[FUZZ_PATH];
 
 static void
 write_files (void)
@@ -120,14 +120,14 @@ write_files (void)
 static struct store *
 make_store (void)
 {
-  static char path[FUZZ_PATH];
-  const struct store_config config = { .file = path, .size = VOLUME_BYTES };
+  const struct store_config config = { .file = data_path,
+                                       .size = VOLUME_BYTES };
   struct gen_record record;
   char error[512];
 
   fuzz_make_folder ();
-  fuzz_put_path (path, "data");
-  fuzz_put_path (folder, "snapshots");
+  fuzz_put_path (data_path, "data");
+  fuzz_put_path (folder, "data.snapshots");
   assert (mkdir (folder, 0700) == 0);
   struct store *store = store_open (&config, &record, error, sizeof error);
 
@@ -161,7 +161,8 @@ try_snapshot (struct snapshots *all, const struct snapshot_info *info)
 
   assert (info->size <= VOLUME_BYTES);
   assert ((info->state == SNAPSHOT_LOST) == (info->error != 0));
-  if (snapshots_changes (all, (struct snapshot_interval){ id, 0 }, 0,
+  if (snapshots_changes (all, (struct snapshot_interval){ id, 0 },
+                         (struct snapshot_range){ 0, VOLUME_BYTES },
                          check_changed_range, &end) == -1)
     assert (info->state == SNAPSHOT_LOST);
   if (snapshots_add_reader (all, id) == -1)
@@ -189,7 +190,9 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
 {
   static struct store *store;
   const struct snapshot_label label = { .id = NEW_ID, .name = "new" };
-  const struct snapshot_range begin = { 0, 1 }, end = { VOLUME_BYTES - 1, 1 };
+  const struct snapshot_write begin = { 0, 1, false };
+  const struct snapshot_write end = { VOLUME_BYTES - 1, 1, false };
+  const struct snapshots_config config = { .beside = data_path, .node = NODE };
   struct snapshot_info info;
   char why[512];
 
@@ -198,7 +201,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
   lay_out ((struct fuzz_input){ data, size });
   write_files ();
 
-  struct snapshots *all = snapshots_open (store, folder, NODE, why, sizeof why);
+  struct snapshots *all = snapshots_open (store, &config, why, sizeof why);
 
   assert (all != NULL);
   try_all (all);
@@ -214,7 +217,7 @@ LLVMFuzzerTestOneInput (const uint8_t *data, size_t size)
   snapshots_close (all);
 
   /* The files that the snapshot code wrote must open without an error. */
-  all = snapshots_open (store, folder, NODE, why, sizeof why);
+  all = snapshots_open (store, &config, why, sizeof why);
   assert (all != NULL && why[0] == '\0');
   assert (snapshots_find (all, "new", &info) == 0);
   try_all (all);

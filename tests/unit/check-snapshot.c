@@ -21,6 +21,42 @@ enum {
 };
 
 static char snapshots_folder[PATH_BYTES + 16];
+static struct snapshots *snapshots;
+static char why[MESSAGE_BYTES];
+
+static void
+open_all (uint64_t size)
+{
+  must_open (size);
+  const struct snapshots_config config = { .beside = file,
+                                           .node = record.node };
+
+  snapshots = snapshots_open (store, &config, why, sizeof why);
+  ck_assert_ptr_nonnull (snapshots);
+}
+
+static void
+close_all (void)
+{
+  snapshots_close (snapshots);
+  snapshots = NULL;
+  store_close (store);
+  store = NULL;
+}
+
+static void
+reopen_all (void)
+{
+  close_all ();
+  open_all (0);
+}
+
+static void
+reclaim_all (void)
+{
+  while (snapshots_reclaim (snapshots))
+    continue;
+}
 
 static void
 setup_snapshots (void)
@@ -34,17 +70,10 @@ teardown_snapshots (void)
 {
   char command[3 * PATH_BYTES];
 
-  store_close (store);
-  store = NULL;
+  close_all ();
   snprintf (command, sizeof command, "rm -rf '%s'", snapshots_folder);
   ck_assert_int_eq (system (command), 0);
   teardown ();
-}
-
-static struct snapshots *
-all_snapshots (void)
-{
-  return store_snapshots (store);
 }
 
 static int
@@ -53,7 +82,7 @@ make (uint64_t id)
   struct snapshot_label label = { .id = id, .made_ms = id * 1000 };
 
   snprintf (label.name, sizeof label.name, "s%llu", (unsigned long long) id);
-  return snapshots_make (all_snapshots (), &label);
+  return snapshots_make (snapshots, &label);
 }
 
 static void
@@ -62,8 +91,7 @@ assert_snapshot (uint64_t id, uint64_t offset, uint64_t length, uint8_t value)
   uint8_t *buffer = malloc (length);
 
   ck_assert_ptr_nonnull (buffer);
-  ck_assert_int_eq (
-    snapshots_read (all_snapshots (), id, buffer, length, offset), 0);
+  ck_assert_int_eq (snapshots_read (snapshots, id, buffer, length, offset), 0);
   ck_assert (all (buffer, length, value));
   free (buffer);
 }
@@ -87,13 +115,13 @@ assert_lost (uint64_t id, int error)
   uint8_t byte;
 
   snprintf (name, sizeof name, "s%llu", (unsigned long long) id);
-  ck_assert_int_eq (snapshots_find (all_snapshots (), name, &info), 0);
+  ck_assert_int_eq (snapshots_find (snapshots, name, &info), 0);
   ck_assert_int_eq (info.state, SNAPSHOT_LOST);
   if (error != 0)
     ck_assert_int_eq (info.error, error);
-  ck_assert_int_eq (snapshots_read (all_snapshots (), id, &byte, 1, 0), -1);
+  ck_assert_int_eq (snapshots_read (snapshots, id, &byte, 1, 0), -1);
   ck_assert_int_eq (errno, EIO);
-  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), id), -1);
+  ck_assert_int_eq (snapshots_add_reader (snapshots, id), -1);
   fill (5, 10, 99);
   assert_bytes (5, 10, 99);
 }
@@ -102,7 +130,7 @@ assert_lost (uint64_t id, int error)
 
 START_TEST (a_snapshot_stays_as_it_was)
 {
-  must_open (SIZE);
+  open_all (SIZE);
   fill (0, 3 * PIECE, 1);
   ck_assert_int_eq (make (7), 0);
   fill (PIECE + 5, 10, 2);
@@ -112,7 +140,7 @@ START_TEST (a_snapshot_stays_as_it_was)
   assert_snapshot (7, 3 * PIECE, SIZE - 3 * PIECE, 0);
   assert_bytes (PIECE + 5, 10, 2);
   assert_bytes (2 * PIECE, PIECE, 0);
-  reopen ();
+  reopen_all ();
   assert_snapshot (7, 0, 3 * PIECE, 1);
   assert_snapshot (7, 3 * PIECE, SIZE - 3 * PIECE, 0);
 }
@@ -127,37 +155,37 @@ START_TEST (names_ids_and_count_are_checked)
   ck_assert (!snapshot_is_name (""));
   ck_assert (!snapshot_is_name ("a/b"));
   ck_assert (!snapshot_is_name ("a b"));
-  must_open (SIZE);
-  ck_assert_int_eq (snapshots_list (all_snapshots (), list), 0);
+  open_all (SIZE);
+  ck_assert_int_eq (snapshots_list (snapshots, list), 0);
   ck_assert (!exists (snapshots_folder));
-  ck_assert_int_eq (snapshots_make (all_snapshots (), &label), -1);
+  ck_assert_int_eq (snapshots_make (snapshots, &label), -1);
   ck_assert_int_eq (errno, EINVAL);
   ck_assert_int_eq (make (1), 0);
   ck_assert_int_eq (make (1), -1);
   ck_assert_int_eq (errno, EEXIST);
-  ck_assert_int_eq (snapshots_delete (all_snapshots (), 2), -1);
+  ck_assert_int_eq (snapshots_delete (snapshots, 2), -1);
   ck_assert_int_eq (errno, ENOENT);
   for (uint64_t id = 2; id <= SNAPSHOTS_MAX; id++)
     ck_assert_int_eq (make (id), 0);
   ck_assert_int_eq (make (1000), -1);
   ck_assert_int_eq (errno, EMFILE);
-  ck_assert_uint_eq (snapshots_list (all_snapshots (), list), SNAPSHOTS_MAX);
+  ck_assert_uint_eq (snapshots_list (snapshots, list), SNAPSHOTS_MAX);
   ck_assert_str_eq (list[4].label.name, "s5");
 }
 END_TEST
 
 START_TEST (a_snapshot_with_a_reader_is_not_deleted)
 {
-  must_open (SIZE);
+  open_all (SIZE);
   ck_assert_int_eq (make (1), 0);
-  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), 0);
-  ck_assert_int_eq (snapshots_delete (all_snapshots (), 1), -1);
+  ck_assert_int_eq (snapshots_add_reader (snapshots, 1), 0);
+  ck_assert_int_eq (snapshots_delete (snapshots, 1), -1);
   ck_assert_int_eq (errno, EBUSY);
-  snapshots_remove_reader (all_snapshots (), 1);
-  ck_assert_int_eq (snapshots_delete (all_snapshots (), 1), 0);
-  ck_assert (snapshots_reclaim (all_snapshots ()));
+  snapshots_remove_reader (snapshots, 1);
+  ck_assert_int_eq (snapshots_delete (snapshots, 1), 0);
+  reclaim_all ();
   ck_assert (!exists (old_file (1)));
-  ck_assert (!snapshots_any (all_snapshots ()));
+  ck_assert (!snapshots_any (snapshots));
 }
 END_TEST
 
@@ -176,7 +204,7 @@ START_TEST (extents_show_the_state_at_creation)
 {
   uint64_t sums[3] = { 0 };
 
-  must_open (SIZE);
+  open_all (SIZE);
   fill (PIECE, 2 * PIECE, 1);
   fill (10 * PIECE, PIECE, 1);
   ck_assert_int_eq (make (1), 0);
@@ -184,7 +212,7 @@ START_TEST (extents_show_the_state_at_creation)
   fill (20 * PIECE, PIECE, 1);
   while (sums[2] < SIZE)
     ck_assert_int_eq (
-      snapshots_extents (all_snapshots (), 1,
+      snapshots_extents (snapshots, 1,
                          (struct snapshot_range){ sums[2], SIZE - sums[2] },
                          count_data, sums),
       0);
@@ -223,7 +251,7 @@ compare (uint64_t id)
 
   if (!model->there)
     return;
-  int r = snapshots_read (all_snapshots (), id, buffer, SIZE, 0);
+  int r = snapshots_read (snapshots, id, buffer, SIZE, 0);
   if (model->released)
     ck_assert_int_eq (r, -1);
   else {
@@ -234,11 +262,11 @@ compare (uint64_t id)
     if (to <= MODELS && !models[to].there)
       continue;
     memset (changed, 0, sizeof changed);
-    ck_assert_int_eq (snapshots_changes (
-                        all_snapshots (),
-                        (struct snapshot_interval){ id, to <= MODELS ? to : 0 },
-                        0, note_change, changed),
-                      0);
+    ck_assert_int_eq (
+      snapshots_changes (
+        snapshots, (struct snapshot_interval){ id, to <= MODELS ? to : 0 },
+        (struct snapshot_range){ 0, SIZE }, note_change, changed),
+      0);
     ck_assert_mem_eq (changed, touched[id][to % (MODELS + 1)], PIECES);
   }
 }
@@ -256,10 +284,17 @@ change (uint64_t *random, uint64_t newest)
     ck_assert_int_eq (store_zero (store, offset, length, true, false), 0);
   else
     fill (offset, length, value);
+  for (uint64_t at = offset - offset % PIECE; at < offset + length;
+       at += PIECE) {
+    /* Zeros over a piece of zeros are no change. */
+    if (value == 0 &&
+        all (models[0].bytes + at, at + PIECE < SIZE ? PIECE : SIZE - at, 0))
+      continue;
+    for (uint64_t id = 1; id <= newest; id++)
+      for (uint64_t to = newest + 1; to <= MODELS + 1; to++)
+        touched[id][to % (MODELS + 1)][at / PIECE] = true;
+  }
   memset (models[0].bytes + offset, value, length);
-  for (uint64_t id = 1; id <= newest; id++)
-    for (uint64_t to = newest + 1; to <= MODELS + 1; to++)
-      note_change (touched[id][to % (MODELS + 1)], offset, length);
 }
 
 START_TEST (random_operations_match_the_model)
@@ -268,7 +303,7 @@ START_TEST (random_operations_match_the_model)
 
   memset (models, 0, sizeof models);
   memset (touched, 0, sizeof touched);
-  must_open (SIZE);
+  open_all (SIZE);
   for (unsigned step = 0; step < 150; step++) {
     uint64_t id = 1 + splitmix_next (&random) % MODELS;
     struct model *model = &models[id];
@@ -282,27 +317,27 @@ START_TEST (random_operations_match_the_model)
       memcpy (models[newest].bytes, models[0].bytes, SIZE);
       break;
     case 1:
-      ck_assert_int_eq (snapshots_delete (all_snapshots (), id),
+      ck_assert_int_eq (snapshots_delete (snapshots, id),
                         model->there ? 0 : -1);
       model->there = false;
       break;
     case 2:
       if (!model->there || splitmix_next (&random) % 2 == 0)
         break;
-      ck_assert_int_eq (snapshots_release (all_snapshots (), id), 0);
+      ck_assert_int_eq (snapshots_release (snapshots, id), 0);
       model->released = true;
       break;
-    case 3: reopen (); break;
+    case 3: reopen_all (); break;
     case 4:
-    case 5: snapshots_reclaim (all_snapshots ()); break;
+    case 5:
+    case 6: snapshots_reclaim (snapshots); break;
     default: change (&random, newest);
     }
     if (step % 10 == 9)
       for (id = 1; id <= newest; id++)
         compare (id);
   }
-  while (snapshots_reclaim (all_snapshots ()))
-    ;
+  reclaim_all ();
   for (uint64_t id = 1; id <= newest; id++)
     compare (id);
 }
@@ -327,7 +362,7 @@ START_TEST (writers_and_readers)
   pthread_t threads[THREADS];
   uint64_t seeds[THREADS];
 
-  must_open (SIZE);
+  open_all (SIZE);
   fill (0, SIZE, 1);
   ck_assert_int_eq (make (1), 0);
   for (unsigned i = 0; i < THREADS; i++) {
@@ -343,6 +378,130 @@ START_TEST (writers_and_readers)
 }
 END_TEST
 
+static void *
+delete_newer (void *opaque)
+{
+  for (uint64_t id = *(uint64_t *) opaque; id > 1; id--) {
+    ck_assert_int_eq (snapshots_delete (snapshots, id), 0);
+    reclaim_all ();
+  }
+  return NULL;
+}
+
+/* Each deletion changes the file that gets old content, and moves pieces away
+ * from under the reader.
+ */
+START_TEST (deletions_during_writes_and_reads)
+{
+  uint64_t seed = (uint64_t) _i, newest = 8;
+  pthread_t writer, deleter;
+
+  open_all (SIZE);
+  fill (0, SIZE, 1);
+  for (uint64_t id = 1; id <= newest; id++) {
+    ck_assert_int_eq (make (id), 0);
+    fill (id * 3 * PIECE, 4 * PIECE, (uint8_t) (id + 2));
+  }
+  ck_assert_int_eq (pthread_create (&writer, NULL, write_all, &seed), 0);
+  ck_assert_int_eq (pthread_create (&deleter, NULL, delete_newer, &newest), 0);
+  while (pthread_tryjoin_np (deleter, NULL) != 0)
+    assert_snapshot (1, 0, SIZE, 1);
+  ck_assert_int_eq (pthread_join (writer, NULL), 0);
+  reopen_all ();
+  assert_snapshot (1, 0, SIZE, 1);
+}
+END_TEST
+
+/* --- space ------------------------------------------------------------- */
+
+static uint64_t
+disk_pieces (uint64_t id)
+{
+  struct stat st;
+
+  return stat (old_file (id), &st) == 0 ? (uint64_t) st.st_blocks * 512 / PIECE
+                                        : 0;
+}
+
+/* The node is restarted after each number of steps.  The files never use more
+ * than before the deletion.
+ */
+START_TEST (a_deletion_needs_no_room)
+{
+  enum { COUNT = 150, SHARED = 10 };
+
+  open_all (COUNT * PIECE);
+  fill (0, COUNT * PIECE, 1);
+  ck_assert_int_eq (make (1), 0);
+  fill (0, SHARED * PIECE, 2);
+  ck_assert_int_eq (make (2), 0);
+  fill (0, COUNT * PIECE, 3);
+  ck_assert_int_eq (snapshots_delete (snapshots, 2), 0);
+  for (int step = 0; snapshots_reclaim (snapshots); step++) {
+    ck_assert_uint_le (disk_pieces (1) + disk_pieces (2), COUNT);
+    if (step == _i)
+      reopen_all ();
+    assert_snapshot (1, 0, COUNT * PIECE, 1);
+  }
+  ck_assert (!exists (old_file (2)));
+}
+END_TEST
+
+START_TEST (a_deletion_frees_its_slot_at_once)
+{
+  open_all (SIZE);
+  fill (0, SIZE, 1);
+  for (uint64_t id = 1; id <= SNAPSHOTS_MAX; id++)
+    ck_assert_int_eq (make (id), 0);
+  for (uint64_t id = SNAPSHOTS_MAX; id < SNAPSHOTS_MAX + 3; id++) {
+    fill (id % PIECES * PIECE, PIECE, 2);
+    ck_assert_int_eq (snapshots_delete (snapshots, id), 0);
+    ck_assert_int_eq (make (id + 1), 0);
+  }
+  reopen_all ();
+  ck_assert_str_eq (why, "");
+  assert_snapshot (1, 0, SIZE, 1);
+  reclaim_all ();
+  reopen_all ();
+  assert_snapshot (SNAPSHOTS_MAX - 1, 0, SIZE, 1);
+}
+END_TEST
+
+static int
+sum_changes (void *opaque, uint64_t offset, uint64_t length)
+{
+  (void) offset;
+  *(uint64_t *) opaque += length;
+  return 0;
+}
+
+START_TEST (discarded_holes_are_no_changes)
+{
+  const uint64_t size = UINT64_C (1) << 40, far = size - 5 * PIECE;
+  uint64_t changed = 0;
+
+  open_all (size);
+  fill (7 * PIECE, 100 * PIECE, 1);
+  fill (far, 1, 1);
+  ck_assert_int_eq (make (1), 0);
+  uint64_t step = snapshots_zero_step (snapshots, 0, size);
+
+  ck_assert (step > 7 * PIECE);
+  ck_assert_uint_eq (
+    snapshots_zero_step (snapshots, 107 * PIECE, size - 107 * PIECE),
+    size - 107 * PIECE);
+  ck_assert_int_eq (store_zero (store, 0, size, true, false), 0);
+  ck_assert_int_eq (snapshots_changes (snapshots,
+                                       (struct snapshot_interval){ 1, 0 },
+                                       (struct snapshot_range){ 0, size },
+                                       sum_changes, &changed),
+                    0);
+  ck_assert_uint_eq (changed, 101 * PIECE);
+  assert_snapshot (1, 7 * PIECE, 100 * PIECE, 1);
+  assert_snapshot (1, far, 1, 1);
+}
+END_TEST
+
 /* --- failures ---------------------------------------------------------- */
 
 /* The node crashes while it copies a piece to the snapshot.  The write that
@@ -354,20 +513,19 @@ START_TEST (a_copy_that_was_not_finished)
   const uint64_t content_at = PIECE; /* after the journal */
 
   memset (old, 1, sizeof old);
-  must_open (SIZE);
+  open_all (SIZE);
   fill (0, 2 * PIECE, 1);
   ck_assert_int_eq (make (1), 0);
   fill (0, 10, 2);
   fill (PIECE, 10, 2);
-  store_close (store);
-  store = NULL;
+  close_all ();
   write_file (file, PIECE, old, PIECE);
   write_file (old_file (1), content_at + PIECE + 100, "torn", 4);
-  must_open (0);
+  open_all (0);
   assert_snapshot (1, 0, 2 * PIECE, 1);
   fill (PIECE, 10, 3);
   assert_snapshot (1, 0, 2 * PIECE, 1);
-  reopen ();
+  reopen_all ();
   assert_snapshot (1, 0, 2 * PIECE, 1);
 }
 END_TEST
@@ -376,22 +534,21 @@ START_TEST (a_damaged_index)
 {
   uint8_t bytes[60000];
 
-  must_open (SIZE);
+  open_all (SIZE);
   ck_assert_int_eq (make (1), 0);
-  store_close (store);
-  store = NULL;
+  close_all ();
   memset (bytes, 0x55, sizeof bytes);
   char path[3 * PATH_BYTES];
   snprintf (path, sizeof path, "%s/index", snapshots_folder);
   write_file (path, 0, bytes, sizeof bytes);
-  must_open (0);
-  ck_assert_ptr_nonnull (strstr (store_snapshots_why (store), "damaged"));
-  ck_assert (!snapshots_any (all_snapshots ()));
+  open_all (0);
+  ck_assert_ptr_nonnull (strstr (why, "damaged"));
+  ck_assert (!snapshots_any (snapshots));
   fill (0, 10, 1);
   ck_assert_int_eq (make (2), 0);
   fill (0, 10, 2);
-  reopen ();
-  ck_assert_str_eq (store_snapshots_why (store), "");
+  reopen_all ();
+  ck_assert_str_eq (why, "");
   assert_snapshot (2, 0, 10, 1);
 }
 END_TEST
@@ -399,37 +556,35 @@ END_TEST
 /* Older snapshots are lost too, because they need the files of newer ones. */
 START_TEST (a_missing_file)
 {
-  must_open (SIZE);
+  open_all (SIZE);
   for (uint64_t id = 1; id <= 3; id++) {
     ck_assert_int_eq (make (id), 0);
     fill (0, PIECE, (uint8_t) id);
   }
-  store_close (store);
-  store = NULL;
+  close_all ();
   ck_assert_int_eq (unlink (old_file (2)), 0);
-  must_open (0);
-  ck_assert_ptr_nonnull (strstr (store_snapshots_why (store), "\"s2\""));
+  open_all (0);
+  ck_assert_ptr_nonnull (strstr (why, "\"s2\""));
   assert_snapshot (3, 0, PIECE, 2);
   assert_lost (2, ENOENT);
   assert_lost (1, ENOENT);
-  reopen ();
+  reopen_all ();
   assert_lost (1, ENOENT);
   /* The peer may still have the snapshot, so a rollback is possible. */
   ck_assert_int_eq (make (4), 0);
-  ck_assert_int_eq (snapshots_set_rollback (all_snapshots (), 1, 0), 0);
+  ck_assert_int_eq (snapshots_set_rollback (snapshots, 1, 0), 0);
 }
 END_TEST
 
 START_TEST (snapshots_of_another_copy_are_ignored)
 {
-  must_open (SIZE);
+  open_all (SIZE);
   ck_assert_int_eq (make (1), 0);
-  store_close (store);
-  store = NULL;
+  close_all ();
   ck_assert_int_eq (unlink (meta), 0);
-  must_open (SIZE);
-  ck_assert_ptr_nonnull (strstr (store_snapshots_why (store), "another copy"));
-  ck_assert (!snapshots_any (all_snapshots ()));
+  open_all (SIZE);
+  ck_assert_ptr_nonnull (strstr (why, "another copy"));
+  ck_assert (!snapshots_any (snapshots));
 }
 END_TEST
 
@@ -440,7 +595,7 @@ START_TEST (no_room)
 {
   struct rlimit limit, lower;
 
-  must_open (SIZE);
+  open_all (SIZE);
   fill (0, SIZE, 1);
   ck_assert_int_eq (make (1), 0);
   fill (0, 10, 2);
@@ -454,7 +609,7 @@ START_TEST (no_room)
   assert_lost (1, EFBIG);
   ck_assert_int_eq (setrlimit (RLIMIT_FSIZE, &limit), 0);
   ck_assert_uint_eq (file_bytes (old_file (1)), 0);
-  reopen ();
+  reopen_all ();
   assert_lost (1, EFBIG);
   ck_assert_int_eq (make (2), 0);
   fill (0, SIZE, 4);
@@ -465,18 +620,18 @@ END_TEST
 /* A rollback is recorded durably, even on a node that has no snapshots. */
 START_TEST (rollback_is_remembered)
 {
-  must_open (SIZE);
-  ck_assert_uint_eq (snapshots_rollback (all_snapshots ()), 0);
-  ck_assert_int_eq (snapshots_set_rollback (all_snapshots (), 7, 0), 0);
-  reopen ();
-  ck_assert_uint_eq (snapshots_rollback (all_snapshots ()), 7);
+  open_all (SIZE);
+  ck_assert_uint_eq (snapshots_rollback (snapshots), 0);
+  ck_assert_int_eq (snapshots_set_rollback (snapshots, 7, 0), 0);
+  reopen_all ();
+  ck_assert_uint_eq (snapshots_rollback (snapshots), 7);
   ck_assert_int_eq (make (7), 0);
-  ck_assert_int_eq (snapshots_delete (all_snapshots (), 7), -1);
+  ck_assert_int_eq (snapshots_delete (snapshots, 7), -1);
   ck_assert_int_eq (errno, ETXTBSY);
-  ck_assert_int_eq (snapshots_set_rollback (all_snapshots (), 0, 0), 0);
-  ck_assert_int_eq (snapshots_delete (all_snapshots (), 7), 0);
-  reopen ();
-  ck_assert_uint_eq (snapshots_rollback (all_snapshots ()), 0);
+  ck_assert_int_eq (snapshots_set_rollback (snapshots, 0, 0), 0);
+  ck_assert_int_eq (snapshots_delete (snapshots, 7), 0);
+  reopen_all ();
+  ck_assert_uint_eq (snapshots_rollback (snapshots), 0);
 }
 END_TEST
 
@@ -485,17 +640,17 @@ START_TEST (size_after_a_rollback_is_remembered)
 {
   static struct snapshot_info list[SNAPSHOTS_MAX];
 
-  must_open (SIZE);
+  open_all (SIZE);
   ck_assert_int_eq (make (1), 0);
-  ck_assert_int_eq (snapshots_set_rollback (all_snapshots (), 0, SIZE / 2), 0);
+  ck_assert_int_eq (snapshots_set_rollback (snapshots, 0, SIZE / 2), 0);
   ck_assert_int_eq (make (2), 0);
-  reopen ();
-  ck_assert_uint_eq (snapshots_limit (all_snapshots ()), SIZE / 2);
-  ck_assert_int_eq (snapshots_set_rollback (all_snapshots (), 0, 0), 0);
+  reopen_all ();
+  ck_assert_uint_eq (snapshots_limit (snapshots), SIZE / 2);
+  ck_assert_int_eq (snapshots_set_rollback (snapshots, 0, 0), 0);
   ck_assert_int_eq (make (3), 0);
-  reopen ();
-  ck_assert_uint_eq (snapshots_limit (all_snapshots ()), 0);
-  ck_assert_uint_eq (snapshots_list (all_snapshots (), list), 3);
+  reopen_all ();
+  ck_assert_uint_eq (snapshots_limit (snapshots), 0);
+  ck_assert_uint_eq (snapshots_list (snapshots, list), 3);
   ck_assert_uint_eq (list[0].size, SIZE);
   ck_assert_uint_eq (list[1].size, SIZE / 2);
   ck_assert_uint_eq (list[2].size, SIZE);
@@ -506,7 +661,7 @@ static bool
 is_missed (uint64_t id)
 {
   uint64_t ids[SNAPSHOTS_MISSED];
-  uint32_t count = snapshots_missed (all_snapshots (), ids);
+  uint32_t count = snapshots_missed (snapshots, ids);
 
   while (count > 0)
     if (ids[--count] == id)
@@ -522,18 +677,17 @@ START_TEST (deletions_are_remembered)
   const struct snapshot_label there = { .id = 9, .made_ms = 9000 };
   uint64_t confirmed = 1;
 
-  must_open (SIZE);
-  ck_assert_int_eq (snapshots_delete_at_peer (all_snapshots (), &there), 0);
+  open_all (SIZE);
+  ck_assert_int_eq (snapshots_delete_at_peer (snapshots, &there), 0);
   for (uint64_t id = 1; id <= 3; id++)
     ck_assert_int_eq (make (id), 0);
-  ck_assert_int_eq (snapshots_delete (all_snapshots (), 1), 0);
-  ck_assert_int_eq (snapshots_release (all_snapshots (), 2), 0);
-  while (snapshots_reclaim (all_snapshots ()))
-    continue;
-  reopen ();
+  ck_assert_int_eq (snapshots_delete (snapshots, 1), 0);
+  ck_assert_int_eq (snapshots_release (snapshots, 2), 0);
+  reclaim_all ();
+  reopen_all ();
   ck_assert (is_missed (1) && is_missed (2) && !is_missed (3) && is_missed (9));
-  snapshots_forget_missed (all_snapshots (), &confirmed, 1);
-  reopen ();
+  snapshots_forget_missed (snapshots, &confirmed, 1);
+  reopen_all ();
   ck_assert (!is_missed (1) && is_missed (2) && is_missed (9));
 }
 END_TEST
@@ -545,15 +699,14 @@ START_TEST (a_full_deletion_list_drops_the_newest)
 {
   uint64_t ids[SNAPSHOTS_MISSED], id;
 
-  must_open (SIZE);
+  open_all (SIZE);
   for (id = 1; id <= SNAPSHOTS_MISSED + 50; id++) {
     const struct snapshot_label label = { .id = id, .made_ms = id * 1000 };
 
-    ck_assert_int_eq (snapshots_delete_at_peer (all_snapshots (), &label), 0);
+    ck_assert_int_eq (snapshots_delete_at_peer (snapshots, &label), 0);
   }
-  reopen ();
-  ck_assert_uint_eq (snapshots_missed (all_snapshots (), ids),
-                     SNAPSHOTS_MISSED);
+  reopen_all ();
+  ck_assert_uint_eq (snapshots_missed (snapshots, ids), SNAPSHOTS_MISSED);
   for (id = 1; id <= SNAPSHOTS_MAX; id++)
     ck_assert (is_missed (id));
 }
@@ -561,20 +714,20 @@ END_TEST
 
 START_TEST (a_blocked_snapshot_refuses_readers)
 {
-  must_open (SIZE);
+  open_all (SIZE);
   ck_assert_int_eq (make (1), 0);
-  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), 0);
-  ck_assert_int_eq (
-    snapshots_block_readers (all_snapshots (), 1, SNAPSHOT_DELETED), -1);
+  ck_assert_int_eq (snapshots_add_reader (snapshots, 1), 0);
+  ck_assert_int_eq (snapshots_block_readers (snapshots, 1, SNAPSHOT_DELETED),
+                    -1);
   ck_assert_int_eq (errno, EBUSY);
-  snapshots_remove_reader (all_snapshots (), 1);
-  ck_assert_int_eq (
-    snapshots_block_readers (all_snapshots (), 1, SNAPSHOT_DELETED), 0);
-  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), -1);
+  snapshots_remove_reader (snapshots, 1);
+  ck_assert_int_eq (snapshots_block_readers (snapshots, 1, SNAPSHOT_DELETED),
+                    0);
+  ck_assert_int_eq (snapshots_add_reader (snapshots, 1), -1);
   ck_assert_int_eq (errno, EBUSY);
-  snapshots_unblock_readers (all_snapshots (), 1);
-  ck_assert_int_eq (snapshots_add_reader (all_snapshots (), 1), 0);
-  snapshots_remove_reader (all_snapshots (), 1);
+  snapshots_unblock_readers (snapshots, 1);
+  ck_assert_int_eq (snapshots_add_reader (snapshots, 1), 0);
+  snapshots_remove_reader (snapshots, 1);
 }
 END_TEST
 
@@ -592,6 +745,10 @@ snapshot_suite (void)
   tcase_add_test (tests, extents_show_the_state_at_creation);
   tcase_add_loop_test (tests, random_operations_match_the_model, 0, 16);
   tcase_add_test (tests, writers_and_readers);
+  tcase_add_loop_test (tests, deletions_during_writes_and_reads, 0, 4);
+  tcase_add_loop_test (tests, a_deletion_needs_no_room, 0, 6);
+  tcase_add_test (tests, a_deletion_frees_its_slot_at_once);
+  tcase_add_test (tests, discarded_holes_are_no_changes);
   tcase_add_test (tests, a_copy_that_was_not_finished);
   tcase_add_test (tests, a_damaged_index);
   tcase_add_test (tests, a_missing_file);

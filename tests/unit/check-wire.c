@@ -60,6 +60,8 @@ sample (uint8_t type)
     break;
   case WIRE_CLEAR: frame.payload_length = WIRE_REGIONS_MAX * 8; break;
   case WIRE_SNAPSHOT: frame.payload_length = WIRE_SNAPSHOT_LABEL; break;
+  case WIRE_DIFFERENCE_REQUEST:
+  case WIRE_DIFFERENCE: frame.payload_length = WIRE_DIFFERENCE_BYTES; break;
   case WIRE_HOLDER_FRAME: frame.payload_length = WIRE_HOLDER; break;
   default: break;
   }

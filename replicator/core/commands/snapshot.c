@@ -913,6 +913,22 @@ core_may_send_missed (const struct core *core)
     !core->record.outdated && !snapshot_runs (core);
 }
 
+bool
+core_accepts_differences (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && peering_can (core, WIRE_CAN_DIFFERENCE);
+}
+
+uint32_t
+core_difference_link (const struct core *core)
+{
+  return core_accepts_differences (core) && !core->disk.failed &&
+      core->peering.relation == REL_SYNC && core->record.both &&
+      core->resync.phase == SYNC_OFF
+    ? core->link
+    : 0;
+}
+
 /* Must this node forget the snapshot commands that the peer missed?  It must if
  * its copy was discarded.  A backup that resigned for a pause is outdated too,
  * but the peer's history continues from its copy, so its commands stay valid.

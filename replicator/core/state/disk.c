@@ -108,8 +108,8 @@ disk_superblock_written (struct core *core)
 
 /* ------------------------------------------------------ a disk that hangs */
 
-/* Records that this process was suspended until NOW_MS.  The lost time is not
- * mistaken for a slow disk.
+/* Records that this process was suspended until NOW_MS, or that the disk has
+ * made progress.  The time before is not mistaken for a slow disk.
  */
 void
 disk_note_awake (struct core *core, uint64_t now_ms)

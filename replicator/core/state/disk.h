@@ -16,7 +16,7 @@ struct disk {
   /* Start times of the pending map write and of the oldest pending fdatasync.
    */
   uint64_t map_ms, sync_ms;
-  uint64_t awake_ms; /* when this process last resumed after a suspension */
+  uint64_t awake_ms; /* the disk is known not to have hung before this */
   bool late;         /* an operation has taken longer than dead_ms */
   /* The errno with which a write of the metadata waits for room, or 0. */
   int metadata_full;

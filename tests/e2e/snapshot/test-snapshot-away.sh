@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Snapshots are deleted, released and created again under the same names while
-# one node is down.  When that node returns, it deletes and releases them too.
+# one node is down.  When that node returns, it deletes and releases them too,
+# and fetches the new ones.
 # If the nodes have different snapshots with one name, commands refuse that name
 # until one of the two snapshots is deleted.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -87,8 +88,8 @@ ctl a snapshot delete wednesday || fail "$(cat "$dir/says")"
 make a wednesday
 start_node b
 wait_insync
-lists a 'monday kept -' 'tuesday released released' 'wednesday kept -'
-lists b 'monday - kept' 'tuesday released released' 'wednesday - kept'
+lists a 'monday kept kept' 'tuesday released released' 'wednesday kept kept'
+lists b 'monday kept kept' 'tuesday released released' 'wednesday kept kept'
 backup_has monday 2
 forgets a
 forgets b
@@ -187,7 +188,7 @@ stop_node b
 start_node b
 ctl a resume || fail "$(cat "$dir/says")"
 wait_insync
-lists a 'friday kept -' 'sunday released released'
+lists a 'friday kept kept' 'sunday released released'
 forgets b
 
 # The deletions of a discarded copy do not reach the copy that is kept.
@@ -206,4 +207,4 @@ wait_state a diverged
 wait_for 10 'ctl b discard --yes' || fail "$(cat "$dir/says")"
 wait_insync
 forgets b
-lists a 'friday kept -' 'monday kept -' 'sunday released released'
+lists a 'friday kept kept' 'monday kept kept' 'sunday released released'

@@ -70,22 +70,17 @@ touch "$dir/enough"
 wait "$writer"
 wait_insync
 
-both=0
-for name in $("$DUETCTL" -s "$dir/a.ctl" snapshot list --json |
-              jq -r '.snapshots[].name'); do
-  found=0
+# This includes the snapshots that were created while a node was down.
+wait_for 30 '"$DUETCTL" -s "$dir/a.ctl" snapshot list --json |
+             jq -e "all (.snapshots[]; .here and .peer != null)" > /dev/null' ||
+  fail "$("$DUETCTL" -s "$dir/a.ctl" snapshot list)"
+for name in s{1..9} alone{3,6,9}; do
   for node in a b; do
-    nbdcopy "$(node_uri $node)/snapshot/$name" "$dir/$name.$node" \
-      2> /dev/null || continue
-    one_moment "$dir/$name.$node"
-    found=$((found + 1))
+    nbdcopy "$(node_uri $node)/snapshot/$name" "$dir/$name.$node"
   done
-  [ "$found" -gt 0 ] || fail "neither node has $name"
-  [ "$found" = 1 ] || cmp "$dir/$name.a" "$dir/$name.b" ||
-    fail "$name differs"
-  both=$((both + found - 1))
+  one_moment "$dir/$name.a"
+  cmp "$dir/$name.a" "$dir/$name.b" || fail "$name differs"
 done
-[ "$both" -ge 9 ] || fail "only $both snapshots on both nodes"
 
 # The backup refuses clients of the volume itself.  Snapshots are read-only.
 wait_primary

@@ -1,0 +1,505 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * piece-file.c: the file of a snapshot.  It holds the old content of the pieces
+ * that were written since the snapshot was made.  Pieces are added in batches,
+ * and one fdatasync makes a whole batch durable.
+ *
+ * The file begins with a journal: one record of RECORD bytes for each piece, in
+ * the order in which they were added.  There is room for all pieces of the
+ * volume.  The content follows, at the same offsets as in the volume, with
+ * holes.  A record, little endian:
+ *
+ *     0  u64 id          of the snapshot
+ *     8  u64 piece       its number in the volume
+ *    16  u32 batch       number of the piece's batch, starting at 1
+ *    20  u32 kind        0: content, 1: zeros, 2: content was not needed
+ *    24  u32 content_crc CRC32C of the content if kind is 0, otherwise 0
+ *    28  u32 crc         CRC32C of bytes 0..27
+ *
+ * The source of a piece is overwritten only after the batch is durable.  So
+ * after a crash, only the newest batch may be incomplete, and its content is
+ * still at the source.  piece_file_open checks the content of this batch, and
+ * clears all that follows the last valid record.  Otherwise, old records could
+ * look valid after a later crash.  The same is done after a batch has failed
+ * for lack of room, so nothing relies on a failed fdatasync.
+ */
+#include "piece-file.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/falloc.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "format/little-endian.h"
+#include "format/zeros.h"
+#include "base/fileio.h"
+#include "snapshot.h"
+#include "wire.h"
+
+enum {
+  RECORD = 32,
+  BATCH_MAX = 16384, /* most records of a batch in any release */
+  PAGE = 4096,
+};
+
+enum kind { KIND_CONTENT, KIND_ZEROS, KIND_NOTHING };
+
+struct record {
+  uint64_t piece;
+  uint32_t batch;
+  uint32_t kind;
+  uint32_t content_crc;
+};
+
+struct piece_file {
+  int fd;
+  uint64_t id, size, pieces;
+  uint64_t content_at; /* file offset of the content area */
+  _Atomic uint64_t disk_bytes;
+
+  /* Only the thread that adds pieces uses the following fields. */
+  uint64_t count; /* durable records */
+  uint32_t batch; /* number of the newest batch */
+  bool lacks_content;
+  int error;
+  bool has_leftovers; /* records of a failed batch may follow the last one */
+  struct record *records; /* the current batch */
+  uint32_t batched, room;
+};
+
+const uint8_t piece_file_zeros[SNAPSHOT_PIECE];
+
+static void
+encode (const struct piece_file *file, const struct record *record, uint8_t *to)
+{
+  put_u64 (to, file->id);
+  put_u64 (to + 8, record->piece);
+  put_u32 (to + 16, record->batch);
+  put_u32 (to + 20, record->kind);
+  put_u32 (to + 24, record->content_crc);
+  put_u32 (to + 28, wire_crc32c (to, RECORD - 4));
+}
+
+static bool
+decode (const struct piece_file *file, const uint8_t *from,
+        struct record *record)
+{
+  *record = (struct record){
+    .piece = get_u64 (from + 8),
+    .batch = get_u32 (from + 16),
+    .kind = get_u32 (from + 20),
+    .content_crc = get_u32 (from + 24),
+  };
+  return get_u32 (from + 28) == wire_crc32c (from, RECORD - 4) &&
+    get_u64 (from) == file->id && record->piece < file->pieces &&
+    record->kind <= KIND_NOTHING;
+}
+
+static uint64_t
+piece_bytes (const struct piece_file *file, uint64_t piece)
+{
+  uint64_t left = file->size - piece * SNAPSHOT_PIECE;
+
+  return left < SNAPSHOT_PIECE ? left : SNAPSHOT_PIECE;
+}
+
+static void
+measure (struct piece_file *file)
+{
+  struct stat st;
+
+  if (fstat (file->fd, &st) == 0)
+    file->disk_bytes = (uint64_t) st.st_blocks * 512;
+}
+
+uint64_t
+piece_file_disk_bytes (const struct piece_file *file)
+{
+  return file->disk_bytes;
+}
+
+bool
+piece_file_lacks_content (const struct piece_file *file)
+{
+  return file->lacks_content;
+}
+
+/* Returns the next file offset with data or a hole, at most END. */
+static uint64_t
+seek (const struct piece_file *file, uint64_t offset, uint64_t end, int whence)
+{
+  off_t at = lseek (file->fd, (off_t) offset, whence);
+
+  /* ENXIO means that the rest of the file is a hole.  After any other error,
+   * the range is treated as data.
+   */
+  if (at == -1)
+    return whence == SEEK_DATA && errno != ENXIO ? offset : end;
+  return (uint64_t) at < end ? (uint64_t) at : end;
+}
+
+/* ------------------------------------------------------------- the batch */
+
+static int
+add_record (struct piece_file *file, const struct record *record)
+{
+  if (file->batched == file->room) {
+    uint32_t room = 2 * file->room + 16;
+    struct record *records = reallocarray (file->records, room,
+                                           sizeof *records);
+
+    if (records == NULL)
+      return -1;
+    file->records = records;
+    file->room = room;
+  }
+  file->records[file->batched++] = *record;
+  return 0;
+}
+
+static void
+end_batch (struct piece_file *file)
+{
+  free (file->records);
+  file->records = NULL;
+  file->batched = file->room = 0;
+}
+
+static void
+accept_record (struct piece_file *file, const struct record *record,
+               struct piece_set *pieces)
+{
+  piece_set_add (pieces, record->piece);
+  file->lacks_content |= record->kind == KIND_NOTHING;
+  file->count++;
+}
+
+/* Clears what an incomplete batch has left after the last valid record.  Only
+ * pages with leftovers are written, so this needs no room.
+ */
+static int
+clear_leftovers (struct piece_file *file, bool sync)
+{
+  uint64_t at = file->count * RECORD, end = at + BATCH_MAX * RECORD, length;
+  uint8_t page[PAGE];
+
+  if (end > file->content_at)
+    end = file->content_at;
+  for (; (at = seek (file, at, end, SEEK_DATA)) < end; at += length) {
+    length = PAGE - at % PAGE;
+    if (fileio_read (file->fd, page, length, at) == -1)
+      return -1;
+    if (is_zeros (page, length))
+      continue;
+    if (fileio_write_zeros (file->fd, length, at) == -1)
+      return -1;
+    sync = true;
+  }
+  return sync ? fileio_sync (file->fd) : 0;
+}
+
+/* ------------------------------------------------------- open and close */
+
+static struct piece_file *
+allocate (const char *path, int flags, uint64_t id, uint64_t size)
+{
+  struct piece_file *file = calloc (1, sizeof *file);
+
+  if (file == NULL)
+    return NULL;
+  file->id = id;
+  file->size = size;
+  file->pieces = (size + SNAPSHOT_PIECE - 1) / SNAPSHOT_PIECE;
+  file->content_at = (file->pieces * RECORD + SNAPSHOT_PIECE - 1) /
+    SNAPSHOT_PIECE * SNAPSHOT_PIECE;
+  file->fd = open (path, flags | O_RDWR | O_CLOEXEC | O_NOCTTY, 0600);
+  if (file->fd != -1)
+    return file;
+  piece_file_close (file);
+  return NULL;
+}
+
+void
+piece_file_close (struct piece_file *file)
+{
+  int saved = errno;
+
+  if (file == NULL)
+    return;
+  if (file->fd != -1)
+    close (file->fd);
+  free (file->records);
+  free (file);
+  errno = saved;
+}
+
+struct piece_file *
+piece_file_new (const char *path, uint64_t id, uint64_t size)
+{
+  struct piece_file *file = allocate (path, O_CREAT | O_TRUNC, id, size);
+
+  if (file == NULL)
+    return NULL;
+  errno = EFBIG;
+  if (file->content_at + size <= INT64_MAX &&
+      ftruncate (file->fd, (off_t) (file->content_at + size)) == 0 &&
+      fsync (file->fd) == 0)
+    return file;
+  piece_file_close (file);
+  return NULL;
+}
+
+/* Adds the batch that was read to PIECES, up to the first piece that is there
+ * already or whose content is wrong.  BUFFER has room for a piece; if it is
+ * NULL, no content is checked.  Returns true if the whole batch was valid.
+ */
+static bool
+accept_batch (struct piece_file *file, const struct piece_set *unused,
+              uint8_t *buffer, struct piece_set *pieces)
+{
+  uint32_t count = file->batched;
+
+  file->batched = 0;
+  for (uint32_t i = 0; i < count; i++) {
+    const struct record *record = &file->records[i];
+    uint64_t length = piece_bytes (file, record->piece);
+
+    if (piece_set_has (pieces, record->piece))
+      return false;
+    if (buffer != NULL && record->kind == KIND_CONTENT &&
+        (unused == NULL || !piece_set_has (unused, record->piece)) &&
+        (piece_file_read (file, buffer, length,
+                          record->piece * SNAPSHOT_PIECE) == -1 ||
+         wire_crc32c (buffer, length) != record->content_crc))
+      return false;
+    accept_record (file, record, pieces);
+  }
+  return true;
+}
+
+/* Reads the journal.  BUFFER has room for a piece. */
+static int
+load (struct piece_file *file, const struct piece_file_opening *opening,
+      uint8_t *buffer, struct piece_set *pieces)
+{
+  struct record record;
+
+  for (uint64_t at = 0; at < file->pieces * RECORD; at += RECORD) {
+    if (at % SNAPSHOT_PIECE == 0 &&
+        fileio_read (file->fd, buffer, SNAPSHOT_PIECE, at) == -1)
+      return -1;
+    if (!decode (file, buffer + at % SNAPSHOT_PIECE, &record) ||
+        record.batch < file->batch ||
+        (record.batch > file->batch &&
+         !accept_batch (file, NULL, NULL, pieces)) ||
+        file->batched == BATCH_MAX)
+      break;
+    file->batch = record.batch;
+    if (add_record (file, &record) == -1)
+      return -1;
+  }
+  accept_batch (file, opening->unused, opening->content ? buffer : NULL,
+                pieces);
+  end_batch (file);
+  return clear_leftovers (file, opening->sync);
+}
+
+/* A file that was truncated belongs to a lost snapshot. */
+static int
+check_length (const struct piece_file *file)
+{
+  struct stat st;
+
+  if (fstat (file->fd, &st) == -1)
+    return -1;
+  errno = EIO;
+  return (uint64_t) st.st_size == file->content_at + file->size ? 0 : -1;
+}
+
+struct piece_file *
+piece_file_open (const char *path, const struct piece_file_opening *opening,
+                 struct piece_set *pieces)
+{
+  uint8_t *buffer = malloc (SNAPSHOT_PIECE);
+  struct piece_file *file = buffer != NULL
+    ? allocate (path, 0, opening->id, opening->size)
+    : NULL;
+
+  if (file != NULL &&
+      (check_length (file) == -1 ||
+       load (file, opening, buffer, pieces) == -1)) {
+    piece_file_close (file);
+    piece_set_clear (pieces);
+    file = NULL;
+  }
+  free (buffer);
+  if (file != NULL)
+    measure (file);
+  return file;
+}
+
+/* --------------------------------------------------------------- adding */
+
+static int
+punch (const struct piece_file *file, uint64_t offset, uint64_t length)
+{
+  int r;
+
+  do
+    r = fallocate (file->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                   (off_t) (file->content_at + offset), (off_t) length);
+  while (r == -1 && errno == EINTR);
+  return r;
+}
+
+/* Stores a piece of zeros as a hole.  The range must be cleared, because a
+ * crash may have left content there.
+ */
+static int
+put_zeros (const struct piece_file *file, uint64_t offset, uint64_t length)
+{
+  if (piece_file_next_data (file, offset, offset + length) == offset + length ||
+      punch (file, offset, length) == 0)
+    return 0;
+  return fileio_write_zeros (file->fd, length, file->content_at + offset);
+}
+
+int
+piece_file_put (struct piece_file *file, uint64_t piece, const uint8_t *content)
+{
+  struct record record = { .piece = piece, .batch = file->batch + 1 };
+  uint64_t offset = piece * SNAPSHOT_PIECE, length;
+
+  assert (piece < file->pieces && file->batched < PIECE_FILE_BATCH);
+  assert (file->count + file->batched < file->pieces);
+  if (file->error != 0) {
+    errno = file->error;
+    return -1;
+  }
+  length = piece_bytes (file, piece);
+  record.kind = content == NULL  ? KIND_NOTHING
+    : is_zeros (content, length) ? KIND_ZEROS
+                                 : KIND_CONTENT;
+  if (record.kind == KIND_CONTENT)
+    record.content_crc = wire_crc32c (content, length);
+  if (add_record (file, &record) == -1)
+    return -1;
+  if (record.kind == KIND_CONTENT)
+    return fileio_write (file->fd, content, length, file->content_at + offset);
+  return record.kind == KIND_ZEROS ? put_zeros (file, offset, length) : 0;
+}
+
+uint32_t
+piece_file_batched (const struct piece_file *file)
+{
+  return file->batched;
+}
+
+static int
+write_journal (struct piece_file *file)
+{
+  size_t length = (size_t) file->batched * RECORD;
+  uint8_t *journal = malloc (length);
+  int r;
+
+  if (journal == NULL)
+    return -1;
+  for (uint32_t i = 0; i < file->batched; i++)
+    encode (file, &file->records[i], journal + (size_t) i * RECORD);
+  r = fileio_write (file->fd, journal, length, file->count * RECORD);
+  free (journal);
+  return r;
+}
+
+int
+piece_file_commit (struct piece_file *file)
+{
+  if (file->batched == 0)
+    return 0;
+  if ((!file->has_leftovers || clear_leftovers (file, true) == 0) &&
+      write_journal (file) == 0 && fileio_sync (file->fd) == 0) {
+    file->has_leftovers = false;
+    file->batch++;
+    measure (file);
+    return 0;
+  }
+  if (!fileio_is_full (errno))
+    file->error = errno;
+  piece_file_abort (file);
+  /* After a failed fdatasync, the cache may differ from the disk. */
+  file->has_leftovers = true;
+  int error = errno;
+
+  fileio_drop_cache (file->fd, 0, file->content_at);
+  errno = error;
+  return -1;
+}
+
+void
+piece_file_publish (struct piece_file *file, struct piece_set *pieces)
+{
+  for (uint32_t i = 0; i < file->batched; i++)
+    accept_record (file, &file->records[i], pieces);
+  end_batch (file);
+}
+
+void
+piece_file_abort (struct piece_file *file)
+{
+  int saved = errno;
+
+  for (uint32_t i = 0; i < file->batched; i++)
+    if (file->records[i].kind == KIND_CONTENT)
+      punch (file, file->records[i].piece * SNAPSHOT_PIECE, SNAPSHOT_PIECE);
+  end_batch (file);
+  errno = saved;
+}
+
+/* -------------------------------------------------------------- reading */
+
+int
+piece_file_read (const struct piece_file *file, void *buffer, uint64_t length,
+                 uint64_t offset)
+{
+  return fileio_read (file->fd, buffer, length, file->content_at + offset);
+}
+
+uint64_t
+piece_file_next_data (const struct piece_file *file, uint64_t offset,
+                      uint64_t end)
+{
+  return seek (file, file->content_at + offset, file->content_at + end,
+               SEEK_DATA) -
+    file->content_at;
+}
+
+uint64_t
+piece_file_next_hole (const struct piece_file *file, uint64_t offset,
+                      uint64_t end)
+{
+  return seek (file, file->content_at + offset, file->content_at + end,
+               SEEK_HOLE) -
+    file->content_at;
+}
+
+/* ------------------------------------------------------------- the space */
+
+void
+piece_file_free_content (struct piece_file *file, uint64_t first, uint64_t end)
+{
+  /* If this fails, the space is freed with the file. */
+  if (punch (file, first * SNAPSHOT_PIECE, (end - first) * SNAPSHOT_PIECE) == 0)
+    measure (file);
+}
+
+void
+piece_file_truncate (struct piece_file *file, bool durable)
+{
+  if (ftruncate (file->fd, 0) == 0 && durable)
+    fsync (file->fd);
+  measure (file);
+}

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * piece-set.c: a set of piece numbers, as a sorted array of small bitmaps.  A
+ * bitmap (a leaf) exists only where the set has a piece.
+ */
+#include "piece-set.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { WORDS = PIECE_SET_LEAF / 64 };
+
+struct piece_leaf {
+  uint64_t first; /* piece of bit 0; a multiple of PIECE_SET_LEAF */
+  uint64_t *words;
+};
+
+void
+piece_set_clear (struct piece_set *set)
+{
+  for (size_t i = 0; i < set->leaf_count; i++)
+    free (set->leaves[i].words);
+  free (set->leaves);
+  *set = (struct piece_set){ 0 };
+}
+
+/* Returns the index of the leaf for PIECE, or of the next leaf. */
+static size_t
+find_leaf (const struct piece_set *set, uint64_t piece)
+{
+  uint64_t first = piece - piece % PIECE_SET_LEAF;
+  size_t low = 0, high = set->leaf_count;
+
+  while (low < high) {
+    size_t middle = low + (high - low) / 2;
+
+    if (set->leaves[middle].first < first)
+      low = middle + 1;
+    else
+      high = middle;
+  }
+  return low;
+}
+
+static bool
+is_leaf_of (const struct piece_set *set, size_t i, uint64_t piece)
+{
+  return i < set->leaf_count && set->leaves[i].first <= piece;
+}
+
+/* Returns the bitmap for PIECE, and creates it if necessary. */
+static uint64_t *
+words_for (struct piece_set *set, uint64_t piece)
+{
+  size_t i = find_leaf (set, piece);
+  uint64_t *words;
+
+  if (is_leaf_of (set, i, piece))
+    return set->leaves[i].words;
+  if (set->leaf_count == set->leaf_room) {
+    set->leaf_room = 2 * set->leaf_room + 4;
+    set->leaves = reallocarray (set->leaves, set->leaf_room,
+                                sizeof *set->leaves);
+  }
+  words = calloc (WORDS, sizeof *words);
+  if (set->leaves == NULL || words == NULL)
+    abort ();
+  memmove (&set->leaves[i + 1], &set->leaves[i],
+           (set->leaf_count++ - i) * sizeof *set->leaves);
+  set->leaves[i] = (struct piece_leaf){ piece - piece % PIECE_SET_LEAF, words };
+  return words;
+}
+
+static void
+add_bits (struct piece_set *set, uint64_t *word, uint64_t bits)
+{
+  if ((bits & ~*word) != 0)
+    set->count += (uint64_t) __builtin_popcountll (bits & ~*word);
+  *word |= bits;
+}
+
+void
+piece_set_add (struct piece_set *set, uint64_t piece)
+{
+  add_bits (set, &words_for (set, piece)[piece / 64 % WORDS],
+            UINT64_C (1) << (piece % 64));
+}
+
+bool
+piece_set_has (const struct piece_set *set, uint64_t piece)
+{
+  size_t i = find_leaf (set, piece);
+
+  return is_leaf_of (set, i, piece) &&
+    (set->leaves[i].words[piece / 64 % WORDS] >> (piece % 64) & 1) != 0;
+}
+
+/* Returns the first piece from PIECE on whose bit in LEAF has VALUE.  Returns
+ * the end of the leaf if there is none.
+ */
+static uint64_t
+search_leaf (const struct piece_leaf *leaf, uint64_t piece, bool value)
+{
+  for (; piece < leaf->first + PIECE_SET_LEAF; piece += 64 - piece % 64) {
+    uint64_t word = leaf->words[piece / 64 % WORDS];
+    uint64_t bits = (value ? word : ~word) >> (piece % 64);
+
+    if (bits != 0)
+      return piece + (uint64_t) __builtin_ctzll (bits);
+  }
+  return piece;
+}
+
+uint64_t
+piece_set_next (const struct piece_set *set, uint64_t piece)
+{
+  for (size_t i = find_leaf (set, piece); i < set->leaf_count; i++) {
+    const struct piece_leaf *leaf = &set->leaves[i];
+
+    piece = search_leaf (leaf, piece > leaf->first ? piece : leaf->first, true);
+    if (piece < leaf->first + PIECE_SET_LEAF)
+      return piece;
+  }
+  return NO_PIECE;
+}
+
+uint64_t
+piece_set_next_gap (const struct piece_set *set, uint64_t piece, uint64_t end)
+{
+  for (size_t i = find_leaf (set, piece);
+       piece < end && is_leaf_of (set, i, piece); i++)
+    piece = search_leaf (&set->leaves[i], piece, false);
+  return piece < end ? piece : end;
+}
+
+void
+piece_set_add_set (struct piece_set *set, const struct piece_set *from,
+                   uint64_t first, uint64_t end)
+{
+  for (size_t i = find_leaf (from, first);
+       i < from->leaf_count && from->leaves[i].first < end; i++) {
+    uint64_t *words = words_for (set, from->leaves[i].first);
+
+    for (unsigned j = 0; j < WORDS; j++)
+      add_bits (set, &words[j], from->leaves[i].words[j]);
+  }
+}

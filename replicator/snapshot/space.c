@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * space.c: the free space on the disk of the snapshots, and the loss of all
+ * snapshots when that disk is full or has failed.
+ */
+#include <errno.h>
+#include <sys/statvfs.h>
+
+#include "internal.h"
+
+enum { NEARLY_FULL_PART = 20 };
+
+struct space
+space_measure (const struct snapshots *snapshots)
+{
+  struct statvfs disk;
+
+  if (statvfs (snapshots->folder, &disk) == -1 || disk.f_blocks == 0)
+    return (struct space){ INT64_MAX, INT64_MAX };
+  uint64_t margin = least (disk.f_blocks / NEARLY_FULL_PART, disk.f_bavail);
+
+  return (struct space){
+    .free_bytes = (uint64_t) disk.f_bavail * disk.f_frsize,
+    .spare_bytes = (disk.f_bavail - margin) * disk.f_frsize,
+  };
+}
+
+bool
+snapshots_nearly_full (const struct snapshots *snapshots, uint64_t *free_bytes)
+{
+  *free_bytes = 0;
+  if (!snapshots_any (snapshots))
+    return false;
+  struct space space = space_measure (snapshots);
+
+  *free_bytes = space.free_bytes;
+  return space.spare_bytes == 0;
+}
+
+void
+space_lose_all (struct snapshots *snapshots, int error)
+{
+  struct chain *draft = index_begin (snapshots);
+
+  for (uint32_t i = 0; i < draft->count; i++) {
+    struct entry *entry = &draft->entries[i];
+
+    if (entry->error == 0)
+      entry->error = error;
+    if (entry->state != SNAPSHOT_DELETED)
+      entry->state = SNAPSHOT_LOST;
+  }
+  bool saved = index_save (snapshots) == 0;
+
+  pthread_mutex_lock (&snapshots->lock);
+  snapshots->index_is_unsure = false;
+  index_publish_locked (snapshots);
+  pthread_mutex_unlock (&snapshots->lock);
+  /* If the index could not be saved, the empty files must reveal the loss at
+   * the next start.
+   */
+  for (uint32_t i = 0; i < draft->count; i++)
+    if (draft->entries[i].snapshot->file != NULL) {
+      piece_file_truncate (draft->entries[i].snapshot->file, !saved);
+      snapshots->progress++;
+    }
+  index_end (snapshots);
+}
+
+/* Does a snapshot still use space?  A deleted one counts too. */
+static bool
+uses_space (struct snapshots *snapshots)
+{
+  const struct chain *chain = &snapshots->chain;
+
+  pthread_mutex_lock (&snapshots->lock);
+  bool uses = chain->count > 0 && chain->entries[chain->count - 1].error == 0;
+
+  pthread_mutex_unlock (&snapshots->lock);
+  return uses;
+}
+
+bool
+snapshots_make_room (struct snapshots *snapshots)
+{
+  if (snapshots->when_full == SNAPSHOT_FULL_KEEP || !uses_space (snapshots))
+    return false;
+  space_lose_all (snapshots, ENOSPC);
+  return true;
+}
