@@ -121,6 +121,26 @@ groups:
             {{ $value | humanize1024 }}B differ between the copies: a disk or a
             program has changed a copy. See duetctl(1), verify.
 
+      - alert: DuetSnapshotsOneCopy
+        expr: duet_snapshots_one_copy > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }}: snapshots have one copy'
+          description: >-
+            Only one node has these snapshots, so they are unavailable if it
+            fails. duetctl status names them. The other node receives them if it
+            is in sync and has room.
+
+      - alert: DuetSnapshotsLost
+        expr: duet_snapshots_lost > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has lost snapshots'
+          description: >-
+            Run duetctl snapshot list. If the peer has a snapshot, this node
+            receives it again. Otherwise, delete the snapshot.
+
       - alert: DuetSpaceLow
         expr: >-
           duet_data_free_bytes < 0.1 * duet_data_disk_bytes

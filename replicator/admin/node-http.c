@@ -121,6 +121,9 @@ put_copies (struct metrics *m, const struct engine_status *status)
   metrics_gauge (m, "duet_snapshots_lost",
                  "Snapshots of this node that are lost.",
                  status->snapshots_lost);
+  metrics_gauge (m, "duet_snapshots_one_copy",
+                 "Snapshots that only one of the two nodes has.",
+                 status->snapshots_single);
   metrics_gauge (m, "duet_snapshot_bytes",
                  "Disk space used by this node's snapshots.",
                  status->snapshot_bytes);

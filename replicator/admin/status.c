@@ -334,6 +334,20 @@ holder_json (const struct engine_status *status)
                     text_or_null_json (holder->fenced));
 }
 
+static json_t *
+snapshots_json (const struct engine_status *status)
+{
+  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:o, s:s?}", "count",
+                    number_json (status->snapshots), "lost",
+                    number_json (status->snapshots_lost), "one_copy",
+                    number_json (status->snapshots_single), "one_copy_names",
+                    text_json (status->snapshots_single_names), "receiving",
+                    text_or_null_json (status->snapshot_receiving),
+                    "disk_bytes", number_json (status->snapshot_bytes),
+                    "rollback",
+                    status->view.rollback != 0 ? status->rollback : NULL);
+}
+
 json_t *
 status_json (const struct engine_status *status)
 {
@@ -346,7 +360,7 @@ status_json (const struct engine_status *status)
     " s:o, s:o, s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:s?, s:s, s:o, s:o, s:o,"
     " s:o, s:s?, s:s?, s:o, s:o, s:o, s:o, s:o,"
     " s:o, s:o, s:b, s:o, s:o, s:o, s:b, s:b,"
-    " s:{s:I, s:I, s:I, s:s?}}",
+    " s:o}",
     "version", duet_version, "replaced", (int) version_is_replaced (), "volume",
     id_or_null_json (record->volume), "node", id_json (record->node), "state",
     core_state_name (view->state), "reason", text_json (status->reason),
@@ -377,8 +391,5 @@ status_json (const struct engine_status *status)
     holder_json (status), "active_clients", clients_json (status, false),
     "idle_connections", number_json (status->idle_connections), "written_alone",
     (int) gen_written_alone (record), "overrules", (int) record->overrules,
-    "snapshots", "count", (json_int_t) status->snapshots, "lost",
-    (json_int_t) status->snapshots_lost, "disk_bytes",
-    (json_int_t) status->snapshot_bytes, "rollback",
-    view->rollback != 0 ? status->rollback : NULL);
+    "snapshots", snapshots_json (status));
 }

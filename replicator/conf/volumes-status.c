@@ -158,14 +158,15 @@ volume_json (const struct query *query, const json_t *status)
   if (status != NULL)
     state = text_of (status, "state");
   return json_pack (
-    "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?}", "volume",
-    volume->name, "state", state, "size_bytes",
+    "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?}",
+    "volume", volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
     "used_bytes", used_json (volume), "served_by", server_of (query, status),
     "holder", json_object_get (status, "holder"), "healthy", problem == NULL,
     "problem", problem, "control", query->control, "http", http,
-    "written_alone", json_object_get (status, "written_alone"));
+    "written_alone", json_object_get (status, "written_alone"), "snapshots",
+    json_object_get (status, "snapshots"));
 }
 
 /* --------------------------------------------------------------- asking */

@@ -28,6 +28,8 @@ tests:
       - {series: 'duet_request_errors_total{job="duet",instance="c",kind="read"}', values: '7x80'}
       - {series: 'duet_resync_active{job="duet",instance="c"}', values: '0x80'}
       - {series: 'duet_resync_done_bytes{job="duet",instance="c"}', values: '0x80'}
+      - {series: 'duet_snapshots_one_copy{job="duet",instance="c"}', values: '0x40 2x40'}
+      - {series: 'duet_snapshots_lost{job="duet",instance="c"}', values: '0x80'}
       - {series: 'duetproxy_session_live{job="duetproxy",instance="p"}', values: '1x80'}
       - {series: 'duetproxy_pause_seconds{job="duetproxy",instance="p"}', values: '0.5x80'}
       - {series: 'duetproxy_reconnects_total{job="duetproxy",instance="p"}', values: '2x80'}
@@ -41,6 +43,8 @@ tests:
       - {eval_time: 15m, alertname: DuetLinkDown, exp_alerts: []}
       - {eval_time: 15m, alertname: DuetLinkFlaps, exp_alerts: []}
       - {eval_time: 15m, alertname: DuetResyncStalls, exp_alerts: []}
+      - {eval_time: 15m, alertname: DuetSnapshotsOneCopy, exp_alerts: []}
+      - {eval_time: 15m, alertname: DuetSnapshotsLost, exp_alerts: []}
       - {eval_time: 15m, alertname: DuetErrors, exp_alerts: []}
       - {eval_time: 15m, alertname: DuetProxyWaits, exp_alerts: []}
       - {eval_time: 15m, alertname: DuetProxyAlone, exp_alerts: []}
@@ -177,3 +181,15 @@ tests:
           - {labels: '{alertname="DuetAlone"}', value: 1}
           - {labels: '{alertname="DuetSlowFdatasync"}', value: 1}
           - {labels: '{alertname="DuetSpaceLow"}', value: 1}
+
+  # A node has lost a snapshot, and does not receive it again.
+  - interval: 15s
+    input_series:
+      - {series: 'duet_snapshots_lost{job="duet",instance="a"}', values: '1x80'}
+      - {series: 'duet_snapshots_one_copy{job="duet",instance="a"}', values: '1x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="DuetSnapshotsLost"}', value: 1}
+          - {labels: '{alertname="DuetSnapshotsOneCopy"}', value: 1}

@@ -178,7 +178,8 @@ START_TEST (status_has_the_keys_and_values)
     "  \"turn\": 3, \"fenced\": null},"
     " \"active_clients\": [\"192.0.2.7\"], \"idle_connections\": 0,"
     " \"written_alone\": false, \"overrules\": false,"
-    " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0, "
+    " \"snapshots\": {\"count\": 0, \"lost\": 0, \"disk_bytes\": 0,"
+    "  \"one_copy\": 0, \"one_copy_names\": \"\", \"receiving\": null, "
     "\"rollback\": null}}",
     0, NULL);
   ck_assert_ptr_nonnull (expected);

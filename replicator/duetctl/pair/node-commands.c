@@ -275,6 +275,36 @@ status_is (const json_t *status, const char *word)
   return strcmp (state, word) == 0;
 }
 
+/* Is every snapshot that still exists on both nodes?  Nodes of older releases
+ * do not report that, so it is certain only if they have no snapshots.
+ */
+static bool
+has_replicated_snapshots (const json_t *status)
+{
+  const json_t *snapshots = json_object_get (status, "snapshots");
+  bool is_reported = json_object_get (snapshots, "one_copy") != NULL;
+
+  return number (snapshots, is_reported ? "one_copy" : "count") == 0;
+}
+
+static void
+report_timeout (const json_t *status, const char *word)
+{
+  const json_t *snapshots = json_object_get (status, "snapshots");
+
+  if (status == NULL)
+    complain ("gave up waiting for %s: the node cannot be reached.", word);
+  else if (!status_is (status, word))
+    complain ("gave up waiting for %s: the node is %s: %s.", word,
+              text (status, "state"), text (status, "reason"));
+  else if (number (snapshots, "one_copy") > 0)
+    complain ("gave up waiting for snapshots with one copy: %s.",
+              text (snapshots, "one_copy_names"));
+  else
+    complain ("gave up waiting for snapshots: the node is too old to replicate "
+              "them.  Run duetctl upgrade.");
+}
+
 int
 run_wait (const struct command_line *line)
 {
@@ -288,7 +318,8 @@ run_wait (const struct command_line *line)
   for (;;) {
     json_t *status = ask_quietly (line->socket,
                                   json_pack ("{s:s}", "command", "status"));
-    bool reached = status != NULL && status_is (status, line->words[0]);
+    bool reached = status != NULL && status_is (status, line->words[0]) &&
+      (!is_given (line, OPTION_SNAPSHOTS) || has_replicated_snapshots (status));
 
     if (status == NULL && access (line->socket, W_OK) == -1 &&
         errno == EACCES) {
@@ -303,12 +334,7 @@ run_wait (const struct command_line *line)
     if (!reached && is_given (line, OPTION_TIMEOUT) &&
         passed_ms >= line->timeout_ms) {
       clear_line ();
-      if (status == NULL)
-        complain ("gave up waiting for %s: the node cannot be reached.",
-                  line->words[0]);
-      else
-        complain ("gave up waiting for %s: the node is %s: %s.", line->words[0],
-                  text (status, "state"), text (status, "reason"));
+      report_timeout (status, line->words[0]);
       json_decref (status);
       return EXIT_TIMEOUT;
     }

@@ -3,6 +3,7 @@
  * list.c: duetctl list: shows all volumes of this machine, or the disk space of
  * both hosts.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +109,26 @@ is_exposed (const struct volume *volume)
   return volume->conf != NULL && exposure_of_conf (volume->conf);
 }
 
+/* Returns an array with a text for each problem of VOLUME's snapshots. */
+static json_t *
+snapshot_warnings (const json_t *volume)
+{
+  const json_t *snapshots = json_object_get (volume, "snapshots");
+  json_t *warnings = json_array ();
+
+  if (number (snapshots, "one_copy") > 0)
+    json_array_append_new (warnings,
+                           json_sprintf ("snapshots with one copy: %s",
+                                         text (snapshots, "one_copy_names")));
+  if (number (snapshots, "lost") > 0)
+    json_array_append_new (warnings,
+                           json_sprintf ("lost snapshots: %" PRIu64
+                                         "; see: duetctl snapshot list %s",
+                                         number (snapshots, "lost"),
+                                         text (volume, "volume")));
+  return warnings;
+}
+
 /* Adds the key "warnings" to each object in LIST, which is in the order of
  * VOLUMES.
  */
@@ -118,16 +139,33 @@ add_warnings (json_t *list, const struct volumes *volumes)
   size_t i;
 
   json_array_foreach (list, i, volume) {
-    json_object_set_new (volume, "warnings",
-                         is_exposed (&volumes->list[i])
-                           ? json_pack ("[s]", exposure_warning)
-                           : json_array ());
+    json_t *warnings = snapshot_warnings (volume);
+
+    if (is_exposed (&volumes->list[i]))
+      json_array_append_new (warnings, json_string (exposure_warning));
+    json_object_set_new (volume, "warnings", warnings);
+  }
+}
+
+static void
+show_snapshot_warnings (const json_t *list)
+{
+  const json_t *volume, *warning;
+  size_t i, j;
+
+  json_array_foreach (list, i, volume) {
+    json_t *warnings = snapshot_warnings (volume);
+
+    json_array_foreach (warnings, j, warning)
+      printf ("warning: %s: %s\n", text (volume, "volume"),
+              json_string_value (warning));
+    json_decref (warnings);
   }
 }
 
 /* Prints one warning for all volumes that it applies to. */
 static void
-show_warnings (const struct volumes *volumes)
+show_exposure_warning (const struct volumes *volumes)
 {
   size_t count = 0;
 
@@ -177,7 +215,8 @@ list_volumes (const char *peer_via, bool json)
     show_volumes (list);
   if (!json) {
     show_tasks ();
-    show_warnings (&volumes);
+    show_snapshot_warnings (list);
+    show_exposure_warning (&volumes);
   }
   json_decref (list);
   volumes_free (&volumes);

@@ -238,6 +238,8 @@ show_snapshots (FILE *out, const json_t *snapshots)
     fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
              number (snapshots, "count"),
              size_text (number (snapshots, "disk_bytes"), size));
+  if (json_is_string (json_object_get (snapshots, "receiving")))
+    fprintf (out, "receiving   snapshot %s\n", text (snapshots, "receiving"));
 }
 
 /* Shows an enlargement in progress, or the last one if it has failed. */
