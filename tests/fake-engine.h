@@ -9,6 +9,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "engine.h"
@@ -36,6 +37,7 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
     .here = true,
     .there = true,
     .peer_state = SNAPSHOT_RELEASED,
+    .copies = 1,
   };
   list[1] = (struct engine_snapshot){
     .info = { .label = { .id = 2, .made_ms = 2000, .name = "tuesday" },
@@ -61,6 +63,35 @@ engine_snapshot (struct engine *engine,
   };
 
   return engine_admin (engine, &command, reason, reason_size);
+}
+
+int
+engine_group_prepare (struct engine *engine, struct engine_group *group,
+                      const char *name, char *error, size_t error_size)
+{
+  assert (engine == NULL);
+  group->label.id = strlen (name);
+  snprintf (error, error_size, "the name is empty");
+  return group->label.id != 0 ? 0 : -1;
+}
+
+int
+engine_group_step (struct engine *engine, struct engine_group *group,
+                   enum wire_snapshot step, char *error, size_t error_size)
+{
+  const struct core_command command = { .kind = ADMIN_SNAPSHOT,
+                                        .snapshot = step,
+                                        .id = group->label.id };
+
+  return engine_admin (engine, &command, error, error_size);
+}
+
+int
+engine_group_cancel (struct engine *engine, struct engine_group *group,
+                     char *error, size_t error_size)
+{
+  return engine_group_step (engine, group, WIRE_SNAPSHOT_CANCEL, error,
+                            error_size);
 }
 
 /* Reports more changed ranges than fit into one reply. */

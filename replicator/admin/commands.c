@@ -234,6 +234,7 @@ on_unknown (const char *name)
 
   for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
     json_array_append_new (known, json_string (commands[i].name));
+  json_array_append_new (known, json_string ("snapshot-group")); /* control.c */
   return json_pack ("{s:o, s:o}", "error",
                     json_sprintf ("this node knows no command \"%s\"", name),
                     "commands", known);

@@ -3,10 +3,11 @@
  * control.c: the unix socket for duetctl.
  *
  * A client sends one line with a JSON object, and receives one line: the
- * answer, or {"error": SENTENCE} (commands.c).  One thread serves one client at
- * a time.  A client gets CLIENT_MS to send its request, CLIENT_MS to receive
- * the answer, and LINE_BYTES of memory.  So a slow client delays the others
- * only for a moment.  A command itself may take as long as engine_admin.
+ * answer, or {"error": SENTENCE} (commands.c).  Only the command of
+ * snapshot-group.c continues with more lines.  Each client has its own thread,
+ * so the status is answered while a command runs.  A client gets CLIENT_MS to
+ * send its request, CLIENT_MS to receive the answer, and LINE_BYTES of memory.
+ * A command itself may take as long as engine_admin.
  *
  * Only the owner of the socket may connect.  Two processes of the same node
  * cannot replace each other's socket, because the second one does not get the
@@ -15,6 +16,7 @@
 #include <errno.h>
 #include <jansson.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +30,7 @@
 
 #include "commands.h"
 #include "control.h"
+#include "snapshot-group.h"
 #include "net/socketfile.h"
 #include "base/thread.h"
 #include "base/clock.h"
@@ -35,11 +38,22 @@
 enum {
   LINE_BYTES = 4096,     /* longest request, with its newline */
   CLIENT_MS = 1000,      /* time to send a request, and to receive the answer */
-  ACCEPT_AGAIN_MS = 100, /* pause if accept has no descriptor or no memory */
+  ACCEPT_AGAIN_MS = 100, /* pause if no client can be accepted */
+  /* Time to send the next step of a snapshot, while other commands wait. */
+  STEP_MS = 30000,
+  CLIENTS_MAX = 64, /* further clients wait in the backlog */
   BACKLOG = 16,
 };
 
 #define NEVER UINT64_MAX
+
+struct control_client {
+  struct control *control;
+  int fd;
+  pthread_t thread;
+  bool joinable;        /* "thread" was started, and not joined yet */
+  atomic_bool finished; /* the thread is about to end */
+};
 
 struct control {
   struct engine *engine;
@@ -50,15 +64,19 @@ struct control {
   bool bound;
   struct sockaddr_un address;
   struct stat made; /* the socket file that this process has created */
+  struct control_client clients[CLIENTS_MAX];
 };
 
 /* -------------------------------------------------------------- clients */
 
 static json_t *
-on_line (struct control *control, const char *line, size_t length)
+on_line (struct control *control, struct snapshot_group *group,
+         const char *line, size_t length)
 {
   json_t *request = json_loadb (line, length, JSON_REJECT_DUPLICATES, NULL);
-  json_t *answer = commands_answer (control->engine, request);
+  json_t *answer = group->open || snapshot_group_begins (request)
+    ? snapshot_group_answer (control->engine, group, request)
+    : commands_answer (control->engine, request);
 
   json_decref (request);
   return answer != NULL ? answer : commands_refusal ("out of memory");
@@ -98,11 +116,9 @@ wait_for (const struct control *control, int fd, short events,
  * line ends with a newline or with the end of the data.
  */
 static const char *
-receive_line (const struct control *control, int fd, char line[LINE_BYTES],
-              size_t *length)
+receive_line (const struct control *control, int fd, uint64_t deadline_ms,
+              char line[LINE_BYTES], size_t *length)
 {
-  uint64_t deadline_ms = clock_ms () + CLIENT_MS;
-
   *length = 0;
   while (*length < LINE_BYTES) {
     switch (wait_for (control, fd, POLLIN, deadline_ms)) {
@@ -149,21 +165,10 @@ send_text (const struct control *control, int fd, const char *text,
   }
 }
 
+/* Sends ANSWER, and frees it. */
 static void
-serve (struct control *control, int fd)
+send_answer (const struct control *control, int fd, json_t *answer)
 {
-  char line[LINE_BYTES];
-  size_t length;
-  const char *fault = receive_line (control, fd, line, &length);
-  json_t *answer;
-
-  if (fault == NULL && length == 0)
-    return; /* the client only tested whether this process is running */
-  if (fault != NULL)
-    answer = commands_refusal (fault);
-  else
-    answer = on_line (control, line, length);
-
   char *text = json_dumps (answer, JSON_COMPACT);
   uint64_t deadline_ms = clock_ms () + CLIENT_MS;
 
@@ -175,23 +180,111 @@ serve (struct control *control, int fd)
   free (text);
 }
 
+/* Serves the next request of a snapshot of several volumes.  There is a time
+ * limit only while other commands wait for this one.
+ */
+static void
+serve_step (struct control *control, int fd, struct snapshot_group *group)
+{
+  uint64_t deadline_ms = group->part.has_turn ? clock_ms () + STEP_MS : NEVER;
+  char line[LINE_BYTES];
+  size_t length;
+  const char *fault = receive_line (control, fd, deadline_ms, line, &length);
+
+  if (fault == NULL && length == 0)
+    fault = "the snapshot was cancelled";
+  send_answer (control, fd,
+               fault != NULL
+                 ? snapshot_group_cancel (control->engine, group, fault)
+                 : on_line (control, group, line, length));
+}
+
+static void
+serve (struct control *control, int fd)
+{
+  struct snapshot_group group = { .open = false };
+  char line[LINE_BYTES];
+  size_t length;
+  const char *fault = receive_line (control, fd, clock_ms () + CLIENT_MS, line,
+                                    &length);
+
+  if (fault == NULL && length == 0)
+    return; /* the client only tested whether this process is running */
+  send_answer (control, fd,
+               fault != NULL ? commands_refusal (fault)
+                             : on_line (control, &group, line, length));
+  while (group.open)
+    serve_step (control, fd, &group);
+}
+
+/* -------------------------------------------------------------- threads */
+
+static void *
+run_client (void *argument)
+{
+  struct control_client *client = argument;
+
+  serve (client->control, client->fd);
+  close (client->fd);
+  atomic_store (&client->finished, true);
+  return NULL;
+}
+
+static void
+join_client (struct control_client *client)
+{
+  if (client->joinable)
+    pthread_join (client->thread, NULL);
+  client->joinable = false;
+}
+
+/* Returns NULL if the connection limit is reached. */
+static struct control_client *
+find_unused (struct control *control)
+{
+  for (unsigned i = 0; i < CLIENTS_MAX; i++) {
+    struct control_client *client = &control->clients[i];
+
+    if (!client->joinable || atomic_load (&client->finished)) {
+      join_client (client);
+      return client;
+    }
+  }
+  return NULL;
+}
+
+/* Returns false if there is no room, no descriptor or no memory. */
+static bool
+accept_client (struct control *control)
+{
+  struct control_client *client = find_unused (control);
+
+  if (client == NULL)
+    return false;
+  client->fd = accept4 (control->listener, NULL, NULL,
+                        SOCK_CLOEXEC | SOCK_NONBLOCK);
+  if (client->fd == -1)
+    return errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
+  client->control = control;
+  atomic_store (&client->finished, false);
+  client->joinable = thread_start (&client->thread, "duet-command", run_client,
+                                   client) == 0;
+  /* The administrator must reach even a node that can start no more threads. */
+  if (!client->joinable)
+    run_client (client);
+  return true;
+}
+
 static void *
 run (void *argument)
 {
   struct control *control = argument;
 
-  while (wait_for (control, control->listener, POLLIN, NEVER) == WAIT_READY) {
-    int fd = accept4 (control->listener, NULL, NULL,
-                      SOCK_CLOEXEC | SOCK_NONBLOCK);
-
-    if (fd != -1) {
-      serve (control, fd);
-      close (fd);
-    }
-    else if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED)
-      /* There is no descriptor or no memory, and the socket stays readable. */
+  while (wait_for (control, control->listener, POLLIN, NEVER) == WAIT_READY)
+    if (!accept_client (control))
       wait_for (control, -1, 0, clock_ms () + ACCEPT_AGAIN_MS);
-  }
+  for (unsigned i = 0; i < CLIENTS_MAX; i++)
+    join_client (&control->clients[i]);
   return NULL;
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * control.h: the unix socket for duetctl.  A client sends one line of JSON,
- * receives one line, and the connection ends.
+ * receives one line, and the connection ends.  Several clients may do that at
+ * the same time.
  */
 #ifndef DUET_CONTROL_H
 #define DUET_CONTROL_H
@@ -16,8 +17,8 @@ struct engine;
  */
 struct control *control_new (const char *path, struct engine *engine,
                              char *error, size_t error_size);
-int control_start (struct control *control); /* starts the thread */
-/* Ends the thread and deletes the socket. */
+int control_start (struct control *control); /* starts to accept clients */
+/* Ends the threads and deletes the socket. */
 void control_stop (struct control *control);
 void control_free (struct control *control);
 

@@ -36,6 +36,7 @@ enum option_id {
   OPTION_DATA,
   OPTION_IF_UNUSED,
   OPTION_ALL,
+  OPTION_VOLUMES,
   OPTION_HOSTS,
   OPTION_FOREGROUND,
   OPTION_PEER_VIA,
@@ -169,7 +170,10 @@ int run_verify (const struct command_line *line);
 int run_verify_stop (const struct command_line *line);
 int run_resize (const struct command_line *line);
 int run_snapshots (const struct command_line *line);
-int run_snapshot_change (const struct command_line *line);
+int run_snapshot_create (const struct command_line *line);
+int run_snapshot_delete (const struct command_line *line);
+int run_group_create (const struct command_line *line);
+int run_group_delete (const struct command_line *line);
 int run_changes (const struct command_line *line);
 int run_rollback (const struct command_line *line);
 int run_rollback_stop (const struct command_line *line);

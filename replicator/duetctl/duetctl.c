@@ -157,6 +157,8 @@ misses_option (const struct command_line *line,
 {
   return (strncmp (command->arguments, "--stop", 6) == 0 &&
           !is_given (line, OPTION_STOP)) ||
+    (strncmp (command->arguments, "--volumes", 9) == 0 &&
+     !is_given (line, OPTION_VOLUMES)) ||
     (strcmp (command->arguments, "--all") == 0 && !is_given (line, OPTION_ALL));
 }
 

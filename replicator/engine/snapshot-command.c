@@ -11,38 +11,12 @@
 
 #include "internal.h"
 
-/* Prepares a new snapshot called NAME: creates its label (id, name and time)
- * and its files.  Returns the snapshot's id, or 0 with a message in ERROR.
+/* Returns the id of the snapshot NAME, or 0 with a message in ERROR.  errno is
+ * ENOENT if the name is valid and unused.
  */
 static uint64_t
-new_snapshot (struct engine *engine, const char *name, char *error,
-              size_t error_size)
-{
-  struct snapshot_label label = { 0 };
-
-  while (label.id == 0)
-    if (getrandom (&label.id, sizeof label.id, 0) == -1 && errno != EINTR) {
-      snprintf (error, error_size, "cannot get random numbers: %m");
-      return 0;
-    }
-  label.made_ms = engine_wall_ms ();
-  memcpy (label.name, name, strlen (name) + 1);
-  pthread_mutex_lock (&engine->lock);
-  engine_note_label_locked (engine, &label);
-  pthread_mutex_unlock (&engine->lock);
-  /* Prepare the snapshot's files in advance, while clients can still write.  An
-   * error is ignored here, because snapshots_make repeats this step.
-   */
-  snapshots_prepare (engine->snapshots.store, label.id);
-  return label.id;
-}
-
-/* Returns the id of the snapshot NAME; for WIRE_SNAPSHOT_MAKE, creates a new
- * id.  On failure, returns 0 with a message in ERROR.
- */
-static uint64_t
-name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,
-            char *error, size_t error_size)
+name_to_id (struct engine *engine, const char *name, char *error,
+            size_t error_size)
 {
   const struct snapshot_label *found;
   uint64_t id = 0;
@@ -52,6 +26,7 @@ name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,
               "the name of a snapshot has 1 to %d letters, digits and .:_+@- "
               "and begins with a letter or digit",
               SNAPSHOT_NAME - 1);
+    errno = EINVAL;
     return 0;
   }
   pthread_mutex_lock (&engine->lock);
@@ -59,13 +34,65 @@ name_to_id (struct engine *engine, enum wire_snapshot what, const char *name,
   if (found != NULL)
     id = found->id;
   pthread_mutex_unlock (&engine->lock);
-  if (what != WIRE_SNAPSHOT_MAKE)
-    return id;
-  if (id == 0 && errno == ENOENT)
-    return new_snapshot (engine, name, error, error_size);
-  if (id != 0)
+  return id;
+}
+
+/* Prepares a new snapshot called NAME: creates its LABEL (id, name and time)
+ * and its files.
+ */
+static int
+prepare (struct engine *engine, const char *name, struct snapshot_label *label,
+         char *error, size_t error_size)
+{
+  if (name_to_id (engine, name, error, error_size) != 0) {
     snprintf (error, error_size, "there is a snapshot \"%s\" already", name);
+    errno = EEXIST;
+    return -1;
+  }
+  if (errno != ENOENT)
+    return -1;
+  *label = (struct snapshot_label){ .made_ms = engine_wall_ms () };
+  memcpy (label->name, name, strlen (name) + 1);
+  while (label->id == 0)
+    if (getrandom (&label->id, sizeof label->id, 0) == -1 && errno != EINTR) {
+      snprintf (error, error_size, "cannot get random numbers: %m");
+      return -1;
+    }
+  /* Prepare the snapshot's files in advance, while clients can still write.  An
+   * error is ignored here, because snapshots_make repeats this step.
+   */
+  snapshots_prepare (engine->snapshots.store, label->id);
   return 0;
+}
+
+/* Runs OP for the new snapshot LABEL, during the caller's turn.  The engine
+ * remembers only a few labels, so each operation notes its label again.
+ */
+static int
+run_with_label (struct engine *engine, enum wire_snapshot op,
+                const struct snapshot_label *label, char *error,
+                size_t error_size)
+{
+  const struct core_command command = { .kind = ADMIN_SNAPSHOT,
+                                        .snapshot = op,
+                                        .id = label->id };
+
+  pthread_mutex_lock (&engine->lock);
+  engine_note_label_locked (engine, label);
+  pthread_mutex_unlock (&engine->lock);
+  return engine_run_command (engine, &command, error, error_size);
+}
+
+/* ------------------------------------------------------------ one volume */
+
+static int
+create (struct engine *engine, const char *name, char *error, size_t error_size)
+{
+  struct snapshot_label label;
+
+  if (prepare (engine, name, &label, error, error_size) == -1)
+    return -1;
+  return run_with_label (engine, WIRE_SNAPSHOT_MAKE, &label, error, error_size);
 }
 
 /* Delete or release the snapshot on both nodes, or on neither.  Until the peer
@@ -89,17 +116,18 @@ end_snapshot (struct engine *engine, const struct core_command *command,
     snprintf (error, error_size, "%s", reason_text (reason));
     return -1;
   }
-  int r = engine_admin (engine, command, error, error_size), saved = errno;
+  int r = engine_run_command (engine, command, error, error_size),
+      saved = errno;
 
   snapshots_unblock_readers (snapshots, command->id);
   errno = saved;
   return r;
 }
 
-int
-engine_snapshot (struct engine *engine,
-                 const struct engine_snapshot_request *request, char *error,
-                 size_t error_size)
+/* Runs a command for an existing snapshot, or ends a rollback. */
+static int
+change (struct engine *engine, const struct engine_snapshot_request *request,
+        char *error, size_t error_size)
 {
   enum wire_snapshot what = request->op;
   const char *name = request->name;
@@ -107,18 +135,82 @@ engine_snapshot (struct engine *engine,
   struct core_command command = {
     .kind = ADMIN_SNAPSHOT,
     .snapshot = what,
-    .id = end ? 0 : name_to_id (engine, what, name, error, error_size),
+    .id = end ? 0 : name_to_id (engine, name, error, error_size),
     .size = request->size,
   };
 
-  if (command.id == 0 && !end) {
-    errno = EINVAL;
+  if (command.id == 0 && !end)
     return -1;
-  }
-  return what == WIRE_SNAPSHOT_DELETE || what == WIRE_SNAPSHOT_RELEASE
-    ? end_snapshot (engine, &command, error, error_size)
-    : engine_admin (engine, &command, error, error_size);
+  return what == WIRE_SNAPSHOT_ROLLBACK
+    ? engine_run_command (engine, &command, error, error_size)
+    : end_snapshot (engine, &command, error, error_size);
 }
+
+int
+engine_snapshot (struct engine *engine,
+                 const struct engine_snapshot_request *request, char *error,
+                 size_t error_size)
+{
+  int r;
+
+  engine_begin_turn (engine);
+  r = request->op == WIRE_SNAPSHOT_MAKE
+    ? create (engine, request->name, error, error_size)
+    : change (engine, request, error, error_size);
+  engine_end_turn (engine);
+  return r;
+}
+
+/* ------------------------------------------------------- several volumes */
+
+int
+engine_group_prepare (struct engine *engine, struct engine_group *group,
+                      const char *name, char *error, size_t error_size)
+{
+  return prepare (engine, name, &group->label, error, error_size);
+}
+
+/* The group keeps its turn from RESERVE until COMMIT has succeeded. */
+int
+engine_group_step (struct engine *engine, struct engine_group *group,
+                   enum wire_snapshot step, char *error, size_t error_size)
+{
+  if (!group->has_turn)
+    engine_begin_turn (engine);
+  group->has_turn = true;
+  group->committed = step == WIRE_SNAPSHOT_COMMIT;
+  if (run_with_label (engine, step, &group->label, error, error_size) == -1)
+    return -1;
+  if (group->committed) {
+    group->has_turn = false;
+    engine_end_turn (engine);
+  }
+  return 0;
+}
+
+int
+engine_group_cancel (struct engine *engine, struct engine_group *group,
+                     char *error, size_t error_size)
+{
+  int r = 0;
+
+  if (!group->has_turn && !group->committed)
+    return 0;
+  if (!group->has_turn)
+    engine_begin_turn (engine);
+  /* CANCEL fails only if the node stops, which ends the hold too. */
+  if (group->committed)
+    r = run_with_label (engine, WIRE_SNAPSHOT_DELETE, &group->label, error,
+                        error_size);
+  else
+    run_with_label (engine, WIRE_SNAPSHOT_CANCEL, &group->label, error,
+                    error_size);
+  group->has_turn = group->committed = false;
+  engine_end_turn (engine);
+  return r;
+}
+
+/* --------------------------------------------------------------- queries */
 
 static int
 compare_ages (const void *a, const void *b)

@@ -298,6 +298,7 @@ static const struct {
   { "{\"command\": \"events\", \"after\": -1}\n", "\"after\", a number" },
   { "{\"command\": \"events\", \"after\": \"1\"}\n", "\"after\", a number" },
   { "{\"command\": \"verify\", \"rate\": -1}\n", "bytes per second" },
+  { "{\"command\": \"snapshot-group\"}\n", "takes \"name\"" },
   { "{\"command\": \"promote\"}\n", "must be true" },
   { "{\"command\": \"promote\", \"force\": false}\n", "must be true" },
   { "{\"command\": \"discard\", \"yes\": true}\n", "discard takes no" },
@@ -391,8 +392,69 @@ START_TEST (clients_that_hang_up_do_no_harm)
 }
 END_TEST
 
-/* Two clients that say nothing: the third waits, but is served, and they
- * are told why they are sent away.
+static const char *const group_lines[] = {
+  "{\"command\": \"snapshot-group\", \"name\": \"monday\"}\n",
+  "{\"do\": \"reserve\"}\n",
+  "{\"do\": \"hold\"}\n",
+  "{\"do\": \"create\"}\n",
+  "{\"do\": \"keep\"}\n",
+};
+
+/* Sends the first COUNT requests of a snapshot of several volumes. */
+static int
+begin_group (int count)
+{
+  int fd = connect_control ();
+  char answer[LINE_BYTES];
+
+  for (int i = 0; i < count; i++) {
+    size_t length = 0;
+
+    send_bytes (fd, group_lines[i], strlen (group_lines[i]));
+    do
+      ck_assert_int_eq (recv (fd, &answer[length], 1, 0), 1);
+    while (answer[length++] != '\n');
+    ck_assert_ptr_null (memmem (answer, length, "error", strlen ("error")));
+  }
+  return fd;
+}
+
+START_TEST (a_group_is_cancelled_unless_it_is_kept)
+{
+  bool kept = _i == COUNT (group_lines);
+  json_t *answer;
+  int fd;
+
+  start_control ();
+  fd = begin_group (_i);
+  check_serves ();
+  ck_assert_int_eq (shutdown (fd, SHUT_WR), 0);
+  answer = receive_answer (fd);
+  if (kept)
+    ck_assert_ptr_null (answer);
+  else
+    check_error (answer, "cancelled");
+  control_stop (control);
+  ck_assert_int_eq (last_command.snapshot,
+                    kept ? WIRE_SNAPSHOT_COMMIT : WIRE_SNAPSHOT_CANCEL);
+}
+END_TEST
+
+START_TEST (a_step_out_of_order_cancels_a_group)
+{
+  int fd;
+
+  start_control ();
+  fd = begin_group (2);
+  send_bytes (fd, group_lines[3], strlen (group_lines[3]));
+  check_error (receive_answer (fd), "in this order");
+  control_stop (control);
+  ck_assert_int_eq (last_command.snapshot, WIRE_SNAPSHOT_CANCEL);
+}
+END_TEST
+
+/* Two clients send no complete request.  A third client is served, and the two
+ * get an error.
  */
 START_TEST (slow_clients_do_not_block_others)
 {
@@ -534,6 +596,9 @@ main (void)
   tcase_add_test (tcase, lines_end_in_several_ways);
   tcase_add_test (tcase, lines_have_a_limit);
   tcase_add_test (tcase, clients_that_hang_up_do_no_harm);
+  tcase_add_loop_test (tcase, a_group_is_cancelled_unless_it_is_kept, 1,
+                       COUNT (group_lines) + 1);
+  tcase_add_test (tcase, a_step_out_of_order_cancels_a_group);
   tcase_add_test (tcase, slow_clients_do_not_block_others);
   tcase_add_test (tcase, stop_does_not_wait_for_clients);
   tcase_add_test (tcase, only_the_owner_may_connect);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: commands that create, list, delete, release and compare
- * snapshots.
+ * snapshot.c: commands that create, list and compare snapshots of one volume.
  */
 #include <inttypes.h>
 #include <string.h>
@@ -74,20 +73,48 @@ has_duplicate_name (const json_t *all, const json_t *snapshot)
   return false;
 }
 
+/* Nodes of earlier releases do not count the copies. */
+static const char *
+copies_text (const json_t *snapshot, char buffer[SIZE_TEXT])
+{
+  if (json_object_get (snapshot, "copies") == NULL)
+    return "-";
+  snprintf (buffer, SIZE_TEXT, "%" PRIu64, number (snapshot, "copies"));
+  return buffer;
+}
+
+static void
+warn_of_single_copies (const json_t *all)
+{
+  const json_t *snapshot;
+  size_t i, single = 0;
+
+  json_array_foreach (all, i, snapshot)
+    single += number (snapshot, "copies") == 1;
+  fflush (stdout);
+  if (single > 0)
+    fprintf (stderr,
+             "warning: %zu snapshot%s only one copy.  duetctl status shows "
+             "whether\nthe nodes are making the second one.\n",
+             single, single == 1 ? " has" : "s have");
+}
+
 static void
 show_snapshot (const json_t *all, const json_t *snapshot)
 {
   char when[SIZE_TEXT], changed[SIZE_TEXT], disk[SIZE_TEXT], beside[SIZE_TEXT];
+  char copies[SIZE_TEXT];
   bool here = json_is_true (json_object_get (snapshot, "here"));
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
 
-  printf ("%-19s  %-10s  %-8s  %9s  %9s  %s%s%s%s\n",
+  printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
           when_text (number (snapshot, "time_ms"), when), where, state,
           here ? size_text (number (snapshot, "changed_bytes"), changed) : "-",
           here ? size_text (number (snapshot, "disk_bytes"), disk) : "-",
-          text (snapshot, "name"), duplicate ? "  id " : "",
-          duplicate ? text (snapshot, "id") : "", beside);
+          copies_text (snapshot, copies), text (snapshot, "name"),
+          duplicate ? "  id " : "", duplicate ? text (snapshot, "id") : "",
+          beside);
 }
 
 int
@@ -111,26 +138,25 @@ run_snapshots (const struct command_line *line)
   if (json_array_size (all) == 0)
     fprintf (stderr, "there are no snapshots\n");
   else
-    printf ("%-19s  %-10s  %-8s  %9s  %9s  %s\n", "made", "on", "state",
-            "written", "on disk", "name");
+    printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s\n", "made", "on", "state",
+            "written", "on disk", "copies", "name");
   json_array_foreach (all, i, snapshot) {
     show_snapshot (all, snapshot);
   }
+  warn_of_single_copies (all);
   json_decref (answer);
   return status;
 }
 
-/* Runs "snapshot create", "snapshot delete" or "snapshot release". */
 int
-run_snapshot_change (const struct command_line *line)
+run_snapshot_create (const struct command_line *line)
 {
-  const char *what = strchr (line->command->name, ' ') + 1;
   const char *name = line->words[0];
   char took[SIZE_TEXT];
   int status;
   json_t *answer = ask_and_check (line->socket,
                                   json_pack ("{s:s, s:s, s:s}", "command",
-                                             "snapshot", "do", what, "name",
+                                             "snapshot", "do", "create", "name",
                                              name),
                                   &status);
 
@@ -138,12 +164,10 @@ run_snapshot_change (const struct command_line *line)
     return status;
   if (is_given (line, OPTION_JSON))
     show_json (answer);
-  else if (strcmp (what, "create") == 0)
+  else
     printf ("%s was created; it took %s, and writes waited %" PRIu64 " ms\n",
             name, duration_text (number (answer, "took_us"), took),
             number (answer, "held_ms"));
-  else
-    printf ("%s is %sd\n", name, what);
   json_decref (answer);
   return status;
 }

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot-group.c: creates a snapshot of several volumes at one instant.
+ *
+ * The command has a connection to this machine's node of each volume.  A node
+ * that is not the primary forwards the steps to its peer.  Each step begins
+ * when the previous one has succeeded on all volumes:
+ *
+ *   prepare   the node checks the name, and prepares its files
+ *   reserve   the volume finishes other commands, and begins no new ones
+ *   hold      the primary begins no write, and finishes the running ones
+ *   create    the nodes create the snapshot, and writes continue
+ *   keep      the snapshot stays when the connection ends
+ *
+ * Clients wait only during "hold" and "create", so the slow work comes earlier.
+ * The volumes are reserved one by one in the order of their names.  So two
+ * commands for the same volumes cannot wait for each other.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/clock.h"
+#include "duetctl/commands.h"
+#include "net/control-query.h"
+#include "snapshot-group.h"
+
+enum { ANSWER_S = 10 }; /* time for the rest of an answer that has begun */
+
+/* The connection to the node of one volume. */
+struct member {
+  const struct listed_volume *volume;
+  struct control_query query;
+  bool awaited;   /* an answer is due */
+  json_t *answer; /* the last one */
+};
+
+struct group {
+  struct member *members;
+  size_t count;
+  int status; /* of the first failure, or EXIT_OK */
+};
+
+/* ------------------------------------------------------------ --volumes */
+
+static int
+compare_names (const void *a, const void *b)
+{
+  const struct listed_volume *x = a, *y = b;
+
+  return strcmp (x->name, y->name);
+}
+
+/* Adds the volume NAME.  Returns false after printing an error. */
+static bool
+add_volume (struct volume_list *volumes, const char *name)
+{
+  struct listed_volume *volume = &volumes->list[volumes->count];
+
+  if (name[0] == '\0') {
+    complain ("--volumes: a name is missing.  Separate the names with single "
+              "commas,\nsuch as --volumes=data,log.");
+    return false;
+  }
+  for (size_t i = 0; i < volumes->count; i++)
+    if (strcmp (volumes->list[i].name, name) == 0)
+      return true;
+  volume->socket = find_node (name, volume->name);
+  volumes->count += volume->socket != NULL;
+  return volume->socket != NULL;
+}
+
+bool
+volume_list_read (struct volume_list *volumes, const char *names)
+{
+  char *copy = strdup (names), *rest = copy;
+  bool found = true;
+
+  *volumes = (struct volume_list){
+    .list = calloc (strlen (names) / 2 + 1, sizeof *volumes->list),
+  };
+  if (copy == NULL || volumes->list == NULL)
+    abort ();
+  while (found && rest != NULL)
+    found = add_volume (volumes, strsep (&rest, ","));
+  free (copy);
+  qsort (volumes->list, volumes->count, sizeof *volumes->list, compare_names);
+  if (!found)
+    volume_list_free (volumes);
+  return found;
+}
+
+void
+volume_list_free (struct volume_list *volumes)
+{
+  for (size_t i = 0; i < volumes->count; i++)
+    free (volumes->list[i].socket);
+  free (volumes->list);
+}
+
+/* ------------------------------------------------------------ one volume */
+
+/* Notes a failure that was reported.  The node has cancelled its part. */
+static void
+drop (struct group *group, struct member *member, int status)
+{
+  control_query_end (&member->query);
+  member->awaited = false;
+  if (group->status == EXIT_OK)
+    group->status = status;
+}
+
+static void
+lose (struct group *group, struct member *member)
+{
+  complain ("%s: the connection to the node has failed: %s.\n"
+            "See duetctl status, and then duetctl snapshot list.",
+            member->volume->name, strerror (errno));
+  drop (group, member, EXIT_UNREACHABLE);
+}
+
+/* A stopped node would accept the connection and never answer.  So the node has
+ * to answer a query first.
+ */
+static void
+connect_member (struct group *group, struct member *member)
+{
+  const char *socket = member->volume->socket;
+  int status;
+
+  json_decref (
+    ask_and_check (socket, json_pack ("{s:s}", "command", "status"), &status));
+  if (status != EXIT_OK)
+    drop (group, member, status);
+  else if (!control_query_connect (&member->query, socket, ANSWER_S))
+    lose (group, member);
+}
+
+/* If the node has closed the connection, its last answer has the reason.  So an
+ * error is left to receive_answer.
+ */
+static void
+send_request (struct member *member, const json_t *request)
+{
+  if (!control_query_send (&member->query, request))
+    shutdown (member->query.fd, SHUT_WR);
+  member->awaited = true;
+}
+
+static void
+report_refusal (const struct member *member, const json_t *answer)
+{
+  const char *name = member->volume->name;
+
+  if (json_object_get (answer, "commands") != NULL)
+    complain ("%s: the node runs a version of duet that has no snapshots of "
+              "several\nvolumes.  Restart it with the new version: duetctl "
+              "upgrade.",
+              name);
+  else
+    complain ("%s: the node says: %s", name, text (answer, "error"));
+}
+
+/* Reads the node's answer.  CANCELLED: it is the answer to a cancellation. */
+static void
+receive_answer (struct group *group, struct member *member, bool cancelled)
+{
+  json_t *answer;
+
+  member->awaited = false;
+  member->query.length = 0;
+  answer = control_query_receive (&member->query);
+  if (answer == NULL) {
+    lose (group, member);
+    return;
+  }
+  json_decref (member->answer);
+  member->answer = answer;
+  if (json_object_get (answer, "error") == NULL)
+    return;
+  if (!cancelled)
+    report_refusal (member, answer);
+  drop (group, member, EXIT_REFUSED);
+}
+
+/* ----------------------------------------------------------- all volumes */
+
+static bool
+is_cancelled (const struct group *group, const struct member *member)
+{
+  return group->status != EXIT_OK && member->query.fd != -1 && !member->awaited;
+}
+
+/* Fills POLLED with the connections on which an answer is due.  After a failure
+ * it also cancels each volume that is between two steps, so that its clients do
+ * not wait for the slowest volume.  Returns false if no answer is due.
+ */
+static bool
+list_awaited (const struct group *group, struct pollfd *polled)
+{
+  bool any = false;
+
+  for (size_t i = 0; i < group->count; i++) {
+    const struct member *member = &group->members[i];
+    bool cancelled = is_cancelled (group, member);
+
+    if (cancelled)
+      shutdown (member->query.fd, SHUT_WR);
+    polled[i] = (struct pollfd){
+      .fd = member->awaited || cancelled ? member->query.fd : -1,
+      .events = POLLIN,
+    };
+    any |= polled[i].fd != -1;
+  }
+  return any;
+}
+
+/* Waits for all answers.  If one is a failure, also waits until all volumes
+ * have cancelled their part.  Returns true if there was no failure.
+ */
+static bool
+await_answers (struct group *group)
+{
+  struct pollfd *polled = calloc (group->count, sizeof *polled);
+
+  if (polled == NULL)
+    abort ();
+  while (list_awaited (group, polled)) {
+    poll (polled, group->count, -1);
+    for (size_t i = 0; i < group->count; i++)
+      if (polled[i].revents != 0)
+        receive_answer (group, &group->members[i], !group->members[i].awaited);
+  }
+  free (polled);
+  return group->status == EXIT_OK;
+}
+
+/* Sends REQUEST to all volumes at once, and frees it. */
+static bool
+ask_all (struct group *group, json_t *request)
+{
+  for (size_t i = 0; i < group->count; i++)
+    send_request (&group->members[i], request);
+  json_decref (request);
+  return await_answers (group);
+}
+
+static bool
+reserve_all (struct group *group)
+{
+  json_t *request = json_pack ("{s:s}", "do", "reserve");
+
+  for (size_t i = 0; i < group->count && group->status == EXIT_OK; i++) {
+    send_request (&group->members[i], request);
+    await_answers (group);
+  }
+  json_decref (request);
+  return group->status == EXIT_OK;
+}
+
+/* Each snapshot is durable by now, and stays even if its node dies.  So this
+ * step cannot fail.  Signals wait, so that all volumes get the request.
+ */
+static void
+keep_all (struct group *group)
+{
+  json_t *request = json_pack ("{s:s}", "do", "keep");
+  sigset_t all, before;
+
+  sigfillset (&all);
+  sigprocmask (SIG_SETMASK, &all, &before);
+  for (size_t i = 0; i < group->count; i++)
+    send_request (&group->members[i], request);
+  sigprocmask (SIG_SETMASK, &before, NULL);
+  json_decref (request);
+}
+
+static bool
+create_all (struct group *group, const char *name)
+{
+  for (size_t i = 0; i < group->count && group->status == EXIT_OK; i++)
+    connect_member (group, &group->members[i]);
+  if (group->status != EXIT_OK ||
+      !ask_all (
+        group,
+        json_pack ("{s:s, s:s}", "command", "snapshot-group", "name", name)) ||
+      !reserve_all (group) ||
+      !ask_all (group, json_pack ("{s:s}", "do", "hold")) ||
+      !ask_all (group, json_pack ("{s:s}", "do", "create")))
+    return false;
+  keep_all (group);
+  return true;
+}
+
+/* ---------------------------------------------------------------- result */
+
+static void
+report_failure (const struct group *group, const char *name)
+{
+  for (size_t i = 0; i < group->count; i++) {
+    const struct member *member = &group->members[i];
+
+    if (json_object_get (member->answer, "not_deleted") != NULL)
+      complain ("%s: its part of the snapshot could not be deleted: %s.\n"
+                "When that is fixed, run: duetctl snapshot delete %s %s",
+                member->volume->name, text (member->answer, "not_deleted"),
+                name, member->volume->name);
+  }
+  complain ("the snapshot %s was not created.", name);
+}
+
+static json_t *
+result_json (const struct group *group, const char *name, uint64_t took_us)
+{
+  json_t *volumes = json_array ();
+  uint64_t longest_ms = 0;
+
+  for (size_t i = 0; i < group->count; i++) {
+    const struct member *member = &group->members[i];
+    uint64_t held_ms = number (member->answer, "held_ms");
+
+    json_array_append_new (
+      volumes,
+      json_pack ("{s:s, s:s, s:I}", "volume", member->volume->name, "id",
+                 text (member->answer, "id"), "held_ms", (json_int_t) held_ms));
+    if (held_ms > longest_ms)
+      longest_ms = held_ms;
+  }
+  return json_pack ("{s:s, s:I, s:I, s:o}", "name", name, "took_us",
+                    (json_int_t) took_us, "held_ms", (json_int_t) longest_ms,
+                    "volumes", volumes);
+}
+
+static void
+report_success (const struct command_line *line, const struct group *group,
+                uint64_t took_us)
+{
+  json_t *result = result_json (group, line->words[0], took_us);
+  char took[SIZE_TEXT];
+
+  if (is_given (line, OPTION_JSON))
+    show_json (result);
+  else
+    printf ("%s was created on %zu volume%s; it took %s, and writes waited "
+            "%" PRIu64 " ms\n",
+            line->words[0], group->count, group->count == 1 ? "" : "s",
+            duration_text (took_us, took), number (result, "held_ms"));
+  json_decref (result);
+}
+
+int
+run_group_create (const struct command_line *line)
+{
+  uint64_t began_us = clock_us ();
+  struct volume_list volumes;
+  struct group group = { .status = EXIT_OK };
+
+  if (!volume_list_read (&volumes, line->options[OPTION_VOLUMES]))
+    return EXIT_USAGE;
+  group.count = volumes.count;
+  group.members = calloc (group.count, sizeof *group.members);
+  if (group.members == NULL)
+    abort ();
+  for (size_t i = 0; i < group.count; i++)
+    group.members[i] = (struct member){ .volume = &volumes.list[i],
+                                        .query.fd = -1 };
+  if (create_all (&group, line->words[0]))
+    report_success (line, &group, clock_us () - began_us);
+  else
+    report_failure (&group, line->words[0]);
+  for (size_t i = 0; i < group.count; i++) {
+    control_query_end (&group.members[i].query);
+    json_decref (group.members[i].answer);
+  }
+  free (group.members);
+  volume_list_free (&volumes);
+  return group.status;
+}
