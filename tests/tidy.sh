@@ -130,9 +130,10 @@ done < <(
 # shellcheck disable=SC2086  # a list, split on purpose
 complain_lines < <(tests/tools/layers.py $PURE 2>&1)
 
+# The shared functions of duetctl, such as size_text, do not follow the rule.
 mapfile -t named < <(
   printf '%s\n' "${c_files[@]}" | grep -vxF -f tests/lint-exempt.txt |
-    grep -E '^replicator/(core|format)/' | grep '\.c$')
+    grep -E '^(replicator|nbdkit-plugin)/.*\.c$' | grep -v '/duetctl/')
 complain_lines < <(tests/tools/prefixes.py "${named[@]}" 2>&1)
 
 # --------------------------------------------------------------- linters
@@ -168,7 +169,8 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
   flake8 --max-line-length=$columns_max "${new_python[@]}" 2>&1)
 # Imported files that are exempt are not checked.  Each pattern has its own
 # call, because modules in different folders have the same names.
-for pattern in '^(bench|docs)/' '^tests/daily/' '/missing-files'; do
+for pattern in '^(bench|docs)/' '^tests/daily/' \
+    '/(missing-files|layers|prefixes)\.py'; do
   mapfile -t typed < <(printf '%s\n' "${new_python[@]}" | grep -E "$pattern")
   [ ${#typed[@]} -eq 0 ] || complain_lines < <(
     mypy --strict --follow-imports=skip --no-error-summary \

@@ -14,7 +14,7 @@ from pathlib import Path
 FOLDERS = ("bench", "docs", "include", "nbdkit-plugin", "replicator", "tests")
 NOT_TEXT = re.compile(r"\.(png|pyc)$|^tests/fuzz/corpus/|^bench/out/")
 # Variables, patterns, URLs and system headers are no names.
-NAME = re.compile(r"(?<![\w$/.*%<{}@+\\-])[\w.][\w./@-]*[\w/](?![\w*$%{<-])")
+NAME = re.compile(r"(?<![\w$/.*%<{},@+\\-])[\w.][\w./@-]*[\w/](?![\w*$%{<-])")
 TOP = re.compile(r"(\$PWD|\{TOP\})/")
 SOURCE = re.compile(r"\w\w\.(c|h|mk|pod)$|^test-.*\.sh$|-functions\.sh$")
 # Placeholders, results of a build, and files of other projects.
