@@ -36,7 +36,7 @@
 #include <xxhash.h>
 
 #include "base/clock.h"
-#include "commit.h"
+#include "commit-fdatasync.h"
 #include "base/fileio.h"
 #include "fingerprint-file.h"
 #include "metafile.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "commit.h"
+#include "commit-fdatasync.h"
 #include "metafile.h"
 #include "store.h"
 #include "unreadable.h"

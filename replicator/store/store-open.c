@@ -348,8 +348,8 @@ load_volume (struct store *store, const struct store_config *config,
 /* Drops cached data that may not be on disk.  After a failed fdatasync, the
  * page cache can differ from the disk, and a comparison with the peer could
  * find equal copies although they differ (I4).  The last run has dropped this
- * data if it saw the error (commit.c).  An error that nobody has seen is
- * reported to the first fdatasync after the next open, which is here.  Only
+ * data if it saw the error (commit-fdatasync.c).  An error that nobody has seen
+ * is reported to the first fdatasync after the next open, which is here.  Only
  * regions whose bit is set can be affected (I5): the data of the others was
  * durable before the bit was cleared.  So only their cached data is dropped.
  */

@@ -4,8 +4,8 @@
  *
  * The store knows nothing about replication.  It never returns a part of a read
  * as if it were complete, and never reports data as durable that is not.
- * metafile.c has the metadata, commit.c the fdatasyncs, store-open.c the
- * opening.
+ * metafile.c has the metadata, commit-fdatasync.c the fdatasyncs, store-open.c
+ * the opening.
  *
  * The data file has each byte of the volume at the same offset, and nothing
  * else.  Reads and writes of any offset and length use the page cache.  The

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "commit.h"
+#include "commit-fdatasync.h"
 #include "format/generation.h"
 #include "format/meta.h"
 #include "base/latency.h"

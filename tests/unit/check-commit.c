@@ -3,8 +3,8 @@
  * check-commit.c: group commit, with an fdatasync of our own that can be
  * held up, can fail, and knows what it made durable.
  *
- * commit.c is included, not linked: the tests wait until callers have got
- * into a round by looking at its fields.  fileio.c too, for its calls.
+ * commit-fdatasync.c is included, not linked: the tests wait until callers have
+ * got into a round by looking at its fields.  fileio.c too, for its calls.
  */
 #include <fcntl.h>
 
@@ -12,7 +12,7 @@
 #define posix_fadvise fake_fadvise
 int fake_fdatasync (int fd);
 int fake_fadvise (int fd, off_t offset, off_t length, int advice);
-#include "store/commit.c"
+#include "store/commit-fdatasync.c"
 #include "base/fileio.c"
 #include "check-suite.h"
 #undef fdatasync

@@ -7,7 +7,7 @@
  *
  * A disk carries out one transfer after the other.  Writes go to the page cache
  * at once, and an fdatasync writes the whole cache for all waiting requests,
- * as in store/commit.c.  A link sends one frame after the other.
+ * as in store/commit-fdatasync.c.  A link sends one frame after the other.
  */
 #ifndef DUET_PAIR_MODEL_H
 #define DUET_PAIR_MODEL_H

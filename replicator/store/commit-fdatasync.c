@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * commit.c: group commit: concurrent writes share an fdatasync.
+ * commit-fdatasync.c: group commit: concurrent writes share an fdatasync.
  *
  * An fdatasync must not count for a write that came after its beginning.  After
  * one fdatasync has failed, no later one may count.
@@ -53,7 +53,7 @@
  * open file, and after an error no round calls fdatasync.  Only
  * commit_start_over ends this state, and it gives up all earlier writes.
  */
-#include "commit.h"
+#include "commit-fdatasync.h"
 
 #include <assert.h>
 #include <errno.h>

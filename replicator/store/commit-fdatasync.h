@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * commit.h: group commit: one fdatasync for all writes that came before it.
+ * commit-fdatasync.h: group commit: one fdatasync for all writes that came
+ * before it.
  */
 #ifndef DUET_COMMIT_H
 #define DUET_COMMIT_H
@@ -13,7 +14,7 @@ struct commit;
 
 /* Creates the group commit for the file FD, which the caller keeps open until
  * commit_free.  Nothing else may call fsync or fdatasync for this open file,
- * see commit.c.  Returns NULL with errno if there is no memory.
+ * see commit-fdatasync.c.  Returns NULL with errno if there is no memory.
  */
 struct commit *commit_new (int fd);
 void commit_free (struct commit *commit);
@@ -26,7 +27,8 @@ int commit_sync (struct commit *commit);
 
 /* Belongs to the caller of commit_start, which embeds it in its own struct. */
 struct commit_waiter {
-  struct commit_waiter *next; /* used by commit.c, and in the list for DONE */
+  /* Used by commit-fdatasync.c, and in the list for DONE. */
+  struct commit_waiter *next;
 };
 
 /* Sets the callback for the results of commit_start.  LIST has all waiters of
