@@ -125,7 +125,8 @@ note_result_locked (const struct fetch_job *job, int error)
 {
   struct engine *engine = job->engine;
   struct engine_fetch *fetch = &engine->snapshots.fetch;
-  bool is_passing = error == ESTALE || error == ENOTCONN || error == EAGAIN;
+  bool is_passing = error == ESTALE || error == ENODATA || error == ENOTCONN ||
+    error == EAGAIN;
 
   fetch->name[0] = '\0';
   engine_forget_difference_locked (engine);

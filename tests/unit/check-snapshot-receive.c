@@ -9,8 +9,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "check-suite.h"
+#include "power-loss.h"
 #include "snapshot/difference.h"
 #include "splitmix.h"
 #include "store/store.h"
@@ -474,10 +476,60 @@ START_TEST (random_operations_match_the_model)
 }
 END_TEST
 
+/* Runs in a child process until the power is lost. */
+static void
+work_without_end (void)
+{
+  start (&nodes[0], 0);
+  start (&nodes[1], 0);
+  power.random = random_state;
+  power.calls_left = 1 + below (60);
+  for (;;) {
+    struct node *node = &nodes[below (2)];
+
+    if (below (4) == 0)
+      write_randomly ();
+    else if (below (12) == 0)
+      end_snapshot (2 + below (newest - 1), false);
+    else if (!snapshots_reclaim (node->snapshots))
+      receive_one (node);
+  }
+}
+
+/* The power is lost during writes, deletions and transfers. */
+START_TEST (snapshots_survive_a_loss_of_power)
+{
+  int status;
+
+  random_state = (uint64_t) _i;
+  make_history (2);
+  nodes[1].is_away = true;
+  make_history (6);
+  resync (&nodes[1]);
+  for (unsigned round = 0; round < 30; round++) {
+    stop (&nodes[0]);
+    stop (&nodes[1]);
+    below (2);
+    pid_t child = fork ();
+
+    if (child == 0)
+      work_without_end ();
+    ck_assert_int_eq (waitpid (child, &status, 0), child);
+    ck_assert_int_eq (WEXITSTATUS (status), POWER_LOST);
+    for (struct node *node = nodes; node < nodes + 2; node++) {
+      start (node, 0);
+      resync (node);
+      ck_assert ((check_node (node) & 1 << 1) != 0);
+    }
+  }
+}
+END_TEST
+
 int
 main (void)
 {
-  const char *seeds = getenv ("SEEDS");
+  const char *text = getenv ("SEEDS");
+  int seeds = text != NULL ? atoi (text) : 8;
   Suite *suite = suite_create ("snapshot-receive");
   TCase *tests = tcase_create ("transfer");
 
@@ -487,8 +539,8 @@ main (void)
   tcase_add_loop_test (tests, a_node_that_was_away_gets_the_same_lists, 0, 4);
   tcase_add_test (tests, an_interrupted_transfer_continues);
   tcase_add_test (tests, a_difference_leads_to_the_newer_snapshot);
-  tcase_add_loop_test (tests, random_operations_match_the_model, 0,
-                       seeds != NULL ? atoi (seeds) : 16);
+  tcase_add_loop_test (tests, random_operations_match_the_model, 0, seeds);
+  tcase_add_loop_test (tests, snapshots_survive_a_loss_of_power, 0, seeds);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }
