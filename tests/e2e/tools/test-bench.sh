@@ -74,7 +74,7 @@ if jq -e '.jobs.jobs["write-32"].mirror' "$dir/out/results.json" > /dev/null
 then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -qF '**0.25 times**' "$dir/pages/README.md" || fail 'no DRBD in README'
-  ! grep -A 1 '^<!-- From' "$dir"/pages/{README,docs/performance}.md |
+  ! grep -A 1 '^<!-- From' "$dir"/pages/{.,docs}/*.md |
     grep '<!-- end' || fail 'a block is empty'
   diff <(ls docs/plots) <(ls "$dir/pages/docs/plots")
 else
