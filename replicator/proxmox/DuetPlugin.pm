@@ -13,6 +13,7 @@ use warnings;
 
 use IO::Socket::UNIX;
 use JSON;
+use List::Util qw(min sum0);
 use POSIX qw(O_EXCL O_RDONLY ceil);
 use PVE::Cluster;
 use PVE::INotify;
@@ -45,6 +46,9 @@ use constant SOLO_FILE => '/etc/pve/duet-alone.';
 # The snapshot of a template from which its linked clones read.  The name cannot
 # collide with a user's snapshot, whose name never contains a dot.
 use constant BASE => 'template.base';
+
+# The number of snapshots that a node can store.
+use constant SNAPSHOTS_MAX => 256;
 
 # Guests migrate only between hosts that share the storage.
 push @PVE::Storage::Plugin::SHARED_STORAGE, 'duet';
@@ -256,6 +260,12 @@ sub export_of {
     return defined($snapshot) ? "snapshot/$snapshot" : '';
 }
 
+sub uri_of {
+    my ($name, $snapshot) = @_;
+    return 'nbd+unix:///' . export_of($snapshot) . '?socket='
+        . socket_of($name);
+}
+
 sub path {
     my ($class, $scfg, $volname, $storeid, $snapshot) = @_;
     my ($type, undef, $vmid) = $class->parse_volname($volname);
@@ -364,6 +374,7 @@ sub clone_image {
     my ($class, $scfg, $storeid, $volname, $vmid, $snapshot) = @_;
     my ($base, $is_base) = ($class->parse_volname($volname))[1, 5];
     die "only a template can have linked clones\n" if !$is_base || $snapshot;
+    check_readable($base, BASE);
     my $clone = $class->find_free_diskname($storeid, $scfg, $vmid);
     my $name = $class->volume("$base/$clone");
     my $size = $class->volume_size_info($scfg, $storeid, $volname);
@@ -569,11 +580,9 @@ sub take_over {
     die $error if $error;
 }
 
-# Dies unless this host can use the current data of the volume.  Takes the
-# volume over if the other host has left the cluster and no longer owns the
-# guest.  That is safe, because only the administrator, or the cluster after
-# fencing, moves a guest away from a failed host.  Returns the node's status.
-sub make_usable {
+# Dies unless this host can use the current data of the volume.  Changes
+# nothing.  Returns the node's status, and the result of peer().
+sub check_usable {
     my ($name, $vmid) = @_;
     my $peer = peer();
     my $status = status_of($name);
@@ -590,7 +599,16 @@ sub make_usable {
         return !($why = refusal($name, $vmid, $status, $peer));
     }) if $why && $peer->{is_online};
     die "$name: $why\n" if $why;
+    return ($status, $peer);
+}
 
+# Like check_usable.  Also takes the volume over if the other host has left the
+# cluster and no longer owns the guest.  That is safe, because only the
+# administrator, or the cluster after fencing, moves a guest away from a failed
+# host.  Returns the node's status.
+sub make_usable {
+    my ($name, $vmid) = @_;
+    my ($status, $peer) = check_usable($name, $vmid);
     if (!$peer->{is_online} && !$status->{peer}->{connected}
         && !belongs_to($vmid, $peer->{host})
         && (!$status->{serving} || is_held_by($status, $peer->{host})))
@@ -600,16 +618,21 @@ sub make_usable {
     }
     log_warning("$name is degraded: $status->{reason}\n")
         if !$status->{healthy} || $status->{state} eq 'solo';
+    warn_of_snapshots($name, $status);
     return $status;
+}
+
+sub check_not_failed {
+    my ($name, $vmid, $status) = @_;
+    die "$name: the copy of this host is unusable ($status->{reason}).  Repair "
+        . "it, or move guest $vmid to the other host.\n"
+        if $status->{state} eq 'failed';
 }
 
 # Like make_usable, for commands that the local node runs on its own copy.
 sub make_changeable {
     my ($name, $vmid) = @_;
-    my $status = make_usable($name, $vmid);
-    die "$name: the copy of this host is unusable ($status->{reason}).  Repair "
-        . "it, or move guest $vmid to the other host.\n"
-        if $status->{state} eq 'failed';
+    check_not_failed($name, $vmid, make_usable($name, $vmid));
 }
 
 # True if the guest runs on this host, or is about to.  During a live migration,
@@ -627,12 +650,17 @@ sub is_local_guest {
 # write.
 sub activate_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
-    my ($vmid, $is_base) = ($class->parse_volname($volname))[2, 5];
+    my ($vmid, $base, $is_base) = ($class->parse_volname($volname))[2, 3, 5];
     my $name = $class->volume($volname);
     check_exists($name);
     start_unit("duetproxy\@$name.socket");
-    return 1 if defined($snapshot);
+    if (defined($snapshot)) {
+        check_readable($name, $snapshot);
+        check_template($base) if $base;
+        return 1;
+    }
     my $status = make_usable($name, $vmid);
+    check_template($base) if $base;
     return 1 if $is_base || !is_local_guest($vmid);
     # A second "take" would fence the destination of a migration in progress.
     if ($status->{exclusive} && !(is_held_here($status) && client_count($name)))
@@ -644,19 +672,9 @@ sub activate_volume {
     return 1;
 }
 
-# Returns the number of connections to the volume's proxy in SOCKETS, the lines
-# of a host's /proc/net/unix.
-sub connections_in {
-    my ($name, @sockets) = @_;
-    my $connected = qr/ 03 +\d+ \Q${\ socket_of($name)}\E$/;
-    return scalar(grep { $_ =~ $connected } @sockets);
-}
-
 # Returns the number of connections to the volume's proxy on this host.
 sub client_count {
-    my ($name) = @_;
-    open(my $sockets, '<', '/proc/net/unix') or die "/proc/net/unix: $!\n";
-    return connections_in($name, <$sockets>);
+    return duetctl_json('clients', $_[0])->[0]->{proxy_connections};
 }
 
 # Dies if a program on the other host has the volume open.  The nodes cannot
@@ -666,13 +684,12 @@ sub check_unused_on_peer {
     my $peer = peer();
     return if !$peer->{is_online};
     my $host = $peer->{host};
-    my $ssh = PVE::SSHInfo::ssh_info_to_command(
-        { name => $host, ip => scalar(PVE::Cluster::remote_node_ip($host)) });
-    my @sockets;
-    run_command([@$ssh, 'cat', '/proc/net/unix'],
-        outfunc => sub { push @sockets, $_[0] }, timeout => 20);
-    die "$name is in use on $host.  Stop its guest first.\n"
-        if connections_in($name, @sockets);
+    my $there = duetctl_json('clients', $name, peer_via())->[1] or return;
+    my $count = $there->{proxy_connections};
+    die "$name is in use on $host.  Stop its guest first.\n" if $count;
+    die "$name may be in use on $host, which holds it and does not report its "
+        . "clients.  Check ssh to $host, and upgrade duet there.\n"
+        if !defined($count) && is_held_by(status_of($name), $host);
 }
 
 # True if no program here uses the volume, and the other host has failed and no
@@ -842,6 +859,54 @@ sub reconnect_qemu {
 
 # ----------------------------------------------------------------- snapshots
 
+# Returns the snapshots of both nodes, as far as the local node knows them.
+sub snapshots_of {
+    return @{ duetctl_json('snapshot', 'list', $_[0])->{snapshots} };
+}
+
+# True if the volume's proxy finds a node that serves the snapshot.
+sub proxy_finds {
+    my ($name, $snapshot) = @_;
+    start_proxy($name);
+    return eval {
+        run_command(['nbdinfo', '--size', uri_of($name, $snapshot)],
+            outfunc => sub { }, errfunc => sub { }, timeout => 10);
+        1;
+    };
+}
+
+# Dies unless this host can read the snapshot, from either node.  QEMU would try
+# for RECONNECT seconds, and then fail without naming the cause.
+sub check_readable {
+    my ($name, $snapshot) = @_;
+    check_exists($name);
+    my @found = grep { $_->{name} eq $snapshot } eval { snapshots_of($name) };
+    return if grep { $_->{here} && $_->{state} eq 'kept' } @found;
+    return if proxy_finds($name, $snapshot);
+
+    my $is_lost = @found && !grep { ($_->{peer} // '') eq 'kept' } @found;
+    my $problem = $is_lost ? "$name has lost its snapshot '$snapshot'"
+        : "$name has no snapshot '$snapshot'";
+    die "$problem on this host, and the other host is not connected.  Start "
+        . "that host, or repair the link.\n"
+        if !status_of($name)->{peer}->{connected};
+    die "$problem on this host, and the other host does not serve it.  Allow "
+        . "the volume's NBD port in the firewall.\n"
+        if @found && !$is_lost;
+    die "$problem.  Select another snapshot.\n" if $snapshot ne BASE;
+    die "$problem, which linked clones read.  If the template is unchanged, "
+        . "create the snapshot again: "
+        . (@found ? "duetctl snapshot delete $snapshot $name; " : '')
+        . "duetctl snapshot create $snapshot $name\n";
+}
+
+# A linked clone depends on the snapshot of its template BASE.
+sub check_template {
+    my ($base) = @_;
+    check_readable($base, BASE);
+    warn_of_snapshots($base, eval { status_of($base) } // {});
+}
+
 sub volume_snapshot {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
@@ -850,44 +915,92 @@ sub volume_snapshot {
     return undef;
 }
 
+# On a full storage, the nodes are not connected.  duetctl then reaches the
+# other node by ssh, so that both hosts get room.
 sub volume_snapshot_delete {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     # vzdump leaves the snapshot of a container mapped.
     $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
-    duetctl('snapshot', 'delete', $snapshot, $class->volume($volname));
+    duetctl('snapshot', 'delete', $snapshot, $class->volume($volname),
+        peer()->{is_online} ? peer_via() : ());
     return undef;
 }
 
 # Names with a dot are duet's own snapshots, such as BASE.
 sub volume_snapshot_info {
     my ($class, $scfg, $storeid, $volname) = @_;
-    my $list = duetctl_json('snapshot', 'list', $class->volume($volname));
     return {
         map {
             $_->{name} => {
                 id => $_->{id},
                 timestamp => int($_->{time_ms} / 1000),
             }
-        } grep { $_->{name} !~ /\./ } @{ $list->{snapshots} }
+        } grep { $_->{name} !~ /\./ } snapshots_of($class->volume($volname))
     };
 }
 
-# Proxmox VE calls this for all disks, before it stops and locks the guest.
+# A container's file system is frozen for the moment of a snapshot.
+sub volume_snapshot_needs_fsfreeze { return 1 }
+
+sub volume_qemu_snapshot_method { return 'storage' }
+
+# ------------------------------------------------------------------ rollback
+
+# Bytes that each checked volume needs for its rollback, until that has ended.
+# A task is a process of its own, so these are the disks of one guest.
+my %room_for_rollback;
+
+# Returns an upper limit of the bytes that a rollback adds to each host, or 0 if
+# only the other node knows the changes.  Each changed range needs room once:
+# either its data is copied to a snapshot, or it is a hole that gets data.
+sub room_for_rollback {
+    my ($name, $snapshot, $status) = @_;
+    my $node = "--socket=/run/duet/$name/control";
+    my $changes = eval { duetctl_json('snapshot', 'changes', $snapshot, $node) }
+        or return 0;
+    return min(sum0(map { $_->[1] } @{ $changes->{ranges} }),
+        ($status->{space}->{used_bytes} // $status->{size_bytes})
+            + $status->{snapshots}->{disk_bytes});
+}
+
+# Dies unless each host that takes part has room for all checked volumes.
+sub check_room_for_rollback {
+    my ($name, $status) = @_;
+    my $mib = 1 + ceil(sum0(values %room_for_rollback) / (1 << 20));
+    my @via = $status->{peer}->{connected} ? peer_via() : ();
+    for my $host (@{ duetctl_json('list', '--hosts', @via) }) {
+        my $free = int(($host->{free_bytes} // next) / (1 << 20));
+        die "$name: the rollback needs up to $mib MiB, and $host->{host} has "
+            . "room for $free MiB.  Delete other snapshots or disks first.\n"
+            if $free < $mib;
+    }
+}
+
+# Proxmox VE calls this for all disks before it stops the guest.  If a rollback
+# fails later, the guest's disks are left with data from different times.
 sub volume_rollback_is_possible {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
-    my $is_connected = status_of($name)->{peer}->{connected};
-    my $list = duetctl_json('snapshot', 'list', $name);
-    my @found = grep { $_->{name} eq $snapshot } @{ $list->{snapshots} };
-    die "$volname has no snapshot '$snapshot'.  Select another snapshot.\n"
-        if !@found;
-    return 1 if grep { $_->{here} && $_->{state} eq 'kept' } @found;
-    die "$volname has lost its snapshot '$snapshot', for example because a "
-        . "disk was full.  Select another snapshot.\n"
-        if !grep { ($_->{peer} // '') eq 'kept' } @found;
-    die "$volname has no snapshot '$snapshot' on this host, and the other host "
-        . "is not connected.  Start that host, or repair the link.\n"
-        if !$is_connected;
+    my $vmid = ($class->parse_volname($volname))[2];
+    check_readable($name, $snapshot);
+    my ($status) = check_usable($name, $vmid);
+    check_not_failed($name, $vmid, $status);
+    die "$name: the copy of this host is being resynced.  Repeat the rollback "
+        . "after: duetctl wait insync $name\n"
+        if $status->{state} eq 'syncing';
+    my @all = snapshots_of($name);
+    die "$name has two snapshots '$snapshot', one on each host.  Delete one by "
+        . "its id: duetctl snapshot list $name\n"
+        if (grep { $_->{name} eq $snapshot } @all) > 1;
+    # An interrupted rollback has its extra snapshot, and has used some room.
+    return 1 if defined($status->{snapshots}->{rollback});
+    die "$name has " . SNAPSHOTS_MAX . " snapshots, and a rollback needs one "
+        . "more for a moment.  Delete a snapshot first.\n"
+        if (grep { $_->{here} } @all) >= SNAPSHOTS_MAX
+        || $status->{peer}->{connected}
+        && (grep { $_->{peer} } @all) >= SNAPSHOTS_MAX;
+    $room_for_rollback{$name} = room_for_rollback($name, $snapshot, $status);
+    check_room_for_rollback($name, $status);
     return 1;
 }
 
@@ -906,20 +1019,36 @@ sub volume_snapshot_rollback {
     make_primary($name);
     my @force = is_abandoned($name, $vmid) ? ('--force') : ();
     duetctl('snapshot', 'rollback', $snapshot, $name, @force);
+    delete $room_for_rollback{$name};
     report_solo(peer(), 0, $name);
-    for (@{ duetctl_json('snapshot', 'list', $name)->{snapshots} }) {
+    for (snapshots_of($name)) {
         duetctl('snapshot', 'delete', $_->{name}, $name)
             if $_->{name} =~ /^before-rollback-.*\./;
     }
     return undef;
 }
 
-# A container's file system is frozen for the moment of a snapshot.
-sub volume_snapshot_needs_fsfreeze { return 1 }
-
-sub volume_qemu_snapshot_method { return 'storage' }
-
 # ------------------------------------------------------------------- status
+
+# Returns a text for each problem of a volume's snapshots.  STATUS is that of
+# its node, or its entry in "duetctl list".
+sub snapshot_problems {
+    my ($name, $status) = @_;
+    my $snapshots = $status->{snapshots} // {};
+    my @problems;
+    push @problems, "snapshots with one copy: $snapshots->{one_copy_names}"
+        if $snapshots->{one_copy};
+    push @problems, "lost snapshots: $snapshots->{lost}; see: duetctl snapshot "
+        . "list $name"
+        if $snapshots->{lost};
+    return @problems;
+}
+
+sub warn_of_snapshots {
+    my ($name, $status) = @_;
+    log_warning("$name is degraded: $_\n")
+        for snapshot_problems($name, $status);
+}
 
 # The last warning of this process.  pvestatd logs only changes.
 my $last_warning = '';
@@ -927,14 +1056,34 @@ my $last_warning = '';
 sub warn_of_degraded {
     my ($storeid, $volumes) = @_;
     my %names;
-    push @{ $names{ $_->{problem} } }, $_->{volume}
-        for grep { !$_->{healthy} } @$volumes;
+    for my $volume (@$volumes) {
+        my $name = $volume->{volume};
+        push @{ $names{$_} }, $name
+            for $volume->{problem} // (), snapshot_problems($name, $volume);
+    }
     my $warning = join('', map {
         "storage '$storeid' is degraded: " . join(', ', @{ $names{$_} })
             . ": $_\n"
     } sort keys %names);
     warn $warning if $warning ne '' && $warning ne $last_warning;
     $last_warning = $warning;
+}
+
+# If the other host has a new disk, a node waits for a client to confirm that
+# its copy is current.  A template or a stopped guest has no client, and would
+# stay with one copy.  So the cluster confirms it, and the resync begins.
+sub resync_to_new_disk {
+    my ($name, $host) = @_;
+    my $status = status_of($name);
+    return if !PVE::Cluster::check_cfs_quorum(1)
+        || outdates(solo_entries($host)->{$name}, $status);
+    duetctl('promote', $name, '--force');
+}
+
+sub waits_with_blank_peer {
+    my ($volume) = @_;
+    return ($volume->{state} // '') eq 'candidate'
+        && $volume->{problem} =~ /^the peer is blank, and/;
 }
 
 # pvestatd calls this every ten seconds.  Each host tells the cluster how much
@@ -944,6 +1093,11 @@ sub status {
     my $volumes = duetctl_json('list');
     my ($here, $peer) = @$volumes ? @{ $volumes->[0]->{hosts} } : hosts();
     warn_of_degraded($storeid, $volumes);
+    for my $volume (grep { waits_with_blank_peer($_) } @$volumes) {
+        my ($name) = $volume->{volume} =~ /^($name_re(?:\.$base_re)?)$/ or next;
+        eval { resync_to_new_disk($name, $peer->{host}) };
+        warn $@ if $@;
+    }
     my %names = %{ solo_entries($here->{host}) };
     $names{ $_->{volume} } = 1
         for grep { ($_->{state} // '') =~ /^(solo|diverged)$/ } @$volumes;
@@ -1010,9 +1164,8 @@ sub volume_import {
     $name = $class->alloc_image($storeid, $scfg, $vmid, 'raw', $name,
         $size / 1024);
     eval {
-        my $uri = 'nbd+unix:///?socket=' . socket_of($name);
         run_command(
-            [['cat'], ['nbdcopy', '--destination-is-zero', '-', $uri]],
+            [['cat'], ['nbdcopy', '--destination-is-zero', '-', uri_of($name)]],
             input => '<&' . fileno($handle),
         );
     };
@@ -1095,8 +1248,6 @@ sub map_file {
         run_command(['mkdir', '-p', $folder]);
         # The unit mounts and unmounts the file, because vzdump and the hooks of
         # containers have their own mount namespaces.
-        my $uri = 'nbd+unix:///' . export_of($snapshot) . '?socket='
-            . socket_of($name);
         run_command([
             'systemd-run', '--quiet', '--collect', '--no-block',
             '--unit=' . unit_of($name, $snapshot),
@@ -1104,7 +1255,7 @@ sub map_file {
             '--property=Before=pve-storage.target pve-ha-lrm.service '
                 . 'pve-guests.service',
             "--property=ExecStopPost=-/bin/umount --quiet --lazy $folder",
-            'nbdfuse', @read_only, "$folder/nbd", $uri,
+            'nbdfuse', @read_only, "$folder/nbd", uri_of($name, $snapshot),
         ]);
         wait_until(sub { -e "$folder/nbd" })
             or die "$name: nbdfuse does not start.  See: journalctl -u "

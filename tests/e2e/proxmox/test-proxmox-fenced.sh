@@ -9,7 +9,7 @@
 start_cluster
 healed=vm-100-disk-0 diverged=vm-100-disk-1
 
-# One volume gets the option from the setup.  The other one has its own value.
+# One volume gets overruled= from the setup.  The other one has its own value.
 belongs 100 beta
 for name in $healed $diverged; do
   does beta alloc_image shop conf 100 raw "$name" 16384
@@ -20,7 +20,7 @@ done
 for host in alpha beta; do
   echo overruled=keep >> "$(root_of $host)/etc/duet/$diverged.conf"
 done
-for restarts in 2 0; do
+for restarts in 4 0; do
   on_machine alpha duet-proxmox setup --yes > "$dir/says" 2>&1 ||
     fail "$(cat "$dir/says")"
   [ "$(grep -c 'restarting the node' "$dir/says")" = $restarts ] ||
