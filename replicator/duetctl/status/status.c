@@ -238,6 +238,10 @@ show_snapshots (FILE *out, const json_t *snapshots)
     fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
              number (snapshots, "count"),
              size_text (number (snapshots, "disk_bytes"), size));
+  if (number (snapshots, "one_copy") > 0)
+    fprintf (out, "one copy    snapshot%s %s\n",
+             number (snapshots, "one_copy") == 1 ? "" : "s",
+             text (snapshots, "one_copy_names"));
   if (json_is_string (json_object_get (snapshots, "receiving")))
     fprintf (out, "receiving   snapshot %s\n", text (snapshots, "receiving"));
 }

@@ -125,6 +125,8 @@ with Browser (program, 60 * int (patience)) as page:
     page.wait ('document.title.startsWith ("solo, serving")')
     page.wait ('[...document.querySelectorAll ("#strip div")]'
                '.some (part => part.title.startsWith ("solo"))')
+    shows ('#volume', 'one copy of monday')
+    shows ('#volumes li:nth-child(1)', 'Snapshots with one copy: monday')
     picture ('failover')
 
     do ('return')
@@ -136,6 +138,7 @@ with Browser (program, 60 * int (patience)) as page:
     page.wait ('document.querySelector ("#resync").hidden')
     shows ('#me .word', 'primary')
     shows ('#headline', 'This node serves')
+    page.wait (f'!{text ("#volumes")}.includes ("monday")')
 
     do ('away')
     shows ('#headline', 'does not answer')
@@ -154,7 +157,8 @@ while read -r -u 3 what; do
   case $what in
     kill)
       kill_node b
-      nbdsh "$proxy_uri" 'h.pwrite (os.urandom (32 << 20), 0)' ;;
+      nbdsh "$proxy_uri" 'h.pwrite (os.urandom (32 << 20), 0)'
+      ctl a snapshot create monday || fail "$(cat "$dir/says")" ;;
     return)
       # Slow enough to be looked at: the rate is the source's.
       kill_node a
