@@ -3,6 +3,7 @@
 
 from collections.abc import Iterator
 
+import snapshot_scale
 from measure import ratios, spread
 
 MIB = 1 << 20
@@ -238,11 +239,18 @@ def snapshot_rows(results):
                   'x', '<=', 2)
 
 
+def snapshot_scale_rows(results: dict) -> Iterator[dict]:
+    for what, value, unit, bound in snapshot_scale.goals(
+            results['snapshot_scale']):
+        yield row(what, spread([value]), unit, '<=', bound)
+
+
 def rows(results):
     for part, make in (('jobs', job_rows), ('growth', growth_rows),
                        ('pauses', pause_rows),
                        ('proxies', proxy_rows), ('lines', line_rows),
                        ('processor', processor_rows), ('idle', idle_rows),
-                       ('snapshots', snapshot_rows)):
+                       ('snapshots', snapshot_rows),
+                       ('snapshot_scale', snapshot_scale_rows)):
         if part in results:
             yield from make(results)

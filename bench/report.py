@@ -10,6 +10,7 @@ import idle
 import plot
 import proxies
 import reach
+import snapshot_scale
 import snapshots
 from jobs import DEPTHS, LABELS, job_list
 from measure import ratios
@@ -249,6 +250,17 @@ def drbd_lines(results: dict) -> list[str]:
                    *drbd.table(results['drbd']))
 
 
+def snapshot_scale_lines(results: dict) -> list[str]:
+    part = results['snapshot_scale']
+    if 'skipped' in part:
+        return ['', f'Snapshots of large volumes: skipped: {part["skipped"]}']
+    return section(
+        f'Snapshots of large volumes with {part["data_bytes"] // MIB} MiB of '
+        f'data and {part["changed_bytes"] // MIB} MiB of changes: time, and '
+        "a node's memory", *snapshot_scale.table(part)) + section(
+        'During these operations', *snapshot_scale.probe_table(part))
+
+
 # ----------------------------------------------------------------- plots
 
 def draw_jobs(out, results):
@@ -347,7 +359,7 @@ LINES = {'jobs': jobs_lines, 'pauses': pauses_lines, 'figures': figures_lines,
          'growth': growth_lines, 'counts': counts_lines,
          'proxies': proxies_lines, 'processor': processor_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
-         'drbd': drbd_lines}
+         'snapshot_scale': snapshot_scale_lines, 'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

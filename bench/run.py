@@ -7,7 +7,7 @@ docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
 PARTS="jobs pauses figures growth counts proxies processor lines idle snapshots
-drbd" chooses.
+snapshot_scale drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -35,6 +35,7 @@ import pauses
 import processor
 import proxies
 import report
+import snapshot_scale
 import snapshots
 from measure import Meter
 from servers import Failure, Tools, kill_all, wait_for
@@ -87,7 +88,7 @@ SCALES['manual'] = dataclasses.replace(
 PARTS = {'jobs': jobs, 'pauses': pauses, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,
-         'snapshots': snapshots, 'drbd': drbd}
+         'snapshots': snapshots, 'snapshot_scale': snapshot_scale, 'drbd': drbd}
 
 
 class Bench:

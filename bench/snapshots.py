@@ -43,7 +43,7 @@ class Snapshots:
         return json.loads(self.run('snapshot', action, name, '--json'))
 
     def used_bytes(self) -> int:
-        """Returns the disk space that snapshots command on both nodes."""
+        """Returns the disk space that snapshots use on both nodes."""
         total = 0
         for node in 'ab':
             for file in os.scandir(self.pair.path(node, 'img.snapshots')):

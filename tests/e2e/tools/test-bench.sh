@@ -36,6 +36,8 @@ wrong=$(jq -r '
       all (.[]; .p99_ms > 0 and .round_trip_ms > 10 and .write_p50_ms > 10 and
         all (.bytes_per_second[][]; . > 0)))),
     idle: ([.idle.node, .idle.serving, .idle.proxy] | all (.bytes > 0)),
+    snapshot_scale: ([.snapshot_scale.runs[].operations[]] | length == 24 and
+      all (.in_sync and .seconds > 0 and .peak_bytes > 0 and .disk_ms > 0)),
     versions: (.machine.versions | length > 4)
   } | to_entries[] | select(.value | not) | .key' "$dir/out/results.json")
 if [ -n "$wrong" ]; then
