@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * preload-slow-sync.c: a disk that is slow while a test wants it to be.
+ *
+ * If the file $SLOW_SYNC_FILE contains a number, fsync and fdatasync take that
+ * many milliseconds longer.  Concurrent calls wait at the same time.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define EXPORT __attribute__ ((visibility ("default")))
+
+static long
+read_delay_ms (void)
+{
+  const char *path = getenv ("SLOW_SYNC_FILE");
+  int fd = path == NULL ? -1 : open (path, O_RDONLY | O_CLOEXEC);
+  char text[16] = "";
+  ssize_t length;
+
+  if (fd == -1)
+    return 0;
+  length = read (fd, text, sizeof text - 1);
+  close (fd);
+  return length > 0 ? atol (text) : 0;
+}
+
+static int
+sync_slowly (long call, int fd)
+{
+  int saved = errno;
+  long delay_ms = read_delay_ms ();
+  struct timespec left = { delay_ms / 1000, delay_ms % 1000 * 1000000 };
+
+  while (delay_ms > 0 && nanosleep (&left, &left) == -1 && errno == EINTR)
+    continue;
+  errno = saved;
+  return (int) syscall (call, fd);
+}
+
+EXPORT int
+fsync (int fd)
+{
+  return sync_slowly (SYS_fsync, fd);
+}
+
+EXPORT int
+fdatasync (int fd)
+{
+  return sync_slowly (SYS_fdatasync, fd);
+}
