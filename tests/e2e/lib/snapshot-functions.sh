@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# shellcheck shell=bash
+#
+# snapshot-functions.sh: commands and checks for tests of snapshots.  Sourced
+# after volume-functions.sh.
+
+# snapshot NODE ARGUMENT...: a snapshot command that must succeed.
+snapshot ()
+{
+  ctl "$1" snapshot "${@:2}" || fail "snapshot ${*:2}: $(cat "$dir/says")"
+}
+
+# snapshots_of NODE [JQ-FILTER]: applies the filter to each snapshot that NODE
+# has.  By default, prints name and state.
+snapshots_of ()
+{
+  "$DUETCTL" -s "$dir/$1.ctl" snapshot list --json |
+    jq -r ".snapshots[] | select (.here) | ${2:-.name + \" \" + .state}"
+}
+
+# has_snapshots NODE LINE...: waits until snapshots_of prints these LINEs.
+has_snapshots ()
+{
+  local node=$1 wanted
+  wanted=$(printf '%s\n' "${@:2}")
+  wait_for 30 '[ "$(snapshots_of "$node")" = "$wanted" ]' ||
+    fail "$node has: $(snapshots_of "$node" | paste -sd ,)"
+}
+
+# Waits until both nodes have each snapshot, with the same id, size and state.
+wait_two_copies ()
+{
+  local name fields='[.name, .id, .time_ms, .size_bytes, .state] | @tsv'
+  for name in a b; do
+    wait_for 60 "is_insync $name &&
+      [ \"\$(node_status $name .snapshots.one_copy)\" = 0 ] &&
+      ! snapshots_of $name .copies | grep -v 2" ||
+      fail "$name: $(node_status "$name" '.reason, .snapshots')"
+  done
+  diff <(snapshots_of a "$fields") <(snapshots_of b "$fields") ||
+    fail 'the nodes list different snapshots'
+}
+
+# changes_of NODE OLD [NEW]: prints the changed ranges as OFFSET+LENGTH in MiB.
+changes_of ()
+{
+  "$DUETCTL" -s "$dir/$1.ctl" snapshot changes "${@:2}" --json |
+    jq -r '[.ranges[] | map (. / 1048576 | tostring) | join ("+")] | join (" ")'
+}
+
+# has_changes NODE 'OLD [NEW]' RANGES: waits until changes_of prints RANGES.
+has_changes ()
+{
+  local ranges=$3
+  wait_for 20 "[ \"\$(changes_of $1 $2)\" = '$ranges' ]" ||
+    fail "the changes $2 at $1: $(eval "changes_of $1 $2"), not $ranges"
+}
+
+# fill URI LETTER OFFSET LENGTH: writes the letter.  The numbers are MiB.
+fill ()
+{
+  nbdsh "$1" "
+for at in range($3, $3 + $4):
+    h.pwrite(b'$2' * (1 << 20), at << 20)"
+}
+
+# contains URI OFFSET LETTERS: from OFFSET on, each MiB must be filled with the
+# next letter.  A dot stands for zeros.
+contains ()
+{
+  nbdsh "$1" "
+for at, letter in enumerate(b'$3'.replace(b'.', bytes(1)), $2):
+    data = h.pread(1 << 20, at << 20)
+    assert data == bytes([letter]) * (1 << 20), (at, set(data))
+h.shutdown()" || fail "$1 does not contain $3 at $2 MiB"
+}
+
+# snapshot_contains NODE NAME OFFSET LETTERS
+snapshot_contains ()
+{
+  contains "$(node_uri "$1")/snapshot/$2" "$3" "$4"
+}
+
+# repeat COUNT LETTER
+repeat ()
+{
+  printf "%$1s" '' | tr ' ' "$2"
+}
+
+# mount_disk NAME SIZE: a tmpfs at $dir/NAME.
+mount_disk ()
+{
+  require_root
+  mkdir "$dir/$1"
+  mount -t tmpfs -o size="$2" none "$dir/$1" 2> /dev/null ||
+    skip 'cannot mount'
+  at_exit "umount -l '$dir/$1'"
+}
+
+free_kib ()
+{
+  df -k --output=avail "$dir/$1" | tail -n 1
+}

@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A volume of 8 TiB has little data and 200 snapshots.  Listing the changes, a
+# rollback and a discard of the whole volume handle only the data: they finish,
+# they save no holes, and both nodes stay in sync.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/volume-functions.sh
+. tests/e2e/lib/snapshot-functions.sh
+
+SIZE=8T
+last=$((8 * 1024 * 1024 - 2))
+truncate -s "$SIZE" "$dir/probe" 2> /dev/null || skip 'no large files here'
+
+stayed_in_sync ()
+{
+  { is_insync a && is_insync b &&
+      [ "$(node_status a .generation)" = "$generation" ]; } ||
+    fail "after $1: $(node_status a .reason); $(node_status b .reason)"
+}
+
+start_nodes
+choose_primary a
+volume=$(node_uri a)
+fill "$volume" a 0 2
+fill "$volume" a "$last" 2
+generation=$(node_status a .generation)
+for hour in {1..200}; do
+  snapshot a create "hour$hour"
+  case $hour in
+    50) fill "$volume" b 1 2 ;;
+    150) fill "$volume" c $((last + 1)) 1 ;;
+  esac
+done
+for name in a b; do
+  has_changes "$name" hour1 "1+2 $((last + 1))+1"
+  has_changes "$name" 'hour51 hour150' ''
+done
+
+snapshot a rollback hour1 --from="$volume"
+contains "$volume" 0 aa.
+contains "$volume" "$last" aa
+stayed_in_sync 'the rollback'
+
+# The kernel sends all requests of blkdiscard at once.
+snapshot a create used
+nbdsh "$volume" '
+most, size = (1 << 32) - 512, h.get_size()
+sent = [h.aio_trim(min(most, size - at), at) for at in range(0, size, most)]
+while h.aio_in_flight():
+    h.poll(-1)
+for cookie in sent:
+    h.aio_command_completed(cookie)'
+stayed_in_sync 'the discard'
+contains "$volume" 0 ...
+contains "$volume" "$last" ..
+for name in a b; do
+  has_changes "$name" used "0+2 $last+2"
+  snapshot_contains "$name" used 0 aa.
+  snapshot_contains "$name" hour100 0 abb
+  snapshot_contains "$name" hour200 "$last" ac
+  # The snapshots have saved 9 MiB of data.
+  used=$(du -sm "$dir/$name.img.snapshots" | cut -f 1)
+  [ "$used" -le 20 ] || fail "the snapshots of $name use $used MiB"
+done
+
+snapshot a rollback hour200 --from="$volume"
+contains "$volume" 0 abb
+contains "$volume" "$last" ac
+stayed_in_sync 'the rollback of the discard'
