@@ -6,31 +6,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
-require_command git make "${CC:-gcc}" psktool qemu-io
-[ -z "$SAN" ] || skip 'older releases are built without sanitizers'
-
-# build_older COMMIT PROGRAM...: build these programs from the git history, or
-# use those of an earlier run.  They are in $older.
-build_older ()
-{
-  local sources=$BUILD/releases/$1
-  git cat-file -e "$1^{commit}" 2> /dev/null ||
-    skip "this folder has no git history with the release $1"
-  if [ ! -e "$sources" ]; then
-    mkdir -p "$dir/$1" "$BUILD/releases"
-    git archive "$1" | tar -x -C "$dir/$1"
-    mv "$dir/$1" "$sources"
-  fi
-  older=$sources/build
-  # Only programs: the target "all" would replace the nbdkit in build-deps.
-  make -j2 -C "$sources" CFLAGS=-O0 "${@:2}" > "$dir/make.out" 2>&1 ||
-    fail "$1 is not built: $(tail -n 20 "$dir/make.out")"
-}
-
-start_older_node ()
-{
-  DUET=$older/nbdkit-duet-plugin.so start_node "$@"
-}
+. tests/e2e/lib/release-functions.sh
+require_command psktool qemu-io
 
 upgrade_node ()
 {

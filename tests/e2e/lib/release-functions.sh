@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# shellcheck shell=bash
+#
+# release-functions.sh: the programs of older releases.  Sourced after
+# functions.sh.
+
+require_command git make "${CC:-gcc}"
+[ -z "$SAN" ] || skip 'older releases are built without sanitizers'
+
+# build_older COMMIT PROGRAM...: build these programs from the git history, or
+# use those of an earlier run.  They are in $older.
+build_older ()
+{
+  local sources=$BUILD/releases/$1 lock
+  git cat-file -e "$1^{commit}" 2> /dev/null ||
+    skip "this folder has no git history with the release $1"
+  # Several tests may need the same release at the same time.
+  mkdir -p "$BUILD/releases"
+  exec {lock}> "$sources.lock"
+  flock "$lock"
+  if [ ! -e "$sources" ]; then
+    mkdir "$dir/$1"
+    git archive "$1" | tar -x -C "$dir/$1"
+    mv "$dir/$1" "$sources"
+  fi
+  older=$sources/build
+  # Only programs: the target "all" would replace the nbdkit in build-deps.
+  make -j2 -C "$sources" CFLAGS=-O0 "${@:2}" > "$dir/make.out" 2>&1 ||
+    fail "$1 is not built: $(tail -n 20 "$dir/make.out")"
+  exec {lock}>&-
+}
+
+start_older_node ()
+{
+  DUET=$older/nbdkit-duet-plugin.so start_node "$@"
+}
