@@ -154,9 +154,10 @@ engine_snapshot (struct engine *engine,
   int r;
 
   engine_begin_turn (engine);
-  r = request->op == WIRE_SNAPSHOT_MAKE
-    ? create (engine, request->name, error, error_size)
-    : change (engine, request, error, error_size);
+  if (request->op == WIRE_SNAPSHOT_MAKE)
+    r = create (engine, request->name, error, error_size);
+  else
+    r = change (engine, request, error, error_size);
   engine_end_turn (engine);
   return r;
 }

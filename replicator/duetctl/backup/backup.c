@@ -494,8 +494,8 @@ find_base (struct backup *backup)
   return false;
 }
 
-/* Beyond the end of its backing file, an image reads as zeros.  So if the volume
- * has grown, the holes of the added part are not written.
+/* Beyond the end of its backing file, an image reads as zeros.  So if the
+ * volume has grown, the holes of the added part are not written.
  */
 static void
 skip_added_holes (struct plan *plan, uint64_t base_size)
