@@ -24,13 +24,15 @@ from pathlib import Path
 from typing import Any
 
 import drbd
+import snapshot_scale
 
 # The contents of results.json: the machine, and an entry for each part.
 Results = dict[str, Any]
 
 TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
-PARTS = ('jobs', 'pauses', 'figures', 'growth', 'idle', 'snapshots', 'drbd')
+PARTS = ('jobs', 'pauses', 'figures', 'growth', 'idle', 'snapshots',
+         'snapshot_scale', 'drbd')
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
                    r'(<!-- end -->\n)')
@@ -162,6 +164,15 @@ def backups(results: Results) -> str:
          f'{number(part["backups"]["part"]["seconds"])} s']])
 
 
+def large_volumes(results: Results) -> str:
+    part = results['snapshot_scale']
+    return paragraph(
+        f'Each volume has {part["data_bytes"] / (1 << 30):g} GiB of data, of '
+        f'which {part["changed_bytes"] // MIB} MiB have changed since the '
+        'oldest snapshot. A cell shows the time, and the peak memory of a node.'
+    ) + '\n' + table(*snapshot_scale.table(part))
+
+
 def idle(results: Results) -> str:
     return table(['idle process', 'memory, MiB', '% of a processor'], (
         [title, number((used['bytes'] + used['kernel_bytes']) / MIB),
@@ -193,7 +204,8 @@ def summary(results: Results) -> str:
 BLOCKS: dict[str, Callable[[Results], str]] = {
     'machine': machine, 'requests': requests, 'pauses': pauses,
     'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
-    'idle': idle, 'drbd': versus_drbd, 'summary': summary}
+    'large volumes': large_volumes, 'idle': idle, 'drbd': versus_drbd,
+    'summary': summary}
 
 
 def load(folders: list[Path]) -> tuple[Results, list[Path]]:
