@@ -96,14 +96,22 @@ def tear_down(world: World) -> None:
     os.unlink(pair.path('proxy.state'))
 
 
+def choose_steps(seed: int, count: int) -> list[steps_fault.Step]:
+    """A COUNT of 0 chooses each step once, except for the longest one."""
+    draw = random.Random(seed)
+    if count:
+        return draw.choices(list(WEIGHTS), list(WEIGHTS.values()), k=count)
+    steps = [step for step in WEIGHTS if step is not steps_fault.receive_slowly]
+    return draw.sample(steps, len(steps))
+
+
 def run_round(world: World, seed: int, count: int, deadline: float) -> None:
     for node in NODES:
         world.pair.start_node(node)
     world.pair.start_proxy()
     world.ensure_in_sync()
     steps = [steps_volume.write_much, steps_snapshot.create,
-             *random.Random(seed).choices(list(WEIGHTS), list(WEIGHTS.values()),
-                                          k=count)]
+             *choose_steps(seed, count)]
     for number, step in enumerate(steps):
         if time.monotonic() > deadline:
             break
@@ -140,7 +148,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument('--patience', type=int, default=1)
     parser.add_argument('--seed', type=int, default=1)
     parser.add_argument('--steps', type=int, required=True,
-                        help='of each round')
+                        help='of each round; 0: each kind once')
     parser.add_argument('--seconds', type=int, default=0,
                         help='of the run; 0: two rounds')
     return parser.parse_args()

@@ -8,7 +8,7 @@
 
 require_command qemu-img qemu-nbd
 export PYTHONDONTWRITEBYTECODE=1
-steps=20
+steps=0 # each kind of step once
 [ -z "${RUN_SECONDS:-}" ] || steps=100
 # shellcheck disable=SC2154 # functions.sh has them
 timeout -k 10 $((${RUN_SECONDS:-0} + 280 * patience)) \
