@@ -11,7 +11,8 @@ import signal
 import socket
 import threading
 import time
-from typing import Any, Dict, List, Optional
+from typing import Any, Dict, List, Optional, Set
+from urllib.parse import urlsplit
 
 import host
 from rules import PATIENCE, Broken, Refused, wait_for
@@ -96,6 +97,19 @@ class Member:
     def volumes(self) -> Dict[str, Any]:
         found = json.loads(self.run("duetctl list --json 2> /dev/null"))
         return {one["volume"]: one for one in found}
+
+    def snapshots(self, volume: str) -> Set[str]:
+        """Returns the names of the snapshots that this host can serve."""
+        found = json.loads(self.run("duetctl snapshot list --json " + volume))
+        return {one["name"] for one in found["snapshots"]
+                if one["here"] and one["state"] == "kept"}
+
+    def snapshot_hash(self, volume: str, name: str) -> str:
+        """Reads the snapshot from this host's node, not through the proxy."""
+        status = json.loads(self.run("duetctl status --json " + volume))
+        uri = urlsplit(status["nbd"][0])
+        return self.run("set -o pipefail; nbdcopy '%s://%s/snapshot/%s?%s' - "
+                        "| cksum" % (uri.scheme, uri.netloc, name, uri.query))
 
     def set_cable(self, device: str, state: str) -> None:
         host.shell('ip -n "$1" link set "$2" "$3"', self.machine.network,

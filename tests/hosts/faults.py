@@ -10,8 +10,8 @@ from typing import Callable, List
 
 import steps
 from cluster import Member
-from rules import wait_for
-from world import World
+from rules import Broken, wait_for
+from world import Guest, World
 
 Repairs = List[Callable[[], None]]
 
@@ -217,9 +217,6 @@ def fill(world: World, members: List[Member]) -> Repairs:
         distrust(world, member)
         world.were_full.add(member)
         member.fill_disk()
-        for guest in world.guests:
-            for saved in guest.snapshots.values():
-                saved.stored_on.discard(member)
     wake_guests(world)
     world.wait_for_guests(rounds=10)
     if not all(world.must_work(one, one.owner) for one in world.running()):
@@ -242,6 +239,27 @@ FAULTS = [shutdown, reboot, power_cut, power_cut_of_all, isolation, cut_link,
 # ------------------------------------------------------- all faults are over
 
 
+def snapshot_problem(guest: Guest, member: Member) -> str:
+    """MEMBER must have all snapshots of GUEST, and no deleted ones."""
+    wanted = set(guest.snapshots)
+    if guest.is_template:
+        wanted.add("template.base")
+    found = member.snapshots(guest.volume()) - guest.unsafely_deleted
+    # Other names with a dot are duet's own snapshots.
+    found = {one for one in found if one in wanted or "." not in one}
+    return "" if found == wanted else \
+        "%s has the snapshots %s of guest %s instead of %s" % (
+            member, sorted(found), guest, sorted(wanted))
+
+
+def compare_snapshots(world: World, guest: Guest) -> None:
+    for name in guest.snapshots:
+        if len({one.snapshot_hash(guest.volume(), name)
+                for one in world.cluster.members}) > 1:
+            raise Broken("the snapshot %s of guest %s differs between the hosts"
+                         % (name, guest))
+
+
 def replication_problem(world: World) -> str:
     world.check()
     names = sorted(one.volume() for one in world.guests + world.leftovers)
@@ -254,6 +272,11 @@ def replication_problem(world: World) -> str:
             if one["state"] not in ("primary", "backup"):
                 return "%s has one copy: it is %s on %s" % (
                     name, one["state"], member)
+            if one["snapshots"]["one_copy"] or one["snapshots"]["lost"]:
+                return "%s on %s: %s" % (name, member, one["warnings"])
+        for guest in world.guests:
+            if problem := snapshot_problem(guest, member):
+                return problem
     for guest in world.guests:
         files = ["%s/disk/%s.img" % (one.machine.folder, guest.volume())
                  for one in world.cluster.members]
@@ -266,7 +289,8 @@ def replication_problem(world: World) -> str:
 
 
 def wait_until_healed(world: World) -> None:
-    """All volumes must return to two equal copies without a command."""
+    """All volumes and snapshots must return to two equal copies without a
+    command."""
     wait_for(partial(replication_problem, world), 1)
     world.log("all volumes have two copies")
     world.is_healthy = True
@@ -274,6 +298,9 @@ def wait_until_healed(world: World) -> None:
     for guest in world.guests:
         guest.current_on = set(world.cluster.members)
         guest.recovered_from = guest.missing_on = None
+        compare_snapshots(world, guest)
+        for saved in guest.snapshots.values():
+            saved.stored_on = set(world.cluster.members)
     while world.leftovers:
         guest = world.leftovers.pop()
         with world.attempt("delete the failed clone %s" % guest, guest.owner):

@@ -12,7 +12,7 @@ from content import Content
 from rules import Broken, Refused, wait_for
 from vm import VM
 from workload import MIB, Workload
-from world import NO_SNAPSHOT, RESYNC, Guest, Snapshot, World
+from world import MISSING, NO_SNAPSHOT, RESYNC, Guest, Snapshot, World
 
 GUESTS_MIN, GUESTS_MAX = 3, 6
 SNAPSHOTS_MAX = 3
@@ -221,19 +221,25 @@ def snapshot(world: World, guest: Guest) -> None:
 
 
 def snapshot_cause(world: World, at: Member, saved: Snapshot) -> str:
-    """A node loses its snapshots if its disk is full, and does not get those
-    that were created in its absence."""
-    reachable = world.cluster.members if world.cluster.is_connected() else [at]
-    return "" if saved.stored_on & set(reachable) else NO_SNAPSHOT
+    """A host that has missed a snapshot needs the other host, until the
+    snapshot is replicated.  A snapshot is never lost."""
+    is_reachable = world.cluster.is_connected() or at in saved.stored_on
+    return "" if is_reachable else NO_SNAPSHOT
 
 
 def delete_snapshot(world: World, guest: Guest) -> None:
+    """A deletion needs neither room nor the replication link."""
     at, name = guest.owner, world.random.choice(sorted(guest.snapshots))
+    causes = [MISSING] if at is guest.missing_on else []
+    if not at.peer.is_up:
+        causes.append(snapshot_cause(world, at, guest.snapshots[name]))
     with world.attempt("delete snapshot %s of %s" % (name, guest), at, guest,
-                       snapshot_cause(world, at, guest.snapshots[name])):
+                       *causes, only=True):
         at.call("volume_snapshot_delete", guest.volid, name,
                 int(bool(guest.workload)))
         del guest.snapshots[name]
+        if not at.peer.is_up and at not in guest.current_on:
+            guest.unsafely_deleted.add(name)
 
 
 def rollback(world: World, guest: Guest) -> None:
@@ -323,7 +329,11 @@ def delete(world: World, guest: Guest) -> None:
     at = guest.owner
     if world.is_healthy and world.chance(0.5):
         at = at.peer
-    with world.attempt("delete %s" % guest, at, guest):
+    # If the guest used the other host's copy when the link was cut, that node
+    # counts it as a client until TCP gives up.
+    is_cut_off = world.cluster.is_link_cut and at not in guest.current_on
+    with world.attempt("delete %s" % guest, at, guest,
+                       "client connection to the node" if is_cut_off else ""):
         at.call("vdisk_free", guest.volid)
         os.remove(world.cluster.config_of(guest.owner, guest.vmid))
         world.guests.remove(guest)

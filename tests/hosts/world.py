@@ -19,7 +19,7 @@ LINK = "link|not connected"
 SPACE = "space|room|full"
 OUTDATED = "outdated|overruled|diverged"
 MISSING = "no such volume"
-NO_SNAPSHOT = "no (such )?snapshot|lost its snapshot|export not available"
+NO_SNAPSHOT = "no (such )?snapshot"
 RESYNC = "in ?sync|resync|up to date|compared"
 
 
@@ -43,6 +43,8 @@ class Guest:
     base: Optional["Guest"] = None
     is_template: bool = False
     snapshots: Dict[str, Snapshot] = dataclasses.field(default_factory=dict)
+    # Deleted on a host with a possibly outdated copy, while the other was off.
+    unsafely_deleted: Set[str] = dataclasses.field(default_factory=set)
     workload: Optional[Workload] = None     # while it runs
     is_holder: bool = False     # false from a migration until the first write
     was_running: bool = False   # when its host went down
@@ -124,11 +126,13 @@ class World:
 
     @contextlib.contextmanager
     def attempt(self, text: str, at: Member, guest: Optional[Guest] = None,
-                *more_causes: str) -> Iterator[None]:
-        """Runs a step.  A refusal ends it, and must have a valid cause."""
+                *more_causes: str, only: bool = False) -> Iterator[None]:
+        """Runs a step.  A refusal ends it, and must have a valid cause.  With
+        ONLY, no causes but MORE_CAUSES are valid."""
         self.log("%s: %s" % (at, text))
         self.attempts += 1
-        causes = self.causes(at, guest) + [one for one in more_causes if one]
+        causes = [one for one in more_causes if one]
+        causes += [] if only else self.causes(at, guest)
         try:
             yield
         except Refused as error:
