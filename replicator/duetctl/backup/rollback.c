@@ -24,7 +24,8 @@
 
 enum {
   NAME = 64,
-  LEAVE_MS = 3000, /* how long to wait for clients to disconnect */
+  CHANGE_BYTES = 64 * 1024, /* granularity of a list of changes */
+  LEAVE_MS = 3000,          /* how long to wait for clients to disconnect */
   LEAVE_POLL_MS = 100,
 };
 
@@ -292,14 +293,19 @@ find_safety (struct rollback *rollback, int *status)
   return answer != NULL;
 }
 
-/* Checks that no client has written since the safety snapshot was created. */
+/* Checks that no client has written since the safety snapshot was created.  If
+ * the rollback has enlarged the volume, the added part is listed as a change.
+ */
 static bool
 check_unchanged (const struct rollback *rollback, int *status)
 {
   json_t *changes = ask_changes (rollback->socket, rollback->safety, NULL,
                                  status);
-  bool same = changes != NULL &&
-    json_array_size (json_object_get (changes, "ranges")) == 0;
+  const json_t *first = json_array_get (json_object_get (changes, "ranges"), 0);
+  uint64_t offset = (uint64_t) json_integer_value (json_array_get (first, 0));
+  bool only_added = larger_size (rollback) > rollback->size &&
+    offset + CHANGE_BYTES > rollback->size;
+  bool same = changes != NULL && (first == NULL || only_added);
 
   json_decref (changes);
   if (changes != NULL && !same)
