@@ -255,11 +255,12 @@ engine_snapshots (struct engine *engine, struct engine_snapshot *list)
     list[j].peer_state = peer->list[i].state;
   }
   pthread_mutex_unlock (&engine->lock);
-  for (i = 0; i < count; i++)
+  for (i = 0; i < count; i++) {
+    const struct snapshot_info there = { .state = list[i].peer_state };
+
     list[i].copies = engine_snapshot_copies (
-      list[i].here ? &list[i].info : NULL,
-      list[i].there ? &(struct snapshot_info){ .state = list[i].peer_state }
-                    : NULL);
+      list[i].here ? &list[i].info : NULL, list[i].there ? &there : NULL);
+  }
   qsort (list, count, sizeof *list, compare_ages);
   return count;
 }

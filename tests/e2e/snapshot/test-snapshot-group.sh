@@ -57,7 +57,7 @@ owners ()
 }
 
 # is_one_instant NAME HOST: the client writes each number to data, then to log,
-# then to solo1.  So no volume is ahead of an earlier one, or two numbers behind.
+# then to solo1.  So no volume is ahead of an earlier one, or two behind.
 is_one_instant ()
 {
   nbdsh "nbd+unix:///snapshot/$1?socket=$dir/data-$2.sock" "
