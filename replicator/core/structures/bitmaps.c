@@ -26,6 +26,10 @@ enum {
   WORD = 64, /* bits */
   /* 64, so the dirty bits of one chunk fill exactly one word of block_map. */
   CHUNK_BLOCKS = BITMAPS_CHUNK / BITMAPS_BLOCK,
+  /* So many dirty chunks may come from a discard, and are worth a search for
+   * holes.
+   */
+  MANY_CHUNKS = 64,
 };
 
 struct bitmaps *
@@ -378,10 +382,10 @@ bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page)
   struct span regions = page_regions (bitmaps, page);
   struct span chunks = { region_chunks (bitmaps, regions.first).first,
                          region_chunks (bitmaps, regions.end - 1).end };
-  uint64_t i;
+  uint64_t i, dirty = 0;
 
   while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-    if (get_bit (bitmaps->compare_map, i))
+    if (get_bit (bitmaps->compare_map, i) || ++dirty == MANY_CHUNKS)
       return true;
     chunks.first = i + 1;
   }
@@ -403,7 +407,7 @@ bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
       bitmaps->users[region] == 0 && bitmaps->last_use_ms[region] < since_ms;
     chunks = region_chunks (bitmaps, region);
     while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-      if (get_bit (bitmaps->compare_map, i))
+      if (equal || get_bit (bitmaps->compare_map, i))
         put_chunk (bitmaps, i, equal ? 0 : whole_chunk (bitmaps, i), false);
       chunks.first = i + 1;
     }
@@ -458,10 +462,10 @@ bitmaps_overlap (const struct bitmaps *bitmaps, uint64_t offset,
 {
   struct span blocks = bitmaps_touched (bitmaps, offset, length, BITMAPS_BLOCK);
   struct span chunks = bitmaps_touched (bitmaps, offset, length, BITMAPS_CHUNK);
-  uint64_t i;
+  uint64_t i, dirty = 0;
 
   while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-    if (get_bit (bitmaps->compare_map, i))
+    if (get_bit (bitmaps->compare_map, i) || ++dirty == MANY_CHUNKS)
       return true;
     if (bitmaps->block_map[i] & chunk_bits (i, blocks))
       return true;

@@ -150,14 +150,14 @@ void bitmaps_merge_page (struct bitmaps *bitmaps, uint32_t page,
 void bitmaps_join_page (struct bitmaps *bitmaps, uint32_t page,
                         const uint8_t *bits);
 
-/* Must any chunk in the regions of PAGE be compared? */
+/* Must any chunk in the regions of PAGE be compared, or are many chunks dirty?
+ */
 bool bitmaps_page_to_compare (const struct bitmaps *bitmaps, uint32_t page);
 
-/* Avoids comparing the regions of PAGE that are holes on the peer.  The bitmap
- * PEER shows the peer's holes, and OWN shows this node's.  A chunk is affected
- * only if it has a compare bit and lies in one of the peer's holes.  Such a
- * chunk becomes clean if its region is a hole here too and was not written
- * since SINCE_MS.  Otherwise the whole chunk becomes dirty.
+/* Avoids work for the regions of PAGE that are holes on the peer.  The bitmap
+ * PEER shows the peer's holes, and OWN shows this node's.  Such a region
+ * becomes clean if it is a hole here too and was not written since SINCE_MS.
+ * Otherwise its chunks with a compare bit become dirty as a whole.
  */
 void bitmaps_holes (struct bitmaps *bitmaps, uint32_t page, const uint8_t *own,
                     const uint8_t *peer, uint64_t since_ms);

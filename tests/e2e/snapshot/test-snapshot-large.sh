@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A volume of 8 TiB has little data and 200 snapshots.  Listing the changes, a
+# A volume of 4 TiB has little data and 200 snapshots.  Listing the changes, a
 # rollback and a discard of the whole volume handle only the data: they finish,
 # they save no holes, and both nodes stay in sync.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/snapshot-functions.sh
 
-SIZE=8T
-last=$((8 * 1024 * 1024 - 2))
+SIZE=4T
+last=$((4 * 1024 * 1024 - 2))
 truncate -s "$SIZE" "$dir/probe" 2> /dev/null || skip 'no large files here'
 
 stayed_in_sync ()
@@ -16,6 +16,18 @@ stayed_in_sync ()
   { is_insync a && is_insync b &&
       [ "$(node_status a .generation)" = "$generation" ]; } ||
     fail "after $1: $(node_status a .reason); $(node_status b .reason)"
+}
+
+# The kernel sends all requests of blkdiscard at once.
+discard_all ()
+{
+  nbdsh "$volume" '
+most, size = (1 << 32) - 512, h.get_size()
+sent = [h.aio_trim(min(most, size - at), at) for at in range(0, size, most)]
+while h.aio_in_flight():
+    h.poll(-1)
+for cookie in sent:
+    h.aio_command_completed(cookie)'
 }
 
 start_nodes
@@ -41,15 +53,8 @@ contains "$volume" 0 aa.
 contains "$volume" "$last" aa
 stayed_in_sync 'the rollback'
 
-# The kernel sends all requests of blkdiscard at once.
 snapshot a create used
-nbdsh "$volume" '
-most, size = (1 << 32) - 512, h.get_size()
-sent = [h.aio_trim(min(most, size - at), at) for at in range(0, size, most)]
-while h.aio_in_flight():
-    h.poll(-1)
-for cookie in sent:
-    h.aio_command_completed(cookie)'
+discard_all
 stayed_in_sync 'the discard'
 contains "$volume" 0 ...
 contains "$volume" "$last" ..
@@ -67,3 +72,13 @@ snapshot a rollback hour200 --from="$volume"
 contains "$volume" 0 abb
 contains "$volume" "$last" ac
 stayed_in_sync 'the rollback of the discard'
+
+# If a node has missed the discard, its resync skips the holes of both copies.
+kill_node b
+wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"
+discard_all
+start_node b
+wait_insync 60
+snapshot b create empty
+snapshot_contains b empty "$last" ..
+snapshot_contains b hour200 "$last" ac
