@@ -309,7 +309,7 @@ run_at_socket (const struct command_line *line)
   int status = line->command->run (line);
 
   if (status == EXIT_REFUSED && line->command->scope != SCOPE_NODE)
-    report_primary (line->socket);
+    ask_report_primary (line->socket);
   return status;
 }
 

@@ -5,8 +5,10 @@
  *   duetctl.c         reads the command line
  *   commands.h        the table of all commands
  *   help.c            --help, and suggestions for misspelt commands
- *   control-client.c  a request to a node
+ *   complain.c        error messages
+ *   ask.c             a request to a node
  *   find-node.c       the socket of a volume's node
+ *   running-nodes.h   the nodes that run on this machine
  *   names.c           names of volumes and hosts
  *   switchover.c      a switchover, and its result
  *   all-volumes.c     commands with --all
@@ -50,6 +52,10 @@ void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 
 /* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
 void complain_about (const char *volume);
+/* While ON is true, no message is printed. */
+void complain_silence (bool on);
+/* Explains why a connection to PATH has failed with the errno FAILED. */
+void complain_connect (const char *path, int failed);
 
 /* Sends REQUEST to the node that listens on PATH, and frees REQUEST.  Returns
  * the answer, or NULL after printing an error.  A query has a time limit.  A
@@ -59,17 +65,15 @@ void complain_about (const char *volume);
 json_t *ask (const char *path, json_t *request);
 /* Like ask, but prints no message. */
 json_t *ask_quietly (const char *path, json_t *request);
-/* Explains why a connection to PATH has failed with the errno FAILED. */
-void complain_connect (const char *path, int failed);
 /* Call this after a node has refused a command.  If another node serves, tells
  * the user which one.
  */
-void report_primary (const char *path);
+void ask_report_primary (const char *path);
 /* Like ask, but a refusal is an error, too.  Sets *STATUS to the exit status.
  */
 json_t *ask_and_check (const char *path, json_t *request, int *status);
 /* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
-json_t *check_answer (json_t *answer, int *status);
+json_t *ask_check_answer (json_t *answer, int *status);
 /* Returns the node's status, however long the node takes.  Use this to follow a
  * command that the node has begun.  Sets *STATUS to the exit status.
  */
@@ -135,7 +139,7 @@ char *find_future_node (const char *volume, char name[CONF_VOLUME]);
 /* If this machine has exactly one volume, returns its name, else NULL.  The
  * caller frees the result.
  */
-char *only_volume (void);
+char *volume_only_name (void);
 /* Does a volume of this name have a configuration file here? */
 bool is_volume (const char *name);
 /* Can this user read the folder of the volumes?  Returns false after printing
@@ -143,7 +147,7 @@ bool is_volume (const char *name);
  */
 bool check_access (void);
 /* Reports that WORD is not a volume, and suggests a similar name. */
-void report_no_volume (const char *word);
+void volume_report_missing (const char *word);
 
 void show_status (FILE *out, const json_t *status);
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */

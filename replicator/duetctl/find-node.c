@@ -4,8 +4,6 @@
  * the user has not named a volume, there must be only one.  The socket is where
  * VOLUME.conf says, or in /run/duet/VOLUME.
  */
-#include <dirent.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +12,6 @@
 
 #include "duetctl/volume/volumes.h"
 #include "duetctl.h"
-#include "base/suggest.h"
 #include "running-nodes.h"
 
 enum { NODES_MAX = 64 /* limit on the volumes listed in an error message */ };
@@ -61,97 +58,6 @@ has_name (const struct running_node *node)
   return same;
 }
 
-bool
-check_access (void)
-{
-  const char *path = conf_folder ();
-
-  if (access (path, R_OK | X_OK) == 0 || errno != EACCES)
-    return true;
-  complain ("%s: %s.\n"
-            "Run the command as root, for example with sudo.",
-            path, strerror (errno));
-  return false;
-}
-
-/* Returns the name of a configured volume that resembles WORD, or NULL.  The
- * caller frees the result.
- */
-static char *
-similar_volume (const char *word)
-{
-  enum { MOST = 256 };
-  const char *name = strrchr (word, '/') != NULL ? strrchr (word, '/') + 1
-                                                 : word;
-  size_t length = strcspn (name, "."), count = 0;
-  char volume[CONF_VOLUME], *names[MOST], *found = NULL;
-  DIR *files = opendir (conf_folder ());
-  const char *near;
-
-  while (files != NULL && count < MOST && conf_next (files, volume)) {
-    if (strncasecmp (volume, name, length) == 0 && volume[length] == '\0')
-      found = found != NULL ? found : strdup (volume);
-    names[count] = strdup (volume);
-    count += names[count] != NULL;
-  }
-  near = found == NULL ? suggest (name, (const char **) names, count) : NULL;
-  if (near != NULL)
-    found = strdup (near);
-  while (count > 0)
-    free (names[--count]);
-  if (files != NULL)
-    closedir (files);
-  return found;
-}
-
-bool
-is_volume (const char *name)
-{
-  char *path = conf_path (name);
-  bool there = path != NULL && access (path, F_OK) == 0;
-
-  free (path);
-  return there;
-}
-
-/* Is WORD the name of a node of any volume on this machine? */
-static bool
-is_node (const char *word)
-{
-  struct volumes volumes;
-  char error[CONF_ERROR];
-  bool found = false;
-
-  if (!volumes_read (&volumes, error))
-    return false;
-  for (size_t i = 0; i < volumes.count; i++)
-    for (int j = 0;
-         volumes.list[i].conf != NULL && j < volumes.list[i].conf->node_count;
-         j++)
-      found = found ||
-        strcasecmp (word, volumes.list[i].conf->nodes[j].name) == 0;
-  volumes_free (&volumes);
-  return found;
-}
-
-void
-report_no_volume (const char *word)
-{
-  char *meant = similar_volume (word);
-
-  if (meant == NULL && is_node (word))
-    complain (
-      "%s is a node, but a volume's name is expected here.  duetctl uses the\n"
-      "node of this machine; only switchover can name a node: --to=%s",
-      word, word);
-  else if (meant != NULL)
-    complain ("%s: there is no such volume here; do you mean \"%s\"?", word,
-              meant);
-  else
-    complain ("%s: there is no such volume here: duetctl list.", word);
-  free (meant);
-}
-
 /* Explains why VOLUME has no control socket on this machine. */
 static void
 report_no_node (const char *volume)
@@ -174,23 +80,9 @@ report_no_node (const char *volume)
   else if (path != NULL && access (path, F_OK) == 0)
     complain ("%s", error);
   else
-    report_no_volume (volume);
+    volume_report_missing (volume);
   conf_free (conf);
   free (path);
-}
-
-char *
-only_volume (void)
-{
-  struct volumes volumes;
-  char error[CONF_ERROR], *only = NULL;
-
-  if (!volumes_read (&volumes, error))
-    return NULL;
-  if (volumes.count == 1)
-    only = strdup (volumes.list[0].name);
-  volumes_free (&volumes);
-  return only;
 }
 
 /* Explains why no node could be chosen by default: either none is running on
@@ -199,7 +91,7 @@ only_volume (void)
 static void
 report_volume_needed (const char *const *names, size_t count)
 {
-  char *only = count == 0 ? only_volume () : NULL;
+  char *only = count == 0 ? volume_only_name () : NULL;
 
   if (only != NULL)
     report_no_node (only);
@@ -266,9 +158,9 @@ char *
 find_future_node (const char *volume, char name[CONF_VOLUME])
 {
   char host[CONF_HOST], *found = NULL;
-  char *only = volume == NULL ? only_volume () : NULL;
+  char *only = volume == NULL ? volume_only_name () : NULL;
   const char *wanted = volume != NULL ? volume : only;
-  struct volume_conf *conf = wanted != NULL ? read_volume_conf (wanted) : NULL;
+  struct volume_conf *conf = wanted != NULL ? volume_read_conf (wanted) : NULL;
 
   if (conf != NULL && !volume_is_pair_conf (wanted, conf) &&
       conf_this_node (conf, host) != -1) {
@@ -278,24 +170,4 @@ find_future_node (const char *volume, char name[CONF_VOLUME])
   conf_free (conf);
   free (only);
   return found != NULL ? found : find_node (volume, name);
-}
-
-struct volume_conf *
-read_volume_conf (const char *name)
-{
-  char error[CONF_ERROR], *path = conf_path (name);
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
-
-  free (path);
-  return conf;
-}
-
-const struct conf_node *
-other_node (const struct volume_conf *conf)
-{
-  char host[CONF_HOST];
-  int me = conf != NULL ? conf_this_node (conf, host) : -1;
-
-  return me != -1 && conf->node_count == CONF_NODES ? &conf->nodes[1 - me]
-                                                    : NULL;
 }

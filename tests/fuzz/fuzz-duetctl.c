@@ -40,7 +40,8 @@ node_socket (void)
 /* clang-format off: the macros are for what stands above */
 #include "net/socketfile.c"
 #include "duetctl/commands.c"
-#include "duetctl/control-client.c"
+#include "duetctl/complain.c"
+#include "duetctl/ask.c"
 #include "duetctl/status/events.c"
 #include "duetctl/progress.c"
 #include "duetctl/volume/resize.c"

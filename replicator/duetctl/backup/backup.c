@@ -568,8 +568,9 @@ run_backup (const struct command_line *line)
   struct backup backup = { .options = &options };
   char copied[SIZE_TEXT], size[SIZE_TEXT], took[SIZE_TEXT];
   uint64_t began_us = clock_us ();
-  char *only = line->volume == NULL && line->socket == NULL ? only_volume ()
-                                                            : NULL;
+  char *only = line->volume == NULL && line->socket == NULL
+    ? volume_only_name ()
+    : NULL;
   int status = find_nodes (&options, line->socket,
                            only != NULL ? only : line->volume);
 

@@ -104,8 +104,8 @@ run_at_peer (const struct deletion *deletion, const char *name)
 
   if (via == NULL || !is_name (name) || !is_disconnected (deletion))
     return false;
-  conf = read_volume_conf (deletion->volume);
-  peer = other_node (conf);
+  conf = volume_read_conf (deletion->volume);
+  peer = volume_other_node (conf);
   if (peer != NULL && peer_reach (via, peer) == PEER_READY)
     done = peer_run_quietly (via, peer, words) == EXIT_OK;
   else if (peer != NULL)

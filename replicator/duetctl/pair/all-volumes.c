@@ -137,7 +137,7 @@ switch_to (const struct target *target, const char *to)
     json_decref (answer);
     return skip (target, "no node is primary yet");
   }
-  answer = check_answer (answer, &status);
+  answer = ask_check_answer (answer, &status);
   if (answer != NULL)
     printf ("%s: this node is %s now\n", target->volume->name,
             text (json_object_get (answer, "status"), "state"));

@@ -108,7 +108,7 @@ run_switchover (const struct command_line *line)
     if (to == NULL)
       return EXIT_USAGE;
   }
-  answer = check_answer (
+  answer = ask_check_answer (
     ask_switchover (line->socket, to, is_given (line, OPTION_END_PLAIN)),
     &status);
   if (answer == NULL)

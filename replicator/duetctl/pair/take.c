@@ -63,7 +63,7 @@ claim (const char *volume, const char *export,
   bool known;
 
   if (!is_volume (volume)) {
-    report_no_volume (volume);
+    volume_report_missing (volume);
     return EXIT_NO_VOLUME;
   }
   answer = ask_proxy (volume, export);

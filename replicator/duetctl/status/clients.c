@@ -232,11 +232,11 @@ run_clients (const struct command_line *line)
 
   /* The first host also needs an answer if the volume is missing here. */
   if (!is_volume (query.volume) && !is_given (line, OPTION_SECOND)) {
-    report_no_volume (query.volume);
+    volume_report_missing (query.volume);
     return EXIT_NO_VOLUME;
   }
-  query.conf = conf = read_volume_conf (query.volume);
-  query.peer = other_node (conf);
+  query.conf = conf = volume_read_conf (query.volume);
+  query.peer = volume_other_node (conf);
   if (is_given (line, OPTION_JSON)) {
     json_t *hosts = find_clients (&query);
 

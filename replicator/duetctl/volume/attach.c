@@ -224,7 +224,7 @@ run_attach (const struct command_line *line)
       return EXIT_USAGE;
   }
   if (!is_volume (volume) && !has_proxy (volume)) {
-    report_no_volume (volume);
+    volume_report_missing (volume);
     return EXIT_NO_VOLUME;
   }
   if (is_given (line, OPTION_FOREGROUND))

@@ -57,7 +57,7 @@ open_snapshot (const char *from)
 
   *volume++ = '\0';
   if (!is_volume (volume))
-    report_no_volume (volume);
+    volume_report_missing (volume);
   else if (find_nodes (&nodes, NULL, volume) == EXIT_OK) {
     for (unsigned i = 0; i < nodes.from_count && nbd == NULL; i++) {
       nbd = connect_node (nodes.from[i]);

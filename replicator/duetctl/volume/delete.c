@@ -279,7 +279,7 @@ delete_there (const struct volume_request *request,
   if (ready && !may_delete (request, &clients))
     return EXIT_REFUSED;
   if (!ready || peer_run (request->peer_via, peer, words) != EXIT_OK) {
-    report_no_volume (request->name);
+    volume_report_missing (request->name);
     return EXIT_NO_VOLUME;
   }
   return EXIT_OK;
@@ -288,9 +288,9 @@ delete_there (const struct volume_request *request,
 static int
 delete_locked (const struct volume_request *request)
 {
-  struct volume_conf *conf = read_volume_conf (request->name);
-  struct volume_conf *pair = conf == NULL ? read_volume_conf (PAIR_NAME) : NULL;
-  const struct conf_node *peer = other_node (conf != NULL ? conf : pair);
+  struct volume_conf *conf = volume_read_conf (request->name);
+  struct volume_conf *pair = conf == NULL ? volume_read_conf (PAIR_NAME) : NULL;
+  const struct conf_node *peer = volume_other_node (conf != NULL ? conf : pair);
   int status;
 
   if (request->second)
@@ -317,7 +317,7 @@ delete_volume (const struct volume_request *request)
 
   if (!conf_is_volume (request->name) ||
       strcmp (request->name, PAIR_NAME) == 0) {
-    report_no_volume (request->name);
+    volume_report_missing (request->name);
     return absent;
   }
   lock = task_lock (request->name, !request->second);

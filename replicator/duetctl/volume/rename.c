@@ -228,9 +228,9 @@ rename_volume (const struct volume_request *request)
 
   if (!check_new_name (request->new_name))
     return EXIT_USAGE;
-  conf = read_volume_conf (is_volume (request->name) ? request->name
+  conf = volume_read_conf (is_volume (request->name) ? request->name
                                                      : request->new_name);
-  peer = request->second ? NULL : other_node (conf);
+  peer = request->second ? NULL : volume_other_node (conf);
   if (conf != NULL) {
     lock = task_lock (request->name, !request->second);
     status = lock == -1
@@ -240,7 +240,7 @@ rename_volume (const struct volume_request *request)
       close (lock);
   }
   if (status == EXIT_NO_VOLUME && (conf == NULL || !request->second))
-    report_no_volume (request->name);
+    volume_report_missing (request->name);
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
     if (peer != NULL && request->peer_via == NULL)

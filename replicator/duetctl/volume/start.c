@@ -115,11 +115,11 @@ check_volume (const char *volume)
   int me;
 
   if (path == NULL) {
-    report_no_volume (volume);
+    volume_report_missing (volume);
     return false;
   }
   if (access (path, F_OK) == -1 && errno == ENOENT) {
-    report_no_volume (volume);
+    volume_report_missing (volume);
     free (path);
     return false;
   }

@@ -2,6 +2,7 @@
 /*
  * volumes.h: commands for whole volumes.
  *
+ *   volumes.c          looks up a volume by its name
  *   volume-commands.c  their command line
  *   create.h           create
  *   image.h            the disk image for create --from
@@ -77,11 +78,11 @@ bool has_several_volumes (void);
 struct volume_conf *read_pair (void);
 
 /* Returns the content of NAME.conf, or NULL if it is missing or invalid. */
-struct volume_conf *read_volume_conf (const char *name);
+struct volume_conf *volume_read_conf (const char *name);
 /* Returns the peer of this machine in CONF, or NULL if there is none.  CONF may
  * be NULL.
  */
-const struct conf_node *other_node (const struct volume_conf *conf);
+const struct conf_node *volume_other_node (const struct volume_conf *conf);
 /* Can a volume get this name?  Returns false after printing an error. */
 bool check_new_name (const char *name);
 

@@ -1,107 +1,17 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * control-client.c: sends a request to a node on its control socket.  If there
- * is no answer, explains why.
+ * ask.c: sends a request to a node on its control socket.  If there is no
+ * answer, explains why.
  */
 #include <errno.h>
 #include <poll.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/un.h>
-#include <unistd.h>
 
 #include "format/reasons.h"
 #include "net/control-query.h"
 #include "duetctl.h"
 
 enum { ANSWER_S = 10 }; /* how long to wait for a silent node */
-
-static bool silent;
-static const char *subject;
-
-void
-complain_about (const char *volume)
-{
-  subject = volume;
-}
-
-void
-complain (const char *format, ...)
-{
-  va_list arguments;
-
-  if (silent)
-    return;
-  fflush (stdout);
-  fprintf (stderr, "duetctl: ");
-  if (subject != NULL)
-    fprintf (stderr, "%s: ", subject);
-  va_start (arguments, format);
-  vfprintf (stderr, format, arguments);
-  va_end (arguments);
-  fprintf (stderr, "\n");
-}
-
-/* ------------------------------------------------------ asking the node */
-
-/* If PATH exists but is not a socket, prints an error and returns true. */
-static bool
-complain_file (const char *path)
-{
-  struct stat st;
-
-  if (stat (path, &st) == -1 || S_ISSOCK (st.st_mode))
-    return false;
-  complain (
-    "%s: this is a %s, not a socket.\n"
-    "%s",
-    path,
-    S_ISDIR (st.st_mode)     ? "directory"
-      : S_ISBLK (st.st_mode) ? "block device"
-                             : "file",
-    S_ISDIR (st.st_mode)
-      ? "Give the control socket in it."
-      : "Use the socket that the node was started with: control=SOCKET.");
-  return true;
-}
-
-void
-complain_connect (const char *path, int failed)
-{
-  if (complain_file (path))
-    return;
-  switch (failed) {
-  case ENOENT:
-    complain ("%s: there is no such socket.\n"
-              "Is the node running, and was it started with control=%s?",
-              path, path);
-    break;
-  case ECONNREFUSED:
-    complain ("%s: no process listens on this socket.\n"
-              "The node that created it has died: start it again.",
-              path);
-    break;
-  case EACCES:
-  case EPERM:
-    complain ("%s: permission denied.\n"
-              "Run duetctl as the user that runs the node, or as root.",
-              path);
-    break;
-  case EAGAIN:
-    complain ("%s: the node accepts no more connections.\n"
-              "Is it stopped, or busy with other commands?",
-              path);
-    break;
-  case ENAMETOOLONG:
-    complain ("%s: the path of a socket has at most %zu bytes.", path,
-              sizeof ((struct sockaddr_un *) NULL)->sun_path - 1);
-    break;
-  default: complain ("%s: %s", path, strerror (failed));
-  }
-}
 
 static void
 complain_not_a_node (const char *path)
@@ -226,14 +136,14 @@ ask_quietly (const char *path, json_t *request)
 {
   json_t *answer;
 
-  silent = true;
+  complain_silence (true);
   answer = ask (path, request);
-  silent = false;
+  complain_silence (false);
   return answer;
 }
 
 json_t *
-check_answer (json_t *answer, int *status)
+ask_check_answer (json_t *answer, int *status)
 {
   *status = EXIT_UNREACHABLE;
   if (answer == NULL)
@@ -256,18 +166,18 @@ check_answer (json_t *answer, int *status)
 json_t *
 ask_and_check (const char *path, json_t *request, int *status)
 {
-  return check_answer (ask (path, request), status);
+  return ask_check_answer (ask (path, request), status);
 }
 
 json_t *
 ask_progress (const char *path, int *status)
 {
-  return check_answer (
+  return ask_check_answer (
     exchange (path, json_pack ("{s:s}", "command", "status"), true), status);
 }
 
 void
-report_primary (const char *path)
+ask_report_primary (const char *path)
 {
   json_t *status = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
   const json_t *peer = json_object_get (status, "peer");

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * complain.c: prints error messages for the user.
+ */
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include "duetctl.h"
+
+static bool silent;
+static const char *subject;
+
+void
+complain_about (const char *volume)
+{
+  subject = volume;
+}
+
+void
+complain_silence (bool on)
+{
+  silent = on;
+}
+
+void
+complain (const char *format, ...)
+{
+  va_list arguments;
+
+  if (silent)
+    return;
+  fflush (stdout);
+  fprintf (stderr, "duetctl: ");
+  if (subject != NULL)
+    fprintf (stderr, "%s: ", subject);
+  va_start (arguments, format);
+  vfprintf (stderr, format, arguments);
+  va_end (arguments);
+  fprintf (stderr, "\n");
+}
+
+/* If PATH exists but is not a socket, prints an error and returns true. */
+static bool
+complain_file (const char *path)
+{
+  struct stat st;
+
+  if (stat (path, &st) == -1 || S_ISSOCK (st.st_mode))
+    return false;
+  complain (
+    "%s: this is a %s, not a socket.\n"
+    "%s",
+    path,
+    S_ISDIR (st.st_mode)     ? "directory"
+      : S_ISBLK (st.st_mode) ? "block device"
+                             : "file",
+    S_ISDIR (st.st_mode)
+      ? "Give the control socket in it."
+      : "Use the socket that the node was started with: control=SOCKET.");
+  return true;
+}
+
+void
+complain_connect (const char *path, int failed)
+{
+  if (complain_file (path))
+    return;
+  switch (failed) {
+  case ENOENT:
+    complain ("%s: there is no such socket.\n"
+              "Is the node running, and was it started with control=%s?",
+              path, path);
+    break;
+  case ECONNREFUSED:
+    complain ("%s: no process listens on this socket.\n"
+              "The node that created it has died: start it again.",
+              path);
+    break;
+  case EACCES:
+  case EPERM:
+    complain ("%s: permission denied.\n"
+              "Run duetctl as the user that runs the node, or as root.",
+              path);
+    break;
+  case EAGAIN:
+    complain ("%s: the node accepts no more connections.\n"
+              "Is it stopped, or busy with other commands?",
+              path);
+    break;
+  case ENAMETOOLONG:
+    complain ("%s: the path of a socket has at most %zu bytes.", path,
+              sizeof ((struct sockaddr_un *) NULL)->sun_path - 1);
+    break;
+  default: complain ("%s: %s", path, strerror (failed));
+  }
+}
