@@ -526,6 +526,13 @@ finish_running (struct core *core)
 
   if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK)
     link_assume_rollback (core);
+  /* If this copy has failed meanwhile, the peer may have taken over and changed
+   * the rollback state.
+   */
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && core->disk.failed) {
+    finish (core, WIRE_SNAPSHOT_ERROR, REASON_STORE_FAILED);
+    return;
+  }
   if (snapshot->op != WIRE_SNAPSHOT_MAKE) {
     finish_change (core);
     return;
