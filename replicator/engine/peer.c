@@ -236,17 +236,21 @@ apply (struct engine *engine, const struct wire_frame *frame,
 }
 
 /* Returns true if BATCH must be synced and reported now.  LAST is true if no
- * further frame has arrived yet.
+ * further frame has arrived yet.  Held frames share an fdatasync of the
+ * snapshot's file, during which nothing is received.  So their batch is large.
  */
 static bool
-is_due (const struct engine_batch *batch, bool last)
+is_due (const struct engine *engine, bool last)
 {
+  const struct engine_batch *batch = &engine->batch;
+  bool early = batch->sync && engine->held.count == 0;
+
   if (batch->error != 0)
     return true;
   return batch->frames > 0 &&
     (last || batch->frames >= ENGINE_SYNC_FRAMES ||
      batch->bytes >=
-       (batch->sync ? ENGINE_BACKGROUND_SYNC_BYTES : ENGINE_SYNC_BYTES));
+       (early ? ENGINE_BACKGROUND_SYNC_BYTES : ENGINE_SYNC_BYTES));
 }
 
 /* Detects a client that writes steadily at queue depth 1.  WOKEN is true if
@@ -349,7 +353,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
     carry_out (engine, &own);
   if (writes)
     apply (engine, frame, payload);
-  if (is_due (&engine->batch, last)) {
+  if (is_due (engine, last)) {
     release_held (engine);
     engine_sync_batch (engine, &engine->batch, !last);
     engine->batch = (struct engine_batch){ .link = link };
