@@ -130,10 +130,9 @@ done < <(
 # shellcheck disable=SC2086  # a list, split on purpose
 complain_lines < <(tests/tools/layers.py $PURE 2>&1)
 
-# The shared functions of duetctl, such as size_text, do not follow the rule.
 mapfile -t named < <(
   printf '%s\n' "${c_files[@]}" | grep -vxF -f tests/lint-exempt.txt |
-    grep -E '^(replicator|nbdkit-plugin)/.*\.c$' | grep -v '/duetctl/')
+    grep -E '^(replicator|nbdkit-plugin)/.*\.c$')
 complain_lines < <(tests/tools/prefixes.py "${named[@]}" 2>&1)
 
 # --------------------------------------------------------------- linters

@@ -86,7 +86,7 @@ is_query (const json_t *request)
                                          "changes" };
 
   for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++)
-    if (strcmp (text (request, "command"), queries[i]) == 0)
+    if (strcmp (format_get_text (request, "command"), queries[i]) == 0)
       return true;
   return false;
 }
@@ -102,7 +102,8 @@ is_undecided (const json_t *answer)
   };
 
   for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
-    if (strcmp (text (answer, "error"), reason_text (reasons[i])) == 0)
+    if (strcmp (format_get_text (answer, "error"), reason_text (reasons[i])) ==
+        0)
       return true;
   return false;
 }
@@ -111,7 +112,7 @@ json_t *
 ask (const char *path, json_t *request)
 {
   /* The node cancels a pause that fails. */
-  bool cancels = strcmp (text (request, "command"), "pause") == 0;
+  bool cancels = strcmp (format_get_text (request, "command"), "pause") == 0;
   json_t *status, *answer;
 
   if (is_query (request))
@@ -185,6 +186,7 @@ ask_report_primary (const char *path)
   if (json_is_false (json_object_get (status, "serving")) &&
       json_is_true (json_object_get (peer, "serving")))
     complain ("the node that serves is %s, at %s: run the command there.",
-              node_name (status, text (peer, "node")), text (peer, "address"));
+              format_node_name (status, format_get_text (peer, "node")),
+              format_get_text (peer, "address"));
   json_decref (status);
 }

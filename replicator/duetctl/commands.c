@@ -165,7 +165,7 @@ const struct command_option command_options[] = {
 };
 
 bool
-is_command_of (const struct duetctl_command *command, const char *name)
+commands_is_of (const struct duetctl_command *command, const char *name)
 {
   size_t length = strlen (name);
 
@@ -174,7 +174,7 @@ is_command_of (const struct duetctl_command *command, const char *name)
 }
 
 bool
-takes_option (const struct duetctl_command *command, const char *name)
+commands_takes_option (const struct duetctl_command *command, const char *name)
 {
   const char *at = command->options;
   size_t length = strlen (name);

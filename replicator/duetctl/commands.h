@@ -131,27 +131,28 @@ is_given (const struct command_line *line, enum option_id option)
 /* Is this command called NAME, or is it in the group NAME, as "snapshot create"
  * is in "snapshot"?
  */
-bool is_command_of (const struct duetctl_command *command, const char *name);
-bool takes_option (const struct duetctl_command *command, const char *name);
+bool commands_is_of (const struct duetctl_command *command, const char *name);
+bool commands_takes_option (const struct duetctl_command *command,
+                            const char *name);
 
 /* Can `duetctl wait` wait for WORD? */
-bool is_wait_condition (const char *word);
+bool node_commands_is_wait_condition (const char *word);
 
 /* ------------------------------------------------------------------ help */
 
-void show_help (void);
+void help_show (void);
 /* Prints the help for a command, or for a group of them.  Returns false if NAME
  * does not exist.
  */
-bool show_command_help (const char *name);
+bool help_show_command (const char *name);
 /* Follows an error message with a hint on how to get help for COMMAND, or for
  * all commands if COMMAND is NULL.  Returns EXIT_USAGE.
  */
-int wrong_usage (const struct duetctl_command *command);
+int help_wrong_usage (const struct duetctl_command *command);
 /* Reports that the command TYPED does not exist.  NEXT is the word after it, or
  * NULL.  Returns the exit status.
  */
-int refuse_command (const char *typed, const char *next);
+int help_refuse_command (const char *typed, const char *next);
 
 /* ----------------------------------------------------------- the commands */
 

@@ -121,7 +121,8 @@ check_options (const struct command_line *line)
   const struct command_option *option;
 
   for (option = command_options; option->id != OPTION_NONE; option++)
-    if (is_given (line, option->id) && !takes_option (command, option->name) &&
+    if (is_given (line, option->id) &&
+        !commands_takes_option (command, option->name) &&
         (option->id != OPTION_SOCKET || command->scope == SCOPE_VOLUMES)) {
       complain ("%s: --%s is not an option of this command.", command->name,
                 option->name);
@@ -142,7 +143,7 @@ count_name (const struct duetctl_command *command, int count, char **words)
 
   if (second == NULL)
     return strcmp (words[0], command->name) == 0;
-  return count > 1 && is_command_of (command, words[0]) &&
+  return count > 1 && commands_is_of (command, words[0]) &&
       strcmp (words[1], second + 1) == 0
     ? 2
     : 0;
@@ -217,7 +218,8 @@ fits (const char *arguments, const char *word)
 {
   uint64_t bytes;
 
-  return (strncmp (arguments, "STATE ", 6) == 0 && is_wait_condition (word)) ||
+  return (strncmp (arguments, "STATE ", 6) == 0 &&
+          node_commands_is_wait_condition (word)) ||
     (strncmp (arguments, "SIZE ", 5) == 0 &&
      values_size (word, &bytes) == NULL);
 }
@@ -256,7 +258,7 @@ is_group (const struct duetctl_command *command)
 {
   for (const struct duetctl_command *other = duetctl_commands;
        other->name != NULL; other++)
-    if (is_command_of (other, command->name) &&
+    if (commands_is_of (other, command->name) &&
         strcmp (other->name, command->name) != 0)
       return true;
   return false;
@@ -284,7 +286,7 @@ read_arguments (struct command_line *line, int count, char **words)
     allowed--; /* -s names the node already */
   if (count > allowed && is_group (command)) {
     snprintf (typed, sizeof typed, "%s %s", command->name, words[0]);
-    return refuse_command (typed, words[0]);
+    return help_refuse_command (typed, words[0]);
   }
   if (count > allowed)
     complain ("\"%s\": too many arguments.", words[allowed]);
@@ -298,7 +300,7 @@ read_arguments (struct command_line *line, int count, char **words)
       line->volume = words[most - 1];
     return EXIT_OK;
   }
-  return wrong_usage (command);
+  return help_wrong_usage (command);
 }
 
 /* ------------------------------------------------------------ the command */
@@ -347,8 +349,8 @@ show_help_on (int count, char **words)
   if (count > 1)
     snprintf (typed, sizeof typed, "%s %s", words[0], words[1]);
   if (count == 0 ||
-      (!show_command_help (typed) && !show_command_help (words[0])))
-    show_help ();
+      (!help_show_command (typed) && !help_show_command (words[0])))
+    help_show ();
   return EXIT_OK;
 }
 
@@ -363,16 +365,16 @@ run_command (struct command_line *line, int count, char **words)
     return show_help_on (count, words);
   if (count == 0) {
     complain ("a command is missing.");
-    return wrong_usage (NULL);
+    return help_wrong_usage (NULL);
   }
   used = find_command (line, count, words);
   if (used == 0)
-    return refuse_command (words[0], count > 1 ? words[1] : NULL);
+    return help_refuse_command (words[0], count > 1 ? words[1] : NULL);
   status = read_arguments (line, count - used, words + used);
   if (status != EXIT_OK)
     return status;
   if (!check_options (line))
-    return wrong_usage (line->command);
+    return help_wrong_usage (line->command);
   if (line->command->scope == SCOPE_ANY)
     return line->command->run (line);
   if (line->command->scope == SCOPE_VOLUMES)
@@ -408,7 +410,7 @@ show_versions (const char *socket)
     if (answer != NULL)
       printf ("node    %s\n",
               json_object_get (answer, "version") != NULL
-                ? text (answer, "version")
+                ? format_get_text (answer, "version")
                 : "of the first release");
   }
   json_decref (answer);
@@ -423,7 +425,7 @@ main (int argc, char **argv)
   if (strcmp (program_invocation_short_name, "duet-start") == 0)
     return start_main (argc, argv);
   if (!read_options (&line, argc, argv))
-    return wrong_usage (NULL);
+    return help_wrong_usage (NULL);
   if (is_given (&line, OPTION_VERSION))
     return finish (show_versions (line.socket));
   return finish (run_command (&line, argc - optind, argv + optind));

@@ -14,7 +14,7 @@
  *   all-volumes.c     commands with --all
  *   format.c          numbers as text
  *   progress.c        progress of the nodes while a command waits
- *   nbd.h             a node as an NBD server, for backup and rollback
+ *   nbd-reader.h      a node as an NBD server, for backup and rollback
  *   qcow2.h           the files of backups
  *   volumes.h         commands for whole volumes
  *   server-command.h  the nbdkit that VOLUME.conf describes
@@ -84,48 +84,48 @@ json_t *ask_progress (const char *path, int *status);
  */
 const char *switchover_target (const char *to, const json_t *node);
 /* Like ask, for a switchover. */
-json_t *ask_switchover (const char *path, const char *to, bool end_plain);
+json_t *switchover_ask (const char *path, const char *to, bool end_plain);
 /* Runs "duetctl take".  Returns the exit status. */
 int take_volume (const char *volume, bool fence);
 
 /* Do A and B name the same host?  Their domains are ignored. */
-bool is_host (const char *a, const char *b);
+bool names_is_host (const char *a, const char *b);
 /* Is HOST the HOLDER that a node reports?  Nodes shorten long names. */
-bool is_holder (const char *host, const char *holder);
+bool names_is_holder (const char *host, const char *holder);
 
 /* Returns the number at KEY, or 0 if KEY is missing.  Nodes of other versions
  * do not send all keys.
  */
-uint64_t number (const json_t *object, const char *key);
+uint64_t format_get_number (const json_t *object, const char *key);
 /* Returns the number of connections of clients in a node's status.  Does not
  * count proxies that have no client.
  */
-uint64_t client_connections (const json_t *status);
+uint64_t format_get_connections (const json_t *status);
 
 /* Returns the string at KEY, or "-" if KEY is missing. */
-const char *text (const json_t *object, const char *key);
+const char *format_get_text (const json_t *object, const char *key);
 /* Prints the strings of an array on one line. */
-void list_names (FILE *out, const json_t *names);
+void format_names (FILE *out, const json_t *names);
 /* Returns the name of the node with this ID.  Returns the ID if the name is
  * unknown.
  */
-const char *node_name (const json_t *status, const char *id);
+const char *format_node_name (const json_t *status, const char *id);
 /* Reads the progress of the resync, in bytes, from the STATUS of either node.
  * Returns false if no resync runs, or if its progress is unknown.
  */
-bool resync_of (const json_t *status, uint64_t *done, uint64_t *total);
+bool format_get_resync (const json_t *status, uint64_t *done, uint64_t *total);
 /* These functions format a value in BUFFER and return it: a size in binary
  * units, a duration such as "1.5 ms", or a remaining time such as "1:05:00".
  */
-const char *size_text (uint64_t bytes, char buffer[SIZE_TEXT]);
-const char *duration_text (uint64_t us, char buffer[SIZE_TEXT]);
-const char *clock_text (uint64_t seconds, char buffer[SIZE_TEXT]);
+const char *format_size (uint64_t bytes, char buffer[SIZE_TEXT]);
+const char *format_duration (uint64_t us, char buffer[SIZE_TEXT]);
+const char *format_clock (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Formats a Unix time as local "YYYY-MM-DD HH:MM". */
-const char *date_text (uint64_t seconds, char buffer[SIZE_TEXT]);
+const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Describes which host may write to a volume with clients=one, and since when.
  * Also names the fenced host, if there is one.
  */
-const char *holder_text (const json_t *holder, char buffer[HOLDER_TEXT]);
+const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
 
 /* Returns the control socket of VOLUME's node on this machine.  If VOLUME is
  * NULL, finds the only node that runs here, and sets NAME.  The caller frees
@@ -149,32 +149,32 @@ bool check_access (void);
 /* Reports that WORD is not a volume, and suggests a similar name. */
 void volume_report_missing (const char *word);
 
-void show_status (FILE *out, const json_t *status);
+void status_show (FILE *out, const json_t *status);
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */
-bool status_is (const json_t *status, const char *word);
+bool node_commands_status_is (const json_t *status, const char *word);
 /* Shows the status twice a second.  Stops after TIMES updates, or runs until
  * interrupted if TIMES is 0.  Returns the exit status.
  */
-int watch_status (const char *path, uint64_t times);
+int status_watch (const char *path, uint64_t times);
 
 /* Prints an answer as --json does. */
-void show_json (const json_t *answer);
+void duetctl_show_json (const json_t *answer);
 
 /* Returns what was written between two snapshots, or since FROM if TO is NULL.
  * The answer has "ranges" with pairs of offset and length, and "size_bytes".
  * Returns NULL after printing an error.
  */
-json_t *ask_changes (const char *path, const char *from, const char *to,
-                     int *status);
+json_t *snapshot_ask_changes (const char *path, const char *from,
+                              const char *to, int *status);
 
 enum { BACKUP_NODES = 8 };
 
-struct backup_options {
+struct nbd_reader_backup_options {
   const char *name, *file;
   const char *since;              /* an older snapshot, or NULL */
   const char *from[BACKUP_NODES]; /* URIs of the nodes */
   unsigned from_count;
-  char *found[BACKUP_NODES]; /* the URIs that find_nodes has added */
+  char *found[BACKUP_NODES]; /* the URIs that nbd_reader_find_nodes has added */
   uint64_t rate;             /* bytes per second; 0: no limit */
 };
 
@@ -184,7 +184,8 @@ struct backup_options {
 int start_main (int count, char **words);
 
 /* Shows the progress in percent, rounded down, so that 100 % means complete. */
-void show_bar (FILE *out, const char *name, uint64_t done, uint64_t total);
+void status_show_bar (FILE *out, const char *name, uint64_t done,
+                      uint64_t total);
 
 /* State of the progress line, which is shown only on a terminal.  The speed is
  * measured from "since_ms", when "from_bytes" were done.
@@ -192,22 +193,22 @@ void show_bar (FILE *out, const char *name, uint64_t done, uint64_t total);
 struct progress {
   uint64_t since_ms, from_bytes, speed;
 };
-bool on_terminal (void);
-void clear_line (void);
-void show_waiting (struct progress *progress, const json_t *status);
+bool progress_on_terminal (void);
+void progress_clear_line (void);
+void progress_show_waiting (struct progress *progress, const json_t *status);
 /* Shows the progress until both copies are in sync, or until the link is lost.
  */
-void follow_resync (const char *path);
+void progress_follow_resync (const char *path);
 
-/* After watch_interrupt, ctrl-C does not end the process at once.  The next
- * check_interrupt prints MESSAGE and then ends the process.
+/* After progress_watch_interrupt, ctrl-C does not end the process at once.  The
+ * next progress_check_interrupt prints MESSAGE and then ends the process.
  */
-void watch_interrupt (void);
-void check_interrupt (const char *message);
+void progress_watch_interrupt (void);
+void progress_check_interrupt (const char *message);
 
 /* Asks the user to confirm by typing "yes". */
-bool confirm (const char *question);
+bool duetctl_confirm (const char *question);
 
-void sleep_ms (uint64_t ms);
+void duetctl_sleep_ms (uint64_t ms);
 
 #endif /* DUET_DUETCTL_H */

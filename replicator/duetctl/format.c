@@ -11,7 +11,7 @@
 #include "base/values.h"
 
 uint64_t
-number (const json_t *object, const char *key)
+format_get_number (const json_t *object, const char *key)
 {
   json_int_t value = json_integer_value (json_object_get (object, key));
 
@@ -19,13 +19,14 @@ number (const json_t *object, const char *key)
 }
 
 uint64_t
-client_connections (const json_t *status)
+format_get_connections (const json_t *status)
 {
-  return number (status, "connections") - number (status, "idle_connections");
+  return format_get_number (status, "connections") -
+    format_get_number (status, "idle_connections");
 }
 
 const char *
-text (const json_t *object, const char *key)
+format_get_text (const json_t *object, const char *key)
 {
   const char *value = json_string_value (json_object_get (object, key));
 
@@ -33,33 +34,33 @@ text (const json_t *object, const char *key)
 }
 
 const char *
-node_name (const json_t *status, const char *id)
+format_node_name (const json_t *status, const char *id)
 {
   const json_t *peer = json_object_get (status, "peer");
   const json_t *name = NULL;
 
-  if (strcmp (id, text (status, "node")) == 0)
+  if (strcmp (id, format_get_text (status, "node")) == 0)
     name = json_object_get (status, "node_name");
-  else if (strcmp (id, text (peer, "node")) == 0)
+  else if (strcmp (id, format_get_text (peer, "node")) == 0)
     name = json_object_get (peer, "name");
   return json_is_string (name) ? json_string_value (name) : id;
 }
 
 bool
-resync_of (const json_t *status, uint64_t *done, uint64_t *total)
+format_get_resync (const json_t *status, uint64_t *done, uint64_t *total)
 {
   const json_t *resync = json_object_get (status, "resync");
   bool source = json_is_object (resync);
 
-  *done = source ? number (resync, "done_bytes")
-                 : number (status, "filling_done_bytes");
-  *total = source ? number (resync, "total_bytes")
-                  : number (status, "filling_total_bytes");
+  *done = source ? format_get_number (resync, "done_bytes")
+                 : format_get_number (status, "filling_done_bytes");
+  *total = source ? format_get_number (resync, "total_bytes")
+                  : format_get_number (status, "filling_total_bytes");
   return *total > 0;
 }
 
 void
-list_names (FILE *out, const json_t *names)
+format_names (FILE *out, const json_t *names)
 {
   for (size_t i = 0; i < json_array_size (names); i++)
     fprintf (out, "%s%s", i > 0 ? ", " : "",
@@ -67,13 +68,13 @@ list_names (FILE *out, const json_t *names)
 }
 
 const char *
-size_text (uint64_t bytes, char buffer[SIZE_TEXT])
+format_size (uint64_t bytes, char buffer[SIZE_TEXT])
 {
   return values_human_size (bytes, false, buffer);
 }
 
 const char *
-duration_text (uint64_t us, char buffer[SIZE_TEXT])
+format_duration (uint64_t us, char buffer[SIZE_TEXT])
 {
   if (us < 1000)
     snprintf (buffer, SIZE_TEXT, "%" PRIu64 " us", us);
@@ -85,7 +86,7 @@ duration_text (uint64_t us, char buffer[SIZE_TEXT])
 }
 
 const char *
-clock_text (uint64_t seconds, char buffer[SIZE_TEXT])
+format_clock (uint64_t seconds, char buffer[SIZE_TEXT])
 {
   if (seconds < 3600)
     snprintf (buffer, SIZE_TEXT, "%" PRIu64 ":%02" PRIu64, seconds / 60,
@@ -97,7 +98,7 @@ clock_text (uint64_t seconds, char buffer[SIZE_TEXT])
 }
 
 const char *
-date_text (uint64_t seconds, char buffer[SIZE_TEXT])
+format_date (uint64_t seconds, char buffer[SIZE_TEXT])
 {
   time_t time = (time_t) seconds;
   struct tm local;
@@ -109,15 +110,16 @@ date_text (uint64_t seconds, char buffer[SIZE_TEXT])
 }
 
 const char *
-holder_text (const json_t *holder, char buffer[HOLDER_TEXT])
+format_holder (const json_t *holder, char buffer[HOLDER_TEXT])
 {
   const char *fenced = json_string_value (json_object_get (holder, "fenced"));
   char since[SIZE_TEXT];
 
   if (!json_is_object (holder))
     return "-";
-  snprintf (buffer, HOLDER_TEXT, "%s since %s", text (holder, "host"),
-            date_text (number (holder, "since"), since));
+  snprintf (buffer, HOLDER_TEXT, "%s since %s",
+            format_get_text (holder, "host"),
+            format_date (format_get_number (holder, "since"), since));
   if (fenced != NULL)
     snprintf (buffer + strlen (buffer), HOLDER_TEXT - strlen (buffer),
               "; %s is refused", fenced);

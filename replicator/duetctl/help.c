@@ -20,7 +20,7 @@ static const char *const headings[GROUPS] = {
 };
 
 void
-show_help (void)
+help_show (void)
 {
   const struct duetctl_command *command;
 
@@ -54,20 +54,21 @@ is_option_of (const struct command_option *option, const char *name)
       (option->command != NULL && strcmp (option->command, name) != 0))
     return false;
   for (command = duetctl_commands; command->name != NULL; command++)
-    if (is_command_of (command, name) && takes_option (command, option->name))
+    if (commands_is_of (command, name) &&
+        commands_takes_option (command, option->name))
       return true;
   return false;
 }
 
 bool
-show_command_help (const char *name)
+help_show_command (const char *name)
 {
   const struct duetctl_command *command, *first = NULL;
   const struct command_option *option;
   enum option_id shown = OPTION_NONE;
 
   for (command = duetctl_commands; command->name != NULL; command++)
-    if (is_command_of (command, name)) {
+    if (commands_is_of (command, name)) {
       show_usage (stdout, command, first == NULL);
       first = first != NULL ? first : command;
     }
@@ -87,7 +88,7 @@ show_command_help (const char *name)
 }
 
 int
-wrong_usage (const struct duetctl_command *command)
+help_wrong_usage (const struct duetctl_command *command)
 {
   if (command != NULL)
     show_usage (stderr, command, true);
@@ -156,7 +157,7 @@ other_name (const char *word)
 }
 
 int
-refuse_command (const char *typed, const char *next)
+help_refuse_command (const char *typed, const char *next)
 {
   const char *names[COMMANDS_MAX], *meant = other_name (typed);
   size_t count = 0;
@@ -173,5 +174,5 @@ refuse_command (const char *typed, const char *next)
               typed, next != NULL ? next : "status", typed);
   else
     complain ("\"%s\": no such command.", typed);
-  return wrong_usage (NULL);
+  return help_wrong_usage (NULL);
 }

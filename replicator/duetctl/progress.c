@@ -28,51 +28,52 @@ on_interrupt (int signal)
 }
 
 bool
-on_terminal (void)
+progress_on_terminal (void)
 {
   return isatty (STDOUT_FILENO) != 0;
 }
 
 void
-watch_interrupt (void)
+progress_watch_interrupt (void)
 {
   struct sigaction action = { .sa_handler = on_interrupt };
 
-  if (on_terminal ())
+  if (progress_on_terminal ())
     sigaction (SIGINT, &action, NULL);
 }
 
 void
-check_interrupt (const char *message)
+progress_check_interrupt (const char *message)
 {
   if (!interrupted)
     return;
-  clear_line ();
+  progress_clear_line ();
   complain ("%s", message);
   signal (SIGINT, SIG_DFL);
   raise (SIGINT);
 }
 
 void
-clear_line (void)
+progress_clear_line (void)
 {
-  if (on_terminal ()) {
+  if (progress_on_terminal ()) {
     printf ("\r\033[K");
     fflush (stdout);
   }
 }
 
 void
-show_waiting (struct progress *progress, const json_t *status)
+progress_show_waiting (struct progress *progress, const json_t *status)
 {
   uint64_t done, total, now_ms = clock_ms ();
   char rest[SIZE_TEXT], size[SIZE_TEXT];
 
-  clear_line ();
-  if (!on_terminal () || status == NULL)
+  progress_clear_line ();
+  if (!progress_on_terminal () || status == NULL)
     return;
-  if (!resync_of (status, &done, &total)) {
-    printf ("%s: %.60s", text (status, "state"), text (status, "reason"));
+  if (!format_get_resync (status, &done, &total)) {
+    printf ("%s: %.60s", format_get_text (status, "state"),
+            format_get_text (status, "reason"));
     *progress = (struct progress){ .since_ms = 0 };
   }
   else {
@@ -84,10 +85,11 @@ show_waiting (struct progress *progress, const json_t *status)
       progress->since_ms = now_ms;
       progress->from_bytes = done;
     }
-    show_bar (stdout, "resync", done, total);
-    printf ("of %s", size_text (total, size));
+    status_show_bar (stdout, "resync", done, total);
+    printf ("of %s", format_size (total, size));
     if (progress->speed > 0)
-      printf (", %s left", clock_text ((total - done) / progress->speed, rest));
+      printf (", %s left",
+              format_clock ((total - done) / progress->speed, rest));
   }
   fflush (stdout);
 }
@@ -95,41 +97,41 @@ show_waiting (struct progress *progress, const json_t *status)
 static bool
 is_in_sync (const json_t *status)
 {
-  const char *state = text (status, "state");
+  const char *state = format_get_text (status, "state");
 
   return !json_is_object (json_object_get (status, "resync")) &&
     (strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0);
 }
 
 void
-follow_resync (const char *path)
+progress_follow_resync (const char *path)
 {
   struct progress progress = { .since_ms = 0 };
   uint64_t linked_ms = clock_ms ();
-  bool over = !on_terminal ();
+  bool over = !progress_on_terminal ();
 
-  watch_interrupt ();
+  progress_watch_interrupt ();
   while (!over) {
     json_t *status = ask_quietly (path,
                                   json_pack ("{s:s}", "command", "status"));
 
-    show_waiting (&progress, status);
+    progress_show_waiting (&progress, status);
     if (json_is_true (
           json_object_get (json_object_get (status, "peer"), "connected")))
       linked_ms = clock_ms ();
     over = is_in_sync (status) || clock_ms () > linked_ms + TIMEOUT_MS;
     if (over) {
-      clear_line ();
+      progress_clear_line ();
       printf ("%s\n",
               is_in_sync (status)
                 ? "both copies are the same"
                 : "the resync waits for the peer: see duetctl status");
     }
     json_decref (status);
-    check_interrupt (
+    progress_check_interrupt (
       "the nodes continue in the background: duetctl status shows the "
       "progress.");
     if (!over)
-      sleep_ms (FOLLOW_MS);
+      duetctl_sleep_ms (FOLLOW_MS);
   }
 }

@@ -296,15 +296,15 @@ run_there (const char *peer_via, const struct conf_node *node,
 }
 
 int
-peer_run (const char *peer_via, const struct conf_node *node,
-          const char *const *words)
+run_on_peer (const char *peer_via, const struct conf_node *node,
+             const char *const *words)
 {
   return run_there (peer_via, node, words, RUN_ALL, COMMAND_MS);
 }
 
 int
-peer_run_quietly (const char *peer_via, const struct conf_node *node,
-                  const char *const *words)
+run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
+                     const char *const *words)
 {
   return run_there (peer_via, node, words, RUN_SILENT, COMMAND_MS);
 }
@@ -326,15 +326,16 @@ ask_there (const char *peer_via, const struct conf_node *node,
 }
 
 json_t *
-peer_ask (const char *peer_via, const struct conf_node *node,
-          const char *const *words)
+run_on_peer_for_json (const char *peer_via, const struct conf_node *node,
+                      const char *const *words)
 {
   return ask_there (peer_via, node, words, false);
 }
 
 json_t *
-peer_ask_quietly (const char *peer_via, const struct conf_node *node,
-                  const char *const *words)
+run_on_peer_for_json_quietly (const char *peer_via,
+                              const struct conf_node *node,
+                              const char *const *words)
 {
   return ask_there (peer_via, node, words, true);
 }
@@ -366,7 +367,7 @@ has_ssh (const char *address)
 }
 
 enum peer_answer
-peer_reach (const char *peer_via, const struct conf_node *node)
+run_reach_peer (const char *peer_via, const struct conf_node *node)
 {
   const char *words[] = { "--version", NULL };
   int status = run_there (peer_via, node, words, RUN_ERRORS,

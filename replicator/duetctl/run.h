@@ -54,22 +54,24 @@ enum peer_answer {
 };
 
 /* Can duetctl run on NODE?  PEER_VIA is the program that connects, like ssh. */
-enum peer_answer peer_reach (const char *peer_via,
-                             const struct conf_node *node);
+enum peer_answer run_reach_peer (const char *peer_via,
+                                 const struct conf_node *node);
 
 enum { PEER_LOST = 255 }; /* exit status of ssh if the connection fails */
 
 /* Runs duetctl with WORDS on NODE.  Returns its exit status, or PEER_LOST. */
-int peer_run (const char *peer_via, const struct conf_node *node,
-              const char *const *words);
-/* Like peer_run, but discards the output. */
-int peer_run_quietly (const char *peer_via, const struct conf_node *node,
-                      const char *const *words);
-/* Like peer_run, but returns the output as JSON, or NULL after an error. */
-json_t *peer_ask (const char *peer_via, const struct conf_node *node,
-                  const char *const *words);
-/* Like peer_ask, but discards error messages. */
-json_t *peer_ask_quietly (const char *peer_via, const struct conf_node *node,
-                          const char *const *words);
+int run_on_peer (const char *peer_via, const struct conf_node *node,
+                 const char *const *words);
+/* Like run_on_peer, but discards the output. */
+int run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
+                         const char *const *words);
+/* Like run_on_peer, but returns the output as JSON, or NULL after an error. */
+json_t *run_on_peer_for_json (const char *peer_via,
+                              const struct conf_node *node,
+                              const char *const *words);
+/* Like run_on_peer_for_json, but discards error messages. */
+json_t *run_on_peer_for_json_quietly (const char *peer_via,
+                                      const struct conf_node *node,
+                                      const char *const *words);
 
 #endif /* DUET_DUETCTL_RUN_H */

@@ -26,7 +26,7 @@
 #include "duetctl/commands.h"
 #include "format/zeros.h"
 #include "qcow2.h"
-#include "duetctl/nbd.h"
+#include "duetctl/nbd-reader.h"
 #include "exportname.h"
 #include "base/fileio.h"
 
@@ -44,7 +44,7 @@ enum {
 };
 
 struct backup {
-  const struct backup_options *options;
+  const struct nbd_reader_backup_options *options;
   char *part, *state, *base, *export;
   /* Description of the snapshot, as its nodes report it. */
   char identity[LINE];
@@ -74,7 +74,7 @@ look_for_backup (void *opaque, const char *name, const char *description)
 static bool
 open_at (struct backup *backup, const char *uri, bool only_backup)
 {
-  struct nbd_handle *nbd = connect_node (uri);
+  struct nbd_handle *nbd = nbd_reader_connect (uri);
   bool is_backup = false;
   char *identity = NULL;
   nbd_list_callback look = { .callback = look_for_backup,
@@ -102,7 +102,7 @@ open_at (struct backup *backup, const char *uri, bool only_backup)
 static bool
 open_from (struct backup *backup, unsigned first, bool only_backup)
 {
-  const struct backup_options *options = backup->options;
+  const struct nbd_reader_backup_options *options = backup->options;
 
   for (unsigned i = 0; i < options->from_count; i++) {
     backup->node = (first + i) % options->from_count;
@@ -122,11 +122,11 @@ open_source (struct backup *backup)
 static void
 complain_of_source (const struct backup *backup)
 {
-  const struct backup_options *options = backup->options;
+  const struct nbd_reader_backup_options *options = backup->options;
 
   if (!backup->answered)
     complain ("no node can be reached to read the snapshot %s: %s",
-              options->name, connect_error ());
+              options->name, nbd_reader_connect_error ());
   else if (options->since == NULL)
     complain ("no node can read the snapshot %s: duetctl snapshot list shows\n"
               "whether it exists, or was released.",
@@ -152,7 +152,7 @@ open_again (struct backup *backup)
   while (!open_from (backup, backup->node + 1, false)) {
     if (clock_ms () - began_ms > TIMEOUT_MS)
       return false;
-    sleep_ms (RETRY_MS);
+    duetctl_sleep_ms (RETRY_MS);
   }
   return true;
 }
@@ -243,7 +243,7 @@ backup_progress (struct backup *backup)
     stderr, "\r%3u %%  %s of %s   ",
     (unsigned) (backup->plan.total > 0 ? backup->done * 100 / backup->plan.total
                                        : 100),
-    size_text (backup->done, done), size_text (backup->plan.total, total));
+    format_size (backup->done, done), format_size (backup->plan.total, total));
 }
 
 static void
@@ -256,7 +256,7 @@ limit_rate (const struct backup *backup)
   due_ms = backup->copied * 1000 / rate;
   passed_ms = clock_ms () - backup->began_ms;
   if (due_ms > passed_ms)
-    sleep_ms (due_ms - passed_ms);
+    duetctl_sleep_ms (due_ms - passed_ms);
 }
 
 static void
@@ -324,10 +324,10 @@ static bool
 copy_again (struct backup *backup, uint64_t from)
 {
   struct plan written = { .size = backup->plan.size };
-  bool copied = make_plan (&written, backup->image, PLAN_FLAGGED);
+  bool copied = nbd_reader_make_plan (&written, backup->image, PLAN_FLAGGED);
   uint64_t length;
 
-  clip_plan (&written, from);
+  nbd_reader_clip_plan (&written, from);
   for (size_t i = 0; i < written.count; i++) {
     struct extent extent = written.list[i];
 
@@ -380,7 +380,7 @@ copy_from (struct backup *backup, uint64_t from)
   backup->began_ms = clock_ms ();
   if (from > 0 && !copy_again (backup, from))
     return false;
-  clip_plan (&backup->plan, from);
+  nbd_reader_clip_plan (&backup->plan, from);
   backup->done = backup->plan.total;
   for (size_t i = 0; i < backup->plan.count; i++)
     backup->done -= backup->plan.list[i].length;
@@ -480,7 +480,7 @@ check_base (const struct backup *backup)
 static bool
 find_base (struct backup *backup)
 {
-  const struct backup_options *options = backup->options;
+  const struct nbd_reader_backup_options *options = backup->options;
   const char *slash = strrchr (options->file, '/');
   int folder = slash != NULL ? (int) (slash + 1 - options->file) : 0;
 
@@ -519,7 +519,7 @@ skip_added_holes (struct plan *plan, uint64_t base_size)
 static bool
 make_backup (struct backup *backup)
 {
-  const struct backup_options *options = backup->options;
+  const struct nbd_reader_backup_options *options = backup->options;
   uint64_t from;
   int64_t size;
 
@@ -535,7 +535,7 @@ make_backup (struct backup *backup)
       backup->part);
     return false;
   }
-  if (!check_snapshot (options))
+  if (!nbd_reader_check_snapshot (options))
     return false;
   if (!open_source (backup)) {
     complain_of_source (backup);
@@ -544,8 +544,8 @@ make_backup (struct backup *backup)
   size = nbd_get_size (backup->source);
   backup->plan.size = (uint64_t) size;
   if (size <= 0 || (options->since != NULL && !find_base (backup)) ||
-      !make_plan (&backup->plan, backup->source,
-                  options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
+      !nbd_reader_make_plan (&backup->plan, backup->source,
+                             options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
     return false;
   if (backup->base != NULL)
     skip_added_holes (&backup->plan, qcow2_size (backup->base));
@@ -564,15 +564,15 @@ make_backup (struct backup *backup)
 int
 run_backup (const struct command_line *line)
 {
-  struct backup_options options = backup_options (line);
+  struct nbd_reader_backup_options options = nbd_reader_backup_options (line);
   struct backup backup = { .options = &options };
   char copied[SIZE_TEXT], size[SIZE_TEXT], took[SIZE_TEXT];
   uint64_t began_us = clock_us ();
   char *only = line->volume == NULL && line->socket == NULL
     ? volume_only_name ()
     : NULL;
-  int status = find_nodes (&options, line->socket,
-                           only != NULL ? only : line->volume);
+  int status = nbd_reader_find_nodes (&options, line->socket,
+                                      only != NULL ? only : line->volume);
 
   free (only);
   if (status != EXIT_OK)
@@ -592,14 +592,14 @@ run_backup (const struct command_line *line)
   nbd_close (backup.image);
   if (made)
     printf ("%s: %s of %s copied in %s\n", options.file,
-            size_text (backup.copied, copied),
-            size_text (backup.plan.size, size),
-            duration_text (clock_us () - began_us, took));
+            format_size (backup.copied, copied),
+            format_size (backup.plan.size, size),
+            format_duration (clock_us () - began_us, took));
   free (backup.part);
   free (backup.state);
   free (backup.base);
   free (backup.export);
   free (backup.plan.list);
-  free_nodes (&options);
+  nbd_reader_free_nodes (&options);
   return made ? EXIT_OK : EXIT_REFUSED;
 }

@@ -16,7 +16,7 @@
 
 #include "base/clock.h"
 #include "qcow2.h"
-#include "duetctl/nbd.h"
+#include "duetctl/nbd-reader.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
 
@@ -61,7 +61,7 @@ qcow2_await_unlock (const char *file)
   if (fd == -1)
     return true;
   while ((locked = has_lock (fd)) && clock_ms () - began_ms < ENDING_MS)
-    sleep_ms (RETRY_MS);
+    duetctl_sleep_ms (RETRY_MS);
   close (fd);
   return !locked;
 }
@@ -88,7 +88,7 @@ uint64_t
 qcow2_size (const char *file)
 {
   json_t *chain = read_chain (file);
-  uint64_t size = number (json_array_get (chain, 0), "virtual-size");
+  uint64_t size = format_get_number (json_array_get (chain, 0), "virtual-size");
 
   json_decref (chain);
   return size != 0 ? size : UINT64_MAX;
@@ -104,7 +104,7 @@ find_bitmap (const json_t *image, const char *start)
   size_t i;
 
   json_array_foreach (json_object_get (data, "bitmaps"), i, bitmap)
-    if (strncmp (text (bitmap, "name"), start, strlen (start)) == 0)
+    if (strncmp (format_get_text (bitmap, "name"), start, strlen (start)) == 0)
       return bitmap;
   return NULL;
 }
@@ -232,7 +232,7 @@ read_bitmap (const char *path, const char *name)
     complain ("%s: %s", path, nbd_get_error ());
   else {
     written.size = (uint64_t) nbd_get_size (nbd);
-    if (make_plan (&written, nbd, PLAN_FLAGGED))
+    if (nbd_reader_make_plan (&written, nbd, PLAN_FLAGGED))
       state = written.count > 0 ? QCOW2_CHANGED : QCOW2_INTACT;
   }
   free (written.list);
@@ -268,7 +268,8 @@ check_image (const json_t *image)
     return QCOW2_CHANGED;
   if (!has_flag (bitmap, "auto"))
     return QCOW2_INTACT;
-  return read_bitmap (text (image, "filename"), text (bitmap, "name"));
+  return read_bitmap (format_get_text (image, "filename"),
+                      format_get_text (bitmap, "name"));
 }
 
 enum qcow2_state
@@ -287,7 +288,7 @@ qcow2_check (const char *file, const char *label, char **which)
     if (state != QCOW2_INTACT)
       break;
     state = check_image (image);
-    at = text (image, "filename");
+    at = format_get_text (image, "filename");
   }
   while (strncmp (at, "./", 2) == 0)
     at += 2;

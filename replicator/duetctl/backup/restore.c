@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "duetctl/nbd.h"
+#include "duetctl/nbd-reader.h"
 #include "format/zeros.h"
 #include "restore.h"
 
@@ -68,7 +68,7 @@ least (uint64_t a, uint64_t b)
 static bool
 complain_of_nbd (void)
 {
-  complain ("%s", connect_error ());
+  complain ("%s", nbd_reader_connect_error ());
   return false;
 }
 
@@ -277,7 +277,7 @@ find_data (struct cursor *cursor, struct nbd_handle *nbd, uint64_t offset,
 {
   cursor->plan.begin = offset;
   cursor->plan.size = least (end, (uint64_t) nbd_get_size (nbd));
-  return make_plan (&cursor->plan, nbd, PLAN_DATA);
+  return nbd_reader_make_plan (&cursor->plan, nbd, PLAN_DATA);
 }
 
 bool

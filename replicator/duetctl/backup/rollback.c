@@ -18,7 +18,7 @@
 
 #include "base/clock.h"
 #include "duetctl/commands.h"
-#include "duetctl/nbd.h"
+#include "duetctl/nbd-reader.h"
 #include "exportname.h"
 #include "restore.h"
 
@@ -33,7 +33,7 @@ static const char safety_start[] = "before-rollback-";
 
 struct rollback {
   const char *socket;
-  const struct backup_options *options;
+  const struct nbd_reader_backup_options *options;
   bool force;              /* run even if other clients are connected */
   char id[SIZE_TEXT];      /* id of the snapshot at the node on SOCKET */
   struct nbd_handle *from; /* the snapshot */
@@ -57,7 +57,7 @@ struct rollback {
 static struct nbd_handle *
 open_at (const char *uri, const char *start, const char *name)
 {
-  struct nbd_handle *nbd = connect_node (uri);
+  struct nbd_handle *nbd = nbd_reader_connect (uri);
   char *export;
 
   if (asprintf (&export, "%s%s", start, name) == -1)
@@ -77,21 +77,21 @@ open_at (const char *uri, const char *start, const char *name)
 static struct nbd_handle *
 open_export (struct rollback *rollback, const char *start, const char *id)
 {
-  const struct backup_options *options = rollback->options;
+  const struct nbd_reader_backup_options *options = rollback->options;
   bool another = false;
 
   for (unsigned i = 0; i < options->from_count; i++) {
     struct nbd_handle *nbd = open_at (options->from[i], start, options->name);
 
     rollback->uri = options->from[i];
-    if (nbd != NULL && (id == NULL || is_snapshot (nbd, id)))
+    if (nbd != NULL && (id == NULL || nbd_reader_is_snapshot (nbd, id)))
       return nbd;
     another |= nbd != NULL;
     nbd_close (nbd);
   }
   complain ("no node serves \"%s%s\": %s", start, options->name,
             another ? "the node has another snapshot of that name"
-                    : connect_error ());
+                    : nbd_reader_connect_error ());
   return NULL;
 }
 
@@ -107,9 +107,10 @@ find_id (struct rollback *rollback, int *status)
   size_t i;
 
   json_array_foreach (json_object_get (answer, "snapshots"), i, snapshot)
-    if (strcmp (text (snapshot, "name"), name) == 0 ||
-        strcmp (text (snapshot, "id"), name) == 0) {
-      snprintf (rollback->id, sizeof rollback->id, "%s", text (snapshot, "id"));
+    if (strcmp (format_get_text (snapshot, "name"), name) == 0 ||
+        strcmp (format_get_text (snapshot, "id"), name) == 0) {
+      snprintf (rollback->id, sizeof rollback->id, "%s",
+                format_get_text (snapshot, "id"));
       found++;
     }
   json_decref (answer);
@@ -138,7 +139,7 @@ complain_of_clients (const json_t *names)
 
   if (out == NULL)
     abort ();
-  list_names (out, names);
+  format_names (out, names);
   fclose (out);
   complain (
     "clients are connected%s%s.  Unmount the volume and disconnect them,\n"
@@ -159,11 +160,12 @@ ask_without_clients (const struct rollback *rollback, int *status)
   for (;;) {
     answer = ask_and_check (rollback->socket,
                             json_pack ("{s:s}", "command", "status"), status);
-    if (answer == NULL || rollback->force || client_connections (answer) == 0 ||
+    if (answer == NULL || rollback->force ||
+        format_get_connections (answer) == 0 ||
         clock_ms () - began_ms >= LEAVE_MS)
       return answer;
     json_decref (answer);
-    sleep_ms (LEAVE_POLL_MS);
+    duetctl_sleep_ms (LEAVE_POLL_MS);
   }
 }
 
@@ -178,19 +180,20 @@ check_idle (struct rollback *rollback, int *status)
 
   if (answer == NULL)
     return false;
-  clients = client_connections (answer);
+  clients = format_get_connections (answer);
   rollback->has_clients |= clients > 0;
   rollback->resumes = json_is_string (
     json_object_get (json_object_get (answer, "snapshots"), "rollback"));
   *status = EXIT_REFUSED;
   if (!serving)
     complain ("run the command on the node that serves.  This one is %s: %s.",
-              text (answer, "state"), text (answer, "reason"));
+              format_get_text (answer, "state"),
+              format_get_text (answer, "reason"));
   else if (clients > 0 && !rollback->force)
     complain_of_clients (names != NULL ? names
                                        : json_object_get (answer, "clients"));
   if (rollback->size == 0)
-    rollback->size = number (answer, "size_bytes");
+    rollback->size = format_get_number (answer, "size_bytes");
   json_decref (answer);
   return serving && (clients == 0 || rollback->force);
 }
@@ -286,9 +289,10 @@ find_safety (struct rollback *rollback, int *status)
   size_t i;
 
   json_array_foreach (json_object_get (answer, "snapshots"), i, snapshot)
-    if (strncmp (text (snapshot, "name"), safety_start,
+    if (strncmp (format_get_text (snapshot, "name"), safety_start,
                  strlen (safety_start)) == 0)
-      snprintf (rollback->safety, NAME, "%s", text (snapshot, "name"));
+      snprintf (rollback->safety, NAME, "%s",
+                format_get_text (snapshot, "name"));
   json_decref (answer);
   return answer != NULL;
 }
@@ -299,8 +303,8 @@ find_safety (struct rollback *rollback, int *status)
 static bool
 check_unchanged (const struct rollback *rollback, int *status)
 {
-  json_t *changes = ask_changes (rollback->socket, rollback->safety, NULL,
-                                 status);
+  json_t *changes = snapshot_ask_changes (rollback->socket, rollback->safety,
+                                          NULL, status);
   const json_t *first = json_array_get (json_object_get (changes, "ranges"), 0);
   uint64_t offset = (uint64_t) json_integer_value (json_array_get (first, 0));
   bool only_added = larger_size (rollback) > rollback->size &&
@@ -357,8 +361,8 @@ restore_changes (const struct rollback *rollback, struct restore *restore,
 {
   int status;
   json_t *range,
-    *changes = ask_changes (rollback->socket, rollback->options->name, NULL,
-                            &status);
+    *changes = snapshot_ask_changes (rollback->socket, rollback->options->name,
+                                     NULL, &status);
   bool done = true;
   size_t i;
 
@@ -422,13 +426,13 @@ report_done (const struct rollback *rollback)
   char size[SIZE_TEXT];
 
   printf ("the volume is as it was at %s; %s were written back.\n", name,
-          size_text (rollback->written, size));
+          format_size (rollback->written, size));
   if (final_size (rollback) < rollback->size)
     printf ("It has %s again, as at that time.\n",
-            size_text (final_size (rollback), size));
+            format_size (final_size (rollback), size));
   else if (final_size (rollback) > (uint64_t) nbd_get_size (rollback->from))
     printf ("It keeps its size of %s, because clients are connected.\n",
-            size_text (final_size (rollback), size));
+            format_size (final_size (rollback), size));
   if (rollback->safety[0] != '\0' && strcmp (rollback->safety, name) != 0)
     printf ("To undo that: duetctl snapshot rollback %s\n", rollback->safety);
 }
@@ -447,11 +451,11 @@ run_rollback_stop (const struct command_line *line)
 int
 run_rollback (const struct command_line *line)
 {
-  struct backup_options options = backup_options (line);
+  struct nbd_reader_backup_options options = nbd_reader_backup_options (line);
   struct rollback rollback = { .socket = line->socket,
                                .options = &options,
                                .force = is_given (line, OPTION_FORCE) };
-  int status = find_nodes (&options, line->socket, line->volume);
+  int status = nbd_reader_find_nodes (&options, line->socket, line->volume);
 
   if (status == EXIT_OK && check_idle (&rollback, &status) &&
       find_id (&rollback, &status)) {
@@ -465,6 +469,6 @@ run_rollback (const struct command_line *line)
   }
   nbd_close (rollback.from);
   nbd_close (rollback.to);
-  free_nodes (&options);
+  nbd_reader_free_nodes (&options);
   return status;
 }

@@ -57,9 +57,9 @@ find_id (const struct deletion *deletion, char id[SIZE_TEXT])
 
   id[0] = '\0';
   json_array_foreach (json_object_get (answer, "snapshots"), i, snapshot)
-    if (strcmp (text (snapshot, "name"), deletion->name) == 0 ||
-        strcmp (text (snapshot, "id"), deletion->name) == 0)
-      snprintf (id, SIZE_TEXT, "%s", text (snapshot, "id"));
+    if (strcmp (format_get_text (snapshot, "name"), deletion->name) == 0 ||
+        strcmp (format_get_text (snapshot, "id"), deletion->name) == 0)
+      snprintf (id, SIZE_TEXT, "%s", format_get_text (snapshot, "id"));
   json_decref (answer);
   return status;
 }
@@ -106,8 +106,8 @@ run_at_peer (const struct deletion *deletion, const char *name)
     return false;
   conf = volume_read_conf (deletion->volume);
   peer = volume_other_node (conf);
-  if (peer != NULL && peer_reach (via, peer) == PEER_READY)
-    done = peer_run_quietly (via, peer, words) == EXIT_OK;
+  if (peer != NULL && run_reach_peer (via, peer) == PEER_READY)
+    done = run_on_peer_quietly (via, peer, words) == EXIT_OK;
   else if (peer != NULL)
     complain ("%s cannot be reached.  Its node will %s the snapshot when the "
               "nodes\nare connected again.",
@@ -170,7 +170,7 @@ run_snapshot_delete (const struct command_line *line)
     : ask_node (&deletion, &status);
 
   if (answer != NULL && is_given (line, OPTION_JSON))
-    show_json (answer);
+    duetctl_show_json (answer);
   else if (answer != NULL)
     printf ("%s is %sd\n", deletion.name, deletion.what);
   json_decref (answer);
@@ -210,7 +210,8 @@ run_group_delete (const struct command_line *line)
   int first = EXIT_OK;
   json_t *done, *result;
 
-  if (!volume_list_read (&volumes, line->options[OPTION_VOLUMES]))
+  if (!snapshot_group_volume_list_read (&volumes,
+                                        line->options[OPTION_VOLUMES]))
     return EXIT_USAGE;
   done = json_array ();
   for (size_t i = 0; i < volumes.count; i++) {
@@ -222,8 +223,8 @@ run_group_delete (const struct command_line *line)
     first = refuse_missing (line->words[0]);
   result = json_pack ("{s:s, s:o}", "name", line->words[0], "volumes", done);
   if (first == EXIT_OK && is_given (line, OPTION_JSON))
-    show_json (result);
+    duetctl_show_json (result);
   json_decref (result);
-  volume_list_free (&volumes);
+  snapshot_group_volume_list_free (&volumes);
   return first;
 }

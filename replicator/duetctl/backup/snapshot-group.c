@@ -75,7 +75,7 @@ add_volume (struct volume_list *volumes, const char *name)
 }
 
 bool
-volume_list_read (struct volume_list *volumes, const char *names)
+snapshot_group_volume_list_read (struct volume_list *volumes, const char *names)
 {
   char *copy = strdup (names), *rest = copy;
   bool found = true;
@@ -90,12 +90,12 @@ volume_list_read (struct volume_list *volumes, const char *names)
   free (copy);
   qsort (volumes->list, volumes->count, sizeof *volumes->list, compare_names);
   if (!found)
-    volume_list_free (volumes);
+    snapshot_group_volume_list_free (volumes);
   return found;
 }
 
 void
-volume_list_free (struct volume_list *volumes)
+snapshot_group_volume_list_free (struct volume_list *volumes)
 {
   for (size_t i = 0; i < volumes->count; i++)
     free (volumes->list[i].socket);
@@ -162,7 +162,7 @@ report_refusal (const struct member *member, const json_t *answer)
               "upgrade.",
               name);
   else
-    complain ("%s: the node says: %s", name, text (answer, "error"));
+    complain ("%s: the node says: %s", name, format_get_text (answer, "error"));
 }
 
 /* Reads the node's answer.  CANCELLED: it is the answer to a cancellation. */
@@ -307,8 +307,9 @@ report_failure (const struct group *group, const char *name)
     if (json_object_get (member->answer, "not_deleted") != NULL)
       complain ("%s: its part of the snapshot could not be deleted: %s.\n"
                 "When that is fixed, run: duetctl snapshot delete %s %s",
-                member->volume->name, text (member->answer, "not_deleted"),
-                name, member->volume->name);
+                member->volume->name,
+                format_get_text (member->answer, "not_deleted"), name,
+                member->volume->name);
   }
   complain ("the snapshot %s was not created.", name);
 }
@@ -321,12 +322,13 @@ result_json (const struct group *group, const char *name, uint64_t took_us)
 
   for (size_t i = 0; i < group->count; i++) {
     const struct member *member = &group->members[i];
-    uint64_t held_ms = number (member->answer, "held_ms");
+    uint64_t held_ms = format_get_number (member->answer, "held_ms");
 
-    json_array_append_new (
-      volumes,
-      json_pack ("{s:s, s:s, s:I}", "volume", member->volume->name, "id",
-                 text (member->answer, "id"), "held_ms", (json_int_t) held_ms));
+    json_array_append_new (volumes,
+                           json_pack ("{s:s, s:s, s:I}", "volume",
+                                      member->volume->name, "id",
+                                      format_get_text (member->answer, "id"),
+                                      "held_ms", (json_int_t) held_ms));
     if (held_ms > longest_ms)
       longest_ms = held_ms;
   }
@@ -343,12 +345,13 @@ report_success (const struct command_line *line, const struct group *group,
   char took[SIZE_TEXT];
 
   if (is_given (line, OPTION_JSON))
-    show_json (result);
+    duetctl_show_json (result);
   else
     printf ("%s was created on %zu volume%s; it took %s, and writes waited "
             "%" PRIu64 " ms\n",
             line->words[0], group->count, group->count == 1 ? "" : "s",
-            duration_text (took_us, took), number (result, "held_ms"));
+            format_duration (took_us, took),
+            format_get_number (result, "held_ms"));
   json_decref (result);
 }
 
@@ -359,7 +362,8 @@ run_group_create (const struct command_line *line)
   struct volume_list volumes;
   struct group group = { .status = EXIT_OK };
 
-  if (!volume_list_read (&volumes, line->options[OPTION_VOLUMES]))
+  if (!snapshot_group_volume_list_read (&volumes,
+                                        line->options[OPTION_VOLUMES]))
     return EXIT_USAGE;
   group.count = volumes.count;
   group.members = calloc (group.count, sizeof *group.members);
@@ -377,6 +381,6 @@ run_group_create (const struct command_line *line)
     json_decref (group.members[i].answer);
   }
   free (group.members);
-  volume_list_free (&volumes);
+  snapshot_group_volume_list_free (&volumes);
   return group.status;
 }

@@ -21,7 +21,8 @@ struct volume_list {
 /* Finds the nodes of the comma-separated NAMES.  Returns false after printing
  * an error.
  */
-bool volume_list_read (struct volume_list *volumes, const char *names);
-void volume_list_free (struct volume_list *volumes);
+bool snapshot_group_volume_list_read (struct volume_list *volumes,
+                                      const char *names);
+void snapshot_group_volume_list_free (struct volume_list *volumes);
 
 #endif /* DUET_DUETCTL_SNAPSHOT_GROUP_H */

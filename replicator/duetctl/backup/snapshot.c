@@ -43,7 +43,7 @@ where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
   const char *peer = json_string_value (json_object_get (snapshot, "peer"));
 
   beside[0] = '\0';
-  *state = text (snapshot, "state");
+  *state = format_get_text (snapshot, "state");
   if (!here || peer == NULL)
     return here ? "this node" : "the peer";
   if (strcmp (*state, peer) == 0)
@@ -68,7 +68,8 @@ has_duplicate_name (const json_t *all, const json_t *snapshot)
 
   json_array_foreach (all, i, other)
     if (other != snapshot &&
-        strcmp (text (other, "name"), text (snapshot, "name")) == 0)
+        strcmp (format_get_text (other, "name"),
+                format_get_text (snapshot, "name")) == 0)
       return true;
   return false;
 }
@@ -79,7 +80,8 @@ copies_text (const json_t *snapshot, char buffer[SIZE_TEXT])
 {
   if (json_object_get (snapshot, "copies") == NULL)
     return "-";
-  snprintf (buffer, SIZE_TEXT, "%" PRIu64, number (snapshot, "copies"));
+  snprintf (buffer, SIZE_TEXT, "%" PRIu64,
+            format_get_number (snapshot, "copies"));
   return buffer;
 }
 
@@ -90,7 +92,7 @@ warn_of_single_copies (const json_t *all)
   size_t i, single = 0;
 
   json_array_foreach (all, i, snapshot)
-    single += number (snapshot, "copies") == 1;
+    single += format_get_number (snapshot, "copies") == 1;
   fflush (stdout);
   if (single > 0)
     fprintf (stderr,
@@ -108,13 +110,15 @@ show_snapshot (const json_t *all, const json_t *snapshot)
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
 
-  printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
-          when_text (number (snapshot, "time_ms"), when), where, state,
-          here ? size_text (number (snapshot, "changed_bytes"), changed) : "-",
-          here ? size_text (number (snapshot, "disk_bytes"), disk) : "-",
-          copies_text (snapshot, copies), text (snapshot, "name"),
-          duplicate ? "  id " : "", duplicate ? text (snapshot, "id") : "",
-          beside);
+  printf (
+    "%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
+    when_text (format_get_number (snapshot, "time_ms"), when), where, state,
+    here ? format_size (format_get_number (snapshot, "changed_bytes"), changed)
+         : "-",
+    here ? format_size (format_get_number (snapshot, "disk_bytes"), disk) : "-",
+    copies_text (snapshot, copies), format_get_text (snapshot, "name"),
+    duplicate ? "  id " : "", duplicate ? format_get_text (snapshot, "id") : "",
+    beside);
 }
 
 int
@@ -129,7 +133,7 @@ run_snapshots (const struct command_line *line)
   if (answer == NULL)
     return status;
   if (is_given (line, OPTION_JSON)) {
-    show_json (answer);
+    duetctl_show_json (answer);
     json_decref (answer);
     return status;
   }
@@ -163,17 +167,18 @@ run_snapshot_create (const struct command_line *line)
   if (answer == NULL)
     return status;
   if (is_given (line, OPTION_JSON))
-    show_json (answer);
+    duetctl_show_json (answer);
   else
     printf ("%s was created; it took %s, and writes waited %" PRIu64 " ms\n",
-            name, duration_text (number (answer, "took_us"), took),
-            number (answer, "held_ms"));
+            name, format_duration (format_get_number (answer, "took_us"), took),
+            format_get_number (answer, "held_ms"));
   json_decref (answer);
   return status;
 }
 
 json_t *
-ask_changes (const char *path, const char *from, const char *to, int *status)
+snapshot_ask_changes (const char *path, const char *from, const char *to,
+                      int *status)
 {
   json_t *all = NULL, *answer;
   json_int_t after = 0, next;
@@ -217,13 +222,13 @@ run_changes (const struct command_line *line)
   int status;
   size_t i;
   json_t *range,
-    *answer = ask_changes (line->socket, line->words[0], line->words[1],
-                           &status);
+    *answer = snapshot_ask_changes (line->socket, line->words[0],
+                                    line->words[1], &status);
 
   if (answer == NULL)
     return status;
   if (is_given (line, OPTION_JSON))
-    show_json (answer);
+    duetctl_show_json (answer);
   else {
     json_array_foreach (json_object_get (answer, "ranges"), i, range) {
       uint64_t length = (uint64_t) json_integer_value (
@@ -235,7 +240,7 @@ run_changes (const struct command_line *line)
       bytes += length;
     }
     fprintf (stderr, "%s in %zu ranges: offset and length in bytes\n",
-             size_text (bytes, size), i);
+             format_size (bytes, size), i);
   }
   json_decref (answer);
   return status;

@@ -51,7 +51,7 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
   int first = EXIT_OK;
   size_t failed = 0;
 
-  if (!read_volumes (&volumes))
+  if (!list_read_volumes (&volumes))
     return EXIT_REFUSED;
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
@@ -93,8 +93,8 @@ take_one (const struct target *target)
     : ask_quietly (target->socket, json_pack ("{s:s}", "command", "status"));
   bool exclusive = is_true (node, "exclusive") ||
     (clients != NULL && strcmp (clients, "one") == 0);
-  bool held = is_holder (target->host,
-                         text (json_object_get (node, "holder"), "host"));
+  bool held = names_is_holder (
+    target->host, format_get_text (json_object_get (node, "holder"), "host"));
   bool served = is_true (node, "serving") ||
     is_true (json_object_get (node, "peer"), "serving");
 
@@ -130,17 +130,18 @@ static int
 switch_to (const struct target *target, const char *to)
 {
   int status;
-  json_t *answer = ask_switchover (target->socket, to,
+  json_t *answer = switchover_ask (target->socket, to,
                                    is_given (target->line, OPTION_END_PLAIN));
 
-  if (strcmp (text (answer, "error"), reason_text (REASON_NO_PRIMARY)) == 0) {
+  if (strcmp (format_get_text (answer, "error"),
+              reason_text (REASON_NO_PRIMARY)) == 0) {
     json_decref (answer);
     return skip (target, "no node is primary yet");
   }
   answer = ask_check_answer (answer, &status);
   if (answer != NULL)
     printf ("%s: this node is %s now\n", target->volume->name,
-            text (json_object_get (answer, "status"), "state"));
+            format_get_text (json_object_get (answer, "status"), "state"));
   json_decref (answer);
   return status;
 }
@@ -188,7 +189,7 @@ discard_refusal (const json_t *node)
   if (!json_is_object (json_object_get (node, "diverged")))
     return "the peer is not connected.  Start the peer, or repair the link";
   /* After a split brain, each host may have the newer copy of some volumes. */
-  if (is_true (node, "serving") && client_connections (node) > 0)
+  if (is_true (node, "serving") && format_get_connections (node) > 0)
     return "clients use this copy.  Stop them, or discard the peer's copy";
   return NULL;
 }
@@ -196,7 +197,7 @@ discard_refusal (const json_t *node)
 static bool
 is_diverged (const json_t *node)
 {
-  return status_is (node, "diverged") ||
+  return node_commands_status_is (node, "diverged") ||
     json_is_object (json_object_get (node, "diverged"));
 }
 
@@ -208,14 +209,14 @@ show_one (const struct target *target)
     ? NULL
     : ask_quietly (target->socket, json_pack ("{s:s}", "command", "status"));
   const json_t *diverged = json_object_get (node, "diverged");
-  uint64_t since = number (diverged, "since");
+  uint64_t since = format_get_number (diverged, "since");
   char size[SIZE_TEXT], when[SIZE_TEXT];
 
   if (node != NULL && discard_refusal (node) == NULL) {
     printf ("%s: would lose at most %s, written since %s\n",
             target->volume->name,
-            size_text (number (diverged, "dirty_bytes"), size),
-            since != 0 ? date_text (since, when) : "an unknown time");
+            format_size (format_get_number (diverged, "dirty_bytes"), size),
+            since != 0 ? format_date (since, when) : "an unknown time");
     json_object_set_new (target->shown, target->volume->name, json_true ());
   }
   json_decref (node);
@@ -239,10 +240,11 @@ discard_copy (const struct target *target, const json_t *node)
   answer = ask_and_check (target->socket,
                           json_pack ("{s:s}", "command", "discard"), &status);
   if (answer != NULL)
-    printf (
-      "%s: discarded, with at most %s of writes; the peer resyncs it\n", name,
-      size_text (number (json_object_get (node, "diverged"), "dirty_bytes"),
-                 size));
+    printf ("%s: discarded, with at most %s of writes; the peer resyncs it\n",
+            name,
+            format_size (format_get_number (json_object_get (node, "diverged"),
+                                            "dirty_bytes"),
+                         size));
   json_decref (answer);
   return status;
 }
@@ -274,7 +276,7 @@ run_discard_all (const struct command_line *line)
     for_each_volume (&target, show_one);
   }
   if (json_object_size (target.shown) == 0 ||
-      confirm ("Discard these copies of this host?"))
+      duetctl_confirm ("Discard these copies of this host?"))
     status = for_each_volume (&target, discard_one);
   else
     complain ("nothing was changed.");

@@ -19,7 +19,7 @@
 enum { WAIT_POLL_MS = 100 };
 
 void
-show_json (const json_t *answer)
+duetctl_show_json (const json_t *answer)
 {
   json_dumpf (answer, stdout, JSON_INDENT (2) | JSON_PRESERVE_ORDER);
   printf ("\n");
@@ -36,12 +36,12 @@ run_status (const struct command_line *line)
     return status;
   if (is_given (line, OPTION_WATCH) && !is_given (line, OPTION_JSON)) {
     json_decref (answer);
-    return watch_status (line->socket, line->times);
+    return status_watch (line->socket, line->times);
   }
   if (is_given (line, OPTION_JSON))
-    show_json (answer);
+    duetctl_show_json (answer);
   else
-    show_status (stdout, answer);
+    status_show (stdout, answer);
   json_decref (answer);
   return status;
 }
@@ -59,10 +59,10 @@ send_command (const struct command_line *line, json_t *request)
   if (answer == NULL)
     return status;
   if (is_given (line, OPTION_JSON))
-    show_json (answer);
+    duetctl_show_json (answer);
   else
-    printf ("this node is %s now: %s\n", text (node, "state"),
-            text (node, "reason"));
+    printf ("this node is %s now: %s\n", format_get_text (node, "state"),
+            format_get_text (node, "reason"));
   json_decref (answer);
   return status;
 }
@@ -74,7 +74,7 @@ send_and_follow (const struct command_line *line, json_t *request)
   int status = send_command (line, request);
 
   if (status == EXIT_OK && !is_given (line, OPTION_JSON))
-    follow_resync (line->socket);
+    progress_follow_resync (line->socket);
   return status;
 }
 
@@ -95,7 +95,7 @@ static void
 show_loss (const json_t *status)
 {
   const json_t *diverged = json_object_get (status, "diverged");
-  time_t since = (time_t) number (diverged, "since");
+  time_t since = (time_t) format_get_number (diverged, "since");
   char size[SIZE_TEXT], when[SIZE_TEXT] = "an unknown time";
   struct tm local;
 
@@ -105,13 +105,13 @@ show_loss (const json_t *status)
           "This copy, at node %s, was changed since %s,\n"
           "in at most %" PRIu64 " blocks, %s.  These writes would be lost,\n"
           "and the peer's copy would replace this one.\n",
-          node_name (status, text (status, "node")), when,
-          number (diverged, "dirty_blocks"),
-          size_text (number (diverged, "dirty_bytes"), size));
+          format_node_name (status, format_get_text (status, "node")), when,
+          format_get_number (diverged, "dirty_blocks"),
+          format_size (format_get_number (diverged, "dirty_bytes"), size));
 }
 
 bool
-confirm (const char *question)
+duetctl_confirm (const char *question)
 {
   char line[16];
 
@@ -132,14 +132,14 @@ run_discard (const struct command_line *line)
     return status;
   if (!json_is_object (json_object_get (answer, "diverged"))) {
     complain ("this node is %s, not diverged: there is nothing to discard.",
-              text (answer, "state"));
+              format_get_text (answer, "state"));
     json_decref (answer);
     return EXIT_REFUSED;
   }
   if (!is_given (line, OPTION_JSON))
     show_loss (answer);
   json_decref (answer);
-  if (!is_given (line, OPTION_YES) && !confirm ("Discard this copy?")) {
+  if (!is_given (line, OPTION_YES) && !duetctl_confirm ("Discard this copy?")) {
     complain ("nothing was changed.");
     return EXIT_REFUSED;
   }
@@ -168,8 +168,8 @@ show_resync_plan (const json_t *status)
           "would be compared with this one, %s by hash, and what differs is\n"
           "sent.  Until that ends, the peer is not in sync: it cannot take\n"
           "over, and this node serves alone.\n",
-          node_name (status, text (peer, "node")),
-          size_text (number (status, "size_bytes"), size));
+          format_node_name (status, format_get_text (peer, "node")),
+          format_size (format_get_number (status, "size_bytes"), size));
 }
 
 int
@@ -195,11 +195,11 @@ run_resync (const struct command_line *line)
       show_resync_plan (answer);
     else
       complain ("this node is %s, and cannot be the source of a resync.",
-                text (answer, "state"));
+                format_get_text (answer, "state"));
     json_decref (answer);
     if (!serves)
       return EXIT_REFUSED;
-    if (!confirm ("Go on?")) {
+    if (!duetctl_confirm ("Go on?")) {
       complain ("nothing was changed.");
       return EXIT_REFUSED;
     }
@@ -218,7 +218,7 @@ run_verify_stop (const struct command_line *line)
 /* ----------------------------------------------------------------- wait */
 
 void
-sleep_ms (uint64_t ms)
+duetctl_sleep_ms (uint64_t ms)
 {
   struct timespec pause = { .tv_sec = (time_t) (ms / 1000),
                             .tv_nsec = (long) (ms % 1000) * 1000000 };
@@ -234,7 +234,7 @@ static const char *const wait_conditions[] = {
 };
 
 bool
-is_wait_condition (const char *word)
+node_commands_is_wait_condition (const char *word)
 {
   for (size_t i = 0; i < sizeof wait_conditions / sizeof wait_conditions[0];
        i++)
@@ -261,9 +261,9 @@ report_unknown_state (const char *word)
 }
 
 bool
-status_is (const json_t *status, const char *word)
+node_commands_status_is (const json_t *status, const char *word)
 {
-  const char *state = text (status, "state");
+  const char *state = format_get_text (status, "state");
   const json_t *peer = json_object_get (status, "peer");
   bool member = strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0;
 
@@ -284,7 +284,7 @@ has_replicated_snapshots (const json_t *status)
   const json_t *snapshots = json_object_get (status, "snapshots");
   bool is_reported = json_object_get (snapshots, "one_copy") != NULL;
 
-  return number (snapshots, is_reported ? "one_copy" : "count") == 0;
+  return format_get_number (snapshots, is_reported ? "one_copy" : "count") == 0;
 }
 
 static void
@@ -294,12 +294,13 @@ report_timeout (const json_t *status, const char *word)
 
   if (status == NULL)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
-  else if (!status_is (status, word))
+  else if (!node_commands_status_is (status, word))
     complain ("gave up waiting for %s: the node is %s: %s.", word,
-              text (status, "state"), text (status, "reason"));
-  else if (number (snapshots, "one_copy") > 0)
+              format_get_text (status, "state"),
+              format_get_text (status, "reason"));
+  else if (format_get_number (snapshots, "one_copy") > 0)
     complain ("gave up waiting for snapshots with one copy: %s.",
-              text (snapshots, "one_copy_names"));
+              format_get_text (snapshots, "one_copy_names"));
   else
     complain ("gave up waiting for snapshots: the node is too old to replicate "
               "them.  Run duetctl upgrade.");
@@ -311,14 +312,15 @@ run_wait (const struct command_line *line)
   uint64_t began_ms = clock_ms (), passed_ms;
   struct progress progress = { .since_ms = 0 };
 
-  if (!is_wait_condition (line->words[0])) {
+  if (!node_commands_is_wait_condition (line->words[0])) {
     report_unknown_state (line->words[0]);
     return EXIT_USAGE;
   }
   for (;;) {
     json_t *status = ask_quietly (line->socket,
                                   json_pack ("{s:s}", "command", "status"));
-    bool reached = status != NULL && status_is (status, line->words[0]) &&
+    bool reached = status != NULL &&
+      node_commands_status_is (status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) || has_replicated_snapshots (status));
 
     if (status == NULL && access (line->socket, W_OK) == -1 &&
@@ -328,12 +330,12 @@ run_wait (const struct command_line *line)
     }
     passed_ms = clock_ms () - began_ms;
     if (reached)
-      clear_line ();
+      progress_clear_line ();
     else
-      show_waiting (&progress, status);
+      progress_show_waiting (&progress, status);
     if (!reached && is_given (line, OPTION_TIMEOUT) &&
         passed_ms >= line->timeout_ms) {
-      clear_line ();
+      progress_clear_line ();
       report_timeout (status, line->words[0]);
       json_decref (status);
       return EXIT_TIMEOUT;
@@ -341,6 +343,6 @@ run_wait (const struct command_line *line)
     json_decref (status);
     if (reached)
       return EXIT_OK;
-    sleep_ms (WAIT_POLL_MS);
+    duetctl_sleep_ms (WAIT_POLL_MS);
   }
 }

@@ -22,14 +22,14 @@ is_role (const char *to)
 const char *
 switchover_target (const char *to, const json_t *node)
 {
-  const char *here = text (node, "node_name");
-  const char *there = text (json_object_get (node, "peer"), "name");
+  const char *here = format_get_text (node, "node_name");
+  const char *there = format_get_text (json_object_get (node, "peer"), "name");
 
   if (is_role (to))
     return to;
-  if (is_host (to, here))
+  if (names_is_host (to, here))
     return "this";
-  if (is_host (to, there))
+  if (names_is_host (to, there))
     return "peer";
   complain (
     "--to=%s: use --to=this, --to=peer, --to=other, or the name of a node: "
@@ -52,28 +52,28 @@ await_result (const char *path, bool here, json_t *answer)
     json_t *node = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
     const json_t *peer = json_object_get (node, "peer");
 
-    if (status_is (here ? node : peer, "serving")) {
+    if (node_commands_status_is (here ? node : peer, "serving")) {
       json_object_del (answer, "error");
       json_object_set (answer, "status", node);
       decided = true;
     }
     else /* If the old primary continues alone, the switchover has failed. */
-      decided = status_is (here ? peer : node, "solo");
+      decided = node_commands_status_is (here ? peer : node, "solo");
     json_decref (node);
     if (decided)
       json_object_del (answer, "undecided");
     else
-      sleep_ms (RESULT_POLL_MS);
+      duetctl_sleep_ms (RESULT_POLL_MS);
   }
 }
 
 json_t *
-ask_switchover (const char *path, const char *to, bool end_plain)
+switchover_ask (const char *path, const char *to, bool end_plain)
 {
   uint64_t began_us = clock_us ();
   json_t *answer, *node = ask (path, json_pack ("{s:s}", "command", "status"));
   bool here = strcmp (to, "this") == 0 ||
-    (strcmp (to, "other") == 0 && !status_is (node, "primary"));
+    (strcmp (to, "other") == 0 && !node_commands_status_is (node, "primary"));
 
   if (node == NULL)
     return NULL;
@@ -109,16 +109,16 @@ run_switchover (const struct command_line *line)
       return EXIT_USAGE;
   }
   answer = ask_check_answer (
-    ask_switchover (line->socket, to, is_given (line, OPTION_END_PLAIN)),
+    switchover_ask (line->socket, to, is_given (line, OPTION_END_PLAIN)),
     &status);
   if (answer == NULL)
     return status;
   if (is_given (line, OPTION_JSON))
-    show_json (answer);
+    duetctl_show_json (answer);
   else
     printf ("this node is %s now; it took %s\n",
-            text (json_object_get (answer, "status"), "state"),
-            duration_text (number (answer, "took_us"), took));
+            format_get_text (json_object_get (answer, "status"), "state"),
+            format_duration (format_get_number (answer, "took_us"), took));
   json_decref (answer);
   return status;
 }

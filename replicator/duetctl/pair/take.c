@@ -108,6 +108,6 @@ run_release (const struct command_line *line)
     printf ("%s is free.\n", volume);
   else if (status == EXIT_OK)
     printf ("%s is not held by this host: %s has used it since %s.\n", volume,
-            holder.holder, date_text (holder.since, since));
+            holder.holder, format_date (holder.since, since));
   return status;
 }

@@ -60,11 +60,11 @@ wait_insync (const char *path)
     status = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
     /* A resync may take hours, so the time limit does not apply while it runs.
      */
-    if ((status != NULL && status_is (status, "insync")) ||
+    if ((status != NULL && node_commands_status_is (status, "insync")) ||
         (clock_ms () > until_ms &&
-         strcmp (text (status, "state"), "syncing") != 0))
+         strcmp (format_get_text (status, "state"), "syncing") != 0))
       return status;
-    sleep_ms (POLL_MS);
+    duetctl_sleep_ms (POLL_MS);
   }
 }
 
@@ -77,7 +77,7 @@ switch_over (const char *path, const json_t *node)
   int status = EXIT_OK;
   json_t *answer;
 
-  if (!status_is (node, "primary"))
+  if (!node_commands_status_is (node, "primary"))
     return EXIT_OK;
   answer = ask_and_check (
     path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"),
@@ -93,9 +93,10 @@ switch_over (const char *path, const json_t *node)
 static bool
 is_out_of_service (const json_t *node)
 {
-  return status_is (node, "failed") || status_is (node, "waiting") ||
-    (status_is (node, "candidate") &&
-     strstr (text (node, "reason"), "restart") != NULL);
+  return node_commands_status_is (node, "failed") ||
+    node_commands_status_is (node, "waiting") ||
+    (node_commands_status_is (node, "candidate") &&
+     strstr (format_get_text (node, "reason"), "restart") != NULL);
 }
 
 static int
@@ -123,13 +124,14 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
     return status;
   if (!always && !is_outdated (node))
     printf ("%s: runs the installed version, %s\n", volume,
-            text (node, "version"));
+            format_get_text (node, "version"));
   else if (always && is_out_of_service (node))
     status = restart_unused (volume);
-  else if (!status_is (node, "insync")) {
+  else if (!node_commands_status_is (node, "insync")) {
     complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
               "When it is (duetctl wait insync), run this command again.",
-              volume, text (node, "state"), text (node, "reason"));
+              volume, format_get_text (node, "state"),
+              format_get_text (node, "reason"));
     status = EXIT_REFUSED;
   }
   else if ((status = switch_over (path, node)) == EXIT_OK) {
@@ -144,12 +146,14 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
     else {
       json_decref (node);
       node = wait_insync (path);
-      *done = node != NULL && status_is (node, "insync");
+      *done = node != NULL && node_commands_status_is (node, "insync");
       if (*done)
-        printf ("%s: runs %s, in sync\n", volume, text (node, "version"));
+        printf ("%s: runs %s, in sync\n", volume,
+                format_get_text (node, "version"));
       else {
         complain ("%s: restarted, but not in sync: %s: %s.", volume,
-                  text (node, "state"), text (node, "reason"));
+                  format_get_text (node, "state"),
+                  format_get_text (node, "reason"));
         status = EXIT_TIMEOUT;
       }
     }

@@ -15,19 +15,20 @@ enum { PROGRESS_MS = 200 };
 static void
 show_comparison (const json_t *verify, bool active)
 {
-  uint64_t checked = number (verify, "checked_bytes");
-  uint64_t total = number (verify, "total_bytes");
-  uint64_t speed = number (verify, "bytes_per_second");
+  uint64_t checked = format_get_number (verify, "checked_bytes");
+  uint64_t total = format_get_number (verify, "total_bytes");
+  uint64_t speed = format_get_number (verify, "bytes_per_second");
   char size[SIZE_TEXT], rate[SIZE_TEXT], rest[SIZE_TEXT];
 
-  clear_line ();
-  if (!active || !on_terminal ())
+  progress_clear_line ();
+  if (!active || !progress_on_terminal ())
     return;
-  show_bar (stdout, "verify", checked, total);
-  printf ("of %s, %s/s", size_text (total, size), size_text (speed, rate));
+  status_show_bar (stdout, "verify", checked, total);
+  printf ("of %s, %s/s", format_size (total, size), format_size (speed, rate));
   if (speed > 0 && total > checked)
-    printf (", %s left", clock_text ((total - checked) / speed, rest));
-  printf (", %" PRIu64 " differ", number (verify, "different_blocks"));
+    printf (", %s left", format_clock ((total - checked) / speed, rest));
+  printf (", %" PRIu64 " differ",
+          format_get_number (verify, "different_blocks"));
   fflush (stdout);
 }
 
@@ -35,7 +36,7 @@ static int
 show_result (const json_t *verify)
 {
   const json_t *list = json_object_get (verify, "differences");
-  uint64_t blocks = number (verify, "different_blocks");
+  uint64_t blocks = format_get_number (verify, "different_blocks");
   const char *ended = json_string_value (json_object_get (verify, "ended"));
   char size[SIZE_TEXT];
   size_t i;
@@ -48,7 +49,8 @@ show_result (const json_t *verify)
             json_integer_value (json_array_get (range, 1)),
             json_integer_value (json_array_get (range, 0)));
   }
-  printf ("%s compared: ", size_text (number (verify, "checked_bytes"), size));
+  printf ("%s compared: ",
+          format_size (format_get_number (verify, "checked_bytes"), size));
   if (blocks == 0)
     printf ("both copies are the same\n");
   else if (json_is_true (json_object_get (verify, "repair")))
@@ -78,10 +80,10 @@ run_verify (const struct command_line *line)
 
   if (answer == NULL)
     return status;
-  watch_interrupt ();
+  progress_watch_interrupt ();
   while (active) {
     json_decref (answer);
-    sleep_ms (PROGRESS_MS);
+    duetctl_sleep_ms (PROGRESS_MS);
     answer = ask_progress (path, &status);
     if (answer == NULL)
       return status;
@@ -91,16 +93,17 @@ run_verify (const struct command_line *line)
       json_is_object (json_object_get (answer, "resync"));
     if (!json)
       show_comparison (verify, active);
-    check_interrupt (
+    progress_check_interrupt (
       "the nodes continue to compare: duetctl status shows what they find, "
       "duetctl verify --stop ends it.");
   }
 
   json_t *verify = json_object_get (answer, "verify");
   if (json) {
-    show_json (verify);
-    status = number (verify, "different_blocks") == 0 ? EXIT_OK
-                                                      : EXIT_DIFFERENT;
+    duetctl_show_json (verify);
+    status = format_get_number (verify, "different_blocks") == 0
+      ? EXIT_OK
+      : EXIT_DIFFERENT;
     if (json_is_string (json_object_get (verify, "ended")))
       status = EXIT_REFUSED;
   }

@@ -57,7 +57,7 @@ host_json (const char *name, json_t *proxy, const json_t *status)
   return json_pack (
     "{s:s, s:o?, s:o?, s:O?, s:O?}", "host", name, "proxy_connections", proxy,
     "node_connections",
-    names != NULL ? json_integer ((json_int_t) client_connections (status))
+    names != NULL ? json_integer ((json_int_t) format_get_connections (status))
                   : NULL,
     "node_clients", names, "holder",
     json_object_get (json_object_get (status, "holder"), "host"));
@@ -91,14 +91,15 @@ other_host (const struct client_query *query)
 
   if (query->peer_via == NULL)
     return host_json (query->peer->name, NULL, NULL);
-  answer = peer_ask_quietly (query->peer_via, query->peer, clients);
+  answer = run_on_peer_for_json_quietly (query->peer_via, query->peer, clients);
   host = json_incref (json_array_get (answer, 0));
   if (host != NULL)
     json_object_set_new (host, "host", json_string (query->peer->name));
   else {
     /* An older duetctl does not have the command "clients". */
     json_decref (answer);
-    answer = peer_ask_quietly (query->peer_via, query->peer, status);
+    answer = run_on_peer_for_json_quietly (query->peer_via, query->peer,
+                                           status);
     host = host_json (query->peer->name, NULL, answer);
   }
   json_decref (answer);
@@ -130,8 +131,8 @@ has_clients (const json_t *hosts)
   size_t i;
 
   json_array_foreach (hosts, i, host)
-    if (number (host, "proxy_connections") > 0 ||
-        number (host, "node_connections") > 0)
+    if (format_get_number (host, "proxy_connections") > 0 ||
+        format_get_number (host, "node_connections") > 0)
       return true;
   return false;
 }
@@ -139,9 +140,9 @@ has_clients (const json_t *hosts)
 static void
 show_host (FILE *out, const json_t *host)
 {
-  uint64_t proxy = number (host, "proxy_connections");
-  uint64_t node = number (host, "node_connections");
-  const char *name = text (host, "host");
+  uint64_t proxy = format_get_number (host, "proxy_connections");
+  uint64_t node = format_get_number (host, "node_connections");
+  const char *name = format_get_text (host, "host");
 
   if (!is_known (host))
     fprintf (out, "  %s: its clients are unknown\n", name);
@@ -153,7 +154,7 @@ show_host (FILE *out, const json_t *host)
   if (node > 0) {
     fprintf (out, "  %s: %" PRIu64 " client connection%s to the node: ", name,
              node, node == 1 ? "" : "s");
-    list_names (out, json_object_get (host, "node_clients"));
+    format_names (out, json_object_get (host, "node_clients"));
     fprintf (out, "\n");
   }
 }
@@ -192,7 +193,8 @@ may_be_used_there (const json_t *hosts)
   const json_t *there = json_array_get (hosts, 1);
 
   return there != NULL && !is_known (there) &&
-    is_holder (text (there, "host"), text (here, "holder"));
+    names_is_holder (format_get_text (there, "host"),
+                     format_get_text (here, "holder"));
 }
 
 bool
@@ -205,7 +207,7 @@ clients_check_none (const struct client_query *query)
   /* A client that has just disconnected is still counted briefly. */
   while (has_clients (hosts) && clock_ms () < until_ms) {
     json_decref (hosts);
-    sleep_ms (POLL_MS);
+    duetctl_sleep_ms (POLL_MS);
     hosts = find_clients (query);
   }
   if (has_clients (hosts)) {
@@ -240,7 +242,7 @@ run_clients (const struct command_line *line)
   if (is_given (line, OPTION_JSON)) {
     json_t *hosts = find_clients (&query);
 
-    show_json (hosts);
+    duetctl_show_json (hosts);
     json_decref (hosts);
   }
   else

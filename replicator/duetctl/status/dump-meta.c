@@ -265,8 +265,9 @@ read_meta (const char *path)
 static void
 show_generation (const json_t *generation)
 {
-  printf ("%" PRIu64 ".%s (%s)", number (generation, "epoch"),
-          text (generation, "id"), text (generation, "kind"));
+  printf ("%" PRIu64 ".%s (%s)", format_get_number (generation, "epoch"),
+          format_get_text (generation, "id"),
+          format_get_text (generation, "kind"));
 }
 
 static void
@@ -280,9 +281,10 @@ show_slots (const json_t *slots)
 
     printf ("slot %zu      ", i);
     if (json_is_integer (json_object_get (slot, "sequence")))
-      printf ("valid, sequence %" PRIu64 ", ", number (slot, "sequence"));
+      printf ("valid, sequence %" PRIu64 ", ",
+              format_get_number (slot, "sequence"));
     else
-      printf ("%s", text (slot, "state"));
+      printf ("%s", format_get_text (slot, "state"));
     if (json_is_object (generation))
       show_generation (generation);
     else if (json_is_integer (json_object_get (slot, "sequence")))
@@ -304,7 +306,7 @@ data_meaning (const json_t *record)
   };
 
   for (size_t i = 0; i < sizeof meanings / sizeof meanings[0]; i++)
-    if (strcmp (text (record, "data"), meanings[i][0]) == 0)
+    if (strcmp (format_get_text (record, "data"), meanings[i][0]) == 0)
       return meanings[i][1];
   return "-";
 }
@@ -314,7 +316,8 @@ static void
 show_node (const json_t *record, const char *id)
 {
   printf ("%s%s", id,
-          strcmp (id, text (record, "node")) == 0 ? " (this node)" : "");
+          strcmp (id, format_get_text (record, "node")) == 0 ? " (this node)"
+                                                             : "");
 }
 
 static void
@@ -339,25 +342,27 @@ show_record (const json_t *record)
   char size[SIZE_TEXT], region[SIZE_TEXT];
   const json_t *attempt = json_object_get (record, "attempt");
 
-  printf ("volume      %s, %s in regions of %s\n", text (record, "volume"),
-          size_text (number (record, "size_bytes"), size),
-          size_text (number (record, "region_bytes"), region));
-  if (number (record, "made_bytes") > 0)
+  printf ("volume      %s, %s in regions of %s\n",
+          format_get_text (record, "volume"),
+          format_size (format_get_number (record, "size_bytes"), size),
+          format_size (format_get_number (record, "region_bytes"), region));
+  if (format_get_number (record, "made_bytes") > 0)
     printf ("            has grown: it had %s at first\n",
-            size_text (number (record, "made_bytes"), size));
-  if (number (record, "growing_to_bytes") > 0)
+            format_size (format_get_number (record, "made_bytes"), size));
+  if (format_get_number (record, "growing_to_bytes") > 0)
     printf ("            a growth to %s is not complete\n",
-            size_text (number (record, "growing_to_bytes"), size));
-  printf ("node        %s\n", text (record, "node"));
-  printf ("peer        %s\n", text (record, "peer"));
-  printf ("data        %s: %s\n", text (record, "data"), data_meaning (record));
+            format_size (format_get_number (record, "growing_to_bytes"), size));
+  printf ("node        %s\n", format_get_text (record, "node"));
+  printf ("peer        %s\n", format_get_text (record, "peer"));
+  printf ("data        %s: %s\n", format_get_text (record, "data"),
+          data_meaning (record));
   if (json_is_true (json_object_get (record, "discard")))
     printf ("            outdated: discarded, or the peer continued alone\n");
   if (json_is_true (json_object_get (record, "has_data")))
     printf ("            the data file was not empty, so it is not "
             "overwritten\n");
   printf ("primary     ");
-  show_node (record, text (record, "primary"));
+  show_node (record, format_get_text (record, "primary"));
   printf ("\n");
   show_members (record);
   printf ("answered    %s\n",
@@ -368,7 +373,7 @@ show_record (const json_t *record)
     printf ("attempt     ");
     show_generation (attempt);
     printf (", requested from etcd at revision %" PRIu64 ", not decided\n",
-            number (attempt, "revision"));
+            format_get_number (attempt, "revision"));
   }
 }
 
@@ -381,7 +386,7 @@ show_history (const json_t *history)
   json_t *generation;
 
   json_array_foreach (history, i, generation) {
-    time_t made = (time_t) number (generation, "made");
+    time_t made = (time_t) format_get_number (generation, "made");
 
     printf ("%s", i == 0 ? "history     " : "            ");
     show_generation (generation);
@@ -389,8 +394,9 @@ show_history (const json_t *history)
         strftime (when, sizeof when, "%Y-%m-%d %H:%M:%S", &local) > 0)
       printf (", made %s", when);
     if (json_is_string (json_object_get (generation, "client")))
-      printf (", for client %s, session %" PRIu64, text (generation, "client"),
-              number (generation, "session"));
+      printf (", for client %s, session %" PRIu64,
+              format_get_text (generation, "client"),
+              format_get_number (generation, "session"));
     printf ("\n");
   }
 }
@@ -398,33 +404,35 @@ show_history (const json_t *history)
 static void
 show_map (const json_t *map)
 {
-  uint64_t bad = number (map, "bad_pages");
+  uint64_t bad = format_get_number (map, "bad_pages");
   char size[SIZE_TEXT];
 
   printf ("map         %" PRIu64 " of %" PRIu64 " regions set: at most %s may "
           "differ from the peer\n",
-          number (map, "regions_set"), number (map, "regions"),
-          size_text (number (map, "dirty_bytes"), size));
+          format_get_number (map, "regions_set"),
+          format_get_number (map, "regions"),
+          format_size (format_get_number (map, "dirty_bytes"), size));
   if (bad > 0)
     printf ("            %" PRIu64 " of %" PRIu64
             " pages are damaged and count as all set\n",
-            bad, number (map, "pages"));
+            bad, format_get_number (map, "pages"));
   else
     printf ("            %" PRIu64 " pages, none damaged\n",
-            number (map, "pages"));
+            format_get_number (map, "pages"));
 }
 
 static void
 show_disk (const json_t *disk)
 {
-  uint64_t samples = number (disk, "samples");
+  uint64_t samples = format_get_number (disk, "samples");
   bool has_name = json_is_string (json_object_get (disk, "name"));
 
   printf ("disk        %s%srecognised by %" PRIu64 " blocks\n",
-          has_name ? text (disk, "name") : "", has_name ? "; " : "", samples);
-  if (number (disk, "unreadable_bytes") > 0)
+          has_name ? format_get_text (disk, "name") : "", has_name ? "; " : "",
+          samples);
+  if (format_get_number (disk, "unreadable_bytes") > 0)
     printf ("            %" PRIu64 " bytes of the data cannot be read\n",
-            number (disk, "unreadable_bytes"));
+            format_get_number (disk, "unreadable_bytes"));
 }
 
 static void
@@ -433,7 +441,7 @@ show_meta (const json_t *dump)
   const json_t *record = json_object_get (dump, "record");
 
   printf (
-    "file        %s, %s\n", text (dump, "file"),
+    "file        %s, %s\n", format_get_text (dump, "file"),
     json_is_true (json_object_get (dump, "locked"))
       ? "in use by a running node, which may change it at any moment: use "
         "duetctl status instead"
@@ -504,17 +512,18 @@ run_dump_meta (const struct command_line *line)
 
   if (dump == NULL)
     return EXIT_REFUSED;
-  if (!json && complain_data_file (path, text (dump, "superblock"))) {
+  if (!json &&
+      complain_data_file (path, format_get_text (dump, "superblock"))) {
     json_decref (dump);
     return EXIT_REFUSED;
   }
   if (json)
-    show_json (dump);
+    duetctl_show_json (dump);
   else
     show_meta (dump);
   usable = json_is_object (json_object_get (dump, "record"));
   if (!usable)
-    complain_unusable (path, text (dump, "superblock"));
+    complain_unusable (path, format_get_text (dump, "superblock"));
   json_decref (dump);
   return usable ? EXIT_OK : EXIT_REFUSED;
 }

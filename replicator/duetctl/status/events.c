@@ -25,7 +25,7 @@ struct seen {
 static const char *
 time_text (const json_t *event, char buffer[TIME_TEXT])
 {
-  uint64_t ms = number (event, "time_ms");
+  uint64_t ms = format_get_number (event, "time_ms");
   time_t seconds = (time_t) (ms / 1000);
   struct tm local;
   size_t length = 0;
@@ -41,7 +41,7 @@ static void
 show_event (const json_t *event, bool json)
 {
   char buffer[TIME_TEXT];
-  const char *what = text (event, "what");
+  const char *what = format_get_text (event, "what");
 
   if (json) {
     json_dumpf (event, stdout, JSON_COMPACT | JSON_PRESERVE_ORDER);
@@ -50,15 +50,15 @@ show_event (const json_t *event, bool json)
   }
   printf ("%s  %-10s  ", time_text (event, buffer), what);
   if (strcmp (what, "state") == 0)
-    printf ("%s: ", text (event, "state"));
-  printf ("%s\n", text (event, "text"));
+    printf ("%s: ", format_get_text (event, "state"));
+  printf ("%s\n", format_get_text (event, "text"));
 }
 
 static void
 show_new (const json_t *answer, struct seen *seen, bool json)
 {
   const json_t *events = json_object_get (answer, "events");
-  const char *boot = text (answer, "boot");
+  const char *boot = format_get_text (answer, "boot");
   size_t i;
 
   if (strncmp (boot, seen->boot, sizeof seen->boot - 1) != 0) {
@@ -67,7 +67,7 @@ show_new (const json_t *answer, struct seen *seen, bool json)
   }
   for (i = 0; i < json_array_size (events); i++) {
     const json_t *event = json_array_get (events, i);
-    uint64_t this = number (event, "number");
+    uint64_t this = format_get_number (event, "number");
 
     if (this <= seen->number)
       continue;
@@ -112,7 +112,7 @@ run_events (const struct command_line *line)
     json_decref (answer);
     if (is_given (line, OPTION_ONCE) || ferror (stdout) || is_pipe_closed ())
       return EXIT_OK;
-    sleep_ms (POLL_MS);
+    duetctl_sleep_ms (POLL_MS);
     answer = ask_quietly (path,
                           json_pack ("{s:s, s:I}", "command", "events", "after",
                                      (json_int_t) seen.number));

@@ -19,7 +19,7 @@ static const char exposure_warning[] =
   ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)";
 
 bool
-read_volumes (struct volumes *volumes)
+list_read_volumes (struct volumes *volumes)
 {
   char error[CONF_ERROR];
   bool read = volumes_read (volumes, error);
@@ -46,7 +46,7 @@ bytes_text (const json_t *volume, const char *key, char buffer[SIZE_TEXT])
   const json_t *bytes = json_object_get (volume, key);
 
   return json_is_integer (bytes)
-    ? size_text ((uint64_t) json_integer_value (bytes), buffer)
+    ? format_size ((uint64_t) json_integer_value (bytes), buffer)
     : "-";
 }
 
@@ -67,22 +67,23 @@ show_volumes (json_t *list)
   size_t i;
 
   json_array_foreach (list, i, volume) {
-    widen (&name_width, text (volume, "volume"));
-    widen (&server_width, text (volume, "served_by"));
+    widen (&name_width, format_get_text (volume, "volume"));
+    widen (&server_width, format_get_text (volume, "served_by"));
     widen (&holder_width,
-           holder_text (json_object_get (volume, "holder"), holder));
+           format_holder (json_object_get (volume, "holder"), holder));
   }
   printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width, "VOLUME",
           "STATE", "SIZE", "USED", server_width, "SERVED BY", holder_width,
           "HOLDER", "PROBLEM");
   json_array_foreach (list, i, volume) {
     printf ("%-*s  %-9s  %10s  %10s  %-*s  %-*s  %s\n", name_width,
-            text (volume, "volume"), text (volume, "state"),
+            format_get_text (volume, "volume"),
+            format_get_text (volume, "state"),
             bytes_text (volume, "size_bytes", size),
             bytes_text (volume, "used_bytes", used), server_width,
-            text (volume, "served_by"), holder_width,
-            holder_text (json_object_get (volume, "holder"), holder),
-            text (volume, "problem"));
+            format_get_text (volume, "served_by"), holder_width,
+            format_holder (json_object_get (volume, "holder"), holder),
+            format_get_text (volume, "problem"));
   }
 }
 
@@ -93,7 +94,8 @@ static void
 add_hosts (json_t *list, const char *peer_via)
 {
   /* pair.conf is optional. */
-  json_t *hosts = is_volume (PAIR_NAME) ? hosts_json (peer_via) : json_array ();
+  json_t *hosts = is_volume (PAIR_NAME) ? list_hosts_json (peer_via)
+                                        : json_array ();
   json_t *volume;
   size_t i;
 
@@ -116,16 +118,17 @@ snapshot_warnings (const json_t *volume)
   const json_t *snapshots = json_object_get (volume, "snapshots");
   json_t *warnings = json_array ();
 
-  if (number (snapshots, "one_copy") > 0)
-    json_array_append_new (warnings,
-                           json_sprintf ("snapshots with one copy: %s",
-                                         text (snapshots, "one_copy_names")));
-  if (number (snapshots, "lost") > 0)
+  if (format_get_number (snapshots, "one_copy") > 0)
+    json_array_append_new (
+      warnings,
+      json_sprintf ("snapshots with one copy: %s",
+                    format_get_text (snapshots, "one_copy_names")));
+  if (format_get_number (snapshots, "lost") > 0)
     json_array_append_new (warnings,
                            json_sprintf ("lost snapshots: %" PRIu64
                                          "; see: duetctl snapshot list %s",
-                                         number (snapshots, "lost"),
-                                         text (volume, "volume")));
+                                         format_get_number (snapshots, "lost"),
+                                         format_get_text (volume, "volume")));
   return warnings;
 }
 
@@ -157,7 +160,7 @@ show_snapshot_warnings (const json_t *list)
     json_t *warnings = snapshot_warnings (volume);
 
     json_array_foreach (warnings, j, warning)
-      printf ("warning: %s: %s\n", text (volume, "volume"),
+      printf ("warning: %s: %s\n", format_get_text (volume, "volume"),
               json_string_value (warning));
     json_decref (warnings);
   }
@@ -199,7 +202,7 @@ list_volumes (const char *peer_via, bool json)
   struct volumes volumes;
   json_t *list;
 
-  if (!read_volumes (&volumes))
+  if (!list_read_volumes (&volumes))
     return EXIT_REFUSED;
   list = volumes_json (&volumes, -1);
   if (list == NULL)
@@ -207,7 +210,7 @@ list_volumes (const char *peer_via, bool json)
   else if (json) {
     add_hosts (list, peer_via);
     add_warnings (list, &volumes);
-    show_json (list);
+    duetctl_show_json (list);
   }
   else if (volumes.count == 0)
     printf ("There is no volume here: duetctl create VOLUME SIZE\n");
@@ -249,7 +252,8 @@ static json_t *
 other_host (const char *peer_via, const struct conf_node *peer)
 {
   const char *words[] = { "list", "--hosts", "--json", NULL };
-  json_t *list = peer_via != NULL ? peer_ask (peer_via, peer, words) : NULL;
+  json_t *list = peer_via != NULL ? run_on_peer_for_json (peer_via, peer, words)
+                                  : NULL;
   json_t *host = json_array_get (list, 0), *found;
 
   found = json_pack ("{s:s, s:O?, s:O?}", "host", peer->name, "free_bytes",
@@ -260,10 +264,10 @@ other_host (const char *peer_via, const struct conf_node *peer)
 }
 
 json_t *
-hosts_json (const char *peer_via)
+list_hosts_json (const char *peer_via)
 {
   char host[CONF_HOST];
-  struct volume_conf *pair = read_pair ();
+  struct volume_conf *pair = new_conf_read_pair ();
   json_t *hosts = json_array ();
   int me = pair != NULL ? conf_this_node (pair, host) : -1;
 
@@ -280,18 +284,18 @@ hosts_json (const char *peer_via)
 int
 list_hosts (const char *peer_via, bool json)
 {
-  json_t *hosts = hosts_json (peer_via);
+  json_t *hosts = list_hosts_json (peer_via);
   char free_text[SIZE_TEXT], total[SIZE_TEXT];
   const json_t *host;
   size_t i;
   int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
 
   if (json)
-    show_json (hosts);
+    duetctl_show_json (hosts);
   else if (status == EXIT_OK)
     printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
   json_array_foreach (json ? NULL : hosts, i, host) {
-    printf ("%-16s  %10s  %10s\n", text (host, "host"),
+    printf ("%-16s  %10s  %10s\n", format_get_text (host, "host"),
             bytes_text (host, "free_bytes", free_text),
             bytes_text (host, "total_bytes", total));
   }

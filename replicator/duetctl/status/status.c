@@ -26,8 +26,10 @@ show_members (FILE *out, const json_t *status)
 
     if (member == NULL)
       member = "-";
-    fprintf (out, "%s%s%s", i > 0 ? ", " : "", node_name (status, member),
-             strcmp (member, text (status, "node")) == 0 ? " (this node)" : "");
+    fprintf (
+      out, "%s%s%s", i > 0 ? ", " : "", format_node_name (status, member),
+      strcmp (member, format_get_text (status, "node")) == 0 ? " (this node)"
+                                                             : "");
   }
   fprintf (out, "\n");
 }
@@ -40,11 +42,11 @@ show_peer (FILE *out, const json_t *status)
 
   fprintf (out, "peer        ");
   if (json_is_string (json_object_get (peer, "name")))
-    fprintf (out, "%s at ", text (peer, "name"));
-  fprintf (out, "%s, %s", text (peer, "address"),
+    fprintf (out, "%s at ", format_get_text (peer, "name"));
+  fprintf (out, "%s, %s", format_get_text (peer, "address"),
            connected ? "connected" : "not connected");
   if (json_is_string (json_object_get (peer, "state")))
-    fprintf (out, ", %s", text (peer, "state"));
+    fprintf (out, ", %s", format_get_text (peer, "state"));
   if (json_is_true (json_object_get (peer, "serving")))
     fprintf (out, ", serving clients");
   if (json_is_string (json_object_get (status, "paused")))
@@ -57,20 +59,21 @@ static void
 show_compared (FILE *out, const json_t *status)
 {
   const json_t *compared = json_object_get (status, "compared");
-  uint64_t compared_s = number (compared, "time");
-  uint64_t blocks = number (compared, "different_blocks");
+  uint64_t compared_s = format_get_number (compared, "time");
+  uint64_t blocks = format_get_number (compared, "different_blocks");
   char date[SIZE_TEXT], size[SIZE_TEXT];
 
   if (!json_is_object (compared))
     return;
   fprintf (out, "compared    ");
   if (blocks > 0)
-    fprintf (out, "%s differ, found %s, not repaired\n",
-             size_text (number (compared, "different_bytes"), size),
-             date_text (number (compared, "found"), date));
+    fprintf (
+      out, "%s differ, found %s, not repaired\n",
+      format_size (format_get_number (compared, "different_bytes"), size),
+      format_date (format_get_number (compared, "found"), date));
   else if (compared_s > 0)
     fprintf (out, "%s, both copies were the same or were repaired\n",
-             date_text (compared_s, date));
+             format_date (compared_s, date));
   else
     fprintf (out, "never by this node\n");
 }
@@ -83,8 +86,8 @@ show_space (FILE *out, const json_t *status)
 
   if (json_is_object (space))
     fprintf (out, "space       %s used by the data file, %s free\n",
-             size_text (number (space, "used_bytes"), used),
-             size_text (number (space, "free_bytes"), left));
+             format_size (format_get_number (space, "used_bytes"), used),
+             format_size (format_get_number (space, "free_bytes"), left));
 }
 
 /* Shows how much data the outdated copy has missed, if this node knows that. */
@@ -92,24 +95,25 @@ static void
 show_dirty (FILE *out, const json_t *status)
 {
   const json_t *peer = json_object_get (status, "peer");
-  uint64_t stale_bytes = number (status, "filling_total_bytes");
+  uint64_t stale_bytes = format_get_number (status, "filling_total_bytes");
   char buffer[SIZE_TEXT];
 
-  if (strcmp (text (status, "state"), "failed") == 0 ||
-      strcmp (text (peer, "state"), "failed") == 0)
+  if (strcmp (format_get_text (status, "state"), "failed") == 0 ||
+      strcmp (format_get_text (peer, "state"), "failed") == 0)
     fprintf (out,
              "dirty       not known: a copy that has failed is compared as "
              "a whole\n");
   else if (stale_bytes > 0)
-    fprintf (
-      out, "dirty       this copy is behind by %s\n",
-      size_text (stale_bytes - number (status, "filling_done_bytes"), buffer));
-  else if (strcmp (text (status, "state"), "syncing") == 0 &&
-           number (status, "dirty_bytes") == 0)
+    fprintf (out, "dirty       this copy is behind by %s\n",
+             format_size (stale_bytes -
+                            format_get_number (status, "filling_done_bytes"),
+                          buffer));
+  else if (strcmp (format_get_text (status, "state"), "syncing") == 0 &&
+           format_get_number (status, "dirty_bytes") == 0)
     fprintf (out, "dirty       the peer knows how far this copy is behind\n");
   else
     fprintf (out, "dirty       %s\n",
-             size_text (number (status, "dirty_bytes"), buffer));
+             format_size (format_get_number (status, "dirty_bytes"), buffer));
 }
 
 /* Shows the version of the node, and whether it should be restarted.  Nodes of
@@ -118,7 +122,7 @@ show_dirty (FILE *out, const json_t *status)
 static void
 show_version (FILE *out, const json_t *status)
 {
-  const char *version = text (status, "version");
+  const char *version = format_get_text (status, "version");
   const json_t *peer = json_object_get (status, "peer");
   const char *peer_version = json_string_value (
     json_object_get (peer, "version"));
@@ -135,7 +139,7 @@ show_version (FILE *out, const json_t *status)
 }
 
 void
-show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
+status_show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
 {
   enum { WIDTH = 20 };
   double part = total > 0 ? (double) done / (double) total : 1;
@@ -155,7 +159,7 @@ show_arbiter (FILE *out, const json_t *status)
   const json_t *reason = json_object_get (arbiter, "reason");
   const json_t *attempt = json_object_get (arbiter, "attempt");
 
-  if (strcmp (text (arbiter, "kind"), "etcd") != 0)
+  if (strcmp (format_get_text (arbiter, "kind"), "etcd") != 0)
     return;
   fprintf (out, "arbiter     etcd, ");
   if (json_is_string (reason))
@@ -176,13 +180,13 @@ static void
 show_resync (FILE *out, const json_t *status)
 {
   const json_t *resync = json_object_get (status, "resync");
-  uint64_t rate = number (resync, "bytes_per_second");
+  uint64_t rate = format_get_number (resync, "bytes_per_second");
   uint64_t done, total;
   char buffer[SIZE_TEXT];
 
-  if (!resync_of (status, &done, &total) && !json_is_object (resync)) {
+  if (!format_get_resync (status, &done, &total) && !json_is_object (resync)) {
     fprintf (out, "resync      %s\n",
-             strcmp (text (status, "state"), "syncing") == 0
+             strcmp (format_get_text (status, "state"), "syncing") == 0
                ? "waits for the peer"
                : "none");
     return;
@@ -193,12 +197,12 @@ show_resync (FILE *out, const json_t *status)
   }
   if (done > total)
     done = total;
-  show_bar (out, "resync", done, total);
-  fprintf (out, "%s of ", size_text (done, buffer));
-  fprintf (out, "%s", size_text (total, buffer));
+  status_show_bar (out, "resync", done, total);
+  fprintf (out, "%s of ", format_size (done, buffer));
+  fprintf (out, "%s", format_size (total, buffer));
   if (rate > 0) {
-    fprintf (out, ", %s/s", size_text (rate, buffer));
-    fprintf (out, ", %s left", clock_text ((total - done) / rate, buffer));
+    fprintf (out, ", %s/s", format_size (rate, buffer));
+    fprintf (out, ", %s left", format_clock ((total - done) / rate, buffer));
   }
   fprintf (out, "\n");
 }
@@ -225,7 +229,7 @@ show_clients (FILE *out, const json_t *clients)
   if (json_array_size (clients) == 0)
     return;
   fprintf (out, "clients     ");
-  list_names (out, clients);
+  format_names (out, clients);
   fprintf (out, "\n");
 }
 
@@ -234,16 +238,17 @@ show_snapshots (FILE *out, const json_t *snapshots)
 {
   char size[SIZE_TEXT];
 
-  if (number (snapshots, "count") > 0)
+  if (format_get_number (snapshots, "count") > 0)
     fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
-             number (snapshots, "count"),
-             size_text (number (snapshots, "disk_bytes"), size));
-  if (number (snapshots, "one_copy") > 0)
+             format_get_number (snapshots, "count"),
+             format_size (format_get_number (snapshots, "disk_bytes"), size));
+  if (format_get_number (snapshots, "one_copy") > 0)
     fprintf (out, "one copy    snapshot%s %s\n",
-             number (snapshots, "one_copy") == 1 ? "" : "s",
-             text (snapshots, "one_copy_names"));
+             format_get_number (snapshots, "one_copy") == 1 ? "" : "s",
+             format_get_text (snapshots, "one_copy_names"));
   if (json_is_string (json_object_get (snapshots, "receiving")))
-    fprintf (out, "receiving   snapshot %s\n", text (snapshots, "receiving"));
+    fprintf (out, "receiving   snapshot %s\n",
+             format_get_text (snapshots, "receiving"));
 }
 
 /* Shows an enlargement in progress, or the last one if it has failed. */
@@ -254,12 +259,13 @@ show_resize (FILE *out, const json_t *status)
   const char *ended = json_string_value (json_object_get (resize, "ended"));
   char size[SIZE_TEXT];
 
-  if (number (status, "growing_to_bytes") > 0)
-    fprintf (out, "growing     to %s\n",
-             size_text (number (status, "growing_to_bytes"), size));
+  if (format_get_number (status, "growing_to_bytes") > 0)
+    fprintf (
+      out, "growing     to %s\n",
+      format_size (format_get_number (status, "growing_to_bytes"), size));
   else if (ended != NULL)
     fprintf (out, "resize      not to %s: %s\n",
-             size_text (number (resize, "to_bytes"), size), ended);
+             format_size (format_get_number (resize, "to_bytes"), size), ended);
 }
 
 static void
@@ -273,12 +279,12 @@ show_requests (FILE *out, json_t *requests)
            "bytes", "errors", "p50", "p99", "max");
   json_object_foreach (requests, kind, figures) {
     fprintf (out, "%-8s %12" PRIu64 " %12s %8" PRIu64 " %10s %10s %10s\n", kind,
-             number (figures, "count"),
-             size_text (number (figures, "bytes"), bytes),
-             number (figures, "errors"),
-             duration_text (number (figures, "p50_us"), p50),
-             duration_text (number (figures, "p99_us"), p99),
-             duration_text (number (figures, "max_us"), max));
+             format_get_number (figures, "count"),
+             format_size (format_get_number (figures, "bytes"), bytes),
+             format_get_number (figures, "errors"),
+             format_duration (format_get_number (figures, "p50_us"), p50),
+             format_duration (format_get_number (figures, "p99_us"), p99),
+             format_duration (format_get_number (figures, "max_us"), max));
   }
 }
 
@@ -286,8 +292,8 @@ static void
 show_costs (FILE *out, const json_t *status)
 {
   const json_t *link = json_object_get (status, "link");
-  uint64_t syncs = number (status, "fdatasyncs");
-  uint64_t callers = number (status, "sync_callers");
+  uint64_t syncs = format_get_number (status, "fdatasyncs");
+  uint64_t callers = format_get_number (status, "sync_callers");
   char buffer[SIZE_TEXT];
 
   fprintf (out, "\nfdatasync   %" PRIu64, syncs);
@@ -295,13 +301,15 @@ show_costs (FILE *out, const json_t *status)
     fprintf (out, " for %" PRIu64 " requests and frames, %.1f each", callers,
              (double) callers / (double) syncs);
   fprintf (out, "\nsent        %" PRIu64 " frames, ",
-           number (link, "frames_sent"));
-  fprintf (out, "%s\n", size_text (number (link, "bytes_sent"), buffer));
+           format_get_number (link, "frames_sent"));
+  fprintf (out, "%s\n",
+           format_size (format_get_number (link, "bytes_sent"), buffer));
   fprintf (out, "received    %" PRIu64 " frames, ",
-           number (link, "frames_received"));
-  fprintf (out, "%s\n", size_text (number (link, "bytes_received"), buffer));
+           format_get_number (link, "frames_received"));
+  fprintf (out, "%s\n",
+           format_size (format_get_number (link, "bytes_received"), buffer));
   fprintf (out, "memory      %s\n",
-           size_text (number (status, "rss_bytes"), buffer));
+           format_size (format_get_number (status, "rss_bytes"), buffer));
 }
 
 static void
@@ -316,38 +324,43 @@ show_warnings (FILE *out, const json_t *warnings)
 }
 
 void
-show_status (FILE *out, const json_t *status)
+status_show (FILE *out, const json_t *status)
 {
   const json_t *generation = json_object_get (status, "generation");
   bool serving = json_is_true (json_object_get (status, "serving"));
   char buffer[SIZE_TEXT], holder[HOLDER_TEXT];
 
-  fprintf (out, "volume      %s, %s\n",
-           text (status,
-                 json_is_string (json_object_get (status, "volume_name"))
-                   ? "volume_name"
-                   : "volume"),
-           size_text (number (status, "size_bytes"), buffer));
-  fprintf (out, "node        %s\n", node_name (status, text (status, "node")));
-  fprintf (out, "state       %s, %s clients\n", text (status, "state"),
+  fprintf (
+    out, "volume      %s, %s\n",
+    format_get_text (status,
+                     json_is_string (json_object_get (status, "volume_name"))
+                       ? "volume_name"
+                       : "volume"),
+    format_size (format_get_number (status, "size_bytes"), buffer));
+  fprintf (out, "node        %s\n",
+           format_node_name (status, format_get_text (status, "node")));
+  fprintf (out, "state       %s, %s clients\n",
+           format_get_text (status, "state"),
            serving ? "serving" : "not serving");
-  fprintf (out, "reason      %s\n", text (status, "reason"));
+  fprintf (out, "reason      %s\n", format_get_text (status, "reason"));
   show_warnings (out, json_object_get (status, "warnings"));
-  if (number (generation, "epoch") == 0)
+  if (format_get_number (generation, "epoch") == 0)
     fprintf (out, "generation  none yet\n");
   else
-    fprintf (out, "generation  %" PRIu64 ".%s\n", number (generation, "epoch"),
-             text (generation, "id"));
+    fprintf (out, "generation  %" PRIu64 ".%s\n",
+             format_get_number (generation, "epoch"),
+             format_get_text (generation, "id"));
   show_members (out, status);
   if (json_is_true (json_object_get (status, "exclusive")))
     fprintf (out, "holder      %s\n",
-             holder_text (json_object_get (status, "holder"), holder));
+             format_holder (json_object_get (status, "holder"), holder));
   show_peer (out, status);
   show_arbiter (out, status);
   show_dirty (out, status);
-  if (strcmp (text (status, "durability"), "flush") == 0)
-    fprintf (out, "unflushed   %s\n",
-             size_text (number (status, "unflushed_bytes"), buffer));
+  if (strcmp (format_get_text (status, "durability"), "flush") == 0)
+    fprintf (
+      out, "unflushed   %s\n",
+      format_size (format_get_number (status, "unflushed_bytes"), buffer));
   show_clients (out, json_object_get (status, "clients"));
   show_snapshots (out, json_object_get (status, "snapshots"));
   show_resync (out, status);
@@ -375,7 +388,7 @@ table_text (const char *path, const json_t *status)
   if (out == NULL)
     return NULL;
   if (status != NULL)
-    show_status (out, status);
+    status_show (out, status);
   else
     fprintf (out, "%s: the node cannot be reached; trying again\n", path);
   fclose (out);
@@ -429,13 +442,13 @@ draw (const char *table, bool first)
 }
 
 int
-watch_status (const char *path, uint64_t times)
+status_watch (const char *path, uint64_t times)
 {
   bool terminal = isatty (STDOUT_FILENO) != 0;
 
   for (uint64_t i = 0; times == 0 || i < times; i++) {
     if (i > 0)
-      sleep_ms (WATCH_MS);
+      duetctl_sleep_ms (WATCH_MS);
 
     json_t *status = ask_quietly (path,
                                   json_pack ("{s:s}", "command", "status"));

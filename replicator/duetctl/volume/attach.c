@@ -178,7 +178,7 @@ await_device (const char *volume, const char *name)
                 "volume\nis attached later.",
                 volume);
     }
-    sleep_ms (POLL_MS);
+    duetctl_sleep_ms (POLL_MS);
   }
   return index;
 }
@@ -191,14 +191,14 @@ show_device (const char *volume, const char *name, int index)
 
   snprintf (link, sizeof link, "/dev/%s", name);
   while (access (link, F_OK) == -1 && clock_ms () < until_ms)
-    sleep_ms (POLL_MS);
+    duetctl_sleep_ms (POLL_MS);
   if (access (link, F_OK) == -1) {
     complain ("%s is attached as /dev/nbd%d, but udev has not made %s.", volume,
               index, link);
     return EXIT_TIMEOUT;
   }
   printf ("%s is /dev/nbd%d, %s\n", link, index,
-          size_text (device_size (DEVICES, index), size));
+          format_size (device_size (DEVICES, index), size));
   return EXIT_OK;
 }
 
@@ -306,7 +306,7 @@ run_detach (const struct command_line *line)
 }
 
 void
-force_detach (const char *volume)
+attach_force_detach (const char *volume)
 {
   char name[ATTACHMENT_NAME];
   struct driver driver;

@@ -12,7 +12,7 @@
 
 #include "format/zeros.h"
 #include "image.h"
-#include "duetctl/nbd.h"
+#include "duetctl/nbd-reader.h"
 #include "duetctl/run.h"
 #include "duetctl/duetctl.h"
 #include "exportname.h"
@@ -38,11 +38,11 @@ image_is_snapshot (const char *from)
 static struct nbd_handle *
 open_uri (const char *uri)
 {
-  struct nbd_handle *nbd = connect_node (uri);
+  struct nbd_handle *nbd = nbd_reader_connect (uri);
 
   if (nbd != NULL && nbd_opt_go (nbd) == 0)
     return nbd;
-  complain ("--from=%s: %s", uri, connect_error ());
+  complain ("--from=%s: %s", uri, nbd_reader_connect_error ());
   nbd_close (nbd);
   return NULL;
 }
@@ -52,15 +52,15 @@ static struct nbd_handle *
 open_snapshot (const char *from)
 {
   char *export = strdup (from), *volume = strrchr (export, '@');
-  struct backup_options nodes = { .name = NULL };
+  struct nbd_reader_backup_options nodes = { .name = NULL };
   struct nbd_handle *nbd = NULL;
 
   *volume++ = '\0';
   if (!is_volume (volume))
     volume_report_missing (volume);
-  else if (find_nodes (&nodes, NULL, volume) == EXIT_OK) {
+  else if (nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK) {
     for (unsigned i = 0; i < nodes.from_count && nbd == NULL; i++) {
-      nbd = connect_node (nodes.from[i]);
+      nbd = nbd_reader_connect (nodes.from[i]);
       if (nbd != NULL &&
           (nbd_set_export_name (nbd, export) == -1 || nbd_opt_go (nbd) == -1)) {
         nbd_close (nbd);
@@ -72,7 +72,7 @@ open_snapshot (const char *from)
                 "list %s",
                 from, volume);
   }
-  free_nodes (&nodes);
+  nbd_reader_free_nodes (&nodes);
   free (export);
   return nbd;
 }
@@ -129,13 +129,13 @@ copy_plan (const struct image *image, const struct plan *plan, int to)
   for (size_t i = 0; i < plan->count && copied; i++) {
     copied = copy_extent (image->nbd, to, &plan->list[i], buffer);
     done += plan->list[i].length;
-    if (on_terminal ()) {
-      clear_line ();
-      show_bar (stdout, "copy", done, plan->total);
+    if (progress_on_terminal ()) {
+      progress_clear_line ();
+      status_show_bar (stdout, "copy", done, plan->total);
       fflush (stdout);
     }
   }
-  clear_line ();
+  progress_clear_line ();
   free (buffer);
   return copied;
 }
@@ -157,7 +157,7 @@ image_copy_remote (const struct image *image, const char *file)
     copied = copy_plan (
       image, &(struct plan){ .list = &whole, .count = 1, .total = image->size },
       to);
-  else if (make_plan (&plan, image->nbd, PLAN_DATA))
+  else if (nbd_reader_make_plan (&plan, image->nbd, PLAN_DATA))
     copied = copy_plan (image, &plan, to);
   free (plan.list);
   close (to);

@@ -38,7 +38,7 @@ enum {
 /* ------------------------------------------------------------------- checks */
 
 uint64_t
-creation_size (const struct creation *creation)
+create_get_size (const struct creation *creation)
 {
   uint64_t size = 0;
 
@@ -53,7 +53,7 @@ check_request (const struct volume_request *request)
   char why[OPTION_ERROR];
   uint64_t bytes;
 
-  if (!check_new_name (request->name))
+  if (!names_check_new (request->name))
     return false;
   if (option_parse (size, request->size, &bytes, why))
     return true;
@@ -73,7 +73,7 @@ open_image (struct creation *creation)
     return true;
   if (!image_open (request->from, request->format, image))
     return false;
-  if (image->size <= creation_size (creation))
+  if (image->size <= create_get_size (creation))
     return true;
   complain (
     "--from=%s holds a disk of %s: make the volume as large, or larger.",
@@ -92,13 +92,13 @@ start_alone (struct creation *creation)
   int status = EXIT_REFUSED;
 
   creation->alone = true;
-  if (rewrite_conf (creation) && start_units (name) == EXIT_OK)
-    status = wait_for_peer (creation);
+  if (new_conf_rewrite (creation) && units_start (name) == EXIT_OK)
+    status = units_wait_for_peer (creation);
   creation->alone = false;
   if (status != EXIT_OK)
     return status;
-  stop_units (name);
-  return rewrite_conf (creation) ? start_units (name) : EXIT_REFUSED;
+  units_stop (name);
+  return new_conf_rewrite (creation) ? units_start (name) : EXIT_REFUSED;
 }
 
 /* ---------------------------------------------------------------- the peer */
@@ -141,7 +141,7 @@ create_on_peer (const struct creation *creation, bool attempt)
   if (status != EXIT_OK)
     return status;
   snprintf (number, sizeof number, "--number=%ld", creation->number);
-  status = peer_run (request->peer_via, peer, words);
+  status = run_on_peer (request->peer_via, peer, words);
   if (status != EXIT_OK && status != EXIT_TAKEN && status != PEER_LOST)
     complain ("%s: not created on %s (%s %s).", request->name, peer->name,
               request->peer_via, peer->address);
@@ -160,7 +160,7 @@ create_on_both (struct creation *creation)
   while ((status = create_on_peer (creation, any_number)) == EXIT_TAKEN &&
          any_number) {
     creation->number++;
-    status = write_new_conf (creation);
+    status = new_conf_write (creation);
     if (status != EXIT_OK)
       return status;
   }
@@ -177,7 +177,7 @@ defer_peer (const struct creation *creation)
     "gets its copy\n"
     "when it is back.\n",
     creation->request->name, peer, peer);
-  finish_later ();
+  task_finish_later ();
   return EXIT_OK;
 }
 
@@ -220,7 +220,7 @@ undo_creation (const struct creation *creation, bool keep)
 {
   const char *name = creation->request->name;
 
-  stop_units (name);
+  units_stop (name);
   unlink (creation->path);
   if (!keep)
     delete_data (name, creation->file);
@@ -236,10 +236,11 @@ import (struct creation *creation)
   if (creation->request->from == NULL)
     return EXIT_OK;
   if (!image_import (&creation->image, creation->file,
-                     creation_size (creation)))
+                     create_get_size (creation)))
     return EXIT_REFUSED;
   creation->wrapped = image_is_wrapped (creation->file, what);
-  return !creation->wrapped || rewrite_conf (creation) ? EXIT_OK : EXIT_REFUSED;
+  return !creation->wrapped || new_conf_rewrite (creation) ? EXIT_OK
+                                                           : EXIT_REFUSED;
 }
 
 /* Deletes the volume after a failure: here, and on the other node if
@@ -261,7 +262,7 @@ abort_creation (const struct creation *creation, bool made_there)
    * delete on the peer.  A running node could still connect to its peer and get
    * an id after the read.
    */
-  stop_units (request->name);
+  units_stop (request->name);
   known = existing_volume_id (NULL, creation->file, id);
   undo_creation (creation, request->keep);
   if (!made_there)
@@ -269,7 +270,7 @@ abort_creation (const struct creation *creation, bool made_there)
   run_set_timeout (request->timeout_ms != 0 ? UNDO_MS : 0);
   delete_made_on_peer (
     request, peer_of (creation),
-    port_of_number (creation->pair, "link-port", creation->number),
+    new_conf_port_of_number (creation->pair, "link-port", creation->number),
     known ? id : NULL);
 }
 
@@ -281,7 +282,7 @@ create_and_start (struct creation *creation, bool *away)
 {
   const struct volume_request *request = creation->request;
   bool made_there = false;
-  int status = write_new_conf (creation);
+  int status = new_conf_write (creation);
 
   if (status == EXIT_OK) {
     existing_clear_leftovers (creation);
@@ -295,7 +296,7 @@ create_and_start (struct creation *creation, bool *away)
       status = EXIT_OK;
   }
   if (status == EXIT_OK && !run_was_interrupted ())
-    status = *away ? start_alone (creation) : start_units (request->name);
+    status = *away ? start_alone (creation) : units_start (request->name);
   if (status == EXIT_OK && !run_was_interrupted ())
     return status;
   if (run_timed_out ())
@@ -325,7 +326,7 @@ create_from_scratch (struct creation *creation)
   if (status != EXIT_OK)
     return status;
   if (is_on_peer (creation) || creation->pair->node_count < CONF_NODES) {
-    status = wait_for_peer (creation);
+    status = units_wait_for_peer (creation);
     if (status != EXIT_OK && request->timeout_ms != 0)
       abort_creation (creation, is_on_peer (creation) && !away);
     else if (status != EXIT_OK)
@@ -352,7 +353,7 @@ finish_on_peer (struct creation *creation)
   uint64_t until_ms = clock_ms () + CONNECT_MS;
   int status;
 
-  if (!is_on_peer (creation) || is_connected (name))
+  if (!is_on_peer (creation) || units_is_connected (name))
     return EXIT_OK;
   if (creation->peer_is_away)
     return PEER_LOST;
@@ -361,9 +362,9 @@ finish_on_peer (struct creation *creation)
    * other node.  That node may still be starting, so wait for it to connect.
    */
   while (status != EXIT_OK && status != PEER_LOST && clock_ms () < until_ms) {
-    if (is_connected (name))
+    if (units_is_connected (name))
       return EXIT_OK;
-    sleep_ms (POLL_MS);
+    duetctl_sleep_ms (POLL_MS);
   }
   return status == EXIT_TAKEN ? EXIT_REFUSED : status;
 }
@@ -381,17 +382,17 @@ resume_creation (struct creation *creation, const struct volume_conf *conf)
   creation->conf_written = true;
   creation->number = (long) conf->link_port - (long) creation->pair->link_port;
   if (conf->node_count != creation->pair->node_count) {
-    stop_units (name);
-    if (!rewrite_conf (creation))
+    units_stop (name);
+    if (!new_conf_rewrite (creation))
       return EXIT_REFUSED;
   }
-  status = start_units (name);
+  status = units_start (name);
   if (status == EXIT_OK)
     status = finish_on_peer (creation);
   if (status == PEER_LOST)
     return defer_peer (creation);
   if (status == EXIT_OK)
-    status = wait_for_peer (creation);
+    status = units_wait_for_peer (creation);
   if (status == EXIT_OK)
     task_end (name, TASK_CREATE);
   return status;
@@ -410,14 +411,14 @@ let_peer_finish (struct creation *creation)
 
   if (!is_on_peer (creation))
     return true;
-  peer = peer_reach (request->peer_via, peer_of (creation));
+  peer = run_reach_peer (request->peer_via, peer_of (creation));
   creation->peer_is_away = peer == PEER_AWAY;
   /* Skip this step in "duetctl finish", or each node would wait for the other.
    */
-  if (peer == PEER_READY && !is_finishing ())
-    creation->peer_has_finished = peer_run_quietly (request->peer_via,
-                                                    peer_of (creation),
-                                                    words) == EXIT_OK;
+  if (peer == PEER_READY && !task_is_finishing ())
+    creation->peer_has_finished = run_on_peer_quietly (request->peer_via,
+                                                       peer_of (creation),
+                                                       words) == EXIT_OK;
   return peer != PEER_REFUSES;
 }
 
@@ -435,7 +436,7 @@ create_locked (struct creation *creation, const struct existing *before)
   if (existing_is_repeated (creation, before, &now))
     status = resume_creation (creation, now.conf);
   else if (now.exists && !existing_is_unfinished (creation, &now)) {
-    report_volume_exists (creation);
+    new_conf_report_volume_exists (creation);
     status = EXIT_REFUSED;
   }
   else {
@@ -462,7 +463,7 @@ create (struct creation *creation)
   if (let_peer_finish (creation))
     lock = task_lock (request->name, !request->second);
   /* Meanwhile, another command may have completed or deleted the volume. */
-  if (lock != -1 && is_finishing () &&
+  if (lock != -1 && task_is_finishing () &&
       !task_exists (request->name, TASK_CREATE))
     status = EXIT_OK;
   else if (lock != -1)
@@ -486,7 +487,7 @@ create_volume (const struct volume_request *request)
   if (!check_request (request))
     return EXIT_USAGE;
   run_set_timeout (request->timeout_ms);
-  creation.pair = read_pair ();
+  creation.pair = new_conf_read_pair ();
   if (creation.pair == NULL)
     return status;
   creation.me = conf_this_node (creation.pair, host);
@@ -496,7 +497,7 @@ create_volume (const struct volume_request *request)
     complain ("%s: this machine is %s, and no node= line has that name.",
               creation.pair->path, host);
   else if (creation.path != NULL && creation.file != NULL &&
-           check_pair (creation.pair))
+           new_conf_check_pair (creation.pair))
     status = create (&creation);
   image_close (&creation.image);
   conf_free (creation.pair);

@@ -33,22 +33,22 @@ struct creation {
   bool alone; /* the configuration names only this node, for its first start */
 };
 
-uint64_t creation_size (const struct creation *creation);
+uint64_t create_get_size (const struct creation *creation);
 
 /* --------------------------------------------------------- configuration */
 
 /* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
  * false after printing an error.
  */
-bool check_pair (const struct volume_conf *pair);
+bool new_conf_check_pair (const struct volume_conf *pair);
 /* Writes the volume's configuration.  Its ports are those of pair.conf plus an
  * offset (creation->number).  Unless an offset was requested, the lowest offset
  * that gives free ports is used.  Returns the exit status.
  */
-int write_new_conf (struct creation *creation);
+int new_conf_write (struct creation *creation);
 /* Writes the configuration again.  Returns false after printing an error. */
-bool rewrite_conf (struct creation *creation);
-void report_volume_exists (const struct creation *creation);
+bool new_conf_rewrite (struct creation *creation);
+void new_conf_report_volume_exists (const struct creation *creation);
 
 /* --------------------------------------------------------- earlier files */
 
@@ -64,7 +64,7 @@ void existing_clear_leftovers (const struct creation *creation);
 /* How far a volume has been used, in order of how much would be lost by
  * deleting it.
  */
-enum data_use {
+enum existing_data_use {
   USE_NONE,      /* no data was ever written */
   USE_CONNECTED, /* the nodes connected, but no client used the volume */
   USE_IMPORTED,  /* an image was imported; no client has changed it */
@@ -72,7 +72,8 @@ enum data_use {
 };
 
 /* Returns how the volume with the data FILE was used.  CONF may be NULL. */
-enum data_use data_use (const struct volume_conf *conf, const char *file);
+enum existing_data_use existing_data_use (const struct volume_conf *conf,
+                                          const char *file);
 
 /* Reads the volume's id from its metadata.  Returns false if there is none yet,
  * because the nodes have never connected.
@@ -86,7 +87,7 @@ struct existing {
   bool exists, begun;
   bool keep; /* the interrupted command had --keep */
   struct volume_conf *conf;
-  enum data_use use;
+  enum existing_data_use use;
 };
 
 struct existing existing_find_volume (const struct creation *creation);
@@ -108,8 +109,8 @@ bool existing_is_repeated (const struct creation *creation,
 /* Waits until both nodes are connected, or until the only node serves.  Returns
  * the exit status.
  */
-int wait_for_peer (const struct creation *creation);
+int units_wait_for_peer (const struct creation *creation);
 /* Is the node of the volume NAME connected to its peer? */
-bool is_connected (const char *name);
+bool units_is_connected (const char *name);
 
 #endif /* DUET_DUETCTL_CREATE_H */

@@ -33,9 +33,10 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
   char id[ID_TEXT];
 
   for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-    if (port_of_number (conf, keys[i], 0) != 0)
-      json_array_append_new (json_object_get (task, "ports"),
-                             json_integer (port_of_number (conf, keys[i], 0)));
+    if (new_conf_port_of_number (conf, keys[i], 0) != 0)
+      json_array_append_new (
+        json_object_get (task, "ports"),
+        json_integer (new_conf_port_of_number (conf, keys[i], 0)));
   if (existing_volume_id (conf, file, id))
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
 }
@@ -100,13 +101,13 @@ has_peer_volume (const char *via, const struct conf_node *peer,
                  const char *name)
 {
   const char *words[] = { "list", "--json", NULL };
-  json_t *list = peer_ask (via, peer, words);
+  json_t *list = run_on_peer_for_json (via, peer, words);
   bool has = list == NULL;
   const json_t *volume;
   size_t i;
 
   json_array_foreach (list, i, volume)
-    has = has || strcmp (text (volume, "volume"), name) == 0;
+    has = has || strcmp (format_get_text (volume, "volume"), name) == 0;
   json_decref (list);
   return has;
 }
@@ -116,10 +117,10 @@ has_peer_volume (const char *via, const struct conf_node *peer,
 static int
 delete_on_peer (const char *name, const json_t *task)
 {
-  struct conf_node peer = { .name = text (task, "peer"),
-                            .address = text (task, "address") };
+  struct conf_node peer = { .name = format_get_text (task, "peer"),
+                            .address = format_get_text (task, "address") };
   char ids[IDS_TEXT];
-  const char *via = text (task, "peer_via");
+  const char *via = format_get_text (task, "peer_via");
   const char *words[9] = { "delete", name, "--yes", "--second" };
   size_t count = 4, older;
   int status;
@@ -133,15 +134,15 @@ delete_on_peer (const char *name, const json_t *task)
     words[count++] = "--unused";
   if (task_flag (task, "if_unused"))
     words[count++] = "--if-unused";
-  status = peer_run (via, &peer, words);
+  status = run_on_peer (via, &peer, words);
   /* An older duetctl does not know --if-unused, or even --ids. */
   if (status == EXIT_USAGE && task_flag (task, "if_unused")) {
     words[--count] = NULL;
-    status = peer_run (via, &peer, words);
+    status = run_on_peer (via, &peer, words);
   }
   if (status == EXIT_USAGE && !task_flag (task, "unused")) {
     words[older] = NULL;
-    status = peer_run (via, &peer, words);
+    status = run_on_peer (via, &peer, words);
   }
   if (status == EXIT_REFUSED && !has_peer_volume (via, &peer, name))
     status = EXIT_OK;
@@ -156,7 +157,8 @@ carry_out_here (const char *name, json_t *task)
   int status = EXIT_OK;
 
   if (task_flag (task, "here")) {
-    status = delete_here (name, text (task, "file"), task_flag (task, "data"));
+    status = delete_here (name, format_get_text (task, "file"),
+                          task_flag (task, "data"));
     json_object_set_new (task, "here", json_false ());
     if (status == EXIT_OK && !task_write (name, TASK_DELETE, task))
       status = EXIT_REFUSED;
@@ -175,15 +177,15 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
     if (status == PEER_LOST) {
       printf (
         "%s: %s cannot be reached.  It deletes the volume when it is back.\n",
-        name, text (task, "peer"));
-      finish_later ();
+        name, format_get_text (task, "peer"));
+      task_finish_later ();
     }
     else if (status != EXIT_OK)
       complain (
         "%s: not deleted on %s yet.  When that is fixed, run the same command "
         "again.\nOtherwise, duetctl finish deletes it there, at the latest "
         "after the next boot.",
-        name, text (task, "peer"));
+        name, format_get_text (task, "peer"));
   }
   if (status == EXIT_OK)
     task_end (name, TASK_DELETE);

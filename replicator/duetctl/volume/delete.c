@@ -37,8 +37,8 @@ show_volume (const struct volume_request *request,
 
   if (status != NULL)
     printf ("%s: %s, %s\n", request->name,
-            size_text (number (status, "size_bytes"), size),
-            text (status, "state"));
+            format_size (format_get_number (status, "size_bytes"), size),
+            format_get_text (status, "state"));
   else
     printf ("%s: does not run here\n", request->name);
   clients_show (clients);
@@ -146,7 +146,7 @@ delete_loses_nothing (const char *name, const struct volume_conf *conf,
 {
   json_t *begun = task_read (name, TASK_CREATE);
   bool fresh = begun != NULL && !json_is_true (json_object_get (begun, "keep"));
-  enum data_use use = data_use (conf, file);
+  enum existing_data_use use = existing_data_use (conf, file);
 
   json_decref (begun);
   return use == USE_NONE || (use < USE_SERVED && fresh);
@@ -161,7 +161,7 @@ delete_here (const char *name, const char *file, bool with_data)
   bool data = with_data || delete_loses_nothing (name, conf, file);
   int status = EXIT_REFUSED;
 
-  stop_units (name);
+  units_stop (name);
   if (data &&
       (!delete_data (name, file) || !delete_configured (conf) ||
        !delete_snapshots (snapshots)))
@@ -189,7 +189,7 @@ is_requested_volume (const struct volume_request *request,
 {
   char id[ID_TEXT];
 
-  if (request->unused && data_use (conf, file) == USE_SERVED)
+  if (request->unused && existing_data_use (conf, file) == USE_SERVED)
     return false;
   return request->ids == NULL || !existing_volume_id (conf, file, id) ||
     strstr (request->ids, id) != NULL;
@@ -222,7 +222,7 @@ may_delete (const struct volume_request *request,
 {
   if (!request->confirmed) {
     show_volume (request, clients);
-    if (!confirm ("Delete it?"))
+    if (!duetctl_confirm ("Delete it?"))
       return false;
   }
   return !request->if_unused || clients_check_none (clients);
@@ -238,7 +238,7 @@ delete_first (const struct volume_request *request,
   int status = EXIT_REFUSED;
 
   if (request->peer_via != NULL && peer != NULL)
-    answer = peer_reach (request->peer_via, peer);
+    answer = run_reach_peer (request->peer_via, peer);
   if (answer == PEER_READY)
     clients.peer_via = request->peer_via;
   if (answer == PEER_REFUSES || !may_delete (request, &clients)) {
@@ -274,11 +274,12 @@ delete_there (const struct volume_request *request,
                           request->data ? "--data" : NULL,
                           NULL };
   bool ready = peer != NULL && request->peer_via != NULL &&
-    request->confirmed && peer_reach (request->peer_via, peer) == PEER_READY;
+    request->confirmed &&
+    run_reach_peer (request->peer_via, peer) == PEER_READY;
 
   if (ready && !may_delete (request, &clients))
     return EXIT_REFUSED;
-  if (!ready || peer_run (request->peer_via, peer, words) != EXIT_OK) {
+  if (!ready || run_on_peer (request->peer_via, peer, words) != EXIT_OK) {
     volume_report_missing (request->name);
     return EXIT_NO_VOLUME;
   }

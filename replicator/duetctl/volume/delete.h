@@ -11,10 +11,10 @@
 #include "volumes.h"
 
 /* Start and stop the units of the volume on this node: the node, the proxy, and
- * the socket of the proxy.  start_units returns the exit status.
+ * the socket of the proxy.  units_start returns the exit status.
  */
-int start_units (const char *name);
-void stop_units (const char *name);
+int units_start (const char *name);
+void units_stop (const char *name);
 /* Deletes the state file of volume NAME in PROXY_FOLDER, and the files that the
  * proxy has created beside it.  Returns false after printing an error.
  */

@@ -26,7 +26,7 @@ owner_of (const char *file)
   struct volumes volumes;
   char *owner = NULL;
 
-  if (!read_volumes (&volumes))
+  if (!list_read_volumes (&volumes))
     return NULL;
   for (size_t i = 0; i < volumes.count && owner == NULL; i++) {
     char *data_file = volume_file (volumes.list[i].name, volumes.list[i].conf);
@@ -61,8 +61,8 @@ existing_check_free (const struct creation *creation)
   if (owner != NULL)
     complain ("%s is the data of the volume %s on %s: choose another name.",
               creation->file, owner, host);
-  else if (is_being_written (creation->file) ||
-           (meta != NULL && is_being_written (meta)))
+  else if (image_is_being_written (creation->file) ||
+           (meta != NULL && image_is_being_written (meta)))
     complain ("%s is in use by a program that runs on %s: choose another name.",
               creation->file, host);
   else if (creation->request->keep || access (creation->file, F_OK) == -1)
@@ -146,7 +146,7 @@ has_data (const char *file)
  * nodes, the first client starts a second generation.  A single node stays in
  * the first generation, so its volume has to be counted as used.
  */
-static enum data_use
+static enum existing_data_use
 use_of_record (const struct gen_record *record)
 {
   if (record->history_count == 0)
@@ -177,10 +177,10 @@ read_metadata (const struct volume_conf *conf, const char *file,
   return read;
 }
 
-enum data_use
-data_use (const struct volume_conf *conf, const char *file)
+enum existing_data_use
+existing_data_use (const struct volume_conf *conf, const char *file)
 {
-  enum data_use use = USE_NONE;
+  enum existing_data_use use = USE_NONE;
   struct gen_record record;
 
   if (read_metadata (conf, file, &record))
@@ -224,7 +224,7 @@ existing_find_volume (const struct creation *creation)
     found.conf = conf_read (creation->path, error);
   file = volume_file (name, found.conf);
   if (file != NULL)
-    found.use = data_use (found.conf, file);
+    found.use = existing_data_use (found.conf, file);
   json_decref (task);
   free (file);
   return found;
@@ -235,9 +235,9 @@ existing_is_unfinished (const struct creation *creation,
                         const struct existing *found)
 {
   const struct volume_request *request = creation->request;
-  enum data_use disposable = found->begun ? USE_IMPORTED
-    : request->second                     ? USE_CONNECTED
-                                          : USE_NONE;
+  enum existing_data_use disposable = found->begun ? USE_IMPORTED
+    : request->second                              ? USE_CONNECTED
+                                                   : USE_NONE;
 
   if (!found->exists)
     return found->begun;
@@ -247,12 +247,13 @@ existing_is_unfinished (const struct creation *creation,
     return found->begun ||
       (request->second &&
        found->conf->link_port ==
-         port_of_number (creation->pair, "link-port", creation->number));
+         new_conf_port_of_number (creation->pair, "link-port",
+                                  creation->number));
   /* If a command of the other node arrives late, it must not delete a volume
    * that works.
    */
   if (found->use == USE_CONNECTED && !found->begun &&
-      is_connected (request->name))
+      units_is_connected (request->name))
     return false;
   return found->use <= disposable;
 }

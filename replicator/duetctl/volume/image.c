@@ -45,7 +45,7 @@ is_local (int fd)
 }
 
 bool
-is_being_written (const char *path)
+image_is_being_written (const char *path)
 {
   struct stat stat;
   int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -280,7 +280,7 @@ image_open (const char *from, const char *format, struct image *image)
   else if (lstat (image->path, &stat) == -1 ||
            (!S_ISREG (stat.st_mode) && !S_ISBLK (stat.st_mode)))
     complain ("--from=%s is neither a file nor a disk.", from);
-  else if (is_being_written (image->path))
+  else if (image_is_being_written (image->path))
     complain ("--from=%s is in use: a copy would mix old and new data.  Stop "
               "the program that writes to it, or copy a snapshot of it.",
               from);
@@ -311,7 +311,7 @@ copy_image (const struct image *image, const char *to)
 
   if (image->nbd != NULL)
     return image_copy_remote (image, to);
-  if (on_terminal ())
+  if (progress_on_terminal ())
     words[count++] = "-p";
   words[count++] = "-f";
   words[count++] = image->format;
@@ -325,7 +325,7 @@ copy_image (const struct image *image, const char *to)
   umask (mask);
   if (status != 0)
     return false;
-  if (!is_being_written (image->path))
+  if (!image_is_being_written (image->path))
     return true;
   complain ("%s was opened for writing while it was copied: the copy would mix "
             "old and new data.",

@@ -52,6 +52,6 @@ bool image_is_wrapped (const char *path, char what[IMAGE_CONTENTS]);
 /* Has a program on this machine opened the file PATH for writing, or is the
  * device PATH mounted?  Returns false if this is unknown.
  */
-bool is_being_written (const char *path);
+bool image_is_being_written (const char *path);
 
 #endif /* DUET_DUETCTL_IMAGE_H */

@@ -17,7 +17,7 @@ enum {
 };
 
 bool
-check_new_name (const char *name)
+names_check_new (const char *name)
 {
   if (!conf_is_volume (name) || strcmp (name, PAIR_NAME) == 0)
     complain (
@@ -34,7 +34,7 @@ check_new_name (const char *name)
 }
 
 bool
-is_host (const char *a, const char *b)
+names_is_host (const char *a, const char *b)
 {
   size_t length = strcspn (a, ".");
 
@@ -42,10 +42,10 @@ is_host (const char *a, const char *b)
 }
 
 bool
-is_holder (const char *host, const char *holder)
+names_is_holder (const char *host, const char *holder)
 {
   char stored[EXPORTNAME_HOST_MAX];
 
   snprintf (stored, sizeof stored, "%.*s", EXPORTNAME_HOST_MAX - 1, host);
-  return is_host (stored, holder);
+  return names_is_host (stored, holder);
 }

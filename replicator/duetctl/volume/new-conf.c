@@ -28,7 +28,7 @@
 #include "base/fileio.h"
 
 struct volume_conf *
-read_pair (void)
+new_conf_read_pair (void)
 {
   char error[CONF_ERROR];
   char *path = conf_path (PAIR_NAME);
@@ -55,7 +55,7 @@ read_pair (void)
 }
 
 bool
-check_pair (const struct volume_conf *pair)
+new_conf_check_pair (const struct volume_conf *pair)
 {
   static const char *const own[] = { "file", "meta", "size", "control",
                                      "proxy-state" };
@@ -104,7 +104,7 @@ print_conf (FILE *out, const struct creation *creation)
   print_value (out, "size", creation->request->size);
   for (size_t i = 0; i < 2; i++)
     fprintf (out, "%s=%u\n", ports[i],
-             port_of_number (pair, ports[i], creation->number));
+             new_conf_port_of_number (pair, ports[i], creation->number));
   if (conf_find (pair, "clients") == NULL)
     print_value (out, "clients", "one");
   /* Without existing=yes, a new node refuses data that looks like an image. */
@@ -117,12 +117,13 @@ print_conf (FILE *out, const struct creation *creation)
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
         strcmp (line->key, ports[1]) == 0)
       continue;
-    if (port_of_number (pair, line->key, creation->number) != 0 &&
+    if (new_conf_port_of_number (pair, line->key, creation->number) != 0 &&
         colon != NULL &&
         (strcmp (line->key, "http") == 0 ||
          strcmp (line->key, "proxy-http") == 0))
       fprintf (out, "%s=%.*s:%u\n", line->key, (int) (colon - line->value),
-               line->value, port_of_number (pair, line->key, creation->number));
+               line->value,
+               new_conf_port_of_number (pair, line->key, creation->number));
     else
       print_value (out, line->key, line->value);
   }
@@ -167,7 +168,7 @@ write_conf (const struct creation *creation, int folder)
 }
 
 void
-report_volume_exists (const struct creation *creation)
+new_conf_report_volume_exists (const struct creation *creation)
 {
   const char *name = creation->request->name;
 
@@ -203,8 +204,8 @@ find_number (struct creation *creation, const struct volumes *volumes)
   unsigned taken = 0;
 
   for (; creation->number <= NUMBER_MAX; creation->number++) {
-    taken = port_taken (volumes, request->name, creation->pair,
-                        creation->number);
+    taken = new_conf_port_taken (volumes, request->name, creation->pair,
+                                 creation->number);
     if (taken == 0 || request->number >= 0)
       break;
   }
@@ -212,7 +213,7 @@ find_number (struct creation *creation, const struct volumes *volumes)
 }
 
 int
-write_new_conf (struct creation *creation)
+new_conf_write (struct creation *creation)
 {
   struct volumes volumes;
   int folder = lock_folder (), status = EXIT_REFUSED;
@@ -221,8 +222,8 @@ write_new_conf (struct creation *creation)
   if (folder == -1)
     return status;
   if (!creation->conf_written && access (creation->path, F_OK) == 0)
-    report_volume_exists (creation);
-  else if (read_volumes (&volumes)) {
+    new_conf_report_volume_exists (creation);
+  else if (list_read_volumes (&volumes)) {
     taken = find_number (creation, &volumes);
     if (taken != 0) {
       status = EXIT_TAKEN;
@@ -241,7 +242,7 @@ write_new_conf (struct creation *creation)
 }
 
 bool
-rewrite_conf (struct creation *creation)
+new_conf_rewrite (struct creation *creation)
 {
   int folder = lock_folder ();
   bool written = folder != -1 && write_conf (creation, folder);
@@ -281,7 +282,8 @@ port_of_conf (const struct volume_conf *conf, const char *key)
 }
 
 unsigned
-port_of_number (const struct volume_conf *pair, const char *key, long number)
+new_conf_port_of_number (const struct volume_conf *pair, const char *key,
+                         long number)
 {
   unsigned base = port_of_conf (pair, key);
 
@@ -336,11 +338,11 @@ is_listened_on (unsigned port)
 }
 
 unsigned
-port_taken (const struct volumes *volumes, const char *name,
-            const struct volume_conf *pair, long number)
+new_conf_port_taken (const struct volumes *volumes, const char *name,
+                     const struct volume_conf *pair, long number)
 {
   for (size_t k = 0; k < KEYS; k++) {
-    unsigned port = port_of_number (pair, keys[k], number);
+    unsigned port = new_conf_port_of_number (pair, keys[k], number);
 
     if (port == 0)
       continue;

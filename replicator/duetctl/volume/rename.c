@@ -147,16 +147,16 @@ rename_here (const struct volume_request *request)
   if (!is_volume (request->name)) {
     free (path);
     if (is_volume (request->new_name))
-      start_units (request->new_name);
+      units_start (request->new_name);
     return EXIT_NO_VOLUME;
   }
   conf = conf_read (path, error);
   if (conf == NULL)
     complain ("%s", error);
   else if (check_here (request, conf)) {
-    stop_units (request->name);
+    units_stop (request->name);
     if (move_volume (request, conf))
-      status = start_units (request->new_name);
+      status = units_start (request->new_name);
     else
       /* If the node were restarted under the volume's old name, it would create
        * new, empty files.
@@ -180,8 +180,9 @@ check_unused (const struct volume_request *request,
 {
   struct client_query clients = { request->name, conf, peer,
                                   request->peer_via };
-  enum peer_answer answer = peer != NULL ? peer_reach (request->peer_via, peer)
-                                         : PEER_READY;
+  enum peer_answer answer = peer != NULL
+    ? run_reach_peer (request->peer_via, peer)
+    : PEER_READY;
 
   if (answer == PEER_AWAY)
     complain ("%s cannot be reached.  Nothing was changed.", peer->name);
@@ -203,7 +204,7 @@ rename_locked (const struct volume_request *request,
       !check_unused (request, conf, peer))
     return EXIT_REFUSED;
   if (peer != NULL)
-    there = peer_run (request->peer_via, peer, words);
+    there = run_on_peer (request->peer_via, peer, words);
   if (there == PEER_LOST) {
     complain ("%s: the connection to %s was lost.  The volume may have its new "
               "name there.  Run the same command again.",
@@ -226,7 +227,7 @@ rename_volume (const struct volume_request *request)
   const struct conf_node *peer;
   int status = EXIT_NO_VOLUME, lock;
 
-  if (!check_new_name (request->new_name))
+  if (!names_check_new (request->new_name))
     return EXIT_USAGE;
   conf = volume_read_conf (is_volume (request->name) ? request->name
                                                      : request->new_name);

@@ -23,7 +23,7 @@ wait_for_end (const char *path, json_t **node, int *status)
 
   do {
     json_decref (*node);
-    sleep_ms (RESIZE_POLL_MS);
+    duetctl_sleep_ms (RESIZE_POLL_MS);
     *node = ask_and_check (path, json_pack ("{s:s}", "command", "status"),
                            status);
     if (*node == NULL)
@@ -41,7 +41,7 @@ wait_for_end (const char *path, json_t **node, int *status)
 static void
 show_next_steps (const json_t *node, const json_t *resize)
 {
-  bool alone = strcmp (text (node, "state"), "solo") == 0;
+  bool alone = strcmp (format_get_text (node, "state"), "solo") == 0;
   char before[SIZE_TEXT], now[SIZE_TEXT];
 
   printf (
@@ -50,9 +50,9 @@ show_next_steps (const json_t *node, const json_t *resize)
     "keep the old size: docs/nbd-clients.md says how to change that.\n"
     "Then enlarge what is on the volume: partitions, LVM, resize2fs,\n"
     "xfs_growfs.\n",
-    size_text (number (resize, "to_bytes"), now),
+    format_size (format_get_number (resize, "to_bytes"), now),
     alone ? "on this node" : "on both nodes",
-    size_text (number (resize, "from_bytes"), before),
+    format_size (format_get_number (resize, "from_bytes"), before),
     alone ? "If there is a second node, its copy grows when it connects.\n"
           : "");
 }
@@ -80,7 +80,7 @@ run_resize (const struct command_line *line)
   const char *ended = json_string_value (json_object_get (resize, "ended"));
 
   if (resize != NULL && is_given (line, OPTION_JSON))
-    show_json (resize);
+    duetctl_show_json (resize);
   else if (resize != NULL && ended == NULL)
     show_next_steps (node, resize);
   if (ended != NULL) {

@@ -159,7 +159,7 @@ task_lock (const char *volume, bool first)
   fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   while (fd != -1 && (locked = flock (fd, LOCK_EX | LOCK_NB)) == -1 &&
          errno == EWOULDBLOCK && clock_ms () < until_ms && !run_timed_out ())
-    sleep_ms (POLL_MS);
+    duetctl_sleep_ms (POLL_MS);
   if (locked == -1) {
     if (fd != -1 && errno == EWOULDBLOCK)
       complain ("%s: another duetctl is still working on this volume: fuser %s "
@@ -182,13 +182,13 @@ enum { START_MS = 10000 };
 static bool finishing;
 
 bool
-is_finishing (void)
+task_is_finishing (void)
 {
   return finishing;
 }
 
 void
-finish_later (void)
+task_finish_later (void)
 {
   const char *words[] = { "systemctl", "start", "--no-block",
                           "duet-finish.service", NULL };
@@ -236,7 +236,7 @@ finish_delete (const char *name)
 }
 
 int
-finish_volumes (const char *volume)
+task_finish_volumes (const char *volume)
 {
   DIR *folder = opendir (conf_folder ());
   char name[CONF_VOLUME];

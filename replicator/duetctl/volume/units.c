@@ -73,7 +73,7 @@ is_disk_full (void)
 }
 
 int
-start_units (const char *name)
+units_start (const char *name)
 {
   char *node, *socket;
   int status = EXIT_REFUSED;
@@ -139,7 +139,7 @@ ask_status (const char *name)
 }
 
 int
-wait_for_peer (const struct creation *creation)
+units_wait_for_peer (const struct creation *creation)
 {
   const char *name = creation->request->name;
   uint64_t until_ms = clock_ms () + CONNECT_MS;
@@ -152,9 +152,10 @@ wait_for_peer (const struct creation *creation)
     json_decref (status);
     status = ask_status (name);
     ready = status != NULL &&
-      (status_is (status, "insync") || status_is (status, "solo"));
+      (node_commands_status_is (status, "insync") ||
+       node_commands_status_is (status, "solo"));
     if (!ready)
-      sleep_ms (POLL_MS);
+      duetctl_sleep_ms (POLL_MS);
   }
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     use_once (name);
@@ -162,17 +163,17 @@ wait_for_peer (const struct creation *creation)
     status = ask_status (name);
   }
   if (ready && !creation->alone)
-    printf ("%s: %s: %s\n", name, text (status, "state"),
-            text (status, "reason"));
+    printf ("%s: %s: %s\n", name, format_get_text (status, "state"),
+            format_get_text (status, "reason"));
   else if (!ready)
     complain ("%s: its node was started and does not serve: %s.", name,
-              text (status, "reason"));
+              format_get_text (status, "reason"));
   json_decref (status);
   return ready ? EXIT_OK : EXIT_TIMEOUT;
 }
 
 bool
-is_connected (const char *name)
+units_is_connected (const char *name)
 {
   json_t *status = ask_status (name);
   bool connected = json_is_true (
@@ -183,11 +184,11 @@ is_connected (const char *name)
 }
 
 void
-stop_units (const char *name)
+units_stop (const char *name)
 {
   char *units[4] = { NULL }, *socket;
 
-  force_detach (name);
+  attach_force_detach (name);
   if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
       asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
       asprintf (&units[2], "duet@%s.service", name) != -1 &&

@@ -88,7 +88,7 @@ run_rename (const struct command_line *line)
 int
 run_finish (const struct command_line *line)
 {
-  return finish_volumes (line->volume);
+  return task_finish_volumes (line->volume);
 }
 
 int

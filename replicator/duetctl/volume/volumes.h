@@ -53,13 +53,13 @@ int delete_volume (const struct volume_request *request);
 /* Completes the interrupted create and delete commands of VOLUME, or of all
  * volumes if it is NULL.  Returns the exit status.
  */
-int finish_volumes (const char *volume);
+int task_finish_volumes (const char *volume);
 /* Returns true if the current command is "duetctl finish". */
-bool is_finishing (void);
+bool task_is_finishing (void);
 /* Starts `duetctl finish` in the background.  It runs until the other node is
  * back.
  */
-void finish_later (void);
+void task_finish_later (void);
 int rename_volume (const struct volume_request *request);
 /* Print the volumes, or the disk space of the hosts.  The other host is queried
  * only if PEER_VIA is not NULL.  Return the exit status.
@@ -69,13 +69,13 @@ int list_hosts (const char *peer_via, bool json);
 /* Returns an array with an object for each host, this host first.  Each object
  * has the keys "host", "free_bytes" and "total_bytes".
  */
-json_t *hosts_json (const char *peer_via);
+json_t *list_hosts_json (const char *peer_via);
 
 /* Does this machine have more than one volume? */
 bool has_several_volumes (void);
 
 /* Returns the content of pair.conf, or NULL after printing an error. */
-struct volume_conf *read_pair (void);
+struct volume_conf *new_conf_read_pair (void);
 
 /* Returns the content of NAME.conf, or NULL if it is missing or invalid. */
 struct volume_conf *volume_read_conf (const char *name);
@@ -84,16 +84,16 @@ struct volume_conf *volume_read_conf (const char *name);
  */
 const struct conf_node *volume_other_node (const struct volume_conf *conf);
 /* Can a volume get this name?  Returns false after printing an error. */
-bool check_new_name (const char *name);
+bool names_check_new (const char *name);
 
 /* Finds the volumes of this machine.  Returns false after printing an error. */
-bool read_volumes (struct volumes *volumes);
+bool list_read_volumes (struct volumes *volumes);
 
 /* Removes the block device of VOLUME from this machine, if there is one, even
  * if it is in use.  Call this before stopping the proxy.  Otherwise programs
  * that use the device would wait forever.
  */
-void force_detach (const char *volume);
+void attach_force_detach (const char *volume);
 
 /* ----------------------------------------------------------------- ports */
 
@@ -103,13 +103,13 @@ enum { NUMBER_MAX = 999 };
  * Returns one that another volume or a program uses on this node, or 0 if all
  * are free.  PAIR is the content of pair.conf.
  */
-unsigned port_taken (const struct volumes *volumes, const char *name,
-                     const struct volume_conf *pair, long number);
+unsigned new_conf_port_taken (const struct volumes *volumes, const char *name,
+                              const struct volume_conf *pair, long number);
 /* Looks up a base port in PAIR, and returns that port plus NUMBER.  KEY selects
  * the port: "link-port", "nbd-port", "http" or "proxy-http".  Returns 0 if KEY
  * is not set.
  */
-unsigned port_of_number (const struct volume_conf *pair, const char *key,
-                         long number);
+unsigned new_conf_port_of_number (const struct volume_conf *pair,
+                                  const char *key, long number);
 
 #endif /* DUET_DUETCTL_VOLUMES_H */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd.h: reads snapshots and volumes over NBD, for backup and rollback.
+ * nbd-reader.h: reads snapshots and volumes over NBD, for backup and rollback.
  */
-#ifndef DUET_DUETCTL_NBD_H
-#define DUET_DUETCTL_NBD_H
+#ifndef DUET_DUETCTL_NBD_READER_H
+#define DUET_DUETCTL_NBD_READER_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,19 +30,20 @@ struct plan {
 /* Connects to a node, but does not open an export yet.  Returns NULL after an
  * error.
  */
-struct nbd_handle *connect_node (const char *uri);
-/* Returns the reason why connect_node failed. */
-const char *connect_error (void);
+struct nbd_handle *nbd_reader_connect (const char *uri);
+/* Returns the reason why nbd_reader_connect failed. */
+const char *nbd_reader_connect_error (void);
 
 /* Returns true if the handle NBD is connected to the snapshot with this ID. */
-bool is_snapshot (struct nbd_handle *nbd, const char *id);
+bool nbd_reader_is_snapshot (struct nbd_handle *nbd, const char *id);
 
 /* Checks that options->name refers to the same snapshot on all reachable nodes.
  * Returns false after printing an error.
  */
-bool check_snapshot (const struct backup_options *options);
+bool
+nbd_reader_check_snapshot (const struct nbd_reader_backup_options *options);
 
-/* How make_plan selects the parts by their block status. */
+/* How nbd_reader_make_plan selects the parts by their block status. */
 enum plan_kind {
   PLAN_DATA,    /* all data except zeros */
   PLAN_CHANGED, /* what the export "snapshot/NEW/OLD" reports as written */
@@ -54,24 +55,25 @@ enum plan_kind {
 /* Fills PLAN with the extents of SOURCE that KIND selects, from plan->begin to
  * plan->size.  Returns false after printing an error.
  */
-bool make_plan (struct plan *plan, struct nbd_handle *source,
-                enum plan_kind kind);
+bool nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
+                           enum plan_kind kind);
 /* Removes everything before FROM from the plan. */
-void clip_plan (struct plan *plan, uint64_t from);
+void nbd_reader_clip_plan (struct plan *plan, uint64_t from);
 
-/* backup_options collects the options of a backup or rollback from the command
- * line.  Call find_nodes next.
+/* nbd_reader_backup_options collects the options of a backup or rollback from
+ * the command line.  Call nbd_reader_find_nodes next.
  */
 struct command_line;
-struct backup_options backup_options (const struct command_line *line);
+struct nbd_reader_backup_options
+nbd_reader_backup_options (const struct command_line *line);
 
 /* Without --from, fills options->from with the URIs of the nodes.  They come
  * from the configuration of VOLUME, or from the status of the node on SOCKET.
  * SOCKET and VOLUME may be NULL.  Returns EXIT_OK, or another exit status after
  * printing an error.
  */
-int find_nodes (struct backup_options *options, const char *socket,
-                const char *volume);
-void free_nodes (struct backup_options *options);
+int nbd_reader_find_nodes (struct nbd_reader_backup_options *options,
+                           const char *socket, const char *volume);
+void nbd_reader_free_nodes (struct nbd_reader_backup_options *options);
 
-#endif /* DUET_DUETCTL_NBD_H */
+#endif /* DUET_DUETCTL_NBD_READER_H */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * nbd.c: finds the NBD addresses of a volume's nodes and connects to them.
+ * nbd-reader.c: finds the NBD addresses of a volume's nodes and connects to
+ * them.
  * Also determines which parts of an export must be copied.
  */
 #include <stdlib.h>
@@ -11,7 +12,7 @@
 #include "conf/conf.h"
 #include "conf/node-uri.h"
 #include "conf/server-command.h"
-#include "nbd.h"
+#include "nbd-reader.h"
 #include "exportname.h"
 
 /* Bytes per block status request.  NBD allows less than 4 GiB. */
@@ -47,7 +48,7 @@ connect_with_timeout (struct nbd_handle *nbd, const char *uri)
 }
 
 const char *
-connect_error (void)
+nbd_reader_connect_error (void)
 {
   const char *error = nbd_get_error ();
 
@@ -55,7 +56,7 @@ connect_error (void)
 }
 
 struct nbd_handle *
-connect_node (const char *uri)
+nbd_reader_connect (const char *uri)
 {
   char error[NODE_URI_ERROR], *clean = node_uri (uri, error);
   struct nbd_handle *nbd = nbd_create ();
@@ -93,7 +94,7 @@ read_id (struct nbd_handle *nbd, char id[ID + 1])
 }
 
 bool
-is_snapshot (struct nbd_handle *nbd, const char *id)
+nbd_reader_is_snapshot (struct nbd_handle *nbd, const char *id)
 {
   char found[ID + 1];
 
@@ -118,8 +119,8 @@ read_refusal (void *opaque, const char *name, const char *text)
  * node refuses the name as ambiguous, WHY gets its message.
  */
 static bool
-is_one_snapshot (const struct backup_options *options, const char *export,
-                 char why[EXPORTNAME_WHY_MAX])
+is_one_snapshot (const struct nbd_reader_backup_options *options,
+                 const char *export, char why[EXPORTNAME_WHY_MAX])
 {
   nbd_list_callback look = { .callback = read_refusal, .user_data = why };
   char id[ID + 1], first[ID + 1] = "";
@@ -127,7 +128,7 @@ is_one_snapshot (const struct backup_options *options, const char *export,
 
   why[0] = '\0';
   for (unsigned i = 0; i < options->from_count && same; i++) {
-    struct nbd_handle *nbd = connect_node (options->from[i]);
+    struct nbd_handle *nbd = nbd_reader_connect (options->from[i]);
 
     if (nbd != NULL && nbd_set_export_name (nbd, export) == 0 &&
         nbd_opt_go (nbd) == 0) {
@@ -144,7 +145,7 @@ is_one_snapshot (const struct backup_options *options, const char *export,
 }
 
 bool
-check_snapshot (const struct backup_options *options)
+nbd_reader_check_snapshot (const struct nbd_reader_backup_options *options)
 {
   char *export, why[EXPORTNAME_WHY_MAX];
   uint64_t began_ms = clock_ms ();
@@ -158,7 +159,7 @@ check_snapshot (const struct backup_options *options)
    */
   while (!(same = is_one_snapshot (options, export, why)) &&
          clock_ms () - began_ms < CATCH_UP_MS)
-    sleep_ms (RETRY_MS);
+    duetctl_sleep_ms (RETRY_MS);
   free (export);
   if (!same)
     complain ("%s: %s.", options->name,
@@ -228,7 +229,8 @@ add_extents (void *opaque, const char *context, uint64_t offset,
 }
 
 bool
-make_plan (struct plan *plan, struct nbd_handle *source, enum plan_kind kind)
+nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
+                      enum plan_kind kind)
 {
   struct answer answer = { .plan = plan, .kind = kind, .next = plan->begin };
   nbd_extent_callback add = { .callback = add_extents, .user_data = &answer };
@@ -248,7 +250,7 @@ make_plan (struct plan *plan, struct nbd_handle *source, enum plan_kind kind)
 }
 
 void
-clip_plan (struct plan *plan, uint64_t from)
+nbd_reader_clip_plan (struct plan *plan, uint64_t from)
 {
   size_t remaining = 0;
 
@@ -270,7 +272,7 @@ clip_plan (struct plan *plan, uint64_t from)
 /* ---------------------------------------------------------------- nodes */
 
 static void
-add_node (struct backup_options *options, const char *uri)
+add_node (struct nbd_reader_backup_options *options, const char *uri)
 {
   char *copy = strdup (uri);
 
@@ -286,7 +288,7 @@ add_node (struct backup_options *options, const char *uri)
 
 /* Adds the nodes to which a proxy of the volume would connect. */
 static void
-add_configured (struct backup_options *options, const char *volume)
+add_configured (struct nbd_reader_backup_options *options, const char *volume)
 {
   static const char key[] = "node=";
   char error[CONF_ERROR], *path = conf_path (volume);
@@ -310,7 +312,7 @@ add_configured (struct backup_options *options, const char *volume)
 }
 
 static int
-add_reported (struct backup_options *options, const char *socket)
+add_reported (struct nbd_reader_backup_options *options, const char *socket)
 {
   int status;
   json_t *uri,
@@ -334,10 +336,10 @@ add_reported (struct backup_options *options, const char *socket)
   return status;
 }
 
-struct backup_options
-backup_options (const struct command_line *line)
+struct nbd_reader_backup_options
+nbd_reader_backup_options (const struct command_line *line)
 {
-  struct backup_options options = {
+  struct nbd_reader_backup_options options = {
     .name = line->words[0],
     .file = line->words[1],
     .since = line->options[OPTION_SINCE],
@@ -350,8 +352,8 @@ backup_options (const struct command_line *line)
 }
 
 int
-find_nodes (struct backup_options *options, const char *socket,
-            const char *volume)
+nbd_reader_find_nodes (struct nbd_reader_backup_options *options,
+                       const char *socket, const char *volume)
 {
   int status = EXIT_OK;
 
@@ -371,7 +373,7 @@ find_nodes (struct backup_options *options, const char *socket,
 }
 
 void
-free_nodes (struct backup_options *options)
+nbd_reader_free_nodes (struct nbd_reader_backup_options *options)
 {
   for (unsigned i = 0; i < options->from_count; i++)
     free (options->found[i]);
