@@ -462,10 +462,10 @@ bitmaps_overlap (const struct bitmaps *bitmaps, uint64_t offset,
 {
   struct span blocks = bitmaps_touched (bitmaps, offset, length, BITMAPS_BLOCK);
   struct span chunks = bitmaps_touched (bitmaps, offset, length, BITMAPS_CHUNK);
-  uint64_t i, dirty = 0;
+  uint64_t i;
 
   while ((i = find_marked (bitmaps, chunks)) < chunks.end) {
-    if (get_bit (bitmaps->compare_map, i) || ++dirty == MANY_CHUNKS)
+    if (get_bit (bitmaps->compare_map, i))
       return true;
     if (bitmaps->block_map[i] & chunk_bits (i, blocks))
       return true;
