@@ -318,7 +318,7 @@ struct engine_command {
   pthread_cond_t wake; /* broadcast when "done" or "turn" changes */
   /* Each command draws a ticket, and runs when "turn" has that number. */
   uint64_t tickets, turn;
-  bool busy, done;
+  bool done;
   int error;
   enum reason reason;
 };
@@ -588,7 +588,8 @@ void engine_ask_arbiter_locked (struct engine *engine,
 
 #define ENGINE_SNAPSHOTS_LOST                                             \
   "snapshots of this node are lost, the volume is not affected: duetctl " \
-  "snapshot list shows which, and why; delete them, and make a new one"
+  "snapshot list shows which, and why; with room, the node fetches the "  \
+  "peer's copies; delete those that both nodes have lost"
 #define ENGINE_SNAPSHOTS_FULL                                                \
   "the disk of this node's snapshots is nearly full: when it is full, they " \
   "are dropped to make room for the volume; delete or release some, or "     \
@@ -713,6 +714,8 @@ bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
  * remaining command.
  */
 void engine_send_missed (struct engine *engine, bool send);
+/* Is there such a command that was never sent again?  LOCK is held. */
+bool engine_has_unsent_missed_locked (const struct engine *engine);
 /* Copies IDS from the store to the engine.  IDS lists the snapshots for which
  * the peer missed a "delete" or "release" command.  LOCK is held.
  */

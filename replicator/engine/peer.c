@@ -282,7 +282,8 @@ note_frame_locked (struct engine *engine, uint32_t link,
 {
   if (frame->type == WIRE_HASH_REPLY && core_hash_wanted (engine->core, frame))
     memcpy (engine->chunks[frame->arg].hashes, payload, frame->payload_length);
-  if (frame->type == WIRE_SNAPSHOT || frame->type == WIRE_SNAPSHOTS)
+  if (frame->type == WIRE_SNAPSHOT || frame->type == WIRE_SNAPSHOTS ||
+      frame->type == WIRE_SNAPSHOT_DONE)
     engine_receive_snapshots_locked (engine, frame, payload);
   if (frame->type == WIRE_DIFFERENCE_REQUEST || frame->type == WIRE_DIFFERENCE)
     engine_on_difference_locked (engine, link, frame, payload);

@@ -41,6 +41,17 @@ is_due_locked (const struct engine_snapshots *all, uint64_t id)
      peer->state == SNAPSHOT_KEPT);
 }
 
+bool
+engine_has_unsent_missed_locked (const struct engine *engine)
+{
+  const struct engine_snapshots *all = &engine->snapshots;
+
+  for (uint32_t i = 0; i < all->missed_count; i++)
+    if (all->missed[i].sent_ms == 0 && is_due_locked (all, all->missed[i].id))
+      return true;
+  return false;
+}
+
 static void
 offer_locked (struct engine *engine, uint32_t i, enum wire_snapshot what)
 {

@@ -17,6 +17,7 @@
 
 enum {
   ANSWER_MAX = SNAPSHOT_ANSWER_MIN + BITMAPS_CHUNK - SNAPSHOT_PIECE,
+  MISSED_POLL_MS = 50,
   ANSWERS_PER_SECOND = 10, /* at least, if the rate allows that */
 };
 
@@ -105,17 +106,23 @@ answer_room (uint64_t rate)
                                     : room;
 }
 
-/* Waits until the rate allows an answer, or LINK is lost.  LOCK is held. */
+/* Waits until an answer is allowed, or LINK is lost.  Deletions that the peer
+ * has missed go first: they make room, and they change the lists of changes.
+ * LOCK is held.
+ */
 static void
-wait_for_rate_locked (struct engine *engine, uint32_t link)
+wait_for_turn_locked (struct engine *engine, uint32_t link)
 {
   struct engine_transfer *transfer = &engine->snapshots.transfer;
-  uint64_t now_us;
 
-  while ((now_us = clock_us ()) < transfer->due_us &&
-         core_difference_link (engine->core) == link) {
+  while (core_difference_link (engine->core) == link) {
+    uint64_t now_us = clock_us ();
+
+    if (now_us >= transfer->due_us && !engine_has_unsent_missed_locked (engine))
+      return;
     struct timespec until = engine_monotonic_after (
-      (transfer->due_us - now_us + 999) / 1000);
+      now_us < transfer->due_us ? (transfer->due_us - now_us + 999) / 1000
+                                : MISSED_POLL_MS);
 
     pthread_cond_clockwait (&transfer->wake, &engine->lock, CLOCK_MONOTONIC,
                             &until);
@@ -136,7 +143,7 @@ run_answer (void *opaque, void *buffer)
     struct wire_frame header = { .type = WIRE_DIFFERENCE, .arg = asked.number };
 
     transfer->asked.link = 0;
-    wait_for_rate_locked (engine, asked.link);
+    wait_for_turn_locked (engine, asked.link);
     pthread_mutex_unlock (&engine->lock);
     uint64_t began_us = clock_us ();
 

@@ -106,7 +106,10 @@ engine_receive_snapshots_locked (struct engine *engine,
       engine_note_label_locked (engine, &info.label);
     return;
   }
-  jobs_add (engine->jobs, run_send_missed, job_new (0));
+  if (engine->snapshots.missed_count > 0)
+    jobs_add (engine->jobs, run_send_missed, job_new (0));
+  if (frame->type == WIRE_SNAPSHOT_DONE)
+    return;
   engine->snapshots.peer_list_known = true;
   peer->count = 0;
   for (uint32_t i = 0; i < frame->payload_length / WIRE_SNAPSHOT_LABEL; i++)

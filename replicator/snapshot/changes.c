@@ -98,12 +98,11 @@ changes_visit (struct snapshots *snapshots, const struct changes *changes)
 struct report {
   int (*changed) (void *opaque, uint64_t offset, uint64_t length);
   void *opaque;
-  uint64_t size; /* of the data file at the end of the interval */
-  /* The parts by which the volume has grown count as changed.  They are sorted,
-   * and "grown_done" of them have been reported.
+  uint64_t size; /* of the volume at the end of the interval */
+  /* The part by which the volume has grown counts as changed.  It is emptied
+   * when it has been reported.
    */
-  struct piece_range grown[2];
-  unsigned grown_done;
+  struct piece_range grown;
   struct piece_range pending; /* the next run may extend this one */
 };
 
@@ -140,21 +139,12 @@ report_run (void *opaque, struct piece_range run)
 {
   struct report *report = opaque;
 
-  while (report->grown_done < 2 &&
-         report->grown[report->grown_done].first <= run.first)
-    if (join (report, report->grown[report->grown_done++]) == -1)
+  if (report->grown.first <= run.first) {
+    if (join (report, report->grown) == -1)
       return -1;
+    report->grown.end = report->grown.first;
+  }
   return join (report, run);
-}
-
-/* Returns the pieces within LIMITS that begin between two sizes. */
-static struct piece_range
-between (uint64_t old_size, uint64_t size, struct piece_range limits)
-{
-  uint64_t first = pieces_in (old_size);
-
-  return (struct piece_range){ first > limits.first ? first : limits.first,
-                               least (pieces_in (size), limits.end) };
 }
 
 static int
@@ -162,26 +152,22 @@ measure (struct snapshots *snapshots, struct changes *changes,
          struct report *report)
 {
   const struct chain *chain = &snapshots->chain;
-  uint64_t visible;
   uint32_t from, to;
 
   pthread_mutex_lock (&snapshots->lock);
   int error = find_interval (chain, changes, &from, &to);
 
   if (error == 0) {
-    const struct snapshot *old = chain->entries[from].snapshot;
+    uint64_t old_end = pieces_in (visible_size (chain->entries[from].snapshot));
 
-    if (to < chain->count) {
-      report->size = chain->entries[to].snapshot->size;
-      visible = visible_size (chain->entries[to].snapshot);
-    }
-    else {
-      report->size = store_size (snapshots->store);
-      visible = chain->limit != 0 ? chain->limit : report->size;
-    }
+    report->size = to < chain->count
+      ? visible_size (chain->entries[to].snapshot)
+      : chain->limit != 0 ? chain->limit
+                          : store_size (snapshots->store);
     changes->pieces.end = least (changes->pieces.end, pieces_in (report->size));
-    report->grown[0] = between (visible_size (old), visible, changes->pieces);
-    report->grown[1] = between (old->size, report->size, changes->pieces);
+    report->grown = changes->pieces;
+    if (report->grown.first < old_end)
+      report->grown.first = old_end;
   }
   pthread_mutex_unlock (&snapshots->lock);
   return result_of (error);

@@ -232,6 +232,26 @@ snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id)
   pthread_mutex_unlock (&snapshots->lock);
 }
 
+/* The list of a deleted snapshot becomes a part of the preceding head's list.
+ * If the mark cannot be saved, that list may stay longer than necessary.
+ */
+static void
+pass_on_inexact (struct snapshots *snapshots, uint64_t id)
+{
+  const struct chain *chain = &snapshots->chain;
+
+  pthread_mutex_lock (&snapshots->lock);
+  uint32_t i = chain_find (chain, id), head = chain_head_before (chain, i);
+  struct snapshot *older = chain->entries[i].snapshot->is_inexact &&
+      head < chain->count
+    ? chain->entries[head].snapshot
+    : NULL;
+
+  pthread_mutex_unlock (&snapshots->lock);
+  if (older != NULL)
+    install_mark_inexact (snapshots, older);
+}
+
 static int
 save_state (struct snapshots *snapshots, uint64_t id, enum snapshot_state state)
 {
@@ -260,6 +280,8 @@ change_state (struct snapshots *snapshots, uint64_t id,
     snapshots->incoming = 0;
   error = try_to_block (snapshots, id, state);
   if (error == 0) {
+    if (state == SNAPSHOT_DELETED)
+      pass_on_inexact (snapshots, id);
     error = save_state (snapshots, id, state) == 0 ? 0 : errno;
     snapshots_unblock_readers (snapshots, id);
   }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * copy-on-write.c: copies old content to the newest snapshot, before a write replaces
- * it.  The copy is durable before the write begins.
+ * copy-on-write.c: copies old content to the newest snapshot, before a write
+ * replaces it.  The copy is durable before the write begins.
  *
  * Often several threads write at the same time, perhaps to the same piece.  One
  * thread then copies on behalf of all these threads, and takes as many pieces

@@ -26,7 +26,8 @@
  *    16  size     bytes that the file of "from" covers
  *    24  disk     bytes of that file on disk
  *    32  state    enum snapshot_state of "from"
- *    40  for each changed piece, in ascending order: twice its number, plus 1
+ *    40  inexact  id of the answering node if its list is inexact, else 0
+ *    48  for each changed piece, in ascending order: twice its number, plus 1
  *        if 64 KiB of content follow.  Zeros are not sent.
  */
 #include "difference.h"
@@ -38,7 +39,7 @@
 #include "format/zeros.h"
 
 enum {
-  HEAD = 40,
+  HEAD = 48,
   RECORD = 8,
   RECORDS_MAX = 4096, /* limits the time for one answer */
 };
@@ -108,6 +109,8 @@ write_head (struct snapshots *snapshots, const uint8_t *request, uint8_t *head)
     put_u64 (head + 16, chain->entries[i].snapshot->size);
     put_u64 (head + 24, info.disk_bytes);
     put_u64 (head + 32, info.state);
+    put_u64 (head + 40,
+             chain->entries[i].snapshot->is_inexact ? snapshots->node : 0);
   }
   pthread_mutex_unlock (&snapshots->lock);
   return result_of (error);
@@ -168,6 +171,7 @@ read_head (const struct difference_request *request, const uint8_t *bytes,
     .size = get_u64 (bytes + 16),
     .disk_bytes = get_u64 (bytes + 24),
     .state = (enum snapshot_state) get_u64 (bytes + 32),
+    .inexact_node = get_u64 (bytes + 40),
     .at = bytes + HEAD,
     .end = bytes + length,
     .allowed = request->pieces,

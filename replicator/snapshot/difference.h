@@ -19,9 +19,10 @@ struct difference_request {
 struct difference {
   /* First piece that the answer does not cover; NO_PIECE: it is complete. */
   uint64_t next;
-  /* The following three fields describe the snapshot "from". */
+  /* The following four fields describe the snapshot "from". */
   uint64_t size, disk_bytes;
   enum snapshot_state state;
+  uint64_t inexact_node; /* the peer's id if its list is inexact, else 0 */
   /* The following fields are private to difference.c. */
   const uint8_t *at, *end;
   struct piece_range allowed;

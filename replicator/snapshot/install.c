@@ -117,20 +117,18 @@ locate (struct install *install)
 
 /* ---------------------------------------------------- the preceding head */
 
-static int
-mark_inexact (struct snapshots *snapshots, struct snapshot *snapshot)
+int
+install_mark_inexact (struct snapshots *snapshots, struct snapshot *snapshot)
 {
   char *path = folder_path (snapshots, snapshot->label.id, FOLDER_NEW);
   int fd = open (path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOCTTY, 0600);
 
   free (path);
-  if (fd == -1)
-    return -1;
-  close (fd);
+  snapshots->may_have_partial = true;
   pthread_mutex_lock (&snapshots->lock);
   snapshot->is_inexact = true;
   pthread_mutex_unlock (&snapshots->lock);
-  return 0;
+  return fd == -1 ? -1 : close (fd);
 }
 
 /* Returns the next piece from PIECE on that the head needs, or NO_PIECE. */
@@ -183,7 +181,7 @@ extend_older (struct install *install)
   if (older == NULL)
     return 1;
   if (install->extended != older->label.id) {
-    if (mark_inexact (install->snapshots, older) == -1)
+    if (install_mark_inexact (install->snapshots, older) == -1)
       return -1;
     install->extended = older->label.id;
     install->next = 0;

@@ -331,6 +331,11 @@ bool plan_next (const struct chain *chain, const struct snapshot_peer *peer,
                 struct plan *plan);
 
 /* install.c */
+/* Records that the list of changes of SNAPSHOT is to be fetched again.  The
+ * caller holds "command".
+ */
+int install_mark_inexact (struct snapshots *snapshots,
+                          struct snapshot *snapshot);
 /* Returns the size of the file for PLAN, given its size at the peer.  Returns 0
  * with errno set if the chain has no place for it in front of the id BEFORE.
  */

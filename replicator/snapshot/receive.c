@@ -228,6 +228,11 @@ fetch (struct receive *receive)
 
   if (probe (receive, &answer) == -1 || index_ensure (snapshots) == -1)
     return -1;
+  /* If both lists are inexact, only one node corrects its list.  Otherwise the
+   * nodes could swap them.
+   */
+  if (plan->kind == PLAN_CORRECT && answer.inexact_node > snapshots->node)
+    return result_of (ENODATA);
   if (space_measure (snapshots).spare_bytes +
         folder_disk_bytes (snapshots, plan->info.label.id, FOLDER_NEW) <=
       (plan->content ? answer.disk_bytes : 0))
@@ -290,11 +295,11 @@ begin (struct receive *receive)
   return found;
 }
 
-/* Lets the barrier become an ordinary deleted snapshot.  If the content of a
- * snapshot that this node has was not available, it is not requested again.
+/* Lets the barrier become an ordinary deleted snapshot.  If GIVES_UP is true,
+ * this node keeps its own file of the snapshot, and does not ask again.
  */
 static void
-finish (const struct receive *receive, bool lacks_content)
+finish (const struct receive *receive, bool gives_up)
 {
   struct snapshots *snapshots = receive->snapshots;
   const struct chain *chain = &snapshots->chain;
@@ -307,8 +312,9 @@ finish (const struct receive *receive, bool lacks_content)
   if (barrier < chain->count)
     chain->entries[barrier].snapshot->is_barrier = false;
   chain_update_any (snapshots);
-  if (lacks_content && i < chain->count) {
-    chain->entries[i].snapshot->peer_lacks_content = true;
+  if (gives_up && i < chain->count) {
+    chain->entries[i].snapshot->peer_lacks_content |= receive->plan.kind ==
+      PLAN_REFILL;
     chain->entries[i].snapshot->is_inexact = false;
   }
   pthread_mutex_unlock (&snapshots->lock);
@@ -325,13 +331,13 @@ snapshots_receive (struct snapshots *snapshots,
   if (!begin (&receive))
     return 0;
   int error = fetch (&receive) == 0 ? 0 : errno;
-  bool lacks_content = error == ENODATA && receive.plan.kind != PLAN_INSERT;
+  bool gives_up = error == ENODATA && receive.plan.kind != PLAN_INSERT;
 
   if (fileio_is_full (error))
     folder_empty (snapshots, receive.plan.info.label.id, FOLDER_NEW);
-  finish (&receive, lacks_content);
+  finish (&receive, gives_up);
   chain_put (receive.snapshot);
-  return error == 0 || lacks_content ? 1 : result_of (error);
+  return error == 0 || gives_up ? 1 : result_of (error);
 }
 
 void

@@ -83,12 +83,10 @@ def check_changes(world: World, node: str, older: Snapshot,
     if answer['size_bytes'] != image.size:
         raise Failure(f'{what} have the size {answer["size_bytes"]}, expected '
                       f'{image.size}')
-    # After a rollback has shrunk the volume, ranges may lie beyond its end.
-    ranges = [pieces_of(offset, min(length, image.size - offset))
-              for offset, length in answer['ranges'] if offset < image.size]
+    ranges = [pieces_of(offset, length) for offset, length in answer['ranges']]
     end = 0
     for offset, length in answer['ranges']:
-        if offset < end or length <= 0:
+        if offset < end or not 0 < length <= image.size - offset:
             raise Failure(f'{what} contain {length} bytes at {offset}')
         end = offset + length
     missing = [piece for piece in image.differences(older.image)

@@ -32,6 +32,9 @@ setup_extents (void)
   ck_assert_ptr_nonnull (engine);
   must_open (SIZE);
   engine->store = store;
+  engine->snapshots.store = snapshots_open (
+    store, &(struct snapshots_config){ .beside = file, .node = record.node },
+    message, sizeof message);
 }
 
 static void
@@ -39,6 +42,7 @@ teardown_extents (void)
 {
   char command[2 * PATH_BYTES];
 
+  snapshots_close (engine->snapshots.store);
   store_close (store);
   store = NULL;
   free (engine);
@@ -58,10 +62,11 @@ change (uint64_t offset, uint64_t length, uint8_t value)
     ck_assert_int_eq (store_zero (store, offset, length, true, false), 0);
   else
     fill (offset, length, value);
+  /* Zeros over a piece of zeros are no change. */
+  for (uint64_t at = offset - offset % PIECE; at < offset + length; at += PIECE)
+    written[at / PIECE] |= value != 0 ||
+      !all (now + at, at + PIECE < SIZE ? PIECE : SIZE - at, 0);
   memset (now + offset, value, length);
-  for (uint64_t piece = offset / PIECE; piece * PIECE < offset + length;
-       piece++)
-    written[piece] = true;
 }
 
 /* Discards every other block of a range, as fstrim does with many small files.
@@ -96,7 +101,7 @@ make_snapshot (uint64_t id)
   struct snapshot_label label = { .id = id, .made_ms = id, .name = "s" };
 
   label.name[1] = (char) ('0' + id);
-  ck_assert_int_eq (snapshots_make (store_snapshots (store), &label), 0);
+  ck_assert_int_eq (snapshots_make (engine->snapshots.store, &label), 0);
 }
 
 /* ----------------------------------------------------------- the replies */
