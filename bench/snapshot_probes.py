@@ -3,9 +3,12 @@
 
 Three probes run beside the operation: one polls the status of both nodes, one
 is a client that writes, and one writes to a plain file on the same file system
-and syncs it.  The last one shows how long the disk itself takes.
+and syncs it.  The last one shows when the disk itself is slow.  That time is
+subtracted from each write of the client that overlaps it.  The two maxima alone
+would mislead: both nodes share the disk, so a write can meet two of its stalls.
 """
 
+import bisect
 import concurrent.futures
 import os
 import threading
@@ -18,14 +21,30 @@ CLIENT_AREA = MIB  # the client writes here, at the start of the volume
 PERIOD_S = 0.01
 
 
-def _longest_ms(action: Callable[[], object], stop: threading.Event) -> float:
-    longest = 0.0
+Span = tuple[float, float]  # begin and end, in seconds
+
+
+def _probe(action: Callable[[], object], stop: threading.Event) -> list[Span]:
+    spans = []
     while True:
         begun = time.monotonic()
         action()
-        longest = max(longest, time.monotonic() - begun)
+        spans.append((begun, time.monotonic()))
         if stop.wait(PERIOD_S):
-            return longest * 1e3
+            return spans
+
+
+def _longest_ms(spans: list[Span]) -> float:
+    return max(end - begin for begin, end in spans) * 1e3
+
+
+def _beyond_disk_ms(write: Span, disk: list[Span]) -> float:
+    """Returns the time of WRITE in which no plain write waited for the disk."""
+    begin, end = write
+    first = max(0, bisect.bisect(disk, write) - 1)
+    last = bisect.bisect(disk, (end, end))
+    return (end - begin - sum(max(0, min(end, one[1]) - max(begin, one[0]))
+                              for one in disk[first:last])) * 1e3
 
 
 def _memory_bytes(pid: int, key: str) -> int:
@@ -55,9 +74,9 @@ def observe(bench: Any, pair: Any, operation: Callable[[], float],
     pids = [node.process.pid for node in pair.nodes.values()]
     before = [_reset_peak_memory(pid) for pid in pids]
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        disk = pool.submit(_longest_ms,
-                           lambda: os.pwrite(plain, bytes(4096), 0), stop)
-        status = [pool.submit(_longest_ms, poll, stop) for poll in (
+        disk = pool.submit(_probe, lambda: os.pwrite(plain, bytes(4096), 0),
+                           stop)
+        status = [pool.submit(_probe, poll, stop) for poll in (
             lambda: pair.status('a'), lambda: pair.status('b'))]
         try:
             seconds = operation()
@@ -66,11 +85,14 @@ def observe(bench: Any, pair: Any, operation: Callable[[], float],
             writes = client.end()[1] if client else []
     os.close(plain)
     peaks = [_memory_bytes(pid, 'VmHWM') for pid in pids]
+    spans = [(begun, begun + ms / 1e3) for begun, ms, _ in writes]
     return {
         'seconds': seconds,
         'peak_bytes': max(peaks),
         'added_bytes': max(peak - old for peak, old in zip(peaks, before)),
-        'status_ms': max(one.result() for one in status),
-        'write_ms': max((write[1] for write in writes), default=None),
-        'disk_ms': disk.result(),
+        'status_ms': max(_longest_ms(one.result()) for one in status),
+        'write_ms': _longest_ms(spans) if spans else None,
+        'disk_ms': _longest_ms(disk.result()),
+        'beyond_ms': max((_beyond_disk_ms(span, disk.result())
+                          for span in spans), default=None),
     }

@@ -24,6 +24,7 @@ SIZES = (TIB, 10 * TIB)
 REQUEST_MAX = 4 * GIB - PIECE
 DEPTH = 8
 REPEATS = 9  # of the commands that take milliseconds
+ROLLBACKS = 5  # each creates a snapshot, and 250 are there already
 OPERATIONS = {
     'list': 'list',
     'changes': 'changes since the oldest',
@@ -46,7 +47,7 @@ AMOUNTS = {'quick': Amounts(128 * MIB, 8 * MIB, 20 * MIB, (25, 250)),
            'smoke': Amounts(4 * MIB, MIB, 2 * MIB, (1, 10))}
 
 
-def timed(action: Callable[..., object], *args: str) -> float:
+def timed(action: Callable[..., object], *args: object) -> float:
     begun = time.monotonic()
     action(*args)
     return time.monotonic() - begun
@@ -102,15 +103,15 @@ class Volume:
                                  for _ in range(REPEATS))
 
     def roll_back(self) -> float:
-        """Rolls back, undoes that, and rolls back again."""
+        """Rolls back and undoes that, in turn."""
         def back_to(name: str) -> None:
             self.undo.append(self.snapshots.run(
                 'snapshot', 'rollback', name,
                 '--from=' + self.pair.uri('a')).split()[-1])
 
-        return statistics.median([timed(back_to, 's0'),
-                                  timed(back_to, self.undo[0]),
-                                  timed(back_to, 's0')])
+        return statistics.median(
+            timed(back_to, self.undo[0] if turn % 2 else 's0')
+            for turn in range(ROLLBACKS))
 
     def delete(self, names: list[str], left_bytes: int) -> None:
         for name in names:
@@ -120,10 +121,12 @@ class Volume:
             lambda: self.snapshots.used_bytes() <= left_bytes, 300)
 
     def delete_one(self) -> float:
-        """No other snapshot needs what the second rollback has saved."""
+        """No other snapshot needs what the later rollbacks have saved."""
         freed = 2 * self.amounts.changes * 9 // 10
-        left = self.snapshots.used_bytes() - freed
-        return timed(lambda: self.delete([self.undo.pop(1)], left))
+        return statistics.median(
+            timed(self.delete, [self.undo.pop(1)],
+                  self.snapshots.used_bytes() - freed)
+            for _ in range(ROLLBACKS - 2))
 
     def discard(self) -> float:
         """Sends all requests at once, as the kernel does.  Omits the area of
@@ -193,8 +196,8 @@ def goals(part: Any) -> Iterator[tuple[str, float, str, float]]:
     yield ('slowest status during these operations',
            max(one['status_ms'] for one in figures), ' ms', 1000)
     yield ("longest write during them, beyond the disk's own time",
-           max(one['write_ms'] - one['disk_ms'] for one in figures
-               if one['write_ms'] is not None), ' ms', 100)
+           max(one['beyond_ms'] for one in figures
+               if one['beyond_ms'] is not None), ' ms', 100)
     yield ('operations after which the nodes were out of sync',
            sum(not one['in_sync'] for one in figures), '', 0)
 
@@ -219,9 +222,9 @@ def probe_table(part: Any) -> tuple[list[str], list[list[str]]]:
     def row(figures: Any) -> list[str]:
         return [f'{figures["added_bytes"] / MIB:.1f}', *(
             '-' if figures[key] is None else f'{figures[key]:.1f}'
-            for key in ('status_ms', 'write_ms', 'disk_ms'))]
+            for key in ('status_ms', 'write_ms', 'disk_ms', 'beyond_ms'))]
 
     return ['operation', 'volume', 'added memory, MiB', 'slowest status, ms',
-            'longest write, ms', "the disk's own, ms"], [
+            'longest write, ms', "the disk's own, ms", 'beyond the disk, ms'], [
         [name, _title(one), *row(one['operations'][name])]
         for name in OPERATIONS for one in part['runs']]
