@@ -302,7 +302,7 @@ struct changes {
 int changes_visit (struct snapshots *snapshots, const struct changes *changes);
 
 /* copy-on-write.c */
-/* Finds the first run in PIECES whose old content a write would have to copy. */
+/* Finds the first run in PIECES whose old content a write has to copy. */
 bool copy_on_write_find (struct snapshots *snapshots, struct piece_range pieces,
                          struct piece_range *missing);
 
