@@ -217,6 +217,8 @@ START_TEST (payload_lengths_are_checked)
       tried.payload_crc = 0;
       if (type == WIRE_CLEAR)
         good = length > 0 && length % 8 == 0 && length <= 4096;
+      if (type == WIRE_DIFFERENCE)
+        good = length > 0;
       if (type == WIRE_SNAPSHOTS)
         good = length % WIRE_SNAPSHOT_LABEL == 0;
       ck_assert_uint_eq (decoded (&tried), good ? WIRE_OK : WIRE_BAD_LENGTH);
