@@ -19,7 +19,7 @@ TOP = re.compile(r"(\$PWD|\{TOP\})/")
 SOURCE = re.compile(r"\w\w\.(c|h|mk|pod)$|^test-.*\.sh$|-functions\.sh$")
 # Placeholders, results of a build, and files of other projects.
 IGNORED = re.compile(r"NAME|SUBJECT|TARGET|-x\.sh$|^self\.|^docs/d$"
-                     r"|^bench/out|^tests/tool-"
+                     r"|^bench/out|^tests/tool-|^tests/preload-"
                      r"|linux/|^drivers/|^sysexits\.h$|^config\.h$")
 # In C, only comments and strings count: in code, a dot may select a member.
 C_TOKEN = re.compile(r'(/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\n)|[^/"\n]+', re.DOTALL)

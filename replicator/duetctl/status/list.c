@@ -159,9 +159,10 @@ show_snapshot_warnings (const json_t *list)
   json_array_foreach (list, i, volume) {
     json_t *warnings = snapshot_warnings (volume);
 
-    json_array_foreach (warnings, j, warning)
+    json_array_foreach (warnings, j, warning) {
       printf ("warning: %s: %s\n", format_get_text (volume, "volume"),
               json_string_value (warning));
+    }
     json_decref (warnings);
   }
 }
