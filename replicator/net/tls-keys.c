@@ -416,7 +416,8 @@ load_own (const struct loader *loader)
 static int
 load_revoked (const struct loader *loader)
 {
-  const struct key_file file = { .path = loader->keys->crl };
+  const struct key_file file = { "tls-crl", loader->keys->crl,
+                                 .secret = false };
 
   return check_result (
     loader, &file,
