@@ -290,7 +290,7 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
 {
   struct host *host = host_of (client);
   const struct turns *file;
-  bool was_backup = host->is_backup;
+  bool was_backup = host->is_backup, had_ended = host->program == NULL;
   uint32_t age = 0, i;
 
   turns_init (&host->turns, true);
@@ -320,6 +320,11 @@ hosts_start (struct sim *sim, struct client *client, bool state_lost)
                      file->programs[i].fenced);
       host->program = turns_attach (&host->turns, file->programs[i].id);
       host->runs = true;
+      /* A machine that had released the volume returns from an older state of
+       * its host.  Without a holder, another machine may run at the same time.
+       */
+      if (had_ended && !is_held (sim) && sim->model->arbiter != ARBITER_ETCD)
+        sim->may_split = true;
       sim_trace (sim, "client %d: machine %llu is there again", client->index,
                  (unsigned long long) host->pid);
       fence (sim, client);
