@@ -174,14 +174,30 @@ resize_counts (struct client *client)
     client->cells = client->shown_cells;
 }
 
+/* Has CLIENT a request that ends behind CELLS? */
+static bool
+asks_behind (const struct sim *sim, const struct client *client, uint32_t cells)
+{
+  for (size_t i = 0; i < sizeof client->ops / sizeof client->ops[0]; i++)
+    if (client->ops[i] != NO_OP &&
+        sim->ops[client->ops[i]].first + sim->ops[client->ops[i]].count > cells)
+      return true;
+  return false;
+}
+
 /* CLIENT comes to a server that has shown it this size.  False: it is smaller
  * than the one that it counts on.
  */
 bool
 resize_fits (struct sim *sim, struct client *client, const struct nbd *nbd)
 {
-  if (!client->bound || nbd->cells >= client->cells)
+  if (nbd->cells >= client->cells)
     return true;
+  /* After a split, even a client that got no answer may have a request that
+   * only the other copy can take.
+   */
+  if (!client->bound)
+    return !sim->model->split || !asks_behind (sim, client, nbd->cells);
   if (!sim->model->split && !sim->may_split)
     sim_fail (sim, "the volume shrinks for client %d: %u cells, it had %u",
               client->index, nbd->cells, client->cells);
