@@ -323,6 +323,10 @@ enum core_event_type {
    * operations in progress do not count as hung.
    */
   EV_STORE_PROGRESS,
+  /* The host's resync queue limits the resync that this node sends.  The limit
+   * expires unless the event is repeated.  Fields: budget.
+   */
+  EV_BUDGET,
 };
 
 /* Commands of the administrator. */
@@ -412,6 +416,13 @@ struct core_path {
   uint64_t taken_ms;
 };
 
+/* A resync's share of its host (core/resync/resync-queue.h). */
+struct core_budget {
+  bool waits;    /* other resyncs go first */
+  bool yields;   /* clients of other volumes are active */
+  uint64_t rate; /* bytes per second; 0: no limit */
+};
+
 struct core_event {
   enum core_event_type type;
   uint64_t now_ms; /* set in each event; never decreases */
@@ -466,6 +477,7 @@ struct core_event {
   const struct wire_hello *hello;
   const uint8_t *payload;
   const struct arbiter_answer *arbiter;
+  const struct core_budget *budget;
 };
 
 /* ----------------------------------------------------------- actions */
@@ -701,6 +713,10 @@ bool core_must_forget_missed (const struct core *core);
  * the restore can go undetected (core/state/write-counter.c).
  */
 uint32_t core_repair_link (const struct core *core);
+/* Returns the work that this node's resyncs have finished, in the bytes that
+ * struct core_budget limits.
+ */
+uint64_t core_resync_work (const struct core *core);
 /* Is there a link to a peer that can transfer snapshots? */
 bool core_accepts_differences (const struct core *core);
 /* Returns that link if the copies are in sync, so that this node may fetch

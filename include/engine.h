@@ -56,6 +56,8 @@ struct engine_config {
   const char *peer;
   struct tls_config tls; /* keys for the TLS of the link */
   bool insecure;         /* allow a link to another machine without TLS */
+  /* The file with the resync queue of this host; NULL: no queue. */
+  const char *resync_queue;
   /* engine_new sets "boot", "version", "rollback" and "limit". */
   struct core_config core;
   struct arbiter_config arbiter; /* only with ARBITER_ETCD */
@@ -321,6 +323,9 @@ struct engine_status {
   uint64_t verify_bytes_per_second;   /* average since the verify began */
   struct store_unreadable unreadable; /* ranges that this node cannot read */
   struct engine_names names;
+  /* The resync's place in the host's queue, from 1; 0: it is not queued. */
+  uint32_t resync_position;
+  bool resync_waits;
   /* Space in the file system of the data file.  All three are 0 if the space is
    * unknown, or if the data is on a block device.
    */

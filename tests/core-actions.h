@@ -138,6 +138,7 @@ core_event_name (enum core_event_type type)
   case EV_SNAPSHOTS: return "snapshots";
   case EV_SNAPSHOT_MISSED: return "snapshot-missed";
   case EV_METADATA_FULL: return "metadata-full";
+  case EV_BUDGET: return "budget";
   case EV_STORE_PROGRESS: return "store-progress";
   case EV_STORE_ROOM: return "store-room";
   }

@@ -104,7 +104,8 @@ groups:
         expr: >-
           duet_resync_active == 1 and on (job, instance)
           min_over_time(duet_resync_active[10m]) == 1 and on (job, instance)
-          changes(duet_resync_done_bytes[10m]) == 0
+          changes(duet_resync_done_bytes[10m]) == 0 unless on (job, instance)
+          max_over_time(duet_resync_waiting[10m]) == 1
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -111,6 +111,9 @@ put_copies (struct metrics *m, const struct engine_status *status)
                  view->dirty_bytes);
   metrics_gauge (m, "duet_resync_active",
                  "1 while the peer is brought up to date.", view->resyncing);
+  metrics_gauge (m, "duet_resync_waiting",
+                 "1 while the resync waits for other resyncs of this host.",
+                 status->resync_waits);
   metrics_gauge (m, "duet_resync_done_bytes",
                  "Bytes that the running resync has finished.", total - left);
   metrics_gauge (m, "duet_resync_total_bytes",

@@ -71,10 +71,14 @@ resync_json (const struct engine_status *status)
 
   if (!view->resyncing)
     return json_null ();
-  return json_pack ("{s:b, s:o, s:o, s:o}", "active", 1, "done_bytes",
+  return json_pack ("{s:b, s:o, s:o, s:o, s:o, s:b}", "active", 1, "done_bytes",
                     number_json (total - left), "total_bytes",
                     number_json (total), "bytes_per_second",
-                    number_json (status->resync_bytes_per_second));
+                    number_json (status->resync_bytes_per_second), "position",
+                    status->resync_position != 0
+                      ? number_json (status->resync_position)
+                      : json_null (),
+                    "waiting", (int) status->resync_waits);
 }
 
 /* Returns what only this copy has, if the copies have diverged.  It is lost if

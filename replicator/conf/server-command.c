@@ -106,6 +106,7 @@ add_node (struct command *command, const struct volume_conf *conf,
 {
   const char *psk = conf_value (conf, "nbd-tls-psk");
   const char *certificates = conf_value (conf, "nbd-tls-certificates");
+  const char *queue = getenv ("DUET_RESYNC_QUEUE");
   char host[CONF_HOST];
   int me = conf_this_node (conf, host);
 
@@ -144,6 +145,10 @@ add_node (struct command *command, const struct volume_conf *conf,
     add (command, "peer=none");
     return;
   }
+  /* The unit names the queue, because it also makes the folder writable. */
+  if (queue != NULL && queue[0] != '\0' &&
+      conf_find (conf, "resync-queue") == NULL)
+    add (command, "resync-queue=%s", queue);
   add_address (command, "listen", &conf->nodes[me], conf->link_port);
   add_address (command, "peer", &conf->nodes[1 - me], conf->link_port);
 }

@@ -158,7 +158,8 @@ volume_json (const struct query *query, const json_t *status)
   if (status != NULL)
     state = text_of (status, "state");
   return json_pack (
-    "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?}",
+    "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
+    " s:O?}",
     "volume", volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
@@ -166,7 +167,8 @@ volume_json (const struct query *query, const json_t *status)
     "holder", json_object_get (status, "holder"), "healthy", problem == NULL,
     "problem", problem, "control", query->control, "http", http,
     "written_alone", json_object_get (status, "written_alone"), "snapshots",
-    json_object_get (status, "snapshots"));
+    json_object_get (status, "snapshots"), "resync",
+    json_object_get (status, "resync"));
 }
 
 /* --------------------------------------------------------------- asking */

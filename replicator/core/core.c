@@ -292,6 +292,7 @@ handle_event (struct core *core, const struct core_event *event)
   case EV_GROWN: resize_on_grown (core, event); break;
   case EV_METADATA_FULL: disk_on_metadata_full (core, event); break;
   case EV_STORE_PROGRESS: disk_note_awake (core, core->now_ms); break;
+  case EV_BUDGET: resync_speed_on_budget (core, event->budget); break;
   case EV_STORE_ROOM: store_events_on_room (core); break;
   case EV_HOLES: resync_holes_on_found (core, event); break;
   case EV_SNAPSHOT: snapshot_on_store_done (core, event); break;

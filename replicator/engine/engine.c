@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include "internal.h"
 #include "base/thread.h"
@@ -48,9 +49,11 @@ allocate (struct engine *engine)
   engine->log_jobs = jobs_new (1, engine);
   engine->etcd_jobs = jobs_new (1, engine);
   engine->snapshot_jobs = jobs_new (3, engine);
+  engine->queue.jobs = jobs_new (1, engine);
   return engine->hash_buffer != NULL && engine->jobs != NULL &&
-    engine->chunk_jobs != NULL && engine->log_jobs != NULL &&
-    engine->etcd_jobs != NULL && engine->snapshot_jobs != NULL;
+    engine->queue.jobs != NULL && engine->chunk_jobs != NULL &&
+    engine->log_jobs != NULL && engine->etcd_jobs != NULL &&
+    engine->snapshot_jobs != NULL;
 }
 
 static bool
@@ -143,6 +146,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   if (engine == NULL)
     return NULL;
   engine->config = *config;
+  engine->queue.fd = -1;
   if (config->core.arbiter == ARBITER_ETCD)
     engine_watch_pauses ();
   /* The lock is held only briefly, so a thread spins before it sleeps. */
@@ -205,6 +209,8 @@ engine_start (struct engine *engine, char *error, size_t error_size)
       jobs_start (engine->chunk_jobs) == -1 ||
       jobs_start (engine->log_jobs) == -1 ||
       jobs_start (engine->snapshot_jobs) == -1 ||
+      (engine->config.resync_queue != NULL &&
+       jobs_start (engine->queue.jobs) == -1) ||
       (engine->arbiter != NULL && jobs_start (engine->etcd_jobs) == -1))
     return -1;
   engine_start_snapshots (engine);
@@ -280,6 +286,7 @@ engine_stop (struct engine *engine)
   if (running)
     pthread_join (engine->timer, NULL);
   link_stop (engine->link);
+  jobs_stop (engine->queue.jobs);
   jobs_stop (engine->etcd_jobs);
   jobs_stop (engine->chunk_jobs);
   atomic_store (&engine->snapshots.ending, true);
@@ -307,6 +314,9 @@ engine_free (struct engine *engine)
   jobs_free (engine->log_jobs);
   jobs_free (engine->etcd_jobs);
   jobs_free (engine->snapshot_jobs);
+  jobs_free (engine->queue.jobs);
+  if (engine->queue.fd != -1)
+    close (engine->queue.fd);
   arbiter_free (engine->arbiter);
   for (i = 0; i < CORE_CHUNKS_MAX; i++)
     free (engine->chunks[i].data);

@@ -161,8 +161,10 @@ engine_report_changes_locked (struct engine *engine)
   /* Compare the change counter first: this runs after every step of the core,
    * and copying a struct core_view each time would be expensive.
    */
-  if (core_changes (engine->core) != engine->events.changes)
-    report_view_locked (engine);
+  if (core_changes (engine->core) == engine->events.changes)
+    return;
+  report_view_locked (engine);
+  engine_poll_queue_locked (engine); /* a resync may have begun or ended */
 }
 
 uint64_t

@@ -25,6 +25,7 @@
  *   sync.c              makes the peer's writes durable
  *   frames.c            frames to the peer
  *   chunk.c             reads and compares the chunks of a resync
+ *   queue-file.c        shares the resync queue with the host's other nodes
  *   repair.c            fetches unreadable blocks from the peer
  *   core-clock.c        the core's clock
  *   jobs.c              threads for work that may block
@@ -46,6 +47,7 @@
 #include "jobs.h"
 #include "base/latency.h"
 #include "link/link.h"
+#include "core/resync/resync-queue.h"
 #include "core/structures/bitmaps.h"
 #include "snapshot/snapshot.h"
 #include "store/store.h"
@@ -313,6 +315,24 @@ struct engine_samples {
   } list[ENGINE_SAMPLES];
 };
 
+/* The state of queue-file.c. */
+struct engine_queue {
+  struct jobs *jobs;
+  /* Only the job uses the next four fields. */
+  int fd;         /* -1: the file is not open */
+  uint32_t index; /* of this node's entry */
+  int error;      /* errno of the last update, or 0 */
+  struct resync_queue state;
+  /* LOCK guards the following fields. */
+  bool updating; /* the job is queued or running */
+  uint64_t due_ms;
+  uint64_t peer_writes; /* clients' writes that the peer has sent */
+  /* Values of the last update. */
+  bool sends;
+  uint64_t requests;
+  uint32_t position;
+};
+
 /* The administrator's command that is being carried out. */
 struct engine_command {
   pthread_cond_t wake; /* broadcast when "done" or "turn" changes */
@@ -418,6 +438,7 @@ struct engine {
   char arbiter_refusal[ETCD_REASON_MAX]; /* why etcd refuses writes, or "" */
   bool etcd_stopped; /* the node is stopping: send no more requests to etcd */
   struct engine_samples samples;
+  struct engine_queue queue;
   struct engine_command command;
   struct engine_events events;
   struct engine_snapshots snapshots;
@@ -505,6 +526,12 @@ void engine_poll_store_locked (struct engine *engine);
 bool engine_wait_for_metadata_room (struct engine *engine, int error);
 /* Lets a copy return if its disk has room again.  Called once a second. */
 void engine_poll_room (struct engine *engine);
+
+/* queue-file.c */
+/* Updates this node's entry in the resync queue, if that is due.  Returns the
+ * time at which the timer must call again.  LOCK is held.
+ */
+uint64_t engine_poll_queue_locked (struct engine *engine);
 
 /* log.c */
 void engine_log (struct engine *engine, const char *format, ...)

@@ -366,6 +366,8 @@ engine_status (struct engine *engine, struct engine_status *status)
   memcpy (status->arbiter_reason, engine->arbiter_reason,
           sizeof status->arbiter_reason);
   status->resync_bytes_per_second = speed_locked (engine, &status->view);
+  status->resync_position = status->view.resyncing ? engine->queue.position : 0;
+  status->resync_waits = status->resync_position > QUEUE_RUNNING;
   status->rtt_us = engine->rtt_us;
   status->events = engine->events.count;
   warn_of_refused_locked (engine, status);

@@ -165,6 +165,9 @@ engine_step_frame_locked (struct engine *engine, struct core_event *event,
   bool has_own = false;
   uint32_t i;
 
+  if (event->type == EV_FRAME && event->frame->type == WIRE_WRITE &&
+      (event->frame->flags & WIRE_RESYNC) == 0)
+    engine->queue.peer_writes++;
   do {
     event->now_ms = engine_now_ms ();
     if (event->now_ms >= atomic_load (&engine->deadline_ms))
@@ -258,7 +261,7 @@ engine_timer (void *opaque)
 {
   enum { LONGEST_MS = 1000, POLL_MS = 1000 };
   struct engine *engine = opaque;
-  uint64_t poll_ms = 0, paused_ms = 0, progress = 0;
+  uint64_t poll_ms = 0, paused_ms = 0, progress = 0, queue_ms;
 
   pthread_mutex_lock (&engine->lock);
   while (engine->running) {
@@ -289,6 +292,9 @@ engine_timer (void *opaque)
         continue;
       deadline = now + 1;
     }
+    queue_ms = engine_poll_queue_locked (engine);
+    if (deadline > queue_ms)
+      deadline = queue_ms;
     if (deadline > now + LONGEST_MS)
       deadline = now + LONGEST_MS;
     engine->timer_target = deadline;

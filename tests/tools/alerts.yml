@@ -87,13 +87,16 @@ tests:
               description: >-
                 duetctl status and the log of the node say why.
 
-  # A resync that gets on, and one that does not.
+  # A resync that gets on, one that does not, and one that waits in the queue.
   - interval: 15s
     input_series:
       - {series: 'duet_resync_active{job="duet",instance="a"}', values: '1x60'}
       - {series: 'duet_resync_done_bytes{job="duet",instance="a"}', values: '5+1000x60'}
       - {series: 'duet_resync_active{job="duet",instance="b"}', values: '1x60'}
       - {series: 'duet_resync_done_bytes{job="duet",instance="b"}', values: '5x60'}
+      - {series: 'duet_resync_active{job="duet",instance="c"}', values: '1x60'}
+      - {series: 'duet_resync_done_bytes{job="duet",instance="c"}', values: '0x60'}
+      - {series: 'duet_resync_waiting{job="duet",instance="c"}', values: '1x60'}
     alert_rule_test:
       - eval_time: 14m
         alertname: DuetResyncStalls

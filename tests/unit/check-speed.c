@@ -158,6 +158,47 @@ START_TEST (the_users_limit_is_kept)
 }
 END_TEST
 
+START_TEST (the_hosts_rate_is_kept)
+{
+  struct model_pair pair = lan;
+  uint64_t took_ms;
+
+  pair.budget = (struct core_budget){ .yields = true, .rate = 48 * MIB };
+  pair.budget_ms = 10000;
+  took_ms = run (&pair, 0, 1).resync_ms;
+  ck_assert_uint_ge (took_ms, 1900);
+  ck_assert_uint_le (took_ms, 2100 + CORE_RECONNECT_MS);
+}
+END_TEST
+
+/* The engine stops renewing the budget, as if its job hung. */
+START_TEST (a_resync_waits_until_the_budget_expires)
+{
+  struct model_pair pair = lan;
+  struct model_result result;
+
+  pair.budget.waits = true;
+  pair.budget_ms = 5000;
+  result = run (&pair, (uint32_t) _i, 1);
+  ck_assert_uint_gt (result.resync_ms, pair.budget_ms);
+  ck_assert_uint_le (result.resync_ms, pair.budget_ms + 5000);
+  ck_assert_uint_le (result.resync.longest_us, 100000);
+}
+END_TEST
+
+START_TEST (a_reconcile_ignores_the_budget)
+{
+  struct model_pair pair = lan;
+  uint64_t took_ms;
+
+  pair.reconcile = true;
+  took_ms = run (&pair, 0, 1).resync_ms;
+  pair.budget.waits = true;
+  pair.budget_ms = 10000;
+  ck_assert_uint_le (run (&pair, 0, 1).resync_ms, took_ms * 11 / 10);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -172,6 +213,9 @@ main (void)
   tcase_add_loop_test (tcase, a_reconcile_lets_clients_pass, 1, 4);
   tcase_add_test (tcase, clients_do_not_wait_for_a_slow_link);
   tcase_add_test (tcase, the_users_limit_is_kept);
+  tcase_add_test (tcase, the_hosts_rate_is_kept);
+  tcase_add_loop_test (tcase, a_resync_waits_until_the_budget_expires, 0, 2);
+  tcase_add_test (tcase, a_reconcile_ignores_the_budget);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

@@ -36,6 +36,9 @@ struct model_pair {
   bool reconcile; /* both nodes restart instead, and compare missed_bytes */
   uint32_t equal; /* percentage of the compared chunks that are equal */
   uint64_t rate;  /* resync-rate= */
+  /* The source gets this budget during the first budget_ms of the resync. */
+  struct core_budget budget;
+  uint64_t budget_ms;
   uint64_t seed;
 };
 
@@ -57,6 +60,7 @@ enum {
   REGION = 4 * 1024 * 1024,
   REQUEST_US = 20, /* from a reply to the client's next request */
   TIMES_MAX = 1 << 20,
+  BUDGET_POLL_MS = 10,
 };
 
 /* A scheduled event for a node.  If "synced" is true, the item is the end of
@@ -617,6 +621,9 @@ model_run (const struct model_pair *pair)
     result.alone = times ();
   }
   begun_us = world->now_us;
+  for (uint64_t ms = 0; ms < pair->budget_ms; ms += BUDGET_POLL_MS)
+    later (begun_us + ms * 1000, 0,
+           (struct core_event){ .type = EV_BUDGET, .budget = &pair->budget });
   while (!in_sync () && world->now_us - begun_us < 3600 * SECOND_US)
     run_one ();
   if (in_sync ())

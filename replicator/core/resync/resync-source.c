@@ -186,6 +186,7 @@ static void
 start_chunk (struct core *core, uint32_t slot, uint64_t number)
 {
   chunk_begin (core, slot, number, false);
+  resync_speed_chunk_begun (core);
   if (core->chunks[slot].compare)
     chunk_ask_hashes (core, slot);
   else
@@ -228,6 +229,7 @@ send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
 {
   const struct chunk *chunk = &core->chunks[slot];
   unsigned first = 0, last;
+  uint64_t data_bytes = 0;
 
   while (first < 64) {
     uint64_t bit = UINT64_C (1) << first;
@@ -258,11 +260,11 @@ send_chunk (struct core *core, uint32_t slot, uint64_t blocks, uint64_t zeros,
     chunk_frame (core, slot, !zero);
     resync_progress_sent (core, frame.length);
     resync_speed_sent (core, frame.length);
+    data_bytes += zero ? 0 : frame.length;
     first = last;
   }
   chunk_enter (core, slot, chunk->unacked > 0 ? CHUNK_SENT : CHUNK_FREE);
-  if (chunk->state == CHUNK_FREE)
-    resync_speed_chunk_equal (core);
+  resync_speed_chunk_sent (core, slot, data_bytes);
 }
 
 /* Handles a read error in a chunk.  If the peer has all acknowledged writes,
@@ -443,8 +445,7 @@ resync_source_advance (struct core *core)
       (core->peering.relation == REL_SOURCE && core->record.both))
     return;
   if (core->resync.phase == SYNC_COPY) {
-    if (core->config.resync_rate != 0)
-      resync_speed_refill (core);
+    resync_speed_refill (core);
     resync_holes_advance (core);
     if (!resync_holes_wanted (core) ||
         core->requests.lists[R_RECONCILE].head != NO_SLOT)

@@ -13,6 +13,11 @@
  *
  * resync-rate= also limits the bytes per second.
  *
+ * The host's resync queue (resync-queue.h) can make the resync wait, or limit
+ * its work per second.  The work of a chunk is its payload, but at least
+ * WORK_MIN_BYTES, because an equal or empty chunk also uses the disks.  While
+ * clients of other volumes are active, both windows apply.
+ *
  * Both windows trade some speed of the resync for a much lower latency of
  * clients.  To see what a rule gains, switch it off and run the model in
  * tests/unit/pair-model.h.
@@ -26,6 +31,10 @@
 enum {
   RATE_MS = 1000, /* longest interval that one token refill covers */
   RATE_TICK_MS = 10,
+  WORK_MIN_BYTES = BITMAPS_CHUNK / 8,
+  BUDGET_EXPIRES_MS = 2000,
+  /* The budget's bucket is small, so that chunks are not sent in bursts. */
+  BUDGET_BURST_MS = 4,
 };
 
 static struct speed *
@@ -49,16 +58,60 @@ resync_speed_begin (struct core *core)
   resync_window_disk_start (&speed->disk);
   speed->tokens = 0;
   speed->refilled_ms = core->now_ms;
+  speed->budget.expires_ms = 0;
+  speed->budget.tokens = 0;
+}
+
+void
+resync_speed_on_budget (struct core *core, const struct core_budget *granted)
+{
+  struct speed *speed = own (core);
+
+  if (core->peering.relation != REL_SOURCE)
+    return;
+  speed->budget.granted = *granted;
+  speed->budget.expires_ms = core->now_ms + BUDGET_EXPIRES_MS;
+  if (granted->yields)
+    resync_window_link_client (&speed->link, core->now_ms);
 }
 
 /* ----------------------------------------------------------- decisions */
 
+/* Returns the budget in force.  An expired budget sets no limit. */
+static struct core_budget
+budget_of (const struct core *core)
+{
+  return core->now_ms < core->speed.budget.expires_ms
+    ? core->speed.budget.granted
+    : (struct core_budget){ .waits = false };
+}
+
+static bool
+is_budget_spent (const struct core *core)
+{
+  return budget_of (core).rate != 0 && core->speed.budget.tokens < 0;
+}
+
 uint32_t
 resync_speed_window (const struct core *core, bool first_stage)
 {
-  return first_stage && core->config.resync_rate == 0
-    ? resync_window_disk_chunks (&core->speed.disk, core->now_ms)
-    : core->speed.link.chunks;
+  uint32_t link = core->speed.link.chunks, disk;
+
+  if (!first_stage || core->config.resync_rate != 0)
+    return link;
+  disk = resync_window_disk_chunks (&core->speed.disk, core->now_ms);
+  return budget_of (core).yields && link < disk ? link : disk;
+}
+
+static void
+refill_budget (struct core *core, uint64_t passed_ms)
+{
+  struct budget *budget = &own (core)->budget;
+  int64_t per_ms = (int64_t) (budget_of (core).rate / 1000);
+
+  budget->tokens += per_ms * (int64_t) passed_ms;
+  if (per_ms == 0 || budget->tokens > per_ms * BUDGET_BURST_MS)
+    budget->tokens = per_ms * BUDGET_BURST_MS;
 }
 
 void
@@ -71,16 +124,24 @@ resync_speed_refill (struct core *core)
   speed->refilled_ms = core->now_ms;
   if (passed > RATE_MS)
     passed = RATE_MS;
+  refill_budget (core, passed);
   speed->tokens += (int64_t) (rate * passed / 1000);
   /* The token bucket holds at most 100 ms worth of data. */
   if (speed->tokens > (int64_t) (rate / 10 + 1))
     speed->tokens = (int64_t) (rate / 10 + 1);
 }
 
+static bool
+is_rate_spent (const struct core *core)
+{
+  return core->config.resync_rate != 0 && core->speed.tokens <= 0;
+}
+
 bool
 resync_speed_is_capped (const struct core *core)
 {
-  return core->config.resync_rate != 0 && core->speed.tokens <= 0;
+  return is_rate_spent (core) || budget_of (core).waits ||
+    is_budget_spent (core);
 }
 
 uint64_t
@@ -88,7 +149,12 @@ resync_speed_deadline (const struct core *core)
 {
   if (core->resync.phase != SYNC_COPY)
     return UINT64_MAX;
-  if (resync_speed_is_capped (core))
+  if (budget_of (core).waits)
+    return core->speed.budget.expires_ms;
+  if (is_budget_spent (core))
+    return core->now_ms + 1 +
+      (uint64_t) -core->speed.budget.tokens * 1000 / budget_of (core).rate;
+  if (is_rate_spent (core))
     return core->now_ms + RATE_TICK_MS;
   return core->speed.disk.paused_until_ms > core->now_ms
     ? core->speed.disk.paused_until_ms
@@ -103,20 +169,50 @@ resync_speed_sent (struct core *core, uint64_t bytes)
   own (core)->tokens -= (int64_t) bytes;
 }
 
+/* Charges a whole chunk, because its work is known only after it is read. */
 void
-resync_speed_chunk_equal (struct core *core)
+resync_speed_chunk_begun (struct core *core)
 {
+  own (core)->budget.tokens -= BITMAPS_CHUNK;
+}
+
+static void
+chunk_done (struct core *core, uint64_t work_bytes)
+{
+  own (core)->budget.work_bytes += work_bytes;
   resync_window_disk_chunk_done (&own (core)->disk, core->now_ms,
                                  core->heartbeat.base_rtt_ms);
 }
 
 void
+resync_speed_chunk_sent (struct core *core, uint32_t slot, uint64_t data_bytes)
+{
+  struct budget *budget = &own (core)->budget;
+  uint64_t work = data_bytes > WORK_MIN_BYTES ? data_bytes : WORK_MIN_BYTES;
+
+  budget->tokens += BITMAPS_CHUNK - (int64_t) work;
+  budget->chunk_work_bytes[slot] = work;
+  if (core->chunks[slot].state == CHUNK_FREE)
+    chunk_done (core, work);
+}
+
+void
 resync_speed_chunk_acked (struct core *core, const struct chunk *chunk)
 {
-  resync_window_link_acked (&own (core)->link, core->now_ms,
-                            core->now_ms - chunk->since_ms,
-                            chunk->client_bytes);
-  resync_speed_chunk_equal (core);
+  /* While the budget is the limit, the window is not tested and must not grow.
+   * It would fill the link's queue when the limit is lifted.
+   */
+  if (!is_budget_spent (core))
+    resync_window_link_acked (&own (core)->link, core->now_ms,
+                              core->now_ms - chunk->since_ms,
+                              chunk->client_bytes);
+  chunk_done (core, core->speed.budget.chunk_work_bytes[chunk - core->chunks]);
+}
+
+uint64_t
+core_resync_work (const struct core *core)
+{
+  return core->speed.budget.work_bytes;
 }
 
 void

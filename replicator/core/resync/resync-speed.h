@@ -12,6 +12,16 @@
 
 struct chunk;
 
+/* The budget of the host's resync queue, and its token bucket in bytes of work.
+ */
+struct budget {
+  struct core_budget granted;
+  uint64_t expires_ms;
+  int64_t tokens;
+  uint64_t chunk_work_bytes[CORE_CHUNKS_MAX];
+  uint64_t work_bytes; /* of all finished chunks */
+};
+
 struct speed {
   struct link_window link;
   struct disk_window disk;
@@ -21,26 +31,35 @@ struct speed {
   /* The token bucket of resync-rate=, in bytes. */
   int64_t tokens;
   uint64_t refilled_ms;
+  struct budget budget;
 };
 
 /* Called once, when the node starts. */
 void resync_speed_new (struct core *core);
 /* Resets the windows and the rate limit for a new resync. */
 void resync_speed_begin (struct core *core);
+/* Handles EV_BUDGET. */
+void resync_speed_on_budget (struct core *core,
+                             const struct core_budget *granted);
 
 /* Returns how many chunks may be in flight, which can be 0.  FIRST_STAGE is
  * true while clients' writes may be deferred.
  */
 uint32_t resync_speed_window (const struct core *core, bool first_stage);
 void resync_speed_refill (struct core *core);
-/* Has the resync sent as much as resync-rate= allows? */
+/* Has the resync sent as much as resync-rate= or the host's budget allows? */
 bool resync_speed_is_capped (const struct core *core);
 uint64_t resync_speed_deadline (const struct core *core);
 
 /* Charges BYTES of resync data against resync-rate=. */
 void resync_speed_sent (struct core *core, uint64_t bytes);
-/* Called when a compared chunk is equal on both nodes. */
-void resync_speed_chunk_equal (struct core *core);
+/* Called when work on a chunk begins. */
+void resync_speed_chunk_begun (struct core *core);
+/* Called when the frames of a chunk are queued, with DATA_BYTES of payload.
+ * If the chunk is equal on both nodes, it is already free.
+ */
+void resync_speed_chunk_sent (struct core *core, uint32_t slot,
+                              uint64_t data_bytes);
 /* Called when the last frame of CHUNK is acknowledged. */
 void resync_speed_chunk_acked (struct core *core, const struct chunk *chunk);
 /* Called when a client's write is sent. */

@@ -13,6 +13,7 @@
 #include "duetctl/volume/task.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
+#include "resyncs.h"
 
 static const char exposure_warning[] =
   "the NBD port needs no key, so " EXPOSURE_RISK
@@ -218,6 +219,7 @@ list_volumes (const char *peer_via, bool json)
   else
     show_volumes (list);
   if (!json) {
+    resyncs_show (list);
     show_tasks ();
     show_snapshot_warnings (list);
     show_exposure_warning (&volumes);

@@ -200,7 +200,10 @@ show_resync (FILE *out, const json_t *status)
   status_show_bar (out, "resync", done, total);
   fprintf (out, "%s of ", format_size (done, buffer));
   fprintf (out, "%s", format_size (total, buffer));
-  if (rate > 0) {
+  if (json_is_true (json_object_get (resync, "waiting")))
+    fprintf (out, ", waiting as number %" PRIu64,
+             format_get_number (resync, "position"));
+  else if (rate > 0) {
     fprintf (out, ", %s/s", format_size (rate, buffer));
     fprintf (out, ", %s left", format_clock ((total - done) / rate, buffer));
   }

@@ -30,6 +30,10 @@ said 'two: skipped: it has not diverged'
 on_machine beta systemd-run --unit=guest qemu-io -f raw -c 'write 0 4k' \
   -c 'sleep 600000' 'nbd+unix:///?socket=/run/duetproxy/two.sock'
 wait_for 20 'on_machine alpha duetctl clients two | grep "holder is beta"'
+# Both nodes report the client's write to the resync queue of their host.
+for name in alpha beta; do
+  wait_for 20 "[ -s '$(root_of $name)/run/duet-resync/queue' ]"
+done
 refused_at 1 'beta: 1 client connection to the proxy' alpha delete two \
   --peer-via=ssh < /dev/null
 refused_at 1 'two is in use' alpha delete two --yes --if-unused --peer-via=ssh

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resync-queue.h: divides a host's link and disks among the resyncs that its
+ * nodes send.
+ *
+ * The queue has no coordinator.  Each node publishes one entry, reads the
+ * entries of the other nodes, and computes its own budget.  The entries are
+ * hints: a wrong entry can change the speed of a resync, but not its result.
+ * engine/queue-file.c stores the entries.
+ *
+ * Order.  The first QUEUE_RUNNING resyncs run, and the others wait.  Short
+ * resyncs come first, then those of volumes in use.  Within each group, the
+ * resync with the least data left comes first.
+ *
+ * Health.  An entry is ignored if it is older than QUEUE_EXPIRES_MS, because
+ * its node hangs or has ended.  An entry is also ignored while its resync is
+ * stalled, for example by the peer's disk.
+ *
+ * Speed.  While clients of another volume are active, the running resyncs
+ * together use QUEUE_PERCENT of the capacity, and space their chunks evenly.
+ * So the link's queue stays short.  The capacity is the speed that the resyncs
+ * reach without this limit.  To measure it, all nodes lift the limit at the
+ * same time, for QUEUE_PROBE_MS in each QUEUE_PERIOD_MS.
+ */
+#ifndef DUET_CORE_RESYNC_QUEUE_H
+#define DUET_CORE_RESYNC_QUEUE_H
+
+#include "core.h"
+
+enum {
+  QUEUE_RUNNING = 2,
+  QUEUE_SHORT_BYTES = 64 * 1024 * 1024,
+  QUEUE_EXPIRES_MS = 1000,
+  /* A running resync is stalled if it does less work in a second. */
+  QUEUE_STALLED_BYTES = 1024 * 1024,
+  /* Clients count as active for this time after a request. */
+  QUEUE_ACTIVE_MS = 2000,
+  QUEUE_PERCENT = 70,
+  QUEUE_PERIOD_MS = 4000,
+  QUEUE_PROBE_MS = 300,
+  /* Interval of the updates of a node that runs a resync, or is about to. */
+  QUEUE_POLL_MS = 50,
+  QUEUE_SLOW_POLL_MS = 250, /* the same for all other nodes */
+  QUEUE_SAMPLES = 5,        /* updates from which a speed is computed */
+  /* Changes with the layout of struct queue_entry, because nodes of different
+   * versions share a queue during an upgrade.
+   */
+  QUEUE_VERSION = 1,
+};
+
+/* Flags of an entry. */
+enum {
+  QUEUE_SENDS = 1 << 0, /* the node is the source of a resync */
+  QUEUE_IN_USE = 1 << 1,
+  QUEUE_WAITS = 1 << 2,
+  QUEUE_STALLED = 1 << 3,
+  QUEUE_MEASURED = 1 << 4,  /* "rate" is known */
+  QUEUE_UNLIMITED = 1 << 5, /* the queue has not limited "rate" */
+};
+
+/* All nodes of the host use the same clock.  Speeds are bytes of work
+ * (core_resync_work) per second.
+ */
+struct queue_entry {
+  uint32_t version, flags;
+  uint64_t updated_ms;
+  uint64_t request_ms; /* last request of a client; 0: none */
+  uint64_t left_bytes;
+  uint64_t rate;
+  uint64_t capacity; /* 0: unknown */
+  uint64_t reserved[2];
+};
+
+/* What a node knows about its own volume. */
+struct queue_input {
+  uint64_t now_ms;
+  bool sends, in_use;
+  bool had_request; /* since the last update */
+  uint64_t left_bytes, work_bytes;
+};
+
+struct queue_sample {
+  uint64_t ms, work_bytes;
+};
+
+/* A node's state.  It begins as zeros. */
+struct resync_queue {
+  struct queue_entry entry;
+  struct core_budget budget;
+  uint32_t position; /* from 1; 0: the node sends no resync */
+  /* The last updates since the resync was allowed to run, newest first. */
+  struct queue_sample samples[QUEUE_SAMPLES];
+  uint32_t sample_count;
+  uint32_t unlimited_count;  /* intervals since the rate was last limited */
+  struct queue_sample since; /* start of the current check for a stall */
+};
+
+/* Computes the entry, the budget and the position of QUEUE.  ENTRIES are the
+ * COUNT entries of the host.  OWN is this node's index, which decides between
+ * equal resyncs.  Returns the time until the next update, in ms.
+ */
+uint64_t resync_queue_update (struct resync_queue *queue,
+                              const struct queue_input *input,
+                              const struct queue_entry *entries, uint32_t count,
+                              uint32_t own);
+
+#endif /* DUET_CORE_RESYNC_QUEUE_H */

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * resyncs.c: the part of "duetctl list" that shows the resync queue of this
+ * host, and the time until all volumes have two copies.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "duetctl/duetctl.h"
+#include "resyncs.h"
+
+struct row {
+  const char *volume;
+  uint64_t position, left_bytes, rate;
+  bool waits;
+};
+
+static struct row
+row_of (const json_t *volume, const json_t *resync)
+{
+  return (struct row){
+    .volume = format_get_text (volume, "volume"),
+    .position = format_get_number (resync, "position"),
+    .left_bytes = format_get_number (resync, "total_bytes") -
+      format_get_number (resync, "done_bytes"),
+    .rate = format_get_number (resync, "bytes_per_second"),
+    .waits = json_is_true (json_object_get (resync, "waiting")),
+  };
+}
+
+static int
+compare_rows (const void *a, const void *b)
+{
+  const struct row *x = a, *y = b;
+
+  if (x->position != y->position)
+    return x->position < y->position ? -1 : 1;
+  return strcmp (x->volume, y->volume);
+}
+
+/* ARE_ALL is true if the volumes without a row need no repair. */
+static void
+show_rows (const struct row *rows, size_t count, bool are_all)
+{
+  char left[SIZE_TEXT], speed[SIZE_TEXT], time[SIZE_TEXT];
+  uint64_t left_bytes = 0, rate = 0;
+  int width = 6;
+
+  for (size_t i = 0; i < count; i++)
+    if ((int) strlen (rows[i].volume) > width)
+      width = (int) strlen (rows[i].volume);
+  printf ("\n%-*s  %10s  %s\n", width, "RESYNC", "LEFT", "SPEED");
+  for (const struct row *row = rows; row < rows + count; row++) {
+    printf ("%-*s  %10s  %s%s\n", width, row->volume,
+            format_size (row->left_bytes, left),
+            row->waits ? "waiting" : format_size (row->rate, speed),
+            row->waits ? "" : "/s");
+    left_bytes += row->left_bytes;
+    rate += row->rate;
+  }
+  printf ("%s left", format_size (left_bytes, left));
+  if (rate > 0)
+    printf (": %s volumes have two copies in about %s",
+            are_all ? "all" : "these", format_clock (left_bytes / rate, time));
+  printf ("\n");
+}
+
+void
+resyncs_show (const json_t *list)
+{
+  struct row *rows = calloc (json_array_size (list) + 1, sizeof *rows);
+  size_t count = 0, targets = 0, i;
+  const json_t *volume;
+  bool are_all = true;
+
+  if (rows == NULL)
+    return;
+  json_array_foreach (list, i, volume) {
+    const json_t *resync = json_object_get (volume, "resync");
+    const char *state = format_get_text (volume, "state");
+    bool healthy = json_is_true (json_object_get (volume, "healthy"));
+
+    /* A primary's resync is a reconcile: the volume already has two copies. */
+    if (json_is_object (resync) && strcmp (state, "solo") == 0)
+      rows[count++] = row_of (volume, resync);
+    else
+      are_all &= healthy && strcmp (state, "solo") != 0;
+    targets += strcmp (state, "syncing") == 0 &&
+      json_is_string (json_object_get (volume, "served_by"));
+  }
+  qsort (rows, count, sizeof *rows, compare_rows);
+  if (count > 0)
+    show_rows (rows, count, are_all);
+  if (targets > 0)
+    printf ("Resyncs to this host: %zu.  For their queue, run duetctl list on "
+            "the other host.\n",
+            targets);
+  free (rows);
+}

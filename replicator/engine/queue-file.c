@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * queue-file.c: shares the resync queue with the other nodes of this host, and
+ * passes the resulting budget to the core.  core/resync/resync-queue.h has the
+ * rules.
+ *
+ * The file of resync-queue= is an array of struct queue_entry.  A node owns the
+ * entry on which it has a lock.  The kernel releases that lock when the process
+ * ends.  Nodes never wait for a lock, and read the entries without one.
+ *
+ * A job with its own thread accesses the file.  If the job hangs or fails, the
+ * core's budget expires, and the resync continues without the queue.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "internal.h"
+#include "base/clock.h"
+
+enum { ENTRY_BYTES = sizeof (struct queue_entry), ENTRIES_MAX = 1024 };
+
+_Static_assert(ENTRY_BYTES == 64, "all versions use the same positions");
+
+/* Opens the file, and locks the first free entry.  Returns 0 or an errno. */
+static int
+open_file (struct engine_queue *queue, const char *path)
+{
+  int error = EUSERS;
+
+  queue->fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+  if (queue->fd == -1)
+    return errno;
+  for (queue->index = 0; queue->index < ENTRIES_MAX; queue->index++) {
+    struct flock lock = { .l_type = F_WRLCK,
+                          .l_start = (off_t) queue->index * ENTRY_BYTES,
+                          .l_len = ENTRY_BYTES };
+
+    if (fcntl (queue->fd, F_OFD_SETLK, &lock) == 0)
+      return 0;
+    if (errno != EAGAIN && errno != EACCES) {
+      error = errno;
+      break;
+    }
+  }
+  close (queue->fd);
+  queue->fd = -1;
+  return error;
+}
+
+/* Reads the entries, updates this node's state, and writes its entry.  Sets
+ * *NEXT_MS to the time until the next update.  Returns 0 or an errno.
+ */
+static int
+exchange (struct engine_queue *queue, struct queue_input *input,
+          uint64_t *next_ms)
+{
+  struct queue_entry entries[ENTRIES_MAX];
+  ssize_t length = input->sends ? pread (queue->fd, entries, sizeof entries, 0)
+                                : 0;
+
+  if (length == -1)
+    return errno;
+  input->now_ms = clock_ms ();
+  *next_ms = resync_queue_update (&queue->state, input, entries,
+                                  (uint32_t) (length / ENTRY_BYTES),
+                                  queue->index);
+  if (pwrite (queue->fd, &queue->state.entry, ENTRY_BYTES,
+              (off_t) queue->index * ENTRY_BYTES) == -1)
+    return errno;
+  return 0;
+}
+
+static void
+run_update (void *opaque, void *job)
+{
+  struct engine *engine = opaque;
+  struct engine_queue *queue = &engine->queue;
+  const char *path = engine->config.resync_queue;
+  struct core_event event = { .type = EV_BUDGET,
+                              .budget = &queue->state.budget };
+  uint64_t next_ms = QUEUE_EXPIRES_MS;
+  int error = queue->fd == -1 ? open_file (queue, path) : 0;
+
+  if (error == 0)
+    error = exchange (queue, job, &next_ms);
+  if (error != 0 && error != queue->error)
+    engine_log (engine,
+                "cannot use resync-queue=%s: %s; this node's resyncs do not "
+                "wait for other volumes until the node can write that file",
+                path, strerror (error));
+  queue->error = error;
+  if (error != 0)
+    queue->state = (struct resync_queue){ .position = 0 };
+
+  pthread_mutex_lock (&engine->lock);
+  queue->position = queue->state.position;
+  queue->due_ms = engine_now_ms () + next_ms;
+  queue->updating = false;
+  if (queue->position != 0 && !engine->stopping) {
+    engine_step_locked (engine, &event);
+    pthread_cond_signal (&engine->timer_wake);
+  }
+  engine_unlock_and_send (engine);
+}
+
+/* A reconcile is not queued, because clients wait for its chunks. */
+static bool
+sends_resync (const struct core_view *view)
+{
+  return view->resyncing && view->peer_state == STATE_SYNCING;
+}
+
+static bool
+is_in_use_locked (const struct engine *engine)
+{
+  for (uint32_t i = 0; i < CORE_CONNS_MAX; i++)
+    if (atomic_load (&engine->conns[i].open) && !engine->conns[i].idle)
+      return true;
+  return false;
+}
+
+/* Returns a number that changes with each read or write of a client.  The first
+ * byte of a read does not count, because a proxy's heartbeat reads one byte.
+ */
+static uint64_t
+count_requests_locked (const struct engine *engine)
+{
+  return atomic_load (&engine->bytes[ENGINE_READ]) -
+    atomic_load (&engine->count[ENGINE_READ]) +
+    atomic_load (&engine->count[ENGINE_WRITE]) + engine->queue.peer_writes;
+}
+
+uint64_t
+engine_poll_queue_locked (struct engine *engine)
+{
+  struct engine_queue *queue = &engine->queue;
+  uint64_t requests;
+  struct queue_input *input;
+  struct core_view view;
+  bool sends;
+
+  if (engine->config.resync_queue == NULL || queue->updating ||
+      engine->stopping)
+    return UINT64_MAX;
+  core_view (engine->core, &view);
+  sends = sends_resync (&view);
+  requests = count_requests_locked (engine);
+  if (sends == queue->sends) {
+    if (engine_now_ms () < queue->due_ms)
+      return sends ? queue->due_ms : UINT64_MAX;
+    if (!sends && requests == queue->requests)
+      return UINT64_MAX;
+  }
+  input = job_new (sizeof *input);
+  *input = (struct queue_input){
+    .sends = sends,
+    .in_use = sends && is_in_use_locked (engine),
+    .had_request = requests != queue->requests,
+    .left_bytes = view.dirty_bytes,
+    .work_bytes = core_resync_work (engine->core),
+  };
+  queue->sends = sends;
+  queue->requests = requests;
+  queue->updating = true;
+  jobs_add (queue->jobs, run_update, input);
+  return UINT64_MAX;
+}
