@@ -19,6 +19,8 @@ const struct duetctl_command duetctl_commands[] = {
   { "wait", "STATE [VOLUME]",
     "wait until a node is in a state, or insync, or serving", GROUP_STATE,
     SCOPE_FUTURE_NODE, "timeout snapshots", run_wait },
+  { "monitor", "", "check this host once, and report its problems by mail",
+    GROUP_STATE, SCOPE_VOLUMES, "test", run_monitor },
 
   { "create", "VOLUME SIZE", "create a volume on both nodes of pair.conf",
     GROUP_VOLUMES, SCOPE_VOLUMES,
@@ -89,6 +91,8 @@ const struct duetctl_command duetctl_commands[] = {
     SCOPE_ANY, "from since rate", run_backup },
   { "verify", "[VOLUME]", "compare both copies while they are in use",
     GROUP_DATA, SCOPE_PRIMARY, "repair rate json", run_verify },
+  { "verify", "--all", "the same for all volumes that this host serves",
+    GROUP_NONE, SCOPE_VOLUMES, "all rate scheduled", run_verify_all },
   { "verify", "--stop [VOLUME]", "stop the comparison", GROUP_NONE, SCOPE_NODE,
     "stop json", run_verify_stop },
 
@@ -108,10 +112,14 @@ const struct duetctl_command duetctl_commands[] = {
 const struct command_option command_options[] = {
   { OPTION_WATCH, NULL, "watch", "[=TIMES]", "print it again twice a second" },
   { OPTION_ONCE, NULL, "once", "", "print the existing events and exit" },
+  { OPTION_TEST, NULL, "test", "", "only send a test mail" },
+  { OPTION_ALL, "verify", "all", "", "all volumes that this host serves" },
   { OPTION_ALL, "switchover", "all", "",
     "all volumes of this host; default: --to=peer" },
   { OPTION_ALL, "discard", "all", "", "all diverged copies of this host" },
   { OPTION_ALL, NULL, "all", "", "all volumes of this host" },
+  { OPTION_SCHEDULED, NULL, "scheduled", "",
+    "with --all: skip recent volumes; report by mail" },
   { OPTION_VOLUMES, NULL, "volumes", "=LIST",
     "names of volumes, separated by commas" },
   { OPTION_TIMEOUT, "create", "timeout", "=SECONDS",

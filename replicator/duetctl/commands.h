@@ -18,6 +18,8 @@ enum option_id {
   OPTION_JSON,
   OPTION_WATCH,
   OPTION_ONCE,
+  OPTION_TEST,
+  OPTION_SCHEDULED,
   OPTION_TIMEOUT,
   OPTION_SNAPSHOTS,
   OPTION_TO,
@@ -158,6 +160,7 @@ int help_refuse_command (const char *typed, const char *next);
 
 int run_status (const struct command_line *line);
 int run_events (const struct command_line *line);
+int run_monitor (const struct command_line *line);
 int run_wait (const struct command_line *line);
 int run_switchover (const struct command_line *line);
 int run_restart (const struct command_line *line);
@@ -187,6 +190,7 @@ int run_release (const struct command_line *line);
 
 int run_take_all (const struct command_line *line);
 int run_switchover_all (const struct command_line *line);
+int run_verify_all (const struct command_line *line);
 int run_discard_all (const struct command_line *line);
 
 int run_list (const struct command_line *line);

@@ -87,7 +87,8 @@ run_release_signals (void)
 
 struct program {
   const char *const *words;
-  int output; /* descriptor for standard output; -1: inherited */
+  const int *input; /* descriptor for standard input, or NULL */
+  int output;       /* descriptor for standard output; -1: inherited */
   bool no_output, no_errors;
   uint64_t limit_ms; /* time limit for the program; 0: none */
 };
@@ -111,6 +112,8 @@ exec_child (const struct program *program, pid_t parent)
       setpgid (0, 0);
     dup2 (null, STDIN_FILENO);
   }
+  if (program->input != NULL)
+    dup2 (*program->input, STDIN_FILENO);
   if (program->no_output)
     dup2 (null, STDOUT_FILENO);
   if (program->no_errors)
@@ -201,6 +204,13 @@ run_limited (const char *const *words, enum run_output output,
                                  .no_output = output != RUN_ALL,
                                  .no_errors = output == RUN_SILENT,
                                  .limit_ms = limit_ms });
+}
+
+int
+run_with_input (const char *const *words, int input, uint64_t limit_ms)
+{
+  return run (&(struct program){
+    .words = words, .input = &input, .output = -1, .limit_ms = limit_ms });
 }
 
 /* Runs a program, and parses its output.  The output goes to a file: a pipe

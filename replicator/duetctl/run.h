@@ -28,6 +28,8 @@ int run_quietly (const char *const *words);
 /* Like run_program, with a time limit and without standard input. */
 int run_limited (const char *const *words, enum run_output output,
                  uint64_t limit_ms);
+/* Like run_limited, but the program reads the open file INPUT. */
+int run_with_input (const char *const *words, int input, uint64_t limit_ms);
 /* Run a program and parse its output as JSON.  Return NULL after an error. */
 json_t *run_for_json (const char *const *words);
 json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);

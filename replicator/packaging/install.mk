@@ -17,6 +17,9 @@ plugindir ?= $(call pkg_once,plugindir,--variable=plugindir nbdkit)
 
 PACKAGING := replicator/packaging
 SYSTEMD := $(PACKAGING)/systemd
+# These units exist once for each host.  They are enabled by links beside them.
+HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service
+TIMERS := duet-monitor.timer duet-verify.timer
 EXAMPLES := $(wildcard docs/examples/*)
 
 DOCUMENTS := $(filter-out docs/performance.md docs/testing.md,\
@@ -60,10 +63,15 @@ install-files: installed
 	    $(SYSTEMD)/$$unit@.service.in \
 	    > $(DESTDIR)$(unitdir)/$$unit@.service || exit 1; \
 	done
-	install -m 644 $(SYSTEMD)/duetproxy@.socket $(DESTDIR)$(unitdir)
-	sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/duet-finish.service.in \
-	  > $(DESTDIR)$(unitdir)/duet-finish.service
-	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants
+	install -m 644 $(addprefix $(SYSTEMD)/,duetproxy@.socket $(TIMERS)) \
+	  $(DESTDIR)$(unitdir)
+	for unit in $(HOST_SERVICES); do \
+	  sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/$$unit.in \
+	    > $(DESTDIR)$(unitdir)/$$unit || exit 1; \
+	done
+	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants \
+	  $(DESTDIR)$(unitdir)/timers.target.wants
+	ln -sf $(addprefix ../,$(TIMERS)) $(DESTDIR)$(unitdir)/timers.target.wants
 	ln -sf ../duet-finish.service $(DESTDIR)$(unitdir)/multi-user.target.wants
 	install -m 644 $(SYSTEMD)/duet.sysusers $(DESTDIR)$(sysusersdir)/duet.conf
 	install -m 644 $(SYSTEMD)/duet.tmpfiles $(DESTDIR)$(tmpfilesdir)/duet.conf
@@ -84,7 +92,8 @@ uninstall-files:
 	  $(DESTDIR)$(completiondir)/duetctl \
 	  $(addprefix $(DESTDIR)$(mandir)/man1/,$(notdir $(MAN))) \
 	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
-	    duetproxy@.socket duet-attach@.service duet-finish.service \
+	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
+	    $(addprefix timers.target.wants/,$(TIMERS)) \
 	    multi-user.target.wants/duet-finish.service) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
 	  $(DESTDIR)$(udevdir)/60-duet.rules

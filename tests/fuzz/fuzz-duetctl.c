@@ -68,6 +68,8 @@ node_socket (void)
 NOT_RUN (run_backup)
 NOT_RUN (run_check)
 NOT_RUN (run_clients)
+NOT_RUN (run_monitor)
+NOT_RUN (run_verify_all)
 NOT_RUN (run_take_all)
 NOT_RUN (run_switchover_all)
 NOT_RUN (run_discard_all)
@@ -88,6 +90,12 @@ NOT_RUN (run_group_create)
 NOT_RUN (run_group_delete)
 NOT_RUN (run_take)
 NOT_RUN (run_upgrade)
+
+bool
+run_was_interrupted (void)
+{
+  return false;
+}
 
 /* These read configuration, which is fuzz-conf's. */
 char *

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * all-volumes.c: take, switchover and discard with --all.  Each command handles
- * the volumes of this machine in the order of their names.  It prints a result
- * for each volume, and continues after a failure.
+ * all-volumes.c: take, switchover, discard and verify with --all.  Each command
+ * handles the volumes of this machine in the order of their names.  It prints a
+ * result for each volume, and continues after a failure.
  */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "duetctl/commands.h"
+#include "duetctl/monitor/monitor.h"
 #include "format/reasons.h"
 #include "duetctl/volume/volumes.h"
 
@@ -282,4 +284,76 @@ run_discard_all (const struct command_line *line)
     complain ("nothing was changed.");
   json_decref (target.shown);
   return status;
+}
+
+/* ------------------------------------------------------------------ verify */
+
+enum { RECENT_S = 14 * 24 * 3600 };
+
+/* Returns why this host need not compare the volume of NODE, or NULL. */
+static const char *
+verify_skip_reason (const struct target *target, const json_t *node)
+{
+  uint64_t compared_s = problems_compared_s (target->volume, node);
+  uint64_t now_s = (uint64_t) time (NULL);
+
+  if (is_true (json_object_get (node, "peer"), "serving") ||
+      node_commands_status_is (node, "backup"))
+    return "this node is not primary";
+  if (is_given (target->line, OPTION_SCHEDULED) && compared_s <= now_s &&
+      now_s - compared_s < RECENT_S)
+    return "it was compared or created in the last 14 days";
+  return NULL;
+}
+
+static int
+compare_copies (const struct target *target)
+{
+  struct command_line line = *target->line;
+  int status;
+
+  printf ("%s: comparing\n", target->volume->name);
+  fflush (stdout);
+  line.socket = target->socket;
+  status = run_verify (&line);
+  if (!is_given (&line, OPTION_SCHEDULED))
+    return status;
+  /* duetctl monitor finds differences in the node's status. */
+  if (status == EXIT_DIFFERENT || run_was_interrupted ())
+    status = EXIT_OK;
+  problems_record_verify (target->volume, status != EXIT_OK);
+  return status;
+}
+
+static int
+verify_one (const struct target *target)
+{
+  const char *why;
+  json_t *node;
+  int status;
+
+  if (run_was_interrupted ())
+    return skip (target, "the command was interrupted");
+  if (target->socket == NULL)
+    return skip (target, "this host has no node of it");
+  if (target->volume->conf->node_count == 1)
+    return skip (target, "it has only one node");
+  if (problems_is_disabled (target->volume))
+    return skip (target, "its node is disabled");
+  node = ask_status (target, &status);
+  if (node == NULL)
+    return status;
+  why = verify_skip_reason (target, node);
+  json_decref (node);
+  if (why == NULL)
+    return compare_copies (target);
+  problems_record_verify (target->volume, false);
+  return skip (target, why);
+}
+
+int
+run_verify_all (const struct command_line *line)
+{
+  run_catch_signals ();
+  return for_each_volume (&(struct target){ .line = line }, verify_one);
 }

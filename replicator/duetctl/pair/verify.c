@@ -8,6 +8,7 @@
 
 #include "duetctl/commands.h"
 #include "duetctl/duetctl.h"
+#include "duetctl/run.h"
 
 enum { PROGRESS_MS = 200 };
 
@@ -80,10 +81,14 @@ run_verify (const struct command_line *line)
 
   if (answer == NULL)
     return status;
-  progress_watch_interrupt ();
+  if (!is_given (line, OPTION_ALL))
+    progress_watch_interrupt ();
   while (active) {
     json_decref (answer);
     duetctl_sleep_ms (PROGRESS_MS);
+    if (run_was_interrupted ()) /* only verify --all catches signals */
+      json_decref (ask_quietly (
+        path, json_pack ("{s:s, s:b}", "command", "verify", "stop", 1)));
     answer = ask_progress (path, &status);
     if (answer == NULL)
       return status;

@@ -50,6 +50,10 @@ run_blocks "$dir/guide"
 for name in alpha beta; do
   [ "$(on_machine "$name" duetctl -s /run/duet/disk/control status --json |
        jq .replaced)" = false ] || fail "$name runs the old version"
+  # Beta has not booted since the installation.
+  for timer in duet-monitor.timer duet-verify.timer; do
+    on_machine "$name" systemctl is-active $timer || fail "$name: no $timer"
+  done
 done
 read_cut
 cmp "$hosts_dir"/{alpha,beta}/upper/var/lib/duet/disk.img ||

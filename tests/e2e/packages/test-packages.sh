@@ -44,6 +44,11 @@ systemd-analyze verify --man=no "$dir"/duet*@disk.* 2>&1 |
   grep -v 'is not executable: No such file' > "$dir/verify.out" || true
 [ ! -s "$dir/verify.out" ] || fail "$(cat "$dir/verify.out")"
 
+systemd-analyze verify --man=no "$units"/duet-{monitor,verify}.* 2>&1 |
+  grep -E 'duet-(monitor|verify)' |
+  grep -v 'is not executable: No such file' > "$dir/verify.out" || true
+[ ! -s "$dir/verify.out" ] || fail "$(cat "$dir/verify.out")"
+
 # How much of the machine they can reach, by systemd's own scale: all of it
 # would be 10.0, which the option calls 100.
 for unit in duet@disk.service duetproxy@disk.service; do

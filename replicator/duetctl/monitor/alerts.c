@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * alerts.c: decides when a mail is due.  An alert has these keys in addition to
+ * those of its problem:
+ *
+ *   phase     see below
+ *   since_ms  when the phase NEW began
+ *   seen_ms   the last run that found the problem
+ *   found     this run has found the problem
+ *   listed    the last mail has listed the problem as open
+ *   mails     how often the phase REPORTED has begun
+ *
+ *   NEW ---- a mail ----> REPORTED ---- absent for the hold time ----> GONE
+ *   NEW ------------------------------- absent for delay= -----------> GONE
+ *   GONE ---- found again ----> NEW;    absent for two days ----> deleted
+ *
+ * The hold time is delay= at first, and grows each time the problem is reported
+ * again.  So a problem that comes and goes causes few mails.
+ */
+#include <string.h>
+
+#include "duetctl/duetctl.h"
+#include "monitor.h"
+
+enum phase { PHASE_NEW, PHASE_REPORTED, PHASE_GONE };
+
+enum {
+  HOLD_FACTOR = 4,
+  HOLD_MAX_MS = 24 * 3600 * 1000,
+  FORGET_MS = 2 * HOLD_MAX_MS,
+};
+
+static int64_t
+get (const json_t *alert, const char *key)
+{
+  return json_integer_value (json_object_get (alert, key));
+}
+
+static void
+set (json_t *alert, const char *key, int64_t value)
+{
+  json_object_set_new (alert, key, json_integer (value));
+}
+
+static bool
+is_true (const json_t *alert, const char *key)
+{
+  return json_is_true (json_object_get (alert, key));
+}
+
+static bool
+is_reported (const json_t *alert)
+{
+  return get (alert, "phase") == PHASE_REPORTED;
+}
+
+static int64_t
+hold_ms (const json_t *alert, int64_t delay_ms)
+{
+  int64_t ms = delay_ms;
+
+  for (int64_t i = 1; i < get (alert, "mails") && ms < HOLD_MAX_MS; i++)
+    ms *= HOLD_FACTOR;
+  return ms < HOLD_MAX_MS ? ms : HOLD_MAX_MS;
+}
+
+static void
+on_found (json_t *alerts, const char *key, json_t *problem, int64_t now_ms)
+{
+  json_t *alert = json_object_get (alerts, key);
+
+  if (!json_is_object (alert)) {
+    alert = json_pack ("{s:i}", "phase", PHASE_GONE);
+    if (json_object_set_new (alerts, key, alert) == -1)
+      return;
+  }
+  if (get (alert, "phase") == PHASE_GONE) {
+    set (alert, "phase", PHASE_NEW);
+    set (alert, "since_ms", now_ms);
+  }
+  set (alert, "seen_ms", now_ms);
+  json_object_update (alert, problem);
+}
+
+void
+alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
+               int64_t delay_ms)
+{
+  const char *key;
+  json_t *problem, *alert;
+  void *next;
+
+  json_object_foreach (problems, key, problem) {
+    on_found (alerts, key, problem, now_ms);
+  }
+  json_object_foreach_safe (alerts, next, key, alert) {
+    int64_t absent_ms = now_ms - get (alert, "seen_ms");
+    bool found = json_object_get (problems, key) != NULL;
+
+    json_object_set_new (alert, "found", json_boolean (found));
+    if (found)
+      continue;
+    if (absent_ms >=
+        (is_reported (alert) ? hold_ms (alert, delay_ms) : delay_ms))
+      set (alert, "phase", PHASE_GONE);
+    if (absent_ms >= FORGET_MS && !is_true (alert, "listed"))
+      json_object_del (alerts, key);
+  }
+}
+
+bool
+alert_is_found (const json_t *alert)
+{
+  return is_true (alert, "found");
+}
+
+bool
+alert_is_open (const json_t *alert)
+{
+  return alert_is_found (alert) ||
+    (is_true (alert, "listed") && get (alert, "phase") != PHASE_GONE);
+}
+
+bool
+alert_is_resolved (const json_t *alert)
+{
+  return is_true (alert, "listed") && get (alert, "phase") == PHASE_GONE;
+}
+
+static bool
+is_due (const json_t *alert, int64_t now_ms, int64_t delay_ms)
+{
+  return get (alert, "phase") == PHASE_NEW && alert_is_found (alert) &&
+    (is_true (alert, "urgent") || now_ms - get (alert, "since_ms") >= delay_ms);
+}
+
+/* After an outage, the volumes get in sync one by one.  Only the last of them
+ * causes a mail.
+ */
+static bool
+is_last_of_kind (json_t *alerts, const json_t *resolved)
+{
+  const char *key, *kind = format_get_text (resolved, "kind");
+  json_t *alert;
+
+  json_object_foreach (alerts, key, alert)
+    if (alert_is_open (alert) &&
+        strcmp (format_get_text (alert, "kind"), kind) == 0)
+      return false;
+  return true;
+}
+
+bool
+alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms)
+{
+  const char *key;
+  json_t *alert;
+
+  json_object_foreach (alerts, key, alert)
+    if (is_due (alert, now_ms, delay_ms) ||
+        (alert_is_resolved (alert) && is_last_of_kind (alerts, alert)))
+      return true;
+  return false;
+}
+
+void
+alerts_set_reported (json_t *alerts)
+{
+  const char *key;
+  json_t *alert;
+
+  json_object_foreach (alerts, key, alert) {
+    bool listed = alert_is_open (alert);
+
+    if (listed && !is_reported (alert)) {
+      set (alert, "phase", PHASE_REPORTED);
+      set (alert, "mails", get (alert, "mails") + 1);
+    }
+    json_object_set_new (alert, "listed", json_boolean (listed));
+  }
+}
+
+void
+alerts_reset_times (json_t *alerts, int64_t now_ms)
+{
+  const char *key;
+  json_t *alert;
+
+  json_object_foreach (alerts, key, alert) {
+    set (alert, "since_ms", now_ms);
+    set (alert, "seen_ms", now_ms);
+  }
+}

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * monitor.c: duetctl monitor checks this host once, and sends a mail if one is
+ * due.  Its state is a JSON object with the keys "alerts" and "mail_ms", which
+ * is the time of the last attempt to send a mail.
+ *
+ * Each run saves the state below /run, which works even if the disks are full.
+ * After a mail, the state is also saved on disk, for the next boot.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/fileio.h"
+#include "duetctl/commands.h"
+#include "monitor.h"
+
+#define RUNTIME_FOLDER "/run/duet-monitor"
+#define STATE_FILE     "/state.json"
+
+/* Waits for other runs.  Returns a descriptor that holds the lock, or -1 after
+ * printing an error.
+ */
+static int
+lock_state (void)
+{
+  int fd = mkdir (RUNTIME_FOLDER, 0700) == 0 || errno == EEXIST
+    ? open (RUNTIME_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    : -1;
+
+  if (fd != -1 && flock (fd, LOCK_EX) == 0)
+    return fd;
+  complain (RUNTIME_FOLDER ": %s.  Run the command as root.", strerror (errno));
+  if (fd != -1)
+    close (fd);
+  return -1;
+}
+
+/* Returns NULL if the file is missing or damaged. */
+static json_t *
+read_state (const char *path)
+{
+  json_t *state = json_load_file (path, 0, NULL);
+
+  if (json_is_object (json_object_get (state, "alerts")))
+    return state;
+  json_decref (state);
+  return NULL;
+}
+
+static json_t *
+load_state (int64_t now_ms)
+{
+  json_t *state = read_state (RUNTIME_FOLDER STATE_FILE);
+
+  if (state != NULL)
+    return state;
+  state = read_state (MONITOR_FOLDER STATE_FILE);
+  if (state == NULL)
+    return json_pack ("{s:{}}", "alerts");
+  json_object_del (state, "mail_ms");
+  alerts_reset_times (json_object_get (state, "alerts"), now_ms);
+  return state;
+}
+
+/* Returns false after printing an error. */
+static bool
+save_state (const json_t *state, const char *folder)
+{
+  char path[PATH_MAX], new[PATH_MAX];
+  bool saved = false;
+  int fd;
+
+  snprintf (path, sizeof path, "%s" STATE_FILE, folder);
+  snprintf (new, sizeof new, "%s" STATE_FILE ".new", folder);
+  mkdir (folder, 0700);
+  fd = open (new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  if (fd != -1) {
+    saved = json_dumpfd (state, fd, JSON_INDENT (1)) == 0 && fsync (fd) == 0;
+    saved = close (fd) == 0 && saved && rename (new, path) == 0 &&
+      fileio_sync_folder (path) == 0;
+  }
+  if (!saved)
+    complain ("%s: %s.  A mail may be sent twice.", path, strerror (errno));
+  return saved;
+}
+
+/* Sends a mail if one is due.  Two attempts are at least delay= apart.  Returns
+ * the exit status.
+ */
+static int
+report (const struct settings *settings, json_t *state, int64_t now_ms)
+{
+  json_t *alerts = json_object_get (state, "alerts");
+  const json_t *mail_ms = json_object_get (state, "mail_ms");
+
+  if (!alerts_need_mail (alerts, now_ms, settings->delay_ms) ||
+      (mail_ms != NULL &&
+       now_ms - json_integer_value (mail_ms) < settings->delay_ms))
+    return EXIT_OK;
+  json_object_set_new (state, "mail_ms", json_integer (now_ms));
+  if (!mail_send_alerts (settings, alerts))
+    return EXIT_UNREACHABLE;
+  alerts_set_reported (alerts);
+  save_state (state, MONITOR_FOLDER);
+  return EXIT_OK;
+}
+
+static void
+show_problems (json_t *problems)
+{
+  const char *key;
+  json_t *problem;
+
+  json_object_foreach (problems, key, problem) {
+    printf ("%s: %s\n", key, format_get_text (problem, "text"));
+  }
+  if (json_object_size (problems) == 0)
+    printf ("This host has no problems.\n");
+}
+
+static int
+check_host (const struct settings *settings)
+{
+  int64_t now_ms = (int64_t) clock_ms ();
+  json_t *state = load_state (now_ms);
+  json_t *alerts = json_object_get (state, "alerts");
+  json_t *problems = problems_find (settings, alerts);
+  int status;
+
+  show_problems (problems);
+  alerts_update (alerts, problems, now_ms, settings->delay_ms);
+  status = report (settings, state, now_ms);
+  if (!save_state (state, RUNTIME_FOLDER))
+    status = EXIT_REFUSED;
+  json_decref (problems);
+  json_decref (state);
+  return status;
+}
+
+static int
+send_test (const struct settings *settings)
+{
+  if (settings->error[0] != '\0') {
+    complain ("%s.", settings->error);
+    return EXIT_REFUSED;
+  }
+  return mail_send_test (settings) ? EXIT_OK : EXIT_UNREACHABLE;
+}
+
+int
+run_monitor (const struct command_line *line)
+{
+  struct settings settings;
+  int lock, status;
+
+  settings_read (&settings);
+  if (is_given (line, OPTION_TEST))
+    return send_test (&settings);
+  lock = lock_state ();
+  if (lock == -1)
+    return EXIT_REFUSED;
+  status = check_host (&settings);
+  close (lock);
+  return status;
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * monitor.h: duetctl monitor, which reports the problems of this host by mail.
+ * duet-monitor.timer runs the command once a minute.
+ *
+ *   monitor.c   the command, and the files that it keeps between runs
+ *   settings.c  reads /etc/duet/monitor.rc
+ *   problems.c  finds the current problems
+ *   alerts.c    decides when a mail is due
+ *   mail.c      writes a mail, and passes it to sendmail
+ */
+#ifndef DUET_DUETCTL_MONITOR_H
+#define DUET_DUETCTL_MONITOR_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "conf/volumes.h"
+
+/* This folder is outside the pools, which may be full or unmounted. */
+#define MONITOR_FOLDER "/var/lib/duet-monitor"
+
+enum { SETTING_TEXT = 512 };
+
+struct settings {
+  char mail_to[SETTING_TEXT];
+  char mail_from[SETTING_TEXT]; /* "": sendmail chooses the sender */
+  char sendmail[SETTING_TEXT];
+  int64_t delay_ms;
+  unsigned full_percent;
+  char error[CONF_ERROR]; /* the first error in the file; "": none */
+};
+
+/* A setting that is missing or wrong gets its default. */
+void settings_read (struct settings *settings);
+
+/* Returns an object with a member for each current problem.  The member's name
+ * is "KIND: VOLUME" or "KIND: FOLDER".  Its value has these keys:
+ *
+ *   kind     a few words, which all problems of this kind have in common
+ *   text     what is wrong, and what to do
+ *   urgent   true if the problem cannot end by itself
+ *
+ * ALERTS are those of the previous run.
+ */
+json_t *problems_find (const struct settings *settings, const json_t *alerts);
+/* Is the node of VOLUME stopped, and its unit disabled? */
+bool problems_is_disabled (const struct volume *volume);
+/* Returns the Unix time at which the node with STATUS has compared the copies.
+ * If it never has, returns the time at which VOLUME.conf was written.
+ */
+uint64_t problems_compared_s (const struct volume *volume,
+                              const json_t *status);
+/* Records whether the monthly verify has FAILED to compare VOLUME. */
+void problems_record_verify (const struct volume *volume, bool failed);
+
+/* An alert is a problem together with its history.  It has the same name and
+ * keys.  All times are those of clock_ms.
+ */
+void alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
+                    int64_t delay_ms);
+bool alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms);
+/* Has the last update found the problem of ALERT?  ALERT may be NULL. */
+bool alert_is_found (const json_t *alert);
+/* Does the next mail list ALERT as a problem, or as resolved? */
+bool alert_is_open (const json_t *alert);
+bool alert_is_resolved (const json_t *alert);
+/* Call this after a mail was sent. */
+void alerts_set_reported (json_t *alerts);
+/* Call this for alerts of an earlier boot, whose times are meaningless. */
+void alerts_reset_times (json_t *alerts, int64_t now_ms);
+
+/* Send a mail, and log the result.  Return true if sendmail has accepted it. */
+bool mail_send_alerts (const struct settings *settings, json_t *alerts);
+bool mail_send_test (const struct settings *settings);
+
+#endif /* DUET_DUETCTL_MONITOR_H */

@@ -1,0 +1,151 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# On two hosts with systemd, the timers work without any setup.  The monthly
+# verify compares each volume once, and its results arrive by mail.  A running
+# verify and a hanging sendmail do not block a shutdown.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/hosts-functions.sh
+
+start_hosts
+root=$(root_of alpha)
+
+# drop_in UNIT LINE...: changes UNIT on alpha.
+drop_in ()
+{
+  mkdir -p "$root/etc/systemd/system/$1.d"
+  printf '%s\n' "${@:2}" > "$root/etc/systemd/system/$1.d/test.conf"
+  on_machine alpha systemctl daemon-reload
+}
+
+# log_of HOST UNIT
+log_of ()
+{
+  on_machine "$1" journalctl --sync
+  journal_of "$1" -o cat -u "$2"
+}
+
+# expect_mail SUBJECT: one run of the monitor on alpha sends this mail.
+expect_mail ()
+{
+  : > "$root/root/mail"
+  on_machine alpha systemctl start duet-monitor
+  wait_for 20 "grep -xF 'Subject: duet on alpha: $1' $root/root/mail" ||
+    fail "$(cat "$root/root/mail"; log_of alpha duet-monitor)"
+}
+
+# run_verify HOST: runs the monthly verify up to its end.
+run_verify ()
+{
+  on_machine "$1" systemctl restart duet-verify
+  wait_for 60 "! on_machine $1 systemctl is-active duet-verify"
+}
+
+# compared HOST: prints the volumes that HOST has compared.
+compared ()
+{
+  log_of "$1" duet-verify | sed -n 's/: comparing$//p' | paste -sd ' '
+}
+
+is_comparing ()
+{
+  on_machine alpha duetctl status --json four | jq -e .verify.active
+}
+
+for name in alpha beta; do
+  for timer in duet-monitor.timer duet-verify.timer; do
+    wait_for 20 "on_machine $name systemctl is-active $timer"
+    on_machine $name systemctl stop $timer
+  done
+done
+for volume in one two three; do
+  duetctl_at alpha create $volume 4M --peer-via=ssh || fail "$(cat "$dir/says")"
+done
+duetctl_at alpha switchover --all --to=this
+duetctl_at alpha switchover two --to=peer
+
+echo 'a healthy host logs nothing, and new volumes are not compared'
+printf '%s\n' delay=0 full=100 sendmail=/root/sendmail \
+  > "$root/etc/duet/monitor.rc"
+on_machine alpha systemctl start duet-monitor
+[ -z "$(log_of alpha duet-monitor)" ] || fail "$(log_of alpha duet-monitor)"
+run_verify alpha
+[ -z "$(compared alpha)" ] || fail "$(compared alpha)"
+
+echo 'each volume is compared once'
+printf x | on_host_input beta dd of=/var/lib/duet/one.img conv=notrunc \
+  status=none
+for name in alpha beta; do
+  on_machine $name touch -d '15 days ago' /etc/duet/{one,two,three}.conf
+  run_verify $name
+  run_verify $name
+done
+[ "$(compared alpha), $(compared beta)" = 'one three, two' ] ||
+  fail "$(compared alpha), $(compared beta)"
+
+echo 'the mail about the difference is sent when there is a sendmail'
+on_machine alpha systemctl start duet-monitor
+log_of alpha duet-monitor > "$dir/says"
+grep -q 'Install a mail transport agent' "$dir/says" ||
+  fail "$(cat "$dir/says")"
+# Like exim, this sendmail delivers after its main process has ended.
+cat > "$root/root/sendmail" << 'END'
+#!/bin/sh
+mail=$(cat)
+{ sleep 0.3; printf '%s\n' "$mail" >> /root/mail; } &
+END
+chmod +x "$root/root/sendmail"
+expect_mail 'copies differ (1)'
+refused_at 5 'verify has failed for 1 of 3' alpha verify --all
+refused_at 5 'sent again' alpha verify --repair one
+expect_mail 'all problems are resolved'
+
+echo 'a volume that cannot be compared'
+duetctl_at alpha create four 4M --peer-via=ssh
+duetctl_at alpha switchover --all --to=this
+on_machine alpha touch -d '15 days ago' /etc/duet/four.conf
+duetctl_at alpha pause four
+run_verify alpha
+duetctl_at alpha resume four
+duetctl_at alpha wait insync four --timeout=60
+expect_mail 'not verified (1)'
+run_verify alpha
+expect_mail 'all problems are resolved'
+
+echo 'stopping the unit stops the comparison'
+drop_in duet-verify.service '[Service]' ExecStart= \
+  'ExecStart=/usr/bin/duetctl verify --all --rate=200K'
+on_machine alpha systemctl reset-failed duet-verify || true
+on_machine alpha systemctl start duet-verify
+wait_for 20 is_comparing
+on_machine alpha systemctl stop duet-verify
+! is_comparing > /dev/null || fail 'the comparison continues'
+
+echo 'the timer reports a stopped node, and its return after a reboot'
+on_machine alpha systemctl stop duet@one
+: > "$root/root/mail"
+drop_in duet-monitor.timer '[Timer]' OnActiveSec=1ms AccuracySec=1ms
+on_machine alpha systemctl start duet-monitor.timer
+wait_for 30 "grep 'Subject: .*node down (1)' $root/root/mail" ||
+  fail "$(log_of alpha duet-monitor)"
+on_machine alpha systemctl mask --now duet-monitor.timer
+on_machine alpha systemctl start duet-verify
+wait_for 20 is_comparing
+printf '#!/bin/sh\ntouch /root/hangs\nexec sleep 1000\n' > "$dir/hanging"
+mv "$root/root/sendmail" "$root/root/working"
+install "$dir/hanging" "$root/root/sendmail"
+on_machine alpha systemctl stop duet@two
+on_machine alpha systemctl start --no-block duet-monitor
+wait_for 20 "[ -e $root/root/hangs ]"
+shut_down alpha
+! journal_of alpha -u duet-monitor -u duet-verify | grep 'timed out' ||
+  fail 'a unit has delayed the shutdown'
+give_power alpha
+root=$(root_of alpha)
+mv "$root/root/working" "$root/root/sendmail"
+! on_machine alpha systemctl is-active duet-monitor.timer ||
+  fail 'the masked timer runs'
+for volume in one two three four; do
+  duetctl_at alpha wait insync $volume --timeout=60
+done
+expect_mail 'all problems are resolved'
+grep -qx '  node down: one' "$root/root/mail" || fail "$(cat "$root/root/mail")"
