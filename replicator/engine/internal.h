@@ -22,6 +22,7 @@
  *   snapshot-read.c     clients that read a snapshot
  *   etcd-key.c          requests to etcd, for arbiter=etcd
  *   peer.c              frames from the peer
+ *   apply.c             writes the peer's data frames
  *   sync.c              makes the peer's writes durable
  *   frames.c            frames to the peer
  *   chunk.c             reads and compares the chunks of a resync
@@ -201,12 +202,10 @@ struct engine_conn {
   struct snapshot_label label;
 };
 
-/* Frames from the peer that cannot be written until the data they overwrite has
- * been copied to the snapshots.  Later frames queue up behind them, so that one
- * copy operation covers them all.
- */
-struct held_frames {
+/* Data frames from the peer that cannot be written yet (see apply.c). */
+struct frame_queue {
   uint32_t count;
+  uint64_t bytes; /* of all payloads */
   struct wire_frame frames[ENGINE_SYNC_FRAMES];
   uint8_t *payloads[ENGINE_SYNC_FRAMES];
 };
@@ -411,7 +410,7 @@ struct engine {
   /* The core allows the frames of apply_link up to this number to be written.
    */
   uint64_t apply_seq;
-  bool apply_sync; /* frame apply_seq needs an fdatasync */
+  uint64_t apply_sync_seq; /* the last of them that needs an fdatasync */
   struct engine_syncing syncing;
   bool polling;       /* run_poll is queued or running */
   uint32_t sync_jobs; /* ACT_SYNC_STORE and ACT_FLUSH_STORE in progress */
@@ -455,7 +454,7 @@ struct engine {
    */
   uint64_t depth_one_ack_us;
   struct engine_batch batch;
-  struct held_frames held;
+  struct frame_queue waiting, held;
   uint8_t *hash_buffer; /* BITMAPS_CHUNK bytes */
 
   /* Number of frames from engine_new_frame that are still in the send queue.
@@ -751,6 +750,24 @@ void engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
 
 /* peer.c */
 extern const struct link_callbacks engine_link_callbacks;
+
+/* apply.c */
+/* Has the core allowed data frame SEQ to be written?  If so, notes whether the
+ * batch needs an fdatasync.  LOCK is held.
+ */
+bool engine_may_apply_locked (struct engine *engine, uint64_t seq);
+/* Writes or queues FRAME.  MAY_APPLY is the result of engine_may_apply_locked.
+ */
+void engine_apply_frame (struct engine *engine, const struct wire_frame *frame,
+                         const uint8_t *payload, bool may_apply);
+/* Call this after each frame.  LAST is true if no further frame has arrived. */
+void engine_apply_due (struct engine *engine, bool last);
+/* Empties engine->waiting.  Blocks until the core allows each frame. */
+void engine_apply_waiting (struct engine *engine);
+/* Copies old data to the snapshots, then writes the frames of engine->held. */
+void engine_apply_held (struct engine *engine);
+/* Drops the queued frames of a link that has ended. */
+void engine_apply_abort (struct engine *engine);
 
 /* sync.c */
 /* Makes BATCH durable and reports it to the core.  The thread that receives

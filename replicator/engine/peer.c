@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * peer.c: frames from the peer, processed by the link's receiver thread.  The
- * thread writes all frames that have arrived, then does one fdatasync and sends
- * one acknowledgement.
+ * peer.c: passes the link's events and the peer's frames to the core.  The
+ * link's receiver thread runs this code.
  */
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -30,7 +27,7 @@ on_up (void *opaque, uint32_t link)
 
   engine->batch = (struct engine_batch){ .link = link };
   pthread_mutex_lock (&engine->lock);
-  engine->apply_seq = 0;
+  engine->apply_seq = engine->apply_sync_seq = 0;
   engine->apply_link = link;
   engine->snapshots.peer_list_known = false;
   engine_step_locked (engine, &event);
@@ -55,8 +52,7 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
                               .peer_closed = peer_closed };
   struct core_view view;
 
-  while (engine->held.count > 0)
-    free (engine->held.payloads[--engine->held.count]);
+  engine_apply_abort (engine);
   pthread_mutex_lock (&engine->lock);
   while (engine->syncing.running)
     pthread_cond_wait (&engine->applied, &engine->lock);
@@ -120,139 +116,6 @@ on_refused (void *opaque, const char *address, const char *why)
   pthread_mutex_unlock (&engine->lock);
 }
 
-/* Wait until the core allows the frame to be written; LOCK is held.  Returns
- * false if the link is dropped or this node's store fails first.
- */
-static bool
-wait_to_apply_locked (struct engine *engine, uint32_t link, uint64_t seq)
-{
-  for (;;) {
-    if (engine->dropped_link == link || !core_takes_data (engine->core))
-      return false;
-    if (engine->apply_link == link && engine->apply_seq >= seq)
-      return true;
-    pthread_cond_wait (&engine->applied, &engine->lock);
-  }
-}
-
-static int
-access_store (struct engine *engine, const struct wire_frame *frame,
-              const uint8_t *payload)
-{
-  if (frame->type == WIRE_WRITE)
-    return store_write (engine->store, payload, frame->offset, frame->length);
-  if ((frame->flags & WIRE_UNREADABLE) == 0)
-    return store_zero (engine->store, frame->offset, frame->length,
-                       (frame->flags & WIRE_PUNCH) != 0, false);
-  engine_log_range (
-    engine, frame->offset, frame->length,
-    "can be read from neither copy: reading them is an error until they are "
-    "written again");
-  return store_invalidate (engine->store, frame->offset, frame->length);
-}
-
-static void
-write_frame (struct engine *engine, const struct wire_frame *frame,
-             const uint8_t *payload)
-{
-  int r = access_store (engine, frame, payload);
-
-  if (r == -1 && store_is_medium_error (errno) &&
-      engine_invalidate_edges (engine, frame->offset, frame->length))
-    r = access_store (engine, frame, payload);
-  if (r == -1 && engine->batch.error == 0)
-    engine->batch.error = errno;
-  if (frame->type == WIRE_WRITE && engine->batch.sync &&
-      frame->length >= ENGINE_WRITEBACK_BYTES)
-    store_begin_writeback (engine->store, frame->offset, frame->length);
-}
-
-static struct snapshot_write
-write_of (const struct wire_frame *frame)
-{
-  return (struct snapshot_write){ frame->offset, frame->length,
-                                  frame->type == WIRE_ZERO &&
-                                    (frame->flags & WIRE_UNREADABLE) == 0 };
-}
-
-/* Holds FRAME back if snapshots need the data that it overwrites, or if an
- * earlier frame is held.  Returns true if it did.
- */
-static bool
-hold (struct engine *engine, const struct wire_frame *frame,
-      const uint8_t *payload)
-{
-  const struct snapshot_write write = write_of (frame);
-  struct held_frames *held = &engine->held;
-  uint8_t *copy = NULL;
-
-  if (held->count == 0 &&
-      !snapshots_would_copy (engine->snapshots.store, &write))
-    return false;
-  if (frame->payload_length > 0) {
-    copy = malloc (frame->payload_length);
-    if (copy == NULL)
-      abort ();
-    memcpy (copy, payload, frame->payload_length);
-  }
-  held->frames[held->count] = *frame;
-  held->payloads[held->count++] = copy;
-  return true;
-}
-
-/* Writes the frames in engine->held to the data file, in order.  They were held
- * back because the data that they overwrite must first be copied to the
- * snapshots.  This function makes that copy, too.
- */
-static void
-release_held (struct engine *engine)
-{
-  struct held_frames *held = &engine->held;
-  struct snapshot_write writes[ENGINE_SYNC_FRAMES];
-  uint32_t i;
-
-  if (held->count == 0)
-    return;
-  for (i = 0; i < held->count; i++)
-    writes[i] = write_of (&held->frames[i]);
-  /* If this fails, each write tries again and reports its own error. */
-  snapshots_before_writes (engine->snapshots.store, writes, held->count);
-  for (i = 0; i < held->count; i++) {
-    write_frame (engine, &held->frames[i], held->payloads[i]);
-    free (held->payloads[i]);
-  }
-  held->count = 0;
-}
-
-static void
-apply (struct engine *engine, const struct wire_frame *frame,
-       const uint8_t *payload)
-{
-  if (!hold (engine, frame, payload))
-    write_frame (engine, frame, payload);
-  engine->batch.seq = frame->seq;
-  engine->batch.bytes += frame->length;
-  engine->batch.frames++;
-}
-
-/* Returns true if BATCH must be synced and reported now.  LAST is true if no
- * further frame has arrived yet.  Held frames share an fdatasync of the
- * snapshot's file, during which nothing is received.  So their batch is large.
- */
-static bool
-is_due (const struct engine *engine, bool last)
-{
-  const struct engine_batch *batch = &engine->batch;
-  bool early = batch->sync && engine->held.count == 0;
-
-  if (batch->error != 0)
-    return true;
-  return batch->frames > 0 &&
-    (last || batch->frames >= ENGINE_SYNC_FRAMES ||
-     batch->bytes >=
-       (early ? ENGINE_BACKGROUND_SYNC_BYTES : ENGINE_SYNC_BYTES));
-}
-
 /* Detects a client that writes steadily at queue depth 1.  WOKEN is true if
  * only one request is in progress and this ack has woken its worker.  Returns
  * true if that worker should read its next ack from the link itself.
@@ -299,7 +162,7 @@ carry_out (struct engine *engine, const struct core_action *action)
 {
   int error = 0;
 
-  release_held (engine);
+  engine_apply_held (engine);
   if (action->type == ACT_SNAPSHOT)
     engine_run_snapshot (engine, action);
   else if (action->frame.type == WIRE_READ_REQUEST)
@@ -310,22 +173,6 @@ carry_out (struct engine *engine, const struct core_action *action)
     engine->batch.error = error;
 }
 
-/* Sends the frames that the last call of core_step queued, then waits like
- * wait_to_apply_locked.  LOCK is held before and after.
- */
-static bool
-admit_data_locked (struct engine *engine, uint32_t link, uint64_t seq)
-{
-  if (engine->deferred.flush || engine->deferred.woken_count > 0) {
-    engine_unlock_and_send (engine);
-    pthread_mutex_lock (&engine->lock);
-  }
-  if (!wait_to_apply_locked (engine, link, seq))
-    return false;
-  engine->batch.sync |= engine->apply_sync;
-  return true;
-}
-
 static int
 on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
           const uint8_t *payload, bool last)
@@ -334,7 +181,7 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
   struct core_event event = {
     .type = EV_FRAME, .link = link, .frame = frame, .payload = payload
   };
-  bool ack = wire_is_ack (frame->type), has_own, writes, woken;
+  bool ack = wire_is_ack (frame->type), has_own, may_apply, woken;
   struct core_action own;
   struct wire_hello hello;
 
@@ -343,22 +190,21 @@ on_frame (void *opaque, uint32_t link, const struct wire_frame *frame,
       return -1;
     event.hello = &hello;
   }
+  /* Other frames may refer to all data that was sent before them. */
+  if (!is_data (frame))
+    engine_apply_waiting (engine);
   pthread_mutex_lock (&engine->lock);
   note_frame_locked (engine, link, frame, payload);
   woken = ack && engine->free_request_count == CORE_REQUESTS_MAX - 1;
   has_own = engine_step_frame_locked (engine, &event, &own);
   woken = woken && engine->deferred.woken_count > 0;
-  writes = is_data (frame) && admit_data_locked (engine, link, frame->seq);
+  may_apply = is_data (frame) && engine_may_apply_locked (engine, frame->seq);
   engine_unlock_and_send (engine);
   if (has_own)
     carry_out (engine, &own);
-  if (writes)
-    apply (engine, frame, payload);
-  if (is_due (engine, last)) {
-    release_held (engine);
-    engine_sync_batch (engine, &engine->batch, !last);
-    engine->batch = (struct engine_batch){ .link = link };
-  }
+  if (is_data (frame))
+    engine_apply_frame (engine, frame, payload, may_apply);
+  engine_apply_due (engine, last);
   /* A peer that requests answers and does not read them must not fill this
    * node's memory (invariant I9 in docs/architecture.md).
    */

@@ -100,7 +100,8 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
   case ACT_APPLY:
     engine->apply_link = action->link;
     engine->apply_seq = action->seq;
-    engine->apply_sync = action->durable;
+    if (action->durable)
+      engine->apply_sync_seq = action->seq;
     pthread_cond_broadcast (&engine->applied);
     break;
   case ACT_HASH: break; /* see is_for_receiver */

@@ -3,7 +3,8 @@
  * preload-slow-sync.c: a disk that is slow while a test wants it to be.
  *
  * If the file $SLOW_SYNC_FILE contains a number, fsync and fdatasync take that
- * many milliseconds longer.  Concurrent calls wait at the same time.
+ * many milliseconds longer.  Concurrent calls wait at the same time.  Each slow
+ * call appends one byte to the file $SLOW_SYNC_COUNT, if that exists.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +30,16 @@ read_delay_ms (void)
   return length > 0 ? atol (text) : 0;
 }
 
+static void
+count_call (void)
+{
+  const char *path = getenv ("SLOW_SYNC_COUNT");
+  int fd = path == NULL ? -1 : open (path, O_WRONLY | O_APPEND | O_CLOEXEC);
+
+  if (fd != -1 && (write (fd, ".", 1) != 1 || close (fd) == -1))
+    abort ();
+}
+
 static int
 sync_slowly (long call, int fd)
 {
@@ -36,6 +47,8 @@ sync_slowly (long call, int fd)
   long delay_ms = read_delay_ms ();
   struct timespec left = { delay_ms / 1000, delay_ms % 1000 * 1000000 };
 
+  if (delay_ms > 0)
+    count_call ();
   while (delay_ms > 0 && nanosleep (&left, &left) == -1 && errno == EINTR)
     continue;
   errno = saved;

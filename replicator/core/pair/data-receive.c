@@ -139,6 +139,9 @@ data_receive_on_frame (struct core *core, const struct wire_frame *frame)
     link_note_missing (core, frame->arg);
   bitmaps_note_write (core->bitmaps, frame->offset, frame->length,
                       core->now_ms);
+  /* The bits of all waiting frames share one write of the region map. */
+  if (target->issued_seq + 1 < target->rx_seq)
+    bitmaps_set_regions (core->bitmaps, frame->offset, frame->length);
   at = (uint32_t) (frame->seq % CORE_SENT_MAX);
   target->frames[at].offset = frame->offset;
   target->frames[at].length = frame->length;
