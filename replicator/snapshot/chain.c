@@ -205,6 +205,18 @@ chain_next (const struct chain *chain, uint32_t first, uint32_t end,
   return next;
 }
 
+void
+chain_lose (struct chain *chain, uint32_t end, int error)
+{
+  for (struct entry *entry = chain->entries; entry < &chain->entries[end];
+       entry++) {
+    if (entry->error == 0)
+      entry->error = error;
+    if (entry->state != SNAPSHOT_DELETED)
+      entry->state = SNAPSHOT_LOST;
+  }
+}
+
 uint64_t
 chain_next_gap (const struct chain *chain, uint32_t first, uint32_t end,
                 struct piece_range pieces)

@@ -188,12 +188,14 @@ bool chain_has_content (const struct chain *chain, uint32_t i);
  */
 uint64_t chain_next (const struct chain *chain, uint32_t first, uint32_t end,
                      uint64_t piece);
-/* Returns the first piece of PIECES that none of the entries from FIRST up to
- * END has, or the end of PIECES.
- */
+/* Marks the entries before END as lost because of ERROR. */
+void chain_lose (struct chain *chain, uint32_t end, int error);
 struct piece_range {
   uint64_t first, end;
 };
+/* Returns the first piece of PIECES that none of the entries from FIRST up to
+ * END has, or the end of PIECES.
+ */
 uint64_t chain_next_gap (const struct chain *chain, uint32_t first,
                          uint32_t end, struct piece_range pieces);
 

@@ -73,13 +73,7 @@ lose_up_to (struct snapshots *snapshots, struct chain *chain, uint32_t i,
             "%s: %s: the snapshot \"%s\" and all that are older are lost", path,
             fileio_error (error, path), label->name);
   free (path);
-  for (struct entry *entry = chain->entries; entry <= &chain->entries[i];
-       entry++) {
-    if (entry->error == 0)
-      entry->error = error;
-    if (entry->state != SNAPSHOT_DELETED)
-      entry->state = SNAPSHOT_LOST;
-  }
+  chain_lose (chain, i + 1, error);
 }
 
 static void

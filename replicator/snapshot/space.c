@@ -42,14 +42,7 @@ space_lose_all (struct snapshots *snapshots, int error)
 {
   struct chain *draft = index_begin (snapshots);
 
-  for (uint32_t i = 0; i < draft->count; i++) {
-    struct entry *entry = &draft->entries[i];
-
-    if (entry->error == 0)
-      entry->error = error;
-    if (entry->state != SNAPSHOT_DELETED)
-      entry->state = SNAPSHOT_LOST;
-  }
+  chain_lose (draft, draft->count, error);
   bool saved = index_save (snapshots) == 0;
 
   pthread_mutex_lock (&snapshots->lock);
