@@ -68,9 +68,6 @@ def observe(bench: Any, pair: Any, operation: Callable[[], float],
     plain = os.open(pair.tools.path('probe'),
                     os.O_WRONLY | os.O_CREAT | os.O_DSYNC)
     os.pwrite(plain, bytes(4096), 0)
-    client = with_client and bench.meter.begin_load(
-        pair.uri('a'), pair.tools.path('log'), rw='write', area=CLIENT_AREA,
-        every=int(PERIOD_S * 1e6), seconds=3600)
     pids = [node.process.pid for node in pair.nodes.values()]
     before = [_reset_peak_memory(pid) for pid in pids]
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -78,11 +75,18 @@ def observe(bench: Any, pair: Any, operation: Callable[[], float],
                            stop)
         status = [pool.submit(_probe, poll, stop) for poll in (
             lambda: pair.status('a'), lambda: pair.status('b'))]
+        # The disk is watched from before the client's first write until after
+        # its last one.
         try:
-            seconds = operation()
+            client = with_client and bench.meter.begin_load(
+                pair.uri('a'), pair.tools.path('log'), rw='write',
+                area=CLIENT_AREA, every=int(PERIOD_S * 1e6), seconds=3600)
+            try:
+                seconds = operation()
+            finally:
+                writes = client.end()[1] if client else []
         finally:
             stop.set()
-            writes = client.end()[1] if client else []
     os.close(plain)
     peaks = [_memory_bytes(pid, 'VmHWM') for pid in pids]
     spans = [(begun, begun + ms / 1e3) for begun, ms, _ in writes]
