@@ -23,6 +23,7 @@ list=tests/sim/mutants.txt
 build=${BUILD:-build}
 work=$build/mutants
 seeds_default=${SEEDS:-3000}
+passes=4
 jobs=${JOBS:-$(nproc)}
 
 die ()
@@ -128,25 +129,29 @@ build ()
 
 # ------------------------------------------------------------------ catching
 
-# MODE SEEDS WHAT of the first failure, or of none, in one line.
+# MODE SEEDS WHAT of the first failure, or of none, in one line.  Each change of
+# the core moves a rare failure to other seeds, so there are several passes.
 hunt ()
 {
-  local name=$1 mode line seeds tried=0
+  local name=$1 mode line seeds first tried=0
   seeds=$(field "$name" seeds)
-  for mode in $(field "$name" modes); do
-    line=$("$work/$name/sim" --brief --jobs 1 --mode "$mode" \
-      --seeds "${seeds:-$seeds_default}" | sed -n 's/^FAILED seed //p') || true
-    if [ -z "$line" ]; then
-      tried=$((tried + ${seeds:-$seeds_default}))
-      continue
-    fi
-    if ! "$build/sim" --brief --mode "$mode" --seed "${line%% *}" \
-        > "$work/$name/plain.log"; then
-      echo "$mode - FAILS WITHOUT IT: $line"
+  seeds=${seeds:-$seeds_default}
+  for ((first = 1; first < passes * seeds; first += seeds)); do
+    for mode in $(field "$name" modes); do
+      line=$("$work/$name/sim" --brief --jobs 1 --mode "$mode" --seed "$first" \
+        --seeds "$seeds" | sed -n 's/^FAILED seed //p') || true
+      if [ -z "$line" ]; then
+        tried=$((tried + seeds))
+        continue
+      fi
+      if "$build/sim" --brief --mode "$mode" --seed "${line%% *}" \
+          > "$work/$name/plain.log"; then
+        echo "$mode $((tried + ${line%% *} - first + 1)) ${line#*: }"
+      else
+        echo "$mode - FAILS WITHOUT IT: $line"
+      fi
       return
-    fi
-    echo "$mode $((tried + ${line%% *})) ${line#*: }"
-    return
+    done
   done
   echo "- $tried SURVIVED"
 }
