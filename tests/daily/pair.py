@@ -124,15 +124,19 @@ class Pair:
                 raise Failure(f'{name} exited with status {process.returncode}'
                               f', see {name}.log')
 
-    def wait(self, seconds: int, what: str,
-             condition: Callable[[], object]) -> None:
+    def deadline(self, seconds: int) -> float:
+        """Slow disks get more time."""
         if any(disk.delay_ms for disk in self.disks.values()):
             seconds *= 5
-        deadline = time.monotonic() + seconds * self.options.patience
+        return time.monotonic() + seconds * self.options.patience
+
+    def wait(self, seconds: int, what: str,
+             condition: Callable[[], object]) -> None:
+        deadline = self.deadline(seconds)
         while not condition():
             self.check_alive()
             if time.monotonic() > deadline:
-                raise Failure(f'waited {seconds} s for {what}')
+                raise Failure(f'waited too long for {what}')
             time.sleep(0.02)
 
     # -------------------------------------------------------------- commands

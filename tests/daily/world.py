@@ -65,7 +65,7 @@ class World:
 
     def finish(self, cookies: list[int]) -> None:
         """Waits for the client's requests, and raises the first error."""
-        deadline = time.monotonic() + 120 * self.pair.options.patience
+        deadline = self.pair.deadline(120)
         while self.client().aio_in_flight():
             self.client().poll(1000)
             self.pair.check_alive()
