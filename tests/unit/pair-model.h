@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "core/internal.h"
+#include "core/resync/resync-queue.h"
 #include "splitmix.h"
 
 struct model_disk {
@@ -39,6 +40,11 @@ struct model_pair {
   /* The source gets this budget during the first budget_ms of the resync. */
   struct core_budget budget;
   uint64_t budget_ms;
+  /* The source is in a resync queue, and another volume has an active client.
+   * Needs a depth of 0.  The result "resync" is then how long that client's
+   * writes wait for the link.
+   */
+  bool has_neighbour;
   uint64_t seed;
 };
 
@@ -602,6 +608,39 @@ restart (void)
   open_client ();
 }
 
+/* Runs the resync with the budget that the host's queue computes. */
+static void
+run_with_neighbour (void)
+{
+  enum { WRITE_EVERY_US = 997 };
+  struct node *node = &world->nodes[0];
+  struct resync_queue queue = { .position = 0 };
+  struct queue_entry entries[] = { { 0 }, { .version = QUEUE_VERSION } };
+  uint64_t due_ms = 0;
+
+  while (!in_sync () && world->time_count < TIMES_MAX) {
+    uint64_t now_us = world->now_us + WRITE_EVERY_US;
+    struct core_event event = { .type = EV_BUDGET, .budget = &queue.budget };
+    struct queue_input input = { .now_ms = now_us / 1000 };
+    struct core_view view;
+
+    run_for (WRITE_EVERY_US);
+    world->now_us = now_us;
+    world->times[world->time_count++] = node->link_free_us > now_us
+      ? (uint32_t) (node->link_free_us - now_us)
+      : 0;
+    core_view (node->core, &view);
+    if (input.now_ms < due_ms || !view.resyncing)
+      continue;
+    input.sends = true;
+    input.left_bytes = view.dirty_bytes;
+    input.work_bytes = core_resync_work (node->core);
+    entries[1].request_ms = input.now_ms;
+    due_ms = input.now_ms + resync_queue_update (&queue, &input, entries, 2, 0);
+    step (0, &event);
+  }
+}
+
 static struct model_result
 model_run (const struct model_pair *pair)
 {
@@ -624,6 +663,8 @@ model_run (const struct model_pair *pair)
   for (uint64_t ms = 0; ms < pair->budget_ms; ms += BUDGET_POLL_MS)
     later (begun_us + ms * 1000, 0,
            (struct core_event){ .type = EV_BUDGET, .budget = &pair->budget });
+  if (pair->has_neighbour)
+    run_with_neighbour ();
   while (!in_sync () && world->now_us - begun_us < 3600 * SECOND_US)
     run_one ();
   if (in_sync ())

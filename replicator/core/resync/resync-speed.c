@@ -60,6 +60,24 @@ resync_speed_begin (struct core *core)
   speed->refilled_ms = core->now_ms;
   speed->budget.expires_ms = 0;
   speed->budget.tokens = 0;
+  speed->budget.window = 0;
+}
+
+/* Returns a window that is wide enough for RATE, and for measuring a higher
+ * one.  If the peer's fdatasync is slow, the link's window is too narrow,
+ * because it takes the wait for an fdatasync for a queue.
+ */
+static uint32_t
+window_for (struct core *core, uint64_t rate)
+{
+  enum { FACTOR = 4 };
+  uint64_t ack_ms = baseline_update (&own (core)->link.baseline_ms,
+                                     core->now_ms, BASELINE_NONE);
+  uint64_t chunks = ack_ms != BASELINE_NONE
+    ? FACTOR * ack_ms * (rate / 1000) / BITMAPS_CHUNK
+    : 0;
+
+  return chunks < CORE_CHUNKS_MAX ? (uint32_t) chunks : CORE_CHUNKS_MAX;
 }
 
 void
@@ -73,6 +91,8 @@ resync_speed_on_budget (struct core *core, const struct core_budget *granted)
   speed->budget.expires_ms = core->now_ms + BUDGET_EXPIRES_MS;
   if (granted->yields)
     resync_window_link_client (&speed->link, core->now_ms);
+  if (granted->rate != 0)
+    speed->budget.window = window_for (core, granted->rate);
 }
 
 /* ----------------------------------------------------------- decisions */
@@ -97,6 +117,8 @@ resync_speed_window (const struct core *core, bool first_stage)
 {
   uint32_t link = core->speed.link.chunks, disk;
 
+  if (budget_of (core).yields && link < core->speed.budget.window)
+    link = core->speed.budget.window;
   if (!first_stage || core->config.resync_rate != 0)
     return link;
   disk = resync_window_disk_chunks (&core->speed.disk, core->now_ms);
