@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "conf.h"
+#include "pools.h"
 #include "base/textfile.h"
 
 enum { KEY_SIZE = 64 };
@@ -219,7 +220,7 @@ check_keys (const struct volume_conf *conf, char error[CONF_ERROR])
 static int
 check_together (struct volume_conf *conf, char error[CONF_ERROR])
 {
-  const struct conf_line *certificates;
+  const struct conf_line *certificates, *pool;
   char wrong[CONF_ERROR / 2];
   unsigned nodes = 0;
 
@@ -251,6 +252,10 @@ check_together (struct volume_conf *conf, char error[CONF_ERROR])
   if (certificates != NULL && conf_find (conf, "nbd-tls-psk") != NULL)
     return refuse (error, conf, certificates->line,
                    "either nbd-tls-psk= or nbd-tls-certificates=, not both");
+  pool = pools_check (conf, wrong);
+  if (pool != NULL)
+    return refuse (error, conf, pool->line, "%s=%.200s: %s", pool->key,
+                   pool->value, wrong);
   return 0;
 }
 

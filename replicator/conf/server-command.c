@@ -13,6 +13,7 @@
 
 #include "conf.h"
 #include "node-uri.h"
+#include "pools.h"
 #include "server-command.h"
 #include "base/textfile.h"
 
@@ -107,7 +108,7 @@ add_node (struct command *command, const struct volume_conf *conf,
   const char *psk = conf_value (conf, "nbd-tls-psk");
   const char *certificates = conf_value (conf, "nbd-tls-certificates");
   const char *queue = getenv ("DUET_RESYNC_QUEUE");
-  char host[CONF_HOST];
+  char host[CONF_HOST], folder[POOL_PATH];
   int me = conf_this_node (conf, host);
 
   if (me == -1) {
@@ -138,7 +139,8 @@ add_node (struct command *command, const struct volume_conf *conf,
   add (command, "duet");
   add_parameters (command, conf, &node_table);
   if (conf_find (conf, "file") == NULL)
-    add (command, "file=/var/lib/duet/%s.img", volume);
+    add (command, "file=%s/%s.img",
+         pools_data_folder (conf, pools_of_volume (conf), folder), volume);
   if (conf_find (conf, "control") == NULL)
     add (command, "control=/run/duet/%s/control", volume);
   if (conf->node_count < CONF_NODES) {

@@ -148,6 +148,8 @@ static const struct conf_option proxy_options[] = {
 
 static const struct conf_option file_options[] = {
   { "node", TYPE_LIST, .example = "alpha 192.0.2.1" },
+  { "pool", TYPE_LIST, .example = "slow /srv/slow" },
+  { "in-pool", TYPE_TEXT, .example = "slow" },
   { "link-port", TYPE_PORT, .initial = "7100" },
   { "nbd-port", TYPE_PORT, .initial = "10809" },
   { "nbd-tls-psk", TYPE_PATH, .example = "/etc/duet/disk.nbd.psk" },

@@ -159,7 +159,7 @@ volume_json (const struct query *query, const json_t *status)
     state = text_of (status, "state");
   return json_pack (
     "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
-    " s:O?}",
+    " s:O?, s:s}",
     "volume", volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
@@ -168,7 +168,7 @@ volume_json (const struct query *query, const json_t *status)
     "problem", problem, "control", query->control, "http", http,
     "written_alone", json_object_get (status, "written_alone"), "snapshots",
     json_object_get (status, "snapshots"), "resync",
-    json_object_get (status, "resync"));
+    json_object_get (status, "resync"), "pool", pools_of_volume (volume->conf));
 }
 
 /* --------------------------------------------------------------- asking */

@@ -93,22 +93,24 @@ volumes_free (struct volumes *volumes)
   *volumes = (struct volumes){ .count = 0 };
 }
 
-static char *
-configured_path (const char *name, const struct volume_conf *conf,
-                 const char *key, const char *default_format)
+char *
+volume_file_in_pool (const char *name, const struct volume_conf *conf,
+                     const char *pool)
 {
-  const char *given = conf != NULL ? conf_value (conf, key) : NULL;
-  char *path;
+  char folder[POOL_PATH], *path;
 
-  if (given != NULL)
-    return strdup (given);
-  return asprintf (&path, default_format, name) != -1 ? path : NULL;
+  pools_data_folder (conf, pool, folder);
+  return asprintf (&path, "%s/%s.img", folder, name) != -1 ? path : NULL;
 }
 
 char *
 volume_file (const char *name, const struct volume_conf *conf)
 {
-  return configured_path (name, conf, "file", DATA_FOLDER "/%s.img");
+  const char *given = conf != NULL ? conf_value (conf, "file") : NULL;
+
+  return given != NULL
+    ? strdup (given)
+    : volume_file_in_pool (name, conf, pools_of_volume (conf));
 }
 
 char *
@@ -127,5 +129,10 @@ volume_snapshots (const char *name, const struct volume_conf *conf)
 char *
 volume_control (const char *name, const struct volume_conf *conf)
 {
-  return configured_path (name, conf, "control", "/run/duet/%s/control");
+  const char *given = conf != NULL ? conf_value (conf, "control") : NULL;
+  char *path;
+
+  if (given != NULL)
+    return strdup (given);
+  return asprintf (&path, "/run/duet/%s/control", name) != -1 ? path : NULL;
 }

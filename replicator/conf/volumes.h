@@ -14,11 +14,11 @@
 #include <stddef.h>
 
 #include "conf.h"
+#include "pools.h"
 
 /* The file PAIR_NAME.conf describes the two nodes for all volumes that use it.
  */
-#define PAIR_NAME   "pair"
-#define DATA_FOLDER "/var/lib/duet"
+#define PAIR_NAME "pair"
 
 struct volume {
   char *name;
@@ -44,6 +44,9 @@ void volumes_free (struct volumes *volumes);
 
 /* Returns the path of the volume's data.  The caller frees it. */
 char *volume_file (const char *name, const struct volume_conf *conf);
+/* The same for a volume in POOL, which CONF defines. */
+char *volume_file_in_pool (const char *name, const struct volume_conf *conf,
+                           const char *pool);
 /* Returns the folder of the volume's snapshots.  The caller frees it. */
 char *volume_snapshots (const char *name, const struct volume_conf *conf);
 /* Returns the path of the control socket of the volume's node on this machine.

@@ -34,6 +34,7 @@ enum option_id {
   OPTION_SINCE,
   OPTION_FROM,
   OPTION_FORMAT,
+  OPTION_POOL,
   OPTION_KEEP,
   OPTION_DATA,
   OPTION_IF_UNUSED,
@@ -199,6 +200,9 @@ int run_create (const struct command_line *line);
 int run_delete (const struct command_line *line);
 int run_rename (const struct command_line *line);
 int run_finish (const struct command_line *line);
+int run_pool_list (const struct command_line *line);
+int run_pool_add (const struct command_line *line);
+int run_pool_remove (const struct command_line *line);
 int run_attach (const struct command_line *line);
 int run_detach (const struct command_line *line);
 

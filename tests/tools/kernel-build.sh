@@ -11,7 +11,7 @@
 #   BUILD/guest/initrd      busybox and the modules that find the root
 #   BUILD/guest/root.img    ext4: nbd-client, file systems' tools, fio,
 #                           sqlite3, DRBD's tools, an NFS server,
-#                           integritysetup, nbdkit, our plugins,
+#                           integritysetup, cryptsetup, nbdkit, our plugins,
 #                           kernel-init.sh
 #   BUILD/guest/missing     only if there is no guest: why, in one line
 #
@@ -39,9 +39,10 @@ packages='busybox-static nbd-client xfsprogs sqlite3 dmsetup fuse3 lz4 zstd
 # From the packages, or from this machine.
 programs='nbd-client mkfs.xfs xfs_repair xfs_growfs sqlite3 fusermount3
           mkfs.ext4 e2fsck resize2fs fio nbdfuse drbdmeta drbdsetup-84
-          xfs_quota rpc.nfsd rpc.mountd exportfs mount.nfs4 integritysetup'
+          xfs_quota rpc.nfsd rpc.mountd exportfs mount.nfs4 integritysetup
+          cryptsetup'
 modules='virtio_pci virtio_blk virtio_net virtio-rng nbd xfs loop fuse
-         drbd nfsd nfsv4 dm-integrity
+         drbd nfsd nfsv4 dm-integrity dm-crypt xts ecb algif_skcipher
          crc32c_generic crc32c-intel'
 first_modules='virtio_pci virtio_blk ext4'
 libs=usr/lib/x86_64-linux-gnu

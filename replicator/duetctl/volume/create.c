@@ -24,6 +24,7 @@
 #include "base/clock.h"
 #include "create.h"
 #include "delete.h"
+#include "pool.h"
 #include "duetctl/run.h"
 #include "task.h"
 #include "duetctl/duetctl.h"
@@ -58,6 +59,18 @@ check_request (const struct volume_request *request)
   if (option_parse (size, request->size, &bytes, why))
     return true;
   complain ("%s: %s; for example 256G.", request->size, why);
+  return false;
+}
+
+/* Returns false after printing an error. */
+static bool
+prepare_pool (const struct creation *creation)
+{
+  if (strcmp (creation->pool, POOL_DEFAULT) == 0 ||
+      pools_find (creation->pair, creation->pool) != NULL)
+    return pool_prepare_folder (creation->pair, creation->pool);
+  complain ("--pool=%s: %s has no such pool.  See: duetctl pool list",
+            creation->pool, creation->pair->path);
   return false;
 }
 
@@ -124,8 +137,8 @@ create_on_peer (const struct creation *creation, bool attempt)
 {
   const struct volume_request *request = creation->request;
   const struct conf_node *peer = peer_of (creation);
-  char number[32];
-  const char *words[8] = { "create", request->name, request->size, number,
+  char number[32], pool[POOL_NAME + sizeof "--pool="];
+  const char *words[9] = { "create", request->name, request->size, number,
                            "--second" };
   size_t count = 5;
   int status;
@@ -134,6 +147,9 @@ create_on_peer (const struct creation *creation, bool attempt)
     words[count++] = "--attempt";
   if (request->keep)
     words[count++] = "--keep";
+  snprintf (pool, sizeof pool, "--pool=%s", creation->pool);
+  if (request->pool != NULL)
+    words[count++] = pool;
   /* If the deletion of an earlier volume with this name is still pending,
    * complete it first, on both nodes.
    */
@@ -187,9 +203,11 @@ show_second_step (const struct creation *creation)
   const struct volume_request *request = creation->request;
 
   printf ("%s: this node waits for %s.  Run this there, as root:\n"
-          "  duetctl create %s %s --second --number=%ld%s\n",
+          "  duetctl create %s %s --second --number=%ld%s%s%s\n",
           request->name, peer_of (creation)->name, request->name, request->size,
-          creation->number, request->keep ? " --keep" : "");
+          creation->number, request->keep ? " --keep" : "",
+          request->pool != NULL ? " --pool=" : "",
+          request->pool != NULL ? request->pool : "");
 }
 
 /* ----------------------------------------------------------- a new volume */
@@ -202,10 +220,11 @@ write_task (const struct creation *creation)
 {
   const struct volume_request *request = creation->request;
   json_t *task = json_pack (
-    "{s:s, s:s?, s:s?, s:s?, s:b, s:b, s:I}", "size", request->size, "from",
-    creation->image.path, "format", request->format, "peer_via",
+    "{s:s, s:s?, s:s?, s:s?, s:b, s:b, s:I, s:s?}", "size", request->size,
+    "from", creation->image.path, "format", request->format, "peer_via",
     request->peer_via, "keep", (int) request->keep, "second",
-    (int) request->second, "number", (json_int_t) request->number);
+    (int) request->second, "number", (json_int_t) request->number, "pool",
+    request->pool);
   bool written = task != NULL && task_write (request->name, TASK_CREATE, task);
 
   json_decref (task);
@@ -433,7 +452,13 @@ create_locked (struct creation *creation, const struct existing *before)
   if (status != EXIT_OK)
     return status;
   now = existing_find_volume (creation);
-  if (existing_is_repeated (creation, before, &now))
+  if (now.in_other_pool) {
+    complain ("%s: there is a volume of this name in another pool.  Choose "
+              "another name, or delete that volume.",
+              name);
+    status = EXIT_REFUSED;
+  }
+  else if (existing_is_repeated (creation, before, &now))
     status = resume_creation (creation, now.conf);
   else if (now.exists && !existing_is_unfinished (creation, &now)) {
     new_conf_report_volume_exists (creation);
@@ -479,6 +504,7 @@ create_volume (const struct volume_request *request)
 {
   struct creation creation = {
     .request = request,
+    .pool = request->pool != NULL ? request->pool : POOL_DEFAULT,
     .number = request->number >= 0 ? request->number : 0,
   };
   char host[CONF_HOST];
@@ -492,12 +518,13 @@ create_volume (const struct volume_request *request)
     return status;
   creation.me = conf_this_node (creation.pair, host);
   creation.path = conf_path (request->name);
-  creation.file = volume_file (request->name, NULL);
+  creation.file = volume_file_in_pool (request->name, creation.pair,
+                                       creation.pool);
   if (creation.me == -1)
     complain ("%s: this machine is %s, and no node= line has that name.",
               creation.pair->path, host);
   else if (creation.path != NULL && creation.file != NULL &&
-           new_conf_check_pair (creation.pair))
+           new_conf_check_pair (creation.pair) && prepare_pool (&creation))
     status = create (&creation);
   image_close (&creation.image);
   conf_free (creation.pair);

@@ -22,6 +22,7 @@ struct creation {
   /* pair.conf: the nodes and settings that all volumes share. */
   struct volume_conf *pair;
   char *path, *file; /* paths of the configuration and of the data */
+  const char *pool;  /* name of the pool */
   struct image image;
   /* Index of this machine in pair->nodes. */
   int me;
@@ -86,6 +87,7 @@ struct existing {
   /* "begun" is true if an interrupted create has left its task file. */
   bool exists, begun;
   bool keep; /* the interrupted command had --keep */
+  bool in_other_pool;
   struct volume_conf *conf;
   enum existing_data_use use;
 };

@@ -18,6 +18,7 @@
 #include "duetctl/status/clients.h"
 #include "create.h"
 #include "delete.h"
+#include "pool.h"
 #include "duetctl/run.h"
 #include "task.h"
 #include "volumes.h"
@@ -159,12 +160,15 @@ delete_here (const char *name, const char *file, bool with_data)
   struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
   char *snapshots = volume_snapshots (name, conf);
   bool data = with_data || delete_loses_nothing (name, conf, file);
+  bool mounted = pool_check_mounted (conf, pools_of_volume (conf));
   int status = EXIT_REFUSED;
 
-  units_stop (name);
-  if (data &&
-      (!delete_data (name, file) || !delete_configured (conf) ||
-       !delete_snapshots (snapshots)))
+  if (mounted)
+    units_stop (name);
+  if (!mounted ||
+      (data &&
+       (!delete_data (name, file) || !delete_configured (conf) ||
+        !delete_snapshots (snapshots))))
     ;
   else if (path != NULL && unlink (path) == -1 && errno != ENOENT)
     complain ("%s: %s", path, strerror (errno));
@@ -220,6 +224,8 @@ static bool
 may_delete (const struct volume_request *request,
             const struct client_query *clients)
 {
+  if (!pool_check_mounted (clients->conf, pools_of_volume (clients->conf)))
+    return false;
   if (!request->confirmed) {
     show_volume (request, clients);
     if (!duetctl_confirm ("Delete it?"))

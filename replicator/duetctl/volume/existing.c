@@ -218,10 +218,15 @@ existing_find_volume (const struct creation *creation)
     .keep = json_is_true (json_object_get (task, "keep")),
     .use = USE_SERVED,
   };
+  const char *pool = json_string_value (json_object_get (task, "pool"));
   char *file;
 
   if (found.exists)
     found.conf = conf_read (creation->path, error);
+  if (found.conf != NULL || pool == NULL)
+    pool = pools_of_volume (found.conf);
+  found.in_other_pool = (found.conf != NULL || found.begun) &&
+    strcmp (pool, creation->pool) != 0;
   file = volume_file (name, found.conf);
   if (file != NULL)
     found.use = existing_data_use (found.conf, file);

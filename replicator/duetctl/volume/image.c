@@ -356,12 +356,6 @@ extend_file (const char *file, uint64_t size)
 bool
 image_import (const struct image *image, const char *file, uint64_t size)
 {
-  const struct passwd *user = getpwnam ("duet");
-
-  /* systemd creates this folder, but only when the first node starts. */
-  if (mkdir (DATA_FOLDER, 0750) == 0 && user != NULL &&
-      chown (DATA_FOLDER, user->pw_uid, user->pw_gid) == -1)
-    complain ("%s: %s", DATA_FOLDER, strerror (errno));
   if (copy_image (image, file) && extend_file (file, size))
     return true;
   unlink (file);

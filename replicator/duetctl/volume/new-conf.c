@@ -57,8 +57,8 @@ new_conf_read_pair (void)
 bool
 new_conf_check_pair (const struct volume_conf *pair)
 {
-  static const char *const own[] = { "file", "meta", "size", "control",
-                                     "proxy-state" };
+  static const char *const own[] = { "file",    "meta",        "size",
+                                     "control", "proxy-state", "in-pool" };
 
   for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
     const struct conf_line *line = conf_find (pair, own[i]);
@@ -102,6 +102,8 @@ print_conf (FILE *out, const struct creation *creation)
       fprintf (out, "node=%s %s\n", pair->nodes[i].name,
                pair->nodes[i].address);
   print_value (out, "size", creation->request->size);
+  if (creation->request->pool != NULL)
+    print_value (out, "in-pool", creation->request->pool);
   for (size_t i = 0; i < 2; i++)
     fprintf (out, "%s=%u\n", ports[i],
              new_conf_port_of_number (pair, ports[i], creation->number));

@@ -15,6 +15,7 @@
 
 #include "duetctl/status/clients.h"
 #include "delete.h"
+#include "pool.h"
 #include "duetctl/run.h"
 #include "task.h"
 #include "duetctl/duetctl.h"
@@ -72,13 +73,15 @@ for_each_file (const struct volume_request *request,
                bool (*action) (const char *folder, const char *end,
                                const struct volume_request *request))
 {
+  char pool[POOL_PATH];
   bool ok = true;
 
+  pools_data_folder (conf, pools_of_volume (conf), pool);
   if (conf_find (conf, "file") == NULL) {
     if (conf_find (conf, "meta") == NULL)
-      ok = action (DATA_FOLDER, ".img.duet", request) &&
-        action (DATA_FOLDER, ".img.snapshots", request);
-    ok = ok && action (DATA_FOLDER, ".img", request);
+      ok = action (pool, ".img.duet", request) &&
+        action (pool, ".img.snapshots", request);
+    ok = ok && action (pool, ".img", request);
   }
   if (ok && conf_find (conf, "proxy-state") == NULL)
     ok = action (PROXY_FOLDER, ".state", request) &&
@@ -130,6 +133,7 @@ check_here (const struct volume_request *request,
     return false;
   }
   return check_no_task (request->name) && check_no_task (request->new_name) &&
+    pool_check_mounted (conf, pools_of_volume (conf)) &&
     for_each_file (request, conf, check_target);
 }
 

@@ -208,6 +208,7 @@ finish_create (const char *name)
     .size = json_string_value (json_object_get (task, "size")),
     .from = json_string_value (json_object_get (task, "from")),
     .format = json_string_value (json_object_get (task, "format")),
+    .pool = json_string_value (json_object_get (task, "pool")),
     .peer_via = json_string_value (json_object_get (task, "peer_via")),
     .keep = json_is_true (json_object_get (task, "keep")),
     .number = (long) json_integer_value (json_object_get (task, "number")),

@@ -13,6 +13,7 @@
 #include "conf/volumes.h"
 #include "create.h"
 #include "delete.h"
+#include "pool.h"
 #include "duetctl/run.h"
 #include "duetctl/duetctl.h"
 
@@ -62,12 +63,16 @@ enable_and_start (const char *node, const char *socket)
   return status == 0 ? run_job ("start", node) : status;
 }
 
+/* Is the pool of the volume NAME full?  Sets FOLDER to its folder. */
 static bool
-is_disk_full (void)
+is_disk_full (const char *name, char folder[POOL_PATH])
 {
+  struct volume_conf *conf = volume_read_conf (name);
   struct statvfs disk;
 
-  return statvfs (DATA_FOLDER, &disk) == 0 && disk.f_blocks > 0 &&
+  pools_data_folder (conf, pools_of_volume (conf), folder);
+  conf_free (conf);
+  return statvfs (folder, &disk) == 0 && disk.f_blocks > 0 &&
     ((uint64_t) disk.f_bavail * disk.f_frsize < FULL_BYTES ||
      (disk.f_files > 0 && disk.f_favail == 0));
 }
@@ -75,18 +80,18 @@ is_disk_full (void)
 int
 units_start (const char *name)
 {
-  char *node, *socket;
+  char *node, *socket, folder[POOL_PATH];
   int status = EXIT_REFUSED;
 
-  if (asprintf (&node, "duet@%s.service", name) == -1)
+  if (!pool_prepare_unit (name) ||
+      asprintf (&node, "duet@%s.service", name) == -1)
     return status;
   if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {
     if (enable_and_start (node, socket) == 0)
       status = EXIT_OK;
-    else if (is_disk_full ())
-      complain ("%s: its units do not start, and " DATA_FOLDER " is full.  "
-                "Make room there.",
-                name);
+    else if (is_disk_full (name, folder))
+      complain ("%s: its units do not start, and %s is full.  Make room there.",
+                name, folder);
     else
       complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
                 name, name);
@@ -201,6 +206,7 @@ units_stop (const char *name)
     for (int i = 0; i < 3; i++)
       run_job ("stop", units[i]);
   }
+  pool_remove_from_unit (name);
   for (int i = 0; i < 4; i++)
     free (units[i]);
   /* systemd leaves the file of a stopped socket unit. */

@@ -15,6 +15,7 @@ volume_request (const struct command_line *line)
     .name = line->words[0],
     .from = line->options[OPTION_FROM],
     .format = line->options[OPTION_FORMAT],
+    .pool = line->options[OPTION_POOL],
     .peer_via = line->options[OPTION_PEER_VIA],
     .ids = line->options[OPTION_IDS],
     .number = -1,

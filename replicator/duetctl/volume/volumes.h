@@ -7,6 +7,7 @@
  *   create.h           create
  *   image.h            the disk image for create --from
  *   delete.h           delete
+ *   pool.h             pool
  *   rename.c           rename
  *   clients.h          the clients of a volume
  *   task.h             interrupted commands, and finish
@@ -32,6 +33,7 @@ struct volume_request {
   const char *new_name; /* for rename */
   const char *from;     /* a disk image; NULL: none */
   const char *format;   /* format of the image; NULL: unknown */
+  const char *pool;     /* for create; NULL: the default pool */
   const char *peer_via; /* ssh-like command to reach the peer, or NULL */
   /* Offset added to the ports in pair.conf; -1: choose a free offset. */
   long number;

@@ -33,7 +33,7 @@ expect ()
 
 expect 'switchover' sw
 expect 'restart resync resize resume' res
-expect 'promote pause' -s "$dir/a.ctl" p
+expect 'pool promote pause' -s "$dir/a.ctl" p
 expect 'backup' wait b
 expect '' wait backup ''
 expect '--timeout=' wait --t

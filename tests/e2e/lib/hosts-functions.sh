@@ -59,6 +59,12 @@ refused_at ()
   grep -q -e "$2" "$dir/says" || fail "'$2' is not in: $(cat "$dir/says")"
 }
 
+# mount_pool NAME FOLDER MIB: mounts a new file system on the host NAME.
+mount_pool ()
+{
+  on_machine "$1" mount -t tmpfs -o "X-mount.mkdir,size=$3M" tmpfs "$2"
+}
+
 # traces_of VOLUME: lists the files and active units of VOLUME on both hosts.
 traces_of ()
 {

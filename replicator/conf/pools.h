@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pools.h: a pool is a file system on each host that stores volumes.  pair.conf
+ * names its mount points with pool=, and VOLUME.conf selects it with in-pool=.
+ */
+#ifndef DUET_POOLS_H
+#define DUET_POOLS_H
+
+#include <stdbool.h>
+
+#include "conf.h"
+
+/* The default pool needs no pool= line.  Its volumes are in DATA_FOLDER. */
+#define POOL_DEFAULT "default"
+#define DATA_FOLDER  "/var/lib/duet"
+
+enum { POOL_NAME = 64, POOL_PATH = 256 };
+
+/* If LINE is a pool= line, copies the pool's name to NAME and returns true. */
+bool pools_get_name (const struct conf_line *line, char name[POOL_NAME]);
+/* Returns the line that defines the pool NAME, or NULL if there is none. */
+const struct conf_line *pools_find (const struct volume_conf *conf,
+                                    const char *name);
+/* Returns the name of a volume's pool.  CONF may be NULL. */
+const char *pools_of_volume (const struct volume_conf *conf);
+
+/* Finds the mount point of the pool NAME on this machine.  Returns false if
+ * CONF does not define the pool.  CONF may be NULL.
+ */
+bool pools_mount_point (const struct volume_conf *conf, const char *name,
+                        char path[POOL_PATH]);
+/* Writes the folder with the pool's volumes on this machine to PATH, and
+ * returns PATH.  CONF may be NULL.
+ */
+const char *pools_data_folder (const struct volume_conf *conf, const char *name,
+                               char path[POOL_PATH]);
+
+/* Checks pool= and in-pool=.  CONF must have its nodes already.  Returns NULL,
+ * or a wrong line with the reason in WRONG.
+ */
+const struct conf_line *pools_check (const struct volume_conf *conf,
+                                     char wrong[CONF_ERROR / 2]);
+
+#endif /* DUET_POOLS_H */

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-commands.c: duetctl pool: lists the pools, and adds or removes a pool=
+ * line in pair.conf on both hosts.  A change can be repeated after an
+ * interruption.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#include "base/textfile.h"
+#include "duetctl/commands.h"
+#include "pool.h"
+#include "volumes.h"
+
+/* -------------------------------------------------------------------- list */
+
+/* Returns the state of POOL on this machine, which is called HOST. */
+static json_t *
+measure (const struct volume_conf *pair, const char *pool, const char *host)
+{
+  bool mounted = pool_is_mounted (pair, pool), known;
+  char folder[POOL_PATH];
+  struct statvfs disk;
+
+  if (pools_mount_point (pair, pool, folder))
+    known = mounted && statvfs (folder, &disk) == 0;
+  else
+    /* The default folder does not exist before the first volume. */
+    known = statvfs (pools_data_folder (pair, pool, folder), &disk) == 0 ||
+      statvfs ("/var/lib", &disk) == 0;
+  return json_pack (
+    "{s:s, s:s, s:b, s:o?, s:o?}", "host", host, "folder", folder, "mounted",
+    mounted, "free_bytes",
+    known ? json_integer ((json_int_t) (disk.f_bavail * disk.f_frsize)) : NULL,
+    "total_bytes",
+    known ? json_integer ((json_int_t) (disk.f_blocks * disk.f_frsize)) : NULL);
+}
+
+/* Returns the state of POOL from LIST, which the other HOST has sent.  If LIST
+ * is NULL or lacks the pool, the values are null.
+ */
+static json_t *
+find_state (const json_t *list, const char *pool, const char *host)
+{
+  const json_t *entry;
+  size_t i;
+
+  json_array_foreach (list, i, entry)
+    if (strcmp (format_get_text (entry, "pool"), pool) == 0)
+      return json_incref (json_array_get (json_object_get (entry, "hosts"), 0));
+  return json_pack ("{s:s, s:n, s:n, s:n, s:n}", "host", host, "folder",
+                    "mounted", "free_bytes", "total_bytes");
+}
+
+static json_t *
+describe (const struct volume_conf *pair, const char *pool,
+          const json_t *peer_list)
+{
+  const struct conf_node *peer = volume_other_node (pair);
+  char host[CONF_HOST];
+  int me = conf_this_node (pair, host);
+
+  return json_pack (
+    "{s:s, s:[o, o*]}", "pool", pool, "hosts",
+    measure (pair, pool, me != -1 ? pair->nodes[me].name : host),
+    peer != NULL ? find_state (peer_list, pool, peer->name) : NULL);
+}
+
+static json_t *
+describe_all (const struct volume_conf *pair, const char *peer_via)
+{
+  const char *words[] = { "pool", "list", "--json", NULL };
+  const struct conf_node *peer = volume_other_node (pair);
+  json_t *peer_list = peer != NULL && peer_via != NULL
+    ? run_on_peer_for_json (peer_via, peer, words)
+    : NULL;
+  json_t *list = json_pack ("[o]", describe (pair, POOL_DEFAULT, peer_list));
+  char name[POOL_NAME];
+
+  for (size_t i = 0; i < pair->count; i++)
+    if (pools_get_name (&pair->lines[i], name))
+      json_array_append_new (list, describe (pair, name, peer_list));
+  json_decref (peer_list);
+  return list;
+}
+
+static const char *
+size_text (const json_t *host, const char *key, char buffer[SIZE_TEXT])
+{
+  return json_is_integer (json_object_get (host, key))
+    ? format_size (format_get_number (host, key), buffer)
+    : "-";
+}
+
+static void
+show_pools (const json_t *list)
+{
+  char free_text[SIZE_TEXT], total[SIZE_TEXT];
+  const json_t *pool, *host;
+  size_t i, j;
+
+  printf ("%-16s  %-16s  %10s  %10s  %s\n", "POOL", "HOST", "FREE", "TOTAL",
+          "FOLDER");
+  json_array_foreach (list, i, pool) {
+    json_array_foreach (json_object_get (pool, "hosts"), j, host) {
+      printf ("%-16s  %-16s  %10s  %10s  %s%s\n",
+              format_get_text (pool, "pool"), format_get_text (host, "host"),
+              size_text (host, "free_bytes", free_text),
+              size_text (host, "total_bytes", total),
+              format_get_text (host, "folder"),
+              json_is_false (json_object_get (host, "mounted"))
+                ? " (not mounted)"
+                : "");
+    }
+  }
+}
+
+int
+run_pool_list (const struct command_line *line)
+{
+  struct volume_conf *pair = new_conf_read_pair ();
+  json_t *list;
+
+  if (pair == NULL)
+    return EXIT_REFUSED;
+  list = describe_all (pair, line->options[OPTION_PEER_VIA]);
+  if (is_given (line, OPTION_JSON))
+    duetctl_show_json (list);
+  else
+    show_pools (list);
+  json_decref (list);
+  conf_free (pair);
+  return EXIT_OK;
+}
+
+/* ------------------------------------------------------------- add, remove */
+
+/* Returns the text of PAIR without the line OMITTED, and with the line
+ * pool=ADDED.  Both may be NULL.  The caller frees the result.  Returns NULL
+ * after printing an error.
+ */
+static char *
+edit_pair (const struct volume_conf *pair, const struct conf_line *omitted,
+           const char *added)
+{
+  struct textfile file;
+  const char *wrong = textfile_read (pair->path, &file);
+  char *text = NULL, *rest;
+  size_t size;
+  FILE *out;
+
+  if (wrong != NULL) {
+    complain ("%s cannot be read: %s", pair->path, wrong);
+    return NULL;
+  }
+  out = open_memstream (&text, &size);
+  if (out == NULL)
+    abort ();
+  rest = file.text;
+  for (unsigned number = 1; rest != NULL && *rest != '\0'; number++) {
+    const char *line = strsep (&rest, "\n");
+
+    if (omitted == NULL || number != omitted->line)
+      fprintf (out, "%s\n", line);
+  }
+  if (added != NULL)
+    fprintf (out, "pool=%s\n", added);
+  fclose (out);
+  textfile_free (&file);
+  return text;
+}
+
+/* Runs the command WORDS on the other host, and then stores TEXT as pair.conf
+ * of this host.  Returns the exit status.
+ */
+static int
+change_both (const struct command_line *line, const struct volume_conf *pair,
+             const char *const *words, const char *text)
+{
+  const struct conf_node *peer = volume_other_node (pair);
+  const char *peer_via = line->options[OPTION_PEER_VIA];
+
+  if (peer != NULL && peer_via != NULL &&
+      run_on_peer (peer_via, peer, words) != EXIT_OK) {
+    complain ("pool %s: the command has failed on %s.  Nothing was changed on "
+              "this host.",
+              line->words[0], peer->name);
+    return EXIT_REFUSED;
+  }
+  if (!pool_write_file (pair->path, text))
+    return EXIT_REFUSED;
+  if (peer != NULL && peer_via == NULL && !is_given (line, OPTION_SECOND))
+    printf ("Run the same command on %s.\n", peer->name);
+  return EXIT_OK;
+}
+
+/* Checks that TEXT is a valid pair.conf, and that the pool NAME in it is
+ * mounted.  Returns false after printing an error.
+ */
+static bool
+check_new_pool (const char *path, const char *text, const char *name)
+{
+  char error[CONF_ERROR];
+  struct volume_conf *pair = conf_parse (path, text, strlen (text), error);
+  bool valid = pair != NULL && pools_find (pair, name) != NULL;
+
+  if (!valid)
+    complain ("%s", pair == NULL ? error : "the pool's name is not one word.");
+  valid = valid && pool_check_mounted (pair, name);
+  conf_free (pair);
+  return valid;
+}
+
+int
+run_pool_add (const struct command_line *line)
+{
+  const char *name = line->words[0], *second = line->words[2];
+  const char *words[] = { "pool",         "add",  "--second", name,
+                          line->words[1], second, NULL };
+  struct volume_conf *pair = new_conf_read_pair ();
+  const struct conf_line *old;
+  char *value, *text;
+  int status = EXIT_REFUSED;
+
+  if (pair == NULL)
+    return status;
+  if (asprintf (&value, "%s %s%s%s", name, line->words[1],
+                second != NULL ? " " : "", second != NULL ? second : "") == -1)
+    abort ();
+  old = pools_find (pair, name);
+  text = edit_pair (
+    pair, NULL, old != NULL && strcmp (old->value, value) == 0 ? NULL : value);
+  if (text != NULL && check_new_pool (pair->path, text, name))
+    status = change_both (line, pair, words, text);
+  free (text);
+  free (value);
+  conf_free (pair);
+  return status;
+}
+
+/* Checks that no volume of this host is in POOL.  Returns false after printing
+ * an error.
+ */
+static bool
+check_empty (const char *pool)
+{
+  struct volumes volumes;
+  bool empty = true;
+
+  if (!list_read_volumes (&volumes))
+    return false;
+  for (size_t i = 0; i < volumes.count; i++)
+    if (strcmp (pools_of_volume (volumes.list[i].conf), pool) == 0) {
+      complain ("pool %s still has the volume %s.  Delete the volume first.",
+                pool, volumes.list[i].name);
+      empty = false;
+    }
+  volumes_free (&volumes);
+  return empty;
+}
+
+int
+run_pool_remove (const struct command_line *line)
+{
+  const char *name = line->words[0];
+  const char *words[] = { "pool", "remove", "--second", name, NULL };
+  struct volume_conf *pair = new_conf_read_pair ();
+  const struct conf_line *old = pair != NULL ? pools_find (pair, name) : NULL;
+  char *text = NULL;
+  int status = EXIT_REFUSED;
+
+  if (pair == NULL)
+    return status;
+  /* An interrupted command may have removed the pool on the second host. */
+  if (old == NULL && !is_given (line, OPTION_SECOND))
+    complain ("pool %s: %s has no such pool.  See: duetctl pool list", name,
+              pair->path);
+  else if (check_empty (name))
+    text = edit_pair (pair, old, NULL);
+  if (text != NULL)
+    status = change_both (line, pair, words, text);
+  free (text);
+  conf_free (pair);
+  return status;
+}

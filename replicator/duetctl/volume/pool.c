@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool.c: prepares a pool on this host for the node of a volume.
+ *
+ * If a pool's file system is not mounted, its volumes look empty, and new data
+ * would fill the file system below.  So no command and no node uses such a
+ * pool.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/fileio.h"
+#include "base/textfile.h"
+#include "duetctl/duetctl.h"
+#include "pool.h"
+#include "volumes.h"
+
+#define DROP_IN_FOLDER "/etc/systemd/system/duet@%s.service.d"
+#define DROP_IN        DROP_IN_FOLDER "/pool.conf"
+
+/* A character of a path takes up to four in the name of its mount unit. */
+enum { MOUNT_UNIT = 4 * POOL_PATH };
+
+/* ------------------------------------------------------------------ folder */
+
+bool
+pool_is_mounted (const struct volume_conf *conf, const char *pool)
+{
+  char path[POOL_PATH];
+  struct statx found;
+
+  return !pools_mount_point (conf, pool, path) ||
+    (statx (AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &found) == 0 &&
+     (found.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
+}
+
+bool
+pool_check_mounted (const struct volume_conf *conf, const char *pool)
+{
+  char path[POOL_PATH], host[CONF_HOST];
+
+  if (!pools_mount_point (conf, pool, path) || pool_is_mounted (conf, pool))
+    return true;
+  conf_this_node (conf, host);
+  complain ("pool %s: no file system is mounted at %s on %s.  Mount it.", pool,
+            path, host);
+  return false;
+}
+
+bool
+pool_prepare_folder (const struct volume_conf *conf, const char *pool)
+{
+  char folder[POOL_PATH];
+  const char *change_owner[] = { "chown", "-R", "duet:duet", folder, NULL };
+  const struct passwd *user = getpwnam ("duet");
+  struct stat found;
+
+  if (!pool_check_mounted (conf, pool))
+    return false;
+  pools_data_folder (conf, pool, folder);
+  if ((mkdir (folder, 0750) == -1 && errno != EEXIST) ||
+      stat (folder, &found) == -1) {
+    complain ("%s: %s", folder, strerror (errno));
+    return false;
+  }
+  /* After a reinstallation, the user may have another id than the files. */
+  return user == NULL || found.st_uid == user->pw_uid ||
+    run_program (change_owner) == 0;
+}
+
+/* -------------------------------------------------------------------- unit */
+
+bool
+pool_write_file (const char *path, const char *text)
+{
+  char new[PATH_MAX];
+  struct stat old;
+  bool written;
+  int fd;
+
+  snprintf (new, sizeof new, "%s.new", path);
+  if (stat (path, &old) == -1)
+    old = (struct stat){ .st_mode = 0644 };
+  fd = open (new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  written = fd != -1 && fchown (fd, old.st_uid, old.st_gid) == 0 &&
+    fchmod (fd, old.st_mode & 0777) == 0 &&
+    fileio_write (fd, text, strlen (text), 0) == 0 && fsync (fd) == 0 &&
+    rename (new, path) == 0 && fileio_sync_folder (path) == 0;
+  if (!written)
+    complain ("%s: %s", path, fileio_error (errno, path));
+  if (fd != -1)
+    close (fd);
+  return written;
+}
+
+/* Escapes PATH like systemd-escape --path.  pools_check allows no other special
+ * characters than these two.
+ */
+static const char *
+escape_path (const char *path, char name[MOUNT_UNIT])
+{
+  char *end = name;
+
+  for (const char *at = path + 1; *at != '\0'; at++)
+    if (*at == '-')
+      end = stpcpy (end, "\\x2d");
+    else if (*at == '/')
+      *end++ = '-';
+    else
+      *end++ = *at;
+  *end = '\0';
+  return name;
+}
+
+/* Returns the drop-in for a node whose data is in FOLDER, below the mount point
+ * MOUNT.  The caller frees it.
+ */
+static char *
+format_drop_in (const char *mount, const char *folder)
+{
+  bool is_home = strncmp (folder, "/home/", 6) == 0 ||
+    strncmp (folder, "/root/", 6) == 0;
+  char unit[MOUNT_UNIT], *text;
+
+  if (asprintf (&text,
+                "# Written by duetctl for the pool of this volume.\n"
+                "[Unit]\n"
+                "RequiresMountsFor=%s\n"
+                "AssertPathIsMountPoint=%s\n"
+                "[Service]\n"
+                "# A new disk does not have the folder yet.\n"
+                "ExecStartPre=+install -d -m 750 -o duet -g duet %s\n"
+                "ReadWritePaths=%s\n"
+                "%s"
+                "[Install]\n"
+                "# If the pool is mounted after the boot, start then.\n"
+                "WantedBy=%s.mount\n",
+                mount, mount, folder, folder,
+                is_home ? "ProtectHome=read-only\n" : "",
+                escape_path (mount, unit)) == -1)
+    abort ();
+  return text;
+}
+
+static bool
+has_text (const char *path, const char *text)
+{
+  struct textfile file;
+  bool same = textfile_read (path, &file) == NULL &&
+    strcmp (file.text, text) == 0;
+
+  textfile_free (&file);
+  return same;
+}
+
+/* Writes the drop-in, and makes systemd use it. */
+static bool
+install_drop_in (const char *volume, const char *text)
+{
+  char folder[PATH_MAX], path[PATH_MAX], unit[PATH_MAX];
+  const char *enable[] = { "systemctl", "enable", "--quiet", unit, NULL };
+
+  snprintf (folder, sizeof folder, DROP_IN_FOLDER, volume);
+  snprintf (path, sizeof path, DROP_IN, volume);
+  snprintf (unit, sizeof unit, "duet@%s.service", volume);
+  if (has_text (path, text))
+    return true;
+  if (mkdir (folder, 0755) == 0)
+    fileio_sync_folder (folder);
+  return pool_write_file (path, text) && run_program (enable) == 0;
+}
+
+bool
+pool_prepare_unit (const char *volume)
+{
+  struct volume_conf *conf = volume_read_conf (volume);
+  const char *pool = pools_of_volume (conf);
+  char mount[POOL_PATH], folder[POOL_PATH];
+  bool ready = true;
+
+  if (pools_mount_point (conf, pool, mount)) {
+    char *text = format_drop_in (mount, pools_data_folder (conf, pool, folder));
+
+    ready = pool_prepare_folder (conf, pool) && install_drop_in (volume, text);
+    free (text);
+  }
+  conf_free (conf);
+  return ready;
+}
+
+void
+pool_remove_from_unit (const char *volume)
+{
+  char path[PATH_MAX];
+
+  snprintf (path, sizeof path, DROP_IN, volume);
+  if (unlink (path) == -1)
+    return;
+  /* The folder stays if the administrator has drop-ins there. */
+  snprintf (path, sizeof path, DROP_IN_FOLDER, volume);
+  rmdir (path);
+}
