@@ -13,7 +13,7 @@ use warnings;
 
 use IO::Socket::UNIX;
 use JSON;
-use List::Util qw(min sum0);
+use List::Util qw(first min sum0);
 use POSIX qw(O_EXCL O_RDONLY ceil);
 use PVE::Cluster;
 use PVE::INotify;
@@ -42,6 +42,9 @@ use constant CREATE => 25;
 # This prefix plus a host name is the file that lists the volumes of which that
 # host has the newer copy.
 use constant SOLO_FILE => '/etc/pve/duet-alone.';
+
+# The pool of a storage without the option "pool", and a name for all pools.
+use constant { DEFAULT_POOL => 'default', ALL_POOLS => '*' };
 
 # The snapshot of a template from which its linked clones read.  The name cannot
 # collide with a user's snapshot, whose name never contains a dot.
@@ -74,10 +77,31 @@ sub plugindata {
     };
 }
 
+# Proxmox VE's own plugins define these properties.
 sub options {
     return {
+        pool => { optional => 1, fixed => 1 },
         map { $_ => { optional => 1 } } qw(nodes disable content bwlimit),
     };
+}
+
+sub pool_of { return $_[0]->{pool} // DEFAULT_POOL }
+
+# Two storages of one pool would list the same disks.  In one of them, the disks
+# would look unused.
+sub on_add_hook {
+    my ($class, $storeid, $scfg) = @_;
+    my $storages = PVE::Storage::config()->{ids};
+    for my $id (grep { $_ ne $storeid } sort keys %$storages) {
+        my $other = $storages->{$id};
+        next if $other->{type} ne type() || pool_of($other) ne pool_of($scfg);
+        next if $scfg->{nodes} && $other->{nodes}
+            && !grep { $other->{nodes}->{$_} } keys %{ $scfg->{nodes} };
+        die "the storage '$id' has the pool '" . pool_of($scfg) . "' already.  "
+            . "Give the new storage a file system of its own: duet-proxmox "
+            . "setup --storage=$storeid --folder=FOLDER\n";
+    }
+    return undef;
 }
 
 # ------------------------------------------------------------------ duetctl
@@ -120,6 +144,45 @@ sub hosts {
     return @$hosts;
 }
 
+# Like hosts, for the pool of a storage.  OPTIONS are for duetctl.  Dies unless
+# the pool is mounted on this host.
+sub pool_hosts {
+    my ($scfg, @options) = @_;
+    my $name = pool_of($scfg);
+    return @{ duetctl_json('list', '--hosts', @options) }
+        if $name eq DEFAULT_POOL;
+    my ($pool) = grep { $_->{pool} eq $name }
+        @{ duetctl_json('pool', 'list', @options) }
+        or die "/etc/duet/pair.conf has no pool '$name'.  Add it: duet-proxmox "
+        . "setup --storage=$name --folder=FOLDER\n";
+    my $here = $pool->{hosts}->[0];
+    die "pool $name: no file system is mounted at $here->{folder}.  Mount it.\n"
+        if !$here->{mounted};
+    return @{ $pool->{hosts} };
+}
+
+# Returns the entries of "duetctl list" that belong to a storage.
+sub volumes_of {
+    my $pool = pool_of($_[0]);
+    return grep { $pool eq ALL_POOLS || pool_of($_) eq $pool }
+        @{ duetctl_json('list') };
+}
+
+# Returns the entry of the volume NAME in "duetctl list", or undef.
+sub find_volume {
+    my ($name) = @_;
+    return first { $_->{volume} eq $name } @{ duetctl_json('list') };
+}
+
+# Dies if the volume NAME belongs to another storage.
+sub check_pool {
+    my ($scfg, $name) = @_;
+    my $volume = find_volume($name);
+    die "$name is in the pool '$volume->{pool}', and not in this storage.  Use "
+        . "the storage of that pool.\n"
+        if $volume && pool_of($volume) ne pool_of($scfg);
+}
+
 # Returns the --peer-via option with which duetctl reaches the other host.  The
 # cluster stores ssh host keys by node name, not by address.
 sub peer_via {
@@ -141,8 +204,9 @@ sub cluster_lock_storage {
 }
 
 sub create {
-    my ($name, $bytes) = @_;
-    duetctl('create', $name, $bytes, '--timeout=' . CREATE, peer_via());
+    my ($scfg, $name, $bytes) = @_;
+    my @pool = map { /^(.*)$/ && "--pool=$1" } $scfg->{pool} // ();
+    duetctl('create', $name, $bytes, @pool, '--timeout=' . CREATE, peer_via());
 }
 
 # ------------------------------------------------------------------- systemd
@@ -193,6 +257,19 @@ sub belongs_to {
     my ($vmid, $host) = @_;
     my $guest = (PVE::Cluster::get_vmlist() // {})->{ids}->{$vmid};
     return $guest && $guest->{node} eq $host;
+}
+
+# Returns the hosts of the cluster on which duet-proxmox has not installed this
+# plugin.  It leaves a copy of each host's key, so that a reinstalled host is
+# recognized.
+sub hosts_without_plugin {
+    my %is_paired = map { $_->{host} => 1 } @_;
+    return grep {
+        my ($noted, $key) = map {
+            scalar(eval { PVE::Tools::file_get_contents($_) })
+        } "/etc/pve/nodes/$_/duet-plugin", "/etc/pve/nodes/$_/ssh_known_hosts";
+        !defined($noted) || $noted ne ($key // '');
+    } grep { !$is_paired{$_} } sort keys %{ PVE::Cluster::get_members() // {} };
 }
 
 # In a task, the warning also changes the task's result to "WARNINGS".
@@ -291,6 +368,13 @@ sub qemu_blockdev_options {
     };
 }
 
+# The name of a volume is unique across all pools.
+sub find_free_diskname {
+    my ($class, $storeid, $scfg, @more) = @_;
+    return $class->SUPER::find_free_diskname($storeid,
+        { %$scfg, pool => ALL_POOLS }, @more);
+}
+
 # The cluster's lock is held.  SIZE is in KiB, and can have a fraction.
 sub alloc_image {
     my ($class, $storeid, $scfg, $vmid, $format, $name, $size) = @_;
@@ -301,7 +385,7 @@ sub alloc_image {
         if $name !~ /^vm-\Q$vmid\E-/;
     $name = $class->volume($name);
     # QEMU moves the disk of a running machine only to a volume of equal size.
-    create($name, SECTOR * ceil($size * 1024 / SECTOR));
+    create($scfg, $name, SECTOR * ceil($size * 1024 / SECTOR));
     return $name;
 }
 
@@ -309,6 +393,7 @@ sub free_image {
     my ($class, $storeid, $scfg, $volname) = @_;
     my $name = $class->volume($volname);
     my $vmid = ($class->parse_volname($volname))[2];
+    check_pool($scfg, $name);
     $class->deactivate_volume($storeid, $scfg, $volname);
     my @check = is_abandoned($name, $vmid) ? () : ('--if-unused');
     duetctl('delete', $name, '--data', '--yes', @check, peer_via());
@@ -319,7 +404,7 @@ sub list_images {
     my ($class, $storeid, $scfg, $vmid, $volids) = @_;
     my %wanted = map { $_ => 1 } @{ $volids // [] };
     my @images;
-    for my $volume (@{ duetctl_json('list') }) {
+    for my $volume (volumes_of($scfg)) {
         my ($name, $owner, $base) =
             $volume->{volume} =~ /^($name_re)(?:\.($base_re))?$/ or next;
         my $volid = $base ? "$storeid:$base/$name" : "$storeid:$name";
@@ -350,6 +435,7 @@ sub volume_size_info {
 sub rename_volume {
     my ($class, $scfg, $storeid, $volname, $vmid, $new) = @_;
     my $base = ($class->parse_volname($volname))[3];
+    check_pool($scfg, $class->volume($volname));
     $new ||= $class->find_free_diskname($storeid, $scfg, $vmid);
     $new = "$base/$new" if $base;
     $class->deactivate_volume($storeid, $scfg, $volname);
@@ -378,7 +464,7 @@ sub clone_image {
     my $clone = $class->find_free_diskname($storeid, $scfg, $vmid);
     my $name = $class->volume("$base/$clone");
     my $size = $class->volume_size_info($scfg, $storeid, $volname);
-    create($name, bytes_for_image($size));
+    create($scfg, $name, bytes_for_image($size));
     my $snapshot_of_base = $class->qemu_blockdev_options($scfg, $storeid,
         $volname, '', { 'snapshot-name' => BASE });
     my $backing = { driver => 'raw', file => $snapshot_of_base };
@@ -437,6 +523,14 @@ sub write_solo_entries {
     PVE::Tools::file_set_contents(SOLO_FILE . $host, $new) if $new ne $old;
 }
 
+sub metadata_of {
+    my ($name) = @_;
+    my $pool = pool_of(find_volume($name));
+    return "/var/lib/duet/$name.img.duet" if $pool eq DEFAULT_POOL;
+    my ($here) = pool_hosts({ pool => $pool });
+    return "$here->{folder}/duet/$name.img.duet";
+}
+
 # True if the other host's ENTRY says that the local copy is outdated.  A host
 # that fails cannot remove its entries.  So an entry does not count if the local
 # copy was resynced after the entry's generation, or if it belongs to a deleted
@@ -447,8 +541,7 @@ sub outdates {
     my ($name, $id, $generation) = split(' ', $entry);
     return 0 if $id && $status->{volume} && $id ne $status->{volume};
     return 1 if !$generation;
-    my $meta =
-        eval { duetctl_json('dump-meta', "/var/lib/duet/$name.img.duet") };
+    my $meta = eval { duetctl_json('dump-meta', metadata_of($name)) };
     return !grep { $_->{id} eq $generation } @{ $meta->{record}->{history} };
 }
 
@@ -508,7 +601,9 @@ sub report_solo {
 # ---------------------------------------------------------------------- use
 
 sub activate_storage {
+    my ($class, $storeid, $scfg) = @_;
     hosts();
+    pool_hosts($scfg) if pool_of($scfg) ne DEFAULT_POOL;
     return 1;
 }
 
@@ -946,8 +1041,9 @@ sub volume_qemu_snapshot_method { return 'storage' }
 
 # ------------------------------------------------------------------ rollback
 
-# Bytes that each checked volume needs for its rollback, until that has ended.
-# A task is a process of its own, so these are the disks of one guest.
+# Bytes that each checked volume needs for its rollback, until that has ended,
+# by pool and name.  A task is a process of its own, so these are the disks of
+# one guest.
 my %room_for_rollback;
 
 # Returns an upper limit of the bytes that a rollback adds to each host, or 0 if
@@ -965,10 +1061,11 @@ sub room_for_rollback {
 
 # Dies unless each host that takes part has room for all checked volumes.
 sub check_room_for_rollback {
-    my ($name, $status) = @_;
-    my $mib = 1 + ceil(sum0(values %room_for_rollback) / (1 << 20));
+    my ($scfg, $name, $status) = @_;
+    my $bytes = sum0(values %{ $room_for_rollback{ pool_of($scfg) } });
+    my $mib = 1 + ceil($bytes / (1 << 20));
     my @via = $status->{peer}->{connected} ? peer_via() : ();
-    for my $host (@{ duetctl_json('list', '--hosts', @via) }) {
+    for my $host (pool_hosts($scfg, @via)) {
         my $free = int(($host->{free_bytes} // next) / (1 << 20));
         die "$name: the rollback needs up to $mib MiB, and $host->{host} has "
             . "room for $free MiB.  Delete other snapshots or disks first.\n"
@@ -999,8 +1096,9 @@ sub volume_rollback_is_possible {
         if (grep { $_->{here} } @all) >= SNAPSHOTS_MAX
         || $status->{peer}->{connected}
         && (grep { $_->{peer} } @all) >= SNAPSHOTS_MAX;
-    $room_for_rollback{$name} = room_for_rollback($name, $snapshot, $status);
-    check_room_for_rollback($name, $status);
+    $room_for_rollback{ pool_of($scfg) }->{$name} =
+        room_for_rollback($name, $snapshot, $status);
+    check_room_for_rollback($scfg, $name, $status);
     return 1;
 }
 
@@ -1019,7 +1117,7 @@ sub volume_snapshot_rollback {
     make_primary($name);
     my @force = is_abandoned($name, $vmid) ? ('--force') : ();
     duetctl('snapshot', 'rollback', $snapshot, $name, @force);
-    delete $room_for_rollback{$name};
+    delete $room_for_rollback{ pool_of($scfg) }->{$name};
     report_solo(peer(), 0, $name);
     for (snapshots_of($name)) {
         duetctl('snapshot', 'delete', $_->{name}, $name)
@@ -1050,8 +1148,24 @@ sub warn_of_snapshots {
         for snapshot_problems($name, $status);
 }
 
-# The last warning of this process.  pvestatd logs only changes.
-my $last_warning = '';
+# The last warning of this process on each subject.
+my %last_warning;
+
+# pvestatd logs only changes.  An empty WARNING means that all is well.
+sub warn_once {
+    my ($subject, $warning) = @_;
+    warn $warning
+        if $warning ne '' && $warning ne ($last_warning{$subject} // '');
+    $last_warning{$subject} = $warning;
+}
+
+sub warn_of_new_hosts {
+    warn_once('hosts', join('', map {
+        "$_ lacks duet's plugin.  If you change any storage there, duet's "
+            . "storages are erased from the cluster.  Run on this host: "
+            . "duet-proxmox setup\n"
+    } hosts_without_plugin(@_)));
+}
 
 sub warn_of_degraded {
     my ($storeid, $volumes) = @_;
@@ -1065,8 +1179,7 @@ sub warn_of_degraded {
         "storage '$storeid' is degraded: " . join(', ', @{ $names{$_} })
             . ": $_\n"
     } sort keys %names);
-    warn $warning if $warning ne '' && $warning ne $last_warning;
-    $last_warning = $warning;
+    warn_once("storage $storeid", $warning);
 }
 
 # If the other host has a new disk, a node waits for a client to confirm that
@@ -1090,8 +1203,9 @@ sub waits_with_blank_peer {
 # space it has; a volume needs room on both.
 sub status {
     my ($class, $storeid, $scfg, $cache) = @_;
-    my $volumes = duetctl_json('list');
-    my ($here, $peer) = @$volumes ? @{ $volumes->[0]->{hosts} } : hosts();
+    my $volumes = [volumes_of($scfg)];
+    my ($here, $peer) = pool_hosts($scfg);
+    warn_of_new_hosts($here, $peer);
     warn_of_degraded($storeid, $volumes);
     for my $volume (grep { waits_with_blank_peer($_) } @$volumes) {
         my ($name) = $volume->{volume} =~ /^($name_re(?:\.$base_re)?)$/ or next;
@@ -1104,8 +1218,9 @@ sub status {
     eval { report_solo(peer(), 0, keys %names) if %names };
     warn $@ if $@;
     my ($free, $total) = map { int($_) } @$here{qw(free_bytes total_bytes)};
-    PVE::Cluster::broadcast_node_kv('duet-space', "$free $total");
-    my $there = PVE::Cluster::get_node_kv('duet-space', $peer->{host});
+    my $key = join('-', 'duet-space', $scfg->{pool} // ());
+    PVE::Cluster::broadcast_node_kv($key, "$free $total");
+    my $there = PVE::Cluster::get_node_kv($key, $peer->{host});
     ($free, $total) = (int($1), int($2))
         if ($there->{ $peer->{host} } // '') =~ /^(\d+) (\d+)$/ && $1 < $free;
     return ($total, $free, $total - $free, 1);

@@ -5,8 +5,9 @@
 # what it returns as a JSON array.  Like Proxmox VE's services, it runs in taint
 # mode.
 #
-# The WORD "conf" becomes the storage's configuration, and "undef" becomes
-# undef.  "input" and "output" become the handles of standard input and output.
+# The WORD "conf" becomes the storage's configuration, and "slow-conf" that of
+# a storage in the pool "slow".  "undef" becomes undef.  "input" and "output"
+# become the handles of standard input and output.
 use strict;
 use warnings;
 
@@ -31,6 +32,8 @@ my %values = (
     input => \*STDIN,
     output => \*STDOUT,
 );
+$values{'slow-conf'} = { %{ $values{conf} }, pool => 'slow' };
+PVE::Cluster::cfs_update() if $method eq 'status';
 my $code = $class->can($method) or die "$method: no such method\n";
 my @returned = $code->($class,
     map { exists($values{$_}) ? $values{$_} : $_ } @words);

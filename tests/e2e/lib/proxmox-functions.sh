@@ -12,12 +12,13 @@ perl -MJSON -e 1 2> /dev/null || skip 'no JSON for Perl (libjson-perl)'
 pve=$hosts_dir/pve # /etc/pve of both hosts
 
 # start_cluster [LINE...]: boots both hosts.  Each LINE is added to pair.conf.
+# The host $third is booted too, but is not in the cluster.
 start_cluster ()
 {
   local name root unit from=replicator/proxmox
   mkdir -p "$pve"/{ha,priv,nodes/{alpha,beta}/qemu-server}
   ln -s nodes/alpha "$pve/local"
-  start_hosts "$@"
+  start_these_hosts "alpha beta ${third:-}" "$@"
   for name in alpha beta; do
     root=$(root_of "$name")
     echo "$name $(cat "$hosts_dir/key.pub")" \

@@ -22,6 +22,7 @@ sub content {
 }
 
 sub cfs_update {
+    $addresses{gamma} = '192.0.2.3' if -d '/etc/pve/nodes/gamma';
     my $states = decode_json(content('ha/manager_status') // '{}');
     for my $name (keys %addresses) {
         my $state = $states->{node_status}->{$name} // 'online';
@@ -47,6 +48,11 @@ sub check_cfs_quorum {
     my $is_quorate = ((lstat('/etc/pve/local'))[2] // 0) & 0200;
     die "the cluster has no quorum\n" if !$is_quorate && !$noerr;
     return $is_quorate;
+}
+
+sub cfs_lock_firewall {
+    my ($scope, $timeout, $code) = @_;
+    return PVE::Tools::lock_file("/etc/pve/priv/$scope", $timeout, $code);
 }
 
 sub broadcast_node_kv {

@@ -18,7 +18,10 @@ require PVE::Storage::Custom::DuetPlugin;
 sub config {
     my $text = PVE::Cluster::content('storage.cfg') // '';
     my %storage = (type => 'duet', shared => 1, content => { images => 1 });
-    return { ids => { map { $_ => {%storage} } $text =~ /^duet: (\S+)$/mg } };
+    my %pool = $text =~ /^duet: (\S+)\n(?:\t.*\n)*?\tpool (\S+)$/mg;
+    my %ids = map { $_ => { %storage, $pool{$_} ? (pool => $pool{$_}) : () } }
+        $text =~ /^duet: (\S+)$/mg;
+    return { ids => \%ids };
 }
 
 sub storage_config {
