@@ -194,7 +194,7 @@ hosts: $(if $(PVE_SRC),deps-proxmox,deps-kernel)
 ## make bench          tables, plots and results.json in bench/out
 ##   BENCH=full        half an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
-##   PARTS="jobs pauses figures growth counts proxies processor
+##   PARTS="hosts jobs pauses figures growth counts proxies processor
 ##          lines idle snapshots snapshot_scale drbd"
 ##   OUT=bench/out
 bench: deps-bench

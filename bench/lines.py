@@ -32,26 +32,14 @@ LINES = {'0': 'no delay', '5': '5 ms', '20': '20 ms',
          '45+25': '20 ms, jitter of 50 ms'}
 
 
-class Line:
-    """Two network namespaces and the link between them."""
+class Namespaces:
+    """Two network namespaces.  A subclass adds the link between them."""
 
     def __init__(self, bench: Any):
         self.tools, self.wait_for = bench.tools, bench.wait_for
         self.servers: list[Any] = []
         self.home = os.open('/proc/self/ns/net', os.O_RDONLY)
         self.spaces = {node: self.namespace(node) for node in 'ab'}
-        self.switch, self.control = map(
-            self.tools.path, ('switch', 'line'))
-        with self.inside('a'):
-            self.start('switch', [
-                'vde_switch', '--hub', '--tap', 'near', '--sock',
-                self.switch], lambda: os.path.exists(f'{self.switch}/ctl'))
-        with self.inside('b'):
-            self.start('wirefilter', [
-                'wirefilter', '-v', f'{self.switch}:tap://far', '-M',
-                self.control], lambda: os.path.exists(self.control))
-        self.plug('a', 'near')
-        self.plug('b', 'far')
 
     def start(self, *server: Any) -> int:
         """Starts a server, and returns its process id."""
@@ -79,7 +67,6 @@ class Line:
     def close(self) -> None:
         for server in self.servers:
             server.kill()
-        shutil.rmtree(self.switch)
         for space in (self.home, *self.spaces.values()):
             os.close(space)
 
@@ -89,13 +76,6 @@ class Line:
             for command in (f'addr add {ADDRESS[node]}/24 dev {device}',
                             f'link set {device} up', 'link set lo up'):
                 subprocess.run(['ip', *command.split()], check=True)
-
-    def set_delay(self, delay: str) -> None:
-        with socket.socket(socket.AF_UNIX) as s:
-            s.connect(self.control)
-            s.sendall(f'delay {delay}\n'.encode())
-            while b'1000 ' not in s.recv(4096):  # the reply for success
-                pass
 
     def connect(self) -> tuple[socket.socket, socket.socket]:
         """Opens a TCP connection, and returns its sockets at a and at b."""
@@ -144,6 +124,36 @@ class Line:
             seconds = time.monotonic() - begun
             drainer.join()
         return size / seconds
+
+
+class Line(Namespaces):
+    """Two network namespaces, and a link with a delay."""
+
+    def __init__(self, bench: Any):
+        super().__init__(bench)
+        self.switch, self.control = map(
+            self.tools.path, ('switch', 'line'))
+        with self.inside('a'):
+            self.start('switch', [
+                'vde_switch', '--hub', '--tap', 'near', '--sock',
+                self.switch], lambda: os.path.exists(f'{self.switch}/ctl'))
+        with self.inside('b'):
+            self.start('wirefilter', [
+                'wirefilter', '-v', f'{self.switch}:tap://far', '-M',
+                self.control], lambda: os.path.exists(self.control))
+        self.plug('a', 'near')
+        self.plug('b', 'far')
+
+    def close(self) -> None:
+        super().close()
+        shutil.rmtree(self.switch)
+
+    def set_delay(self, delay: str) -> None:
+        with socket.socket(socket.AF_UNIX) as s:
+            s.connect(self.control)
+            s.sendall(f'delay {delay}\n'.encode())
+            while b'1000 ' not in s.recv(4096):  # the reply for success
+                pass
 
 
 def enter(space: int) -> None:
@@ -227,19 +237,24 @@ def measure(bench: Any, line: Line, pair: Any) -> dict[str, Any]:
             'bytes_per_second': rates, **loaded(bench, line, pair)}
 
 
-def missing() -> str | None:
-    """Returns why the link cannot be set up here, or None if it can."""
-    for program in ('vde_switch', 'wirefilter', 'unshare', 'ip'):
+def namespaces_missing(*programs: str) -> str | None:
+    """Returns why namespaces or PROGRAMS cannot be used here, or None."""
+    for program in (*programs, 'unshare', 'ip'):
         if not shutil.which(program):
             return f'{program} is missing'
     if os.geteuid() != 0:
         return 'needs root'
-    if not os.path.exists('/dev/net/tun'):
-        return 'no /dev/net/tun here'
     if subprocess.run(['unshare', '-n', 'true'], stderr=subprocess.DEVNULL,
                       check=False).returncode != 0:
         return 'no network namespaces here'
     return None
+
+
+def missing() -> str | None:
+    """Returns why the link cannot be set up here, or None if it can."""
+    if not os.path.exists('/dev/net/tun'):
+        return 'no /dev/net/tun here'
+    return namespaces_missing('vde_switch', 'wirefilter')
 
 
 def run(bench: Any) -> dict[str, Any]:

@@ -6,6 +6,7 @@ import os
 import statistics
 
 import drbd
+import hosts
 import idle
 import plot
 import proxies
@@ -184,6 +185,18 @@ def processor_lines(results: dict) -> list[str]:
     return proxies_lines(results, 'processor', 'with separate disks')
 
 
+def hosts_lines(results: dict) -> list[str]:
+    found = results['hosts']
+    if 'skipped' in found:
+        return ['', f'Two hosts: skipped: {found["skipped"]}']
+    return [line for flush_ms, figures in found['flush_ms'].items()
+            for line in section(
+                f'A guest on two hosts, if a flush takes {flush_ms} ms',
+                ['relative to a local disk',
+                 *(f'durability={mode}' for mode in hosts.MODES), 'goal'],
+                hosts.rows(figures, found['cable_bytes_per_second']))]
+
+
 def lines_lines(results):
     if 'skipped' in results['lines']:
         return ['', f'Lines with delay: skipped: {results["lines"]["skipped"]}']
@@ -355,7 +368,8 @@ def draw_growth(out, results):
               'set yrange [0:*]', 'linespoints pt 7')
 
 
-LINES = {'jobs': jobs_lines, 'pauses': pauses_lines, 'figures': figures_lines,
+LINES = {'hosts': hosts_lines,
+         'jobs': jobs_lines, 'pauses': pauses_lines, 'figures': figures_lines,
          'growth': growth_lines, 'counts': counts_lines,
          'proxies': proxies_lines, 'processor': processor_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,

@@ -6,8 +6,8 @@
 docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
-PARTS="jobs pauses figures growth counts proxies processor lines idle snapshots
-snapshot_scale drbd" chooses.
+PARTS="hosts jobs pauses figures growth counts proxies processor lines idle
+snapshots snapshot_scale drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -27,6 +27,7 @@ import counts
 import drbd
 import figures
 import growth
+import hosts
 import idle
 import jobs
 import lines
@@ -66,6 +67,8 @@ class Scale:
     volumes: int       # that nobody uses
     clients: int = 8   # the most that write at the same time
     drbd_rounds: int = 0
+    flush_ms: tuple = (0.1, 2, 10)  # of the disks of the part hosts
+    resyncs: int = 20  # that a returning host needs
     jobs: tuple = tuple(jobs.job_list())
 
 
@@ -80,12 +83,12 @@ SCALES = {
                    tuple(lines.LINES), 16 * MIB, 1, 20),
     'smoke': Scale(8 * MIB, 1, 0.03, 0, 1, 0, 0.1, (50,),
                    (4 * MIB,), 0.1, (64 * MIB,), 1, 50,
-                   ('5',), 4 * MIB, 1, 2),
+                   ('5',), 4 * MIB, 1, 2, flush_ms=(2,), resyncs=3),
 }
 SCALES['manual'] = dataclasses.replace(
     SCALES['full'], jobs=tuple(manual.JOBS), figure_s=3,
     dirty=(100 * MIB, GIB), sizes=(GIB, 1024 * GIB), clients=2)
-PARTS = {'jobs': jobs, 'pauses': pauses, 'figures': figures,
+PARTS = {'hosts': hosts, 'jobs': jobs, 'pauses': pauses, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,
          'snapshots': snapshots, 'snapshot_scale': snapshot_scale, 'drbd': drbd}

@@ -274,24 +274,28 @@ class Pair:
             return unix_uri(self.path(node, 'sock'))
         return tcp_uri(self.port[node])
 
+    def server_options(self, node: str) -> list[str]:
+        """Returns nbdkit's options that say how clients reach NODE."""
+        if self.is_unix:
+            return ['-U', self.path(node, 'sock')]
+        return ['-i', '127.0.0.1', '-p', str(self.port[node])]
+
+    def node_parameters(self, _node: str) -> list[str]:
+        return self.parameters
+
     def start_node(self, node):
         """How many seconds it took until it was ready."""
         other = 'b' if node == 'a' else 'a'
-        if os.path.exists(self.path(node, 'ctl')):
-            os.unlink(self.path(node, 'ctl'))
-        if self.is_unix:
-            where = ['-U', self.path(node, 'sock')]
-            if os.path.exists(self.path(node, 'sock')):
-                os.unlink(self.path(node, 'sock'))
-        else:
-            where = ['-i', '127.0.0.1', '-p', str(self.port[node])]
+        for suffix in ('ctl', 'sock'):
+            if os.path.exists(self.path(node, suffix)):
+                os.unlink(self.path(node, suffix))
         begun = time.monotonic()
         self.nodes[node] = self.tools.nbdkit(
-            f'{self.name}-{node}', *where, self.tools.duet,
+            f'{self.name}-{node}', *self.server_options(node), self.tools.duet,
             'file=' + self.path(node, 'img'), f'size={self.size}',
             f'listen={self.address[node]}:{self.link_port[node]}',
             f'peer={self.address[other]}:{self.link_port[other]}',
-            'control=' + self.path(node, 'ctl'), *self.parameters,
+            'control=' + self.path(node, 'ctl'), *self.node_parameters(node),
             threads=self.threads)
         return time.monotonic() - begun
 

@@ -35,6 +35,10 @@ wrong=$(jq -r '
     lines: (.lines | .skipped or (.lines | length == 1 and
       all (.[]; .p99_ms > 0 and .round_trip_ms > 10 and .write_p50_ms > 10 and
         all (.bytes_per_second[][]; . > 0)))),
+    hosts: (.hosts | .skipped or (.flush_ms["2"] |
+      ([.jobs[][][]] | length == 18 and all (sane)) and
+      all (.jobs.commit | .local[], .flush[]; .p50 > 2000) and
+      (.resyncs | .p50_ms > 0 and .cable_used > 0 and .cable_used < 1))),
     idle: ([.idle.node, .idle.serving, .idle.proxy] | all (.bytes > 0)),
     snapshot_scale: ([.snapshot_scale.runs[].operations[]] | length == 24 and
       all (.in_sync and .seconds > 0 and .peak_bytes > 0 and .disk_ms > 0)),
