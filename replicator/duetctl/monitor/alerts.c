@@ -7,7 +7,8 @@
  *   since_ms  when the phase NEW began
  *   seen_ms   the last run that found the problem
  *   found     this run has found the problem
- *   listed    the last mail has listed the problem as open
+ *   listed    a mail, sent or not, has listed the problem as open, and no
+ *             sent mail has listed it as resolved since
  *   mails     how often the phase REPORTED has begun
  *
  *   NEW ---- a mail ----> REPORTED ---- absent for the hold time ----> GONE
@@ -103,7 +104,7 @@ alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
     if (absent_ms >=
         (is_reported (alert) ? hold_ms (alert, delay_ms) : delay_ms))
       set (alert, "phase", PHASE_GONE);
-    if (absent_ms >= FORGET_MS && !is_true (alert, "listed"))
+    if (absent_ms >= FORGET_MS)
       json_object_del (alerts, key);
   }
 }
@@ -164,7 +165,7 @@ alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms)
 }
 
 void
-alerts_set_reported (json_t *alerts)
+alerts_record_mail (json_t *alerts, bool sent)
 {
   const char *key;
   json_t *alert;
@@ -172,11 +173,13 @@ alerts_set_reported (json_t *alerts)
   json_object_foreach (alerts, key, alert) {
     bool listed = alert_is_open (alert);
 
-    if (listed && !is_reported (alert)) {
+    if (sent && listed && !is_reported (alert)) {
       set (alert, "phase", PHASE_REPORTED);
       set (alert, "mails", get (alert, "mails") + 1);
     }
-    json_object_set_new (alert, "listed", json_boolean (listed));
+    /* A problem that ends before sendmail works is reported as resolved. */
+    if (sent || listed)
+      json_object_set_new (alert, "listed", json_boolean (listed));
   }
 }
 

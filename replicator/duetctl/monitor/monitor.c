@@ -5,7 +5,7 @@
  * is the time of the last attempt to send a mail.
  *
  * Each run saves the state below /run, which works even if the disks are full.
- * After a mail, the state is also saved on disk, for the next boot.
+ * After each attempt, the state is also saved on disk, for the next boot.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -99,17 +99,17 @@ report (const struct settings *settings, json_t *state, int64_t now_ms)
 {
   json_t *alerts = json_object_get (state, "alerts");
   const json_t *mail_ms = json_object_get (state, "mail_ms");
+  bool sent;
 
   if (!alerts_need_mail (alerts, now_ms, settings->delay_ms) ||
       (mail_ms != NULL &&
        now_ms - json_integer_value (mail_ms) < settings->delay_ms))
     return EXIT_OK;
   json_object_set_new (state, "mail_ms", json_integer (now_ms));
-  if (!mail_send_alerts (settings, alerts))
-    return EXIT_UNREACHABLE;
-  alerts_set_reported (alerts);
+  sent = mail_send_alerts (settings, alerts);
+  alerts_record_mail (alerts, sent);
   save_state (state, MONITOR_FOLDER);
-  return EXIT_OK;
+  return sent ? EXIT_OK : EXIT_UNREACHABLE;
 }
 
 static void

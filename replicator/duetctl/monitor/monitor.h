@@ -66,8 +66,8 @@ bool alert_is_found (const json_t *alert);
 /* Does the next mail list ALERT as a problem, or as resolved? */
 bool alert_is_open (const json_t *alert);
 bool alert_is_resolved (const json_t *alert);
-/* Call this after a mail was sent. */
-void alerts_set_reported (json_t *alerts);
+/* Call this after each attempt to send a mail. */
+void alerts_record_mail (json_t *alerts, bool sent);
 /* Call this for alerts of an earlier boot, whose times are meaningless. */
 void alerts_reset_times (json_t *alerts, int64_t now_ms);
 

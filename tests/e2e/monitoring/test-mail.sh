@@ -196,12 +196,26 @@ fails 3 'has failed with status 75'
 has says 'mail to root was not sent: node down (1)'
 after 1
 rm "$dir/refuse"
-head -c 64K /dev/zero > "$dir/lib/filler"
+cat /dev/zero > "$dir/lib/filler" 2> /dev/null || true
 after 4 'node down (1)'
 has says 'No space left on device'
 after 10
 rm "$dir/lib/filler" "$dir/conf/two.conf"
 after 5 "$over"
+
+echo 'a problem that ends before sendmail works'
+add_volume three missing
+touch "$dir/refuse"
+after 0
+pass 5
+fails 3 'not sent: node down (1)'
+rm "$dir/conf/three.conf"
+pass 5
+fails 3 "not sent: $over"
+rm "$dir/refuse"
+reboot_host
+after 0 "$over"
+has mail 'node down: three'
 
 echo 'copies that differ, and copies that have diverged'
 printf x | dd of="$dir/b.img" conv=notrunc status=none
