@@ -3,8 +3,8 @@
 #
 # after-install.sh UNITS SYSUSERS TMPFILES: runs after `make install` into these
 # folders.  Like the installation of a Debian package, it creates the user duet
-# and /etc/duet, makes systemd load the units, and starts the timers.  Without
-# root, it only prints the commands.
+# and /etc/duet, makes systemd load the units, and enables the timers.
+# Without root, it only prints the commands.
 set -euo pipefail
 
 units=$1 sysusers=$2/duet.conf tmpfiles=$3/duet.conf
@@ -15,19 +15,17 @@ case $units in
   /usr/lib/systemd/system | /lib/systemd/system | /etc/systemd/system | \
     /usr/local/lib/systemd/system) ;;
   *)
-    etc=/etc/systemd/system
-    commands+=("ln -sf $units/duet*.* $etc/")
-    for wants in {multi-user,timers}.target.wants; do
-      commands+=("mkdir -p $etc/$wants"
-                 "ln -sf $units/$wants/duet* $etc/$wants/")
-    done
+    wants=multi-user.target.wants
+    commands+=("ln -sf $units/duet*.* /etc/systemd/system/"
+               "mkdir -p /etc/systemd/system/$wants"
+               "ln -sf $units/$wants/duet* /etc/systemd/system/$wants/")
     ;;
 esac
 [ ! -d /run/systemd/system ] || commands+=('systemctl daemon-reload')
 for timer in duet-monitor.timer duet-verify.timer; do
   [ ! -d /run/systemd/system ] ||
     [ "$(systemctl is-enabled $timer 2> /dev/null)" = masked ] ||
-    commands+=("systemctl start $timer")
+    commands+=("systemctl enable --now $timer")
 done
 
 if [ "$(id -u)" = 0 ] && command -v systemd-sysusers > /dev/null; then

@@ -17,7 +17,7 @@ plugindir ?= $(call pkg_once,plugindir,--variable=plugindir nbdkit)
 
 PACKAGING := replicator/packaging
 SYSTEMD := $(PACKAGING)/systemd
-# These units exist once for each host.  They are enabled by links beside them.
+# These units exist once for each host.
 HOST_SERVICES := duet-finish.service duet-monitor.service duet-verify.service
 TIMERS := duet-monitor.timer duet-verify.timer
 EXAMPLES := $(wildcard docs/examples/*)
@@ -69,9 +69,7 @@ install-files: installed
 	  sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/$$unit.in \
 	    > $(DESTDIR)$(unitdir)/$$unit || exit 1; \
 	done
-	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants \
-	  $(DESTDIR)$(unitdir)/timers.target.wants
-	ln -sf $(addprefix ../,$(TIMERS)) $(DESTDIR)$(unitdir)/timers.target.wants
+	install -d $(DESTDIR)$(unitdir)/multi-user.target.wants
 	ln -sf ../duet-finish.service $(DESTDIR)$(unitdir)/multi-user.target.wants
 	install -m 644 $(SYSTEMD)/duet.sysusers $(DESTDIR)$(sysusersdir)/duet.conf
 	install -m 644 $(SYSTEMD)/duet.tmpfiles $(DESTDIR)$(tmpfilesdir)/duet.conf
@@ -93,7 +91,6 @@ uninstall-files:
 	  $(addprefix $(DESTDIR)$(mandir)/man1/,$(notdir $(MAN))) \
 	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
 	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
-	    $(addprefix timers.target.wants/,$(TIMERS)) \
 	    multi-user.target.wants/duet-finish.service) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
 	  $(DESTDIR)$(udevdir)/60-duet.rules

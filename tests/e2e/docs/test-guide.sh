@@ -50,7 +50,7 @@ run_blocks "$dir/guide"
 for name in alpha beta; do
   [ "$(on_machine "$name" duetctl -s /run/duet/disk/control status --json |
        jq .replaced)" = false ] || fail "$name runs the old version"
-  # Beta has not booted since the installation.
+  # Alpha has booted since the installation, and beta has not.
   for timer in duet-monitor.timer duet-verify.timer; do
     on_machine "$name" systemctl is-active $timer || fail "$name: no $timer"
   done

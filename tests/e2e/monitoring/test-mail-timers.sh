@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# On two hosts with systemd, the timers work without any setup.  The monthly
-# verify compares each volume once, and its results arrive by mail.  A running
-# verify and a hanging sendmail do not block a shutdown.
+# On two hosts with systemd, the monthly verify compares each volume once, and
+# its results arrive by mail.  A running verify and a hanging sendmail do not
+# block a shutdown.  test-guide checks that the packages enable the timers.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
@@ -51,12 +51,6 @@ is_comparing ()
   on_machine alpha duetctl status --json four | jq -e .verify.active
 }
 
-for name in alpha beta; do
-  for timer in duet-monitor.timer duet-verify.timer; do
-    wait_for 20 "on_machine $name systemctl is-active $timer"
-    on_machine $name systemctl stop $timer
-  done
-done
 for volume in one two three; do
   duetctl_at alpha create $volume 4M --peer-via=ssh || fail "$(cat "$dir/says")"
 done
@@ -112,9 +106,8 @@ run_verify alpha
 expect_mail 'all problems are resolved'
 
 echo 'stopping the unit stops the comparison'
-drop_in duet-verify.service '[Service]' ExecStart= \
+drop_in duet-verify.service '[Unit]' StartLimitBurst=20 '[Service]' ExecStart= \
   'ExecStart=/usr/bin/duetctl verify --all --rate=200K'
-on_machine alpha systemctl reset-failed duet-verify || true
 on_machine alpha systemctl start duet-verify
 wait_for 20 is_comparing
 on_machine alpha systemctl stop duet-verify
@@ -127,7 +120,7 @@ drop_in duet-monitor.timer '[Timer]' OnActiveSec=1ms AccuracySec=1ms
 on_machine alpha systemctl start duet-monitor.timer
 wait_for 30 "grep 'Subject: .*node down (1)' $root/root/mail" ||
   fail "$(log_of alpha duet-monitor)"
-on_machine alpha systemctl mask --now duet-monitor.timer
+on_machine alpha systemctl stop duet-monitor.timer
 on_machine alpha systemctl start duet-verify
 wait_for 20 is_comparing
 printf '#!/bin/sh\ntouch /root/hangs\nexec sleep 1000\n' > "$dir/hanging"
@@ -142,8 +135,6 @@ shut_down alpha
 give_power alpha
 root=$(root_of alpha)
 mv "$root/root/working" "$root/root/sendmail"
-! on_machine alpha systemctl is-active duet-monitor.timer ||
-  fail 'the masked timer runs'
 for volume in one two three four; do
   duetctl_at alpha wait insync $volume --timeout=60
 done
