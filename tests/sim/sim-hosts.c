@@ -409,7 +409,8 @@ freeze_host (struct sim *sim, struct client *from, struct client *to)
 }
 
 /* Restarts the client of a host that was switched on.  Without etcd, waits
- * until the host's node is linked, because the peer may have a newer holder.
+ * until the host's node is linked and has durably recorded the result, because
+ * the peer may have a newer holder.
  */
 static void
 restart_client (struct sim *sim, const struct sim_event *event)
@@ -420,7 +421,8 @@ restart_client (struct sim *sim, const struct sim_event *event)
 
   if (node->alive)
     core_view (node->core, &view);
-  if (!view.linked && sim->model->arbiter != ARBITER_ETCD) {
+  if ((!view.linked || view.record.data != node->disk.record.data) &&
+      sim->model->arbiter != ARBITER_ETCD) {
     sim_after (sim, CLAIM_POLL_US, *event);
     return;
   }
