@@ -112,6 +112,12 @@ enum core_clients {
   CLIENTS_ONE,
 };
 
+/* Values of the option primary=. */
+enum core_primary {
+  PRIMARY_ANY,    /* the primary stays where it is (the default) */
+  PRIMARY_HOLDER, /* the node on the holder's host becomes primary */
+};
+
 /* Values of the option overruled=. */
 enum core_overruled {
   OVERRULED_KEEP, /* the copies stay diverged (the default) */
@@ -141,6 +147,12 @@ struct core_config {
   uint64_t disabled;
   enum core_durability durability;
   enum core_clients clients;
+  enum core_primary primary;
+  /* Only with PRIMARY_HOLDER: the delay of the switchover, at least 1, and the
+   * host name that a proxy on this machine reports, padded with zeros.
+   */
+  uint64_t primary_delay_ms;
+  char host[GEN_HOST];
   enum core_overruled overruled;
   /* How long a snapshot keeps the overruled state; 0: no snapshot is made. */
   uint64_t overruled_keep_ms;

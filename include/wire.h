@@ -153,6 +153,8 @@ enum wire_flag {
 enum wire_switch {
   /* Switch over even if this disconnects clients without a proxy. */
   WIRE_SWITCH_END_PLAIN = 1,
+  /* With WIRE_CAN_FOLLOW: the holder is on the sender's host. */
+  WIRE_SWITCH_FOLLOW = 2,
 };
 
 /* arg of SWITCH_DENY.  An unknown value means "busy". */
@@ -255,12 +257,13 @@ enum wire_ability {
   WIRE_CAN_HOLD = 128,   /* clients=one: holder, held */
   WIRE_CAN_DIFFERENCE = 256, /* difference-request, difference */
   WIRE_CAN_GROUP = 512,      /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
+  WIRE_CAN_FOLLOW = 1024,    /* primary=holder: WIRE_SWITCH_FOLLOW */
 };
 
 #define WIRE_ABILITIES                                               \
   ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES | \
                WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE | \
-               WIRE_CAN_GROUP))
+               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {

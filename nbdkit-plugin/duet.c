@@ -9,6 +9,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -157,10 +158,12 @@ refuse_start (const char *why)
 static int
 duet_get_ready (void)
 {
-  char error[MESSAGE];
+  char error[MESSAGE], host[HOST_NAME_MAX + 1];
 
   notice_before_fork ();
   process_prepare ();
+  process_host_name (host, sizeof host);
+  exportname_set_host (options.config.core.host, host);
   options.config.log = log_line;
   options.config.client_disconnected = connection_check_closed;
   options.config.at_client_limit = process_is_at_plain_client_limit;

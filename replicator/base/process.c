@@ -152,3 +152,11 @@ process_report_ready (void)
           (socklen_t) (offsetof (struct sockaddr_un, sun_path) + length));
   close (fd);
 }
+
+void
+process_host_name (char *name, size_t size)
+{
+  if (gethostname (name, size) == -1)
+    name[0] = '\0';
+  name[strcspn (name, ".")] = '\0';
+}

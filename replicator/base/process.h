@@ -7,6 +7,7 @@
 #define DUET_PROCESS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* Raises the limit of file descriptors, and makes the process an IO flusher.
@@ -33,5 +34,9 @@ bool process_is_at_client_limit (void);
 bool process_is_at_plain_client_limit (void);
 /* Returns how many descriptors the process may have. */
 uint64_t process_descriptor_limit (void);
+
+/* Writes this machine's name without its domain to NAME; "" if it is unknown.
+ */
+void process_host_name (char *name, size_t size);
 
 #endif /* DUET_PROCESS_H */

@@ -37,6 +37,7 @@
 #include "core/clients/client-requests.h"
 #include "core/clients/flush.h"
 #include "core/commands/admin.h"
+#include "core/commands/follow.h"
 #include "core/commands/link-pause.h"
 #include "core/commands/resize.h"
 #include "core/commands/snapshot.h"
@@ -93,6 +94,8 @@ core_new (const struct core_config *config, const struct gen_record *record,
   core->config = *config;
   if (config->clients == CLIENTS_ANY)
     core->config.disabled |= WIRE_CAN_HOLD;
+  if (config->clients == CLIENTS_ANY || config->primary == PRIMARY_ANY)
+    core->config.disabled |= WIRE_CAN_FOLLOW;
   record_load (core, record);
   resize_publish (core);
   rollback_note (core, config->rollback, config->limit);
@@ -199,6 +202,7 @@ apply_rules (struct core *core)
     verify_advance,
     disk_failure_advance_full,
     disk_failure_advance_hung,
+    follow_advance,
     admin_advance,
     advance_pause,
   };
@@ -345,7 +349,7 @@ core_deadline (const struct core *core)
     client_accept_deadline, disk_deadline,           admin_deadline,
     verify_deadline,        etcd_deadline,           lease_deadline,
     resync_speed_deadline,  active_regions_deadline, flush_deadline,
-    snapshot_deadline,      alone_deadline,
+    snapshot_deadline,      alone_deadline,          follow_deadline,
   };
   uint64_t deadline = UINT64_MAX, other;
   size_t i;

@@ -5,6 +5,7 @@
 #include "core/clients/client-requests.h"
 #include "core/clients/flush.h"
 #include "core/commands/admin.h"
+#include "core/commands/follow.h"
 #include "core/commands/link-pause.h"
 #include "core/commands/resize.h"
 #include "core/commands/snapshot.h"
@@ -125,7 +126,9 @@ on_decided_frame (struct core *core, const struct core_event *event)
   case WIRE_ADOPT: adoption_on_adopt (core, event); break;
   case WIRE_ADOPTED: adoption_on_adopted (core); break;
   case WIRE_SWITCH_REQUEST:
-    if (switchover_on_request (core, frame->arg))
+    if (frame->arg & WIRE_SWITCH_FOLLOW)
+      follow_on_request (core);
+    else if (switchover_on_request (core, frame->arg))
       admin_postpone_switch (core);
     break;
   case WIRE_SWITCH_GRANT: switchover_on_grant (core, frame->arg); break;

@@ -13,6 +13,7 @@
 #include "core/clients/client-requests.h"
 #include "core/clients/flush.h"
 #include "core/commands/admin.h"
+#include "core/commands/follow.h"
 #include "core/commands/link-pause.h"
 #include "core/commands/resize.h"
 #include "core/commands/snapshot.h"
@@ -84,6 +85,7 @@ struct core {
   OWNED struct peer peer;             /* peering.c */
   OWNED struct peering peering;       /* peering.c */
   OWNED struct switchover switchover; /* switchover.c */
+  OWNED struct follow follow;         /* follow.c */
   OWNED struct pause pause;           /* link-pause.c */
   OWNED struct alone alone;           /* alone.c */
   OWNED struct etcd etcd;             /* etcd.c */

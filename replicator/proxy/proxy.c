@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "base/notice.h"
+#include "base/process.h"
 #include "internal.h"
 #include "base/thread.h"
 #include "turnfile.h"
@@ -346,9 +347,7 @@ init_host (struct proxy *proxy)
 {
   char name[HOST_NAME_MAX + 1];
 
-  if (gethostname (name, sizeof name) == -1)
-    return;
-  name[strcspn (name, ".")] = '\0';
+  process_host_name (name, sizeof name);
   exportname_set_host (proxy->host, name);
 }
 

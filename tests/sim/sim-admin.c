@@ -175,6 +175,7 @@ admin_done (struct sim *sim, struct node *node,
   if ((action->error == 0) != (action->reason == REASON_NONE))
     sim_fail (sim, "%c says no without a reason", 'A' + node->index);
   node->wanting = false;
+  follow_check_command (sim, node, action);
   sim->commands_granted += action->error == 0;
   if (action->error == 0)
     check_granted (sim, node);

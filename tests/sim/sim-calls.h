@@ -42,6 +42,15 @@ void plain_refused (struct sim *sim, struct nbd *nbd);
 void proxy_reopen (struct sim *sim, struct client *client);
 void proxy_forget (struct client *client);
 
+/* sim-follow.c */
+void follow_configure (const struct sim *sim, const struct node *node,
+                       struct core_config *config);
+void follow_check_action (struct sim *sim, struct node *node,
+                          const struct core_action *action);
+void follow_check_command (struct sim *sim, const struct node *node,
+                           const struct core_action *action);
+bool follow_is_due (struct sim *sim, uint64_t elapsed_ms);
+
 /* sim-hosts.c */
 void hosts_begin (struct sim *sim);
 /* The machine runs at CLIENT, whatever it does elsewhere. */

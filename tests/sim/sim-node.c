@@ -546,6 +546,7 @@ node_start (struct sim *sim, struct node *node)
   /* Else every run would have other frames than without snapshots. */
   if (!sim->snapshots || (sim->options.seed % 64 == 2 && node->index == 1))
     config.disabled |= WIRE_CAN_SNAPSHOT;
+  follow_configure (sim, node, &config);
   assert (!node->alive);
   sim_trace (sim, "%c: starts", 'A' + node->index);
   config.boot = sim_random (sim);

@@ -351,7 +351,7 @@ poll_quiet (struct sim *sim, uint64_t elapsed_ms)
       sim_fail (sim, "liveness: all is quiet, and not all is durable");
     return;
   }
-  if (wait && elapsed_ms < QUIET_MS)
+  if (follow_is_due (sim, elapsed_ms) || (wait && elapsed_ms < QUIET_MS))
     return;
   resize_check_end (sim);
   if (wait && !maps_clear (sim)) {

@@ -672,6 +672,15 @@ struct sim {
     int next;               /* where it is to start then */
     bool overruled;         /* a fenced host may have lost writes */
   } hosts;
+  struct {
+    bool automatic;  /* the last request for a switchover was automatic */
+    bool commanded;  /* since the last handshake: an operator's switchover */
+    bool chosen;     /* such a switchover is in effect, */
+    uint64_t epoch;  /* in this generation, */
+    uint64_t holder; /* and with this holder */
+    /* The command with this number was given during an automatic switchover. */
+    uint32_t command[SIM_NODES];
+  } follow;
 
   /* sim-check.c */
   uint32_t differing[SIM_REGIONS]; /* cells that differ */

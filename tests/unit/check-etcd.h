@@ -20,6 +20,7 @@ enum {
   BEAT = 100,
   DEAD = 5000,
   LEASE = 1000,
+  PRIMARY_DELAY = 300,
   GRACE = 1100,
   ME = 11,
   PEER = 22,
@@ -33,6 +34,7 @@ static struct {
   uint64_t now;
   bool hold_disk; /* superblocks do not become durable */
   bool hold_map;  /* the region map does not become durable */
+  bool follows;   /* primary=holder, on the host "here" */
   uint64_t held;  /* version of one that waits */
 
   /* the newest of each, since it was looked at */
@@ -196,6 +198,12 @@ boot (const struct gen_record *record, enum core_takeover takeover)
   };
   static uint8_t map[MAP];
 
+  if (w.follows) {
+    config.clients = CLIENTS_ONE;
+    config.primary = PRIMARY_HOLDER;
+    config.primary_delay_ms = PRIMARY_DELAY;
+    strcpy (config.host, "here");
+  }
   if (w.core != NULL)
     core_free (w.core);
   w.core = core_new (&config, record, map, sizeof map);

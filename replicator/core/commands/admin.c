@@ -30,13 +30,14 @@
 #include "core/structures/bitmaps.h"
 #include "admin.h"
 #include "discard.h"
+#include "follow.h"
 #include "link-pause.h"
 #include "resize.h"
 #include "snapshot.h"
 #include "switchover.h"
 
 enum {
-  SWITCH_RETRY_MS = 100, /* pause after a denial because of a snapshot */
+  SWITCH_RETRY_MS = 100, /* pause before a switchover is requested again */
   /* How many operations on snapshots a command waits for before it begins. */
   TURN_OPERATIONS = 3,
 };
@@ -68,20 +69,23 @@ is_switching (const struct core *core)
   return core->reply.due && core->admin.command.kind == ADMIN_SWITCH;
 }
 
+static void
+repeat_switch (struct core *core)
+{
+  own (core)->asked = false;
+  own (core)->retry_ms = core->now_ms + SWITCH_RETRY_MS;
+}
+
 /* The primary denies a switchover during a snapshot command.  Such a command is
  * short, so the switchover is requested again, and gets new time.
  */
 void
 admin_postpone_switch (struct core *core)
 {
-  struct admin *admin = own (core);
-
   if (!is_switching (core) || core->now_ms >= turn_deadline (core))
     return;
-  admin->asked = false;
-  admin->denied = REASON_NONE;
-  admin->retry_ms = core->now_ms + SWITCH_RETRY_MS;
-  admin->deadline_ms = usual_deadline (core) + SWITCH_RETRY_MS;
+  repeat_switch (core);
+  own (core)->deadline_ms = usual_deadline (core) + SWITCH_RETRY_MS;
 }
 
 /* Has the switchover ended, with the right node as the primary? */
@@ -146,6 +150,8 @@ ask_for_switch (struct core *core)
   uint64_t how = core->admin.command.end_plain ? WIRE_SWITCH_END_PLAIN : 0;
 
   own (core)->asked = true;
+  own (core)->denied = REASON_NONE;
+  follow_operator_chose (core, core->admin.to_me);
   if (core->admin.to_me)
     switchover_request (core, &operator_conn, how);
   else
@@ -158,6 +164,7 @@ advance_switch (struct core *core)
   enum reason why;
 
   if (switched (core)) {
+    follow_operator_chose (core, core->admin.to_me);
     admin_reply (core, 0, REASON_NONE);
     return;
   }
@@ -182,6 +189,10 @@ admin_denied (struct core *core, uint64_t why)
                                               : REASON_SWITCH_PEER_BUSY;
   if (why == WIRE_DENY_SNAPSHOT)
     admin_postpone_switch (core);
+  else if (why == WIRE_DENY_BUSY && is_switching (core) &&
+           follow_coincides (core, core->admin.began_ms) &&
+           core->now_ms + SWITCH_RETRY_MS < core->admin.deadline_ms)
+    repeat_switch (core);
 }
 
 /* ------------------------------------------------------ forced promotion */
@@ -575,6 +586,47 @@ advance_snapshot (struct core *core)
                               : REASON_SNAPSHOT_BUSY_HERE);
 }
 
+/* ----------------------------------------------- automatic switchovers */
+
+static bool
+needs_primary (const struct core_command *command)
+{
+  return command->kind == ADMIN_RESIZE || command->kind == ADMIN_VERIFY ||
+    command->kind == ADMIN_RESYNC ||
+    (command->kind == ADMIN_SNAPSHOT &&
+     command->snapshot == WIRE_SNAPSHOT_ROLLBACK);
+}
+
+/* Returns true while the command waits for an automatic switchover (follow.c).
+ * If that switchover has demoted this node and the command needs the primary,
+ * the node takes the role back.  The primary follows the holder again after the
+ * command.
+ */
+static bool
+wait_for_follow (struct core *core)
+{
+  static const struct conn operator_conn;
+  const struct admin *admin = &core->admin;
+
+  if (admin->asked || !follow_coincides (core, admin->began_ms) ||
+      core->peering.relation != REL_SYNC || core->now_ms >= admin->deadline_ms)
+    return false;
+  if (role_is_changing (core))
+    return true;
+  if (!core->follow.granted || core_is_primary (core))
+    return false;
+  /* The new generation has invalidated what this node knew of etcd's key. */
+  if (core_uses_etcd (core) && admin->read == 0)
+    own (core)->read = etcd_read_soon (core);
+  if (!needs_primary (&admin->command))
+    return is_switching (core) && admin->to_me && !etcd_was_read (core);
+  if (core->now_ms >= admin->retry_ms && switchover_may_request (core)) {
+    own (core)->retry_ms = core->now_ms + SWITCH_RETRY_MS;
+    switchover_request (core, &operator_conn, 0);
+  }
+  return true;
+}
+
 /* ----------------------------------------------------- all commands */
 
 void
@@ -600,6 +652,8 @@ admin_advance (struct core *core)
     admin_reply (core, ESHUTDOWN, REASON_STOPPING);
     return;
   }
+  if (wait_for_follow (core))
+    return;
   switch (core->admin.command.kind) {
   case ADMIN_SWITCH: advance_switch (core); break;
   case ADMIN_FORCE: advance_force (core); break;
@@ -624,6 +678,8 @@ admin_deadline (const struct core *core)
 {
   if (!core->reply.due)
     return UINT64_MAX;
-  return core->now_ms < core->admin.retry_ms ? core->admin.retry_ms
-                                             : core->admin.deadline_ms;
+  return core->now_ms < core->admin.retry_ms &&
+      core->admin.retry_ms < core->admin.deadline_ms
+    ? core->admin.retry_ms
+    : core->admin.deadline_ms;
 }

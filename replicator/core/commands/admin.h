@@ -19,7 +19,7 @@ struct admin {
   uint64_t attempt;
   uint64_t read;     /* PAUSE, RESYNC: etcd read to wait for; 0: none */
   bool marked;       /* RESYNC: all regions are marked for comparison */
-  uint64_t retry_ms; /* SWITCH: the request is not repeated before this time */
+  uint64_t retry_ms; /* no switchover is requested before this time */
   uint64_t began_ms, deadline_ms;
 };
 

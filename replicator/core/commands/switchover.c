@@ -27,6 +27,15 @@
 #include "snapshot.h"
 #include "switchover.h"
 
+/* Is this backup ready to become primary? */
+bool
+switchover_may_request (const struct core *core)
+{
+  return !core->disk.failed && !core->stopping &&
+    core->change.kind == GEN_NONE && core->peering.switching == SWITCH_NONE &&
+    core->pause.resigning == RESIGN_NONE && etcd_key_allows_switch (core);
+}
+
 void
 switchover_request (struct core *core, const struct conn *conn, uint64_t how)
 {
@@ -104,6 +113,15 @@ switchover_advance (struct core *core)
     link_send (core, WIRE_SWITCH_GRANT)->frame.arg = write_counter_granted (
       core);
   }
+}
+
+/* Denies the request that this primary was about to grant. */
+void
+switchover_cancel (struct core *core)
+{
+  assert (core->peering.switching == SWITCH_GRANTING);
+  peering_switch (core, SWITCH_NONE, 0);
+  link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
 }
 
 void
@@ -186,10 +204,8 @@ switchover_on_offer (struct core *core, uint64_t how)
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_OFFER);
     return;
   }
-  if (core->disk.failed || core->stopping || core->change.kind != GEN_NONE ||
-      core->peering.switching != SWITCH_NONE ||
-      core->pause.resigning != RESIGN_NONE || !etcd_key_allows_switch (core))
-    link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
-  else
+  if (switchover_may_request (core))
     switchover_request (core, &operator_conn, how);
+  else
+    link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
 }

@@ -15,10 +15,12 @@ struct switchover {
   uint64_t next_ms; /* earliest time for a client to cause another switchover */
 };
 
+bool switchover_may_request (const struct core *core);
 void switchover_request (struct core *core, const struct conn *conn,
                          uint64_t how);
 bool switchover_on_request (struct core *core, uint64_t how);
 void switchover_advance (struct core *core);
+void switchover_cancel (struct core *core);
 void switchover_on_grant (struct core *core, uint64_t counted);
 void switchover_on_deny (struct core *core);
 void switchover_tick (struct core *core);
