@@ -711,8 +711,9 @@ sub make_usable {
         take_over($name, $status, $peer);
         $status = duetctl_json('status', $name);
     }
+    my $is_switching = $status->{state} eq 'primary' && !$status->{serving};
     log_warning("$name is degraded: $status->{reason}\n")
-        if !$status->{healthy} || $status->{state} eq 'solo';
+        if !$status->{healthy} && !$is_switching || $status->{state} eq 'solo';
     warn_of_snapshots($name, $status);
     return $status;
 }
@@ -837,10 +838,13 @@ sub deactivate_volume {
 # -------------------------------------------------------------------- resize
 
 # Makes the local node primary, because resize and rollback run on the primary.
+# If the node is primary already, the command keeps primary=holder from moving
+# the role.
 sub make_primary {
     my ($name) = @_;
+    my $status = duetctl_json('status', $name);
     duetctl('switchover', $name, '--to=this')
-        if !duetctl_json('status', $name)->{serving};
+        if !$status->{serving} || $status->{state} eq 'primary';
 }
 
 sub volume_resize {

@@ -288,9 +288,22 @@ def replication_problem(world: World) -> str:
     return ""
 
 
+def primary_problem(world: World) -> str:
+    """A running guest that holds its disk must read from its own host."""
+    world.check()
+    for member in world.cluster.members:
+        found = member.volumes()
+        for guest in world.running(member):
+            state = found[guest.volume()]["state"]
+            if guest.is_holder and state != "primary":
+                return "guest %s runs on %s, whose node is %s" % (
+                    guest, member, state)
+    return ""
+
+
 def wait_until_healed(world: World) -> None:
     """All volumes and snapshots must return to two equal copies without a
-    command."""
+    command, and each primary must follow its guest."""
     wait_for(partial(replication_problem, world), 1)
     world.log("all volumes have two copies")
     world.is_healthy = True
@@ -307,3 +320,4 @@ def wait_until_healed(world: World) -> None:
             guest.owner.call("vdisk_free", guest.volid)
         os.remove(world.cluster.config_of(guest.owner, guest.vmid))
     world.wait_for_guests()
+    wait_for(partial(primary_problem, world), 1)

@@ -23,7 +23,7 @@ sys.path.append(os.path.dirname(os.path.realpath(__file__)) + "/../proxmox")
 import faults                                                   # noqa: E402
 import steps                                                    # noqa: E402
 from cluster import Cluster, Member                             # noqa: E402
-from rules import Broken                                        # noqa: E402
+from rules import Broken, wait_for                              # noqa: E402
 from world import World                                         # noqa: E402
 
 Fault = Callable[[World, Member], faults.Repairs]
@@ -97,6 +97,7 @@ def play(world: World, arguments: argparse.Namespace) -> int:
         elif guest.workload:
             guest.workload.is_verified = False
     world.wait_for_guests()
+    wait_for(lambda: faults.primary_problem(world), 1)
     check_no_crash(world)
     return rounds
 

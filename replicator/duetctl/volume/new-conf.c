@@ -41,6 +41,7 @@ new_conf_read_pair (void)
               "  node=beta 192.0.2.2\n"
               "  tls-psk=/etc/duet/pair.psk\n"
               "  nbd-tls-psk=/etc/duet/pair.nbd.psk\n"
+              "  primary=holder\n"
               "and other settings that all volumes share: duet-start(1).\n"
               "Create each key with psktool -u duet -p FILE, and copy it to "
               "both nodes.",
