@@ -23,7 +23,7 @@ import nbd  # type: ignore
 
 import lines
 from measure import percentile, ratios
-from servers import DEFAULT_THREADS, Failure, Pair, Tools, libc
+from servers import DEFAULT_THREADS, Failure, Pair, Tools, libc, wait_for
 
 MIB = 1 << 20
 CLONE_NEWUTS = 0x04000000
@@ -102,7 +102,7 @@ class Volume(Pair):  # type: ignore[misc]
         self.cable, self.key = cable, tools.path('hosts.psk')
         super().__init__(tools, name, size,
                          [f'durability={mode}', f'tls-psk={self.key}',
-                          'clients=one'],
+                          'clients=one', 'primary=holder', 'primary-delay=100'],
                          threads=DEFAULT_THREADS)
         self.address = lines.ADDRESS
 
@@ -140,9 +140,12 @@ class Volume(Pair):  # type: ignore[misc]
         self.start()
         with self.guest('a') as uri:
             bench.fill(uri, self.size)
-        if self.primary() != ('a', 'b'):
-            raise Failure(f'{self.name}: a is not the primary')
+            self.await_primary('a')
         return self
+
+    def await_primary(self, node: str) -> None:
+        wait_for(f'{node} is the primary of {self.name}',
+                 lambda: self.state(node) == 'primary')
 
 
 def in_turns(bench: Any, job: Job, uris: dict[str, str]) -> Results:
@@ -168,8 +171,9 @@ def measure_jobs(bench: Any, cable: Cable, tools: Tools) -> Results:
         with contextlib.ExitStack() as guests:
             uris = {mode: guests.enter_context(volume.guest(node))
                     for mode, volume in volumes.items()}
-            for uri in uris.values():
-                bench.meter.load(uri, rw='flush', count=1)
+            for mode, uri in uris.items():
+                bench.meter.load(uri, rw='write', count=1)
+                volumes[mode].await_primary(node)
             for name in sorted(names):
                 results[name] = in_turns(bench, JOBS[name],
                                          {'local': local, **uris})
