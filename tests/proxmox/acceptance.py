@@ -495,6 +495,37 @@ def _() -> None:
     free(alpha, one)
 
 
+@check("a second storage has the disks and the space of its own pool")
+def _() -> None:
+    for at in both:
+        at.run("mount -t tmpfs -o X-mount.mkdir,size=96M tmpfs /srv/slow")
+    refused = alpha.run("pvesm add duet slow", check=False)
+    assert "has the pool 'default'" in refused.stdout, refused.stdout
+    alpha.run("duet-proxmox setup --yes --storage=slow --folder=/srv/slow")
+    assert alpha.run("pvesm set slow --pool default", check=False).returncode
+    fast = alloc(alpha, 8, vmid=300)
+    slow = call(beta, "vdisk_alloc", "slow", 300, "raw", None, 8192)
+    same(slow, "slow:vm-300-disk-1")
+    same(set(listed(alpha, 300)), {fast})
+    same([one["volid"] for one in call(alpha, "vdisk_list", "slow")["slow"]],
+         [slow])
+    same(call(alpha, "storage_info")["slow"]["total"], 96 * MIB)
+    refuses("not in this storage", alpha, "vdisk_free", "slow:vm-300-disk-0")
+
+    io(alpha, slow, "write -P 1 0 1M")
+    call(alpha, "volume_snapshot", slow, SNAPSHOT)
+    io(alpha, slow, "write -P 2 0 1M")
+    call(alpha, "volume_rollback_is_possible", slow, SNAPSHOT)
+    call(alpha, "volume_snapshot_rollback", slow, SNAPSHOT)
+    base = call(alpha, "vdisk_create_base", slow)
+    clone = call(beta, "vdisk_clone", base, 301)
+    io(beta, clone, "read -P 1 0 1M")
+    free(beta, clone, base, fast)
+    alpha.run("duet-proxmox remove --storage=slow --yes")
+    for at in both:
+        at.run("rmdir /srv/slow/duet")
+
+
 @check("deleted disks free their space, and setup can be undone")
 def _() -> None:
     free(alpha, *listed(alpha))
