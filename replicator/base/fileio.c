@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -201,4 +202,28 @@ fileio_sync_folder (const char *path)
   close (fd);
   errno = error;
   return r;
+}
+
+int
+fileio_replace (const char *path, const char *text, mode_t mode, gid_t group)
+{
+  bool replaced;
+  char *new;
+  int fd, error;
+
+  if (asprintf (&new, "%s.new", path) == -1)
+    return -1;
+  unlink (new);
+  fd = open (new, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  replaced = fd != -1 && fchown (fd, (uid_t) -1, group) == 0 &&
+    fchmod (fd, mode) == 0 && fileio_write (fd, text, strlen (text), 0) == 0 &&
+    fsync (fd) == 0 && rename (new, path) == 0;
+  error = errno;
+  if (fd != -1)
+    close (fd);
+  if (!replaced)
+    unlink (new);
+  free (new);
+  errno = error;
+  return replaced ? fileio_sync_folder (path) : -1;
 }

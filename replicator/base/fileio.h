@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* Does ERROR mean that the disk or a quota is full? */
 static inline bool
@@ -65,5 +66,14 @@ int fileio_open_folder (const char *path, int flags);
 const char *fileio_error (int error, const char *path);
 /* Makes the entry of PATH in its folder durable. */
 int fileio_sync_folder (const char *path);
+
+#define FILEIO_OWN_GROUP ((gid_t) -1)
+
+/* Creates or replaces the file PATH, atomically and durably.  The new file has
+ * the content TEXT, MODE and GROUP.  If the process is killed, PATH.new may
+ * remain.  Returns 0, or -1 with errno set.
+ */
+int fileio_replace (const char *path, const char *text, mode_t mode,
+                    gid_t group);
 
 #endif /* DUET_FILEIO_H */

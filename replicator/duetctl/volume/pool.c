@@ -77,29 +77,6 @@ pool_prepare_folder (const struct volume_conf *conf, const char *pool)
 
 /* -------------------------------------------------------------------- unit */
 
-bool
-pool_write_file (const char *path, const char *text)
-{
-  char new[PATH_MAX];
-  struct stat old;
-  bool written;
-  int fd;
-
-  snprintf (new, sizeof new, "%s.new", path);
-  if (stat (path, &old) == -1)
-    old = (struct stat){ .st_mode = 0644 };
-  fd = open (new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  written = fd != -1 && fchown (fd, old.st_uid, old.st_gid) == 0 &&
-    fchmod (fd, old.st_mode & 0777) == 0 &&
-    fileio_write (fd, text, strlen (text), 0) == 0 && fsync (fd) == 0 &&
-    rename (new, path) == 0 && fileio_sync_folder (path) == 0;
-  if (!written)
-    complain ("%s: %s", path, fileio_error (errno, path));
-  if (fd != -1)
-    close (fd);
-  return written;
-}
-
 /* Escapes PATH like systemd-escape --path.  pools_check allows no other special
  * characters than these two.
  */
@@ -174,7 +151,10 @@ install_drop_in (const char *volume, const char *text)
     return true;
   if (mkdir (folder, 0755) == 0)
     fileio_sync_folder (folder);
-  return pool_write_file (path, text) && run_program (enable) == 0;
+  if (fileio_replace (path, text, 0644, FILEIO_OWN_GROUP) == 0)
+    return run_program (enable) == 0;
+  complain ("%s: %s", path, fileio_error (errno, path));
+  return false;
 }
 
 bool

@@ -30,9 +30,4 @@ bool pool_prepare_unit (const char *volume);
 /* Undoes pool_prepare_unit.  Call this after the unit was disabled. */
 void pool_remove_from_unit (const char *volume);
 
-/* Replaces the file PATH by TEXT, atomically and durably.  An existing file
- * keeps its owner and mode.  Returns false after printing an error.
- */
-bool pool_write_file (const char *path, const char *text);
-
 #endif /* DUET_DUETCTL_POOL_H */

@@ -69,20 +69,14 @@ task_exists (const char *volume, enum task_kind kind)
 bool
 task_write (const char *volume, enum task_kind kind, const json_t *task)
 {
-  char *path = task_path (volume, kind), *new = NULL;
-  int fd = -1;
-  bool written = false;
+  char *path = task_path (volume, kind);
+  char *text = json_dumps (task, JSON_INDENT (1));
+  bool written = path != NULL && text != NULL &&
+    fileio_replace (path, text, 0640, FILEIO_OWN_GROUP) == 0;
 
-  if (path != NULL && asprintf (&new, "%s.new", path) != -1)
-    fd = open (new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
-  if (fd != -1) {
-    written = json_dumpfd (task, fd, JSON_INDENT (1)) == 0 && fsync (fd) == 0;
-    written = close (fd) == 0 && written && rename (new, path) == 0 &&
-      fileio_sync_folder (path) == 0;
-  }
   if (!written)
     complain ("%s: %s", path != NULL ? path : volume, strerror (errno));
-  free (new);
+  free (text);
   free (path);
   return written;
 }
