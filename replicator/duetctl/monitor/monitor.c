@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -73,21 +74,16 @@ load_state (int64_t now_ms)
 static bool
 save_state (const json_t *state, const char *folder)
 {
-  char path[PATH_MAX], new[PATH_MAX];
-  bool saved = false;
-  int fd;
+  char path[PATH_MAX], *text = json_dumps (state, JSON_INDENT (1));
+  bool saved;
 
   snprintf (path, sizeof path, "%s" STATE_FILE, folder);
-  snprintf (new, sizeof new, "%s" STATE_FILE ".new", folder);
   mkdir (folder, 0700);
-  fd = open (new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd != -1) {
-    saved = json_dumpfd (state, fd, JSON_INDENT (1)) == 0 && fsync (fd) == 0;
-    saved = close (fd) == 0 && saved && rename (new, path) == 0 &&
-      fileio_sync_folder (path) == 0;
-  }
+  saved = text != NULL &&
+    fileio_replace (path, text, 0600, FILEIO_OWN_GROUP) == 0;
   if (!saved)
     complain ("%s: %s.  A mail may be sent twice.", path, strerror (errno));
+  free (text);
   return saved;
 }
 
