@@ -21,8 +21,9 @@ class Interval:
     written: set[int] = dataclasses.field(default_factory=set)
     resynced: bool = False  # the nodes were not always in sync
     equal: bool = True      # both nodes must have the same list
-    # A neighbour was deleted while snapshots were being received.  Timing
-    # decides whether the nodes had made their lists equal before that.
+    # A neighbour was deleted or a resync began while snapshots were being
+    # received.  Timing decides whether the nodes had made their lists equal
+    # before that.
     raced: bool = False
 
 
@@ -102,7 +103,10 @@ class Model:
 
     # ---------------------------------------------------------------- faults
 
-    def note_resync(self) -> None:
+    def note_resync(self, connected: bool = False) -> None:
+        """CONNECTED is true if the nodes were in sync until now."""
+        if connected and self.snapshots and self.snapshots[-1].single:
+            self._present().raced = True
         self._present().resynced = True
         self._present().equal = False
 

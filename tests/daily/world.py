@@ -101,8 +101,8 @@ class World:
         return node if self.in_sync else self.serving()
 
     def expect_resync(self) -> None:
+        self.model.note_resync(self.in_sync)
         self.in_sync = False
-        self.model.note_resync()
 
     def end_node(self, node: str, signum: int = signal.SIGKILL) -> None:
         self.log(f'{signal.Signals(signum).name} to {node}')
