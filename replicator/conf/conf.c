@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "conf.h"
+#include "inherit.h"
 #include "pools.h"
 #include "base/textfile.h"
 
@@ -149,7 +150,9 @@ take_line (struct volume_conf *conf, char *text, unsigned number,
     *c = (char) tolower ((unsigned char) *c);
   value = textfile_trim (equals + 1);
   wrong = cut_value (&value);
-  *line = (struct conf_line){ .key = text, .value = value, .line = number };
+  *line = (struct conf_line){
+    .key = text, .value = value, .path = conf->path, .line = number
+  };
   conf_identify (line);
   if (wrong != NULL)
     return refuse (error, conf, number, "%s=%.200s: %s", text, value, wrong);
@@ -201,7 +204,7 @@ check_keys (const struct volume_conf *conf, char error[CONF_ERROR])
       return refuse (error, conf, line->line,
                      "%s= comes from node= and link-port=: leave it out",
                      line->key);
-    if (line->option != NULL)
+    if (line->option != NULL || line->path != conf->path)
       continue;
     if (strncmp (line->key, "proxy-", 6) != 0 && has_filter (conf))
       continue;
@@ -218,9 +221,8 @@ check_keys (const struct volume_conf *conf, char error[CONF_ERROR])
 }
 
 static int
-check_together (struct volume_conf *conf, char error[CONF_ERROR])
+take_nodes (struct volume_conf *conf, char error[CONF_ERROR])
 {
-  const struct conf_line *certificates, *pool;
   char wrong[CONF_ERROR / 2];
   unsigned nodes = 0;
 
@@ -242,6 +244,24 @@ check_together (struct volume_conf *conf, char error[CONF_ERROR])
                    "two lines node=HOSTNAME ADDRESS are needed, one for each "
                    "copy, and there is none");
   conf->node_count = (int) nodes;
+  return 0;
+}
+
+/* Returns the file that has LINE: CONF itself, or pair.conf. */
+static const struct volume_conf *
+file_of (const struct volume_conf *conf, const struct conf_line *line)
+{
+  return line->path == conf->path ? conf : conf->pair;
+}
+
+static int
+check_together (struct volume_conf *conf, char error[CONF_ERROR])
+{
+  const struct conf_line *certificates, *pool;
+  char wrong[CONF_ERROR / 2];
+
+  if (conf->pair == NULL && take_nodes (conf, error) == -1)
+    return -1;
   conf->link_port = port_of (conf, "link-port");
   conf->nbd_port = port_of (conf, "nbd-port");
   if (conf->link_port == conf->nbd_port)
@@ -250,34 +270,24 @@ check_together (struct volume_conf *conf, char error[CONF_ERROR])
                    conf->link_port);
   certificates = conf_find (conf, "nbd-tls-certificates");
   if (certificates != NULL && conf_find (conf, "nbd-tls-psk") != NULL)
-    return refuse (error, conf, certificates->line,
+    return refuse (error, file_of (conf, certificates), certificates->line,
                    "either nbd-tls-psk= or nbd-tls-certificates=, not both");
   pool = pools_check (conf, wrong);
   if (pool != NULL)
-    return refuse (error, conf, pool->line, "%s=%.200s: %s", pool->key,
-                   pool->value, wrong);
+    return refuse (error, file_of (conf, pool), pool->line, "%s=%.200s: %s",
+                   pool->key, pool->value, wrong);
   return 0;
 }
 
 /* ---------------------------------------------------------- entry points */
 
-static int
-take_text (struct volume_conf *conf, char error[CONF_ERROR])
-{
-  char *rest = conf->text, *line;
-
-  textfile_plain_blanks (rest);
-  for (unsigned number = 1; (line = strsep (&rest, "\n")) != NULL; number++)
-    if (take_line (conf, line, number, error) == -1)
-      return -1;
-  return check_keys (conf, error) == -1 ? -1 : check_together (conf, error);
-}
-
-/* Parses the text of FILE, and takes ownership of it. */
+/* Splits the text of FILE into lines, and takes ownership of it. */
 static struct volume_conf *
-parse_text (const char *path, struct textfile *file, char error[CONF_ERROR])
+split_text (const char *path, struct textfile *file, char error[CONF_ERROR])
 {
   struct volume_conf *conf = calloc (1, sizeof *conf);
+  char *rest = file->text, *line;
+  int result = 0;
 
   if (conf != NULL) {
     conf->text = file->text;
@@ -286,10 +296,84 @@ parse_text (const char *path, struct textfile *file, char error[CONF_ERROR])
   }
   else
     textfile_free (file);
-  if (conf == NULL || conf->path == NULL || conf->lines == NULL)
+  if (conf == NULL || conf->path == NULL || conf->lines == NULL) {
     snprintf (error, CONF_ERROR, "out of memory");
-  else if (take_text (conf, error) == 0)
+    conf_free (conf);
+    return NULL;
+  }
+  textfile_plain_blanks (rest);
+  for (unsigned number = 1;
+       result == 0 && (line = strsep (&rest, "\n")) != NULL; number++)
+    result = take_line (conf, line, number, error);
+  if (result == 0)
     return conf;
+  conf_free (conf);
+  return NULL;
+}
+
+static struct volume_conf *
+split_bytes (const char *path, const void *bytes, size_t size,
+             char error[CONF_ERROR])
+{
+  struct textfile file;
+  const char *wrong = textfile_clean (bytes, size, &file);
+
+  if (wrong == NULL)
+    return split_text (path, &file, error);
+  snprintf (error, CONF_ERROR, "%s: %s", path, wrong);
+  return NULL;
+}
+
+static struct volume_conf *
+split_file (const char *path, char error[CONF_ERROR])
+{
+  struct textfile file;
+  const char *wrong = textfile_read (path, &file);
+
+  if (wrong == NULL)
+    return split_text (path, &file, error);
+  snprintf (error, CONF_ERROR, "%s cannot be read: %s", path, wrong);
+  return NULL;
+}
+
+/* Returns CONF if its lines fit together, and frees it otherwise.  CONF may be
+ * NULL.
+ */
+static struct volume_conf *
+checked (struct volume_conf *conf, char error[CONF_ERROR])
+{
+  if (conf != NULL && check_keys (conf, error) == 0 &&
+      check_together (conf, error) == 0)
+    return conf;
+  conf_free (conf);
+  return NULL;
+}
+
+/* Like checked, but first adds the lines that CONF inherits.  If PAIR_TEXT is
+ * NULL, they are read from the pair.conf beside CONF.
+ */
+static struct volume_conf *
+completed (struct volume_conf *conf, const char *pair_text,
+           char error[CONF_ERROR])
+{
+  char *path;
+
+  if (conf == NULL || !inherit_is_wanted (conf))
+    return checked (conf, error);
+  path = inherit_pair_path (conf);
+  if (path == NULL)
+    refuse (error, conf, 0, "out of memory");
+  else
+    conf->pair = checked (
+      pair_text != NULL
+        ? split_bytes (path, pair_text, strlen (pair_text), error)
+        : split_file (path, error),
+      error);
+  free (path);
+  if (conf->pair != NULL && inherit_lines (conf))
+    return checked (conf, error);
+  if (conf->pair != NULL)
+    refuse (error, conf, 0, "more than %d lines", CONF_LINES_MAX);
   conf_free (conf);
   return NULL;
 }
@@ -298,25 +382,21 @@ struct volume_conf *
 conf_parse (const char *path, const void *bytes, size_t size,
             char error[CONF_ERROR])
 {
-  struct textfile file;
-  const char *wrong = textfile_clean (bytes, size, &file);
+  return checked (split_bytes (path, bytes, size, error), error);
+}
 
-  if (wrong == NULL)
-    return parse_text (path, &file, error);
-  snprintf (error, CONF_ERROR, "%s: %s", path, wrong);
-  return NULL;
+struct volume_conf *
+conf_parse_in_pair (const char *path, const char *text, const char *pair_text,
+                    char error[CONF_ERROR])
+{
+  return completed (split_bytes (path, text, strlen (text), error), pair_text,
+                    error);
 }
 
 struct volume_conf *
 conf_read (const char *path, char error[CONF_ERROR])
 {
-  struct textfile file;
-  const char *wrong = textfile_read (path, &file);
-
-  if (wrong == NULL)
-    return parse_text (path, &file, error);
-  snprintf (error, CONF_ERROR, "%s cannot be read: %s", path, wrong);
-  return NULL;
+  return completed (split_file (path, error), NULL, error);
 }
 
 void
@@ -324,6 +404,7 @@ conf_free (struct volume_conf *conf)
 {
   if (conf == NULL)
     return;
+  conf_free (conf->pair);
   free (conf->path);
   free (conf->lines);
   free (conf->text);

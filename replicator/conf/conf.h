@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * conf.h: reads /etc/duet/VOLUME.conf, for duet-start, the plugins and duetctl.
- * duet-start(1) describes the file.
+ * duet-start(1) describes the file.  A file with link-port= and without node=
+ * inherits the nodes, and each setting that it lacks, from pair.conf.
  *
  *   conf.c       splits the file into lines, nodes and parameters
  *   nodes.c      reads the "node=" lines, and finds this machine in them
  *   keys.c       looks up a key in the option tables, and checks its value
+ *   inherit.h    which settings a volume takes from pair.conf
  */
 #ifndef DUET_CONF_H
 #define DUET_CONF_H
@@ -38,6 +40,7 @@ struct conf_node {
  */
 struct conf_line {
   const char *key, *value; /* the key is in lower case */
+  const char *path;        /* VOLUME.conf, or pair.conf if it is inherited */
   unsigned line;
   const struct option_table *table; /* which program reads the key */
   /* NULL for an unknown key, which may belong to a filter of nbdkit. */
@@ -49,8 +52,10 @@ struct volume_conf {
   struct conf_node nodes[CONF_NODES];
   int node_count; /* 2, or 1 for a volume with one copy */
   unsigned link_port, nbd_port;
-  struct conf_line *lines; /* all lines, in the order of the file */
+  /* All lines in the order of the file, and then the inherited ones. */
+  struct conf_line *lines;
   size_t count;
+  struct volume_conf *pair; /* pair.conf; NULL: the file inherits nothing */
   char *text; /* the buffer that the keys, values and node names point into */
 };
 
@@ -60,6 +65,12 @@ struct volume_conf {
  */
 struct volume_conf *conf_parse (const char *path, const void *bytes,
                                 size_t size, char error[CONF_ERROR]);
+/* Like conf_parse.  The file TEXT can inherit from PAIR_TEXT, which stands for
+ * the pair.conf in the folder of PATH.
+ */
+struct volume_conf *conf_parse_in_pair (const char *path, const char *text,
+                                        const char *pair_text,
+                                        char error[CONF_ERROR]);
 struct volume_conf *conf_read (const char *path, char error[CONF_ERROR]);
 void conf_free (struct volume_conf *conf);
 

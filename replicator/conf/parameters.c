@@ -39,8 +39,8 @@ parameters_refuse (const struct option_table *table, const char *name,
     line = conf_find (conf, key);
   }
   if (line != NULL)
-    notice_error ("%s:%u: that is %s=%s: correct it, then start again", path,
-                  line->line, line->key, line->value);
+    notice_error ("%s:%u: that is %s=%s: correct it, then start again",
+                  line->path, line->line, line->key, line->value);
   else
     notice_error ("%s: correct it, then start again", path);
   conf_free (conf);

@@ -91,7 +91,7 @@ add_parameters (struct command *command, const struct volume_conf *conf,
     if (line->option != NULL &&
         options_set (table, values, line->option->name, line->value, error) ==
           -1)
-      refuse (command, "%s:%u: %s%s", conf->path, line->line, table->prefix,
+      refuse (command, "%s:%u: %s%s", line->path, line->line, table->prefix,
               error);
   }
   if (options_complete (table, values, error) == -1)
@@ -159,14 +159,13 @@ add_node (struct command *command, const struct volume_conf *conf,
  * caller frees the result.
  */
 static char *
-first_name (struct command *command, const struct conf_line *line,
-            const char *conf_path)
+first_name (struct command *command, const struct conf_line *line)
 {
   const char *wrong;
   char *name = node_uri_user (line->value, &wrong);
 
   if (name == NULL)
-    refuse (command, "%s:%u: nbd-tls-psk=%s: %s", conf_path, line->line,
+    refuse (command, "%s:%u: nbd-tls-psk=%s: %s", line->path, line->line,
             line->value, wrong);
   return name;
 }
@@ -180,7 +179,7 @@ add_proxy (struct command *command, const struct volume_conf *conf,
 {
   const struct conf_line *psk = conf_find (conf, "nbd-tls-psk");
   const char *certificates = conf_value (conf, "nbd-tls-certificates");
-  char *user = psk != NULL ? first_name (command, psk, conf->path) : NULL;
+  char *user = psk != NULL ? first_name (command, psk) : NULL;
   char *file = node_uri_escape (psk != NULL              ? psk->value
                                   : certificates != NULL ? certificates
                                                          : "");
@@ -257,8 +256,8 @@ write_keys (const char *path, const struct textfile *file)
 }
 
 static void
-check_certificates (struct command *command, const struct volume_conf *conf,
-                    const struct conf_line *line, bool proxy)
+check_certificates (struct command *command, const struct conf_line *line,
+                    bool proxy)
 {
   const char *const names[] = { "ca-cert.pem",
                                 proxy ? "client-cert.pem" : "server-cert.pem",
@@ -274,7 +273,7 @@ check_certificates (struct command *command, const struct volume_conf *conf,
     }
     if (wrong != NULL)
       refuse (command, "%s:%u: nbd-tls-certificates=%s: %s in it: %s",
-              conf->path, line->line, line->value, names[i], wrong);
+              line->path, line->line, line->value, names[i], wrong);
   }
 }
 
@@ -293,7 +292,7 @@ clean_keys (struct command *command, const struct volume_conf *conf)
     return;
   wrong = textfile_read (line->value, &file);
   if (wrong != NULL)
-    refuse (command, "%s:%u: nbd-tls-psk=%s: %s", conf->path, line->line,
+    refuse (command, "%s:%u: nbd-tls-psk=%s: %s", line->path, line->line,
             line->value, wrong);
   else if (file.changed &&
            asprintf (&copy, "%s%s.keys", option, *beside + strlen (control)) !=
@@ -307,7 +306,7 @@ clean_keys (struct command *command, const struct volume_conf *conf)
         command,
         "%s:%u: nbd-tls-psk=%s: the file is not in Unix text format, and %s "
         "cannot be written (%s): save it with the line ends of Unix",
-        conf->path, line->line, line->value, copy + strlen (option),
+        line->path, line->line, line->value, copy + strlen (option),
         strerror (errno));
       free (copy);
     }
@@ -322,7 +321,7 @@ server_command_prepare_keys (struct command *command,
   const struct conf_line *line = conf_find (conf, "nbd-tls-certificates");
 
   if (line != NULL)
-    check_certificates (command, conf, line, proxy);
+    check_certificates (command, line, proxy);
   if (!proxy)
     clean_keys (command, conf);
 }
@@ -362,7 +361,7 @@ server_command_print_converted (FILE *out, const char *prefix,
 
     if ((line->table == &proxy_table) == proxy &&
         conf_plain_value (line, plain) != line->value)
-      fprintf (out, "%s%s:%u: %s=%s is taken as %s=%s\n", prefix, conf->path,
+      fprintf (out, "%s%s:%u: %s=%s is taken as %s=%s\n", prefix, line->path,
                line->line, line->key, line->value, line->key, plain);
   }
 }

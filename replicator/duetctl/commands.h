@@ -41,6 +41,7 @@ enum option_id {
   OPTION_ALL,
   OPTION_VOLUMES,
   OPTION_HOSTS,
+  OPTION_NEW_KEYS,
   OPTION_FOREGROUND,
   OPTION_PEER_VIA,
   OPTION_NUMBER,
@@ -199,6 +200,7 @@ int run_clients (const struct command_line *line);
 int run_create (const struct command_line *line);
 int run_delete (const struct command_line *line);
 int run_rename (const struct command_line *line);
+int run_apply (const struct command_line *line);
 int run_finish (const struct command_line *line);
 int run_pool_list (const struct command_line *line);
 int run_pool_add (const struct command_line *line);

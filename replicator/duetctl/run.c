@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -228,7 +229,7 @@ run_and_parse (struct program program)
   }
   program.output = output;
   if (run (&program) == 0 && lseek (output, 0, SEEK_SET) == 0)
-    answer = json_loadfd (output, 0, NULL);
+    answer = json_loadfd (output, JSON_DECODE_ANY, NULL);
   close (output);
   return answer;
 }
@@ -321,7 +322,7 @@ run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
 
 static json_t *
 ask_there (const char *peer_via, const struct conf_node *node,
-           const char *const *words, bool no_errors)
+           const char *const *words, struct program program)
 {
   const char *all[WORDS_MAX];
   wordexp_t via;
@@ -329,8 +330,8 @@ ask_there (const char *peer_via, const struct conf_node *node,
 
   if (!join_words (peer_via, node, words, &via, all))
     return NULL;
-  answer = run_and_parse ((struct program){
-    .words = all, .no_errors = no_errors, .limit_ms = REACH_MS });
+  program.words = all;
+  answer = run_and_parse (program);
   wordfree (&via);
   return answer;
 }
@@ -339,7 +340,8 @@ json_t *
 run_on_peer_for_json (const char *peer_via, const struct conf_node *node,
                       const char *const *words)
 {
-  return ask_there (peer_via, node, words, false);
+  return ask_there (peer_via, node, words,
+                    (struct program){ .limit_ms = REACH_MS });
 }
 
 json_t *
@@ -347,7 +349,29 @@ run_on_peer_for_json_quietly (const char *peer_via,
                               const struct conf_node *node,
                               const char *const *words)
 {
-  return ask_there (peer_via, node, words, true);
+  return ask_there (
+    peer_via, node, words,
+    (struct program){ .no_errors = true, .limit_ms = REACH_MS });
+}
+
+json_t *
+run_on_peer_with_input (const char *peer_via, const struct conf_node *node,
+                        const char *const *words, const json_t *input)
+{
+  int fd = memfd_create ("input", MFD_CLOEXEC);
+  json_t *answer = NULL;
+
+  if (fd == -1 || json_dumpfd (input, fd, JSON_COMPACT) == -1 ||
+      lseek (fd, 0, SEEK_SET) == -1)
+    complain ("the request to %s cannot be stored: %s", node->name,
+              strerror (errno));
+  else
+    answer = ask_there (
+      peer_via, node, words,
+      (struct program){ .input = &fd, .limit_ms = COMMAND_MS });
+  if (fd != -1)
+    close (fd);
+  return answer;
 }
 
 /* --------------------------------------------------------------- reach */

@@ -75,5 +75,11 @@ json_t *run_on_peer_for_json (const char *peer_via,
 json_t *run_on_peer_for_json_quietly (const char *peer_via,
                                       const struct conf_node *node,
                                       const char *const *words);
+/* Like run_on_peer_for_json, with the time limit of run_on_peer.  INPUT is sent
+ * as standard input, so it may contain secrets.
+ */
+json_t *run_on_peer_with_input (const char *peer_via,
+                                const struct conf_node *node,
+                                const char *const *words, const json_t *input);
 
 #endif /* DUET_DUETCTL_RUN_H */

@@ -12,6 +12,7 @@
 
 #include "check-suite.h"
 #include "conf/conf.h"
+#include "conf/inherit.h"
 #include "base/textfile.h"
 
 #define COUNT(a) ((int) (sizeof (a) / sizeof (a)[0]))
@@ -210,6 +211,51 @@ START_TEST (utf8_is_validated)
 }
 END_TEST
 
+#define PAIR NODES "dead=2s\nbeat=100\nclients=any\ntls-psk=/new.psk\n"
+
+START_TEST (a_volume_inherits_what_it_lacks)
+{
+  char error[CONF_ERROR];
+  struct volume_conf *conf = conf_parse_in_pair (
+    "/a/disk.conf", "link-port=7200\ndead=3s\n", PAIR, error);
+
+  ck_assert_msg (conf != NULL, "%s", error);
+  ck_assert_str_eq (conf->nodes[1].address, "2001:db8::2");
+  ck_assert_str_eq (conf_value (conf, "dead"), "3s");
+  ck_assert_str_eq (conf_find (conf, "beat")->path, "/a/pair.conf");
+  ck_assert_ptr_null (conf_find (conf, "clients"));
+  conf_free (conf);
+
+  conf = conf_parse_in_pair ("/a/disk.conf", NODES, PAIR, error);
+  ck_assert_ptr_null (conf_find (conf, "beat"));
+  conf_free (conf);
+
+  ck_assert_ptr_null (conf_parse_in_pair ("/a/disk.conf", "", PAIR, error));
+  ck_assert_ptr_null (conf_parse_in_pair ("/a/disk.conf", "link-port=7200\n",
+                                          NODES "dead=soon\n", error));
+  ck_assert_ptr_nonnull (strstr (error, "/a/pair.conf:3: dead=soon"));
+}
+END_TEST
+
+START_TEST (a_converted_file_keeps_its_own_lines)
+{
+  static const char text[] = "node=alpha 10.0.0.1\nnode=beta 10.0.0.2\n"
+                             "# slow disk\nbeat=50\ndead=2000\n"
+                             "tls-psk=/old.psk\nclients=any";
+  char error[CONF_ERROR], *converted;
+  struct volume_conf *conf = parse (text, error), *pair = parse (PAIR, error);
+
+  ck_assert (inherit_is_of_pair (conf, text, pair));
+  converted = inherit_convert (conf, text, pair);
+  ck_assert_str_eq (converted,
+                    INHERIT_COMMENT
+                    "# slow disk\nbeat=50\nclients=any\nlink-port=7100\n");
+  free (converted);
+  conf_free (conf);
+  conf_free (pair);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -226,6 +272,8 @@ main (void)
   tcase_add_test (tcase, a_filter_may_have_keys_of_its_own);
   tcase_add_loop_test (tcase, the_host_name_selects_the_node, 0,
                        COUNT (machines));
+  tcase_add_test (tcase, a_volume_inherits_what_it_lacks);
+  tcase_add_test (tcase, a_converted_file_keeps_its_own_lines);
   tcase_add_test (tcase, utf8_is_validated);
   return run_suite (suite);
 }

@@ -193,7 +193,10 @@ show_tasks (void)
 
   while (folder != NULL && task_next (folder, volume, &kind))
     printf ("%s: not yet %s on both nodes: duetctl finish %s\n", volume,
-            kind == TASK_CREATE ? "created" : "deleted", volume);
+            kind == TASK_APPLY      ? "applied"
+              : kind == TASK_CREATE ? "created"
+                                    : "deleted",
+            volume);
   if (folder != NULL)
     closedir (folder);
 }

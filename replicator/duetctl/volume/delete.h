@@ -15,6 +15,13 @@
  */
 int units_start (const char *name);
 void units_stop (const char *name);
+bool units_are_enabled (const char *name);
+/* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or
+ * "duetproxy".  Returns false after printing an error.
+ */
+bool units_run_job (const char *verb, const char *program, const char *name);
+/* Returns the process id of the volume's PROGRAM, or 0 if it does not run. */
+long units_main_pid (const char *program, const char *name);
 /* Deletes the state file of volume NAME in PROXY_FOLDER, and the files that the
  * proxy has created beside it.  Returns false after printing an error.
  */

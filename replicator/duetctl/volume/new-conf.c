@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * new-conf.c: writes the configuration of a new volume.  It consists of
- * pair.conf, the size, and the volume's "number".  The number is a port offset:
- * it is added to each port in pair.conf.
+ * new-conf.c: writes the configuration of a new volume.  It has the size and
+ * the ports, and inherits the rest (conf/inherit.h).  The volume's "number" is
+ * a port offset: it is added to each port in pair.conf.
  *
  * A number is taken if any of the resulting ports is in use.  The port may be
  * configured for another volume on this machine, or a program may have it open.
@@ -21,6 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "conf/inherit.h"
 #include "create.h"
 #include "task.h"
 #include "volumes.h"
@@ -58,13 +59,10 @@ new_conf_read_pair (void)
 bool
 new_conf_check_pair (const struct volume_conf *pair)
 {
-  static const char *const own[] = { "file",    "meta",        "size",
-                                     "control", "proxy-state", "in-pool" };
+  for (size_t i = 0; i < pair->count; i++) {
+    const struct conf_line *line = &pair->lines[i];
 
-  for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
-    const struct conf_line *line = conf_find (pair, own[i]);
-
-    if (line == NULL)
+    if (!inherit_is_for_one_volume (line->key))
       continue;
     complain (
       "%s:%u: %s= is for one volume, and this file is for all volumes: remove "
@@ -94,14 +92,12 @@ print_conf (FILE *out, const struct creation *creation)
   static const char *const ports[] = { "link-port", "nbd-port" };
   const struct volume_conf *pair = creation->pair;
 
-  fprintf (out,
-           "# Made by \"duetctl create\" from %s.  Both nodes and all\n"
-           "# clients of the volume have the same file.\n",
-           pair->path);
-  for (int i = 0; i < pair->node_count; i++)
-    if (!creation->alone || i == creation->me)
-      fprintf (out, "node=%s %s\n", pair->nodes[i].name,
-               pair->nodes[i].address);
+  /* A file with a node= line inherits nothing, so it needs all settings. */
+  if (creation->alone)
+    fprintf (out, "node=%s %s\n", pair->nodes[creation->me].name,
+             pair->nodes[creation->me].address);
+  else
+    fputs (INHERIT_COMMENT, out);
   print_value (out, "size", creation->request->size);
   if (creation->request->pool != NULL)
     print_value (out, "in-pool", creation->request->pool);
@@ -118,7 +114,8 @@ print_conf (FILE *out, const struct creation *creation)
     const char *colon = strrchr (line->value, ':');
 
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
-        strcmp (line->key, ports[1]) == 0)
+        strcmp (line->key, ports[1]) == 0 ||
+        (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
     if (new_conf_port_of_number (pair, line->key, creation->number) != 0 &&
         colon != NULL &&

@@ -131,7 +131,7 @@ check_volume (const char *volume)
   }
   me = conf_this_node (conf, host);
   if (volume_is_pair_conf (volume, conf))
-    printf ("%s: settings for new volumes\n", conf->path);
+    printf ("%s: settings for all volumes\n", conf->path);
   else
     printf ("%s: volume %s\n", conf->path, volume);
   for (int i = 0; i < conf->node_count; i++)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * task.c: the task files of incomplete create and delete commands.  They are
- * called VOLUME.creating and VOLUME.deleting, lie beside VOLUME.conf, and
- * contain JSON.  duetctl finish completes these commands.  duet-finish.service
- * runs it at each boot, and again until nothing is left to do.
+ * task.c: the task files of incomplete commands.  They are called
+ * VOLUME.creating, VOLUME.deleting and pair.applying, lie beside VOLUME.conf,
+ * and contain JSON.  duetctl finish completes these commands.
+ * duet-finish.service runs it at each boot, and again until nothing is left to
+ * do.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +16,7 @@
 
 #include "base/clock.h"
 #include "delete.h"
+#include "duetctl/apply/apply.h"
 #include "duetctl/run.h"
 #include "task.h"
 #include "duetctl/duetctl.h"
@@ -25,6 +27,7 @@ enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
 static const char *const endings[TASK_KINDS] = {
   [TASK_DELETE] = ".deleting",
   [TASK_CREATE] = ".creating",
+  [TASK_APPLY] = ".applying",
 };
 
 /* The caller frees the result. */
@@ -244,7 +247,9 @@ task_finish_volumes (const char *volume)
 
     if (volume != NULL && strcmp (volume, name) != 0)
       continue;
-    one = kind == TASK_CREATE ? finish_create (name) : finish_delete (name);
+    one = kind == TASK_APPLY ? apply_resume ()
+      : kind == TASK_CREATE  ? finish_create (name)
+                             : finish_delete (name);
     if (one == EXIT_OK && task_exists (name, kind))
       one = EXIT_UNREACHABLE;
     if (one != EXIT_OK)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * task.h: a task is a create or delete command that is not complete on both
- * nodes.  Its task file has all that is needed to repeat the command.  The file
- * is durable before the first change, and is deleted after the last change.
+ * task.h: a task is a create, delete or apply command that is not complete on
+ * both nodes.  Its task file has all that is needed to repeat the command.  The
+ * file is durable before the first change, and is deleted after the last one.
  */
 #ifndef DUET_DUETCTL_TASK_H
 #define DUET_DUETCTL_TASK_H
@@ -12,11 +12,11 @@
 
 #include "conf/conf.h"
 
-/* Both kinds of task can be pending for one volume name.  This happens if a
+/* A deletion and a creation can be pending for one name.  This happens if a
  * volume is deleted and created again before the other node carries out the
- * deletion.  The deletion then runs first.
+ * deletion.  The deletion then runs first.  TASK_APPLY has the name PAIR_NAME.
  */
-enum task_kind { TASK_DELETE, TASK_CREATE, TASK_KINDS };
+enum task_kind { TASK_DELETE, TASK_CREATE, TASK_APPLY, TASK_KINDS };
 
 /* Returns the task, or NULL if there is none.  An invalid file is returned as
  * an empty object.

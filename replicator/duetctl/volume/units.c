@@ -19,6 +19,7 @@
 
 enum {
   POLL_MS = 100,
+  UNIT_NAME = CONF_VOLUME + 32,
   CONNECT_MS = 60000,       /* how long to wait for the nodes to connect */
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
@@ -61,6 +62,45 @@ enable_and_start (const char *node, const char *socket)
   if (status == 0)
     status = run_job ("start", socket);
   return status == 0 ? run_job ("start", node) : status;
+}
+
+bool
+units_are_enabled (const char *name)
+{
+  char node[UNIT_NAME], socket[UNIT_NAME];
+
+  snprintf (node, sizeof node, "duet@%s.service", name);
+  snprintf (socket, sizeof socket, "duetproxy@%s.socket", name);
+  return is_enabled (node) && is_enabled (socket);
+}
+
+bool
+units_run_job (const char *verb, const char *program, const char *name)
+{
+  char unit[UNIT_NAME];
+
+  snprintf (unit, sizeof unit, "%s@%s.service", program, name);
+  if (run_job (verb, unit) == 0)
+    return true;
+  complain ("%s: systemctl %s has failed: journalctl -u %s shows why.", name,
+            verb, unit);
+  return false;
+}
+
+long
+units_main_pid (const char *program, const char *name)
+{
+  char unit[UNIT_NAME];
+  const char *words[] = { "systemctl",          "show", "--value",
+                          "--property=MainPID", unit,   NULL };
+  json_t *answer;
+  long pid;
+
+  snprintf (unit, sizeof unit, "%s@%s.service", program, name);
+  answer = run_for_json (words);
+  pid = (long) json_integer_value (answer);
+  json_decref (answer);
+  return pid;
 }
 
 /* Is the pool of the volume NAME full?  Sets FOLDER to its folder. */

@@ -52,8 +52,8 @@ struct volume_request {
 /* Each returns the exit status. */
 int create_volume (const struct volume_request *request);
 int delete_volume (const struct volume_request *request);
-/* Completes the interrupted create and delete commands of VOLUME, or of all
- * volumes if it is NULL.  Returns the exit status.
+/* Completes the interrupted commands of VOLUME, or all of them if it is
+ * NULL.  Returns the exit status.
  */
 int task_finish_volumes (const char *volume);
 /* Returns true if the current command is "duetctl finish". */

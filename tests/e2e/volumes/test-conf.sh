@@ -104,7 +104,7 @@ grep -q 'good.conf: volume good' "$dir/out" || fail "$(cat "$dir/out")"
 # pair.conf is checked, but is not shown as a volume.
 echo "$two" > "$dir/conf/pair.conf"
 "$DUETCTL" check pair > "$dir/out"
-grep -q 'pair.conf: settings for new' "$dir/out" || fail "$(cat "$dir/out")"
+grep -q 'pair.conf: settings for all' "$dir/out" || fail "$(cat "$dir/out")"
 ! grep 'would run' "$dir/out" || fail 'pair.conf is shown as a volume'
 echo beat=often >> "$dir/conf/pair.conf"
 ! "$DUETCTL" check pair > "$dir/out" 2>&1 || fail 'a wrong pair.conf passes'

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * inherit.c: adds the settings of pair.conf to a volume, and removes them from
+ * a complete file.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "inherit.h"
+#include "volumes.h"
+
+/* The two comment lines at the top of a complete file from "duetctl create". */
+static const char *const create_comment[] = { "# Made by \"duetctl create\"",
+                                              "# clients of the volume have" };
+
+static bool
+begins_with (const char *text, const char *start)
+{
+  return strncmp (text, start, strlen (start)) == 0;
+}
+
+static const char *
+file_name (const char *path)
+{
+  const char *slash = strrchr (path, '/');
+
+  return slash != NULL ? slash + 1 : path;
+}
+
+bool
+inherit_is_wanted (const struct volume_conf *conf)
+{
+  /* Without link-port=, an empty file would get the ports of another volume. */
+  return conf_find (conf, "node") == NULL &&
+    conf_find (conf, "link-port") != NULL &&
+    strcmp (file_name (conf->path), PAIR_NAME ".conf") != 0;
+}
+
+char *
+inherit_pair_path (const struct volume_conf *conf)
+{
+  int folder = (int) (file_name (conf->path) - conf->path);
+  char *path;
+
+  return asprintf (&path, "%.*s" PAIR_NAME ".conf", folder, conf->path) != -1
+    ? path
+    : NULL;
+}
+
+static bool
+is_listed (const char *key, const char *const *list)
+{
+  while (*list != NULL && strcmp (key, *list) != 0)
+    list++;
+  return *list != NULL;
+}
+
+bool
+inherit_is_for_new_volumes (const char *key)
+{
+  static const char *const keys[] = {
+    "link-port",         "nbd-port", "http",   "http-expose", "proxy-http",
+    "proxy-http-expose", "clients",  "region", NULL
+  };
+
+  return is_listed (key, keys);
+}
+
+bool
+inherit_is_for_one_volume (const char *key)
+{
+  static const char *const keys[] = { "file",    "meta",        "size",
+                                      "control", "proxy-state", "in-pool",
+                                      NULL };
+
+  return is_listed (key, keys);
+}
+
+static bool
+is_inherited (const char *key)
+{
+  return !inherit_is_for_new_volumes (key) && !inherit_is_for_one_volume (key);
+}
+
+bool
+inherit_lines (struct volume_conf *conf)
+{
+  const struct volume_conf *pair = conf->pair;
+
+  memcpy (conf->nodes, pair->nodes, sizeof conf->nodes);
+  conf->node_count = pair->node_count;
+  for (size_t i = 0; i < pair->count; i++) {
+    const struct conf_line *line = &pair->lines[i];
+    const struct conf_line *first = conf_find (conf, line->key);
+
+    if (!is_inherited (line->key) ||
+        (first != NULL && first->path == conf->path))
+      continue;
+    if (conf->count == CONF_LINES_MAX)
+      return false;
+    conf->lines[conf->count++] = *line;
+  }
+  return true;
+}
+
+/* ------------------------------------------------------------- conversion */
+
+/* Returns the next line with KEY at or after *INDEX, or NULL. */
+static const struct conf_line *
+next_line (const struct volume_conf *conf, const char *key, size_t *index)
+{
+  while (*index < conf->count)
+    if (strcmp (conf->lines[(*index)++].key, key) == 0)
+      return &conf->lines[*index - 1];
+  return NULL;
+}
+
+bool
+inherit_is_same (const struct volume_conf *a, const struct volume_conf *b,
+                 const char *key)
+{
+  char plain_a[VALUES_TEXT], plain_b[VALUES_TEXT];
+  size_t index_a = 0, index_b = 0;
+
+  for (;;) {
+    const struct conf_line *in_a = next_line (a, key, &index_a);
+    const struct conf_line *in_b = next_line (b, key, &index_b);
+
+    if (in_a == NULL || in_b == NULL)
+      return in_a == in_b;
+    if (strcmp (conf_plain_value (in_a, plain_a),
+                conf_plain_value (in_b, plain_b)) != 0)
+      return false;
+  }
+}
+
+bool
+inherit_is_of_pair (const struct volume_conf *conf, const char *text,
+                    const struct volume_conf *pair)
+{
+  int shared = 0;
+
+  for (int i = 0; i < conf->node_count; i++)
+    for (int j = 0; j < pair->node_count; j++)
+      shared += strcasecmp (conf->nodes[i].name, pair->nodes[j].name) == 0;
+  /* A host may have been replaced by one with another name. */
+  return conf->node_count == CONF_NODES &&
+    (shared == CONF_NODES || conf->pair != NULL ||
+     (shared == 1 && begins_with (text, create_comment[0])));
+}
+
+/* Does PAIR replace the lines with KEY in the complete file CONF? */
+static bool
+is_replaced (const struct volume_conf *conf, const struct volume_conf *pair,
+             const char *key)
+{
+  static const char *const shared[] = { "node", "tls-", "nbd-tls-", "arbiter",
+                                        "etcd" };
+
+  if (!is_inherited (key) || conf_find (pair, key) == NULL)
+    return false;
+  for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++)
+    if (begins_with (key, shared[i]))
+      return true;
+  return inherit_is_same (conf, pair, key);
+}
+
+char *
+inherit_convert (const struct volume_conf *conf, const char *text,
+                 const struct volume_conf *pair)
+{
+  const struct conf_line *line = conf->lines, *end = line + conf->count;
+  char *converted = NULL;
+  size_t size;
+  FILE *out = open_memstream (&converted, &size);
+
+  if (out == NULL)
+    return NULL;
+  fputs (INHERIT_COMMENT, out);
+  for (unsigned number = 1; *text != '\0'; number++) {
+    int length = (int) strcspn (text, "\n");
+    bool dropped = number <= 2 &&
+      begins_with (text, create_comment[number - 1]);
+
+    if (line < end && line->line == number)
+      dropped = is_replaced (conf, pair, (line++)->key);
+    if (!dropped)
+      fprintf (out, "%.*s\n", length, text);
+    text += length + (text[length] == '\n');
+  }
+  if (conf_find (conf, "link-port") == NULL)
+    fprintf (out, "link-port=%u\n", conf->link_port);
+  if (fclose (out) == 0)
+    return converted;
+  free (converted);
+  return NULL;
+}

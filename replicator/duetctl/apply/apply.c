@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * apply.c: the command "duetctl apply".  Its steps are:
+ *
+ *   survey both hosts, show the plan, and ask for confirmation
+ *   write the task file (task.h)
+ *   copy pair.conf and the keys to the other host
+ *   converge one volume after the other
+ *   with --new-keys, repeat the last two steps for each stage of the keys
+ *   delete the task file
+ *
+ * Between two steps, a volume can be without a running node.  So
+ * duet-finish.service waits for the lock from the start, and continues the
+ * command if this process is killed.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "apply.h"
+#include "duetctl/commands.h"
+#include "duetctl/volume/create.h"
+#include "duetctl/volume/task.h"
+
+/* Reads pair.conf and the keys, and checks that the other host answers.
+ * Returns the exit status.
+ */
+static int
+prepare (struct apply *apply)
+{
+  char host[CONF_HOST];
+  enum peer_answer peer;
+  int me;
+
+  apply->pair = new_conf_read_pair ();
+  if (apply->pair == NULL || !new_conf_check_pair (apply->pair))
+    return EXIT_REFUSED;
+  me = conf_this_node (apply->pair, host);
+  if (me == -1 || apply->pair->node_count != CONF_NODES) {
+    complain ("%s must have two node= lines, and one of them must name this "
+              "machine, %s.",
+              apply->pair->path, host);
+    return EXIT_REFUSED;
+  }
+  apply->nodes[HERE] = &apply->pair->nodes[me];
+  apply->nodes[THERE] = &apply->pair->nodes[1 - me];
+  if (apply->key_name != NULL && conf_find (apply->pair, "tls-psk") == NULL &&
+      conf_find (apply->pair, "nbd-tls-psk") == NULL) {
+    complain ("--new-keys: %s has neither tls-psk= nor nbd-tls-psk=.",
+              apply->pair->path);
+    return EXIT_REFUSED;
+  }
+  apply->files = shared_files_read (apply->pair);
+  if (apply->files == NULL)
+    return EXIT_REFUSED;
+  peer = run_reach_peer (apply->peer_via, apply->nodes[THERE]);
+  if (peer == PEER_AWAY)
+    complain ("%s cannot be reached at %s.  This command needs both hosts.",
+              apply->nodes[THERE]->name, apply->nodes[THERE]->address);
+  return peer == PEER_READY ? EXIT_OK : EXIT_UNREACHABLE;
+}
+
+static void
+clear (struct apply *apply)
+{
+  conf_free (apply->pair);
+  json_decref (apply->files);
+  json_decref (apply->confirmed);
+}
+
+/* --------------------------------------------------------------- the work */
+
+static enum converge_result
+converge_locked (struct apply *apply, const char *name)
+{
+  int lock = task_lock (name, true);
+  enum converge_result result;
+
+  if (lock == -1)
+    return CONVERGE_DEGRADED;
+  result = converge_volume (apply, name);
+  close (lock);
+  return result;
+}
+
+/* Stores the shared files, and converges the volumes in NAMES.  Returns false
+ * after printing an error.
+ */
+static bool
+converge_all (struct apply *apply, json_t *names)
+{
+  size_t count = json_object_size (names), number = 0, done = 0;
+  const char *name;
+  json_t *value;
+
+  /* This host is first, because a repeated command starts from its files. */
+  for (enum host host = HERE; host < HOSTS; host++)
+    if (!step_run (
+          apply, host,
+          json_pack ("{s:s, s:O}", "step", "files", "files", apply->files)))
+      return false;
+  json_object_foreach (names, name, value) {
+    enum converge_result result;
+
+    printf ("[%zu/%zu] %s\n", ++number, count, name);
+    fflush (stdout);
+    result = converge_locked (apply, name);
+    done += result == CONVERGE_DONE;
+    if (result == CONVERGE_FAILED)
+      break;
+  }
+  if (done < count)
+    complain (
+      "%zu of %zu volumes are done.  Fix the cause, and run the command "
+      "again.",
+      done, count);
+  return done == count;
+}
+
+/* Carries out the task for the volumes in SURVEYS.  Returns the exit status. */
+static int
+carry_out (struct apply *apply, json_t *const surveys[HOSTS])
+{
+  json_t *names = plan_volumes (surveys);
+  bool done = converge_all (apply, names);
+  const char *stage;
+
+  while (done && apply->key_name != NULL &&
+         (stage = shared_files_advance_keys (apply)) != NULL) {
+    printf ("new keys, stage %s\n", stage);
+    done = converge_all (apply, names);
+  }
+  if (done)
+    printf ("Both hosts match %s.  Volumes in sync: %zu.\n", apply->pair->path,
+            json_object_size (names));
+  json_decref (names);
+  if (apply->peer_is_lost) {
+    complain ("the command continues when %s is back.",
+              apply->nodes[THERE]->name);
+    return EXIT_UNREACHABLE;
+  }
+  /* After other errors, automatic retries would restart nodes again and again.
+   */
+  task_end (PAIR_NAME, TASK_APPLY);
+  return done ? EXIT_OK : EXIT_REFUSED;
+}
+
+/* Surveys both hosts, and checks the plan.  Returns the exit status. */
+static int
+survey (struct apply *apply, json_t *surveys[HOSTS])
+{
+  if (step_survey (apply, NULL, surveys) && plan_check (apply, surveys))
+    return EXIT_OK;
+  return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
+}
+
+/* ---------------------------------------------------------- the task file */
+
+static bool
+write_task (const struct apply *apply)
+{
+  json_t *task = json_pack (
+    "{s:s, s:O, s:O, s:s*}", "peer_via", apply->peer_via, "pair",
+    json_object_get (apply->files, apply->pair->path), "confirmed",
+    apply->confirmed, "key_name", apply->key_name);
+  bool written = task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
+
+  json_decref (task);
+  return written;
+}
+
+/* Returns the command that TASK describes.  TASK may be NULL. */
+static struct apply
+apply_of_task (const json_t *task)
+{
+  struct apply apply = {
+    .peer_via = format_get_text (task, "peer_via"),
+    .confirmed = json_object (),
+    .key_name = json_string_value (json_object_get (task, "key_name")),
+  };
+
+  json_object_update (apply.confirmed, json_object_get (task, "confirmed"));
+  return apply;
+}
+
+static int
+resume (const json_t *task)
+{
+  struct apply apply = apply_of_task (task);
+  json_t *surveys[HOSTS] = { NULL, NULL };
+  int status = prepare (&apply);
+
+  if (status == EXIT_OK &&
+      !json_equal (json_object_get (task, "pair"),
+                   json_object_get (apply.files, apply.pair->path))) {
+    complain (
+      "%s has changed since its plan was confirmed.  Run duetctl apply.",
+      apply.pair->path);
+    status = EXIT_REFUSED;
+  }
+  if (status == EXIT_OK)
+    status = survey (&apply, surveys);
+  if (status == EXIT_OK)
+    status = carry_out (&apply, surveys);
+  json_decref (surveys[HERE]);
+  json_decref (surveys[THERE]);
+  clear (&apply);
+  return status;
+}
+
+int
+apply_resume (void)
+{
+  int lock = task_lock (PAIR_NAME, true), status = EXIT_OK;
+  json_t *task;
+
+  if (lock == -1)
+    return EXIT_REFUSED;
+  task = task_read (PAIR_NAME, TASK_APPLY);
+  if (task != NULL)
+    status = resume (task);
+  json_decref (task);
+  close (lock);
+  return status;
+}
+
+/* ------------------------------------------------------------ the command */
+
+static int
+plan_and_apply (struct apply *apply, bool ask_first)
+{
+  json_t *surveys[HOSTS] = { NULL, NULL };
+  int status = prepare (apply);
+
+  if (status == EXIT_OK)
+    status = survey (apply, surveys);
+  if (status == EXIT_OK && plan_show (apply, surveys) && ask_first &&
+      !duetctl_confirm ("Apply this plan?"))
+    status = EXIT_REFUSED;
+  if (status == EXIT_OK && write_task (apply)) {
+    task_finish_later ();
+    status = carry_out (apply, surveys);
+  }
+  else {
+    complain ("nothing was changed.  A node reads pair.conf when it starts, so "
+              "undo any edit that you do not apply.");
+    status = status != EXIT_OK ? status : EXIT_REFUSED;
+  }
+  json_decref (surveys[HERE]);
+  json_decref (surveys[THERE]);
+  return status;
+}
+
+int
+run_apply (const struct command_line *line)
+{
+  char key_name[KEY_NAME];
+  struct apply apply;
+  json_t *task;
+  int lock, status;
+
+  if (is_given (line, OPTION_SECOND))
+    return step_answer ();
+  if (task_exists (PAIR_NAME, TASK_APPLY)) {
+    printf ("An earlier command is not complete.  If it runs, it goes first: "
+            "journalctl -fu duet-finish\n");
+    fflush (stdout);
+  }
+  lock = task_lock (PAIR_NAME, true);
+  if (lock == -1)
+    return EXIT_REFUSED;
+  task = task_read (PAIR_NAME, TASK_APPLY);
+  apply = apply_of_task (task);
+  apply.peer_via = is_given (line, OPTION_PEER_VIA)
+    ? line->options[OPTION_PEER_VIA]
+    : "ssh";
+  if (is_given (line, OPTION_NEW_KEYS) && apply.key_name == NULL) {
+    shared_files_new_key_name (key_name);
+    apply.key_name = key_name;
+  }
+  status = plan_and_apply (&apply, !is_given (line, OPTION_YES));
+  clear (&apply);
+  json_decref (task);
+  close (lock);
+  return status;
+}

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * apply.h: "duetctl apply" makes both hosts match the pair.conf of this host.
+ *
+ *   apply.c        the command, and its task file
+ *   survey.c       how one host differs from pair.conf
+ *   plan.c         shows these differences, or refuses them
+ *   converge.c     the order of the steps for one volume
+ *   step.c         carries out one step, on this host or by ssh
+ *   shared-files.c pair.conf and the keys, and the change to new keys
+ *
+ * The task file does not record progress.  Each run compares the files and the
+ * running processes with pair.conf, and does what is missing.
+ */
+#ifndef DUET_DUETCTL_APPLY_H
+#define DUET_DUETCTL_APPLY_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "conf/conf.h"
+
+enum host { HERE, THERE, HOSTS };
+
+struct apply {
+  struct volume_conf *pair;
+  const struct conf_node *nodes[HOSTS];
+  const char *peer_via;
+  /* The text of pair.conf and of the shared keys, by path. */
+  json_t *files;
+  /* The volumes whose only copy the user has confirmed, as keys. */
+  json_t *confirmed;
+  const char *key_name; /* name of the new keys; NULL: the keys stay */
+  bool peer_is_lost;    /* ssh has failed */
+};
+
+/* Continues an interrupted command.  Returns the exit status. */
+int apply_resume (void);
+
+static inline enum host
+apply_other_host (enum host host)
+{
+  return host == HERE ? THERE : HERE;
+}
+
+static inline bool
+apply_is_set (const json_t *object, const char *key)
+{
+  return json_is_true (json_object_get (object, key));
+}
+
+/* ----------------------------------------------------------------- survey */
+
+/* Compares this host with the "files" in REQUEST.  Changes nothing.  Returns
+ * NULL after printing an error, or an object with these keys:
+ *
+ *   node      the name of this host in pair.conf
+ *   applying  this host has the task file of an apply command
+ *   files     the paths of the files that differ
+ *   volumes   an object for each volume, or only for the "volume" in REQUEST
+ *
+ * A volume has either "skipped" or "refused" with a reason, or these keys:
+ *
+ *   text         the VOLUME.conf that it should have
+ *   converts     the file has another text now
+ *   own          its settings that differ from pair.conf
+ *   has_copy     the metadata exists, and belongs to a volume
+ *   runs         the node runs, and its units are enabled
+ *   node, proxy  the settings that differ in the running process
+ *   old_keys     a key file has changed since the node started
+ *   status       the node's status, if it answers
+ */
+json_t *survey_host (const json_t *request);
+/* Returns the entry of the volume NAME in SURVEY, or NULL. */
+const json_t *survey_volume (const json_t *survey, const char *name);
+/* Does a setting of the node change that begins with START? */
+bool survey_changes (const json_t *volume, const char *start);
+bool survey_changes_arbiter (const json_t *volume);
+/* Does the node of this entry need a restart? */
+bool survey_needs_restart (const json_t *volume);
+
+/* ------------------------------------------------------------------- plan */
+
+/* Returns the names of the volumes of both SURVEYS that the command works on,
+ * as the keys of an object.
+ */
+json_t *plan_volumes (json_t *const surveys[HOSTS]);
+/* Can the differences be applied safely?  Returns false after printing an
+ * error.
+ */
+bool plan_check (const struct apply *apply, json_t *const surveys[HOSTS]);
+/* Prints the plan, and adds the volumes with one copy to apply->confirmed.
+ * Returns false if there is nothing to change.
+ */
+bool plan_show (struct apply *apply, json_t *const surveys[HOSTS]);
+
+/* --------------------------------------------------------------- converge */
+
+enum converge_result {
+  CONVERGE_DONE,
+  CONVERGE_DEGRADED, /* the volume has a problem of its own */
+  CONVERGE_FAILED,   /* a step has failed, and may fail for other volumes too */
+};
+
+/* Makes the volume NAME match pair.conf on both hosts, and waits until it has
+ * two copies.  Prints an error unless the result is CONVERGE_DONE.
+ */
+enum converge_result converge_volume (struct apply *apply, const char *name);
+/* Must both nodes of a volume stop, because the old and the new settings cannot
+ * connect?  VOLUMES are its entries in the surveys.
+ */
+bool converge_stops_both (const struct apply *apply,
+                          const json_t *const volumes[HOSTS]);
+
+/* ------------------------------------------------------------------- step */
+
+/* Sends REQUEST to HOST, and frees REQUEST.  Its "step" names an entry of the
+ * table in step.c.  Returns the answer, or NULL after printing an error.
+ */
+json_t *step_ask (struct apply *apply, enum host host, json_t *request);
+/* Like step_ask, for a step without a result. */
+bool step_run (struct apply *apply, enum host host, json_t *request);
+/* Surveys both hosts.  If VOLUME is NULL, the surveys have all volumes.  The
+ * caller frees both, also after an error.  Returns false after printing an
+ * error.
+ */
+bool step_survey (struct apply *apply, const char *volume,
+                  json_t *surveys[HOSTS]);
+/* Answers the request of the other host on standard input.  Returns the exit
+ * status.
+ */
+int step_answer (void);
+
+/* ----------------------------------------------------------- shared files */
+
+enum { KEY_NAME = 32 };
+
+/* Returns the text of the file PATH, or NULL if it cannot be read. */
+json_t *shared_files_text (const char *path);
+/* Is this line the path of a key file that is the same on both hosts? */
+bool shared_files_is_key (const struct conf_line *line);
+/* Reads pair.conf, and the shared keys of the pair and of its volumes.  Returns
+ * an object for apply->files, or NULL after printing an error.
+ */
+json_t *shared_files_read (const struct volume_conf *pair);
+/* Gives the file PATH the content TEXT, durably.  A file that has this content
+ * keeps its timestamp.  Returns false after printing an error.
+ */
+bool shared_files_write (const char *path, const char *text);
+
+/* Creates a name that no older key has. */
+void shared_files_new_key_name (char name[KEY_NAME]);
+/* Moves the keys in apply->files one stage towards apply->key_name.  The stages
+ * are: accept the new key, use it, and delete the old keys.  A node can connect
+ * to a peer that is one stage behind.  Returns a description of the new stage,
+ * or NULL if the keys have reached the last stage.
+ */
+const char *shared_files_advance_keys (struct apply *apply);
+
+#endif /* DUET_DUETCTL_APPLY_H */

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * converge.c: makes one volume match pair.conf on both hosts.
+ *
+ * If a node with the new settings can connect to a node with the old ones, the
+ * nodes restart one after the other, and clients see a switchover.  Otherwise
+ * the node that does not serve stops first, and starts last.  The proxies hold
+ * the requests of clients while the other node restarts.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "apply.h"
+#include "base/clock.h"
+#include "duetctl/duetctl.h"
+#include "duetctl/volume/volumes.h"
+
+enum {
+  POLL_MS = 100,
+  /* A promotion fails if a client has started the resync just before. */
+  PROMOTIONS = 3,
+  SWITCH_MS = 20000,      /* limit for the attempts to switch over */
+  CONNECT_MS = 60000,     /* limit for a wait without a resync */
+  SNAPSHOT_MS = 21600000, /* limit for the copy of one snapshot */
+};
+
+struct work {
+  struct apply *apply;
+  const char *name;
+  const json_t *volumes[HOSTS]; /* from the surveys; NULL: the host lacks it */
+  char *control;                /* of the node on this host */
+  bool follows_holder;          /* primary=holder */
+};
+
+static bool
+run_step (const struct work *work, enum host host, const char *step)
+{
+  return step_run (
+    work->apply, host,
+    json_pack ("{s:s, s:s}", "step", step, "volume", work->name));
+}
+
+static const json_t *
+status_of (const struct work *work, enum host host)
+{
+  return json_object_get (work->volumes[host], "status");
+}
+
+static json_t *
+ask_status (const struct work *work)
+{
+  return ask_quietly (work->control, json_pack ("{s:s}", "command", "status"));
+}
+
+/* ---------------------------------------------------------------- waiting */
+
+/* Does only an operator get the node with STATUS back in sync? */
+static bool
+needs_operator (const json_t *status)
+{
+  return node_commands_status_is (status, "diverged") ||
+    node_commands_status_is (status, "failed") ||
+    json_is_object (json_object_get (status, "diverged")) ||
+    apply_is_set (status, "paused");
+}
+
+static bool
+is_resyncing (const json_t *status)
+{
+  return apply_is_set (json_object_get (status, "peer"), "connected") &&
+    (json_is_object (json_object_get (status, "resync")) ||
+     node_commands_status_is (status, "syncing"));
+}
+
+static bool
+has_reason (const json_t *status, const char *start)
+{
+  return strncmp (format_get_text (status, "reason"), start, strlen (start)) ==
+    0;
+}
+
+/* A volume without a client does not resync a blank node, because the lost copy
+ * may have been newer.  If the user has confirmed the remaining copy, this
+ * function starts the resync.  A node refuses to promote a blank or incomplete
+ * copy.  Returns false after printing an error.
+ */
+static bool
+confirm_copy (const struct work *work, const json_t *status)
+{
+  if (!apply_is_set (work->apply->confirmed, work->name))
+    return true;
+  if (has_reason (status, "the peer is blank, and this node does not know"))
+    return run_step (work, HERE, "promote");
+  if (has_reason (status, "this node is blank, and the peer does not know"))
+    return run_step (work, THERE, "promote");
+  return true;
+}
+
+static uint64_t
+missing_snapshots (const struct work *work, const json_t *status)
+{
+  return apply_is_set (work->apply->confirmed, work->name)
+    ? format_get_number (json_object_get (status, "snapshots"), "one_copy")
+    : 0;
+}
+
+static void
+report_state (const struct work *work, const char *what, const json_t *status)
+{
+  complain ("%s: %s: %s: %s.", work->name, what,
+            format_get_text (status, "state"),
+            status != NULL ? format_get_text (status, "reason")
+                           : "the node does not answer");
+}
+
+/* Waits until the copies are in sync.  A new copy must have the snapshots too.
+ * Returns false after printing an error.
+ */
+static bool
+wait_in_sync (const struct work *work)
+{
+  uint64_t until_ms = clock_ms () + CONNECT_MS, snapshots = 0;
+  struct progress progress = { .since_ms = 0 };
+  unsigned refusals = 0;
+  json_t *status;
+  bool in_sync;
+
+  for (;;) {
+    uint64_t before = snapshots;
+
+    status = ask_status (work);
+    in_sync = node_commands_status_is (status, "insync");
+    snapshots = in_sync ? missing_snapshots (work, status) : 0;
+    if (snapshots != before)
+      until_ms = clock_ms () + (in_sync ? SNAPSHOT_MS : CONNECT_MS);
+    if (is_resyncing (status))
+      until_ms = clock_ms () + CONNECT_MS;
+    if ((in_sync && snapshots == 0) || needs_operator (status) ||
+        clock_ms () > until_ms || refusals == PROMOTIONS)
+      break;
+    refusals += !confirm_copy (work, status);
+    progress_show_waiting (&progress, status);
+    json_decref (status);
+    duetctl_sleep_ms (POLL_MS);
+  }
+  progress_clear_line ();
+  if (!in_sync)
+    report_state (work, "not in sync", status);
+  else if (snapshots > 0)
+    complain ("%s: some snapshots have one copy: duetctl snapshot list %s.",
+              work->name, work->name);
+  json_decref (status);
+  return in_sync && snapshots == 0;
+}
+
+/* --------------------------------------------------------------- restarts */
+
+bool
+converge_stops_both (const struct apply *apply,
+                     const json_t *const volumes[HOSTS])
+{
+  static const char *const keys[] = {
+    "listen=",  "peer=", "nbd-port=", "tls-",   "--tls",       "insecure=",
+    "arbiter=", "etcd",  "lease=",    "grace=", "durability=", "clients=",
+  };
+
+  for (enum host host = HERE; host < HOSTS; host++) {
+    if (apply_is_set (volumes[host], "old_keys") && apply->key_name == NULL)
+      return true;
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+      if (survey_changes (volumes[host], keys[i]))
+        return true;
+  }
+  return false;
+}
+
+static bool
+start_missing (const struct work *work, enum host host)
+{
+  return apply_is_set (work->volumes[host], "runs") ||
+    run_step (work, host, "start");
+}
+
+static bool
+reload_proxies (const struct work *work)
+{
+  for (enum host host = HERE; host < HOSTS; host++) {
+    const json_t *volume = work->volumes[host];
+
+    if ((json_object_size (json_object_get (volume, "proxy")) > 0 ||
+         (apply_is_set (volume, "old_keys") &&
+          work->apply->key_name == NULL)) &&
+        !run_step (work, host, "reload"))
+      return false;
+  }
+  return true;
+}
+
+/* Returns the host that serves the volume, or this host if none does. */
+static enum host
+serving_host (const struct work *work)
+{
+  return apply_is_set (status_of (work, THERE), "serving") ? THERE : HERE;
+}
+
+static bool
+restart_together (const struct work *work)
+{
+  enum host server = serving_host (work), standby = apply_other_host (server);
+  bool stops = survey_needs_restart (work->volumes[standby]);
+  bool done;
+
+  if (stops && !run_step (work, standby, "stop"))
+    return false;
+  done = (!survey_needs_restart (work->volumes[server]) ||
+          run_step (work, server, "restart")) &&
+    start_missing (work, server);
+  /* The standby starts also after an error, so that clients can use it. */
+  return (stops ? run_step (work, standby, "start")
+                : start_missing (work, standby)) &&
+    reload_proxies (work) && done;
+}
+
+static bool
+is_primary (const struct work *work, enum host host)
+{
+  json_t *node = ask_status (work);
+  bool primary = node_commands_status_is (
+    host == HERE ? node : json_object_get (node, "peer"), "primary");
+
+  json_decref (node);
+  return primary;
+}
+
+/* Makes HOST the primary, if the other host is.  Just after a restart, a node
+ * can be too busy for that, so a refused switchover is repeated.  Returns false
+ * after printing an error.
+ */
+static bool
+switch_to (const struct work *work, enum host host)
+{
+  uint64_t until_ms = clock_ms () + SWITCH_MS;
+  int status = EXIT_OK;
+
+  while (is_primary (work, apply_other_host (host))) {
+    json_t *answer = switchover_ask (work->control,
+                                     host == HERE ? "this" : "peer", false);
+
+    if (json_object_get (answer, "error") == NULL || clock_ms () > until_ms) {
+      json_decref (ask_check_answer (answer, &status));
+      break;
+    }
+    json_decref (answer);
+    duetctl_sleep_ms (POLL_MS);
+  }
+  return status == EXIT_OK;
+}
+
+/* Restarts the node on HOST if it needs that, while the other node serves. */
+static bool
+restart_one (const struct work *work, enum host host)
+{
+  return !survey_needs_restart (work->volumes[host]) ||
+    (switch_to (work, apply_other_host (host)) &&
+     run_step (work, host, "restart") && wait_in_sync (work));
+}
+
+static bool
+restart_in_turn (const struct work *work)
+{
+  enum host server = serving_host (work);
+
+  if (!restart_one (work, apply_other_host (server)) ||
+      !restart_one (work, server))
+    return false;
+  /* The volume works on either host, so a refusal here is only reported.  With
+   * primary=holder, a switchover would keep the nodes from choosing.
+   */
+  if (survey_needs_restart (work->volumes[server]) && !work->follows_holder)
+    switch_to (work, server);
+  return reload_proxies (work);
+}
+
+/* ------------------------------------------------------------- the volume */
+
+/* Converts a complete VOLUME.conf, and copies a missing one. */
+static bool
+store_conf (const struct work *work, enum host host)
+{
+  const json_t *volume = work->volumes[host];
+
+  if (volume != NULL && !apply_is_set (volume, "converts"))
+    return true;
+  if (volume == NULL)
+    volume = work->volumes[apply_other_host (host)];
+  return step_run (work->apply, host,
+                   json_pack ("{s:s, s:s, s:s}", "step", "conf", "volume",
+                              work->name, "text",
+                              format_get_text (volume, "text")));
+}
+
+/* Checks that the volume can be changed now.  Returns false after printing an
+ * error.
+ */
+static bool
+check_volume (const struct work *work)
+{
+  for (enum host host = HERE; host < HOSTS; host++) {
+    const json_t *volume = work->volumes[host];
+
+    if (volume != NULL && json_object_get (volume, "has_copy") == NULL) {
+      complain ("%s: its configuration has changed meanwhile.", work->name);
+      return false;
+    }
+    if (needs_operator (status_of (work, host))) {
+      report_state (work, "not changed", status_of (work, host));
+      return false;
+    }
+  }
+  if (apply_is_set (work->volumes[HERE], "has_copy") ||
+      apply_is_set (work->volumes[THERE], "has_copy"))
+    return true;
+  /* Two blank nodes would create an empty volume under this name. */
+  complain ("%s: not started, because neither host has its metadata.  Check "
+            "that its disks are mounted.",
+            work->name);
+  return false;
+}
+
+static enum converge_result
+converge (struct work *work)
+{
+  const json_t *peer = json_object_get (status_of (work, HERE), "peer");
+  struct volume_conf *conf;
+  const char *primary;
+  bool done;
+
+  if (!check_volume (work))
+    return CONVERGE_DEGRADED;
+  if (!store_conf (work, THERE) || !store_conf (work, HERE))
+    return CONVERGE_FAILED;
+  conf = volume_read_conf (work->name);
+  work->control = volume_control (work->name, conf);
+  primary = conf != NULL ? conf_value (conf, "primary") : NULL;
+  work->follows_holder = primary != NULL && strcmp (primary, "holder") == 0;
+  conf_free (conf);
+  if (work->control == NULL)
+    abort ();
+  if (converge_stops_both (work->apply, work->volumes)) {
+    /* Let a resync finish first: its source has the only current copy. */
+    if (apply_is_set (peer, "connected") && !wait_in_sync (work))
+      return CONVERGE_DEGRADED;
+    done = restart_together (work) && wait_in_sync (work);
+  }
+  else if (!start_missing (work, HERE) || !start_missing (work, THERE) ||
+           !wait_in_sync (work))
+    return work->apply->peer_is_lost ? CONVERGE_FAILED : CONVERGE_DEGRADED;
+  else
+    done = restart_in_turn (work);
+  return done ? CONVERGE_DONE : CONVERGE_FAILED;
+}
+
+enum converge_result
+converge_volume (struct apply *apply, const char *name)
+{
+  struct work work = { .apply = apply, .name = name };
+  enum converge_result result = CONVERGE_FAILED;
+  json_t *surveys[HOSTS];
+
+  if (step_survey (apply, name, surveys)) {
+    work.volumes[HERE] = survey_volume (surveys[HERE], name);
+    work.volumes[THERE] = survey_volume (surveys[THERE], name);
+    /* The volume may have been deleted since the plan was shown. */
+    result = work.volumes[HERE] == NULL && work.volumes[THERE] == NULL
+      ? CONVERGE_DONE
+      : converge (&work);
+  }
+  json_decref (surveys[HERE]);
+  json_decref (surveys[THERE]);
+  free (work.control);
+  return result;
+}

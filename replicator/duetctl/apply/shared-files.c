@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * shared-files.c: reads and writes the files that are the same on both hosts,
+ * and replaces the pre-shared keys in them.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "apply.h"
+#include "base/fileio.h"
+#include "base/textfile.h"
+#include "conf/inherit.h"
+#include "duetctl/duetctl.h"
+#include "duetctl/volume/volumes.h"
+
+json_t *
+shared_files_text (const char *path)
+{
+  struct textfile file;
+  json_t *text;
+
+  if (textfile_read (path, &file) != NULL)
+    return NULL;
+  text = json_string (file.text);
+  textfile_free (&file);
+  return text;
+}
+
+bool
+shared_files_is_key (const struct conf_line *line)
+{
+  static const char *const keys[] = { "tls-psk", "nbd-tls-psk", "tls-ca",
+                                      "etcd-ca", "etcd-password-file" };
+
+  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+    if (strcmp (line->key, keys[i]) == 0)
+      return true;
+  return false;
+}
+
+static bool
+add_file (json_t *files, const char *path)
+{
+  if (json_object_set_new (files, path, shared_files_text (path)) == 0)
+    return true;
+  complain ("%s: %s.", path,
+            access (path, R_OK) == -1 ? strerror (errno)
+                                      : "this is not a text in UTF-8");
+  return false;
+}
+
+/* Adds the keys that CONF names.  If PAIR is not NULL, omits the keys that PAIR
+ * replaces.
+ */
+static bool
+add_keys (json_t *files, const struct volume_conf *conf,
+          const struct volume_conf *pair)
+{
+  for (size_t i = 0; i < conf->count; i++) {
+    const struct conf_line *line = &conf->lines[i];
+
+    if (shared_files_is_key (line) &&
+        (pair == NULL || conf_find (pair, line->key) == NULL) &&
+        !add_file (files, line->value))
+      return false;
+  }
+  return true;
+}
+
+json_t *
+shared_files_read (const struct volume_conf *pair)
+{
+  json_t *files = json_object ();
+  struct volumes volumes = { .count = 0 };
+  bool good = add_keys (files, pair, NULL) && list_read_volumes (&volumes);
+
+  for (size_t i = 0; good && i < volumes.count; i++) {
+    const struct volume_conf *conf = volumes.list[i].conf;
+    json_t *text = conf != NULL ? shared_files_text (conf->path) : NULL;
+
+    if (text != NULL &&
+        inherit_is_of_pair (conf, json_string_value (text), pair))
+      good = add_keys (files, conf, conf->pair == NULL ? pair : NULL);
+    json_decref (text);
+  }
+  volumes_free (&volumes);
+  /* The files are written in this order, so pair.conf names no missing key. */
+  if (good && add_file (files, pair->path))
+    return files;
+  json_decref (files);
+  return NULL;
+}
+
+/* Writes TEXT to the new file PATH.  Nodes and proxies can read it, because it
+ * gets the group of the configuration folder.
+ */
+static bool
+write_new (const char *path, const char *text)
+{
+  struct stat folder;
+  bool written;
+  int fd;
+
+  unlink (path);
+  fd = open (path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (fd == -1)
+    return false;
+  written = stat (conf_folder (), &folder) == 0 &&
+    fchown (fd, (uid_t) -1, folder.st_gid) == 0 && fchmod (fd, 0640) == 0 &&
+    fileio_write (fd, text, strlen (text), 0) == 0 && fsync (fd) == 0;
+  return close (fd) == 0 && written;
+}
+
+bool
+shared_files_write (const char *path, const char *text)
+{
+  json_t *old = shared_files_text (path);
+  bool written = old != NULL && strcmp (json_string_value (old), text) == 0;
+  char *new;
+
+  json_decref (old);
+  if (written)
+    return true;
+  if (asprintf (&new, "%s.new", path) == -1)
+    abort ();
+  written = write_new (new, text) && rename (new, path) == 0 &&
+    fileio_sync_folder (path) == 0;
+  if (!written) {
+    complain ("%s: %s", path, fileio_error (errno, path));
+    unlink (new);
+  }
+  free (new);
+  return written;
+}
+
+/* --------------------------------------------------------------- new keys */
+
+enum { NAME_BYTES = 4, KEY_BYTES = 32 };
+
+enum stage { STAGE_OLD, STAGE_ACCEPTED, STAGE_USED, STAGE_ONLY };
+
+/* Writes COUNT random bytes to HEX, in hexadecimal. */
+static void
+random_hex (char *hex, size_t count)
+{
+  unsigned char bytes[KEY_BYTES];
+
+  if (getentropy (bytes, count) == -1)
+    abort ();
+  for (size_t i = 0; i < count; i++)
+    snprintf (hex + 2 * i, 3, "%02x", bytes[i]);
+}
+
+void
+shared_files_new_key_name (char name[KEY_NAME])
+{
+  char hex[2 * NAME_BYTES + 1];
+
+  random_hex (hex, NAME_BYTES);
+  snprintf (name, KEY_NAME, "duet-%s", hex);
+}
+
+static enum stage
+stage_of (const char *text, const char *name)
+{
+  const char *line = strstr (text, name);
+
+  if (line == NULL)
+    return STAGE_OLD;
+  if (line != text)
+    return STAGE_ACCEPTED;
+  return strchr (text, ':') != strrchr (text, ':') ? STAGE_USED : STAGE_ONLY;
+}
+
+/* Returns the key file TEXT in its next stage. */
+static json_t *
+next_stage (const char *text, const char *name)
+{
+  const char *line = strstr (text, name);
+  char key[2 * KEY_BYTES + 1];
+  int length;
+
+  if (line == NULL) {
+    random_hex (key, KEY_BYTES);
+    return json_sprintf (
+      "%s%s%s:%s\n", text,
+      *text == '\0' || text[strlen (text) - 1] == '\n' ? "" : "\n", name, key);
+  }
+  length = (int) strcspn (line, "\n");
+  /* The new key moves to the top.  The lines after it are dropped. */
+  return json_sprintf ("%.*s\n%.*s", length, line, (int) (line - text), text);
+}
+
+const char *
+shared_files_advance_keys (struct apply *apply)
+{
+  static const char *const descriptions[] = {
+    [STAGE_OLD] = "1 of 3: the nodes accept the new keys",
+    [STAGE_ACCEPTED] = "2 of 3: nodes and proxies use the new keys",
+    [STAGE_USED] = "3 of 3: the nodes refuse the old keys",
+    [STAGE_ONLY] = NULL,
+  };
+  const char *paths[] = { conf_value (apply->pair, "tls-psk"),
+                          conf_value (apply->pair, "nbd-tls-psk") };
+  enum stage first = STAGE_ONLY;
+
+  /* After an interruption, one file can be a stage behind the other. */
+  for (size_t i = 0; i < 2; i++) {
+    enum stage stage = paths[i] == NULL
+      ? STAGE_ONLY
+      : stage_of (format_get_text (apply->files, paths[i]), apply->key_name);
+
+    first = stage < first ? stage : first;
+  }
+  for (size_t i = 0; i < 2 && first != STAGE_ONLY; i++) {
+    const char *text = paths[i] != NULL
+      ? format_get_text (apply->files, paths[i])
+      : NULL;
+
+    if (text != NULL && stage_of (text, apply->key_name) == first)
+      json_object_set_new (apply->files, paths[i],
+                           next_stage (text, apply->key_name));
+  }
+  return descriptions[first];
+}

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * step.c: the steps of "duetctl apply" on one host.  Each step can be repeated.
+ * The other host gets its request as the standard input of "duetctl apply
+ * --second".
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "apply.h"
+#include "duetctl/duetctl.h"
+#include "duetctl/volume/delete.h"
+
+static const char *
+volume_of (const json_t *request)
+{
+  return format_get_text (request, "volume");
+}
+
+static bool
+store_files (const json_t *request)
+{
+  const char *path;
+  json_t *text;
+
+  json_object_foreach (json_object_get (request, "files"), path, text)
+    if (!json_is_string (text) ||
+        !shared_files_write (path, json_string_value (text)))
+      return false;
+  return true;
+}
+
+/* Checks that no other volume has the ports of the new file PATH with TEXT.
+ * After an interrupted rename, the volume is here under its other name.
+ */
+static bool
+check_ports (const char *name, const char *path, const char *text)
+{
+  char error[CONF_ERROR];
+  struct volume_conf *conf = conf_parse_in_pair (path, text, NULL, error);
+  struct volumes volumes;
+  bool good = false;
+
+  if (conf == NULL)
+    complain ("%s", error);
+  else if (list_read_volumes (&volumes)) {
+    unsigned taken = new_conf_port_taken (&volumes, name, conf, 0);
+
+    good = taken == 0;
+    if (!good)
+      complain ("%s: its port %u is in use on the host that lacks the volume.\n"
+                "If a rename was interrupted, repeat it.",
+                name, taken);
+    volumes_free (&volumes);
+  }
+  conf_free (conf);
+  return good;
+}
+
+static bool
+store_conf (const json_t *request)
+{
+  const char *name = volume_of (request);
+  const char *text = format_get_text (request, "text");
+  char *path = conf_path (name);
+  bool stored = path != NULL &&
+    (is_volume (name) || check_ports (name, path, text)) &&
+    shared_files_write (path, text);
+
+  free (path);
+  return stored;
+}
+
+static bool
+start_node (const json_t *request)
+{
+  return units_start (volume_of (request)) == EXIT_OK;
+}
+
+static bool
+stop_node (const json_t *request)
+{
+  return units_run_job ("stop", "duet", volume_of (request));
+}
+
+static bool
+restart_node (const json_t *request)
+{
+  return units_run_job ("restart", "duet", volume_of (request));
+}
+
+static bool
+reload_proxy (const json_t *request)
+{
+  const char *name = volume_of (request);
+
+  return units_main_pid ("duetproxy", name) == 0 ||
+    units_run_job ("reload", "duetproxy", name);
+}
+
+static bool
+promote_node (const json_t *request)
+{
+  char name[CONF_VOLUME], *control = find_node (volume_of (request), name);
+  int status = EXIT_UNREACHABLE;
+
+  if (control != NULL)
+    json_decref (ask_and_check (
+      control, json_pack ("{s:s, s:b}", "command", "promote", "force", 1),
+      &status));
+  free (control);
+  return status == EXIT_OK;
+}
+
+static json_t *
+carry_out (const json_t *request)
+{
+  static const struct {
+    const char *name;
+    bool (*run) (const json_t *request);
+  } steps[] = {
+    { "files", store_files },    { "conf", store_conf },
+    { "start", start_node },     { "stop", stop_node },
+    { "restart", restart_node }, { "reload", reload_proxy },
+    { "promote", promote_node },
+  };
+  const char *step = format_get_text (request, "step");
+
+  if (strcmp (step, "survey") == 0)
+    return survey_host (request);
+  for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+    if (strcmp (step, steps[i].name) == 0)
+      return steps[i].run (request) ? json_object () : NULL;
+  complain ("apply: the step \"%s\" is unknown here.  Install the same version "
+            "on both hosts.",
+            step);
+  return NULL;
+}
+
+int
+step_answer (void)
+{
+  json_t *request = json_loadf (stdin, 0, NULL);
+  json_t *answer = carry_out (request);
+
+  /* A failed step is an answer too, so that it differs from a failed ssh. */
+  if (answer == NULL)
+    answer = json_false ();
+  duetctl_show_json (answer);
+  json_decref (answer);
+  json_decref (request);
+  return EXIT_OK;
+}
+
+static json_t *
+ask_peer (struct apply *apply, const json_t *request)
+{
+  const char *words[] = { "apply", "--second", NULL };
+  const struct conf_node *peer = apply->nodes[THERE];
+  json_t *answer = run_on_peer_with_input (apply->peer_via, peer, words,
+                                           request);
+
+  if (json_is_object (answer))
+    return answer;
+  if (answer == NULL) {
+    apply->peer_is_lost = true;
+    complain ("%s does not answer \"duetctl apply\".  Check that it runs, and "
+              "that it has the same version of duet.",
+              peer->name);
+  }
+  else
+    complain ("the error above has occurred on %s.", peer->name);
+  json_decref (answer);
+  return NULL;
+}
+
+json_t *
+step_ask (struct apply *apply, enum host host, json_t *request)
+{
+  json_t *answer = host == HERE ? carry_out (request)
+                                : ask_peer (apply, request);
+
+  json_decref (request);
+  return answer;
+}
+
+bool
+step_run (struct apply *apply, enum host host, json_t *request)
+{
+  json_t *answer = step_ask (apply, host, request);
+  bool done = answer != NULL;
+
+  json_decref (answer);
+  return done;
+}
+
+bool
+step_survey (struct apply *apply, const char *volume, json_t *surveys[HOSTS])
+{
+  surveys[HERE] = surveys[THERE] = NULL;
+  for (enum host host = HERE; host < HOSTS; host++) {
+    surveys[host] = step_ask (apply, host,
+                              json_pack ("{s:s, s:O, s:s*}", "step", "survey",
+                                         "files", apply->files, "volume",
+                                         volume));
+    if (surveys[host] == NULL)
+      return false;
+  }
+  return true;
+}

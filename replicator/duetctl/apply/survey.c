@@ -1,0 +1,478 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * survey.c: compares the files and the running processes of this host with a
+ * pair.conf that may not be stored here yet.  It changes nothing.
+ */
+#include <limits.h>
+#include <netdb.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "apply.h"
+#include "arbiter/arbiter.h"
+#include "conf/inherit.h"
+#include "conf/server-command.h"
+#include "duetctl/duetctl.h"
+#include "duetctl/volume/create.h"
+#include "duetctl/volume/delete.h"
+#include "duetctl/volume/task.h"
+
+/* What this host is compared with. */
+struct wanted {
+  struct volume_conf *pair;
+  const char *pair_text;
+  json_t *changed_files; /* their paths, as keys */
+};
+
+/* -------------------------------------------------------------- processes */
+
+/* Adds a WORD of a command line to SETTINGS, if it is a setting that can need a
+ * restart.  PREVIOUS is the word before it.
+ */
+static void
+add_setting (json_t *settings, const char *previous, const char *word)
+{
+  /* The first three matter only at a start.  The others are changed or added
+   * when the unit starts.
+   */
+  static const char *const ignored[] = { "size=", "existing=", "moved=",
+                                         "resync-queue=", "--filter=" };
+  char port[32];
+
+  for (size_t i = 0; i < sizeof ignored / sizeof ignored[0]; i++)
+    if (strncmp (word, ignored[i], strlen (ignored[i])) == 0)
+      return;
+  if (strcmp (previous, "-p") == 0) {
+    snprintf (port, sizeof port, "nbd-port=%s", word);
+    word = port;
+  }
+  if (strchr (word, '=') != NULL)
+    json_object_set_new (settings, word, json_true ());
+}
+
+/* Returns the settings of the process PID as the keys of an object. */
+static json_t *
+running_settings (long pid)
+{
+  json_t *settings = json_object ();
+  char path[64], previous[4] = "", *word = NULL;
+  size_t size = 0;
+  FILE *file;
+
+  snprintf (path, sizeof path, "/proc/%ld/cmdline", pid);
+  file = fopen (path, "re");
+  while (file != NULL && getdelim (&word, &size, '\0', file) != -1) {
+    add_setting (settings, previous, word);
+    snprintf (previous, sizeof previous, "%.3s", word);
+  }
+  if (file != NULL)
+    fclose (file);
+  free (word);
+  return settings;
+}
+
+/* Returns an object with the settings that differ between COMMAND and the
+ * process PID.  A new setting is true, and an old one is false.
+ */
+static json_t *
+differences (const struct command *command, long pid)
+{
+  json_t *result = json_object (), *running, *value;
+  const char *word;
+
+  if (pid == 0)
+    return result;
+  for (size_t i = 1; i < command->count; i++)
+    add_setting (result, command->words[i - 1], command->words[i]);
+  running = running_settings (pid);
+  json_object_foreach (running, word, value)
+    if (json_object_del (result, word) == -1)
+      json_object_set_new (result, word, json_false ());
+  json_decref (running);
+  return result;
+}
+
+static bool
+is_newer (const char *path, const struct stat *other)
+{
+  struct stat file;
+
+  return stat (path, &file) == 0 &&
+    (file.st_mtim.tv_sec != other->st_mtim.tv_sec
+       ? file.st_mtim.tv_sec > other->st_mtim.tv_sec
+       : file.st_mtim.tv_nsec > other->st_mtim.tv_nsec);
+}
+
+/* Does CONF name a key that the command has not stored here yet? */
+static bool
+lacks_key (const struct wanted *wanted, const struct volume_conf *conf)
+{
+  for (size_t i = 0; i < conf->count; i++)
+    if (shared_files_is_key (&conf->lines[i]) &&
+        apply_is_set (wanted->changed_files, conf->lines[i].value))
+      return true;
+  return false;
+}
+
+/* Has a key of CONF changed since the node created its CONTROL socket? */
+static bool
+has_old_keys (const struct wanted *wanted, const struct volume_conf *conf,
+              const char *control)
+{
+  struct stat started;
+
+  if (stat (control, &started) == -1)
+    return false;
+  for (size_t i = 0; i < conf->count; i++)
+    if (shared_files_is_key (&conf->lines[i]) &&
+        is_newer (conf->lines[i].value, &started))
+      return true;
+  return lacks_key (wanted, conf);
+}
+
+/* ---------------------------------------------------------------- volumes */
+
+/* Returns the settings of pair.conf that CONF does not follow, as keys. */
+static json_t *
+own_settings (const struct volume_conf *conf, const struct volume_conf *pair)
+{
+  json_t *own = json_object ();
+
+  for (size_t i = 0; i < pair->count; i++) {
+    const char *key = pair->lines[i].key;
+    const char *value = conf_value (conf, key);
+    /* Each volume has other ports. */
+    bool has_port = value != NULL && inherit_is_for_new_volumes (key) &&
+      (strstr (key, "port") != NULL || strchr (value, ':') != NULL);
+
+    if (!has_port && !inherit_is_same (conf, pair, key))
+      json_object_set_new (own, key, json_string (value != NULL ? value : ""));
+  }
+  return own;
+}
+
+/* Returns the first key file or certificate of CONF that only this host has,
+ * and that is missing.  Returns NULL if there is none.
+ */
+static const struct conf_line *
+missing_certificate (const struct volume_conf *conf)
+{
+  static const char *const keys[] = { "tls-cert", "tls-key", "etcd-cert",
+                                      "etcd-key", "nbd-tls-certificates" };
+
+  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+    const struct conf_line *line = conf_find (conf, keys[i]);
+
+    if (line != NULL && access (line->value, F_OK) == -1)
+      return line;
+  }
+  return NULL;
+}
+
+/* Returns the differences of the node, whose process is PID. */
+static json_t *
+node_differences (const struct command *command, long pid, const char *psk,
+                  const char *control)
+{
+  json_t *result = differences (command, pid);
+  char word[PATH_MAX + 16];
+
+  /* If the key file has DOS line ends, nbdkit gets a converted copy. */
+  snprintf (word, sizeof word, "--tls-psk=%s.keys", control);
+  if (psk != NULL && json_object_del (result, word) == 0) {
+    snprintf (word, sizeof word, "--tls-psk=%s", psk);
+    json_object_del (result, word);
+  }
+  return result;
+}
+
+/* Describes the volume NAME, which gets the configuration CONF. */
+static json_t *
+describe (const struct wanted *wanted, const char *name,
+          const struct volume_conf *conf)
+{
+  struct command *node = server_command_new (conf, name, false);
+  struct command *proxy = server_command_new (conf, name, true);
+  const char *psk = conf_value (conf, "nbd-tls-psk");
+  /* The proxy's command needs its key, which may not be stored here yet. */
+  const char *error = node->error != NULL || lacks_key (wanted, conf)
+    ? node->error
+    : proxy->error;
+  char *file = volume_file (name, conf), *control = volume_control (name, conf);
+  long pid = units_main_pid ("duet", name);
+  char id[ID_TEXT];
+  json_t *entry;
+
+  if (file == NULL || control == NULL)
+    abort ();
+  if (error != NULL)
+    entry = json_pack ("{s:s}", "refused", error);
+  else
+    entry = json_pack (
+      "{s:o, s:b, s:b, s:o, s:o, s:b, s:o*}", "own",
+      own_settings (conf, wanted->pair), "has_copy",
+      existing_volume_id (conf, file, id), "runs",
+      pid != 0 && units_are_enabled (name), "node",
+      node_differences (node, pid, psk, control), "proxy",
+      differences (proxy, units_main_pid ("duetproxy", name)), "old_keys",
+      pid != 0 && has_old_keys (wanted, conf, control), "status",
+      ask_quietly (control, json_pack ("{s:s}", "command", "status")));
+  server_command_free (node);
+  server_command_free (proxy);
+  free (file);
+  free (control);
+  return entry;
+}
+
+/* Reads a key from the etcd in CONF, if there is one.  Returns NULL, or the
+ * reason why a node could not use this etcd.
+ */
+static json_t *
+etcd_problem (const struct volume_conf *conf)
+{
+  struct node_options options = { .control = NULL };
+  struct arbiter_answer answer;
+  char error[OPTION_ERROR];
+  struct arbiter *arbiter;
+  const char *why = error;
+  json_t *problem = NULL;
+
+  if (conf_find (conf, "etcd") == NULL)
+    return NULL;
+  /* server_command_new has checked these options. */
+  for (size_t i = 0; i < conf->count; i++)
+    if (conf->lines[i].table == &node_table && conf->lines[i].option != NULL)
+      options_set (&node_table, &options, conf->lines[i].key,
+                   conf->lines[i].value, error);
+  options_complete (&node_table, &options, error);
+  arbiter = arbiter_new (&options.config.arbiter, error, sizeof error);
+  if (arbiter != NULL) {
+    arbiter_read (arbiter, 0, &answer);
+    why = answer.result != ARBITER_DONE ? arbiter_reason (arbiter) : NULL;
+  }
+  if (why != NULL)
+    problem = json_sprintf ("etcd cannot be used: %s", why);
+  arbiter_free (arbiter);
+  options_free (&node_table, &options);
+  return problem;
+}
+
+/* Describes a volume of the pair, whose file NOW has TEXT. */
+static json_t *
+describe_converted (const struct wanted *wanted, const char *name,
+                    const struct volume_conf *now, const char *text)
+{
+  char error[CONF_ERROR];
+  char *new = now->pair != NULL ? strdup (text)
+                                : inherit_convert (now, text, wanted->pair);
+  struct volume_conf *conf;
+  json_t *entry;
+
+  if (new == NULL)
+    abort ();
+  conf = conf_parse_in_pair (now->path, new, wanted->pair_text, error);
+  entry = conf != NULL ? describe (wanted, name, conf)
+                       : json_pack ("{s:s}", "refused", error);
+  /* Files that this host does not have yet were tested on the other host. */
+  if (survey_changes_arbiter (entry) && !lacks_key (wanted, conf))
+    json_object_set_new (entry, "refused", etcd_problem (conf));
+  json_object_set_new (entry, "text", json_string (new));
+  json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));
+  conf_free (conf);
+  free (new);
+  return entry;
+}
+
+static json_t *
+describe_volume (const struct wanted *wanted, const char *name)
+{
+  char error[CONF_ERROR], *path = conf_path (name);
+  json_t *text = path != NULL ? shared_files_text (path) : NULL, *entry;
+  struct volume_conf *conf = text == NULL
+    ? NULL
+    : conf_parse_in_pair (path, json_string_value (text), wanted->pair_text,
+                          error);
+
+  if (task_exists (name, TASK_DELETE))
+    entry = json_pack ("{s:s}", "skipped", "its deletion is not complete");
+  else if (text == NULL)
+    entry = json_pack ("{s:o}", "refused",
+                       json_sprintf ("%s.conf cannot be read as UTF-8", name));
+  else if (conf == NULL)
+    entry = json_pack ("{s:s}", "refused", error);
+  else if (!inherit_is_of_pair (conf, json_string_value (text), wanted->pair))
+    entry = json_pack ("{s:s, s:s*, s:s*}", "skipped",
+                       "its nodes are not those of pair.conf", "tls-psk",
+                       conf_value (conf, "tls-psk"), "nbd-tls-psk",
+                       conf_value (conf, "nbd-tls-psk"));
+  else
+    entry = describe_converted (wanted, name, conf, json_string_value (text));
+  if (task_exists (name, TASK_CREATE) && !apply_is_set (entry, "has_copy")) {
+    json_decref (entry);
+    entry = json_pack ("{s:s}", "skipped", "its creation is not complete");
+  }
+  conf_free (conf);
+  json_decref (text);
+  free (path);
+  return entry;
+}
+
+/* Describes the volume ONLY, or all volumes if it is NULL. */
+static json_t *
+describe_volumes (const struct wanted *wanted, const char *only)
+{
+  json_t *entries = json_object ();
+  char name[CONF_VOLUME];
+  struct volumes volumes;
+  enum task_kind kind;
+  DIR *folder;
+
+  if (!list_read_volumes (&volumes)) {
+    json_decref (entries);
+    return NULL;
+  }
+  for (size_t i = 0; i < volumes.count; i++) {
+    const char *one = volumes.list[i].name;
+
+    if (strcmp (one, PAIR_NAME) != 0 &&
+        (only == NULL || strcmp (only, one) == 0))
+      json_object_set_new (entries, one, describe_volume (wanted, one));
+  }
+  volumes_free (&volumes);
+  /* A volume that is deleted only here must not be copied back. */
+  folder = opendir (conf_folder ());
+  while (folder != NULL && task_next (folder, name, &kind))
+    if (kind == TASK_DELETE)
+      json_object_set_new (entries, name, describe_volume (wanted, name));
+  if (folder != NULL)
+    closedir (folder);
+  return entries;
+}
+
+/* ------------------------------------------------------------------- host */
+
+static bool
+is_local_address (const char *address)
+{
+  struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
+  bool local = false;
+
+  if (getaddrinfo (address, NULL, &hints, &found) != 0)
+    return false;
+  for (struct addrinfo *one = found; one != NULL; one = one->ai_next) {
+    int fd = socket (one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    if (fd == -1)
+      continue;
+    local = local || bind (fd, one->ai_addr, one->ai_addrlen) == 0;
+    close (fd);
+  }
+  freeaddrinfo (found);
+  return local;
+}
+
+/* Returns this machine in PAIR if it can run nodes with these settings.
+ * Returns NULL after printing an error.
+ */
+static const struct conf_node *
+check_host (const struct volume_conf *pair)
+{
+  const struct conf_line *missing = missing_certificate (pair);
+  char host[CONF_HOST];
+  int me = conf_this_node (pair, host);
+
+  if (me == -1)
+    complain ("%s: no node= line has the name of the host %s.", pair->path,
+              host);
+  else if (!is_local_address (pair->nodes[me].address))
+    complain ("%s:%u: %s does not have the address %s.  Configure its network "
+              "first.",
+              pair->path, pair->nodes[me].line, host, pair->nodes[me].address);
+  else if (missing != NULL)
+    complain ("%s:%u: %s does not have %s.  Each host has its own "
+              "certificates: install them first.",
+              pair->path, missing->line, host, missing->value);
+  else
+    return &pair->nodes[me];
+  return NULL;
+}
+
+static json_t *
+changed_files (json_t *files)
+{
+  json_t *changed = json_object (), *text;
+  const char *path;
+
+  json_object_foreach (files, path, text) {
+    json_t *stored = shared_files_text (path);
+
+    if (!json_equal (stored, text))
+      json_object_set_new (changed, path, json_true ());
+    json_decref (stored);
+  }
+  return changed;
+}
+
+json_t *
+survey_host (const json_t *request)
+{
+  json_t *files = json_object_get (request, "files"), *survey = NULL;
+  char error[CONF_ERROR], *path = conf_path (PAIR_NAME);
+  struct wanted wanted = { .changed_files = changed_files (files) };
+  const struct conf_node *node = NULL;
+
+  if (path == NULL)
+    abort ();
+  wanted.pair_text = format_get_text (files, path);
+  wanted.pair = conf_parse (path, wanted.pair_text, strlen (wanted.pair_text),
+                            error);
+  if (wanted.pair == NULL)
+    complain ("%s", error);
+  else
+    node = check_host (wanted.pair);
+  if (node != NULL)
+    survey = json_pack (
+      "{s:s, s:b, s:O, s:o}", "node", node->name, "applying",
+      task_exists (PAIR_NAME, TASK_APPLY), "files", wanted.changed_files,
+      "volumes",
+      describe_volumes (
+        &wanted, json_string_value (json_object_get (request, "volume"))));
+  conf_free (wanted.pair);
+  json_decref (wanted.changed_files);
+  free (path);
+  return survey;
+}
+
+const json_t *
+survey_volume (const json_t *survey, const char *name)
+{
+  return json_object_get (json_object_get (survey, "volumes"), name);
+}
+
+bool
+survey_needs_restart (const json_t *volume)
+{
+  return json_object_size (json_object_get (volume, "node")) > 0 ||
+    apply_is_set (volume, "old_keys");
+}
+
+bool
+survey_changes (const json_t *volume, const char *start)
+{
+  const char *setting;
+  json_t *is_new;
+
+  json_object_foreach (json_object_get (volume, "node"), setting, is_new)
+    if (strncmp (setting, start, strlen (start)) == 0)
+      return true;
+  return false;
+}
+
+bool
+survey_changes_arbiter (const json_t *volume)
+{
+  return survey_changes (volume, "arbiter=") || survey_changes (volume, "etcd");
+}
