@@ -23,7 +23,7 @@ done
 for restarts in 4 0; do
   on_machine alpha duet-proxmox setup --yes > "$dir/says" 2>&1 ||
     fail "$(cat "$dir/says")"
-  [ "$(grep -c 'restarting the node' "$dir/says")" = $restarts ] ||
+  [ "$(grep -c 'restart the node' "$dir/says")" = $restarts ] ||
     fail "$(cat "$dir/says")"
 done
 for host in alpha beta; do
