@@ -128,7 +128,7 @@ class Pair:
         """Slow disks get more time."""
         if any(disk.delay_ms for disk in self.disks.values()):
             seconds *= 5
-        return time.monotonic() + seconds * self.options.patience
+        return time.monotonic() + seconds * int(self.options.patience)
 
     def wait(self, seconds: int, what: str,
              condition: Callable[[], object]) -> None:
