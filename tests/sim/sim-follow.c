@@ -15,13 +15,16 @@ enum {
   COMMAND_US = 500,
 };
 
+/* In some runs, B is an older release.  These include all runs in which B has
+ * no snapshots.
+ */
 static bool
 has_option (const struct sim *sim, int node)
 {
   uint64_t seed = sim->options.seed;
 
   return sim->model->hosts && sim->options.script == NULL && seed % 5 == 1 &&
-    (node == 0 || seed % 55 != 1);
+    (node == 0 || seed % 16 != 2);
 }
 
 static bool

@@ -139,6 +139,8 @@ START_TEST (a_slow_request_cancels_the_switchover)
                              .request = { .kind = REQ_READ, .length = 512 } });
   frame (WIRE_SWITCH_REQUEST, WIRE_SWITCH_FOLLOW);
   ck_assert_int_eq (reason (), REASON_SYNC_SWITCHING);
+  frame (WIRE_SWITCH_REQUEST, WIRE_SWITCH_FOLLOW); /* a repetition */
+  ck_assert (!sent (WIRE_SWITCH_DENY));
   pass_linked (DEAD / 2);
   ck_assert_int_eq (reason (), REASON_SYNC_PRIMARY);
   step ((struct core_event){ .type = EV_LOCAL_DONE });

@@ -144,6 +144,9 @@ follow_on_request (struct core *core)
 {
   struct follow *follow = own (core);
 
+  /* The backup has repeated a request that is still being granted. */
+  if (core->peering.switching >= SWITCH_GRANTING && follow->granted)
+    return;
   if (may_grant (core))
     switchover_on_request (core, 0);
   else
