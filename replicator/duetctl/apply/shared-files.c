@@ -4,7 +4,6 @@
  * and replaces the pre-shared keys in them.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,46 +96,21 @@ shared_files_read (const struct volume_conf *pair)
   return NULL;
 }
 
-/* Writes TEXT to the new file PATH.  Nodes and proxies can read it, because it
- * gets the group of the configuration folder.
- */
-static bool
-write_new (const char *path, const char *text)
-{
-  struct stat folder;
-  bool written;
-  int fd;
-
-  unlink (path);
-  fd = open (path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd == -1)
-    return false;
-  written = stat (conf_folder (), &folder) == 0 &&
-    fchown (fd, (uid_t) -1, folder.st_gid) == 0 && fchmod (fd, 0640) == 0 &&
-    fileio_write (fd, text, strlen (text), 0) == 0 && fsync (fd) == 0;
-  return close (fd) == 0 && written;
-}
-
 bool
 shared_files_write (const char *path, const char *text)
 {
   json_t *old = shared_files_text (path);
-  bool written = old != NULL && strcmp (json_string_value (old), text) == 0;
-  char *new;
+  bool same = old != NULL && strcmp (json_string_value (old), text) == 0;
+  struct stat folder;
 
   json_decref (old);
-  if (written)
+  /* With the group of the configuration, nodes and proxies can read it. */
+  if (same ||
+      (stat (conf_folder (), &folder) == 0 &&
+       fileio_replace (path, text, 0640, folder.st_gid) == 0))
     return true;
-  if (asprintf (&new, "%s.new", path) == -1)
-    abort ();
-  written = write_new (new, text) && rename (new, path) == 0 &&
-    fileio_sync_folder (path) == 0;
-  if (!written) {
-    complain ("%s: %s", path, fileio_error (errno, path));
-    unlink (new);
-  }
-  free (new);
-  return written;
+  complain ("%s: %s", path, fileio_error (errno, path));
+  return false;
 }
 
 /* --------------------------------------------------------------- new keys */
