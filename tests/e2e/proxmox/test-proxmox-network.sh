@@ -13,7 +13,9 @@ setup ()
   on_machine alpha duet-proxmox setup --yes "$@" > "$dir/says" 2>&1
 }
 
-setup || fail "$(cat "$dir/says")"
+# A script has to answer only one question.
+on_machine alpha sh -c 'echo y | duet-proxmox setup' > "$dir/says" 2>&1 ||
+  fail "$(cat "$dir/says")"
 belongs 100 alpha
 does alpha alloc_image shop conf 100 raw $disk 16384
 does alpha activate_volume shop conf $disk
