@@ -58,6 +58,37 @@ START_TEST (both_nodes_record_the_rollback)
 }
 END_TEST
 
+/* A solo node records the rollback during the handshake with its peer. */
+START_TEST (a_peer_that_connects_meanwhile_gets_the_rollback)
+{
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_SNAPSHOT };
+  struct gen_record solo = member (ME);
+  struct wire_hello hello;
+
+  begin (ME);
+  hello = peer_hello ();
+  solo.both = false;
+  solo.answered = true;
+  solo.history[1] = solo.history[0];
+  solo.history[0] = (struct generation){ .gen = { 6, 66 }, .kind = GEN_SOLO };
+  boot (&solo, TAKEOVER_PROXY);
+  link_up ();
+  ask_for_rollback ();
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &in, .hello = &hello });
+  frame (WIRE_SNAPSHOTS, 0);
+  step ((struct core_event){ .type = EV_SNAPSHOTS, .seq = SNAPSHOT });
+  ck_assert (!sent (WIRE_SNAPSHOT));
+  step ((struct core_event){
+    .type = EV_SNAPSHOT, .slot = SNAPSHOT_FOR_ME, .seq = SNAPSHOT });
+  ck_assert (w.told);
+  ck_assert_int_eq (w.error, 0);
+  step ((struct core_event){ .type = EV_TICK });
+  ck_assert (sent (WIRE_SNAPSHOT));
+  end ();
+}
+END_TEST
+
 static void
 end_rollback (uint64_t size)
 {
@@ -177,6 +208,7 @@ main (void)
   tcase_add_test (tests, the_volume_has_the_size_of_the_snapshot);
   tcase_add_test (tests, a_peer_with_another_size_is_corrected);
   tcase_add_test (tests, a_rollback_waits_for_an_earlier_peer_command);
+  tcase_add_test (tests, a_peer_that_connects_meanwhile_gets_the_rollback);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

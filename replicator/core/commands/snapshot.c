@@ -524,7 +524,8 @@ finish_running (struct core *core)
 {
   struct snapshot *snapshot = own (core);
 
-  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK)
+  /* A peer that has connected during the operation has not carried it out. */
+  if (snapshot->op == WIRE_SNAPSHOT_ROLLBACK && !snapshot->alone)
     link_assume_rollback (core);
   /* If this copy has failed meanwhile, the peer may have taken over and changed
    * the rollback state.
