@@ -428,6 +428,11 @@ worker_run (struct sim *sim, const struct sim_event *event)
   node->jobs = node->jobs->next;
   if (node->jobs == NULL)
     node->jobs_tail = NULL;
+  /* As in the engine, a failed snapshot operation does not fail the copy. */
+  if (packet->frame.type == WIRE_SNAPSHOT) {
+    snapshot_apply (sim, node, &packet->frame);
+    return;
+  }
   hash = packet->frame.type == WIRE_HASH_REQUEST ||
     packet->frame.type == WIRE_READ_REQUEST;
   if (hash ? store_read_fails (node) : node->disk.fail_write) {
@@ -437,10 +442,6 @@ worker_run (struct sim *sim, const struct sim_event *event)
   if (hash) {
     shell_hash (sim, node, &packet->frame);
     node_worker_next (sim, node);
-    return;
-  }
-  if (packet->frame.type == WIRE_SNAPSHOT) {
-    snapshot_apply (sim, node, &packet->frame);
     return;
   }
   count = cells_in (packet->frame.offset, packet->frame.length);
