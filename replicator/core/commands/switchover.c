@@ -99,13 +99,15 @@ switchover_on_request (struct core *core, uint64_t how)
   return false;
 }
 
-/* Grants the switchover when all requests have ended and are durable. */
+/* Grants the switchover when all requests have ended and are durable.  A verify
+ * that has found a difference first repairs it.
+ */
 void
 switchover_advance (struct core *core)
 {
   if (core->peering.switching == SWITCH_GRANTING &&
-      !client_requests_any_running (core) && !verify_runs (core) &&
-      flush_covers_all (core)) {
+      core->resync.phase == SYNC_OFF && !client_requests_any_running (core) &&
+      !verify_runs (core) && flush_covers_all (core)) {
     assert (core->unacked.count == 0); /* so both copies are equal */
     client_requests_end_conns (core, true, ESHUTDOWN);
     peering_switch (core, SWITCH_GRANTED, core->peering.switch_deadline_ms);
