@@ -67,7 +67,15 @@ def image_of(guest: Guest, at: Member,
 def start_qemu(world: World, guest: Guest, at: Member,
                incoming: str = "") -> VM:
     activate(world, guest, at)
-    vm = VM(at.machine, guest.vmid, image_of(guest, at), incoming)
+    try:
+        vm = VM(at.machine, guest.vmid, image_of(guest, at), incoming)
+    except AssertionError as error:
+        # The plugin activates a failed copy, so that a guest can use the
+        # peer's.  Without a link, QEMU gives up, and the guest does not move.
+        if (incoming and world.were_full and world.cluster.is_link_cut
+                and "cancelled by timeout" in str(error)):
+            raise Refused("QEMU has no copy with room, and no link") from None
+        raise
     check_size(guest, vm)
     return vm
 
