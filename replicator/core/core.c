@@ -182,6 +182,7 @@ apply_rules (struct core *core)
 {
   static void (*const rules[]) (struct core *) = {
     resize_advance, /* first, because the handshake waits for a resize */
+    write_counter_advance,
     handshake_advance,
     switchover_advance,
     disk_notify_peer,

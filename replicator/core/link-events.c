@@ -98,7 +98,7 @@ link_events_on_connect_failed (struct core *core,
   if (!core->reconnect.running)
     return;
   if (event->replaced)
-    write_counter_replaced (core);
+    peering_replaced (core);
   if (event->absent)
     alone_peer_absent (core);
   link_pause_set_peer (core, false);

@@ -436,6 +436,7 @@ static void
 dial_failed (struct sim *sim, struct node *node)
 {
   const struct node *peer = other (sim, node);
+  const struct gen_record *record;
   struct core_event event = { .type = EV_CONNECT_FAILED,
                               .replaced = node->replaced,
                               .absent = !peer->alive && !peer->dark };
@@ -443,9 +444,11 @@ dial_failed (struct sim *sim, struct node *node)
   node->dialing = false;
   node->tried = true;
   node_step (sim, node, &event);
-  if (node->replaced && node->alive)
-    node->replaced = core_record (node->core)->cached &&
-      !node->disk.record.cached;
+  if (!node->replaced || !node->alive)
+    return;
+  record = core_record (node->core);
+  node->replaced = record->attempt.kind != GEN_NONE ||
+    (record->cached && !node->disk.record.cached);
 }
 
 static void

@@ -37,6 +37,65 @@ START_TEST (a_possibly_outdated_peer_is_compared_completely)
 }
 END_TEST
 
+/* A clone of the peer was resynced, and the original returns. */
+START_TEST (a_copy_from_before_a_resync_is_compared_completely)
+{
+  struct gen_record record = member (ME);
+  struct wire_hello hello;
+
+  record.both = false;
+  record.history[2] = record.history[1];
+  record.history[2].kind = GEN_JOIN;
+  record.history[1] = record.history[0];
+  record.history[0] = (struct generation){ .gen = { 6, 66 }, .kind = GEN_SOLO };
+  record.history_count = 3;
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  hello = peer_hello ();
+  hello.record.both = true;
+  hello.record.history[0] = record.history[1 + _i];
+  hello.record.history_count = 1;
+  connect_peer (hello, WIRE_CAN_COUNT, 0);
+  ck_assert_uint_eq (view ().dirty_bytes, _i == 1 ? core_size (w.core) : 0);
+  end ();
+}
+END_TEST
+
+/* Clones have the same files, but each process has its own boot id. */
+START_TEST (clones_get_different_write_counters)
+{
+  uint32_t counters[2];
+
+  for (int i = 0; i < 2; i++) {
+    w.boots = (uint64_t) i;
+    begin (ME);
+    connect_peer (peer_hello (), WIRE_CAN_COUNT, 0);
+    counters[i] = core_count (w.core).own;
+  }
+  ck_assert_uint_ne (counters[0], counters[1]);
+  w.boots = 0;
+  end ();
+}
+END_TEST
+
+/* The node was interrupted in a switchover, and a clone has taken its place. */
+START_TEST (a_refusal_during_a_request_to_etcd_is_recorded_afterwards)
+{
+  struct gen_record record = member (PEER);
+
+  record.attempt = (struct generation){ .gen = { 6, 66 }, .kind = GEN_SWITCH };
+  record.attempt_revision = 30;
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  pass (BEAT);
+  step ((struct core_event){ .type = EV_CONNECT_FAILED, .replaced = _i == 1 });
+  answer (ARBITER_DONE, 31, NULL);
+  ck_assert_uint_eq (kind (), GEN_SWITCH);
+  ck_assert_int_eq (w.record.possibly_outdated, _i == 1);
+  end ();
+}
+END_TEST
+
 START_TEST (a_full_resync_is_confirmed_when_the_map_is_durable)
 {
   primary_asks ();
@@ -83,6 +142,11 @@ main (void)
 
   tcase_add_loop_test (tests, a_possibly_outdated_peer_is_compared_completely,
                        0, 2);
+  tcase_add_loop_test (
+    tests, a_copy_from_before_a_resync_is_compared_completely, 0, 2);
+  tcase_add_test (tests, clones_get_different_write_counters);
+  tcase_add_loop_test (
+    tests, a_refusal_during_a_request_to_etcd_is_recorded_afterwards, 0, 2);
   tcase_add_test (tests, a_full_resync_is_confirmed_when_the_map_is_durable);
   tcase_add_loop_test (tests, a_repeated_read_waits_for_the_reconcile, 0, 2);
   suite_add_tcase (suite, tests);

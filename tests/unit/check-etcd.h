@@ -35,6 +35,7 @@ static struct {
   bool hold_disk; /* superblocks do not become durable */
   bool hold_map;  /* the region map does not become durable */
   bool follows;   /* primary=holder, on the host "here" */
+  uint64_t boots; /* added to the id of the process */
   uint64_t held;  /* version of one that waits */
 
   /* the newest of each, since it was looked at */
@@ -194,7 +195,7 @@ boot (const struct gen_record *record, enum core_takeover takeover)
     .arbiter = ARBITER_ETCD,
     .lease_ms = LEASE,
     .grace_ms = GRACE,
-    .boot = 1,
+    .boot = 1 + w.boots,
   };
   static uint8_t map[MAP];
 

@@ -469,21 +469,22 @@ write_counter_write_failed (struct core *core)
   own (core)->known = false;
 }
 
-/* Called when the peer refuses a connection because another node, such as a
- * clone of this one, has taken this node's place.  The peer and that other node
- * may have accepted writes, so this copy is recorded as possibly outdated.
+/* If the peer has refused a connection because another node, such as a clone of
+ * this one, has taken this node's place, both may have accepted writes.  This
+ * copy is then recorded as possibly outdated.  A generation that is being
+ * created is finished first, because etcd may have it already.
  */
 void
-write_counter_replaced (struct core *core)
+write_counter_advance (struct core *core)
 {
   const struct gen_record *record = &core->record;
 
-  if (!record->both || record->data != DATA_CURRENT || record->outdated ||
-      record->possibly_outdated || core->change.kind != GEN_NONE ||
-      etcd_key_is_undecided (core))
+  if (!core->peer.replaced || core->phase != LINK_NONE ||
+      core->change.kind != GEN_NONE || etcd_key_is_undecided (core))
     return;
-  peering_replaced (core);
-  record_suspect (core);
+  if (record->both && record->data == DATA_CURRENT && !record->outdated &&
+      !record->possibly_outdated)
+    record_suspect (core);
 }
 
 /* Called when the peer's whole region map has arrived.  If the copies were

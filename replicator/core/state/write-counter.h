@@ -85,7 +85,7 @@ void write_counter_compare (struct core *core, const struct wire_frame *frame);
 void write_counter_set_behind (struct core *core);
 void write_counter_joined (struct core *core);
 void write_counter_write_failed (struct core *core);
-void write_counter_replaced (struct core *core);
+void write_counter_advance (struct core *core);
 enum restored write_counter_map_received (struct core *core);
 void write_counter_adopt_sent (struct core *core);
 void write_counter_adopted (struct core *core);
