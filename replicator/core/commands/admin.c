@@ -146,14 +146,13 @@ wait_reason (const struct core *core)
 static void
 ask_for_switch (struct core *core)
 {
-  static const struct conn operator_conn;
   uint64_t how = core->admin.command.end_plain ? WIRE_SWITCH_END_PLAIN : 0;
 
   own (core)->asked = true;
   own (core)->denied = REASON_NONE;
   follow_operator_chose (core, core->admin.to_me);
   if (core->admin.to_me)
-    switchover_request (core, &operator_conn, how);
+    switchover_request (core, NULL, how);
   else
     link_send (core, WIRE_SWITCH_OFFER)->frame.arg = how;
 }
@@ -605,7 +604,6 @@ needs_primary (const struct core_command *command)
 static bool
 wait_for_follow (struct core *core)
 {
-  static const struct conn operator_conn;
   const struct admin *admin = &core->admin;
 
   if (admin->asked || !follow_coincides (core, admin->began_ms) ||
@@ -622,7 +620,7 @@ wait_for_follow (struct core *core)
     return is_switching (core) && admin->to_me && !etcd_was_read (core);
   if (core->now_ms >= admin->retry_ms && switchover_may_request (core)) {
     own (core)->retry_ms = core->now_ms + SWITCH_RETRY_MS;
-    switchover_request (core, &operator_conn, 0);
+    switchover_request (core, NULL, 0);
   }
   return true;
 }

@@ -192,7 +192,6 @@ wants_role (const struct core *core)
 static void
 request_if_due (struct core *core)
 {
-  static const struct conn no_conn;
   struct follow *follow = own (core);
 
   if (core->now_ms < follow->next_ms || !wants_role (core))
@@ -205,7 +204,7 @@ request_if_due (struct core *core)
   follow->next_ms = core->now_ms + delays_ms (core, 1);
   follow->running = true;
   follow->granted = false;
-  switchover_request (core, &no_conn, WIRE_SWITCH_FOLLOW);
+  switchover_request (core, NULL, WIRE_SWITCH_FOLLOW);
 }
 
 /* ------------------------------------------------------------- both nodes */

@@ -36,15 +36,18 @@ switchover_may_request (const struct core *core)
     core->pause.resigning == RESIGN_NONE && etcd_key_allows_switch (core);
 }
 
+/* CONN is the connection that causes the request, or NULL. */
 void
 switchover_request (struct core *core, const struct conn *conn, uint64_t how)
 {
+  bool is_proxied = conn != NULL && conn->open.proxied;
+
   if (core->peering.switching != SWITCH_NONE)
     return;
   peering_switch (core, SWITCH_ASKED, core->now_ms + flush_timeout_ms (core));
   *(struct switchover *) &core->switchover = (struct switchover){
-    .client = conn->open.proxied ? conn->open.client : 0,
-    .session = conn->open.proxied ? conn->open.session : 0,
+    .client = is_proxied ? conn->open.client : 0,
+    .session = is_proxied ? conn->open.session : 0,
     .next_ms = core->now_ms + CORE_RETRY_MS,
   };
   link_send (core, WIRE_SWITCH_REQUEST)->frame.arg = how;
@@ -199,15 +202,13 @@ switchover_deadline (const struct core *core)
 void
 switchover_on_offer (struct core *core, uint64_t how)
 {
-  static const struct conn operator_conn;
-
   if (core->phase != LINK_DECIDED || core->peering.relation != REL_SYNC ||
       core_is_primary (core) || core->record.primary == 0) {
     link_bye (core, WIRE_BYE_PROTOCOL, REASON_BAD_OFFER);
     return;
   }
   if (switchover_may_request (core))
-    switchover_request (core, &operator_conn, how);
+    switchover_request (core, NULL, how);
   else
     link_send (core, WIRE_SWITCH_DENY)->frame.arg = WIRE_DENY_BUSY;
 }
