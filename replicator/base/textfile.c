@@ -338,3 +338,29 @@ textfile_check_pem (const char *path)
   textfile_free (&file);
   return wrong;
 }
+
+const char *
+textfile_cut_value (char **value)
+{
+  char *text = *value;
+
+  if (text[0] == '"' || text[0] == '\'') {
+    char *end = strchr (text + 1, text[0]);
+
+    if (end == NULL)
+      return "the closing quote is missing";
+    *value = text + 1;
+    *end = '\0';
+    text = textfile_trim (end + 1);
+    return text[0] == '\0' || text[0] == '#'
+      ? NULL
+      : "there is text after the closing quote";
+  }
+  for (char *at = text; *at != '\0'; at++)
+    if (*at == '#' && (at == text || at[-1] == ' ' || at[-1] == '\t')) {
+      *at = '\0';
+      break;
+    }
+  *value = textfile_trim (text);
+  return NULL;
+}

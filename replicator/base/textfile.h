@@ -55,6 +55,12 @@ void textfile_plain_blanks (char *text);
 /* Removes blanks at both ends of TEXT. */
 char *textfile_trim (char *text);
 
+/* Strips the quotes and any trailing comment from *VALUE.  In an unquoted
+ * value, "#" starts a comment only at the beginning or after a blank.  Returns
+ * NULL on success, or an error message.
+ */
+const char *textfile_cut_value (char **value);
+
 void textfile_free (struct textfile *file);
 
 #endif /* DUET_TEXTFILE_H */

@@ -44,36 +44,6 @@ refuse (char error[CONF_ERROR], const struct volume_conf *conf, unsigned line,
 
 /* ---------------------------------------------------------------- a line */
 
-/* Strips the quotes and any trailing comment from *VALUE.  In an unquoted
- * value, "#" starts a comment only at the beginning or after a blank.  Returns
- * NULL on success, or an error message.
- */
-static const char *
-cut_value (char **value)
-{
-  char *text = *value;
-
-  if (text[0] == '"' || text[0] == '\'') {
-    char *end = strchr (text + 1, text[0]);
-
-    if (end == NULL)
-      return "the closing quote is missing";
-    *value = text + 1;
-    *end = '\0';
-    text = textfile_trim (end + 1);
-    return text[0] == '\0' || text[0] == '#'
-      ? NULL
-      : "there is text after the closing quote";
-  }
-  for (char *at = text; *at != '\0'; at++)
-    if (*at == '#' && (at == text || at[-1] == ' ' || at[-1] == '\t')) {
-      *at = '\0';
-      break;
-    }
-  *value = textfile_trim (text);
-  return NULL;
-}
-
 static bool
 has_control (const char *text)
 {
@@ -149,7 +119,7 @@ take_line (struct volume_conf *conf, char *text, unsigned number,
   for (char *c = text; *c != '\0'; c++)
     *c = (char) tolower ((unsigned char) *c);
   value = textfile_trim (equals + 1);
-  wrong = cut_value (&value);
+  wrong = textfile_cut_value (&value);
   *line = (struct conf_line){
     .key = text, .value = value, .path = conf->path, .line = number
   };

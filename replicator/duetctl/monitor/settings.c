@@ -52,29 +52,20 @@ read_full (const char *value, unsigned *full_percent)
   return NULL;
 }
 
-/* Removes blanks and a pair of quotes around VALUE. */
-static const char *
-unquote (char *value)
-{
-  char *text = textfile_trim (value);
-  size_t length = strlen (text);
-
-  if (length < 2 || strchr ("\"'", text[0]) == NULL ||
-      text[length - 1] != text[0])
-    return text;
-  text[length - 1] = '\0';
-  return text + 1;
-}
-
 static const char *
 read_line (struct settings *settings, char *line)
 {
-  char *rest = strsep (&line, "#");
-  const char *key = textfile_trim (strsep (&rest, "=")), *value;
+  const char *key = textfile_trim (strsep (&line, "=")), *wrong;
+  char *value;
 
-  if (rest == NULL)
-    return key[0] == '\0' ? NULL : "write KEY=VALUE, such as mail-to=root";
-  value = unquote (rest);
+  if (key[0] == '#' || (key[0] == '\0' && line == NULL))
+    return NULL;
+  if (line == NULL)
+    return "write KEY=VALUE, such as mail-to=root";
+  value = textfile_trim (line);
+  wrong = textfile_cut_value (&value);
+  if (wrong != NULL)
+    return wrong;
   if (strcmp (key, "mail-to") == 0)
     return read_text (value, settings->mail_to);
   if (strcmp (key, "mail-from") == 0)
