@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * json-values.h: converts ids, large numbers and text of unknown origin to
- * JSON.
+ * JSON, and reads flags.
  */
 #ifndef DUET_JSON_VALUES_H
 #define DUET_JSON_VALUES_H
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +69,13 @@ static inline json_t *
 text_or_null_json (const char *text)
 {
   return text[0] != '\0' ? text_json (text) : json_null ();
+}
+
+/* False also if OBJECT is NULL or has no KEY. */
+static inline bool
+is_true (const json_t *object, const char *key)
+{
+  return json_is_true (json_object_get (object, key));
 }
 
 #endif /* DUET_JSON_VALUES_H */

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/json-values.h"
 #include "base/values.h"
 #include "net/control-query.h"
 #include "volumes.h"
@@ -42,12 +43,6 @@ text_of (const json_t *object, const char *key)
   const char *value = json_string_value (json_object_get (object, key));
 
   return value != NULL ? value : "";
-}
-
-static bool
-is_true (const json_t *object, const char *key)
-{
-  return json_is_true (json_object_get (object, key));
 }
 
 /* Returns the space that the volume uses on the disk.  For a sparse file, this

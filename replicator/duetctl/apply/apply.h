@@ -18,6 +18,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "base/json-values.h"
 #include "conf/conf.h"
 
 enum host { HERE, THERE, HOSTS };
@@ -41,12 +42,6 @@ static inline enum host
 apply_other_host (enum host host)
 {
   return host == HERE ? THERE : HERE;
-}
-
-static inline bool
-apply_is_set (const json_t *object, const char *key)
-{
-  return json_is_true (json_object_get (object, key));
 }
 
 /* ----------------------------------------------------------------- survey */

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/volume/volumes.h"
+#include "format/reasons.h"
 
 enum {
   POLL_MS = 100,
@@ -61,20 +62,22 @@ needs_operator (const json_t *status)
   return node_commands_status_is (status, "diverged") ||
     node_commands_status_is (status, "failed") ||
     json_is_object (json_object_get (status, "diverged")) ||
-    apply_is_set (status, "paused");
+    is_true (status, "paused");
 }
 
 static bool
 is_resyncing (const json_t *status)
 {
-  return apply_is_set (json_object_get (status, "peer"), "connected") &&
+  return is_true (json_object_get (status, "peer"), "connected") &&
     (json_is_object (json_object_get (status, "resync")) ||
      node_commands_status_is (status, "syncing"));
 }
 
 static bool
-has_reason (const json_t *status, const char *start)
+has_reason (const json_t *status, enum reason reason)
 {
+  const char *start = reason_text (reason);
+
   return strncmp (format_get_text (status, "reason"), start, strlen (start)) ==
     0;
 }
@@ -87,11 +90,11 @@ has_reason (const json_t *status, const char *start)
 static bool
 confirm_copy (const struct work *work, const json_t *status)
 {
-  if (!apply_is_set (work->apply->confirmed, work->name))
+  if (!is_true (work->apply->confirmed, work->name))
     return true;
-  if (has_reason (status, "the peer is blank, and this node does not know"))
+  if (has_reason (status, REASON_BLANK_THERE_NOT_CHOSEN))
     return run_step (work, HERE, "promote");
-  if (has_reason (status, "this node is blank, and the peer does not know"))
+  if (has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN))
     return run_step (work, THERE, "promote");
   return true;
 }
@@ -99,7 +102,7 @@ confirm_copy (const struct work *work, const json_t *status)
 static uint64_t
 missing_snapshots (const struct work *work, const json_t *status)
 {
-  return apply_is_set (work->apply->confirmed, work->name)
+  return is_true (work->apply->confirmed, work->name)
     ? format_get_number (json_object_get (status, "snapshots"), "one_copy")
     : 0;
 }
@@ -165,7 +168,7 @@ converge_stops_both (const struct apply *apply,
   };
 
   for (enum host host = HERE; host < HOSTS; host++) {
-    if (apply_is_set (volumes[host], "old_keys") && apply->key_name == NULL)
+    if (is_true (volumes[host], "old_keys") && apply->key_name == NULL)
       return true;
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
       if (survey_changes (volumes[host], keys[i]))
@@ -177,7 +180,7 @@ converge_stops_both (const struct apply *apply,
 static bool
 start_missing (const struct work *work, enum host host)
 {
-  return apply_is_set (work->volumes[host], "runs") ||
+  return is_true (work->volumes[host], "runs") ||
     run_step (work, host, "start");
 }
 
@@ -188,8 +191,7 @@ reload_proxies (const struct work *work)
     const json_t *volume = work->volumes[host];
 
     if ((json_object_size (json_object_get (volume, "proxy")) > 0 ||
-         (apply_is_set (volume, "old_keys") &&
-          work->apply->key_name == NULL)) &&
+         (is_true (volume, "old_keys") && work->apply->key_name == NULL)) &&
         !run_step (work, host, "reload"))
       return false;
   }
@@ -200,7 +202,7 @@ reload_proxies (const struct work *work)
 static enum host
 serving_host (const struct work *work)
 {
-  return apply_is_set (status_of (work, THERE), "serving") ? THERE : HERE;
+  return is_true (status_of (work, THERE), "serving") ? THERE : HERE;
 }
 
 static bool
@@ -289,7 +291,7 @@ store_conf (const struct work *work, enum host host)
 {
   const json_t *volume = work->volumes[host];
 
-  if (volume != NULL && !apply_is_set (volume, "converts"))
+  if (volume != NULL && !is_true (volume, "converts"))
     return true;
   if (volume == NULL)
     volume = work->volumes[apply_other_host (host)];
@@ -317,8 +319,8 @@ check_volume (const struct work *work)
       return false;
     }
   }
-  if (apply_is_set (work->volumes[HERE], "has_copy") ||
-      apply_is_set (work->volumes[THERE], "has_copy"))
+  if (is_true (work->volumes[HERE], "has_copy") ||
+      is_true (work->volumes[THERE], "has_copy"))
     return true;
   /* Two blank nodes would create an empty volume under this name. */
   complain ("%s: not started, because neither host has its metadata.  Check "
@@ -348,7 +350,7 @@ converge (struct work *work)
     abort ();
   if (converge_stops_both (work->apply, work->volumes)) {
     /* Let a resync finish first: its source has the only current copy. */
-    if (apply_is_set (peer, "connected") && !wait_in_sync (work))
+    if (is_true (peer, "connected") && !wait_in_sync (work))
       return CONVERGE_DEGRADED;
     done = restart_together (work) && wait_in_sync (work);
   }

@@ -93,10 +93,10 @@ check_volume (const struct apply *apply, json_t *const surveys[HOSTS],
   const json_t *peer = json_object_get (json_object_get (volume, "status"),
                                         "peer");
   const char *peer_name = text_at (peer, "name");
-  bool is_connected = apply_is_set (peer, "connected");
+  bool is_connected = is_true (peer, "connected");
   /* An interrupted command may have stopped or changed the other node. */
-  bool is_continued = apply_is_set (other, "has_copy") &&
-    apply_is_set (surveys[HERE], "applying");
+  bool is_continued = is_true (other, "has_copy") &&
+    is_true (surveys[HERE], "applying");
 
   if (text_at (volume, "refused") != NULL)
     complain ("%s on %s: %s", name, here, text_at (volume, "refused"));
@@ -104,8 +104,8 @@ check_volume (const struct apply *apply, json_t *const surveys[HOSTS],
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
               "it its own key files first.",
               name, here);
-  else if (apply_is_set (volume, "has_copy") && peer_name != NULL &&
-           is_connected && !names_is_host (peer_name, there))
+  else if (is_true (volume, "has_copy") && peer_name != NULL && is_connected &&
+           !names_is_host (peer_name, there))
     complain ("%s on %s is still connected to %s.  Switch that host off before "
               "%s replaces it.",
               name, here, peer_name, there);
@@ -140,7 +140,7 @@ check_hosts (const struct apply *apply, json_t *const surveys[HOSTS])
     complain ("%s %s leads to %s instead of %s.", apply->peer_via,
               peer->address, format_get_text (surveys[THERE], "node"),
               peer->name);
-  else if (apply_is_set (surveys[THERE], "applying"))
+  else if (is_true (surveys[THERE], "applying"))
     complain ("this command is not complete on %s.  Run it there.", peer->name);
   else if (json_object_size (volumes_of (surveys[HERE])) == 0 &&
            json_object_size (volumes_of (surveys[THERE])) > 0)
@@ -190,8 +190,8 @@ show_settings (const json_t *volume, bool new)
 static bool
 show_steps (const char *host, const char *name, const json_t *volume)
 {
-  bool converts = apply_is_set (volume, "converts");
-  bool starts = !apply_is_set (volume, "runs");
+  bool converts = is_true (volume, "converts");
+  bool starts = !is_true (volume, "runs");
   bool restarts = survey_needs_restart (volume);
   bool reloads = json_object_size (json_object_get (volume, "proxy")) > 0;
 
@@ -205,7 +205,7 @@ show_steps (const char *host, const char *name, const json_t *volume)
     printf ("%s: on %s, restart the node", name, host);
     show_settings (volume, true);
     show_settings (volume, false);
-    printf ("%s\n", apply_is_set (volume, "old_keys") ? " (changed keys)" : "");
+    printf ("%s\n", is_true (volume, "old_keys") ? " (changed keys)" : "");
   }
   if (reloads)
     printf ("%s: on %s, reload the proxy\n", name, host);
@@ -232,14 +232,14 @@ show_volume (struct apply *apply, json_t *const surveys[HOSTS],
 {
   const json_t *const volumes[] = { survey_volume (surveys[HERE], name),
                                     survey_volume (surveys[THERE], name) };
-  bool here = apply_is_set (volumes[HERE], "has_copy"), any = false;
+  bool here = is_true (volumes[HERE], "has_copy"), any = false;
 
   show_own_settings (name, volumes[volumes[HERE] != NULL ? HERE : THERE]);
   for (enum host host = HERE; host < HOSTS; host++)
     any = show_steps (apply->nodes[host]->name, name, volumes[host]) || any;
   if (converge_stops_both (apply, volumes))
     printf ("%s: clients wait while both nodes restart\n", name);
-  if (here == apply_is_set (volumes[THERE], "has_copy"))
+  if (here == is_true (volumes[THERE], "has_copy"))
     return any;
   printf ("%s: copy data and snapshots from %s to %s, which has no copy\n",
           name, apply->nodes[here ? HERE : THERE]->name,

@@ -112,7 +112,7 @@ lacks_key (const struct wanted *wanted, const struct volume_conf *conf)
 {
   for (size_t i = 0; i < conf->count; i++)
     if (shared_files_is_key (&conf->lines[i]) &&
-        apply_is_set (wanted->changed_files, conf->lines[i].value))
+        is_true (wanted->changed_files, conf->lines[i].value))
       return true;
   return false;
 }
@@ -310,7 +310,7 @@ describe_volume (const struct wanted *wanted, const char *name)
                        conf_value (conf, "nbd-tls-psk"));
   else
     entry = describe_converted (wanted, name, conf, json_string_value (text));
-  if (task_exists (name, TASK_CREATE) && !apply_is_set (entry, "has_copy")) {
+  if (task_exists (name, TASK_CREATE) && !is_true (entry, "has_copy")) {
     json_decref (entry);
     entry = json_pack ("{s:s}", "skipped", "its creation is not complete");
   }
@@ -456,7 +456,7 @@ bool
 survey_needs_restart (const json_t *volume)
 {
   return json_object_size (json_object_get (volume, "node")) > 0 ||
-    apply_is_set (volume, "old_keys");
+    is_true (volume, "old_keys");
 }
 
 bool

@@ -20,6 +20,7 @@
  */
 #include <string.h>
 
+#include "base/json-values.h"
 #include "duetctl/duetctl.h"
 #include "monitor.h"
 
@@ -41,12 +42,6 @@ static void
 set (json_t *alert, const char *key, int64_t value)
 {
   json_object_set_new (alert, key, json_integer (value));
-}
-
-static bool
-is_true (const json_t *alert, const char *key)
-{
-  return json_is_true (json_object_get (alert, key));
 }
 
 static bool

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/json-values.h"
 #include "duetctl/commands.h"
 #include "duetctl/monitor/monitor.h"
 #include "format/reasons.h"
@@ -35,12 +36,6 @@ ask_status (const struct target *target, int *status)
 {
   return ask_and_check (target->socket,
                         json_pack ("{s:s}", "command", "status"), status);
-}
-
-static bool
-is_true (const json_t *object, const char *key)
-{
-  return json_is_true (json_object_get (object, key));
 }
 
 /* Calls STEP for each volume.  Returns the exit status of the first step that
