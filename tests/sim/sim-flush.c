@@ -487,6 +487,8 @@ list_op (const struct sim *sim, struct event *list, uint32_t number)
   struct event event = { INVOKED, number, op->invoked, op->first, op->count };
 
   if (op->kind == OP_FLUSH) {
+    if (op->answered == 0 || op->error != 0)
+      return; /* it guarantees nothing */
     event.first = 0;
     event.count = sim->cells;
   }
