@@ -6,6 +6,9 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
+# A sanitized node checks its whole block map in each step.
+[ -z "$SAN" ] || skip 'the resyncs of sanitized nodes count as stalled'
+
 export DUET_CONF_DIR=$dir/conf DUET_NODE=alpha
 mkdir "$dir/conf"
 
