@@ -37,14 +37,16 @@ ask_peer (struct engine *engine, uint64_t offset, uint32_t length,
           uint8_t content[STORE_BLOCK])
 {
   struct engine_repair *repair = &engine->repair;
-  struct core_action action = {
-    .frame = { .type = WIRE_READ_REQUEST, .offset = offset, .length = length }
-  };
+  struct core_action action = { .frame = { .type = WIRE_READ_REQUEST,
+                                           .offset = offset } };
   enum answer answer = ANSWER_NO_PEER;
 
   pthread_mutex_lock (&engine->lock);
   repair->link = action.link = core_repair_link (engine->core);
   if (repair->link != 0) {
+    uint32_t asked = core_repair_length (engine->core, offset, length);
+
+    action.frame.length = asked;
     action.frame.gen = gen_current (core_record (engine->core));
     action.frame.arg = ++repair->number;
     repair->answered = false;
@@ -55,10 +57,11 @@ ask_peer (struct engine *engine, uint64_t offset, uint32_t length,
     pthread_mutex_lock (&engine->lock);
     while (!repair->answered && repair->link != 0)
       pthread_cond_wait (&engine->applied, &engine->lock);
-    answer = !repair->answered   ? ANSWER_LOST
-      : repair->length == length ? ANSWER_CONTENT
-                                 : ANSWER_NONE;
-    memcpy (content, repair->content, length);
+    answer = !repair->answered  ? ANSWER_LOST
+      : repair->length == asked ? ANSWER_CONTENT
+                                : ANSWER_NONE;
+    memcpy (content, repair->content, asked);
+    memset (content + asked, 0, length - asked);
     repair->link = 0;
   }
   pthread_mutex_unlock (&engine->lock);

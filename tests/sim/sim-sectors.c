@@ -121,7 +121,9 @@ sectors_read (struct sim *sim, struct node *node, const struct sim_event *event,
   packet = sim_alloc (sim, sizeof *packet);
   packet->frame.type = WIRE_READ_REQUEST;
   packet->frame.offset = cell_offset (cell);
-  packet->frame.length = (uint32_t) (cell_offset (end) - packet->frame.offset);
+  packet->frame.length = core_repair_length (
+    node->core, packet->frame.offset,
+    (uint32_t) (cell_offset (end) - packet->frame.offset));
   packet->frame.arg = ask->number;
   packet->frame.gen = gen_current (core_record (node->core));
   link_put (sim, node, link, packet);

@@ -411,6 +411,15 @@ core_repair_link (const struct core *core)
     : 0;
 }
 
+uint32_t
+core_repair_length (const struct core *core, uint64_t offset, uint32_t length)
+{
+  uint64_t left = core->record.size - offset;
+
+  assert (offset < core->record.size);
+  return left < length ? (uint32_t) left : length;
+}
+
 bool
 core_waits_for_ack (const struct core *core, uint32_t slot)
 {
