@@ -106,22 +106,24 @@ sub on_add_hook {
 
 # ------------------------------------------------------------------ duetctl
 
-# Runs duetctl and returns its standard output.  Dies with duetctl's messages if
-# it fails; otherwise passes them on as warnings.
-sub duetctl {
-    my (@words) = @_;
+# Runs a program and returns its standard output.  Dies with the program's
+# messages if it fails; otherwise passes them on as warnings.
+sub output_of {
+    my ($command, %options) = @_;
     my ($output, $messages) = ('', '');
     my $status = run_command(
-        ['/usr/bin/duetctl', @words],
+        $command, %options,
         outfunc => sub { $output .= "$_[0]\n" },
         errfunc => sub { $messages .= "$_[0]\n" },
         noerr => 1,
     );
-    die $output . $messages || "duetctl $words[0]: exit status $status\n"
+    die $output . $messages || "@$command[0, 1]: exit status $status\n"
         if $status;
     warn $messages if $messages;
     return $output =~ /^(.*)$/s ? $1 : ''; # untainted
 }
+
+sub duetctl { return output_of(['/usr/bin/duetctl', @_]) }
 
 sub duetctl_json { return decode_json(duetctl(@_, '--json')) }
 
@@ -469,7 +471,7 @@ sub clone_image {
         $volname, '', { 'snapshot-name' => BASE });
     my $backing = { driver => 'raw', file => $snapshot_of_base };
     eval {
-        run_command([
+        output_of([
             'qemu-img', 'create', '-q', '-f', 'qcow2', '-F', 'raw',
             '-b', 'json:' . JSON->new->canonical->encode($backing),
             'nbd:unix:' . socket_of($name), $size,
@@ -847,6 +849,16 @@ sub make_primary {
         if !$status->{serving} || $status->{state} eq 'primary';
 }
 
+# The image of a linked clone grows after its volume, and writes new tables.  If
+# that failed, the disk would be listed with a size that it does not have.
+sub check_room_for_image {
+    my ($scfg, $name) = @_;
+    my ($here) = pool_hosts($scfg);
+    die "$name cannot grow: no space is left on $here->{host}.  Delete other "
+        . "snapshots or disks first.\n"
+        if $here->{free_bytes} < 1 << 20;
+}
+
 sub volume_resize {
     my ($class, $scfg, $storeid, $volname, $size, $running) = @_;
     my ($vmid, $base) = ($class->parse_volname($volname))[2, 3];
@@ -855,6 +867,7 @@ sub volume_resize {
     make_changeable($name, $vmid);
     # qemu-img writes to a linked clone, which would fence a running guest.
     check_unused_on_peer($name) if $base && !$running;
+    check_room_for_image($scfg, $name) if $base;
     die "$name cannot grow while it is mounted, because the kernel has no "
         . "module nbd.  Shut guest $vmid down.\n"
         if is_mounted($name);
@@ -869,8 +882,12 @@ sub volume_resize {
     stop_unused_proxy($name);
     wait_for_device($name, $size) if -b "/dev/duet/$name";
     if ($base) {
-        run_command(['qemu-img', 'resize', '-q', '-f', 'qcow2',
-                scalar($class->path($scfg, $volname)), $size]);
+        eval {
+            output_of(['qemu-img', 'resize', '-q', '-f', 'qcow2',
+                    scalar($class->path($scfg, $volname)), $size]);
+        };
+        die "$@$name has grown, but its image has not.  Remove the cause, and "
+            . "enlarge the disk once more.\n" if $@;
     }
     return undef;
 }

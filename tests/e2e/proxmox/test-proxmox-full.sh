@@ -95,3 +95,20 @@ guest_does alpha $disk 'write -P 4 0 2M'
 stop_guest alpha $disk
 does alpha volume_snapshot_rollback conf shop $disk second
 use alpha $disk 'read -P 3 0 12M'
+
+# A linked clone keeps its size if there is no room to enlarge its image.
+belongs 101 alpha
+belongs 102 alpha
+does alpha alloc_image shop conf 101 raw vm-101-disk-0 8192
+does alpha create_base shop conf vm-101-disk-0
+does alpha clone_image conf shop base-101-disk-0 102 undef
+clone=base-101-disk-0/vm-102-disk-0
+fill_disks
+refuses 'no space is left on alpha' alpha \
+  volume_resize conf shop $clone $((16 << 20)) 0
+does alpha volume_size_info conf shop $clone
+[ "$(jq '.[0]' "$dir/returned")" = $((8 << 20)) ] ||
+  fail "$(cat "$dir/returned")"
+rm "$hosts_dir"/{alpha,beta}/disk/filler
+does alpha volume_resize conf shop $clone $((16 << 20)) 0
+format=qcow2 use alpha $clone 'write -P 5 15M 1M'
