@@ -725,9 +725,9 @@ bool core_must_forget_missed (const struct core *core);
  * the restore can go undetected (core/state/write-counter.c).
  */
 uint32_t core_repair_link (const struct core *core);
-/* Returns how many of the LENGTH bytes at OFFSET to request from the peer.  In a
- * resize, the local file grows before the peer's.  The rest of the range is then
- * beyond the end of the peer's copy, and contains zeros.
+/* Returns how many of the LENGTH bytes at OFFSET to request from the peer.  In
+ * a resize, the local file grows before the peer's.  The rest of the range is
+ * then beyond the end of the peer's copy, and contains zeros.
  */
 uint32_t core_repair_length (const struct core *core, uint64_t offset,
                              uint32_t length);
