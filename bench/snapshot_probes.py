@@ -30,7 +30,8 @@ def _probe(action: Callable[[], object], stop: threading.Event) -> list[Span]:
         begun = time.monotonic()
         action()
         spans.append((begun, time.monotonic()))
-        if stop.wait(PERIOD_S):
+        # A pause after a slow call would hide a part of the disk's stall.
+        if stop.wait(max(0, begun + PERIOD_S - time.monotonic())):
             return spans
 
 
