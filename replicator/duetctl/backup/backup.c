@@ -27,7 +27,7 @@
 #include "format/zeros.h"
 #include "qcow2.h"
 #include "duetctl/nbd-reader.h"
-#include "exportname.h"
+#include "snapshot-source.h"
 #include "base/fileio.h"
 
 enum {
@@ -37,20 +37,13 @@ enum {
   /* Low priority, because clients of the volume may run on this machine. */
   NICE = 19,
   SHOW_MS = 500,
-  RETRY_MS = 500,     /* pause between searches for a node with the snapshot */
-  TIMEOUT_MS = 30000, /* time limit for finding a node */
-  READ_TRIES = 3,     /* attempts to read one piece, for each node */
-  LINE = 1024,
 };
 
 struct backup {
   const struct nbd_reader_backup_options *options;
-  char *part, *state, *base, *export;
-  /* Description of the snapshot, as its nodes report it. */
-  char identity[LINE];
-  bool answered; /* a node has answered, with or without the snapshot */
-  struct nbd_handle *source, *image;
-  unsigned node; /* index of the source in options->from */
+  char *part, *state, *base;
+  struct snapshot_source source;
+  struct nbd_handle *image;
   struct plan plan;
   uint64_t done; /* how many bytes of the plan were copied */
   uint64_t began_ms, shown_ms, copied;
@@ -58,73 +51,12 @@ struct backup {
 
 /* --------------------------------------------------------------- source */
 
-static int
-look_for_backup (void *opaque, const char *name, const char *description)
-{
-  bool *found = opaque;
-
-  *found |= name[0] == '\0' && strstr (description, "state=backup") != NULL;
-  return 0;
-}
-
-/* Opens the snapshot on the node at URI.  Fails if it differs from the snapshot
- * that was opened earlier, or if ONLY_BACKUP is true and the node is not in the
- * state "backup".
- */
-static bool
-open_at (struct backup *backup, const char *uri, bool only_backup)
-{
-  struct nbd_handle *nbd = nbd_reader_connect (uri);
-  bool is_backup = false;
-  char *identity = NULL;
-  nbd_list_callback look = { .callback = look_for_backup,
-                             .user_data = &is_backup };
-
-  if (nbd == NULL)
-    return false;
-  backup->answered = true;
-  if ((!only_backup || (nbd_opt_list (nbd, look) != -1 && is_backup)) &&
-      nbd_set_export_name (nbd, backup->export) == 0 && nbd_opt_go (nbd) == 0)
-    identity = nbd_get_export_description (nbd);
-  if (identity != NULL && strstr (identity, " id=") != NULL &&
-      (backup->identity[0] == '\0' ||
-       strcmp (backup->identity, identity) == 0)) {
-    snprintf (backup->identity, sizeof backup->identity, "%s", identity);
-    backup->source = nbd;
-  }
-  else
-    nbd_close (nbd);
-  free (identity);
-  return backup->source != NULL;
-}
-
-/* Tries to open the snapshot on each node in turn, starting at index FIRST. */
-static bool
-open_from (struct backup *backup, unsigned first, bool only_backup)
-{
-  const struct nbd_reader_backup_options *options = backup->options;
-
-  for (unsigned i = 0; i < options->from_count; i++) {
-    backup->node = (first + i) % options->from_count;
-    if (open_at (backup, options->from[backup->node], only_backup))
-      return true;
-  }
-  return false;
-}
-
-/* Opens the snapshot, if possible at the node that does not serve. */
-static bool
-open_source (struct backup *backup)
-{
-  return open_from (backup, 0, true) || open_from (backup, 0, false);
-}
-
 static void
 complain_of_source (const struct backup *backup)
 {
   const struct nbd_reader_backup_options *options = backup->options;
 
-  if (!backup->answered)
+  if (!backup->source.answered)
     complain ("no node can be reached to read the snapshot %s: %s",
               options->name, nbd_reader_connect_error ());
   else if (options->since == NULL)
@@ -139,24 +71,6 @@ complain_of_source (const struct backup *backup)
       options->name, options->since);
 }
 
-/* Reopens the snapshot after a failed read.  Tries the other node first, and
- * keeps trying all nodes for up to TIMEOUT_MS.
- */
-static bool
-open_again (struct backup *backup)
-{
-  uint64_t began_ms = clock_ms ();
-
-  nbd_close (backup->source);
-  backup->source = NULL;
-  while (!open_from (backup, backup->node + 1, false)) {
-    if (clock_ms () - began_ms > TIMEOUT_MS)
-      return false;
-    duetctl_sleep_ms (RETRY_MS);
-  }
-  return true;
-}
-
 /* ---------------------------------------------------------------- state */
 
 /* Returns how much of this snapshot an earlier run has copied, or 0.  Ignores
@@ -165,7 +79,7 @@ open_again (struct backup *backup)
 static uint64_t
 read_state (const struct backup *backup)
 {
-  char line[LINE] = "", end = '\0';
+  char line[SNAPSHOT_SOURCE_IDENTITY] = "", end = '\0';
   uint64_t offset = 0;
   FILE *file = fopen (backup->state, "r");
 
@@ -173,7 +87,7 @@ read_state (const struct backup *backup)
     return 0;
   if (fgets (line, sizeof line, file) != NULL) {
     line[strcspn (line, "\n")] = '\0';
-    if (strcmp (line, backup->identity) != 0 ||
+    if (strcmp (line, backup->source.identity) != 0 ||
         fscanf (file, "copied %" SCNu64 "%c", &offset, &end) != 2 ||
         end != '\n' || offset > backup->plan.size)
       offset = 0;
@@ -194,7 +108,8 @@ write_state (struct backup *backup, uint64_t offset)
     abort ();
   FILE *file = fopen (path, "w");
   bool written = file != NULL &&
-    fprintf (file, "%s\ncopied %" PRIu64 "\n", backup->identity, offset) > 0 &&
+    fprintf (file, "%s\ncopied %" PRIu64 "\n", backup->source.identity,
+             offset) > 0 &&
     fflush (file) == 0 && fsync (fileno (file)) == 0;
 
   written &= file != NULL && fclose (file) == 0 &&
@@ -273,7 +188,6 @@ static bool
 copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
 {
   static uint8_t buffer[PIECE];
-  unsigned tries = READ_TRIES * backup->options->from_count;
 
   if (zero) {
     if (nbd_zero (backup->image, length, offset, 0) == 0)
@@ -281,22 +195,9 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
     complain_of_image (backup);
     return false;
   }
-  while (nbd_pread (backup->source, buffer, length, offset, 0) == -1) {
-    complain ("%s", nbd_get_error ());
-    if (--tries == 0) {
-      complain ("no node can read the snapshot at offset %" PRIu64
-                ".  See the logs of the nodes.\n"
-                "When that is fixed, run the same command again to resume.",
-                offset);
-      return false;
-    }
-    if (!open_again (backup)) {
-      complain (
-        "no node that has the snapshot can be reached.  Run the same command "
-        "again\n"
-        "later to resume.");
-      return false;
-    }
+  if (!snapshot_source_read (&backup->source, buffer, length, offset)) {
+    complain ("When that is fixed, run the same command again to resume.");
+    return false;
   }
   backup->copied += length;
   limit_rate (backup);
@@ -418,7 +319,7 @@ finish (struct backup *backup, bool resumed)
   const char *file = backup->options->file;
   char label[QCOW2_LABEL];
 
-  label_of (backup->identity, " id=", label);
+  label_of (backup->source.identity, " id=", label);
   if (nbd_flush (backup->image, 0) == -1 ||
       nbd_shutdown (backup->image, 0) == -1) {
     complain ("%s: %s", backup->part, nbd_get_error ());
@@ -447,7 +348,7 @@ check_base (const struct backup *backup)
   char label[QCOW2_LABEL], *which;
   enum qcow2_state state;
 
-  label_of (backup->identity, " since=", label);
+  label_of (backup->source.identity, " since=", label);
   state = qcow2_check (backup->base, label, &which);
   switch (state) {
   case QCOW2_INTACT: break;
@@ -537,14 +438,14 @@ make_backup (struct backup *backup)
   }
   if (!nbd_reader_check_snapshot (options))
     return false;
-  if (!open_source (backup)) {
+  if (!snapshot_source_open (&backup->source)) {
     complain_of_source (backup);
     return false;
   }
-  size = nbd_get_size (backup->source);
+  size = nbd_get_size (backup->source.nbd);
   backup->plan.size = (uint64_t) size;
   if (size <= 0 || (options->since != NULL && !find_base (backup)) ||
-      !nbd_reader_make_plan (&backup->plan, backup->source,
+      !nbd_reader_make_plan (&backup->plan, backup->source.nbd,
                              options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
     return false;
   if (backup->base != NULL)
@@ -565,7 +466,7 @@ int
 run_backup (const struct command_line *line)
 {
   struct nbd_reader_backup_options options = nbd_reader_backup_options (line);
-  struct backup backup = { .options = &options };
+  struct backup backup = { .options = &options, .source.nodes = &options };
   char copied[SIZE_TEXT], size[SIZE_TEXT], took[SIZE_TEXT];
   uint64_t began_us = clock_us ();
   char *only = line->volume == NULL && line->socket == NULL
@@ -578,17 +479,15 @@ run_backup (const struct command_line *line)
   if (status != EXIT_OK)
     return status;
   if (asprintf (&backup.part, "%s.part", options.file) == -1 ||
-      asprintf (&backup.state, "%s.part.state", options.file) == -1 ||
-      asprintf (&backup.export, EXPORTNAME_SNAPSHOT "%s%s%s", options.name,
-                options.since != NULL ? "/" : "",
-                options.since != NULL ? options.since : "") == -1)
+      asprintf (&backup.state, "%s.part.state", options.file) == -1)
     abort ();
+  snapshot_source_name (&backup.source, options.name, options.since);
   setpriority (PRIO_PROCESS, 0, NICE);
   /* Only the owner may read the backup.  qemu-img inherits the mask. */
   umask (S_IRWXG | S_IRWXO);
   bool made = make_backup (&backup);
 
-  nbd_close (backup.source);
+  snapshot_source_close (&backup.source);
   nbd_close (backup.image);
   if (made)
     printf ("%s: %s of %s copied in %s\n", options.file,
@@ -598,7 +497,6 @@ run_backup (const struct command_line *line)
   free (backup.part);
   free (backup.state);
   free (backup.base);
-  free (backup.export);
   free (backup.plan.list);
   nbd_reader_free_nodes (&options);
   return made ? EXIT_OK : EXIT_REFUSED;

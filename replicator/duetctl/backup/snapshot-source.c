@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot-source.c: chooses the node from which a snapshot is read.
+ */
+#include <inttypes.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "exportname.h"
+#include "net/keepalive.h"
+#include "snapshot-source.h"
+
+enum {
+  RETRY_MS = 500,     /* pause between searches for a node with the snapshot */
+  TIMEOUT_MS = 30000, /* time limit for finding a node */
+  READ_TRIES = 3,     /* attempts to read one piece, for each node */
+  DEAD_S = 10,        /* a machine that is silent for this time is dead */
+};
+
+void
+snapshot_source_name (struct snapshot_source *source, const char *name,
+                      const char *since)
+{
+  snprintf (source->export, sizeof source->export, EXPORTNAME_SNAPSHOT "%s%s%s",
+            name, since != NULL ? "/" : "", since != NULL ? since : "");
+}
+
+static int
+look_for_backup (void *opaque, const char *name, const char *description)
+{
+  bool *found = opaque;
+
+  *found |= name[0] == '\0' && strstr (description, "state=backup") != NULL;
+  return 0;
+}
+
+/* Lets a read fail soon if the node's machine has lost its power.  A slow node
+ * stays connected, because its kernel acknowledges the small requests.
+ */
+static void
+watch_machine (struct nbd_handle *nbd)
+{
+  int fd = nbd_aio_get_fd (nbd);
+
+  keepalive_start (fd, DEAD_S / 2, 1, DEAD_S / 2);
+  setsockopt (fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ DEAD_S * 1000 },
+              sizeof (int));
+}
+
+/* Opens the snapshot on the node at URI.  Fails if it differs from the snapshot
+ * that was opened earlier, or if ONLY_BACKUP is true and the node is not in the
+ * state "backup".
+ */
+static bool
+open_at (struct snapshot_source *source, const char *uri, bool only_backup)
+{
+  struct nbd_handle *nbd = nbd_reader_connect (uri);
+  bool is_backup = false;
+  char *identity = NULL;
+  nbd_list_callback look = { .callback = look_for_backup,
+                             .user_data = &is_backup };
+
+  if (nbd == NULL)
+    return false;
+  watch_machine (nbd);
+  source->answered = true;
+  if ((!only_backup || (nbd_opt_list (nbd, look) != -1 && is_backup)) &&
+      nbd_set_export_name (nbd, source->export) == 0 && nbd_opt_go (nbd) == 0)
+    identity = nbd_get_export_description (nbd);
+  if (identity != NULL && strstr (identity, " id=") != NULL &&
+      (source->identity[0] == '\0' ||
+       strcmp (source->identity, identity) == 0)) {
+    snprintf (source->identity, sizeof source->identity, "%s", identity);
+    source->nbd = nbd;
+  }
+  else
+    nbd_close (nbd);
+  free (identity);
+  return source->nbd != NULL;
+}
+
+/* Tries to open the snapshot on each node in turn, starting at index FIRST. */
+static bool
+open_from (struct snapshot_source *source, unsigned first, bool only_backup)
+{
+  const struct nbd_reader_backup_options *nodes = source->nodes;
+
+  for (unsigned i = 0; i < nodes->from_count; i++) {
+    source->node = (first + i) % nodes->from_count;
+    if (open_at (source, nodes->from[source->node], only_backup))
+      return true;
+  }
+  return false;
+}
+
+bool
+snapshot_source_open (struct snapshot_source *source)
+{
+  return open_from (source, 0, true) || open_from (source, 0, false);
+}
+
+/* Reopens the snapshot after a failed read.  Tries the other node first, and
+ * keeps trying all nodes for up to TIMEOUT_MS.
+ */
+static bool
+open_again (struct snapshot_source *source)
+{
+  uint64_t began_ms = clock_ms ();
+
+  nbd_close (source->nbd);
+  source->nbd = NULL;
+  while (!open_from (source, source->node + 1, false)) {
+    if (clock_ms () - began_ms > TIMEOUT_MS)
+      return false;
+    duetctl_sleep_ms (RETRY_MS);
+  }
+  return true;
+}
+
+bool
+snapshot_source_read (struct snapshot_source *source, void *buffer,
+                      uint64_t length, uint64_t offset)
+{
+  unsigned tries = READ_TRIES * source->nodes->from_count;
+
+  while (nbd_pread (source->nbd, buffer, length, offset, 0) == -1) {
+    complain ("%s", nbd_get_error ());
+    if (--tries == 0) {
+      complain ("no node can read the snapshot at offset %" PRIu64
+                ".  See the logs of the nodes.",
+                offset);
+      return false;
+    }
+    if (!open_again (source)) {
+      complain ("no node that has the snapshot can be reached.");
+      return false;
+    }
+  }
+  return true;
+}
+
+void
+snapshot_source_close (struct snapshot_source *source)
+{
+  /* Without the request to disconnect, the node would log an error. */
+  if (source->nbd != NULL)
+    nbd_aio_disconnect (source->nbd, 0);
+  nbd_close (source->nbd);
+  source->nbd = NULL;
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot-source.h: reads a snapshot from the backup node if possible, and
+ * continues at the other node after a failure.
+ */
+#ifndef DUET_DUETCTL_SNAPSHOT_SOURCE_H
+#define DUET_DUETCTL_SNAPSHOT_SOURCE_H
+
+#include "duetctl/nbd-reader.h"
+
+enum { SNAPSHOT_SOURCE_IDENTITY = 1024, SNAPSHOT_SOURCE_EXPORT = 256 };
+
+/* The caller sets "nodes", and leaves the other fields zero. */
+struct snapshot_source {
+  const struct nbd_reader_backup_options *nodes;
+  char export[SNAPSHOT_SOURCE_EXPORT];
+  /* Description of the snapshot, as its nodes report it. */
+  char identity[SNAPSHOT_SOURCE_IDENTITY];
+  bool answered; /* a node has answered, with or without the snapshot */
+  struct nbd_handle *nbd;
+  unsigned node; /* index of the connected node in nodes->from */
+};
+
+/* Selects the snapshot NAME.  Unless SINCE is NULL, the block status reports
+ * what was written since that snapshot.
+ */
+void snapshot_source_name (struct snapshot_source *source, const char *name,
+                           const char *since);
+/* Returns false if no node can serve the snapshot. */
+bool snapshot_source_open (struct snapshot_source *source);
+/* Returns false after printing an error. */
+bool snapshot_source_read (struct snapshot_source *source, void *buffer,
+                           uint64_t length, uint64_t offset);
+void snapshot_source_close (struct snapshot_source *source);
+
+#endif /* DUET_DUETCTL_SNAPSHOT_SOURCE_H */
