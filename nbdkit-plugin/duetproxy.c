@@ -441,6 +441,10 @@ duetproxy_open (int readonly)
 
   if (name != NULL && exportname_snapshot (name) != NULL)
     return open_snapshot (name);
+  if (options.snapshots_only) {
+    nbdkit_error (PROXY_SNAPSHOTS_ONLY);
+    return NULL;
+  }
   if (name != NULL && exportname_is_claim (name)) {
     nbdkit_error ("duetctl take and release need the program duetproxy");
     return NULL;

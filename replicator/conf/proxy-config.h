@@ -9,6 +9,10 @@
 
 enum { PROXY_NODES_MAX = 16, PROXY_CONNECTIONS_MAX = 16 };
 
+/* Why a proxy with snapshots-only=yes refuses a client. */
+#define PROXY_SNAPSHOTS_ONLY \
+  "this proxy serves only snapshots: open the export snapshot/NAME"
+
 struct proxy_config {
   const char *uris[PROXY_NODES_MAX];
   uint32_t nodes;       /* number of URIs, from 1 to PROXY_NODES_MAX */

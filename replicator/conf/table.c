@@ -146,6 +146,8 @@ static const struct conf_option proxy_options[] = {
   { "give-up", TYPE_SECONDS, PROXY (config.give_up_ms),
     .max = UINT64_C (365) * 24 * HOUR_MS, .example = "60s",
     .help = "Fail a request with EIO after this time (default: never)" },
+  { "snapshots-only", TYPE_YES_NO, PROXY (snapshots_only),
+    .help = "Serve the snapshots, and refuse the volume" },
   { "http", TYPE_LISTEN, PROXY (http.address), .example = "127.0.0.1:7181",
     .help = "Serve metrics, status and health over HTTP" },
   { "http-expose", TYPE_YES_NO, PROXY (http.expose), .needs = "http",

@@ -23,6 +23,7 @@ struct node_options {
 struct proxy_options {
   struct proxy_config config;
   struct http_options http;
+  bool snapshots_only;
 };
 
 /* The parameters of a node (nbdkit-duet-plugin) and of the proxy (both the

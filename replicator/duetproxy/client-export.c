@@ -191,7 +191,9 @@ client_await_export (struct client *client, const struct nbd_message *option)
   name = nbd_server_snapshot (option, bytes, &length);
   if (name != NULL)
     return ask_for_snapshot (client, name, length);
-  if (client->knows_export)
+  if (client->clients->snapshots_only)
+    client->export.refusal = PROXY_SNAPSHOTS_ONLY;
+  if (client->knows_export || client->clients->snapshots_only)
     return false;
   client->stage = CLIENT_WAITS;
   client->wait.done = on_info;

@@ -26,8 +26,8 @@ STAILQ_HEAD (task_list, task);
 
 /* What all clients share. */
 struct clients {
-  struct proxy *proxy; /* this field and the next three never change */
-  bool read_only;
+  struct proxy *proxy; /* this field and the next four never change */
+  bool read_only, snapshots_only;
   enum nbd_tls tls;
   const struct tls_context *keys; /* NULL: clients have no TLS */
   struct client_list all;

@@ -274,6 +274,7 @@ get_ready (void)
   }
   upgrade_ready (proxy, &listeners, &clients);
   clients_init (&clients, proxy, command.read_only);
+  clients.snapshots_only = options.snapshots_only;
   clients.tls = command.tls;
   clients.keys = keys;
   proxy_on_round (proxy, on_round, NULL);
