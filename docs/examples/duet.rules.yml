@@ -142,6 +142,16 @@ groups:
             Run duetctl snapshot list. If the peer has a snapshot, this node
             receives it again. Otherwise, delete the snapshot.
 
+      - alert: DuetMirrorLate
+        expr: duet_mirror_late == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }}: mirror {{ $labels.mirror }} is late'
+          description: >-
+            The copy at the other site is older than its interval allows.
+            duetctl mirror list shows its age and the reason.
+
       - alert: DuetSpaceLow
         expr: >-
           duet_data_free_bytes < 0.1 * duet_data_disk_bytes

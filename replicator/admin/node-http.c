@@ -16,6 +16,7 @@
 #include "node-http.h"
 #include "page.h"
 #include "version.h"
+#include "conf/mirrors.h"
 #include "conf/volumes.h"
 #include "base/json-values.h"
 
@@ -167,6 +168,40 @@ put_copies (struct metrics *m, const struct engine_status *status)
                  "Size of the data file's file system.", status->disk_bytes);
 }
 
+/* Writes the value at KEY of each mirror. */
+static void
+put_mirror_values (struct metrics *m, const json_t *mirrors, const char *key,
+                   const char *name, const char *help)
+{
+  const json_t *mirror;
+  size_t i;
+
+  if (json_array_size (mirrors) > 0)
+    metrics_family (m, METRICS_GAUGE, name, help);
+  json_array_foreach (mirrors, i, mirror) {
+    const json_t *value = json_object_get (mirror, key);
+
+    metrics_number (
+      m, json_is_true (value) ? 1 : (uint64_t) json_integer_value (value),
+      "mirror", json_string_value (json_object_get (mirror, "mirror")), NULL);
+  }
+}
+
+static void
+put_mirrors (struct metrics *m, const struct engine_status *status)
+{
+  json_t *mirrors = mirrors_of_volume (status->view.record.volume,
+                                       status->names.volume);
+
+  put_mirror_values (m, mirrors, "age_s", "duet_mirror_age_seconds",
+                     "Age of the newest state at the mirror.");
+  put_mirror_values (m, mirrors, "late", "duet_mirror_late",
+                     "1 when the mirror is older than its interval allows.");
+  put_mirror_values (m, mirrors, "left_bytes", "duet_mirror_left_bytes",
+                     "Bytes that the running round still has to process.");
+  json_decref (mirrors);
+}
+
 static void
 put_requests (struct metrics *m, const struct engine_status *status,
               const struct engine_histograms *histograms)
@@ -264,6 +299,7 @@ on_metrics (struct node_http *node, const struct http_request *request,
     put_node (m, &status);
     put_holder (m, &status.view.record.holder);
     put_copies (m, &status);
+    put_mirrors (m, &status);
     put_requests (m, &status, histograms);
     put_disk_and_link (m, &status, histograms);
     metrics_counter (m, "duet_events_total",

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * json-values.h: converts ids, large numbers and text of unknown origin to
- * JSON, and reads flags.
+ * JSON, and reads the values of an object.
  */
 #ifndef DUET_JSON_VALUES_H
 #define DUET_JSON_VALUES_H
@@ -69,6 +69,24 @@ static inline json_t *
 text_or_null_json (const char *text)
 {
   return text[0] != '\0' ? text_json (text) : json_null ();
+}
+
+/* Returns 0 if the value at KEY is missing, or is not a positive integer. */
+static inline uint64_t
+number_at (const json_t *object, const char *key)
+{
+  json_int_t value = json_integer_value (json_object_get (object, key));
+
+  return value > 0 ? (uint64_t) value : 0;
+}
+
+/* Returns "" if the value at KEY is missing, or is not a string. */
+static inline const char *
+text_at (const json_t *object, const char *key)
+{
+  const char *text = json_string_value (json_object_get (object, key));
+
+  return text != NULL ? text : "";
 }
 
 /* False also if OBJECT is NULL or has no KEY. */

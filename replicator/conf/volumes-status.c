@@ -37,14 +37,6 @@ is_busy (const struct query *query)
   return query->failed == EAGAIN || query->failed == EMFILE;
 }
 
-static const char *
-text_of (const json_t *object, const char *key)
-{
-  const char *value = json_string_value (json_object_get (object, key));
-
-  return value != NULL ? value : "";
-}
-
 /* Returns the space that the volume uses on the disk.  For a sparse file, this
  * is less than its size.
  */
@@ -89,7 +81,7 @@ server_of (const struct query *query, const json_t *status)
 {
   const json_t *peer = json_object_get (status, "peer");
   const struct volume_conf *conf = query->volume->conf;
-  const char *peer_state = text_of (peer, "state");
+  const char *peer_state = text_at (peer, "state");
 
   if (status == NULL)
     return NULL;
@@ -131,10 +123,10 @@ problem_of (const struct query *query, const json_t *status,
    * volume.  So this counts as a problem if the volume has two nodes.
    */
   if (is_true (status, "healthy") &&
-      (strcmp (text_of (status, "state"), "solo") != 0 ||
+      (strcmp (text_at (status, "state"), "solo") != 0 ||
        volume->conf->node_count == 1))
     return NULL;
-  return text_of (status, "reason");
+  return text_at (status, "reason");
 }
 
 /* STATUS is the node's answer, or NULL if there is none. */
@@ -151,10 +143,10 @@ volume_json (const struct query *query, const json_t *status)
     http = query->me == -1 ? NULL : conf_value (volume->conf, "http");
   }
   if (status != NULL)
-    state = text_of (status, "state");
+    state = text_at (status, "state");
   return json_pack (
     "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
-    " s:O?, s:s}",
+    " s:O?, s:s, s:O?}",
     "volume", volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
@@ -163,7 +155,8 @@ volume_json (const struct query *query, const json_t *status)
     "problem", problem, "control", query->control, "http", http,
     "written_alone", json_object_get (status, "written_alone"), "snapshots",
     json_object_get (status, "snapshots"), "resync",
-    json_object_get (status, "resync"), "pool", pools_of_volume (volume->conf));
+    json_object_get (status, "resync"), "pool", pools_of_volume (volume->conf),
+    "mirrors", json_object_get (status, "mirrors"));
 }
 
 /* --------------------------------------------------------------- asking */

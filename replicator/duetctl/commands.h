@@ -36,6 +36,9 @@ enum option_id {
   OPTION_FORMAT,
   OPTION_POOL,
   OPTION_KEEP,
+  OPTION_INTERVAL,
+  OPTION_RETAIN,
+  OPTION_STATE,
   OPTION_DATA,
   OPTION_IF_UNUSED,
   OPTION_ALL,
@@ -207,5 +210,14 @@ int run_pool_add (const struct command_line *line);
 int run_pool_remove (const struct command_line *line);
 int run_attach (const struct command_line *line);
 int run_detach (const struct command_line *line);
+
+int run_mirror_list (const struct command_line *line);
+int run_mirror_states (const struct command_line *line);
+int run_mirror_add (const struct command_line *line);
+int run_mirror_remove (const struct command_line *line);
+int run_mirror_sync (const struct command_line *line);
+int run_mirror_verify (const struct command_line *line);
+int run_mirror_promote (const struct command_line *line);
+int run_mirror_return (const struct command_line *line);
 
 #endif /* DUET_DUETCTL_COMMANDS_H */

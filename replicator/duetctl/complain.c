@@ -9,10 +9,15 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
+#include "base/json-values.h"
 #include "duetctl.h"
+
+enum { COMPLAIN_TEXT = 600 };
 
 static bool silent;
 static const char *subject;
+static bool collects;
+static char collected[COMPLAIN_TEXT];
 
 void
 complain_about (const char *volume)
@@ -27,12 +32,44 @@ complain_silence (bool on)
 }
 
 void
+complain_collect (bool on)
+{
+  collects = on;
+  collected[0] = '\0';
+}
+
+json_t *
+complain_take (void)
+{
+  json_t *text;
+
+  for (char *at = collected; (at = strchr (at, '\n')) != NULL;)
+    *at = ' ';
+  text = text_json (textfile_trim (collected));
+  collected[0] = '\0';
+  return text;
+}
+
+void
 complain (const char *format, ...)
 {
+  size_t length = strlen (collected);
   va_list arguments;
 
   if (silent)
     return;
+  if (collects) {
+    if (length > 0 && length + 2 < sizeof collected) {
+      if (collected[length - 1] != '.')
+        collected[length++] = '.';
+      collected[length++] = ' ';
+    }
+    va_start (arguments, format);
+    vsnprintf (collected + length, sizeof collected - length, format,
+               arguments);
+    va_end (arguments);
+    return;
+  }
   fflush (stdout);
   fprintf (stderr, "duetctl: ");
   if (subject != NULL)

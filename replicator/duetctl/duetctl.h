@@ -54,6 +54,11 @@ void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 void complain_about (const char *volume);
 /* While ON is true, no message is printed. */
 void complain_silence (bool on);
+/* While ON is true, messages are collected instead of printed.  complain_take
+ * returns those since its last call, as a JSON string of one line.
+ */
+void complain_collect (bool on);
+json_t *complain_take (void);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 
@@ -85,6 +90,10 @@ json_t *ask_progress (const char *path, int *status);
 const char *switchover_target (const char *to, const json_t *node);
 /* Like ask, for a switchover. */
 json_t *switchover_ask (const char *path, const char *to, bool end_plain);
+/* Enlarges the volume whose primary listens on PATH, and waits for the end.
+ * Returns the node's status if it has a result.  Sets the exit status.
+ */
+json_t *resize_volume (const char *path, uint64_t bytes, int *status);
 /* Runs "duetctl take".  Returns the exit status. */
 int take_volume (const char *volume, bool fence);
 

@@ -8,14 +8,13 @@
 #include <time.h>
 
 #include "duetctl.h"
+#include "base/json-values.h"
 #include "base/values.h"
 
 uint64_t
 format_get_number (const json_t *object, const char *key)
 {
-  json_int_t value = json_integer_value (json_object_get (object, key));
-
-  return value > 0 ? (uint64_t) value : 0;
+  return number_at (object, key);
 }
 
 uint64_t

@@ -50,11 +50,12 @@ is_option_of (const struct command_option *option, const char *name)
 {
   const struct duetctl_command *command;
 
-  if (option->text == NULL ||
-      (option->command != NULL && strcmp (option->command, name) != 0))
+  if (option->text == NULL)
     return false;
   for (command = duetctl_commands; command->name != NULL; command++)
     if (commands_is_of (command, name) &&
+        (option->command == NULL ||
+         commands_is_of (command, option->command)) &&
         commands_takes_option (command, option->name))
       return true;
   return false;

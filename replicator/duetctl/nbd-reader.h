@@ -13,6 +13,12 @@
 
 #include "duetctl.h"
 
+static inline uint64_t
+least (uint64_t a, uint64_t b)
+{
+  return a < b ? a : b;
+}
+
 struct extent {
   uint64_t offset, length;
   bool zero;

@@ -88,8 +88,9 @@ run_release_signals (void)
 
 struct program {
   const char *const *words;
-  const int *input; /* descriptor for standard input, or NULL */
-  int output;       /* descriptor for standard output; -1: inherited */
+  const int *input;  /* descriptor for standard input, or NULL */
+  int output;        /* descriptor for standard output; -1: inherited */
+  const int *errors; /* descriptor for standard error, or NULL */
   bool no_output, no_errors;
   uint64_t limit_ms; /* time limit for the program; 0: none */
 };
@@ -121,8 +122,11 @@ exec_child (const struct program *program, pid_t parent)
     dup2 (null, STDERR_FILENO);
   if (program->output != -1)
     dup2 (program->output, STDOUT_FILENO);
+  if (program->errors != NULL)
+    dup2 (*program->errors, STDERR_FILENO);
   /* The cast is safe, because execvp does not modify its arguments. */
   execvp (program->words[0], (char *const *) (uintptr_t) program->words);
+  complain_collect (false);
   complain ("%s: %s", program->words[0], strerror (errno));
   _exit (RUN_FAILED);
 }
@@ -167,8 +171,9 @@ wait_for_program (const struct program *program, pid_t child)
                          : RUN_FAILED;
 }
 
-static int
-run (const struct program *program)
+/* Returns the child's process id, or -1 after printing an error. */
+static pid_t
+start (const struct program *program)
 {
   pid_t parent = getpid (), child;
 
@@ -176,11 +181,26 @@ run (const struct program *program)
   child = fork ();
   if (child == 0)
     exec_child (program, parent);
-  if (child == -1) {
+  if (child == -1)
     complain ("%s: %s", program->words[0], strerror (errno));
-    return RUN_FAILED;
-  }
-  return wait_for_program (program, child);
+  return child;
+}
+
+static int
+run (const struct program *program)
+{
+  pid_t child = start (program);
+
+  return child != -1 ? wait_for_program (program, child) : RUN_FAILED;
+}
+
+pid_t
+run_start (const char *const *words, int socket, int errors)
+{
+  return start (&(struct program){ .words = words,
+                                   .input = &socket,
+                                   .output = socket,
+                                   .errors = errors != -1 ? &errors : NULL });
 }
 
 int

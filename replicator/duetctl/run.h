@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "conf/conf.h"
 
@@ -30,6 +31,11 @@ int run_limited (const char *const *words, enum run_output output,
                  uint64_t limit_ms);
 /* Like run_limited, but the program reads the open file INPUT. */
 int run_with_input (const char *const *words, int input, uint64_t limit_ms);
+/* Starts a program that reads and writes SOCKET.  Its error output goes to
+ * ERRORS, unless that is -1.  The caller waits for the process.  Returns its
+ * id, or -1 after printing an error.
+ */
+pid_t run_start (const char *const *words, int socket, int errors);
 /* Run a program and parse its output as JSON.  Return NULL after an error. */
 json_t *run_for_json (const char *const *words);
 json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);

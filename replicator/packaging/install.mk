@@ -58,13 +58,13 @@ install-files: installed
 	    > $(DESTDIR)$(own_place)/nbdkit; \
 	  chmod 755 $(DESTDIR)$(own_place)/nbdkit; }
 	install -m 644 $(MAN) $(DESTDIR)$(mandir)/man1
-	for unit in duet duetproxy duet-attach; do \
+	for unit in duet duetproxy duet-attach duet-mirror; do \
 	  sed 's|@libexecdir@|$(libexecdir)|;s|@bindir@|$(bindir)|' \
 	    $(SYSTEMD)/$$unit@.service.in \
 	    > $(DESTDIR)$(unitdir)/$$unit@.service || exit 1; \
 	done
-	install -m 644 $(addprefix $(SYSTEMD)/,duetproxy@.socket $(TIMERS)) \
-	  $(DESTDIR)$(unitdir)
+	install -m 644 $(addprefix $(SYSTEMD)/,duetproxy@.socket $(TIMERS) \
+	  duet-mirror@.timer) $(DESTDIR)$(unitdir)
 	for unit in $(HOST_SERVICES); do \
 	  sed 's|@bindir@|$(bindir)|' $(SYSTEMD)/$$unit.in \
 	    > $(DESTDIR)$(unitdir)/$$unit || exit 1; \
@@ -91,6 +91,7 @@ uninstall-files:
 	  $(addprefix $(DESTDIR)$(mandir)/man1/,$(notdir $(MAN))) \
 	  $(addprefix $(DESTDIR)$(unitdir)/,duet@.service duetproxy@.service \
 	    duetproxy@.socket duet-attach@.service $(HOST_SERVICES) $(TIMERS) \
+	    duet-mirror@.service duet-mirror@.timer \
 	    multi-user.target.wants/duet-finish.service) \
 	  $(DESTDIR)$(sysusersdir)/duet.conf $(DESTDIR)$(tmpfilesdir)/duet.conf \
 	  $(DESTDIR)$(udevdir)/60-duet.rules

@@ -185,6 +185,17 @@ tests:
           - {labels: '{alertname="DuetSlowFdatasync"}', value: 1}
           - {labels: '{alertname="DuetSpaceLow"}', value: 1}
 
+  # One of two mirrors is late.
+  - interval: 15s
+    input_series:
+      - {series: 'duet_mirror_late{job="duet",instance="a",mirror="x"}', values: '1x80'}
+      - {series: 'duet_mirror_late{job="duet",instance="a",mirror="y"}', values: '0x80'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="DuetMirrorLate"}', value: 1}
+
   # A node has lost a snapshot, and does not receive it again.
   - interval: 15s
     input_series:

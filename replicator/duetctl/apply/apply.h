@@ -143,6 +143,8 @@ json_t *shared_files_read (const struct volume_conf *pair);
  */
 bool shared_files_write (const char *path, const char *text);
 
+/* Returns the line of a key file with a new random key for the user NAME. */
+json_t *shared_files_new_key (const char *name);
 /* Creates a name that no older key has. */
 void shared_files_new_key_name (char name[KEY_NAME]);
 /* Moves the keys in apply->files one stage towards apply->key_name.  The stages

@@ -22,7 +22,7 @@ volumes_of (const json_t *survey)
 }
 
 static const char *
-text_at (const json_t *object, const char *key)
+text_or_null (const json_t *object, const char *key)
 {
   return json_string_value (json_object_get (object, key));
 }
@@ -35,8 +35,10 @@ plan_volumes (json_t *const surveys[HOSTS])
 
   for (enum host host = HERE; host < HOSTS; host++)
     json_object_foreach (volumes_of (surveys[host]), name, volume)
-      if (text_at (survey_volume (surveys[HERE], name), "skipped") == NULL &&
-          text_at (survey_volume (surveys[THERE], name), "skipped") == NULL)
+      if (text_or_null (survey_volume (surveys[HERE], name), "skipped") ==
+            NULL &&
+          text_or_null (survey_volume (surveys[THERE], name), "skipped") ==
+            NULL)
         json_object_set_new (names, name, json_true ());
   return names;
 }
@@ -92,14 +94,14 @@ check_volume (const struct apply *apply, json_t *const surveys[HOSTS],
   const char *there = apply->nodes[apply_other_host (host)]->name;
   const json_t *peer = json_object_get (json_object_get (volume, "status"),
                                         "peer");
-  const char *peer_name = text_at (peer, "name");
+  const char *peer_name = text_or_null (peer, "name");
   bool is_connected = is_true (peer, "connected");
   /* An interrupted command may have stopped or changed the other node. */
   bool is_continued = is_true (other, "has_copy") &&
     is_true (surveys[HERE], "applying");
 
-  if (text_at (volume, "refused") != NULL)
-    complain ("%s on %s: %s", name, here, text_at (volume, "refused"));
+  if (text_or_null (volume, "refused") != NULL)
+    complain ("%s on %s: %s", name, here, text_or_null (volume, "refused"));
   else if (loses_key (apply, volume))
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
               "it its own key files first.",
@@ -261,9 +263,9 @@ plan_show (struct apply *apply, json_t *const surveys[HOSTS])
   }
   for (enum host host = HERE; host < HOSTS; host++)
     json_object_foreach (volumes_of (surveys[host]), name, value)
-      if (text_at (value, "skipped") != NULL)
+      if (text_or_null (value, "skipped") != NULL)
         printf ("%s: skipped, because on %s %s\n", name,
-                apply->nodes[host]->name, text_at (value, "skipped"));
+                apply->nodes[host]->name, text_or_null (value, "skipped"));
   json_object_foreach (names, name, value)
     any = show_volume (apply, surveys, name) || any;
   json_decref (names);

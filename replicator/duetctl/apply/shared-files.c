@@ -140,6 +140,15 @@ shared_files_new_key_name (char name[KEY_NAME])
   snprintf (name, KEY_NAME, "duet-%s", hex);
 }
 
+json_t *
+shared_files_new_key (const char *name)
+{
+  char hex[2 * KEY_BYTES + 1];
+
+  random_hex (hex, KEY_BYTES);
+  return json_sprintf ("%s:%s\n", name, hex);
+}
+
 static enum stage
 stage_of (const char *text, const char *name)
 {
@@ -157,14 +166,17 @@ static json_t *
 next_stage (const char *text, const char *name)
 {
   const char *line = strstr (text, name);
-  char key[2 * KEY_BYTES + 1];
   int length;
 
   if (line == NULL) {
-    random_hex (key, KEY_BYTES);
-    return json_sprintf (
-      "%s%s%s:%s\n", text,
-      *text == '\0' || text[strlen (text) - 1] == '\n' ? "" : "\n", name, key);
+    json_t *key = shared_files_new_key (name);
+    json_t *all = json_sprintf (
+      "%s%s%s", text,
+      *text == '\0' || text[strlen (text) - 1] == '\n' ? "" : "\n",
+      json_string_value (key));
+
+    json_decref (key);
+    return all;
   }
   length = (int) strcspn (line, "\n");
   /* The new key moves to the top.  The lines after it are dropped. */

@@ -59,12 +59,6 @@ struct restore {
   uint8_t old[BATCH_BYTES], now[BATCH_BYTES];
 };
 
-static uint64_t
-least (uint64_t a, uint64_t b)
-{
-  return a < b ? a : b;
-}
-
 static bool
 complain_of_nbd (void)
 {

@@ -337,34 +337,17 @@ result_json (const struct group *group, const char *name, uint64_t took_us)
                     "volumes", volumes);
 }
 
-static void
-report_success (const struct command_line *line, const struct group *group,
-                uint64_t took_us)
-{
-  json_t *result = result_json (group, line->words[0], took_us);
-  char took[SIZE_TEXT];
-
-  if (is_given (line, OPTION_JSON))
-    duetctl_show_json (result);
-  else
-    printf ("%s was created on %zu volume%s; it took %s, and writes waited "
-            "%" PRIu64 " ms\n",
-            line->words[0], group->count, group->count == 1 ? "" : "s",
-            format_duration (took_us, took),
-            format_get_number (result, "held_ms"));
-  json_decref (result);
-}
-
-int
-run_group_create (const struct command_line *line)
+json_t *
+snapshot_group_create (const char *names, const char *name, int *status)
 {
   uint64_t began_us = clock_us ();
   struct volume_list volumes;
   struct group group = { .status = EXIT_OK };
+  json_t *result = NULL;
 
-  if (!snapshot_group_volume_list_read (&volumes,
-                                        line->options[OPTION_VOLUMES]))
-    return EXIT_USAGE;
+  *status = EXIT_USAGE;
+  if (!snapshot_group_volume_list_read (&volumes, names))
+    return NULL;
   group.count = volumes.count;
   group.members = calloc (group.count, sizeof *group.members);
   if (group.members == NULL)
@@ -372,15 +355,37 @@ run_group_create (const struct command_line *line)
   for (size_t i = 0; i < group.count; i++)
     group.members[i] = (struct member){ .volume = &volumes.list[i],
                                         .query.fd = -1 };
-  if (create_all (&group, line->words[0]))
-    report_success (line, &group, clock_us () - began_us);
+  if (create_all (&group, name))
+    result = result_json (&group, name, clock_us () - began_us);
   else
-    report_failure (&group, line->words[0]);
+    report_failure (&group, name);
   for (size_t i = 0; i < group.count; i++) {
     control_query_end (&group.members[i].query);
     json_decref (group.members[i].answer);
   }
   free (group.members);
   snapshot_group_volume_list_free (&volumes);
-  return group.status;
+  *status = group.status;
+  return result;
+}
+
+int
+run_group_create (const struct command_line *line)
+{
+  char took[SIZE_TEXT];
+  int status;
+  json_t *result = snapshot_group_create (line->options[OPTION_VOLUMES],
+                                          line->words[0], &status);
+  size_t count = json_array_size (json_object_get (result, "volumes"));
+
+  if (result != NULL && is_given (line, OPTION_JSON))
+    duetctl_show_json (result);
+  else if (result != NULL)
+    printf ("%s was created on %zu volume%s; it took %s, and writes waited "
+            "%" PRIu64 " ms\n",
+            line->words[0], count, count == 1 ? "" : "s",
+            format_duration (format_get_number (result, "took_us"), took),
+            format_get_number (result, "held_ms"));
+  json_decref (result);
+  return status;
 }

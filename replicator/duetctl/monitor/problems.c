@@ -15,7 +15,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/json-values.h"
 #include "base/textfile.h"
+#include "conf/mirrors.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/run.h"
 #include "monitor.h"
@@ -46,6 +48,7 @@ static const struct kind different = { "copies differ", true };
 static const struct kind unverified = { "not verified", false };
 static const struct kind lost = { "snapshots lost", false };
 static const struct kind no_arbiter = { "etcd down", false };
+static const struct kind mirror_late = { "mirror is late", false };
 static const struct kind full = { "nearly full", false };
 static const struct kind misconfigured = { "configuration error", false };
 
@@ -290,6 +293,24 @@ check_pools (struct search *search, const struct volume *volume)
 /* --------------------------------------------------------------- the host */
 
 static void
+check_mirrors (struct search *search)
+{
+  json_t *all = mirrors_list (), *entry;
+  char subject[KEY_MAX];
+  size_t i;
+
+  json_array_foreach (all, i, entry) {
+    snprintf (subject, sizeof subject, "%s at %s",
+              format_get_text (entry, "volume"),
+              format_get_text (entry, "mirror"));
+    if (is_true (entry, "late"))
+      add (search, &mirror_late, subject, "%s",
+           format_get_text (entry, "text"));
+  }
+  json_decref (all);
+}
+
+static void
 check_volumes (struct search *search, const struct volumes *volumes)
 {
   json_t *list = volumes_json (volumes, -1);
@@ -322,5 +343,6 @@ problems_find (const struct settings *settings, const json_t *alerts)
   else
     add (&search, &misconfigured, conf_folder (), "%s", error);
   volumes_free (&volumes);
+  check_mirrors (&search);
   return search.problems;
 }

@@ -10,6 +10,7 @@
 #include <sys/statvfs.h>
 
 #include "conf/exposure.h"
+#include "duetctl/mirror/mirror.h"
 #include "duetctl/volume/task.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
@@ -223,6 +224,7 @@ list_volumes (const char *peer_via, bool json)
     show_volumes (list);
   if (!json) {
     resyncs_show (list);
+    mirror_show_ages ();
     show_tasks ();
     show_snapshot_warnings (list);
     show_exposure_warning (&volumes);

@@ -254,6 +254,18 @@ show_snapshots (FILE *out, const json_t *snapshots)
              format_get_text (snapshots, "receiving"));
 }
 
+static void
+show_mirrors (FILE *out, const json_t *mirrors)
+{
+  const json_t *mirror;
+  size_t i;
+
+  json_array_foreach (mirrors, i, mirror) {
+    fprintf (out, "mirror      %s: %s\n", format_get_text (mirror, "mirror"),
+             format_get_text (mirror, "text"));
+  }
+}
+
 /* Shows an enlargement in progress, or the last one if it has failed. */
 static void
 show_resize (FILE *out, const json_t *status)
@@ -366,6 +378,7 @@ status_show (FILE *out, const json_t *status)
       format_size (format_get_number (status, "unflushed_bytes"), buffer));
   show_clients (out, json_object_get (status, "clients"));
   show_snapshots (out, json_object_get (status, "snapshots"));
+  show_mirrors (out, json_object_get (status, "mirrors"));
   show_resync (out, status);
   show_resize (out, status);
   show_compared (out, status);

@@ -57,10 +57,31 @@ show_next_steps (const json_t *node, const json_t *resize)
           : "");
 }
 
+json_t *
+resize_volume (const char *path, uint64_t bytes, int *status)
+{
+  json_t *node = ask_and_check (
+    path,
+    json_pack ("{s:s, s:I}", "command", "resize", "size", (json_int_t) bytes),
+    status);
+  const json_t *resize = node != NULL ? wait_for_end (path, &node, status)
+                                      : NULL;
+  const char *ended = json_string_value (json_object_get (resize, "ended"));
+
+  if (ended != NULL) {
+    complain ("the resize has failed: %s.", ended);
+    *status = EXIT_REFUSED;
+  }
+  if (resize != NULL)
+    return node;
+  json_decref (node);
+  return NULL;
+}
+
 int
 run_resize (const struct command_line *line)
 {
-  const char *path = line->socket, *size = line->words[0];
+  const char *size = line->words[0];
   uint64_t bytes;
   int status;
 
@@ -69,24 +90,13 @@ run_resize (const struct command_line *line)
     return EXIT_USAGE;
   }
 
-  json_t *node = ask_and_check (
-    path,
-    json_pack ("{s:s, s:I}", "command", "resize", "size", (json_int_t) bytes),
-    &status);
-  if (node == NULL)
-    return status;
-
-  const json_t *resize = wait_for_end (path, &node, &status);
-  const char *ended = json_string_value (json_object_get (resize, "ended"));
+  json_t *node = resize_volume (line->socket, bytes, &status);
+  const json_t *resize = json_object_get (node, "resize");
 
   if (resize != NULL && is_given (line, OPTION_JSON))
     duetctl_show_json (resize);
-  else if (resize != NULL && ended == NULL)
+  else if (status == EXIT_OK)
     show_next_steps (node, resize);
-  if (ended != NULL) {
-    complain ("the resize has failed: %s.", ended);
-    status = EXIT_REFUSED;
-  }
   json_decref (node);
   return status;
 }

@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * line.c: messages over ssh.  A message is the byte 1, the lengths of its JSON
+ * text and of its payload (u32, little endian), the text, and the payload as a
+ * zstd frame.
+ *
+ * A thread sends the byte 0 between messages, as a heartbeat.  So each side
+ * notices a dead line within SILENCE_MS, even while the other side waits for a
+ * slow disk.  sshd alone would notice it only after hours.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include "base/clock.h"
+#include "base/fileio.h"
+#include "duetctl/run.h"
+#include "format/little-endian.h"
+#include "line.h"
+
+enum {
+  HEARTBEAT_MS = 2000,
+  SILENCE_MS = 20000,
+  LOGIN_MS = 120000, /* the user may have to type a password */
+  /* Limit for one message.  The pair keeps old data while it waits. */
+  MESSAGE_MS = 15 * 60 * 1000,
+  EXIT_MS = 2000, /* time for ssh to exit */
+  HEAD = 9,
+  TEXT_MAX = 4 * 1024 * 1024,
+  PACKED_MAX = ZSTD_COMPRESSBOUND (LINE_PAYLOAD),
+  PACKED_LEVEL = 3,
+  SLICES_PER_S = 20, /* with a rate limit */
+};
+
+struct line {
+  const char *host;
+  int in, out;
+  pid_t ssh;    /* 0: the other side has connected */
+  int messages; /* a file with the error output of ssh, or -1 */
+  bool is_lost;
+  uint64_t silent_ms; /* when the other side counts as dead */
+  uint64_t rate, due_us;
+  pthread_mutex_t sending; /* held for a whole message */
+  pthread_t heart;
+  int stop[2]; /* a pipe that ends the thread */
+  ZSTD_CCtx *packer;
+  ZSTD_DCtx *unpacker;
+  uint8_t packed[PACKED_MAX], payload[LINE_PAYLOAD];
+};
+
+static void *
+send_heartbeats (void *opaque)
+{
+  struct line *line = opaque;
+  struct pollfd stop = { .fd = line->stop[0], .events = POLLIN };
+
+  while (poll (&stop, 1, HEARTBEAT_MS) <= 0)
+    if (pthread_mutex_trylock (&line->sending) == 0) {
+      /* If the pipe is full, the other side has bytes to read anyway. */
+      (void) !write (line->out, "", 1);
+      pthread_mutex_unlock (&line->sending);
+    }
+  return NULL;
+}
+
+/* A handler, unlike SIG_IGN, is not inherited by the programs that run. */
+static void
+on_broken_pipe (int number)
+{
+  (void) number;
+}
+
+static struct line *
+line_new (const char *host, int in, int out)
+{
+  struct line *line = calloc (1, sizeof *line);
+
+  if (line == NULL || pipe2 (line->stop, O_CLOEXEC) == -1)
+    abort ();
+  sigaction (SIGPIPE, &(struct sigaction){ .sa_handler = on_broken_pipe },
+             NULL);
+  fcntl (in, F_SETFL, O_NONBLOCK);
+  fcntl (out, F_SETFL, O_NONBLOCK);
+  line->host = host;
+  line->in = in;
+  line->out = out;
+  line->messages = -1;
+  line->silent_ms = clock_ms () + SILENCE_MS;
+  line->packer = ZSTD_createCCtx ();
+  line->unpacker = ZSTD_createDCtx ();
+  pthread_mutex_init (&line->sending, NULL);
+  if (line->packer == NULL || line->unpacker == NULL ||
+      pthread_create (&line->heart, NULL, send_heartbeats, line) != 0)
+    abort ();
+  return line;
+}
+
+struct line *
+line_connect (const char *host, const char *const *words, bool is_quiet)
+{
+  int ends[2], messages = is_quiet ? memfd_create ("ssh", MFD_CLOEXEC) : -1;
+  struct line *line;
+  pid_t ssh;
+
+  if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
+    abort ();
+  ssh = run_start (words, ends[1], messages);
+  close (ends[1]);
+  line = line_new (host, ends[0], fcntl (ends[0], F_DUPFD_CLOEXEC, 0));
+  line->ssh = ssh > 0 ? ssh : 0;
+  line->messages = messages;
+  if (!is_quiet)
+    line->silent_ms = clock_ms () + LOGIN_MS;
+  return line;
+}
+
+struct line *
+line_accept (void)
+{
+  int in = fcntl (STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+  int out = fcntl (STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+
+  if (freopen ("/dev/null", "r", stdin) == NULL)
+    abort ();
+  dup2 (STDERR_FILENO, STDOUT_FILENO);
+  return line_new ("the other site", in, out);
+}
+
+/* Lets ssh deliver the last message, unless the line is dead. */
+static void
+end_ssh (struct line *line)
+{
+  uint64_t until_ms = clock_ms () + (line->is_lost ? EXIT_MS : SILENCE_MS);
+
+  shutdown (line->out, SHUT_WR);
+  while (line->ssh != 0 && waitpid (line->ssh, NULL, WNOHANG) == 0) {
+    if (clock_ms () >= until_ms)
+      kill (line->ssh, SIGKILL);
+    duetctl_sleep_ms (5);
+  }
+  line->ssh = 0;
+}
+
+void
+line_close (struct line *line)
+{
+  close (line->stop[1]);
+  pthread_join (line->heart, NULL);
+  end_ssh (line);
+  close (line->stop[0]);
+  close (line->in);
+  close (line->out);
+  if (line->messages != -1)
+    close (line->messages);
+  pthread_mutex_destroy (&line->sending);
+  ZSTD_freeCCtx (line->packer);
+  ZSTD_freeDCtx (line->unpacker);
+  free (line);
+}
+
+void
+line_set_rate (struct line *line, uint64_t rate)
+{
+  line->rate = rate;
+}
+
+bool
+line_is_lost (const struct line *line)
+{
+  return line->is_lost;
+}
+
+static bool
+lose (struct line *line, const char *why)
+{
+  char said[300] = "";
+
+  line->is_lost = true;
+  end_ssh (line);
+  if (line->messages != -1)
+    fileio_read_up_to (line->messages, said, sizeof said - 1, 0);
+  said[strcspn (said, "\r")] = '\0'; /* ssh ends its own lines with CR LF */
+  textfile_make_printable (said);
+  complain ("no connection to %s: %s", line->host,
+            said[0] != '\0' ? said : why);
+  return false;
+}
+
+bool
+line_refuse (struct line *line, const char *what)
+{
+  line->is_lost = true;
+  complain ("%s has sent %s.  Check that both sites have the same version of "
+            "duet, and that the login prints no text.",
+            line->host, what);
+  return false;
+}
+
+/* ------------------------------------------------------------------ bytes */
+
+/* Reads the bytes that have arrived.  Returns their number, or -1. */
+static ssize_t
+read_some (struct line *line, void *buffer, size_t length)
+{
+  ssize_t count = read (line->in, buffer, length);
+
+  if (count > 0)
+    line->silent_ms = clock_ms () + SILENCE_MS;
+  else if (count == -1 && (errno == EAGAIN || errno == EINTR))
+    count = 0;
+  else {
+    lose (line, "it has closed the connection.");
+    count = -1;
+  }
+  return count;
+}
+
+/* Waits until bytes arrive, or until there is room if WRITES is true. */
+static bool
+await (struct line *line, bool writes, uint64_t until_ms)
+{
+  struct pollfd polled[] = { { line->in, POLLIN, 0 },
+                             { line->out, POLLOUT, 0 } };
+
+  if (clock_ms () >= line->silent_ms)
+    return lose (line, "it does not answer.");
+  if (clock_ms () >= until_ms)
+    return lose (line, "it makes no progress.");
+  poll (polled, writes ? 2 : 1, HEARTBEAT_MS);
+  return true;
+}
+
+static bool
+read_all (struct line *line, void *buffer, size_t length, uint64_t until_ms)
+{
+  for (size_t done = 0; done < length;) {
+    ssize_t count = read_some (line, (uint8_t *) buffer + done, length - done);
+
+    if (count == -1 || (count == 0 && !await (line, false, until_ms)))
+      return false;
+    done += (size_t) count;
+  }
+  return true;
+}
+
+/* The sides take turns, so only heartbeats arrive while this side sends. */
+static bool
+skip_heartbeats (struct line *line)
+{
+  static const uint8_t zeros[256];
+  uint8_t bytes[sizeof zeros];
+  ssize_t count = read_some (line, bytes, sizeof bytes);
+
+  return count != -1 &&
+    (memcmp (bytes, zeros, (size_t) count) == 0 ||
+     line_refuse (line, "a message out of turn"));
+}
+
+/* Waits until the rate limit allows more bytes after these COUNT bytes. */
+static void
+pace (struct line *line, size_t count)
+{
+  uint64_t now_us = clock_us (), slice_us = 1000000 / SLICES_PER_S;
+
+  if (line->due_us + slice_us < now_us)
+    line->due_us = now_us - slice_us;
+  line->due_us += count * 1000000 / line->rate;
+  if (line->due_us > now_us)
+    duetctl_sleep_ms ((line->due_us - now_us) / 1000);
+}
+
+static bool
+write_all (struct line *line, const void *buffer, size_t length,
+           uint64_t until_ms)
+{
+  size_t slice = line->rate != 0 ? line->rate / SLICES_PER_S + 1 : length;
+
+  for (size_t done = 0; done < length;) {
+    ssize_t count = write (line->out, (const uint8_t *) buffer + done,
+                           length - done < slice ? length - done : slice);
+
+    if (count == -1 && errno != EAGAIN && errno != EINTR)
+      return lose (line, "it has closed the connection.");
+    if (count == -1 &&
+        (!skip_heartbeats (line) || !await (line, true, until_ms)))
+      return false;
+    if (count > 0 && line->rate != 0)
+      pace (line, (size_t) count);
+    done += count > 0 ? (size_t) count : 0;
+  }
+  return true;
+}
+
+/* --------------------------------------------------------------- messages */
+
+bool
+line_send (struct line *line, json_t *message,
+           const struct line_payload *payload)
+{
+  char *text = json_dumps (message, JSON_COMPACT);
+  uint64_t until_ms = clock_ms () + MESSAGE_MS;
+  uint8_t head[HEAD] = { 1 };
+  size_t packed = 0;
+  bool sent;
+
+  json_decref (message);
+  if (payload != NULL && payload->length > 0)
+    packed = ZSTD_compressCCtx (line->packer, line->packed, PACKED_MAX,
+                                payload->bytes, payload->length, PACKED_LEVEL);
+  if (text == NULL || ZSTD_isError (packed))
+    abort ();
+  put_u32 (head + 1, (uint32_t) strlen (text));
+  put_u32 (head + 5, (uint32_t) packed);
+  pthread_mutex_lock (&line->sending);
+  sent = !line->is_lost && write_all (line, head, HEAD, until_ms) &&
+    write_all (line, text, strlen (text), until_ms) &&
+    write_all (line, line->packed, packed, until_ms);
+  pthread_mutex_unlock (&line->sending);
+  free (text);
+  return sent;
+}
+
+static bool
+read_head (struct line *line, uint8_t head[HEAD], uint64_t until_ms)
+{
+  do
+    if (line->is_lost || !read_all (line, head, 1, until_ms))
+      return false;
+  while (head[0] == 0);
+  if (head[0] == 1 && !read_all (line, head + 1, HEAD - 1, until_ms))
+    return false;
+  return (head[0] == 1 && get_u32 (head + 1) <= TEXT_MAX &&
+          get_u32 (head + 5) <= PACKED_MAX) ||
+    line_refuse (line, "unexpected bytes");
+}
+
+static json_t *
+read_message (struct line *line, size_t *length)
+{
+  uint64_t until_ms = clock_ms () + MESSAGE_MS;
+  json_t *message = NULL;
+  uint8_t head[HEAD];
+
+  if (!read_head (line, head, until_ms))
+    return NULL;
+  size_t text_length = get_u32 (head + 1), packed = get_u32 (head + 5);
+  char *text = malloc (text_length + 1);
+
+  if (text == NULL)
+    abort ();
+  if (read_all (line, text, text_length, until_ms) &&
+      read_all (line, line->packed, packed, until_ms)) {
+    *length = ZSTD_decompressDCtx (line->unpacker, line->payload, LINE_PAYLOAD,
+                                   line->packed, packed);
+    if (!ZSTD_isError (*length))
+      message = json_loadb (text, text_length, 0, NULL);
+    if (message == NULL)
+      line_refuse (line, "a damaged message");
+  }
+  free (text);
+  return message;
+}
+
+json_t *
+line_receive (struct line *line, struct line_payload *payload)
+{
+  size_t length = 0;
+  json_t *message = read_message (line, &length), *error;
+
+  if (payload != NULL)
+    *payload = (struct line_payload){ line->payload, length };
+  if (json_object_get (message, "error") == NULL)
+    return message;
+  error = text_json (format_get_text (message, "error"));
+  complain ("%s", json_string_value (error));
+  json_decref (error);
+  json_decref (message);
+  return NULL;
+}
+
+json_t *
+line_call (struct line *line, json_t *request)
+{
+  return line_send (line, request, NULL) ? line_receive (line, NULL) : NULL;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * line.h: the connection between the sites.  A message is a JSON object with an
+ * optional payload.  After an error, the line is lost, and all calls fail.
+ */
+#ifndef DUET_DUETCTL_LINE_H
+#define DUET_DUETCTL_LINE_H
+
+#include "mirror.h"
+
+enum { LINE_PAYLOAD = 1024 * 1024 }; /* longest payload */
+
+struct line;
+
+struct line_payload {
+  const uint8_t *bytes;
+  size_t length;
+};
+
+/* Runs the ssh command WORDS.  If IS_QUIET is true, its messages are shown only
+ * if the line is lost.
+ */
+struct line *line_connect (const char *host, const char *const *words,
+                           bool is_quiet);
+/* Uses standard input and output.  Other output then goes to standard error. */
+struct line *line_accept (void);
+void line_close (struct line *line);
+
+/* Limits the bytes per second that this side sends.  0 means no limit. */
+void line_set_rate (struct line *line, uint64_t rate);
+bool line_is_lost (const struct line *line);
+/* Ends the line, because the other side has broken the protocol. */
+bool line_refuse (struct line *line, const char *what);
+
+/* Sends MESSAGE, and frees it.  PAYLOAD may be NULL. */
+bool line_send (struct line *line, json_t *message,
+                const struct line_payload *payload);
+/* Waits for a message.  PAYLOAD may be NULL, and is valid until the next call.
+ * A message with the key "error" is a failure that leaves the line usable.
+ */
+json_t *line_receive (struct line *line, struct line_payload *payload);
+/* Sends REQUEST, frees it, and returns the answer. */
+json_t *line_call (struct line *line, json_t *request);
+
+#endif /* DUET_DUETCTL_LINE_H */

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * own.c: the snapshots that a mirror creates at the source, which are called
+ * mirror.NAME.TIME.  A snapshot has content only while a round reads it.  Then
+ * it is released, and only lists the later changes.
+ */
+#include <time.h>
+
+#include "duetctl/volume/volumes.h"
+#include "node.h"
+#include "source.h"
+
+/* A round opens its snapshots within this time. */
+enum { ABANDONED_S = 60 };
+
+const char *
+own_name (const struct mirror *mirror, uint64_t time, char name[OWN_NAME])
+{
+  char text[MIRROR_TIME];
+
+  snprintf (name, OWN_NAME, "mirror.%.24s.%.24s", mirror->name,
+            mirror_time_text (time, text));
+  return name;
+}
+
+/* Returns 0 if SNAPSHOT does not belong to MIRROR. */
+static uint64_t
+time_of (const struct mirror *mirror, const json_t *snapshot)
+{
+  const char *name = format_get_text (snapshot, "name");
+  const char *dot = strrchr (name, '.');
+  uint64_t time = dot != NULL ? mirror_time_of (dot + 1) : 0;
+  char own[OWN_NAME];
+
+  return strcmp (name, own_name (mirror, time, own)) == 0 ? time : 0;
+}
+
+static bool
+has_state (const json_t *snapshot, const char *state)
+{
+  return strcmp (format_get_text (snapshot, "state"), state) == 0 ||
+    strcmp (format_get_text (snapshot, "peer"), state) == 0;
+}
+
+/* Like own_tidy, but skips snapshots that were made after UNTIL_MS. */
+static bool
+tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
+      uint64_t until_ms)
+{
+  json_t *snapshot, *snapshots = mirror_snapshots (volume);
+  bool done = snapshots != NULL;
+  size_t i;
+
+  json_array_foreach (snapshots, i, snapshot) {
+    const char *id = format_get_text (snapshot, "id");
+    uint64_t time = time_of (mirror, snapshot);
+
+    if (time == 0 || format_get_number (snapshot, "time_ms") > until_ms)
+      continue;
+    if (keep != NULL && !mirror_has_time (keep, time))
+      done &= mirror_snapshot (volume, "delete", id);
+    else if (has_state (snapshot, "kept"))
+      done &= mirror_snapshot (
+        volume, has_state (snapshot, "lost") ? "delete" : "release", id);
+  }
+  json_decref (snapshots);
+  return done;
+}
+
+bool
+own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep)
+{
+  return tidy (mirror, volume, keep, UINT64_MAX);
+}
+
+static bool
+tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t until_ms)
+{
+  struct volumes volumes;
+  char host[CONF_HOST];
+  bool done = list_read_volumes (&volumes);
+
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+
+    if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1)
+      done &= tidy (mirror, volume->name, keep, until_ms);
+  }
+  volumes_free (&volumes);
+  return done;
+}
+
+void
+own_release_abandoned (const struct mirror *mirror)
+{
+  /* A node refuses to release a snapshot that is being read. */
+  complain_silence (true);
+  tidy_all (mirror, NULL, ((uint64_t) time (NULL) - ABANDONED_S) * 1000);
+  complain_silence (false);
+}
+
+bool
+own_delete_all (const struct mirror *mirror)
+{
+  json_t *none = json_array ();
+  bool done = tidy_all (mirror, none, UINT64_MAX);
+
+  json_decref (none);
+  return done;
+}

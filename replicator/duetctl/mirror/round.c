@@ -1,0 +1,397 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * round.c: the work of the mirror on one connection.  A job gives one group a
+ * new state:
+ *
+ *   the source creates a snapshot of all volumes of the group
+ *   each copy is made equal to its snapshot, with checkpoints
+ *   each copy gets a snapshot, and the catalog lists the state
+ *   the source releases its snapshot, and deletes the older ones
+ *
+ * The jobs take turns, and other groups start again when they are due.  So the
+ * first transfer of a large volume does not delay all others for days.
+ */
+#include <time.h>
+
+#include "base/clock.h"
+#include "catalog.h"
+#include "copy.h"
+#include "round.h"
+#include "transfer.h"
+
+struct job {
+  struct job *next;
+  json_t *name;    /* of the group */
+  json_t *entries; /* its volumes in the catalog */
+  json_t *taken;   /* the answer to "snapshot" */
+  uint64_t time, began_ms;
+  bool is_first; /* the first job of this group on this connection */
+  size_t index;  /* of the volume that is being transferred */
+  bool verifies;
+  struct transfer transfer;
+};
+
+struct work {
+  struct round *round;
+  struct mirror *mirror;
+  struct line *line;
+  struct job *jobs;
+  json_t *tried;   /* for each group, the time of its last job */
+  bool has_failed; /* the catalog cannot be saved */
+};
+
+bool
+round_is_due (const struct mirror *mirror, uint64_t newest)
+{
+  uint64_t interval_s = format_get_number (mirror->settings, "interval_s");
+
+  return interval_s == 0 ||
+    newest / interval_s != (uint64_t) time (NULL) / interval_s;
+}
+
+static bool
+save (struct work *work)
+{
+  work->has_failed |= !catalog_save (work->mirror);
+  return !work->has_failed;
+}
+
+/* ---------------------------------------------------------------- one job */
+
+/* Returns a request that names the snapshots which the source must keep. */
+static json_t *
+request_for (const struct job *job, const char *what)
+{
+  json_t *entry, *segment, *keep = json_object ();
+  size_t i, k;
+
+  json_array_foreach (job->entries, i, entry) {
+    json_t *times = json_array ();
+
+    json_array_foreach (json_object_get (entry, "segments"), k, segment) {
+      json_array_append (times, json_array_get (segment, 1));
+    }
+    json_object_set_new (keep, format_get_text (entry, "id"), times);
+  }
+  return json_pack ("{s:s, s:o, s:o}", "do", what, "time",
+                    number_json (job->time), "keep", keep);
+}
+
+/* Is job->time the name of an earlier state or snapshot? */
+static bool
+is_time_used (const struct job *job)
+{
+  json_t *entry, *segment;
+  bool used = false;
+  size_t i, k;
+
+  json_array_foreach (job->entries, i, entry) {
+    used |= mirror_has_time (json_object_get (entry, "states"), job->time);
+    json_array_foreach (json_object_get (entry, "segments"), k, segment) {
+      used |= mirror_has_time (segment, job->time);
+    }
+  }
+  return used;
+}
+
+static bool
+take_snapshots (struct work *work, struct job *job)
+{
+  while (job->time = (uint64_t) time (NULL), is_time_used (job))
+    duetctl_sleep_ms (50);
+  job->began_ms = clock_ms ();
+  job->taken = line_call (work->line, request_for (job, "snapshot"));
+  return job->taken != NULL;
+}
+
+static void
+end_transfer (struct job *job)
+{
+  transfer_end (&job->transfer);
+  json_decref (job->transfer.segments);
+  job->transfer = (struct transfer){ .line = NULL };
+}
+
+static bool
+begin_transfer (struct work *work, struct job *job, json_t *entry)
+{
+  const char *id = format_get_text (entry, "id");
+
+  /* A copy that the user has deleted has no content and no states. */
+  if (!is_volume (format_get_text (entry, "copy")) &&
+      json_array_size (json_object_get (entry, "segments")) > 0) {
+    json_array_clear (json_object_get (entry, "segments"));
+    json_array_clear (json_object_get (entry, "states"));
+    if (!save (work))
+      return false;
+  }
+  job->transfer = (struct transfer){
+    .line = work->line,
+    .id = id,
+    .volume = format_get_text (entry, "copy"),
+    .time = job->time,
+    .size = format_get_number (json_object_get (job->taken, id), "size"),
+    .segments = job->verifies
+      ? json_array ()
+      : json_incref (json_object_get (entry, "segments")),
+  };
+  return copy_start (job->transfer.volume, job->transfer.size);
+}
+
+static enum transfer_result
+step_volume (struct work *work, struct job *job)
+{
+  json_t *entry = json_array_get (job->entries, job->index);
+  struct transfer *transfer = &job->transfer;
+  enum transfer_result result = transfer->line != NULL ||
+      begin_transfer (work, job, entry)
+    ? transfer_step (transfer)
+    : TRANSFER_FAILED;
+
+  mirror_set_number (entry, "left_bytes", transfer->progress.left_bytes);
+  mirror_set_number (entry, "left_s", mirror_time_left (&transfer->progress));
+  if (result != TRANSFER_DONE)
+    return result;
+  if (job->verifies)
+    work->round->different_bytes += transfer->written_bytes;
+  end_transfer (job);
+  job->verifies = !job->verifies && work->round->mode == ROUND_VERIFY;
+  job->index += !job->verifies;
+  return result;
+}
+
+static bool
+commit (struct work *work, struct job *job)
+{
+  json_t *entry;
+  size_t i;
+
+  if (!catalog_add_state (work->mirror, job->entries, job->time, job->taken))
+    return false;
+  json_array_foreach (job->entries, i, entry) {
+    /* The first transfer and a comparison say nothing about the interval. */
+    bool counts = json_object_get (entry, "took_s") != NULL &&
+      work->round->mode != ROUND_VERIFY;
+
+    mirror_set_number (entry, "took_s",
+                       counts ? (clock_ms () - job->began_ms) / 1000 : 0);
+  }
+  if (!mirror_has_text (work->round->done, json_string_value (job->name)))
+    json_array_append (work->round->done, job->name);
+  return true;
+}
+
+/* Returns false when the job has ended, with or without a new state. */
+static bool
+step_job (struct work *work, struct job *job, bool *has_state)
+{
+  enum transfer_result result = job->taken != NULL || take_snapshots (work, job)
+    ? TRANSFER_DONE
+    : TRANSFER_FAILED;
+
+  while (result == TRANSFER_DONE && job->index < json_array_size (job->entries))
+    result = step_volume (work, job);
+  *has_state = result == TRANSFER_DONE && commit (work, job);
+  return result == TRANSFER_CONTINUES;
+}
+
+/* Records the result of the job at *AT, and frees the job. */
+static void
+end_job (struct work *work, struct job **at, bool has_state)
+{
+  json_t *entry, *error = complain_take ();
+  struct job *job = *at;
+  size_t i;
+
+  end_transfer (job);
+  json_array_foreach (job->entries, i, entry) {
+    json_object_del (entry, "left_bytes");
+    if (has_state)
+      json_object_del (entry, "error");
+    else if (json_string_length (error) > 0)
+      json_object_set (entry, "error", error);
+  }
+  /* The source may drop a snapshot only if the saved catalog does not need it.
+   */
+  if (save (work)) {
+    json_decref (line_call (work->line, request_for (job, "tidy")));
+    json_array_foreach (job->entries, i, entry)
+      if (has_state)
+        catalog_delete_unlisted (work->mirror, entry);
+  }
+  /* The next job repeats a "tidy" that has failed. */
+  if (!work->has_failed && (has_state || !line_is_lost (work->line)))
+    json_decref (complain_take ());
+  *at = job->next;
+  json_decref (error);
+  json_decref (job->name);
+  json_decref (job->entries);
+  json_decref (job->taken);
+  free (job);
+}
+
+/* --------------------------------------------------------------- all jobs */
+
+static bool
+has_job (const struct work *work, const json_t *entry)
+{
+  for (const struct job *job = work->jobs; job != NULL; job = job->next)
+    for (size_t i = 0; i < json_array_size (job->entries); i++)
+      if (json_array_get (job->entries, i) == entry ||
+          json_equal (job->name, json_object_get (entry, "group")))
+        return true;
+  return false;
+}
+
+static bool
+has_first_job (const struct work *work)
+{
+  const struct job *job = work->jobs;
+
+  while (job != NULL && !job->is_first)
+    job = job->next;
+  return job != NULL;
+}
+
+static bool
+is_due (const struct work *work, const json_t *entry)
+{
+  const char *group = format_get_text (entry, "group");
+  uint64_t tried = format_get_number (work->tried, group);
+
+  if (!catalog_is_mirrored (entry) || has_job (work, entry))
+    return false;
+  if (tried != 0)
+    return round_is_due (work->mirror, tried);
+  return work->round->mode == ROUND_SCHEDULED
+    ? round_is_due (work->mirror, catalog_newest (entry))
+    : !mirror_has_text (work->round->done, group);
+}
+
+static void
+add_job (struct work *work, json_t *name)
+{
+  struct job *job = calloc (1, sizeof *job), **last = &work->jobs;
+  json_t *entry;
+  size_t i;
+
+  if (job == NULL)
+    abort ();
+  job->name = json_incref (name);
+  job->entries = json_array ();
+  job->is_first = json_object_get (work->tried, json_string_value (name)) ==
+    NULL;
+  catalog_foreach (work->mirror, i, entry)
+    if (catalog_is_mirrored (entry) && !has_job (work, entry) &&
+        json_equal (json_object_get (entry, "group"), name))
+      json_array_append (job->entries, entry);
+  mirror_set_number (work->tried, json_string_value (name),
+                     (uint64_t) time (NULL));
+  while (*last != NULL)
+    last = &(*last)->next;
+  *last = job;
+}
+
+static bool
+survey (struct work *work)
+{
+  json_t *answer = line_call (work->line,
+                              json_pack ("{s:s, s:o}", "do", "survey", "report",
+                                         catalog_report (work->mirror)));
+
+  if (answer == NULL)
+    return false;
+  json_object_del (work->mirror->catalog, "error");
+  catalog_update (work->mirror, json_object_get (answer, "volumes"));
+  json_decref (answer);
+  return save (work);
+}
+
+static bool
+can_continue (const struct work *work)
+{
+  return !work->has_failed && !line_is_lost (work->line) &&
+    !mirror_is_wanted (work->mirror);
+}
+
+static void
+add_due_jobs (struct work *work)
+{
+  json_t *entry;
+  size_t i;
+
+  catalog_foreach (work->mirror, i, entry)
+    if (work->round->mode != ROUND_SURVEY && is_due (work, entry))
+      add_job (work, json_object_get (entry, "group"));
+}
+
+/* Gives each job one turn. */
+static void
+step_jobs (struct work *work)
+{
+  bool has_state;
+
+  for (struct job **at = &work->jobs; *at != NULL && can_continue (work);)
+    if (step_job (work, *at, &has_state))
+      at = &(*at)->next;
+    else
+      end_job (work, at, has_state);
+}
+
+void
+round_run (struct round *round, struct line *line)
+{
+  struct work work = { round, round->mirror, line, .tried = json_object () };
+  bool is_listed;
+
+  complain_collect (true);
+  is_listed = survey (&work);
+  if (is_listed)
+    add_due_jobs (&work);
+  while (work.jobs != NULL && is_listed && can_continue (&work)) {
+    step_jobs (&work);
+    is_listed = work.jobs == NULL || (save (&work) && survey (&work));
+    if (is_listed && has_first_job (&work))
+      add_due_jobs (&work);
+  }
+  if (!is_listed || work.has_failed || line_is_lost (line))
+    json_object_set_new (work.mirror->catalog, "error", complain_take ());
+  while (work.jobs != NULL)
+    end_job (&work, &work.jobs, false);
+  complain_collect (false);
+  if (is_listed)
+    catalog_expire_deleted (work.mirror);
+  json_decref (work.tried);
+  save (&work);
+}
+
+json_t *
+round_result (const struct round *round)
+{
+  const struct mirror *mirror = round->mirror;
+  json_t *entry, *errors = json_array ();
+  json_t *general = json_object_get (mirror->catalog, "error");
+  size_t i;
+
+  catalog_foreach (mirror, i, entry) {
+    json_t *error = json_object_get (entry, "error");
+
+    if (round->mode == ROUND_SURVEY || !catalog_is_mirrored (entry) ||
+        mirror_has_text (round->done, format_get_text (entry, "group")) ||
+        (round->mode == ROUND_SCHEDULED &&
+         !round_is_due (mirror, catalog_newest (entry))))
+      continue;
+    json_array_append_new (
+      errors,
+      json_sprintf ("%s: no new state: %s", format_get_text (entry, "volume"),
+                    error != NULL       ? json_string_value (error)
+                      : general != NULL ? json_string_value (general)
+                                        : "another command has stopped the "
+                                          "round."));
+  }
+  if (json_array_size (errors) == 0 && json_array_size (round->done) == 0)
+    json_array_append (errors, general);
+  return json_pack ("{s:s, s:o, s:o, s:o}", "do", "end", "report",
+                    catalog_report (mirror), "errors", errors,
+                    "different_bytes", number_json (round->different_bytes));
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * round.h: a round gives each group of volumes a new state at the mirror.
+ */
+#ifndef DUET_DUETCTL_ROUND_H
+#define DUET_DUETCTL_ROUND_H
+
+#include "line.h"
+
+enum round_mode {
+  ROUND_SURVEY,    /* only list the volumes */
+  ROUND_SCHEDULED, /* the groups that are due */
+  ROUND_NOW,       /* all groups */
+  ROUND_VERIFY,    /* all groups, followed by a comparison of all data */
+  ROUND_MODES
+};
+
+/* A round can use both hosts of the pair, one after the other. */
+struct round {
+  struct mirror *mirror; /* the caller holds its lock */
+  enum round_mode mode;
+  json_t *done;             /* an array with the groups that have got a state */
+  uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
+};
+
+/* Is a volume due whose newest state has this time? */
+bool round_is_due (const struct mirror *mirror, uint64_t newest);
+/* Does what the host at LINE can do.  The catalog records all errors. */
+void round_run (struct round *round, struct line *line);
+/* Returns the request "end", which has the result of the round. */
+json_t *round_result (const struct round *round);
+
+#endif /* DUET_DUETCTL_ROUND_H */

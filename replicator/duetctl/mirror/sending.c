@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * sending.c: sends a snapshot.  If the nodes know what was written since the
+ * receiver's snapshot, only these ranges are sent.  Otherwise the receiver
+ * lists the hashes of its pieces, and the pieces that differ are sent.
+ */
+#include <xxhash.h>
+
+#include "base/clock.h"
+#include "format/little-endian.h"
+#include "format/zeros.h"
+#include "node.h"
+#include "source.h"
+
+void
+sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset, const uint8_t *bytes,
+              size_t length)
+{
+  XXH128_hash_t hash = XXH3_128bits (bytes, length);
+
+  put_u64 (entry, offset);
+  put_u64 (entry + 8, hash.low64);
+  put_u64 (entry + 16, hash.high64);
+}
+
+/* Each attempt to reach a host without power would take seconds. */
+static void
+omit_peer (struct sending *sending)
+{
+  int me = mirror_this_node (sending->volume);
+
+  if (me != -1 && sending->nodes.from_count == CONF_NODES)
+    sending->nodes.from[1 - me] = sending->nodes.from[me];
+}
+
+struct sending *
+sending_open (const char *volume, const char *snapshot, const json_t *status)
+{
+  struct sending *sending = calloc (1, sizeof *sending);
+
+  if (sending == NULL)
+    abort ();
+  snprintf (sending->id, ID_TEXT, "%s", format_get_text (status, "volume"));
+  snprintf (sending->volume, CONF_VOLUME, "%s", volume);
+  snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
+  nbd_reader_find_nodes (&sending->nodes, NULL, volume);
+  if (!is_true (json_object_get (status, "peer"), "connected"))
+    omit_peer (sending);
+  sending->source.nodes = &sending->nodes;
+  snapshot_source_name (&sending->source, snapshot, NULL);
+  if (snapshot_source_open (&sending->source)) {
+    sending->size = (uint64_t) nbd_get_size (sending->source.nbd);
+    return sending;
+  }
+  complain ("%s: no node serves the snapshot %s: see duetctl status %s.",
+            volume, snapshot, volume);
+  sending_close (sending);
+  return NULL;
+}
+
+void
+sending_close (struct sending *sending)
+{
+  snapshot_source_close (&sending->source);
+  nbd_reader_free_nodes (&sending->nodes);
+  free (sending->plan.list);
+  free (sending);
+}
+
+json_t *
+sending_plan (struct sending *sending, const json_t *request, const char *since)
+{
+  struct snapshot_source changes = { .nodes = &sending->nodes };
+  bool known, planned;
+
+  free (sending->plan.list);
+  sending->plan = (struct plan){
+    .begin = format_get_number (request, "offset"),
+    .size = least (format_get_number (request, "end"), sending->size),
+  };
+  sending->cursor = 0;
+  snapshot_source_name (&changes, sending->snapshot, since);
+  known = since != NULL && snapshot_source_open (&changes);
+  /* The connection is old, and its node may have been restarted. */
+  planned = known
+    ? nbd_reader_make_plan (&sending->plan, changes.nbd, PLAN_CHANGED)
+    : snapshot_source_read (&sending->source, (char[1]){ 0 }, 1, 0) &&
+      nbd_reader_make_plan (&sending->plan, sending->source.nbd, PLAN_DATA);
+  snapshot_source_close (&changes);
+  sending->progress = (struct mirror_progress){ .began_ms = clock_ms () };
+  for (size_t i = 0; i < sending->plan.count; i++)
+    if (!sending->plan.list[i].zero)
+      sending->progress.total_bytes += sending->plan.list[i].length;
+  sending->progress.left_bytes = sending->progress.total_bytes;
+  return planned ? json_pack ("{s:b, s:o}", "compare", !known, "bytes",
+                              number_json (sending->progress.total_bytes))
+                 : NULL;
+}
+
+/* ------------------------------------------------------------ one answer */
+
+struct stream {
+  struct sending *sending;
+  struct line *line;
+  struct line_payload hashes; /* those that are not used yet */
+  uint64_t at, end;
+  /* The message that is being filled. */
+  json_t *ranges;
+  size_t length;
+  uint8_t payload[LINE_PAYLOAD];
+  uint8_t read[LINE_PAYLOAD];
+};
+
+static bool
+send_ranges (struct stream *stream)
+{
+  const struct line_payload payload = { stream->payload, stream->length };
+  json_t *message;
+
+  if (json_array_size (stream->ranges) == 0)
+    return true;
+  message = json_pack ("{s:o, s:o}", "ranges", stream->ranges, "sum",
+                       id_json (XXH3_64bits (payload.bytes, payload.length)));
+  stream->ranges = json_array ();
+  stream->length = 0;
+  return line_send (stream->line, message, &payload);
+}
+
+/* BYTES is NULL for zeros. */
+static bool
+add_range (struct stream *stream, uint64_t offset, uint64_t length,
+           const uint8_t *bytes)
+{
+  if ((json_array_size (stream->ranges) == RANGES_MAX ||
+       (bytes != NULL && stream->length + length > LINE_PAYLOAD)) &&
+      !send_ranges (stream))
+    return false;
+  json_array_append_new (stream->ranges,
+                         json_pack ("[o, o, b]", number_json (offset),
+                                    number_json (length), bytes == NULL));
+  if (bytes != NULL) {
+    memcpy (stream->payload + stream->length, bytes, length);
+    stream->length += length;
+  }
+  return true;
+}
+
+/* Returns the next hash of the receiver, if its piece begins before END. */
+static const uint8_t *
+take_hash (struct stream *stream, uint64_t end)
+{
+  const uint8_t *entry = stream->hashes.bytes;
+
+  if (stream->hashes.length < PIECE_HASH || get_u64 (entry) >= end)
+    return NULL;
+  stream->hashes.bytes += PIECE_HASH;
+  stream->hashes.length -= PIECE_HASH;
+  return entry;
+}
+
+/* Skips a range that is not in the plan.  In a comparison, this is a hole, so
+ * the receiver's pieces there are zeroed.
+ */
+static bool
+skip_to (struct stream *stream, uint64_t end)
+{
+  const uint8_t *entry;
+
+  while ((entry = take_hash (stream, end)) != NULL)
+    if (!add_range (stream, get_u64 (entry),
+                    least (PIECE, end - get_u64 (entry)), NULL))
+      return false;
+  stream->at = end;
+  return true;
+}
+
+static bool
+add_piece (struct stream *stream, const uint8_t *bytes, uint64_t length,
+           bool compares)
+{
+  const uint8_t *theirs = take_hash (stream, stream->at + length);
+  uint8_t ours[PIECE_HASH];
+  uint64_t offset = stream->at;
+
+  stream->at += length;
+  if (is_zeros (bytes, length))
+    return (compares && theirs == NULL) ||
+      add_range (stream, offset, length, NULL);
+  if (theirs == NULL)
+    return add_range (stream, offset, length, bytes);
+  sending_hash (ours, offset, bytes, length);
+  return memcmp (ours, theirs, PIECE_HASH) == 0 ||
+    add_range (stream, offset, length, bytes);
+}
+
+/* Sends the next part of EXTENT.  Data is sent in whole pieces. */
+static bool
+add_extent (struct stream *stream, const struct extent *extent, bool compares)
+{
+  uint64_t begin = stream->at, end = extent->offset + extent->length;
+  bool added;
+
+  if (extent->zero) {
+    stream->at = least (least (end, stream->end), begin + ZEROS_MAX);
+    return add_range (stream, begin, stream->at - begin, NULL);
+  }
+  end = least (least ((end + PIECE - 1) / PIECE * PIECE, stream->end),
+               begin / PIECE * PIECE + sizeof stream->read);
+  added = snapshot_source_read (&stream->sending->source, stream->read,
+                                end - begin, begin);
+  while (added && stream->at < end)
+    added = add_piece (stream, stream->read + (stream->at - begin),
+                       least (PIECE - stream->at % PIECE, end - stream->at),
+                       compares);
+  stream->sending->progress.left_bytes -= least (
+    stream->sending->progress.left_bytes, end - begin);
+  return added;
+}
+
+static bool
+advance (struct stream *stream, bool compares)
+{
+  struct sending *sending = stream->sending;
+  const struct extent *extent;
+  uint64_t begin;
+
+  if (sending->cursor == sending->plan.count)
+    return skip_to (stream, stream->end);
+  extent = &sending->plan.list[sending->cursor];
+  if (extent->offset + extent->length <= stream->at) {
+    sending->cursor++;
+    return true;
+  }
+  begin = extent->zero ? extent->offset : extent->offset / PIECE * PIECE;
+  return stream->at < begin ? skip_to (stream, least (begin, stream->end))
+                            : add_extent (stream, extent, compares);
+}
+
+json_t *
+sending_read (struct sending *sending, struct line *line, const json_t *request,
+              struct line_payload hashes)
+{
+  struct stream *stream = malloc (sizeof *stream);
+  uint64_t until_ms = clock_ms () + MIRROR_STEP_MS, next;
+  bool sent = true;
+
+  if (stream == NULL)
+    abort ();
+  stream->sending = sending;
+  stream->line = line;
+  stream->hashes = hashes;
+  stream->at = format_get_number (request, "offset");
+  stream->end = least (format_get_number (request, "end"), sending->plan.size);
+  stream->ranges = json_array ();
+  stream->length = 0;
+  while (sent && stream->at < stream->end && clock_ms () < until_ms)
+    sent = advance (stream, is_true (request, "compare"));
+  sent = sent && send_ranges (stream);
+  next = stream->at;
+  json_decref (stream->ranges);
+  free (stream);
+  mirror_show_progress (sending->volume, &sending->progress);
+  return sent ? json_pack ("{s:o, s:o}", "next", number_json (next), "left",
+                           number_json (sending->progress.left_bytes))
+              : NULL;
+}

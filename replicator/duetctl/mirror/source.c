@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * source.c: answers the requests of the receiving side.  README.md lists them.
+ * No request can write to a volume, or name a snapshot of a user.
+ */
+#include <glob.h>
+#include <unistd.h>
+
+#include "duetctl/backup/snapshot-group.h"
+#include "duetctl/volume/volumes.h"
+#include "node.h"
+#include "source.h"
+
+enum { REPORT_MAX = 256 * 1024, GUEST_MAX = 256 * 1024 };
+
+/* ---------------------------------------------------------------- volumes */
+
+/* Returns the number of the Proxmox VE guest that has the disk NAME, or 0. */
+static unsigned
+guest_of (const char *name)
+{
+  unsigned guest = 0;
+  char dash = '\0';
+
+  if (sscanf (name, "vm-%9u%c", &guest, &dash) != 2)
+    sscanf (name, "base-%9u%c", &guest, &dash);
+  return dash == '-' ? guest : 0;
+}
+
+json_t *
+source_volume (const char *name, const char *group)
+{
+  json_t *status, *volume;
+
+  complain_silence (true);
+  status = mirror_status (name);
+  complain_silence (false);
+  volume = json_pack ("{s:s, s:O?, s:o}", "volume", name, "id",
+                      json_object_get (status, "volume"), "group",
+                      group != NULL ? json_string (group)
+                        : guest_of (name) != 0
+                        ? json_sprintf ("guest %u", guest_of (name))
+                        : json_sprintf ("volume %s", name));
+  json_decref (status);
+  return volume;
+}
+
+/* With --volumes, the ids of the volumes are remembered, so that the mirror
+ * follows a rename.
+ */
+static bool
+is_chosen (struct mirror *mirror, const json_t *volume)
+{
+  json_t *ids = json_object_get (mirror->settings, "ids");
+  json_t *id = json_object_get (volume, "id");
+
+  if (mirror_has_text (ids, format_get_text (volume, "id")))
+    return true;
+  if (!mirror_has_text (json_object_get (mirror->settings, "volumes"),
+                        format_get_text (volume, "volume")))
+    return false;
+  if (json_is_string (id)) {
+    json_array_append (ids, id);
+    mirror_save (mirror->name, MIRROR_SETTINGS, mirror->settings);
+  }
+  return true;
+}
+
+json_t *
+source_list_pair (struct mirror *mirror)
+{
+  bool all = !json_is_array (json_object_get (mirror->settings, "volumes"));
+  char host[CONF_HOST], path[PATH_MAX];
+  struct volumes volumes;
+  json_t *list;
+
+  if (access (mirror_path (mirror->name, MIRROR_SETTINGS, path), F_OK) == -1) {
+    complain ("the pair has removed this mirror.");
+    return NULL;
+  }
+  if (!list_read_volumes (&volumes))
+    return NULL;
+  list = json_array ();
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume_conf *conf = volumes.list[i].conf;
+    json_t *volume;
+
+    if (conf != NULL &&
+        (conf_this_node (conf, host) == -1 ||
+         conf_find (conf, "proxy-snapshots-only") != NULL))
+      continue;
+    volume = source_volume (volumes.list[i].name, all ? NULL : "all");
+    if (all || is_chosen (mirror, volume))
+      json_array_append (list, volume);
+    json_decref (volume);
+  }
+  volumes_free (&volumes);
+  return list;
+}
+
+/* Returns the configuration of the guest that has the disk VOLUME, or NULL. */
+static json_t *
+guest_json (const char *volume)
+{
+  char pattern[PATH_MAX];
+  struct textfile file = { .text = NULL };
+  glob_t found = { 0 };
+  json_t *guest = NULL;
+
+  snprintf (pattern, sizeof pattern,
+            "/etc/pve/nodes/*/{qemu-server,lxc}/%u.conf", guest_of (volume));
+  if (guest_of (volume) != 0 && glob (pattern, GLOB_BRACE, NULL, &found) == 0 &&
+      textfile_read (found.gl_pathv[0], &file) == NULL &&
+      file.length <= GUEST_MAX)
+    guest = json_pack ("{s:i, s:b, s:o}", "number", (int) guest_of (volume),
+                       "container", strstr (found.gl_pathv[0], "/lxc/") != NULL,
+                       "text", text_json (file.text));
+  textfile_free (&file);
+  globfree (&found);
+  return guest;
+}
+
+/* --------------------------------------------------------------- requests */
+
+static const char *
+name_of (const struct source *source, const char *id)
+{
+  const json_t *volume;
+  size_t i;
+
+  json_array_foreach (source->volumes, i, volume)
+    if (json_is_string (json_object_get (volume, "id")) &&
+        strcmp (format_get_text (volume, "id"), id) == 0)
+      return format_get_text (volume, "volume");
+  complain ("the volume was deleted, or its node was stopped, during the "
+            "round.");
+  return NULL;
+}
+
+/* Returns the pointer to the sending of volume ID, or the end of the list. */
+static struct sending **
+find_sending (struct source *source, const char *id)
+{
+  struct sending **at = &source->sendings;
+
+  while (*at != NULL && strcmp ((*at)->id, id) != 0)
+    at = &(*at)->next;
+  return at;
+}
+
+static void
+close_sending (struct sending **at)
+{
+  struct sending *sending = *at;
+
+  if (sending == NULL)
+    return;
+  *at = sending->next;
+  sending_close (sending);
+}
+
+static void
+save_report (const struct source *source, const json_t *request)
+{
+  const json_t *report = json_object_get (request, "report");
+
+  if (json_is_object (report) &&
+      json_dumpb (report, NULL, 0, JSON_COMPACT) <= REPORT_MAX)
+    mirror_save (source->mirror->name, MIRRORS_REPORT, report);
+}
+
+static json_t *
+answer_survey (struct source *source, const json_t *request)
+{
+  json_decref (source->volumes);
+  source->volumes = source->list (source->mirror);
+  if (source->volumes == NULL)
+    return NULL;
+  save_report (source, request);
+  return json_pack ("{s:O}", "volumes", source->volumes);
+}
+
+static json_t *
+answer_tidy (struct source *source, const json_t *request)
+{
+  const char *id, *volume;
+  json_t *times;
+  bool done = true;
+
+  json_object_foreach (json_object_get (request, "keep"), id, times) {
+    close_sending (find_sending (source, id));
+    if (!json_is_array (times) || json_array_size (times) > MIRROR_SEGMENTS)
+      return NULL;
+    volume = name_of (source, id);
+    done &= volume != NULL && own_tidy (source->mirror, volume, times);
+  }
+  return done ? json_object () : NULL;
+}
+
+/* Returns the status of the volume ID, if a snapshot of it is a valid state. */
+static json_t *
+check_volume (const struct source *source, const char *id)
+{
+  const char *volume = name_of (source, id);
+  json_t *status = volume != NULL ? mirror_status (volume) : NULL;
+
+  if (status == NULL)
+    return NULL;
+  if (strcmp (format_get_text (status, "volume"), id) != 0)
+    complain ("%s was replaced by another volume.", volume);
+  else if (json_is_string (json_object_get (
+             json_object_get (status, "snapshots"), "rollback")))
+    complain ("%s: a rollback is not finished: see duetctl status %s.", volume,
+              volume);
+  else
+    return status;
+  json_decref (status);
+  return NULL;
+}
+
+/* Creates the snapshot NAME of the volumes whose ids are the keys of KEEP. */
+static bool
+create_snapshots (const struct source *source, json_t *keep, const char *name)
+{
+  json_t *times, *result = NULL;
+  char *names = NULL;
+  size_t length, count = 0;
+  FILE *out = open_memstream (&names, &length);
+  const char *id;
+  int status;
+
+  if (out == NULL)
+    abort ();
+  json_object_foreach (keep, id, times) {
+    json_t *node = check_volume (source, id);
+
+    if (node != NULL)
+      fprintf (out, "%s%s", count++ > 0 ? "," : "", name_of (source, id));
+    json_decref (node);
+  }
+  fclose (out);
+  if (count > 0 && count == json_object_size (keep))
+    result = snapshot_group_create (names, name, &status);
+  free (names);
+  json_decref (result);
+  return result != NULL;
+}
+
+/* Opens the new snapshot NAME of the volume ID, and describes it. */
+static json_t *
+open_snapshot (struct source *source, const char *id, const char *name)
+{
+  /* A rollback may have begun just before the snapshot. */
+  json_t *status = check_volume (source, id);
+  struct sending *sending = status != NULL
+    ? sending_open (name_of (source, id), name, status)
+    : NULL;
+
+  json_decref (status);
+  if (sending == NULL)
+    return NULL;
+  *find_sending (source, id) = sending;
+  return json_pack ("{s:o, s:o?}", "size", number_json (sending->size), "guest",
+                    guest_json (sending->volume));
+}
+
+static json_t *
+answer_snapshot (struct source *source, const json_t *request)
+{
+  json_t *keep = json_object_get (request, "keep"), *times;
+  json_t *answer = answer_tidy (source, request);
+  uint64_t time = format_get_number (request, "time");
+  char name[OWN_NAME], text[MIRROR_TIME];
+  const char *id;
+  /* own.c must recognize the name. */
+  bool done = answer != NULL && time != 0 &&
+    mirror_time_of (mirror_time_text (time, text)) == time &&
+    create_snapshots (source, keep, own_name (source->mirror, time, name));
+
+  json_object_foreach (keep, id, times) {
+    done = done &&
+      json_object_set_new (answer, id, open_snapshot (source, id, name)) == 0;
+  }
+  if (done)
+    return answer;
+  json_decref (answer);
+  return NULL;
+}
+
+static json_t *
+answer_request (struct source *source, const json_t *request,
+                struct line_payload payload)
+{
+  const char *what = format_get_text (request, "do");
+  struct sending *sending = *find_sending (source,
+                                           format_get_text (request, "id"));
+  uint64_t since = format_get_number (request, "since");
+  char name[OWN_NAME];
+
+  if (strcmp (what, "survey") == 0)
+    return answer_survey (source, request);
+  if (strcmp (what, "snapshot") == 0)
+    return answer_snapshot (source, request);
+  if (strcmp (what, "tidy") == 0)
+    return answer_tidy (source, request);
+  if (strcmp (what, "plan") == 0 && sending != NULL)
+    return sending_plan (sending, request,
+                         since != 0 ? own_name (source->mirror, since, name)
+                                    : NULL);
+  if (strcmp (what, "read") == 0 && sending != NULL)
+    return sending_read (sending, source->line, request, payload);
+  complain ("this request is not allowed.");
+  return NULL;
+}
+
+json_t *
+source_serve (struct source *source)
+{
+  struct line_payload payload;
+  json_t *request, *answer;
+
+  while ((request = line_receive (source->line, &payload)) != NULL &&
+         strcmp (format_get_text (request, "do"), "end") != 0) {
+    complain_collect (true);
+    answer = answer_request (source, request, payload);
+    if (answer == NULL)
+      answer = json_pack ("{s:o}", "error", complain_take ());
+    complain_collect (false);
+    if (line_is_lost (source->line))
+      complain ("%s", format_get_text (answer, "error"));
+    line_send (source->line, answer, NULL);
+    json_decref (request);
+  }
+  save_report (source, request);
+  return request;
+}
+
+void
+source_end (struct source *source)
+{
+  char volume[CONF_VOLUME];
+
+  while (source->sendings != NULL) {
+    strcpy (volume, source->sendings->volume);
+    close_sending (&source->sendings);
+    own_tidy (source->mirror, volume, NULL);
+  }
+  json_decref (source->volumes);
+}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * source.h: the side that has the volumes, and answers requests.
+ */
+#ifndef DUET_DUETCTL_SOURCE_H
+#define DUET_DUETCTL_SOURCE_H
+
+#include "duetctl/backup/snapshot-source.h"
+#include "line.h"
+
+/* --------------------------------------------------------------- source.c */
+
+struct source {
+  struct mirror *mirror;
+  struct line *line;
+  /* Returns the volumes that the other side may read, as source_volume
+   * describes them.
+   */
+  json_t *(*list) (struct mirror *mirror);
+  json_t *volumes; /* the last result of "list" */
+  struct sending *sendings;
+};
+
+/* Answers requests.  Returns the last one, "end", or NULL if the line is lost.
+ * The snapshots that were being read stay until source_end.
+ */
+json_t *source_serve (struct source *source);
+void source_end (struct source *source);
+
+/* Describes the volume NAME with the keys "volume", "id" and "group".  The id
+ * is null if the node does not answer.  If GROUP is NULL, the disks of a guest
+ * of Proxmox VE form a group.
+ */
+json_t *source_volume (const char *name, const char *group);
+/* Lists the volumes that a mirror covers, on the pair. */
+json_t *source_list_pair (struct mirror *mirror);
+
+/* ------------------------------------------------------------------ own.c */
+
+/* The snapshots that a mirror creates at the source. */
+enum { OWN_NAME = 64 };
+const char *own_name (const struct mirror *mirror, uint64_t time,
+                      char name[OWN_NAME]);
+/* Releases the snapshots of VOLUME whose times are in the array KEEP, and
+ * deletes the others.  If KEEP is NULL, releases all.
+ */
+bool own_tidy (const struct mirror *mirror, const char *volume,
+               const json_t *keep);
+/* Releases the snapshots of all volumes that no round reads any more. */
+void own_release_abandoned (const struct mirror *mirror);
+bool own_delete_all (const struct mirror *mirror);
+
+/* -------------------------------------------------------------- sending.c */
+
+/* A piece that the receiver has: its offset, and its XXH3 with 128 bits. */
+enum { PIECE = 64 * 1024, PIECE_HASH = 24, ZEROS_MAX = 1 << 30 };
+enum { RANGES_MAX = 256 }; /* in one message */
+
+void sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset,
+                   const uint8_t *bytes, size_t length);
+
+/* The snapshot of one volume that is being sent. */
+struct sending {
+  struct sending *next;
+  char id[ID_TEXT], volume[CONF_VOLUME], snapshot[OWN_NAME];
+  struct nbd_reader_backup_options nodes;
+  /* This connection also keeps own_release_abandoned away. */
+  struct snapshot_source source;
+  uint64_t size;
+  struct plan plan;
+  size_t cursor; /* the first extent of the plan that is not done */
+  struct mirror_progress progress;
+};
+
+/* STATUS is that of the volume's node on this host. */
+struct sending *sending_open (const char *volume, const char *snapshot,
+                              const json_t *status);
+void sending_close (struct sending *sending);
+/* Answers "plan".  SINCE is the name of an older snapshot, or NULL. */
+json_t *sending_plan (struct sending *sending, const json_t *request,
+                      const char *since);
+/* Sends the data for "read", and returns the final answer. */
+json_t *sending_read (struct sending *sending, struct line *line,
+                      const json_t *request, struct line_payload hashes);
+
+#endif /* DUET_DUETCTL_SOURCE_H */

@@ -1,0 +1,377 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * transfer.c: requests the data of a snapshot, and writes it over NBD.  Each
+ * message is read back from the volume, and compared with the checksum that the
+ * source has computed.
+ */
+#include <xxhash.h>
+
+#include "base/clock.h"
+#include "exportname.h"
+#include "format/zeros.h"
+#include "node.h"
+#include "source.h"
+#include "transfer.h"
+
+enum { HASHES_MAX = 1024 }; /* in one request */
+
+static bool
+complain_of_volume (const struct transfer *transfer, int error)
+{
+  complain ("%s: %s: see duetctl status %s.", transfer->volume,
+            error != 0 ? strerror (error) : nbd_reader_connect_error (),
+            transfer->volume);
+  return false;
+}
+
+/* ------------------------------------------------------------- the volume */
+
+/* Begins a rollback to the snapshot NAME, or ends it if NAME is "".  This is
+ * also the request that reduces the size of a volume.
+ */
+static bool
+set_rollback (const struct transfer *transfer, const char *name, uint64_t size)
+{
+  json_t *answer = mirror_ask (transfer->volume,
+                               json_pack ("{s:s, s:s, s:s, s:o}", "command",
+                                          "snapshot", "do", "rollback", "name",
+                                          name, "size", number_json (size)));
+
+  json_decref (answer);
+  return answer != NULL;
+}
+
+static bool
+grow (const struct transfer *transfer)
+{
+  char name[CONF_VOLUME], *socket = find_node (transfer->volume, name);
+  int status = EXIT_REFUSED;
+
+  if (socket != NULL)
+    json_decref (resize_volume (socket, transfer->size, &status));
+  free (socket);
+  return status == EXIT_OK;
+}
+
+/* Connects to the node on this machine. */
+static bool
+connect_volume (struct transfer *transfer)
+{
+  struct nbd_reader_backup_options nodes = { .name = NULL };
+  char export[EXPORTNAME_MAX] = "";
+  int me = mirror_this_node (transfer->volume);
+
+  if (transfer->rollback != NULL)
+    snprintf (export, sizeof export, EXPORTNAME_ROLLBACK "%s",
+              transfer->rollback);
+  if (me != -1 &&
+      nbd_reader_find_nodes (&nodes, NULL, transfer->volume) == EXIT_OK)
+    transfer->nbd = nbd_reader_connect (nodes.from[me]);
+  nbd_reader_free_nodes (&nodes);
+  return (transfer->nbd != NULL &&
+          nbd_set_export_name (transfer->nbd, export) == 0 &&
+          nbd_opt_go (transfer->nbd) == 0) ||
+    complain_of_volume (transfer, 0);
+}
+
+/* Lists the data of the volume between two offsets in transfer->data. */
+static bool
+find_data (struct transfer *transfer, uint64_t begin, uint64_t end)
+{
+  free (transfer->data.list);
+  transfer->data = (struct plan){ .begin = begin, .size = end };
+  transfer->cursor = 0;
+  return nbd_reader_make_plan (&transfer->data, transfer->nbd, PLAN_DATA);
+}
+
+/* The part that a volume loses must read as zeros if it is added again. */
+static bool
+zero_rest (struct transfer *transfer, uint64_t old_size)
+{
+  if (!find_data (transfer, transfer->size, old_size))
+    return false;
+  for (size_t i = 0; i < transfer->data.count; i++) {
+    const struct extent *extent = &transfer->data.list[i];
+
+    for (uint64_t done = 0; done < extent->length; done += ZEROS_MAX)
+      if (nbd_zero (transfer->nbd, least (ZEROS_MAX, extent->length - done),
+                    extent->offset + done, 0) == -1)
+        return complain_of_volume (transfer, nbd_get_errno ());
+  }
+  return true;
+}
+
+static bool
+open_volume (struct transfer *transfer)
+{
+  json_t *status = mirror_status (transfer->volume);
+  uint64_t size = format_get_number (status, "size_bytes");
+
+  json_decref (status);
+  transfer->shrinks = size > transfer->size;
+  return status != NULL && (size >= transfer->size || grow (transfer)) &&
+    (transfer->rollback == NULL ||
+     set_rollback (transfer, transfer->rollback,
+                   transfer->shrinks ? size : transfer->size)) &&
+    connect_volume (transfer) &&
+    (!transfer->shrinks || zero_rest (transfer, size));
+}
+
+void
+transfer_end (struct transfer *transfer)
+{
+  if (transfer->nbd != NULL)
+    nbd_shutdown (transfer->nbd, 0);
+  nbd_close (transfer->nbd);
+  free (transfer->data.list);
+  transfer->nbd = NULL;
+  transfer->data.list = NULL;
+}
+
+/* ------------------------------------------------------------ one message */
+
+/* Checks that the ranges are within the request, and fit the payload. */
+static bool
+is_valid (const struct transfer *transfer, const json_t *ranges, size_t length)
+{
+  uint64_t at = transfer->offset, data = 0;
+  const json_t *range;
+  size_t i;
+
+  json_array_foreach (ranges, i, range) {
+    uint64_t offset = mirror_number_at (range, 0),
+             bytes = mirror_number_at (range, 1);
+
+    if (offset < at || offset >= transfer->end || bytes == 0 ||
+        bytes > least (ZEROS_MAX, transfer->end - offset))
+      return false;
+    at = offset + bytes;
+    data += json_is_true (json_array_get (range, 2)) ? 0 : bytes;
+  }
+  return data == length && json_array_size (ranges) <= RANGES_MAX;
+}
+
+static int
+note_error (void *first_error, int *error)
+{
+  if (*(int *) first_error == 0)
+    *(int *) first_error = *error;
+  return 1;
+}
+
+/* Writes all ranges at once, so that they share the syncs of the node.  If FROM
+ * is NULL, reads the data ranges into TO instead.
+ */
+static bool
+run_ranges (struct transfer *transfer, const json_t *ranges,
+            const uint8_t *from, uint8_t *to)
+{
+  static int error; /* libnbd may call note_error until nbd_close */
+  nbd_completion_callback done = { .callback = note_error,
+                                   .user_data = &error };
+  struct nbd_handle *nbd = transfer->nbd;
+  const json_t *range;
+  int64_t r = 0;
+  size_t i, at = 0;
+
+  error = 0;
+  json_array_foreach (ranges, i, range) {
+    uint64_t offset = mirror_number_at (range, 0),
+             length = mirror_number_at (range, 1);
+    bool zero = json_is_true (json_array_get (range, 2));
+
+    if (r == -1 || (zero && from == NULL))
+      continue;
+    r = zero         ? nbd_aio_zero (nbd, length, offset, done, 0)
+      : from != NULL ? nbd_aio_pwrite (nbd, from + at, length, offset, done, 0)
+                     : nbd_aio_pread (nbd, to + at, length, offset, done, 0);
+    at += zero ? 0 : length;
+    transfer->written_bytes += from != NULL ? length : 0;
+  }
+  while (r != -1 && nbd_aio_in_flight (nbd) > 0)
+    r = nbd_poll (nbd, -1);
+  return (r != -1 && error == 0) || complain_of_volume (transfer, error);
+}
+
+static bool
+apply_message (struct transfer *transfer, const json_t *message,
+               struct line_payload payload)
+{
+  static uint8_t stored[LINE_PAYLOAD];
+  const json_t *ranges = json_object_get (message, "ranges");
+  char sum[ID_TEXT];
+
+  if (!is_valid (transfer, ranges, payload.length))
+    return line_refuse (transfer->line, "data that was not requested");
+  if (!run_ranges (transfer, ranges, payload.bytes, NULL) ||
+      !run_ranges (transfer, ranges, NULL, stored))
+    return false;
+  if (strcmp (id_text (XXH3_64bits (stored, payload.length), sum),
+              format_get_text (message, "sum")) == 0)
+    return true;
+  complain ("%s: the data at offset %" PRIu64 " has a wrong checksum.  If this "
+            "repeats, test the memory of both machines.",
+            transfer->volume, mirror_number_at (json_array_get (ranges, 0), 0));
+  return false;
+}
+
+/* ------------------------------------------------------------ one request */
+
+/* Lists the hashes of the next pieces that have data.  Lowers *END to the end
+ * of the range that the list covers.
+ */
+static bool
+list_hashes (struct transfer *transfer, struct line_payload *hashes,
+             uint64_t *end)
+{
+  static uint8_t list[HASHES_MAX * PIECE_HASH], piece[PIECE];
+  const struct plan *data = &transfer->data;
+  uint64_t at = transfer->offset, length;
+  size_t count = 0;
+
+  *hashes = (struct line_payload){ list, 0 };
+  for (size_t i = transfer->cursor; i < data->count && count < HASHES_MAX;) {
+    const struct extent *extent = &data->list[i];
+
+    if (extent->offset + extent->length <= at) {
+      i++;
+      if (count == 0)
+        transfer->cursor = i;
+      continue;
+    }
+    if (at < extent->offset)
+      at = extent->offset / PIECE * PIECE;
+    length = least (PIECE, *end - at);
+    if (nbd_pread (transfer->nbd, piece, length, at, 0) == -1)
+      return complain_of_volume (transfer, nbd_get_errno ());
+    if (!is_zeros (piece, length)) {
+      sending_hash (list + hashes->length, at, piece, length);
+      hashes->length += PIECE_HASH;
+    }
+    at += length;
+    if (++count == HASHES_MAX)
+      *end = at;
+  }
+  return true;
+}
+
+static json_t *
+request_for (const struct transfer *transfer, const char *what, uint64_t end)
+{
+  return json_pack ("{s:s, s:s, s:o, s:o, s:b}", "do", what, "id", transfer->id,
+                    "offset", number_json (transfer->offset), "end",
+                    number_json (end), "compare", transfer->compares);
+}
+
+/* After an error, the rest of the answer is dropped, so that the line stays
+ * usable for other volumes.
+ */
+static bool
+read_next (struct transfer *transfer)
+{
+  struct line_payload payload = { NULL, 0 };
+  uint64_t end = transfer->end, next;
+  bool applied = true;
+  json_t *message;
+
+  if ((transfer->compares && !list_hashes (transfer, &payload, &end)) ||
+      !line_send (transfer->line, request_for (transfer, "read", end),
+                  &payload))
+    return false;
+  while ((message = line_receive (transfer->line, &payload)) != NULL &&
+         json_object_get (message, "ranges") != NULL) {
+    applied = applied && apply_message (transfer, message, payload);
+    json_decref (message);
+  }
+  next = format_get_number (message, "next");
+  transfer->progress.left_bytes = format_get_number (message, "left");
+  json_decref (message);
+  if (message == NULL || !applied)
+    return false;
+  if (next <= transfer->offset || next > end)
+    return line_refuse (transfer->line, "a wrong offset");
+  transfer->offset = next;
+  return true;
+}
+
+/* --------------------------------------------------------------- segments */
+
+/* Lets the source plan the segment that begins at transfer->offset. */
+static bool
+begin_segment (struct transfer *transfer)
+{
+  const json_t *segment;
+  json_t *request, *answer;
+  size_t i = 0;
+
+  while ((segment = json_array_get (transfer->segments, i++)) != NULL &&
+         mirror_number_at (segment, 0) <= transfer->offset)
+    ;
+  transfer->end = segment != NULL
+    ? least (mirror_number_at (segment, 0), transfer->size)
+    : transfer->size;
+  request = request_for (transfer, "plan", transfer->end);
+  mirror_set_number (request, "since", mirror_number_at (segment, 1));
+  answer = line_call (transfer->line, request);
+  transfer->compares = is_true (answer, "compare");
+  transfer->progress = (struct mirror_progress){
+    clock_ms (), format_get_number (answer, "bytes"),
+    format_get_number (answer, "bytes")
+  };
+  json_decref (answer);
+  return answer != NULL &&
+    (!transfer->compares ||
+     find_data (transfer, transfer->offset, transfer->end));
+}
+
+/* Records that the volume equals the snapshot up to END. */
+static void
+set_segment (struct transfer *transfer, uint64_t end)
+{
+  json_t *segments = transfer->segments;
+
+  while (json_array_size (segments) > 0 &&
+         mirror_number_at (json_array_get (segments, 0), 0) <= end)
+    json_array_remove (segments, 0);
+  /* The next segment has an older snapshot, so it can take over the range. */
+  if (json_array_size (segments) == MIRROR_SEGMENTS)
+    json_array_remove (segments, 0);
+  json_array_insert_new (
+    segments, 0,
+    json_pack ("[o, o]", number_json (end), number_json (transfer->time)));
+}
+
+static bool
+finish (struct transfer *transfer)
+{
+  transfer_end (transfer);
+  if ((transfer->shrinks || transfer->rollback != NULL) &&
+      !set_rollback (transfer, "", transfer->size))
+    return false;
+  set_segment (transfer, INT64_MAX);
+  transfer->progress.left_bytes = 0;
+  return true;
+}
+
+enum transfer_result
+transfer_step (struct transfer *transfer)
+{
+  uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
+
+  if (transfer->nbd == NULL && !open_volume (transfer))
+    return TRANSFER_FAILED;
+  while (transfer->offset < transfer->size && clock_ms () < until_ms)
+    if ((transfer->offset == transfer->end && !begin_segment (transfer)) ||
+        !read_next (transfer))
+      return TRANSFER_FAILED;
+  if (nbd_flush (transfer->nbd, 0) == -1) {
+    complain_of_volume (transfer, nbd_get_errno ());
+    return TRANSFER_FAILED;
+  }
+  mirror_show_progress (transfer->volume, &transfer->progress);
+  if (transfer->offset == transfer->size)
+    return finish (transfer) ? TRANSFER_DONE : TRANSFER_FAILED;
+  if (transfer->offset >= PIECE)
+    set_segment (transfer, transfer->offset / PIECE * PIECE);
+  return TRANSFER_CONTINUES;
+}

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# shellcheck shell=bash
+#
+# mirror-functions.sh: the pair alpha and beta, and gamma for a mirror.  Sourced
+# after functions.sh.
+
+. tests/e2e/lib/hosts-functions.sh
+
+# start_sites [LINE...]: boots all hosts.  Each LINE is added to pair.conf.
+start_sites ()
+{
+  local name
+  require_command qemu-io
+  start_these_hosts 'alpha beta gamma' "$@"
+  rm "$(root_of gamma)/etc/duet/pair.conf"
+  # The tests start each round themselves.
+  for name in alpha beta gamma; do
+    mkdir "$(root_of $name)/etc/systemd/system/duet-mirror@.service.d"
+    printf '%s\n' '[Unit]' ConditionPathExists=/root/scheduled \
+      > "$(root_of $name)/etc/systemd/system/duet-mirror@.service.d/test.conf"
+  done
+}
+
+# succeeds HOST ARGUMENT...
+succeeds ()
+{
+  duetctl_at "$@" || fail "$*: $(cat "$dir/says")"
+}
+
+# says PART: the last command has printed PART.
+says ()
+{
+  grep -q -e "$1" "$dir/says" || fail "'$1' is not in: $(cat "$dir/says")"
+}
+
+# io HOST VOLUME COMMAND: runs a qemu-io COMMAND.  VOLUME can also be a URI.
+io ()
+{
+  local uri=nbd:unix:/run/duetproxy/$2.sock options=(-f raw)
+  [[ $2 != nbd* ]] || { uri=$2; options+=(-r); }
+  on_machine "$1" timeout 60 qemu-io "${options[@]}" -c "$3" "$uri" \
+    > "$dir/out" 2>&1 || fail "$*: $(cat "$dir/out")"
+}
+
+# states VOLUME KEY: prints KEY of each state, oldest first.
+states ()
+{
+  on_machine gamma duetctl mirror states offsite --volumes="$1" --json |
+    jq -r ".[].$2"
+}
+
+# newest_has VOLUME COMMAND: runs a qemu-io COMMAND on the newest state.
+newest_has ()
+{
+  io gamma "$(states "$1" uri | tail -n 1)" "$2"
+}
+
+# snapshot_states HOST VOLUME: prints the state of each snapshot, on one line.
+snapshot_states ()
+{
+  on_machine "$1" duetctl snapshot list "$2" --json |
+    jq -r '[.snapshots[].state] | join(" ")'
+}
+
+# Prints the number of MiB that gamma has received.
+received_mib ()
+{
+  ip -n "$net-gamma" -s -j link show eth0 |
+    jq '.[0].stats64.rx.bytes / 1048576 | floor'
+}
+
+# pair_is_clean VOLUME...: nothing of the mirror is left on the pair.
+pair_is_clean ()
+{
+  local name volume
+  for name in alpha beta; do
+    for volume; do
+      ! on_machine $name duetctl snapshot list "$volume" 2>&1 | grep mirror ||
+        fail "$name still has a snapshot of the mirror"
+    done
+    ! on_machine $name bash -c 'grep duet-mirror .ssh/authorized_keys
+        ls /var/lib/duet-mirror
+        find /etc/systemd/system -name "duet-mirror@offsite*"' | grep . ||
+      fail "$name still has files of the mirror"
+  done
+}

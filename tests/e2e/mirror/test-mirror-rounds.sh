@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A round sends only changes, and an interrupted one continues.  Meanwhile the
+# pair keeps no old data.  The key of a mirror can do nothing else.  verify
+# finds a damaged copy, and a late mirror is reported.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/mirror-functions.sh
+
+require_command curl
+start_sites http=127.0.0.1:7180
+folder=/var/lib/duet-mirror/offsite
+succeeds alpha create data 1T --peer-via=ssh
+add=(alpha mirror add offsite --to=gamma)
+refused_at 2 'whole minutes' "${add[@]}" --interval=10s
+refused_at 2 'give counts' "${add[@]}" --retain=hourly=24,dayly=14
+refused_at 2 'name of a mirror' alpha mirror add ../x --to=gamma
+refused_at 2 'give one host' alpha mirror add offsite --to=-oProxyCommand=x
+refused_at 1 'dat' "${add[@]}" --volumes=dat
+refused_at 1 'no such mirror' alpha mirror sync offsite
+succeeds "${add[@]}" --rate=2M
+
+# The first round is killed after a checkpoint.
+on_machine alpha bash -c 'head -c 24M /dev/urandom > random'
+io alpha data 'write -s random 512G 24M'
+on_machine alpha systemd-run --quiet duetctl mirror sync offsite
+wait_for 60 'duetctl_at alpha status data; grep -q "MiB left" "$dir/says"' ||
+  fail "no progress: $(cat "$dir/says")"
+on_machine alpha pkill -KILL -x ssh
+wait_for 30 '[ "$(snapshot_states beta data)" = released ]' ||
+  fail "the pair keeps old data: $(snapshot_states beta data)"
+[ -z "$(states data state)" ] || fail 'a part of a round is visible'
+io alpha data 'write -P 1 512G 64k'
+io alpha data 'write -P 2 0 32M'
+succeeds "${add[@]}"
+succeeds beta mirror sync offsite
+[ "$(received_mib)" -lt 30 ] || fail "$(received_mib) MiB were sent"
+newest_has data 'read -P 1 512G 64k'
+newest_has data 'read -P 2 0 32M'
+succeeds alpha mirror verify offsite
+[ "$(snapshot_states alpha data)" = released ] || fail 'old snapshots remain'
+
+# The copy serves only states, and the key only rounds.
+copy=$(states data copy | tail -n 1)
+! on_machine gamma qemu-io -f raw -c 'read 0 512' \
+  "nbd:unix:/run/duetproxy/$copy.sock" > "$dir/says" 2>&1 ||
+  fail 'the unfinished content can be opened'
+says 'only snapshots'
+on_machine alpha ssh -i $folder/key -oIdentitiesOnly=yes gamma \
+  duetctl mirror remove offsite --data --yes > /dev/null 2>&1 || true
+refused_at 2 'cannot delete' alpha mirror remove offsite --data --yes
+first=$(states data state | head -n 1)
+[ -n "$first" ] || fail 'the key of the pair has deleted the states'
+
+# A disk of the mirror changes a byte.
+on_machine gamma dd if=/dev/urandom of="/var/lib/duet/$copy.img" bs=1 count=8 \
+  conv=notrunc status=none
+refused_at 5 '64 KiB differed' alpha mirror verify offsite
+newest_has data 'read -P 2 0 32M'
+
+# New and deleted volumes, with the timer's own command.
+succeeds alpha create new 16M --peer-via=ssh
+io alpha new 'write -P 3 0 1M'
+succeeds alpha mirror sync offsite
+succeeds alpha delete new --data --yes --peer-via=ssh
+succeeds alpha mirror sync offsite
+newest_has new 'read -P 3 0 1M'
+succeeds gamma list
+says 'new .* the pair has deleted the volume'
+[ "$(states data state | head -n 1)" = "$first" ] || fail 'a kept state is gone'
+
+# The last report is an hour old, and the mirror is away.
+ip -n "$net-gamma" link set dev eth0 down
+report=$(root_of alpha)$folder/report.json
+jq '.volumes[].state -= 3600 | .volumes[0].took_s = 600' "$report" > "$dir/old"
+cat "$dir/old" > "$report"
+touch "$(root_of alpha)/root/scheduled"
+on_machine alpha systemctl start duet-mirror@offsite
+for command in list 'status data' monitor; do
+  # shellcheck disable=SC2086 # two words
+  succeeds alpha $command
+  says '60 min old, late; the line is too slow .* no connection to the mirror'
+done
+on_machine alpha curl -s 127.0.0.1:7180/metrics > "$dir/says"
+says '^duet_mirror_age_seconds{mirror="offsite"} 3[67]'
+says '^duet_mirror_late{mirror="offsite"} 1'
+ip -n "$net-gamma" link set dev eth0 up
+wait_for 60 'on_machine alpha systemctl start duet-mirror@offsite
+  duetctl_at alpha mirror list; ! grep -q late "$dir/says"' ||
+  fail "$(cat "$dir/says")"
+
+succeeds beta mirror remove offsite
+pair_is_clean data
+newest_has data 'read -P 2 0 32M'
