@@ -134,7 +134,7 @@ check-proxmox: deps-proxmox
 # -------------------------------------------- simulation and random tests
 
 .PHONY: sim sim-mutants sim-coverage stories-update explore fuzz fuzz-corpus \
-  linear daily hosts
+  linear daily hosts mirror
 
 ## make sim            the simulator, all modes, on all processors
 ##   SEEDS=20000 SEED=1  number of runs; first seed
@@ -187,6 +187,11 @@ daily: deps-check
 hosts: $(if $(PVE_SRC),deps-proxmox,deps-kernel)
 	@$(MAKE) hosts-built
 
+## make mirror         a pair and its mirror: random steps and faults; root
+##   SECONDS=600 SEED= duration; seed
+mirror: deps-check
+	@$(MAKE) mirror-built
+
 # ---------------------------------------------------- benchmarks and docs
 
 .PHONY: bench bench-docs bench-compare docs
@@ -195,7 +200,7 @@ hosts: $(if $(PVE_SRC),deps-proxmox,deps-kernel)
 ##   BENCH=full        half an hour; quick: minutes; smoke: seconds
 ##   DIR=build         a folder on the disk to measure
 ##   PARTS="hosts jobs pauses figures growth counts proxies processor
-##          lines idle snapshots snapshot_scale drbd"
+##          lines idle snapshots snapshot_scale mirror drbd"
 ##   OUT=bench/out
 bench: deps-bench
 	@$(MAKE) bench-built

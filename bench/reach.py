@@ -3,6 +3,7 @@
 
 from collections.abc import Iterator
 
+import mirror
 import snapshot_scale
 from measure import ratios, spread
 
@@ -245,12 +246,19 @@ def snapshot_scale_rows(results: dict) -> Iterator[dict]:
         yield row(what, spread([value]), unit, '<=', bound)
 
 
+def mirror_rows(results: dict) -> Iterator[dict]:
+    for what, value, unit, bound, is_lower in mirror.goals(results['mirror']):
+        yield row(what, spread([value]), unit, '>=' if is_lower else '<=',
+                  bound)
+
+
 def rows(results):
     for part, make in (('jobs', job_rows), ('growth', growth_rows),
                        ('pauses', pause_rows),
                        ('proxies', proxy_rows), ('lines', line_rows),
                        ('processor', processor_rows), ('idle', idle_rows),
                        ('snapshots', snapshot_rows),
-                       ('snapshot_scale', snapshot_scale_rows)):
+                       ('snapshot_scale', snapshot_scale_rows),
+                       ('mirror', mirror_rows)):
         if part in results:
             yield from make(results)

@@ -8,6 +8,7 @@ import statistics
 import drbd
 import hosts
 import idle
+import mirror
 import plot
 import proxies
 import reach
@@ -274,6 +275,13 @@ def snapshot_scale_lines(results: dict) -> list[str]:
         'During these operations', *snapshot_scale.probe_table(part))
 
 
+def mirror_lines(results: dict) -> list[str]:
+    if 'skipped' in results['mirror']:
+        return ['', f'Mirror: skipped: {results["mirror"]["skipped"]}']
+    return section('A round of a mirror behind 20 Mbit/s',
+                   *mirror.table(results['mirror']))
+
+
 # ----------------------------------------------------------------- plots
 
 def draw_jobs(out, results):
@@ -373,7 +381,8 @@ LINES = {'hosts': hosts_lines,
          'growth': growth_lines, 'counts': counts_lines,
          'proxies': proxies_lines, 'processor': processor_lines,
          'lines': lines_lines, 'idle': idle_lines, 'snapshots': snapshots_lines,
-         'snapshot_scale': snapshot_scale_lines, 'drbd': drbd_lines}
+         'snapshot_scale': snapshot_scale_lines, 'mirror': mirror_lines,
+         'drbd': drbd_lines}
 DRAW = {'jobs': draw_jobs, 'pauses': draw_pauses, 'figures': draw_figures,
         'growth': draw_growth}
 

@@ -7,7 +7,7 @@ docs/performance.md shows; see manual.py), quick (minutes) or smoke
 (seconds, to see that it still works; its figures mean nothing); DIR= is
 the folder of the data files, which must be on the disk that is meant;
 PARTS="hosts jobs pauses figures growth counts proxies processor lines idle
-snapshots snapshot_scale drbd" chooses.
+snapshots snapshot_scale mirror drbd" chooses.
 Prints tables, and writes results.json, data, plots and table.md to OUT
 (bench/out).
 """
@@ -32,6 +32,7 @@ import idle
 import jobs
 import lines
 import manual
+import mirror
 import pauses
 import processor
 import proxies
@@ -91,7 +92,8 @@ SCALES['manual'] = dataclasses.replace(
 PARTS = {'hosts': hosts, 'jobs': jobs, 'pauses': pauses, 'figures': figures,
          'growth': growth, 'counts': counts, 'proxies': proxies,
          'processor': processor, 'lines': lines, 'idle': idle,
-         'snapshots': snapshots, 'snapshot_scale': snapshot_scale, 'drbd': drbd}
+         'snapshots': snapshots, 'snapshot_scale': snapshot_scale,
+         'mirror': mirror, 'drbd': drbd}
 
 
 class Bench:

@@ -124,6 +124,11 @@ hosts-built: all deb
 	@tests/hosts/run.py $(DEB) --seconds $(or $(SECONDS),600) \
 	  $(if $(SEED),--seed $(SEED)) --logs $(BUILD)/hosts $(HOSTS_FLAGS)
 
+.PHONY: mirror-built
+mirror-built: all
+	@BUILD=$(BUILD) tests/mirror/run.py --seconds $(or $(SECONDS),600) \
+	  $(if $(SEED),--seed $(SEED))
+
 .PHONY: demo-built
 demo-built: all $(TOOLS)
 	@BUILD=$(BUILD) tests/e2e/demo.sh

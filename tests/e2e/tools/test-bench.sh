@@ -42,6 +42,8 @@ wrong=$(jq -r '
     idle: ([.idle.node, .idle.serving, .idle.proxy] | all (.bytes > 0)),
     snapshot_scale: ([.snapshot_scale.runs[].operations[]] | length == 24 and
       all (.in_sync and .seconds > 0 and .peak_bytes > 0 and .disk_ms > 0)),
+    mirror: (.mirror | .skipped or
+      (.sent_bytes > .changed_bytes and .round_p99_ms > 0)),
     versions: (.machine.versions | length > 4)
   } | to_entries[] | select(.value | not) | .key' "$dir/out/results.json")
 if [ -n "$wrong" ]; then

@@ -1,0 +1,74 @@
+#!/usr/bin/python3 -B
+# SPDX-License-Identifier: BSD-3-Clause
+"""measure.py MIB: measures rounds that send MIB of changes, and prints JSON for
+bench/mirror.py."""
+import json
+import os
+import random
+import statistics
+import sys
+import threading
+import time
+
+from sites import LINE_BITS, MIB, Sites, connect
+
+PIECE = 64 << 10
+GUEST_AREA = 8 * MIB            # the guest writes here, 100 times a second
+SLOT = 16 * MIB                 # distance between the changed pieces
+
+
+def timed(action):
+    begun = time.monotonic()
+    action()
+    return time.monotonic() - begun
+
+
+def change(machine, length):
+    """Writes pieces that cannot be compressed, all over the volume."""
+    disk = connect(machine, "large")
+    for slot in random.sample(range(1, disk.get_size() // SLOT),
+                              length // PIECE):
+        disk.pwrite(os.urandom(PIECE), slot * SLOT)
+    disk.shutdown()
+
+
+def guest_p99_ms(machine, action):
+    """Returns the guest's latency while ACTION runs."""
+    disk, data, seconds = connect(machine, "large"), os.urandom(4096), []
+    other = threading.Thread(target=action)
+    other.start()
+    while other.is_alive():
+        offset = random.randrange(0, GUEST_AREA, len(data))
+        seconds.append(timed(lambda: disk.pwrite(data, offset)))
+        time.sleep(0.01)
+    disk.shutdown()
+    return sorted(seconds)[len(seconds) * 99 // 100] * 1e3
+
+
+def main():
+    length = int(sys.argv[1]) * MIB
+    sites = Sites()
+    alpha = sites.alpha
+    sites.create("large", "1T")
+    sites.add_mirror(False, "--interval=7d")
+    for machine in sites.all:
+        machine.run("systemctl stop duet-mirror@offsite.timer")
+
+    def sync():
+        alpha.run("duetctl mirror sync offsite")
+
+    sync()
+    change(alpha, length)
+    before = sites.sent_bytes()
+    seconds = timed(sync)
+    sent = sites.sent_bytes() - before
+    unchanged = statistics.median(timed(sync) for _ in range(3))
+    change(alpha, length)
+    normal = guest_p99_ms(alpha, lambda: time.sleep(seconds))
+    json.dump({"changed_bytes": length, "sent_bytes": sent, "seconds": seconds,
+               "line_bytes_per_second": LINE_BITS / 8,
+               "unchanged_seconds": unchanged, "normal_p99_ms": normal,
+               "round_p99_ms": guest_p99_ms(alpha, sync)}, sys.stdout)
+
+
+main()
