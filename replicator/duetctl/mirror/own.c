@@ -42,7 +42,9 @@ has_state (const json_t *snapshot, const char *state)
     strcmp (format_get_text (snapshot, "peer"), state) == 0;
 }
 
-/* Like own_tidy, but skips snapshots that were made after UNTIL_MS. */
+/* Like own_tidy, but skips snapshots that were made after UNTIL_MS.  Returns
+ * false after printing an error.
+ */
 static bool
 tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
       uint64_t until_ms)
@@ -67,10 +69,10 @@ tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
   return done;
 }
 
-bool
+void
 own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep)
 {
-  return tidy (mirror, volume, keep, UINT64_MAX);
+  tidy (mirror, volume, keep, UINT64_MAX);
 }
 
 static bool

@@ -325,17 +325,38 @@ add_due_jobs (struct work *work)
       add_job (work, json_object_get (entry, "group"));
 }
 
-/* Gives each job one turn. */
-static void
-step_jobs (struct work *work)
+/* Saves and reports the progress, and starts the groups that have become due.
+ */
+static bool
+checkpoint (struct work *work)
 {
+  if (!save (work) || !survey (work))
+    return false;
+  if (work->round->on_checkpoint != NULL)
+    work->round->on_checkpoint (work->round->opaque);
+  if (has_first_job (work))
+    add_due_jobs (work);
+  return true;
+}
+
+/* Lets the jobs take turns.  Returns false if a survey has failed. */
+static bool
+run_jobs (struct work *work)
+{
+  struct job **at = &work->jobs;
   bool has_state;
 
-  for (struct job **at = &work->jobs; *at != NULL && can_continue (work);)
-    if (step_job (work, *at, &has_state))
+  while (work->jobs != NULL && can_continue (work)) {
+    if (*at == NULL)
+      at = &work->jobs;
+    if (!step_job (work, *at, &has_state))
+      end_job (work, at, has_state);
+    else if (checkpoint (work))
       at = &(*at)->next;
     else
-      end_job (work, at, has_state);
+      return false;
+  }
+  return true;
 }
 
 void
@@ -346,13 +367,9 @@ round_run (struct round *round, struct line *line)
 
   complain_collect (true);
   is_listed = survey (&work);
-  if (is_listed)
+  if (is_listed) {
     add_due_jobs (&work);
-  while (work.jobs != NULL && is_listed && can_continue (&work)) {
-    step_jobs (&work);
-    is_listed = work.jobs == NULL || (save (&work) && survey (&work));
-    if (is_listed && has_first_job (&work))
-      add_due_jobs (&work);
+    is_listed = run_jobs (&work);
   }
   if (!is_listed || work.has_failed || line_is_lost (line))
     json_object_set_new (work.mirror->catalog, "error", complain_take ());

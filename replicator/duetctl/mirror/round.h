@@ -21,6 +21,9 @@ struct round {
   enum round_mode mode;
   json_t *done;             /* an array with the groups that have got a state */
   uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
+  /* If not NULL, is called after each checkpoint of a long transfer. */
+  void (*on_checkpoint) (void *opaque);
+  void *opaque;
 };
 
 /* Is a volume due whose newest state has this time? */

@@ -180,21 +180,25 @@ answer_survey (struct source *source, const json_t *request)
   return json_pack ("{s:O}", "volumes", source->volumes);
 }
 
+/* A snapshot that cannot be released or deleted does not stop the rounds.  For
+ * example, a host that has lost its power counts as a reader for a minute.
+ */
 static json_t *
 answer_tidy (struct source *source, const json_t *request)
 {
   const char *id, *volume;
-  json_t *times;
-  bool done = true;
+  json_t *times, *keep = json_object_get (request, "keep");
 
-  json_object_foreach (json_object_get (request, "keep"), id, times) {
+  json_object_foreach (keep, id, times) {
     close_sending (find_sending (source, id));
     if (!json_is_array (times) || json_array_size (times) > MIRROR_SEGMENTS)
       return NULL;
     volume = name_of (source, id);
-    done &= volume != NULL && own_tidy (source->mirror, volume, times);
+    if (volume != NULL)
+      own_tidy (source->mirror, volume, times);
   }
-  return done ? json_object () : NULL;
+  json_decref (complain_take ());
+  return json_object ();
 }
 
 /* Returns the status of the volume ID, if a snapshot of it is a valid state. */

@@ -44,7 +44,7 @@ const char *own_name (const struct mirror *mirror, uint64_t time,
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and
  * deletes the others.  If KEEP is NULL, releases all.
  */
-bool own_tidy (const struct mirror *mirror, const char *volume,
+void own_tidy (const struct mirror *mirror, const char *volume,
                const json_t *keep);
 /* Releases the snapshots of all volumes that no round reads any more. */
 void own_release_abandoned (const struct mirror *mirror);

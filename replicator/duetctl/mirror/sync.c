@@ -7,12 +7,20 @@
 #include <unistd.h>
 
 #include "access.h"
+#include "base/clock.h"
 #include "catalog.h"
 #include "promote.h"
 #include "source.h"
 #include "sync.h"
 
-enum { PROTOCOL = 1 };
+enum {
+  PROTOCOL = 1,
+  /* Pause between reports during a long round.  An attempt to reach a host that
+   * is away stops the round for some seconds, so it is repeated less often.
+   */
+  REPORT_MS = 60 * 1000,
+  REPORT_AWAY_MS = 10 * REPORT_MS,
+};
 
 static size_t
 count_hosts (const struct mirror *mirror)
@@ -154,26 +162,69 @@ fetch_from (struct round *round, size_t i)
   end_line (line, round_result (round));
 }
 
+/* Returns the request "end" with only the report. */
+static json_t *
+report_only (const struct mirror *mirror)
+{
+  return json_pack ("{s:s, s:o}", "do", "end", "report",
+                    catalog_report (mirror));
+}
+
+/* A round in which the mirror connects to the hosts. */
+struct fetch {
+  const struct mirror *mirror;
+  size_t host;        /* the one that runs the round */
+  uint64_t report_ms; /* when the others get the next report */
+};
+
+/* Sends the report to the hosts before END, except fetch->host.  Otherwise they
+ * would show old states, and send mails about them.
+ */
+static void
+report_to_others (struct fetch *fetch, size_t end)
+{
+  bool is_away = false;
+
+  complain_silence (true);
+  for (size_t i = 0; i < end; i++)
+    if (i != fetch->host) {
+      struct line *line = access_connect (fetch->mirror, i);
+
+      is_away |= sync_receive_hello (line) == ROUND_MODES;
+      end_line (line, report_only (fetch->mirror));
+    }
+  complain_silence (false);
+  fetch->report_ms = clock_ms () + (is_away ? REPORT_AWAY_MS : REPORT_MS);
+}
+
+static void
+report_if_due (void *opaque)
+{
+  struct fetch *fetch = opaque;
+
+  if (clock_ms () >= fetch->report_ms)
+    report_to_others (fetch, count_hosts (fetch->mirror));
+}
+
 /* Asks each host in turn.  Usually the first one has all volumes, and the other
  * only gets the report.
  */
 static json_t *
-fetch (struct round *round)
+fetch_all (struct round round)
 {
+  struct fetch fetch = { .mirror = round.mirror };
   size_t newest = 0, count;
 
-  for (size_t i = 0; i < count_hosts (round->mirror); i++) {
-    count = json_array_size (round->done);
-    fetch_from (round, i);
-    if (json_array_size (round->done) > count)
-      newest = i;
+  round.on_checkpoint = report_if_due;
+  round.opaque = &fetch;
+  for (; fetch.host < count_hosts (round.mirror); fetch.host++) {
+    count = json_array_size (round.done);
+    fetch_from (&round, fetch.host);
+    if (json_array_size (round.done) > count)
+      newest = fetch.host;
   }
-  json_t *result = round_result (round);
-
-  round->mode = ROUND_SURVEY;
-  for (size_t i = 0; i < newest; i++)
-    fetch_from (round, i);
-  return result;
+  report_to_others (&fetch, newest);
+  return round_result (&round);
 }
 
 /* Runs a round at the mirror, and returns its result.  LINE is that of a host
@@ -183,13 +234,12 @@ static json_t *
 run_round (struct mirror *mirror, enum round_mode mode, struct line *line)
 {
   int lock = mirror_lock (mirror, mode != ROUND_SCHEDULED);
-  struct round round = { mirror, mode, NULL, 0 };
+  struct round round = { .mirror = mirror, .mode = mode };
   json_t *entry, *result;
   size_t i;
 
   if (lock == -1 && errno == EWOULDBLOCK)
-    return json_pack ("{s:s, s:o}", "do", "end", "report",
-                      catalog_report (mirror));
+    return report_only (mirror);
   if (lock == -1)
     return json_pack ("{s:s, s:[s]}", "do", "end", "errors",
                       "the files of the mirror cannot be opened.");
@@ -201,7 +251,7 @@ run_round (struct mirror *mirror, enum round_mode mode, struct line *line)
   round.done = json_array ();
   if (line != NULL)
     round_run (&round, line);
-  result = line != NULL ? round_result (&round) : fetch (&round);
+  result = line != NULL ? round_result (&round) : fetch_all (round);
   json_decref (round.done);
   close (lock);
   return result;

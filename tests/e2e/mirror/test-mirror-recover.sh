@@ -14,7 +14,14 @@ on_machine alpha bash -c 'head -c 16M /dev/urandom > random'
 io alpha data 'write -s random 16M 16M'
 io alpha data 'write -P 1 0 1M'
 io alpha log 'write -P 1 0 1M'
-succeeds gamma mirror add offsite --from=alpha --from=beta --volumes=data,log
+add=(gamma mirror add offsite --from=alpha --from=beta '--volumes=data,log')
+succeeds "${add[@]}" --rate=512K
+
+# The host that does not send learns the progress of a long round too.
+on_machine gamma systemd-run --quiet duetctl mirror sync offsite
+wait_for 30 'duetctl_at beta mirror list; grep -q "MiB left" "$dir/says"' ||
+  fail "no progress: $(cat "$dir/says")"
+succeeds "${add[@]}"
 succeeds gamma mirror sync offsite
 good=$(states data state)
 [ "$(states log state)" = "$good" ] || fail 'the group has two times'
