@@ -220,7 +220,8 @@ struct engine_snapshot_list {
  */
 struct engine_missed {
   uint64_t id;
-  uint64_t sent_ms; /* when the change was last sent to the peer; 0: never */
+  uint64_t sent_ms;  /* when the change was last sent to the peer; 0: never */
+  uint32_t pause_ms; /* until the next attempt */
 };
 
 /* The peer's request for a difference. */

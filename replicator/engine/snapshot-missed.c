@@ -16,10 +16,11 @@
 #include "base/clock.h"
 #include "internal.h"
 
-/* Interval between retries.  The peer refuses a deletion while a client reads
- * the snapshot, which may take hours.
+/* The pause between retries doubles.  An attempt can be lost with its link, or
+ * meet a disk that is still full.  But the peer also refuses a deletion while a
+ * client reads the snapshot, which may take hours.
  */
-enum { RETRY_MS = 60000 };
+enum { RETRY_FIRST_MS = 2000, RETRY_LONGEST_MS = 60000 };
 
 /* Returns the operation that this node has carried out on snapshot ID. */
 static enum wire_snapshot
@@ -61,9 +62,13 @@ offer_locked (struct engine *engine, uint32_t i, enum wire_snapshot what)
                               .version = what };
   uint64_t now_ms = clock_ms ();
 
-  if ((missed->sent_ms != 0 && now_ms - missed->sent_ms < RETRY_MS) ||
+  if ((missed->sent_ms != 0 && now_ms - missed->sent_ms < missed->pause_ms) ||
       !core_may_send_missed (engine->core))
     return;
+  missed->pause_ms = missed->sent_ms == 0 ? RETRY_FIRST_MS
+                                          : 2 * missed->pause_ms;
+  if (missed->pause_ms > RETRY_LONGEST_MS)
+    missed->pause_ms = RETRY_LONGEST_MS;
   missed->sent_ms = now_ms;
   engine_step_locked (engine, &event);
 }

@@ -123,6 +123,26 @@ wait_insync
 ctl a snapshot delete monday || fail "$(cat "$dir/says")"
 lists a 'tuesday kept kept'
 
+# The peer refuses a deletion that it has missed.  It is repeated soon.
+make a busy
+rm "$dir/reading" "$dir/enough"
+nbdsh "$(node_uri b)/snapshot/busy" "
+open('$dir/reading', 'w').close()
+while not os.path.exists('$dir/enough'): time.sleep(0.05)" &
+tracked+=("$!")
+wait_for 10 "[ -e '$dir/reading' ]" || fail 'the reader has not started'
+ctl a pause || fail "$(cat "$dir/says")"
+ctl a snapshot delete busy || fail "$(cat "$dir/says")"
+ctl a resume || fail "$(cat "$dir/says")"
+wait_insync
+# This command waits for its turn, until the peer has refused the deletion.
+make a later
+ctl a snapshot delete later || fail "$(cat "$dir/says")"
+remembers a || fail 'the peer has deleted a snapshot that is being read'
+touch "$dir/enough"
+forgets a
+lists b 'tuesday kept kept'
+
 # The peer that has missed a deletion is replaced by an empty one.
 kill_node b
 wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"
