@@ -627,24 +627,32 @@ void
 meta_put_unreadable (uint8_t slot[META_SLOT],
                      const struct meta_unreadable *unreadable)
 {
-  uint32_t features = get_u32 (slot + SLOT_FEATURES);
+  uint32_t features = get_u32 (slot + SLOT_FEATURES), count = 0;
+  uint64_t size = get_u64 (slot + SLOT_SIZE);
 
   assert (unreadable->count <= META_UNREADABLE);
   memset (slot + SLOT_UNREADABLE, 0, SLOT_CRC - SLOT_UNREADABLE);
-  features &= ~(uint32_t) FEATURE_UNREADABLE;
-  if (unreadable->count > 0)
-    features |= FEATURE_UNREADABLE;
-  put_u32 (slot + SLOT_FEATURES, features);
-  put_u32 (slot + SLOT_UNREADABLE, unreadable->count);
-  for (uint32_t i = 0; i < unreadable->count; i++) {
-    const struct meta_range *range = &unreadable->ranges[i];
-    uint8_t *at = slot + SLOT_RANGES + i * SLOT_RANGE;
+  /* In a resize, the data file grows before the record.  The part of a range
+   * beyond the record's size is saved with the record that has the new size.
+   */
+  for (; count < unreadable->count && unreadable->ranges[count].offset < size;
+       count++) {
+    const struct meta_range *range = &unreadable->ranges[count];
+    uint8_t *at = slot + SLOT_RANGES + count * SLOT_RANGE;
+    uint64_t room = size - range->offset;
 
     put_u64 (at, range->offset);
-    put_u64 (at + 8, range->length | (range->invalid ? RANGE_INVALID : 0));
+    put_u64 (at + 8,
+             (range->length < room ? range->length : room) |
+               (range->invalid ? RANGE_INVALID : 0));
   }
+  features &= ~(uint32_t) FEATURE_UNREADABLE;
+  if (count > 0)
+    features |= FEATURE_UNREADABLE;
+  put_u32 (slot + SLOT_FEATURES, features);
+  put_u32 (slot + SLOT_UNREADABLE, count);
   put_u32 (slot + SLOT_CRC, wire_crc32c (slot, SLOT_CRC));
-  assert (unreadable_is_valid (slot, get_u64 (slot + SLOT_SIZE)));
+  assert (unreadable_is_valid (slot, size));
 }
 
 void

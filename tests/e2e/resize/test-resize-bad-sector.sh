@@ -32,6 +32,10 @@ mkdir "$dir/a.img.bad"
 touch "$dir/a.img.bad/256"
 echo > "$dir/go"
 wait_for 30 '[ "$(node_status a .in_flight)" = 1 ]'
+# The record still has the old size when the bad block is saved with it.
+wait_for 30 '"$DUETCTL" dump-meta "$dir/a.img.duet" > "$dir/meta"
+  grep -q "512 bytes .* cannot be read" "$dir/meta"' ||
+  fail "the block is not recorded: $(cat "$dir/meta")"
 kill_node b CONT
 
 wait "$reader" || fail 'the block was not read'
