@@ -182,21 +182,23 @@ take_over (const char *name, const char *via)
   return is_ready;
 }
 
-/* Creates the snapshot of the old content.  An interrupted command has one. */
+/* Creates the snapshot of the old content.  An interrupted command has one, and
+ * then *RESUMES is set.
+ */
 static bool
-save_old (const char *volume, uint64_t time, char name[OWN_NAME])
+save_old (const char *volume, uint64_t time, char name[OWN_NAME], bool *resumes)
 {
   static const char start[] = "before-return.";
   json_t *status = mirror_status (volume);
   const char *running = format_get_text (json_object_get (status, "snapshots"),
                                          "rollback");
-  bool resumes = strncmp (running, start, strlen (start)) == 0;
   char text[MIRROR_TIME];
 
-  snprintf (name, OWN_NAME, "%s%s", resumes ? "" : start,
-            resumes ? running : mirror_time_text (time, text));
+  *resumes = strncmp (running, start, strlen (start)) == 0;
+  snprintf (name, OWN_NAME, "%s%s", *resumes ? "" : start,
+            *resumes ? running : mirror_time_text (time, text));
   json_decref (status);
-  return resumes || mirror_snapshot (volume, "create", name);
+  return *resumes || mirror_snapshot (volume, "create", name);
 }
 
 /* Returns the id of the volume on this pair, if it has the new content. */
@@ -204,14 +206,14 @@ static json_t *
 receive_volume (struct transfer *transfer, const char *via)
 {
   const char *name = transfer->volume;
-  bool is_new = !is_volume (name);
+  bool is_new = !is_volume (name), resumes = false;
   enum transfer_result result = TRANSFER_FAILED;
   char old[OWN_NAME], size[SIZE_TEXT];
   json_t *status, *id;
 
   transfer->rollback = old;
   if ((!is_new || create_volume_of (name, transfer->size, via)) &&
-      take_over (name, via) && save_old (name, transfer->time, old))
+      take_over (name, via) && save_old (name, transfer->time, old, &resumes))
     while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
       ;
   transfer_end (transfer);
@@ -224,7 +226,8 @@ receive_volume (struct transfer *transfer, const char *via)
   }
   printf ("%s: returned; %s were written\n", name,
           format_size (transfer->written_bytes, size));
-  if (is_new || transfer->written_bytes == 0)
+  if (is_new ||
+      (transfer->written_bytes == 0 && !transfer->shrinks && !resumes))
     mirror_snapshot (name, "delete", old);
   else
     printf ("%s: the snapshot %s has its old content\n", name, old);

@@ -61,6 +61,20 @@ wait_for 20 "[ -S $(root_of gamma)/run/guest ]"
 succeeds beta mirror return offsite --from=gamma --yes
 says 'data2: returned; 3 MiB were written'
 says 'data2: still in use'
+
+# The old content stays if the volume only shrinks, and if an interrupted
+# command has written all differences.
+succeeds beta resize 48M data2
+succeeds beta mirror return offsite --from=gamma --yes
+says 'data2: the snapshot before-return.* has its old content'
+succeeds beta snapshot create before-return.killed data2
+jq -nc '{ command: "snapshot", "do": "rollback", name: "before-return.killed",
+          size: 33554432 }' > "$(root_of beta)/root/request"
+on_machine beta bash -c \
+  'socat -t 30 - UNIX-CONNECT:/run/duet/data2/control < request'
+succeeds beta mirror return offsite --from=gamma --yes
+says 'data2: the snapshot before-return.killed has its old content'
+
 on_machine gamma systemctl stop guest
 io gamma data2 'write -P 6 8M 64k'
 succeeds gamma mirror return offsite --to=alpha --yes
