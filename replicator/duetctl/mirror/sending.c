@@ -99,6 +99,11 @@ sending_plan (struct sending *sending, const json_t *request, const char *since)
 
 /* ------------------------------------------------------------ one answer */
 
+/* With short messages, the line sets the pace for each piece.  The pair then
+ * works in short bursts, and a guest's request never waits for a long one.
+ */
+enum { MESSAGE_DATA = PIECE };
+
 struct stream {
   struct sending *sending;
   struct line *line;
@@ -107,7 +112,7 @@ struct stream {
   /* The message that is being filled. */
   json_t *ranges;
   size_t length;
-  uint8_t payload[LINE_PAYLOAD];
+  uint8_t payload[MESSAGE_DATA];
   uint8_t read[LINE_PAYLOAD];
 };
 
@@ -132,7 +137,7 @@ add_range (struct stream *stream, uint64_t offset, uint64_t length,
            const uint8_t *bytes)
 {
   if ((json_array_size (stream->ranges) == RANGES_MAX ||
-       (bytes != NULL && stream->length + length > LINE_PAYLOAD)) &&
+       (bytes != NULL && stream->length + length > MESSAGE_DATA)) &&
       !send_ranges (stream))
     return false;
   json_array_append_new (stream->ranges,

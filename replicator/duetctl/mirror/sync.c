@@ -4,6 +4,7 @@
  * In both cases, the mirror sends the requests, and the pair answers them.
  */
 #include <errno.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "access.h"
@@ -15,6 +16,7 @@
 
 enum {
   PROTOCOL = 1,
+  NICENESS = 10, /* of a round and its ssh: the requests of guests go first */
   /* Pause between reports during a long round.  An attempt to reach a host that
    * is away stops the round for some seconds, so it is repeated less often.
    */
@@ -319,6 +321,8 @@ sync_named (const struct command_line *line, enum round_mode mode)
 
   if (!mirror_open (&mirror, line->words[0]))
     return EXIT_REFUSED;
+  if (getpriority (PRIO_PROCESS, 0) < NICENESS)
+    setpriority (PRIO_PROCESS, 0, NICENESS);
   status = sync_opened (&mirror, line, mode);
   mirror_close (&mirror);
   return status;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * transfer.c: requests the data of a snapshot, and writes it over NBD.  Each
- * message is read back from the volume, and compared with the checksum that the
- * source has computed.
+ * message is compared with the checksum that the source has computed.  Several
+ * messages are written as one batch, and are read back from the volume.
  */
 #include <xxhash.h>
 
@@ -128,7 +128,13 @@ transfer_end (struct transfer *transfer)
   transfer->data.list = NULL;
 }
 
-/* ------------------------------------------------------------ one message */
+/* -------------------------------------------------------------- one batch */
+
+struct batch {
+  json_t *ranges;
+  size_t length;
+  uint8_t data[LINE_PAYLOAD];
+};
 
 /* Checks that the ranges are within the request, and fit the payload. */
 static bool
@@ -194,25 +200,50 @@ run_ranges (struct transfer *transfer, const json_t *ranges,
 }
 
 static bool
-apply_message (struct transfer *transfer, const json_t *message,
-               struct line_payload payload)
+complain_of_memory (const struct transfer *transfer, const json_t *ranges)
 {
-  static uint8_t stored[LINE_PAYLOAD];
-  const json_t *ranges = json_object_get (message, "ranges");
-  char sum[ID_TEXT];
-
-  if (!is_valid (transfer, ranges, payload.length))
-    return line_refuse (transfer->line, "data that was not requested");
-  if (!run_ranges (transfer, ranges, payload.bytes, NULL) ||
-      !run_ranges (transfer, ranges, NULL, stored))
-    return false;
-  if (strcmp (id_text (XXH3_64bits (stored, payload.length), sum),
-              format_get_text (message, "sum")) == 0)
-    return true;
   complain ("%s: the data at offset %" PRIu64 " has a wrong checksum.  If this "
             "repeats, test the memory of both machines.",
             transfer->volume, mirror_number_at (json_array_get (ranges, 0), 0));
   return false;
+}
+
+/* Writes the batch, verifies it, and empties it. */
+static bool
+write_batch (struct transfer *transfer, struct batch *batch)
+{
+  static uint8_t stored[LINE_PAYLOAD];
+  bool written = run_ranges (transfer, batch->ranges, batch->data, NULL) &&
+    run_ranges (transfer, batch->ranges, NULL, stored) &&
+    (memcmp (stored, batch->data, batch->length) == 0 ||
+     complain_of_memory (transfer, batch->ranges));
+
+  json_array_clear (batch->ranges);
+  batch->length = 0;
+  return written;
+}
+
+static bool
+add_message (struct transfer *transfer, struct batch *batch,
+             const json_t *message, struct line_payload payload)
+{
+  json_t *ranges = json_object_get (message, "ranges");
+  char sum[ID_TEXT];
+
+  if (!is_valid (transfer, ranges, payload.length))
+    return line_refuse (transfer->line, "data that was not requested");
+  if (strcmp (id_text (XXH3_64bits (payload.bytes, payload.length), sum),
+              format_get_text (message, "sum")) != 0)
+    return complain_of_memory (transfer, ranges);
+  if ((json_array_size (batch->ranges) >= RANGES_MAX ||
+       batch->length + payload.length > sizeof batch->data) &&
+      !write_batch (transfer, batch))
+    return false;
+  json_array_extend (batch->ranges, ranges);
+  if (payload.length > 0)
+    memcpy (batch->data + batch->length, payload.bytes, payload.length);
+  batch->length += payload.length;
+  return true;
 }
 
 /* ------------------------------------------------------------ one request */
@@ -269,6 +300,7 @@ request_for (const struct transfer *transfer, const char *what, uint64_t end)
 static bool
 read_next (struct transfer *transfer)
 {
+  static struct batch batch;
   struct line_payload payload = { NULL, 0 };
   uint64_t end = transfer->end, next;
   bool applied = true;
@@ -278,11 +310,15 @@ read_next (struct transfer *transfer)
       !line_send (transfer->line, request_for (transfer, "read", end),
                   &payload))
     return false;
+  batch.ranges = json_array ();
+  batch.length = 0;
   while ((message = line_receive (transfer->line, &payload)) != NULL &&
          json_object_get (message, "ranges") != NULL) {
-    applied = applied && apply_message (transfer, message, payload);
+    applied = applied && add_message (transfer, &batch, message, payload);
     json_decref (message);
   }
+  applied = applied && write_batch (transfer, &batch);
+  json_decref (batch.ranges);
   next = format_get_number (message, "next");
   transfer->progress.left_bytes = format_get_number (message, "left");
   json_decref (message);
