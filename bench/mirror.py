@@ -3,7 +3,9 @@
 
 tests/mirror/measure.py runs three whole hosts, whose files are in memory.  The
 mirror is behind a line with 20 Mbit/s and a round trip of 30 ms.  The time of a
-round includes the ssh login, and the sent bytes include all headers.
+round includes the ssh login, and the sent bytes include all headers.  The line
+and the mirror have a processor of their own, because they stand for other
+machines.
 """
 
 import json

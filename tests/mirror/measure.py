@@ -47,7 +47,8 @@ def guest_p99_ms(machine, action):
 
 def main():
     length = int(sys.argv[1]) * MIB
-    sites = Sites()
+    # The line and the other site take no processor time from a real pair.
+    sites = Sites(far_cpus={max(os.sched_getaffinity(0))})
     alpha = sites.alpha
     sites.create("large", "1T")
     sites.add_mirror(False, "--interval=7d")

@@ -49,8 +49,9 @@ def connect(machine, volume, export=""):
 
 
 class Sites:
-    def __init__(self, *lines, disk_mib=1024):
-        """LINES are added to pair.conf."""
+    def __init__(self, *lines, disk_mib=1024, far_cpus=frozenset()):
+        """LINES are added to pair.conf.  If FAR_CPUS is given, gamma and the
+        line run there, and all else runs on the other processors."""
         folder = tempfile.mkdtemp(prefix="duet-sites.")
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         self.switch = "sites%d" % os.getpid()
@@ -58,12 +59,16 @@ class Sites:
                     for name in ("alpha", "beta", "gamma")]
         self.alpha, self.beta, self.gamma = self.all
         self.pair = self.all[:2]
+        cpus = os.sched_getaffinity(0)
+        os.sched_setaffinity(0, far_cpus or cpus)
         self.lay_cables(folder)
         for machine in self.all:
             machine.prepare("trust")
             machine.prepare("install", *lines)
         os.remove(self.gamma.folder + "/conf/pair.conf")
-        for machine in self.all:
+        self.gamma.boot()
+        os.sched_setaffinity(0, cpus - far_cpus or cpus)
+        for machine in self.pair:
             machine.boot()
 
     def start(self, *words):
