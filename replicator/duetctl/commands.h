@@ -46,6 +46,7 @@ enum option_id {
   OPTION_HOSTS,
   OPTION_NEW_KEYS,
   OPTION_FOREGROUND,
+  OPTION_LOOP,
   OPTION_PEER_VIA,
   OPTION_NUMBER,
   OPTION_SECOND,
@@ -210,6 +211,8 @@ int run_pool_add (const struct command_line *line);
 int run_pool_remove (const struct command_line *line);
 int run_attach (const struct command_line *line);
 int run_detach (const struct command_line *line);
+int run_loop_attach (const struct command_line *line);
+int run_loop_detach (const struct command_line *line);
 
 int run_mirror_list (const struct command_line *line);
 int run_mirror_states (const struct command_line *line);

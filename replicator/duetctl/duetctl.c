@@ -156,11 +156,17 @@ static bool
 misses_option (const struct command_line *line,
                const struct duetctl_command *command)
 {
-  return (strncmp (command->arguments, "--stop", 6) == 0 &&
-          !is_given (line, OPTION_STOP)) ||
-    (strncmp (command->arguments, "--volumes", 9) == 0 &&
-     !is_given (line, OPTION_VOLUMES)) ||
-    (strcmp (command->arguments, "--all") == 0 && !is_given (line, OPTION_ALL));
+  const char *name = command->arguments;
+
+  if (strncmp (name, "--", 2) != 0)
+    return false;
+  name += 2;
+  for (const struct command_option *option = command_options;
+       option->id != OPTION_NONE; option++)
+    if (strlen (option->name) == strcspn (name, " =") &&
+        strncmp (option->name, name, strlen (option->name)) == 0)
+      return !is_given (line, option->id);
+  return false;
 }
 
 /* Sets line->command to the command that WORDS begins with.  Returns the number

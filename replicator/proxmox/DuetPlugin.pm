@@ -14,7 +14,7 @@ use warnings;
 use IO::Socket::UNIX;
 use JSON;
 use List::Util qw(first min sum0);
-use POSIX qw(O_EXCL O_RDONLY ceil);
+use POSIX qw(ceil);
 use PVE::Cluster;
 use PVE::INotify;
 use PVE::SSHInfo;
@@ -668,7 +668,6 @@ sub take_over {
     # The entry comes first, in case this host fails during the takeover.
     change_solo_entries(sub { $_[0]->{$name} //= $name });
     eval {
-        start_proxy($name) if $status->{exclusive};
         duetctl($status->{exclusive} ? ('take', $name, '--fence')
             : ('promote', $name, '--force'));
     };
@@ -761,11 +760,9 @@ sub activate_volume {
     check_template($base) if $base;
     return 1 if $is_base || !is_local_guest($vmid);
     # A second "take" would fence the destination of a migration in progress.
-    if ($status->{exclusive} && !(is_held_here($status) && client_count($name)))
-    {
-        start_proxy($name);
-        duetctl('take', $name);
-    }
+    duetctl('take', $name)
+        if $status->{exclusive}
+        && !(is_held_here($status) && client_count($name));
     report_solo(peer(), 1, $name) if $status->{state} eq 'solo';
     return 1;
 }
@@ -814,12 +811,9 @@ sub stop_unused_proxy {
 sub release {
     my ($name) = @_;
     my $status = duetctl_json('status', $name);
-    if ($status->{exclusive} && is_held_here($status)
-        && ($status->{serving} || $status->{peer}->{connected}))
-    {
-        start_proxy($name);
-        duetctl('release', $name);
-    }
+    duetctl('release', $name)
+        if $status->{exclusive} && is_held_here($status)
+        && ($status->{serving} || $status->{peer}->{connected});
     # The guest may start on the other host before pvestatd's next report.
     report_solo(peer(), 0, $name) if $status->{state} eq 'solo';
 }
@@ -829,7 +823,9 @@ sub deactivate_volume {
     my $name = $class->volume($volname);
     $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
     return 1 if defined($snapshot);
-    unmap_unused_snapshots($name);
+    # pct clone leaves its snapshot mapped, which would prevent the other host
+    # from deleting the snapshot.
+    duetctl('detach', '--snapshots', $name);
     return 1 if !volume_exists($name) || client_count($name);
     eval { release($name) };
     warn $@ if $@;
@@ -868,10 +864,9 @@ sub volume_resize {
     # qemu-img writes to a linked clone, which would fence a running guest.
     check_unused_on_peer($name) if $base && !$running;
     check_room_for_image($scfg, $name) if $base;
-    die "$name cannot grow while it is mounted, because the kernel has no "
-        . "module nbd.  Shut guest $vmid down.\n"
-        if is_mounted($name);
-    unmap_file($name);
+    eval { duetctl('detach', '--loop', $name); 1 }
+        or die "$name cannot grow while it is mounted, because the kernel has "
+        . "no module nbd.  Shut guest $vmid down.\n$@";
     make_primary($name);
     duetctl('resize', $base ? bytes_for_image($size) : $size, $name);
     if ($running) {
@@ -1322,7 +1317,7 @@ sub map_volume {
     my $name = $class->volume($volname);
     die "$name is a linked clone, and has no block device\n"
         if ($class->parse_volname($volname))[6] ne 'raw';
-    return map_file($name, $snapshot)
+    return duetctl('attach', '--loop', $name, $snapshot // ()) =~ s/\n$//r
         if defined($snapshot) || system('modprobe -q nbd') != 0;
     start_proxy($name);
     start_unit("duet-attach\@$name.service");
@@ -1354,84 +1349,8 @@ sub unmap_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
     detach($name) if !defined($snapshot) && -e "/dev/duet/$name";
-    unmap_file($name, $snapshot);
+    duetctl('detach', '--loop', $name, $snapshot // ());
     return 1;
-}
-
-# Snapshots are mapped with nbdfuse and a loop device, and so are volumes if the
-# kernel has no nbd module.  Returns the mount point for nbdfuse.
-sub folder_of {
-    my ($name, $snapshot) = @_;
-    return "/run/duet-files/$name" . (defined($snapshot) ? "\@$snapshot" : '');
-}
-
-sub unit_of { return 'duet-file-' . join(':', grep { defined } @_) }
-
-sub loop_of {
-    my ($folder) = @_;
-    my $device;
-    run_command(['losetup', '--noheadings', '--output=NAME',
-            "--associated=$folder/nbd"],
-        outfunc => sub { $device = $1 if $_[0] =~ m!^(/dev/loop\d+)! });
-    return $device;
-}
-
-sub map_file {
-    my ($name, $snapshot) = @_;
-    my $folder = folder_of($name, $snapshot);
-    my @read_only = defined($snapshot) ? ('-r') : ();
-    if (!-e "$folder/nbd") {
-        run_command(['mkdir', '-p', $folder]);
-        # The unit mounts and unmounts the file, because vzdump and the hooks of
-        # containers have their own mount namespaces.
-        run_command([
-            'systemd-run', '--quiet', '--collect', '--no-block',
-            '--unit=' . unit_of($name, $snapshot),
-            "--property=After=duetproxy\@$name.service",
-            '--property=Before=pve-storage.target pve-ha-lrm.service '
-                . 'pve-guests.service',
-            "--property=ExecStopPost=-/bin/umount --quiet --lazy $folder",
-            'nbdfuse', @read_only, "$folder/nbd", uri_of($name, $snapshot),
-        ]);
-        wait_until(sub { -e "$folder/nbd" })
-            or die "$name: nbdfuse does not start.  See: journalctl -u "
-            . unit_of($name, $snapshot) . "\n";
-    }
-    my $device = loop_of($folder);
-    run_command(['losetup', '--find', '--show', @read_only, "$folder/nbd"],
-        outfunc => sub { $device = $1 if $_[0] =~ m!^(/dev/loop\d+)$! })
-        if !$device;
-    return $device // die "$name: there is no free loop device\n";
-}
-
-# True if the loop device of a volume or snapshot is mounted, in any namespace.
-sub is_mounted {
-    my $folder = folder_of(@_);
-    my $device = -e "$folder/nbd" && loop_of($folder) or return 0;
-    return !sysopen(my $handle, $device, O_RDONLY | O_EXCL);
-}
-
-sub unmap_file {
-    my @file = @_;
-    my $folder = folder_of(@file);
-    return if !-e "$folder/nbd";
-    if (my $device = loop_of($folder)) {
-        run_command(['losetup', '--detach', $device]);
-        # The kernel detaches the device when its last user has closed it.
-        wait_until(sub { !loop_of($folder) })
-            or die "$file[0] is in use as $device.  Unmount this device.\n";
-    }
-    systemctl('stop', unit_of(@file));
-    rmdir($folder);
-}
-
-# pct clone leaves its snapshot mapped, which would prevent the other host from
-# deleting the snapshot.
-sub unmap_unused_snapshots {
-    my ($name) = @_;
-    for my $snapshot (map { /\@([\w-]+)$/ } glob(folder_of($name, '*'))) {
-        unmap_file($name, $snapshot) if !is_mounted($name, $snapshot);
-    }
 }
 
 1;

@@ -11,7 +11,7 @@
 
 #include "duetctl/commands.h"
 #include "exportname.h"
-#include "duetctl/volume/volumes.h"
+#include "duetctl/volume/delete.h"
 
 static void
 complain_of_nbd (const char *volume)
@@ -66,6 +66,7 @@ claim (const char *volume, const char *export,
     volume_report_missing (volume);
     return EXIT_NO_VOLUME;
   }
+  units_start_proxy (volume);
   answer = ask_proxy (volume, export);
   known = answer != NULL && exportname_parse_description (answer, holder);
   if (answer != NULL)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "delete.h"
 #include "duetctl/commands.h"
 #include "kernel/attachment.h"
 #include "kernel/detach.h"
@@ -22,10 +23,9 @@
 #include "volumes.h"
 #include "duetctl/duetctl.h"
 
-#define DEVICES        "/sys/block"
+#define DEVICES       "/sys/block"
 /* A file in this folder tells the unit which /dev/nbdN the user has chosen. */
-#define DEVICE_FOLDER  "/run/duet-attach"
-#define SYSTEMD_FOLDER "/run/systemd/system"
+#define DEVICE_FOLDER "/run/duet-attach"
 
 enum {
   POLL_MS = 100,
@@ -115,12 +115,6 @@ keep_attached (const char *volume, int index)
 }
 
 /* ------------------------------------------------------------- in the unit */
-
-static bool
-has_systemd (void)
-{
-  return access (SYSTEMD_FOLDER, F_OK) == 0;
-}
 
 /* Runs systemctl ACTION duet-attach@VOLUME.  Returns the exit status. */
 static int
@@ -229,7 +223,7 @@ run_attach (const struct command_line *line)
   }
   if (is_given (line, OPTION_FOREGROUND))
     return keep_attached (volume, index);
-  if (!has_systemd ()) {
+  if (!units_has_systemd ()) {
     complain ("systemd does not run here.  With --foreground, this command "
               "attaches\nthe volume, and keeps it attached until it ends.");
     return EXIT_USAGE;
@@ -286,7 +280,7 @@ run_detach (const struct command_line *line)
   attachment_name (volume, name);
   index = device_find (DEVICES, name);
   if (index == DEVICE_NONE &&
-      (!has_systemd () ||
+      (!units_has_systemd () ||
        run_systemctl ("is-active", "--quiet", volume) != 0)) {
     complain ("%s is not attached.", volume);
     return EXIT_REFUSED;
@@ -300,7 +294,7 @@ run_detach (const struct command_line *line)
   /* The unit exits by itself unless it is still waiting for a node, so stop it
    * for that case.  Do not block: the unit itself may be running this command.
    */
-  if (status == EXIT_OK && has_systemd ())
+  if (status == EXIT_OK && units_has_systemd ())
     run_systemctl ("stop", "--no-block", volume);
   return status;
 }

@@ -15,11 +15,18 @@
  */
 int units_start (const char *name);
 void units_stop (const char *name);
+bool units_has_systemd (void);
 bool units_are_enabled (const char *name);
 /* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or
  * "duetproxy".  Returns false after printing an error.
  */
 bool units_run_job (const char *verb, const char *program, const char *name);
+/* Starts the volume's proxy, if its socket unit is active.  If a client made
+ * the socket start it, that job could wait for the client's own unit.
+ */
+void units_start_proxy (const char *name);
+/* Returns false after printing an error. */
+bool units_stop_if_active (const char *unit);
 /* Returns the process id of the volume's PROGRAM, or 0 if it does not run. */
 long units_main_pid (const char *program, const char *name);
 /* Deletes the state file of volume NAME in PROXY_FOLDER, and the files that the

@@ -24,10 +24,24 @@ enum {
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
 
+bool
+units_has_systemd (void)
+{
+  return access ("/run/systemd/system", F_OK) == 0;
+}
+
 static bool
 is_enabled (const char *unit)
 {
   const char *words[] = { "systemctl", "is-enabled", unit, NULL };
+
+  return run_quietly (words) == 0;
+}
+
+static bool
+is_active (const char *unit)
+{
+  const char *words[] = { "systemctl", "is-active", unit, NULL };
 
   return run_quietly (words) == 0;
 }
@@ -85,6 +99,25 @@ units_run_job (const char *verb, const char *program, const char *name)
   complain ("%s: systemctl %s has failed: journalctl -u %s shows why.", name,
             verb, unit);
   return false;
+}
+
+void
+units_start_proxy (const char *name)
+{
+  char service[UNIT_NAME], socket[UNIT_NAME];
+
+  snprintf (service, sizeof service, "duetproxy@%s.service", name);
+  snprintf (socket, sizeof socket, "duetproxy@%s.socket", name);
+  /* During a shutdown, systemd refuses a start job even for a unit that runs.
+   */
+  if (units_has_systemd () && !is_active (service) && is_active (socket))
+    run_job ("start", service);
+}
+
+bool
+units_stop_if_active (const char *unit)
+{
+  return !is_active (unit) || run_job ("stop", unit) == 0;
 }
 
 long
