@@ -22,6 +22,7 @@
 #include "core.h"
 #include "base/latency.h"
 #include "link/tls-context.h"
+#include "net/paths.h"
 #include "snapshot/snapshot.h"
 #include "store/store.h"
 
@@ -284,7 +285,7 @@ struct engine_stats {
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
-  ENGINE_WARNINGS = 13,
+  ENGINE_WARNINGS = 13 + PATHS_MAX,
   ENGINE_CLIENT = 80, /* longest name of a client, with its zero byte */
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
@@ -313,7 +314,14 @@ struct engine_status {
   /* Name of the snapshot that the volume is being rolled back to, if known. */
   char rollback[SNAPSHOT_NAME];
   char resize_ended[ENGINE_REASON]; /* why an enlargement has failed, or "" */
-  char peer_address[256];
+  char peer_address[256];           /* the first address in peer= */
+  /* All addresses in peer=, if there are several. */
+  struct engine_path {
+    char address[PATHS_TEXT];
+    enum paths_state state;
+    bool current; /* the link uses this path */
+  } paths[PATHS_MAX];
+  size_t path_count;
   enum core_arbiter arbiter;
   enum core_durability durability;
   char arbiter_reason[ETCD_REASON_MAX]; /* why etcd does not answer, or "" */

@@ -24,6 +24,7 @@
 #include "admin/node-http.h"
 #include "base/notice.h"
 #include "conf/parameters.h"
+#include "nbd-listen.h"
 #include "node-parameters.h"
 #include "base/process.h"
 #include "server-address.h"
@@ -69,8 +70,17 @@ duet_config (const char *key, const char *value)
 static int
 duet_config_complete (void)
 {
+  char error[MESSAGE];
+
   server_address_remove_old ();
-  return node_parameters_complete (&options);
+  if (node_parameters_complete (&options) == -1)
+    return -1;
+  if (options.nbd_listen != NULL &&
+      nbd_listen (options.nbd_listen, error, sizeof error) == -1) {
+    nbdkit_error ("%s", error);
+    return -1;
+  }
+  return 0;
 }
 
 static void

@@ -91,6 +91,16 @@ groups:
           description: >-
             duetctl status and the log of the node say why.
 
+      - alert: DuetPathDown
+        expr: duet_path_up == 0 and on (job, instance) duet_link_up == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }}: no path to {{ $labels.address }}'
+          description: >-
+            The link uses another path. Check the cable, the switch and the
+            firewall of this one.
+
       - alert: DuetLinkFlaps
         expr: changes(duet_link_up[15m]) > 6
         labels: {severity: warning}

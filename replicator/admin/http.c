@@ -505,8 +505,8 @@ listen_at (const struct http_config *config, char *error, size_t error_size)
               "has neither a password nor TLS: use a loopback address, or "
               "set http-expose=yes",
               config->address);
-  else if (listener_open_all (addresses, "http", config->address, &fd, 1, error,
-                              error_size) == -1)
+  else if (listener_open_all (addresses, "http", config->address, false, &fd, 1,
+                              error, error_size) == -1)
     fd = -1;
   freeaddrinfo (addresses);
   return fd;

@@ -88,6 +88,24 @@ put_node (struct metrics *m, const struct engine_status *status)
   metrics_gauge (m, "duet_size_bytes", "Size of the volume.", record->size);
 }
 
+static void
+put_paths (struct metrics *m, const struct engine_status *status)
+{
+  const struct engine_path *paths = status->paths;
+
+  if (status->path_count == 0)
+    return;
+  metrics_family (m, METRICS_GAUGE, "duet_path_up",
+                  "0 if the peer cannot be reached at this address.");
+  for (size_t i = 0; i < status->path_count; i++)
+    metrics_number (m, paths[i].state != PATHS_DOWN, "address",
+                    paths[i].address, NULL);
+  metrics_family (m, METRICS_GAUGE, "duet_path_current",
+                  "1 while the link uses this address of the peer.");
+  for (size_t i = 0; i < status->path_count; i++)
+    metrics_number (m, paths[i].current, "address", paths[i].address, NULL);
+}
+
 /* The client that holds the volume, with clients=one. */
 static void
 put_holder (struct metrics *m, const struct gen_holder *holder)
@@ -297,6 +315,7 @@ on_metrics (struct node_http *node, const struct http_request *request,
     engine_status (node->engine, &status);
     engine_histograms (node->engine, histograms);
     put_node (m, &status);
+    put_paths (m, &status);
     put_holder (m, &status.view.record.holder);
     put_copies (m, &status);
     put_mirrors (m, &status);

@@ -35,6 +35,25 @@ members_json (const struct gen_record *record)
 }
 
 static json_t *
+paths_json (const struct engine_status *status)
+{
+  json_t *list = json_array ();
+
+  for (size_t i = 0; i < status->path_count; i++) {
+    const struct engine_path *path = &status->paths[i];
+
+    json_array_append_new (
+      list,
+      json_pack (
+        "{s:o, s:o, s:b}", "address", text_or_null_json (path->address), "up",
+        path->state == PATHS_UNKNOWN ? json_null ()
+                                     : json_boolean (path->state == PATHS_UP),
+        "current", (int) path->current));
+  }
+  return list;
+}
+
+static json_t *
 peer_json (const struct engine_status *status)
 {
   const struct core_view *view = &status->view;
@@ -43,12 +62,13 @@ peer_json (const struct engine_status *status)
   bool has_version = version_text (view->peer_version, version)[0] != '\0';
 
   return json_pack (
-    "{s:s?, s:o, s:s?, s:o, s:o, s:b, s:s?}", "version",
+    "{s:s?, s:o, s:s?, s:o, s:o, s:b, s:s?, s:o}", "version",
     has_version ? version : NULL, "serving",
     known ? json_boolean (view->peer_serving) : json_null (), "name",
     status->names.peer, "node", id_or_null_json (view->record.peer), "address",
     text_or_null_json (status->peer_address), "connected", (int) view->linked,
-    "state", known ? core_state_name (view->peer_state) : NULL);
+    "state", known ? core_state_name (view->peer_state) : NULL, "paths",
+    paths_json (status));
 }
 
 /* Returns who has paused the link, as far as is known. */

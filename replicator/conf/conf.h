@@ -31,7 +31,11 @@ enum {
 };
 
 struct conf_node {
-  const char *name, *address; /* an IPv6 address has no brackets */
+  const char *name;
+  /* One address for each path, with commas in between: see paths_split.  An
+   * IPv6 address has no brackets.
+   */
+  const char *address;
   unsigned line;
 };
 
@@ -101,8 +105,8 @@ bool conf_is_volume (const char *name);
 
 /* ----------------------------------------------------------------- nodes */
 
-/* Reads "HOSTNAME ADDRESS" from LINE into node number WHICH.  Changes the text
- * of LINE.  Returns -1 with a message in WRONG after an error.
+/* Reads "HOSTNAME ADDRESS[,ADDRESS...]" from LINE into node number WHICH.
+ * Changes the text of LINE.  Returns -1 with a message in WRONG after an error.
  */
 int conf_take_node (struct volume_conf *conf, unsigned which,
                     const struct conf_line *line, char wrong[CONF_ERROR / 2]);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "link/address.h"
+#include "net/paths.h"
 
 static bool
 is_loopback (const char *host)
@@ -48,9 +49,14 @@ exposure_of_conf (const struct volume_conf *conf)
 {
   if (needs_key (conf))
     return false;
-  for (int i = 0; i < conf->node_count; i++)
-    if (!is_loopback (conf->nodes[i].address))
-      return true;
+  for (int i = 0; i < conf->node_count; i++) {
+    struct paths_text list;
+
+    paths_split (conf->nodes[i].address, &list);
+    for (size_t j = 0; j < list.count; j++)
+      if (!is_loopback (list.items[j]))
+        return true;
+  }
   return false;
 }
 

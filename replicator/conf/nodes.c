@@ -13,6 +13,7 @@
 
 #include "conf.h"
 #include "base/textfile.h"
+#include "net/paths.h"
 
 /* Is this the name or address of a host?  It may have letters, digits and the
  * characters in MORE.
@@ -76,47 +77,65 @@ cut_brackets (char *address)
   return address + 1;
 }
 
-/* Returns "name" or "address" if the two nodes have the same name or address,
- * and NULL otherwise.
- */
-static const char *
-shared (const struct conf_node *node, const struct conf_node *other)
+/* Removes blanks, brackets and last dots from each address in LIST. */
+static void
+normalize (char *list)
 {
-  return strcasecmp (node->name, other->name) == 0    ? "name"
-    : strcasecmp (node->address, other->address) == 0 ? "address"
-                                                      : NULL;
+  char *to = list;
+
+  while (list != NULL) {
+    char *address = cut_brackets (textfile_trim (strsep (&list, ",")));
+    size_t length;
+
+    cut_last_dot (address);
+    length = strlen (address);
+    memmove (to, address, length);
+    to += length;
+    *to++ = list != NULL ? ',' : '\0';
+  }
 }
 
-int
-conf_take_node (struct volume_conf *conf, unsigned which,
-                const struct conf_line *line, char wrong[CONF_ERROR / 2])
+/* Returns how often NODE has ADDRESS. */
+static unsigned
+count_address (const struct conf_node *node, const char *address)
 {
-  struct conf_node *node = &conf->nodes[which];
-  char *name = textfile_trim ((char *) line->value);
-  char *address = name + strcspn (name, " \t");
-  const char *both;
+  struct paths_text list;
+  unsigned count = 0;
 
-  if (*address != '\0') {
-    *address = '\0';
-    address = textfile_trim (address + 1);
-  }
-  name = cut_brackets (name);
-  address = cut_brackets (address);
-  /* The address may also come first, as in /etc/hosts. */
-  if (is_address (name) && address[0] != '\0' && !has_numbers_only (address)) {
-    char *first = name;
+  paths_split (node->address, &list);
+  for (size_t i = 0; i < list.count; i++)
+    count += strcasecmp (list.items[i], address) == 0;
+  return count;
+}
 
-    name = address;
-    address = first;
-  }
-  cut_last_dot (name);
-  cut_last_dot (address);
-  *node = (struct conf_node){ name, address, line->line };
+/* Returns "name" or "address" if OTHER has the name of NODE or its ADDRESS, and
+ * NULL otherwise.
+ */
+static const char *
+shared (const struct conf_node *node, const char *address,
+        const struct conf_node *other)
+{
+  return strcasecmp (node->name, other->name) == 0 ? "name"
+    : count_address (other, address) > 0           ? "address"
+                                                   : NULL;
+}
+
+/* Checks one ADDRESS of node number WHICH.  Returns -1 with a message. */
+static int
+check_address (const struct volume_conf *conf, unsigned which,
+               const char *address, char wrong[CONF_ERROR / 2])
+{
+  const struct conf_node *node = &conf->nodes[which];
+  const char *name = node->name, *both;
+
   if (!is_host (name, "._-") || !is_host (address, "._-:%[]"))
     snprintf (wrong, CONF_ERROR / 2,
               "write node=HOSTNAME ADDRESS, for example node=alpha 192.0.2.1, "
-              "not node=%.60s %.200s",
-              name, address);
+              "not node=%.60s %.200s%s",
+              name, node->address,
+              strpbrk (address, " \t") != NULL
+                ? "; put a comma between two addresses"
+                : "");
   else if (address[0] == '[' ||
            (strchr (address, ':') != NULL &&
             strchr (address, ':') == strrchr (address, ':')))
@@ -128,7 +147,13 @@ conf_take_node (struct volume_conf *conf, unsigned which,
   else if (has_numbers_only (address) && !is_address (address))
     snprintf (wrong, CONF_ERROR / 2,
               "node=%.60s %.200s: there is no such address", name, address);
-  else if (which > 0 && (both = shared (node, &conf->nodes[0])) != NULL)
+  else if (count_address (node, address) > 1)
+    snprintf (wrong, CONF_ERROR / 2,
+              "node=%.60s: %.200s is there twice: each path needs its own "
+              "address",
+              name, address);
+  else if (which > 0 &&
+           (both = shared (node, address, &conf->nodes[0])) != NULL)
     snprintf (
       wrong, CONF_ERROR / 2,
       "node=%.60s %.200s: line %u has a node of this %s already: each of the "
@@ -137,6 +162,41 @@ conf_take_node (struct volume_conf *conf, unsigned which,
   else
     return 0;
   return -1;
+}
+
+int
+conf_take_node (struct volume_conf *conf, unsigned which,
+                const struct conf_line *line, char wrong[CONF_ERROR / 2])
+{
+  char *name = textfile_trim ((char *) line->value);
+  char *address = name + strcspn (name, " \t");
+  struct paths_text list;
+
+  if (*address != '\0')
+    *address++ = '\0';
+  name = cut_brackets (name);
+  normalize (address);
+  /* A single address may also come first, as in /etc/hosts. */
+  if (is_address (name) && address[0] != '\0' && !has_numbers_only (address) &&
+      strchr (address, ',') == NULL) {
+    char *first = name;
+
+    name = address;
+    address = first;
+  }
+  cut_last_dot (name);
+  cut_last_dot (address);
+  conf->nodes[which] = (struct conf_node){ name, address, line->line };
+  if (!paths_split (address, &list)) {
+    snprintf (wrong, CONF_ERROR / 2,
+              "node=%.60s %.200s: give at most %d addresses", name, address,
+              PATHS_MAX);
+    return -1;
+  }
+  for (size_t i = 0; i < list.count; i++)
+    if (check_address (conf, which, list.items[i], wrong) == -1)
+      return -1;
+  return 0;
 }
 
 /* Are the names equal, except that one has no domain? */

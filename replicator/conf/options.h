@@ -42,6 +42,7 @@ struct conf_option {
   size_t offset, width; /* position and size of the member in the struct */
   uint64_t min, max;    /* range of a number; max 0: no limit */
   bool power_of_two;
+  bool has_paths; /* several addresses are allowed, with commas in between */
   const char *words[OPTION_WORDS];
   const char *initial; /* the default; NULL: the member stays zero */
   /* Value to show in error messages if the option has no default. */

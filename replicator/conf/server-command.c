@@ -16,6 +16,8 @@
 #include "pools.h"
 #include "server-command.h"
 #include "base/textfile.h"
+#include "net/paths.h"
+#include "uri.h"
 
 static void add (struct command *command, const char *format, ...)
   __attribute__ ((format (printf, 2, 3)));
@@ -57,15 +59,26 @@ refuse (struct command *command, const char *format, ...)
 
 /* ------------------------------------------------------------- a command */
 
-/* Adds KEY=HOST:PORT.  An IPv6 address gets brackets. */
+/* Adds KEY=HOST:PORT, with one HOST:PORT for each path.  An IPv6 address gets
+ * brackets.
+ */
 static void
 add_address (struct command *command, const char *key,
              const struct conf_node *node, unsigned port)
 {
-  bool v6 = strchr (node->address, ':') != NULL;
+  char text[PATHS_MAX * (PATHS_TEXT + 16)] = "";
+  struct paths_text list;
+  size_t length = 0;
 
-  add (command, "%s=%s%s%s:%u", key, v6 ? "[" : "", node->address,
-       v6 ? "]" : "", port);
+  paths_split (node->address, &list);
+  for (size_t i = 0; i < list.count; i++) {
+    bool v6 = strchr (list.items[i], ':') != NULL;
+
+    length += (size_t) snprintf (text + length, sizeof text - length,
+                                 "%s%s%s%s:%u", i > 0 ? "," : "", v6 ? "[" : "",
+                                 list.items[i], v6 ? "]" : "", port);
+  }
+  add (command, "%s=%s", key, text);
 }
 
 /* Adds the settings in CONF that belong to TABLE (the node's options or the
@@ -110,6 +123,7 @@ add_node (struct command *command, const struct volume_conf *conf,
   const char *queue = getenv ("DUET_RESYNC_QUEUE");
   char host[CONF_HOST], folder[POOL_PATH];
   int me = conf_this_node (conf, host);
+  bool has_paths;
 
   if (me == -1) {
     bool two = conf->node_count == CONF_NODES;
@@ -121,10 +135,13 @@ add_node (struct command *command, const struct volume_conf *conf,
             two ? conf->nodes[1].name : "");
     return;
   }
-  add (command, "-i");
-  add (command, "%s", conf->nodes[me].address);
-  add (command, "-p");
-  add (command, "%u", conf->nbd_port);
+  has_paths = strchr (conf->nodes[me].address, ',') != NULL;
+  if (!has_paths) {
+    add (command, "-i");
+    add (command, "%s", conf->nodes[me].address);
+    add (command, "-p");
+    add (command, "%u", conf->nbd_port);
+  }
   if (psk != NULL || certificates != NULL)
     add (command, "--tls=require");
   if (psk != NULL)
@@ -138,6 +155,8 @@ add_node (struct command *command, const struct volume_conf *conf,
       add (command, "%s", conf->lines[i].value);
   add (command, "duet");
   add_parameters (command, conf, &node_table);
+  if (has_paths)
+    add_address (command, "nbd-listen", &conf->nodes[me], conf->nbd_port);
   if (conf_find (conf, "file") == NULL)
     add (command, "file=%s/%s.img",
          pools_data_folder (conf, pools_of_volume (conf), folder), volume);
@@ -189,20 +208,26 @@ add_proxy (struct command *command, const struct volume_conf *conf,
     add (command, "/run/duetproxy/%s.sock", volume);
   }
   for (int i = 0; i < conf->node_count && file != NULL; i++) {
-    const char *address = conf->nodes[i].address;
-    /* A link-local IPv6 address may end with a zone, such as "%eth0". */
-    const char *zone = strchr (address, '%');
-    bool v6 = strchr (address, ':') != NULL;
+    const char *others = strchr (conf->nodes[i].address, ',');
+    char host[URI_HOST],
+      *more = node_uri_escape (others != NULL ? others + 1 : "");
+    struct paths_text list;
 
-    add (command, "node=nbd%s://%s%s%s%.*s%s%s%s:%u/%s%s",
-         file[0] != '\0' ? "s" : "", user != NULL ? user : "",
-         user != NULL ? "@" : "", v6 ? "[" : "", (int) strcspn (address, "%"),
-         address, zone != NULL ? "%25" : "", zone != NULL ? zone + 1 : "",
-         v6 ? "]" : "", conf->nbd_port,
+    if (more == NULL)
+      abort ();
+    paths_split (conf->nodes[i].address, &list);
+    add (command, "node=nbd%s://%s%s%s:%u/%s%s%s%s", file[0] != '\0' ? "s" : "",
+         user != NULL ? user : "", user != NULL ? "@" : "",
+         uri_format_host (list.items[0], host), conf->nbd_port,
          psk != NULL              ? "?tls-psk-file="
            : certificates != NULL ? "?tls-certificates="
                                   : "",
-         file);
+         file,
+         others == NULL      ? ""
+           : file[0] != '\0' ? "&fallback="
+                             : "?fallback=",
+         more);
+    free (more);
   }
   if (file == NULL)
     refuse (command, "out of memory");

@@ -17,7 +17,8 @@ struct http_options {
 struct node_options {
   struct engine_config config;
   struct http_options http;
-  const char *control; /* path of the socket; NULL: none */
+  const char *nbd_listen; /* NULL: nbdkit opens its own sockets */
+  const char *control;    /* path of the socket; NULL: none */
 };
 
 struct proxy_options {

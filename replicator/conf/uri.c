@@ -3,6 +3,7 @@
  * uri.c: parses the URI of a node.
  */
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
@@ -92,8 +93,28 @@ parse_query (struct uri *uri, char *query)
       uri->certificates = value;
     else if (strcmp (query, "tls-hostname") == 0)
       uri->tls_host = value;
+    else if (strcmp (query, "fallback") == 0)
+      uri->fallback = value;
     query = next;
   }
+}
+
+static const char *
+check_fallback (const char *fallback)
+{
+  struct paths_text list;
+
+  if (!paths_split (fallback, &list) || list.count == PATHS_MAX)
+    return "has more than three addresses in fallback=";
+  for (size_t i = 0; i < list.count; i++) {
+    const char *host = list.items[i], *colon = strchr (host, ':');
+
+    if (host[0] == '\0' || host[0] == '[' || strlen (host) > LOOKUP_HOST_MAX ||
+        (colon != NULL && colon == strrchr (host, ':')))
+      return "has a wrong fallback=: write HOST[,HOST...], without ports and "
+             "brackets";
+  }
+  return NULL;
 }
 
 /* Returns the text after the scheme, or NULL if the scheme is unknown. */
@@ -146,8 +167,11 @@ parse (struct uri *uri)
     uri->socket = NULL;
     if (uri->tls_host == NULL)
       uri->tls_host = uri->host;
-    return wrong;
+    return wrong == NULL && uri->fallback != NULL
+      ? check_fallback (uri->fallback)
+      : wrong;
   }
+  uri->fallback = NULL;
   if (uri->socket == NULL)
     return "names no socket: nbd+unix:///?socket=/PATH";
   if (uri->socket[0] != '/')
@@ -175,6 +199,45 @@ uri_free (struct uri *uri)
 {
   free (uri->text);
   uri->text = NULL;
+}
+
+void
+uri_hosts (const struct uri *uri, struct paths_text *hosts)
+{
+  hosts->count = 0;
+  if (uri->fallback != NULL)
+    paths_split (uri->fallback, hosts);
+  memmove (hosts->items[1], hosts->items[0], hosts->count++ * PATHS_TEXT);
+  snprintf (hosts->items[0], PATHS_TEXT, "%s", uri->host);
+}
+
+const char *
+uri_format_host (const char *host, char text[URI_HOST])
+{
+  /* A link-local IPv6 address may end with a zone, such as "%eth0". */
+  const char *zone = strchr (host, '%');
+  bool v6 = strchr (host, ':') != NULL;
+
+  snprintf (text, URI_HOST, "%s%.*s%s%s%s", v6 ? "[" : "",
+            (int) strcspn (host, "%"), host, zone != NULL ? "%25" : "",
+            zone != NULL ? zone + 1 : "", v6 ? "]" : "");
+  return text;
+}
+
+char *
+uri_with_host (const char *text, const char *host, const char *port)
+{
+  const char *start = strchr (text, '/') + strlen ("//");
+  const char *end = start + strcspn (start, "/?#");
+  const char *at = memrchr (start, '@', (size_t) (end - start));
+  char formatted[URI_HOST], *uri;
+
+  if (at != NULL)
+    start = at + 1;
+  return asprintf (&uri, "%.*s%s:%s%s", (int) (start - text), text,
+                   uri_format_host (host, formatted), port, end) == -1
+    ? NULL
+    : uri;
 }
 
 const char *

@@ -8,9 +8,15 @@
 
 #include <stdbool.h>
 
+#include "net/paths.h"
+
+enum { URI_HOST = PATHS_TEXT + 8 };
+
 struct uri {
   bool has_tls;
-  const char *host, *port;  /* for TCP */
+  const char *host, *port; /* for TCP */
+  /* More addresses of the host, with commas in between; NULL: not given. */
+  const char *fallback;
   const char *socket;       /* path of a unix socket; NULL: TCP */
   const char *user;         /* user of the pre-shared key; NULL: not given */
   const char *psk;          /* file with pre-shared keys; NULL: not given */
@@ -27,6 +33,17 @@ void uri_free (struct uri *uri);
 
 /* Like uri_parse, but only checks TEXT. */
 const char *uri_check (const char *text);
+
+/* Lists the host of URI, and then its fallback addresses. */
+void uri_hosts (const struct uri *uri, struct paths_text *hosts);
+
+/* Writes HOST in the form that a URI needs.  Returns TEXT. */
+const char *uri_format_host (const char *host, char text[URI_HOST]);
+
+/* Returns the valid TCP URI TEXT with another HOST, or NULL if there is no
+ * memory.  The caller frees the result.
+ */
+char *uri_with_host (const char *text, const char *host, const char *port);
 
 /* Replaces each %XX in TEXT by its byte.  Returns TEXT. */
 char *uri_unescape (char *text);

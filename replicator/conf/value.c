@@ -208,7 +208,9 @@ option_complete_text (const struct conf_option *option, const char *value,
   if (text == NULL)
     snprintf (why, OPTION_ERROR, "%s", strerror (errno));
   else if ((option->type == TYPE_ADDRESS || option->type == TYPE_LISTEN) &&
-           link_check_address (text, why, OPTION_ERROR) == -1) {
+           (option->has_paths
+              ? link_check_addresses (text, why, OPTION_ERROR)
+              : link_check_address (text, why, OPTION_ERROR)) == -1) {
     free (text);
     text = NULL;
   }

@@ -12,6 +12,7 @@
 #include "conf/conf.h"
 #include "conf/node-uri.h"
 #include "conf/server-command.h"
+#include "conf/uri.h"
 #include "nbd-reader.h"
 #include "exportname.h"
 
@@ -20,28 +21,31 @@
 
 enum {
   CONNECT_MS = 5000,
+  PATH_MS = 1500, /* time for one of several paths to a node */
   /* Time allowed for a reconnected node to delete obsolete snapshots. */
   CATCH_UP_MS = 5000,
   RETRY_MS = 200,
 };
 
 /* Connects with a short time limit.  If a machine is off, TCP would wait for
- * minutes.
+ * minutes.  If IS_LAST is false, the caller will try another path.
  */
 static bool
-connect_with_timeout (struct nbd_handle *nbd, const char *uri)
+connect_with_timeout (struct nbd_handle *nbd, const char *uri, bool is_last)
 {
+  uint64_t limit_ms = is_last ? CONNECT_MS : PATH_MS;
   uint64_t began_ms = clock_ms (), passed_ms;
 
   if (nbd_aio_connect_uri (nbd, uri) == -1)
     return false;
   while (nbd_aio_is_connecting (nbd)) {
     passed_ms = clock_ms () - began_ms;
-    if (passed_ms >= CONNECT_MS) {
-      complain ("%s does not answer.", uri);
+    if (passed_ms >= limit_ms) {
+      if (is_last)
+        complain ("%s does not answer.", uri);
       return false;
     }
-    if (nbd_poll (nbd, (int) (CONNECT_MS - passed_ms)) == -1)
+    if (nbd_poll (nbd, (int) (limit_ms - passed_ms)) == -1)
       return false;
   }
   return nbd_aio_is_negotiating (nbd);
@@ -55,8 +59,8 @@ nbd_reader_connect_error (void)
   return error != NULL ? error : "no answer";
 }
 
-struct nbd_handle *
-nbd_reader_connect (const char *uri)
+static struct nbd_handle *
+connect_to (const char *uri, bool is_last)
 {
   char error[NODE_URI_ERROR], *clean = node_uri (uri, error);
   struct nbd_handle *nbd = nbd_create ();
@@ -68,12 +72,48 @@ nbd_reader_connect (const char *uri)
        nbd_set_full_info (nbd, true) == -1 ||
        nbd_set_uri_allow_local_file (nbd, true) == -1 ||
        nbd_add_meta_context (nbd, LIBNBD_CONTEXT_BASE_ALLOCATION) == -1 ||
-       !connect_with_timeout (nbd, clean != NULL ? clean : uri))) {
+       !connect_with_timeout (nbd, clean != NULL ? clean : uri, is_last))) {
     nbd_close (nbd);
     nbd = NULL;
   }
   free (clean);
   return nbd;
+}
+
+/* Tries each path to the node for a short time.  libnbd ignores fallback=. */
+static struct nbd_handle *
+connect_to_any_path (const char *uri)
+{
+  /* A command connects several times.  It waits for a dead path only once. */
+  static size_t good_path;
+  struct paths_text hosts = { 0 };
+  struct nbd_handle *nbd = NULL;
+  struct uri parts;
+
+  if (uri_parse (uri, &parts) != NULL)
+    return NULL;
+  if (parts.fallback != NULL)
+    uri_hosts (&parts, &hosts);
+  for (size_t i = 0; i < hosts.count && nbd == NULL; i++) {
+    size_t path = (good_path + i) % hosts.count;
+    char *one = uri_with_host (uri, hosts.items[path], parts.port);
+
+    if (one != NULL)
+      nbd = connect_to (one, false);
+    if (nbd != NULL)
+      good_path = path;
+    free (one);
+  }
+  uri_free (&parts);
+  return nbd;
+}
+
+struct nbd_handle *
+nbd_reader_connect (const char *uri)
+{
+  struct nbd_handle *nbd = connect_to_any_path (uri);
+
+  return nbd != NULL ? nbd : connect_to (uri, true);
 }
 
 /* ------------------------------------------------------------- snapshots */

@@ -24,6 +24,7 @@
 #include <wordexp.h>
 
 #include "base/clock.h"
+#include "reach.h"
 #include "run.h"
 #include "duetctl.h"
 
@@ -303,7 +304,7 @@ join_words (const char *peer_via, const struct conf_node *node,
   }
   for (size_t i = 0; i < via->we_wordc; i++)
     all[count++] = via->we_wordv[i];
-  all[count++] = node->address;
+  all[count++] = reach_address (node);
   all[count++] = "duetctl";
   while (*words != NULL && count < WORDS_MAX - 1)
     all[count++] = *words++;
@@ -434,9 +435,9 @@ run_reach_peer (const char *peer_via, const struct conf_node *node)
   else if (status != PEER_LOST)
     complain ("%s: duetctl could not be run there by %s.", node->name,
               peer_via);
-  else if (!run_timed_out () && has_ssh (node->address))
+  else if (!run_timed_out () && has_ssh (reach_address (node)))
     complain ("%s is running, but %s %s refuses the login from this machine.",
-              node->name, peer_via, node->address);
+              node->name, peer_via, reach_address (node));
   else
     return PEER_AWAY;
   return PEER_REFUSES;

@@ -100,8 +100,8 @@ open_parts (struct engine *engine, char *error, size_t error_size)
   uint64_t map_bytes;
 
   if (tls_context_is_wanted (&config->tls)) {
-    engine->tls = tls_context_new (&config->tls, config->peer, error,
-                                   error_size);
+    engine->tls = tls_context_new (
+      &config->tls, engine->peer_addresses.items[0], error, error_size);
     errno = EINVAL;
     if (engine->tls == NULL)
       return false;
@@ -146,6 +146,10 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   if (engine == NULL)
     return NULL;
   engine->config = *config;
+  if (config->listen != NULL)
+    paths_split (config->listen, &engine->own_addresses);
+  if (config->peer != NULL)
+    paths_split (config->peer, &engine->peer_addresses);
   engine->queue.fd = -1;
   if (config->core.arbiter == ARBITER_ETCD)
     engine_watch_pauses ();

@@ -365,6 +365,8 @@ struct engine {
   struct store *store;
   struct tls_context *tls; /* NULL if the link has no TLS */
   struct link *link;
+  /* The addresses in listen= and peer=; they do not change. */
+  struct paths_text own_addresses, peer_addresses;
   struct jobs *jobs; /* writes metadata, calls fdatasync */
   /* Writes the log.  This queue has its own thread, so that jobs that are stuck
    * on a hung data disk do not delay log messages.

@@ -116,6 +116,15 @@ on_refused (void *opaque, const char *address, const char *why)
   pthread_mutex_unlock (&engine->lock);
 }
 
+static void
+on_path_changed (void *opaque, unsigned path, bool works)
+{
+  struct engine *engine = opaque;
+
+  engine_log (engine, "the path to %s %s", engine->peer_addresses.items[path],
+              works ? "works again" : "is down");
+}
+
 /* Detects a client that writes steadily at queue depth 1.  WOKEN is true if
  * only one request is in progress and this ack has woken its worker.  Returns
  * true if that worker should read its next ack from the link itself.
@@ -219,5 +228,6 @@ const struct link_callbacks engine_link_callbacks = {
   .down = on_down,
   .connect_failed = on_connect_failed,
   .refused = on_refused,
+  .path_changed = on_path_changed,
   .frame = on_frame,
 };

@@ -295,6 +295,28 @@ warn_of_arbiter_locked (const struct engine *engine,
               ENGINE_READ_ONLY_ETCD, engine->arbiter_refusal);
 }
 
+/* Without a link, status->reason reports the problem instead of a warning. */
+static void
+fill_paths (struct engine *engine, struct engine_status *status)
+{
+  struct link_paths paths;
+
+  link_paths (engine->link, &paths);
+  status->path_count = paths.count;
+  for (size_t i = 0; i < paths.count; i++) {
+    struct engine_path *path = &status->paths[i];
+
+    memcpy (path->address, engine->peer_addresses.items[i], PATHS_TEXT);
+    path->state = paths.states[i];
+    path->current = paths.current == (int) i;
+    if (status->view.linked && path->state == PATHS_DOWN)
+      snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
+                "the path to %s is down: check its cable, switch and firewall, "
+                "and that the peer has this address",
+                engine->peer_addresses.items[i]);
+  }
+}
+
 static void
 fill_warnings (const struct engine *engine, struct engine_status *status)
 {
@@ -383,11 +405,12 @@ engine_status (struct engine *engine, struct engine_status *status)
   fill_resize (status);
   status->names = engine->config.names;
   fill_warnings (engine, status);
+  fill_paths (engine, status);
   status->healthy = is_healthy (&status->view) && status->unreadable.bytes == 0;
   status->arbiter = engine->config.core.arbiter;
   status->durability = engine->config.core.durability;
-  snprintf (status->peer_address, sizeof status->peer_address, "%s",
-            engine->config.peer != NULL ? engine->config.peer : "");
+  snprintf (status->peer_address, sizeof status->peer_address, "%.255s",
+            engine->peer_addresses.items[0]);
   fill_stats (engine, status);
 }
 
@@ -426,12 +449,13 @@ engine_describe_to (struct engine *engine,
   core_view (engine->core, &view);
   pthread_mutex_unlock (&engine->lock);
   if (view.record.primary == view.record.node)
-    address = engine->config.listen != NULL ? engine->config.listen : "";
-  else if (view.record.primary != 0 && engine->config.peer != NULL)
-    address = engine->config.peer;
+    address = engine->own_addresses.items[0];
+  else if (view.record.primary != 0)
+    address = engine->peer_addresses.items[0];
   snprintf (description.state, sizeof description.state, "%s",
             core_state_name (view.state));
-  snprintf (description.primary, sizeof description.primary, "%s", address);
+  snprintf (description.primary, sizeof description.primary, "%.*s",
+            (int) sizeof description.primary - 1, address);
   description.generation = gen_current (&view.record);
   description.node = view.record.node;
   description.volume = view.record.volume;

@@ -83,6 +83,24 @@ link_check_address (const char *text, char *error, size_t error_size)
   return -1;
 }
 
+int
+link_check_addresses (const char *text, char *error, size_t error_size)
+{
+  struct paths_text list;
+
+  if (!paths_split (text, &list)) {
+    snprintf (error, error_size, "%s: give at most %d addresses", text,
+              PATHS_MAX);
+    return -1;
+  }
+  if (list.count == 1)
+    return link_check_address (text, error, error_size);
+  for (size_t i = 0; i < list.count; i++)
+    if (link_check_address (list.items[i], error, error_size) == -1)
+      return -1;
+  return 0;
+}
+
 void
 address_host (const char *text, char host[ADDRESS_HOST_MAX + 1])
 {
@@ -142,14 +160,21 @@ address_resolve (const char *text, int listen, char *error, size_t error_size)
 }
 
 bool
-link_address_is_exposed (const char *address)
+link_address_is_exposed (const char *addresses)
 {
   char error[ADDRESS_TEXT + 256];
-  struct addrinfo *found = address_resolve (address, 1, error, sizeof error);
-  bool out = found != NULL && !address_is_loopback (found);
+  struct paths_text list;
+  bool out = false;
 
-  if (found != NULL)
-    freeaddrinfo (found);
+  paths_split (addresses, &list);
+  for (size_t i = 0; i < list.count && !out; i++) {
+    struct addrinfo *found = address_resolve (list.items[i], 1, error,
+                                              sizeof error);
+
+    out = found != NULL && !address_is_loopback (found);
+    if (found != NULL)
+      freeaddrinfo (found);
+  }
   return out;
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * connector-internal.h: the state of the connector.  connector.c decides about
- * connections.  connector-thread.c waits for events and calls it.
+ * connections, and connector-paths.c about paths.  connector-thread.c waits for
+ * events and calls them.
  */
 #ifndef DUET_CONNECTOR_INTERNAL_H
 #define DUET_CONNECTOR_INTERNAL_H
@@ -14,6 +15,7 @@
 #include "connector.h"
 #include "handshake.h"
 #include "net/dial.h"
+#include "path-check.h"
 
 enum {
   LISTENERS_MAX = 8,
@@ -39,8 +41,8 @@ struct connector {
   uint32_t greeting_ms;
   const struct tls_context *tls; /* NULL: none */
   bool insecure;
-  bool is_open; /* also other machines can connect to it */
-  char peer[ADDRESS_HOST_MAX + 1 + 8]; /* the value of peer= */
+  bool is_open;          /* also other machines can connect to it */
+  char peer[PATHS_TEXT]; /* the first address in peer= */
   struct connector_callbacks callbacks;
   void *opaque;
   int listeners[LISTENERS_MAX];
@@ -51,19 +53,26 @@ struct connector {
   bool wanted;        /* under the mutex: connector_dial was called */
   uint64_t wanted_ns; /* under the mutex: the deadline of that attempt */
   bool stopping;      /* under the mutex */
-  bool started;       /* the thread is running */
+  struct link_paths published; /* under the mutex */
+  bool started;                /* the thread is running */
   pthread_t thread;
 
   /* End of the test whether the peer can be reached. */
   _Atomic uint64_t probe_until_ms;
+  atomic_bool is_silent;    /* connector_probe was called */
   atomic_int max_segment;   /* limit for new connections; 0: none */
   _Atomic uint64_t back_ms; /* when the last test succeeded */
 
   /* Only the connector's thread uses the following fields. */
   struct dial probe;
   struct handshake incoming[INCOMING_MAX];
-  uint64_t accept_ns;    /* no accept until then */
-  struct lookup *lookup; /* NULL: no peer= */
+  uint64_t accept_ns; /* no accept until then */
+  struct paths paths; /* empty: no peer= */
+  struct path_check check;
+  bool reported_down[PATHS_MAX];
+  int path;         /* of the present or last link; -1: unknown */
+  bool is_outgoing; /* this node has opened that link */
+  bool is_moving;   /* connector_move began the attempt, and nobody waits */
   enum dial_state state;
   struct dial dial;
   bool peer_is_linked;       /* the peer is linked to another process */
@@ -110,5 +119,16 @@ void connector_on_listener (struct connector *connector, int listener);
 void connector_on_time (struct connector *connector, uint64_t now);
 /* Continues the test whether the peer can be reached. */
 void connector_on_probe (struct connector *connector);
+/* Begins an attempt to replace the link by one on a path in SET. */
+void connector_move (struct connector *connector, unsigned set);
+
+/* Records the path of a new link with the address OTHER, and prefers that
+ * address from now on.
+ */
+void connector_paths_taken (struct connector *connector,
+                            const struct lookup_address *other,
+                            bool is_outgoing);
+/* Tests the paths, and moves the link if another path is better. */
+void connector_paths_advance (struct connector *connector);
 
 #endif /* DUET_CONNECTOR_INTERNAL_H */

@@ -43,6 +43,9 @@ next_deadline (const struct connector *connector)
     next = least (next, connector->outgoing.deadline_ns);
   if (atomic_load (&connector->probe_until_ms) != 0)
     next = least (next, connector_now_ns () + LOOK_AGAIN_MS * NS_PER_MS);
+  if (connector->paths.count > 1)
+    next = least (
+      next, path_check_wake_ms (&connector->check, clock_ms ()) * NS_PER_MS);
   if (connector->accept_ns != 0)
     next = least (next, connector->accept_ns);
   return next;
@@ -128,6 +131,7 @@ serve (struct connector *connector)
   connector_on_time (connector, connector_now_ns ());
   if (atomic_load (&connector->probe_until_ms) != 0)
     connector_on_probe (connector);
+  connector_paths_advance (connector);
 }
 
 static void *
@@ -164,7 +168,8 @@ wake_up (struct connector *connector)
 void
 connector_probe (struct connector *connector, uint32_t probe_ms)
 {
-  if (connector->lookup == NULL ||
+  atomic_store (&connector->is_silent, true);
+  if (connector->paths.count == 0 ||
       atomic_load (&connector->probe_until_ms) != 0)
     return;
   atomic_store (&connector->probe_until_ms, clock_ms () + probe_ms);
@@ -220,8 +225,8 @@ check_open (const struct connector *connector, const struct sockaddr *address,
 }
 
 static int
-open_listeners (struct connector *connector, const char *name, char *error,
-                size_t error_size)
+open_listeners (struct connector *connector, const char *name, size_t paths,
+                char *error, size_t error_size)
 {
   struct addrinfo *found = address_resolve (name, 1, error, error_size);
   int count = -1;
@@ -229,16 +234,18 @@ open_listeners (struct connector *connector, const char *name, char *error,
 
   if (found == NULL)
     return -1;
-  connector->is_open = !address_is_loopback (found);
+  connector->is_open |= !address_is_loopback (found);
   for (const struct addrinfo *a = found; a != NULL && bad == 0; a = a->ai_next)
     bad = check_open (connector, a->ai_addr, "listen", name, error, error_size);
   if (bad == 0)
-    count = listener_open_all (found, "listen", name, connector->listeners,
-                               LISTENERS_MAX, error, error_size);
+    count = listener_open_all (found, "listen", name, paths > 1,
+                               connector->listeners +
+                                 connector->listeners_count,
+                               LISTENERS_MAX / paths, error, error_size);
   freeaddrinfo (found);
   if (count == -1)
     return -1;
-  connector->listeners_count = (nfds_t) count;
+  connector->listeners_count += (nfds_t) count;
   return 0;
 }
 
@@ -246,10 +253,11 @@ open_listeners (struct connector *connector, const char *name, char *error,
  * A name is resolved while the node runs, and may_dial checks its addresses.
  */
 static int
-find_peer (struct connector *connector, const char *name, char *error,
-           size_t error_size)
+find_peer (struct connector *connector, const char name[PATHS_TEXT],
+           char *error, size_t error_size)
 {
   struct lookup_address addresses[LOOKUP_ADDRESSES];
+  struct lookup *lookup;
 
   if (name[0] == '[') {
     struct addrinfo *number = address_resolve (name, 0, error, error_size);
@@ -258,15 +266,36 @@ find_peer (struct connector *connector, const char *name, char *error,
       return -1;
     freeaddrinfo (number);
   }
-  snprintf (connector->peer, sizeof connector->peer, "%s", name);
-  connector->lookup = address_lookup (name);
-  if (connector->lookup == NULL) {
+  if (connector->paths.count == 0)
+    memcpy (connector->peer, name, sizeof connector->peer);
+  lookup = address_lookup (name);
+  if (!paths_add (&connector->paths, lookup)) {
     snprintf (error, error_size, "out of memory");
     return -1;
   }
-  for (size_t i = lookup_addresses (connector->lookup, addresses); i > 0; i--)
+  for (size_t i = lookup_addresses (lookup, addresses); i > 0; i--)
     if (check_open (connector, (struct sockaddr *) &addresses[i - 1].sockaddr,
                     "peer", name, error, error_size) == -1)
+      return -1;
+  return 0;
+}
+
+static int
+open_paths (struct connector *connector, const struct link_config *config,
+            char *error, size_t error_size)
+{
+  struct paths_text own = { 0 }, peers = { 0 };
+
+  if (config->listen != NULL)
+    paths_split (config->listen, &own);
+  if (config->peer != NULL)
+    paths_split (config->peer, &peers);
+  for (size_t i = 0; i < own.count; i++)
+    if (open_listeners (connector, own.items[i], own.count, error,
+                        error_size) == -1)
+      return -1;
+  for (size_t i = 0; i < peers.count; i++)
+    if (find_peer (connector, peers.items[i], error, error_size) == -1)
       return -1;
   return 0;
 }
@@ -289,6 +318,7 @@ connector_new (const struct link_config *config,
   connector->insecure = config->insecure;
   connector->callbacks = *callbacks;
   connector->opaque = opaque;
+  connector->path = -1;
   connector->outgoing.channel = CHANNEL_NONE;
   for (size_t i = 0; i < INCOMING_MAX; i++)
     connector->incoming[i].channel = CHANNEL_NONE;
@@ -299,10 +329,7 @@ connector_new (const struct link_config *config,
     snprintf (error, error_size, "eventfd: %s", strerrordesc_np (errno));
     goto failed;
   }
-  if ((config->listen != NULL &&
-       open_listeners (connector, config->listen, error, error_size) == -1) ||
-      (config->peer != NULL &&
-       find_peer (connector, config->peer, error, error_size) == -1))
+  if (open_paths (connector, config, error, error_size) == -1)
     goto failed;
   return connector;
 
@@ -324,7 +351,8 @@ connector_free (struct connector *connector)
     close (connector->listeners[i]);
   dial_end (&connector->dial);
   dial_end (&connector->probe);
-  lookup_free (connector->lookup);
+  path_check_reset (&connector->check);
+  paths_free (&connector->paths);
   if (connector->wake != -1)
     close (connector->wake);
   pthread_mutex_destroy (&connector->mutex);

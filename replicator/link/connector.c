@@ -73,19 +73,6 @@ send_greeting (const struct connector *connector, struct handshake *handshake,
   return handshake_send (handshake, &greeting);
 }
 
-/* Prefers the address OTHER from now on, because the peer was reached there.
- * Looks up the peer's name again in the background.
- */
-static void
-prefer (struct connector *connector, const struct sockaddr_storage *other,
-        socklen_t other_length)
-{
-  const struct lookup_address address = { *other, other_length };
-
-  lookup_prefer (connector->lookup, &address);
-  lookup_refresh (connector->lookup);
-}
-
 /* Records that the link is now to the process that sent GREETING.  Recognizes a
  * process that was replaced by another one and has come back.
  */
@@ -131,8 +118,8 @@ take (struct connector *connector, struct handshake *handshake,
       const struct wire_greeting *greeting)
 {
   struct channel channel = handshake->channel;
-  struct sockaddr_storage other = handshake->other;
-  socklen_t other_length = handshake->other_length;
+  const struct lookup_address other = { handshake->other,
+                                        handshake->other_length };
 
   handshake->channel = CHANNEL_NONE;
   handshake_close (handshake);
@@ -141,8 +128,6 @@ take (struct connector *connector, struct handshake *handshake,
   connector->state = DIAL_IDLE;
   note_process (connector, greeting);
   connector->last = *greeting;
-  if (connector->lookup != NULL)
-    prefer (connector, &other, other_length);
 
   /* This must be done before the callback: connector_dial may be called as soon
    * as the new connection has ended.
@@ -152,6 +137,7 @@ take (struct connector *connector, struct handshake *handshake,
   pthread_mutex_unlock (&connector->mutex);
 
   connector->callbacks.taken (connector->opaque, channel);
+  connector_paths_taken (connector, &other, handshake == &connector->outgoing);
 }
 
 /* Reports that a connection was refused, and why.  WHY is NULL if the user need
@@ -183,7 +169,8 @@ end_attempt (struct connector *connector, const char *host, const char *why,
   handshake_close (&connector->outgoing);
   dial_end (&connector->dial);
   connector->state = DIAL_IDLE;
-  connector->callbacks.failed (connector->opaque, text, failure);
+  if (!connector->is_moving)
+    connector->callbacks.failed (connector->opaque, text, failure);
 }
 
 static void
@@ -198,10 +185,15 @@ attempt_failed (struct connector *connector, const char *host, const char *why)
  * peer is elsewhere.  Debian's installer writes "127.0.1.1 NAME" into the file.
  */
 static const char *
-why_local (const struct connector *connector, bool is_peer_local)
+why_local (const struct connector *connector,
+           const struct lookup_address *address)
 {
-  if (connector->is_open != is_peer_local ||
-      (is_peer_local && lookup_is_fixed (connector->lookup)))
+  bool is_peer_local = address_is_local (
+    (const struct sockaddr *) &address->sockaddr);
+  int path = paths_find (&connector->paths, address);
+
+  if (connector->is_open != is_peer_local || path == -1 ||
+      (is_peer_local && lookup_is_fixed (connector->paths.list[path].lookup)))
     return NULL;
   return is_peer_local ? reason_text (REASON_PEER_LOOPBACK)
                        : reason_text (REASON_LISTEN_LOOPBACK);
@@ -222,9 +214,7 @@ dial_failed (struct connector *connector)
   }
   address_format ((const struct sockaddr *) &best->address.sockaddr,
                   best->address.length, address);
-  why = why_local (
-    connector,
-    address_is_local ((const struct sockaddr *) &best->address.sockaddr));
+  why = why_local (connector, &best->address);
   if (why != NULL)
     attempt_failed (connector, address, why);
   else if (dial_is_refused (&connector->dial))
@@ -246,12 +236,12 @@ may_dial (const struct connector *connector,
     address_is_local ((const struct sockaddr *) &address->sockaddr);
 }
 
-/* Begins to connect to all addresses of the peer that are allowed. */
+/* Begins to connect to all allowed addresses of the paths in SET. */
 static void
-begin_dial (struct connector *connector)
+begin_dial (struct connector *connector, unsigned set)
 {
   struct lookup_address addresses[LOOKUP_ADDRESSES];
-  size_t found = lookup_addresses (connector->lookup, addresses);
+  size_t found = paths_addresses (&connector->paths, set, addresses);
   size_t count = 0;
 
   for (size_t i = 0; i < found; i++)
@@ -273,13 +263,13 @@ look_up (struct connector *connector)
   struct lookup_address addresses[LOOKUP_ADDRESSES];
   const char *error;
 
-  lookup_refresh (connector->lookup);
-  if (lookup_addresses (connector->lookup, addresses) > 0) {
-    begin_dial (connector);
+  paths_refresh (&connector->paths);
+  if (paths_addresses (&connector->paths, PATHS_ALL, addresses) > 0) {
+    begin_dial (connector, PATHS_ALL);
     connector_on_dial (connector);
   }
-  else if (!lookup_first_is_pending (connector->lookup)) {
-    error = lookup_error (connector->lookup);
+  else if (!paths_first_is_pending (&connector->paths)) {
+    error = paths_error (&connector->paths);
     attempt_failed (connector, connector->peer,
                     error != NULL ? error : reason_text (REASON_NAME_LOOKUP));
   }
@@ -414,6 +404,7 @@ connector_on_wanted (struct connector *connector, uint64_t deadline_ns)
 {
   if (connector->callbacks.connected (connector->opaque))
     return;
+  connector->is_moving = false;
   switch (connector->state) {
   case DIAL_SECURING:
   case DIAL_GREETING:
@@ -429,7 +420,7 @@ connector_on_wanted (struct connector *connector, uint64_t deadline_ns)
     connector->deadline_ns = deadline_ns;
     connector->state = DIAL_LOOKING_UP;
     connector->peer_is_linked = false;
-    if (connector->lookup != NULL)
+    if (connector->paths.count > 0)
       look_up (connector);
     else
       attempt_failed (connector, "peer=", "none");
@@ -437,14 +428,27 @@ connector_on_wanted (struct connector *connector, uint64_t deadline_ns)
   }
 }
 
+void
+connector_move (struct connector *connector, unsigned set)
+{
+  connector->is_moving = true;
+  connector->peer_is_linked = false;
+  connector->deadline_ns = connector_now_ns () +
+    connector->greeting_ms * NS_PER_MS;
+  begin_dial (connector, set);
+  connector_on_dial (connector);
+}
+
 /* Tests whether the peer's machine accepts a connection, and closes the
  * connection again.  After an outage, TCP may wait for seconds before it sends
  * lost data again.  This test notices earlier that the network works again.
+ * Only the link's own path counts.
  */
 void
 connector_on_probe (struct connector *connector)
 {
   struct lookup_address addresses[LOOKUP_ADDRESSES];
+  unsigned set = connector->path != -1 ? 1U << connector->path : 0;
   uint64_t now_ms = clock_ms ();
   int fd;
 
@@ -455,7 +459,7 @@ connector_on_probe (struct connector *connector)
   if (connector->probe.until_ms <= now_ms) {
     dial_end (&connector->probe);
     dial_begin (&connector->probe, addresses,
-                lookup_addresses (connector->lookup, addresses),
+                paths_addresses (&connector->paths, set, addresses),
                 now_ms + PROBE_EACH_MS);
   }
   fd = dial_advance (&connector->probe);

@@ -29,6 +29,8 @@ struct connector_callbacks {
    * a reason that the user should know.
    */
   void (*refused) (void *opaque, const char *address, const char *why);
+  /* See struct link_callbacks. */
+  void (*path_changed) (void *opaque, unsigned path, bool works);
   /* Is there a connection that is still in use? */
   bool (*connected) (void *opaque);
 };
@@ -48,11 +50,16 @@ int connector_start (struct connector *connector);
 void connector_stop (struct connector *connector);
 
 /* Tests for at most PROBE_MS whether the peer's machine can be reached.  Call
- * this when nothing arrives from the peer.
+ * this when nothing arrives from the peer.  If there is another path, the link
+ * moves to it.
  */
 void connector_probe (struct connector *connector, uint32_t probe_ms);
 /* Returns when the last test succeeded, by clock_ms; 0: never. */
 uint64_t connector_back_ms (const struct connector *connector);
+
+/* Copies the states of the paths.  "current" is that of the last link. */
+void connector_paths_read (struct connector *connector,
+                           struct link_paths *paths);
 
 /* Limits the TCP segments of new connections, in both directions. */
 void connector_limit_segments (struct connector *connector, int max_segment);

@@ -116,6 +116,15 @@ on_refused (void *opaque, const char *address, const char *why)
     link->callbacks.refused (link->opaque, address, why);
 }
 
+static void
+on_path_changed (void *opaque, unsigned path, bool works)
+{
+  struct link *link = opaque;
+
+  if (link->callbacks.path_changed != NULL)
+    link->callbacks.path_changed (link->opaque, path, works);
+}
+
 static bool
 on_connected (void *opaque)
 {
@@ -251,6 +260,7 @@ link_new (const struct link_config *config,
     .taken = on_taken,
     .failed = on_failed,
     .refused = on_refused,
+    .path_changed = on_path_changed,
     .connected = on_connected,
   };
   struct link *link = calloc (1, sizeof *link);
@@ -406,12 +416,20 @@ link_poll_path (struct link *link, uint64_t now_ms, struct core_path *path)
   if (link->id != 0) {
     path_poll (&link->path, link->present.fd, sender_is_full (link->sender),
                now_ms);
-    if (path_is_silent (&link->path, now_ms))
+    if (path_is_silent (&link->path, now_ms) && !atomic_load (&link->ended))
       connector_probe (link->connector, link->probe_ms);
     *path = link->path.times;
     add_back_ms (link, now_ms, path);
   }
   pthread_mutex_unlock (&link->mutex);
+}
+
+void
+link_paths (struct link *link, struct link_paths *paths)
+{
+  connector_paths_read (link->connector, paths);
+  if (!on_connected (link))
+    paths->current = -1;
 }
 
 void

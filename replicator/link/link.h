@@ -16,6 +16,7 @@
 #include <stdint.h>
 #include <urcu/wfcqueue.h>
 
+#include "net/paths.h"
 #include "wire.h"
 
 struct core_path;
@@ -72,6 +73,10 @@ struct link_callbacks {
    * before connect_failed.  May be NULL.
    */
   void (*refused) (void *opaque, const char *address, const char *why);
+  /* The address number PATH of peer= has stopped working, or works again.
+   * Called only while there is a link.  May be NULL.
+   */
+  void (*path_changed) (void *opaque, unsigned path, bool works);
   /* A frame has arrived, and its checksums are right.  The receiver's thread
    * calls this, or a worker in link_receive_acks, one at a time.  Nothing more
    * is received until the call returns, so the peer may have to wait.  PAYLOAD
@@ -84,8 +89,10 @@ struct link_callbacks {
 };
 
 struct link_config {
-  const char *listen;            /* HOST:PORT, [V6]:PORT; NULL: none */
-  const char *peer;              /* HOST:PORT; NULL: none */
+  /* Each is HOST:PORT or [V6]:PORT, or several of them with commas in between.
+   * NULL: none.
+   */
+  const char *listen, *peer;
   const struct tls_context *tls; /* NULL: no TLS */
   bool insecure; /* without TLS, also connect to other machines */
   uint64_t node; /* id of this node; the higher one decides if both connect */
@@ -157,12 +164,22 @@ struct link_counts {
 };
 void link_counts (struct link *link, struct link_counts *counts);
 
-/* Can other machines reach ADDRESS?  Returns false if its name is not known
- * now.
+/* The states of the addresses in peer=. */
+struct link_paths {
+  size_t count; /* 0 if there is only one address */
+  int current;  /* the path of the connection; -1: none, or unknown */
+  enum paths_state states[PATHS_MAX];
+};
+void link_paths (struct link *link, struct link_paths *paths);
+
+/* Can other machines reach one of ADDRESSES?  A name that is not known now does
+ * not count.
  */
-bool link_address_is_exposed (const char *address);
+bool link_address_is_exposed (const char *addresses);
 
 /* Checks the form HOST:PORT.  Returns 0, or -1 with a message. */
 int link_check_address (const char *address, char *error, size_t error_size);
+/* The same for a list with commas. */
+int link_check_addresses (const char *text, char *error, size_t error_size);
 
 #endif /* DUET_LINK_H */

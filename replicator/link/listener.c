@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +18,7 @@ enum { BACKLOG = 64 };
 /* Opens a socket that listens on ADDRESS.  Returns -1 with errno if that fails.
  */
 static int
-listen_on (const struct addrinfo *address)
+listen_on (const struct addrinfo *address, bool may_be_absent)
 {
   int one = 1;
   int fd = socket (address->ai_family,
@@ -26,6 +27,8 @@ listen_on (const struct addrinfo *address)
   if (fd == -1)
     return -1;
   setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+  if (may_be_absent)
+    setsockopt (fd, IPPROTO_IP, IP_FREEBIND, &one, sizeof one);
   if (bind (fd, address->ai_addr, address->ai_addrlen) == -1 ||
       listen (fd, BACKLOG) == -1) {
     int error = errno;
@@ -48,15 +51,15 @@ is_foreign (int error)
 
 int
 listener_open_all (const struct addrinfo *addresses, const char *key,
-                   const char *name, int fds[], size_t max, char *error,
-                   size_t error_size)
+                   const char *name, bool may_be_absent, int fds[], size_t max,
+                   char *error, size_t error_size)
 {
   const struct addrinfo *a;
   size_t count = 0;
   int failed = 0;
 
   for (a = addresses; a != NULL && count < max; a = a->ai_next) {
-    int fd = listen_on (a);
+    int fd = listen_on (a, may_be_absent);
 
     if (fd != -1)
       fds[count++] = fd;

@@ -211,6 +211,15 @@ lookup_addresses (const struct lookup *lookup,
   return count;
 }
 
+bool
+lookup_has (const struct lookup *lookup, const struct lookup_address *address)
+{
+  for (size_t i = 0; i < lookup->count; i++)
+    if (is_same (&lookup->addresses[i], address))
+      return true;
+  return false;
+}
+
 void
 lookup_prefer (struct lookup *lookup, const struct lookup_address *address)
 {

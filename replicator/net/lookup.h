@@ -51,6 +51,10 @@ bool lookup_first_is_pending (const struct lookup *lookup);
 size_t lookup_addresses (const struct lookup *lookup,
                          struct lookup_address addresses[LOOKUP_ADDRESSES]);
 
+/* Is ADDRESS one of the host's addresses?  Its port is ignored. */
+bool lookup_has (const struct lookup *lookup,
+                 const struct lookup_address *address);
+
 /* Makes ADDRESS, which is known to work, the preferred address.  The port in
  * ADDRESS is ignored.  ADDRESS also serves as the fallback if the name was
  * never resolved.

@@ -7,6 +7,7 @@
  *   session.c          the live session and its connections
  *   conn.c             a connection to a node
  *   node.c             a thread for each node, which opens sessions
+ *   node-paths.c       moves a session to another path to the same node
  *   request.c          a request and its answer
  *   export-info.c      clients that wait for the size of the volume
  *   status.c           the status of the proxy
@@ -123,10 +124,12 @@ struct node {
   uint32_t index;      /* does not change */
   const char *uri;     /* does not change */
   struct uri parts;    /* parsed "uri"; does not change */
-  /* Only the node's thread uses "resolver" and "addresses". */
+  /* Only the node's thread uses the next four fields. */
   struct resolver *resolver;
   struct resolver_result addresses;
-  int cancel; /* eventfd that wakes the thread and cancels its task */
+  int path;          /* of the newest session with this node */
+  uint64_t check_ms; /* when the preferred paths are tested next */
+  int cancel;        /* eventfd that wakes the thread and cancels its task */
   bool has_task;
   struct node_task task;
   bool joins; /* the thread must add connections to the live session */
@@ -534,5 +537,17 @@ void node_log_locked (struct node *node, const char *verb, const char *message);
 void node_ask_locked (struct node *node, const struct node_task *task);
 /* Asks the node's thread to add connections to the live session. */
 void node_join_locked (struct node *node);
+
+/* ---------------------------------------------------------- node-paths.c */
+
+/* Records that the node has answered TASK on PATH.  The node's thread calls the
+ * functions of this file.
+ */
+void node_paths_answered (struct node *node, const struct node_task *task,
+                          int path);
+/* Tests the preferred paths if that is due, and returns to one that works.
+ * Returns the time until the next call in milliseconds; -1: no call is needed.
+ */
+int node_paths_check (struct node *node);
 
 #endif /* DUET_PROXY_INTERNAL_H */

@@ -486,7 +486,9 @@ carry_out (struct node *node, const struct node_task *task)
     /* All connections of the session must be to the same node. */
     node->addresses.addresses[0] = dial_best (&opening.dial)->address;
     node->addresses.count = 1;
-    resolver_prefer (node->resolver, &node->addresses.addresses[0]);
+    node_paths_answered (
+      node, task,
+      resolver_prefer (node->resolver, &node->addresses.addresses[0]));
   }
   if (task->ask == ROUTE_ASK_OPEN)
     open_session (node, task, &opening);
@@ -527,7 +529,7 @@ next_task (struct node *node, struct node_task *task, bool *joins)
     proxy_unlock (proxy);
     if (has_task || *joins || stopping)
       return !stopping;
-    poll (&kicked, 1, -1);
+    poll (&kicked, 1, node_paths_check (node));
   }
 }
 

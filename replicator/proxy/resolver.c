@@ -14,7 +14,7 @@
 enum { POLL_MS = 5 };
 
 struct resolver {
-  struct lookup *lookup; /* NULL: the node has a unix socket */
+  struct paths paths; /* empty: the node has a unix socket */
   struct lookup_address socket;
   /* The node at the first address did not serve, so the next lookup moves that
    * address to the end of the list.
@@ -36,19 +36,20 @@ struct resolver *
 resolver_new (const struct uri *uri)
 {
   struct resolver *resolver = calloc (1, sizeof *resolver);
+  struct paths_text hosts = { 0 };
 
   if (resolver == NULL)
     return NULL;
   if (uri->socket != NULL)
     set_socket (&resolver->socket, uri->socket);
-  else {
-    resolver->lookup = lookup_new (uri->host, uri->port);
-    if (resolver->lookup == NULL) {
-      free (resolver);
+  else
+    uri_hosts (uri, &hosts);
+  for (size_t i = 0; i < hosts.count; i++)
+    if (!paths_add (&resolver->paths, lookup_new (hosts.items[i], uri->port))) {
+      resolver_free (resolver);
       return NULL;
     }
-    lookup_refresh (resolver->lookup);
-  }
+  paths_refresh (&resolver->paths);
   return resolver;
 }
 
@@ -57,41 +58,42 @@ resolver_free (struct resolver *resolver)
 {
   if (resolver == NULL)
     return;
-  lookup_free (resolver->lookup);
+  paths_free (&resolver->paths);
   free (resolver);
 }
 
-/* Waits for the first result of the lookup. */
+/* Waits until an address is known, or until each lookup has a result. */
 static void
-wait_for_answer (struct lookup *lookup, int cancel_fd, uint64_t until_ms)
+wait_for_answer (struct paths *paths, int cancel_fd, uint64_t until_ms,
+                 struct resolver_result *result)
 {
   struct pollfd cancel = { .fd = cancel_fd, .events = POLLIN };
 
-  lookup_refresh (lookup);
-  while (lookup_first_is_pending (lookup) && clock_ms () < until_ms &&
-         poll (&cancel, 1, POLL_MS) == 0)
-    lookup_refresh (lookup);
+  do {
+    paths_refresh (paths);
+    result->count = paths_addresses (paths, PATHS_ALL, result->addresses);
+  } while (result->count == 0 && paths_first_is_pending (paths) &&
+           clock_ms () < until_ms && poll (&cancel, 1, POLL_MS) == 0);
 }
 
 const char *
 resolver_find (struct resolver *resolver, int cancel_fd, uint64_t until_ms,
                struct resolver_result *result)
 {
-  struct lookup *lookup = resolver->lookup;
+  struct paths *paths = &resolver->paths;
   struct lookup_address first;
   const char *why;
 
   result->addresses[0] = resolver->socket;
   result->count = 1;
-  if (lookup == NULL)
+  if (paths->count == 0)
     return NULL;
-  wait_for_answer (lookup, cancel_fd, until_ms);
-  result->count = lookup_addresses (lookup, result->addresses);
+  wait_for_answer (paths, cancel_fd, until_ms, result);
   if (result->count == 0) {
-    why = lookup_error (lookup);
+    why = paths_error (paths);
     return why != NULL ? why : "no name server has answered yet";
   }
-  if (resolver->is_demoted) {
+  if (resolver->is_demoted && paths->count == 1) {
     first = result->addresses[0];
     memmove (result->addresses, result->addresses + 1,
              (result->count - 1) * sizeof first);
@@ -101,12 +103,28 @@ resolver_find (struct resolver *resolver, int cancel_fd, uint64_t until_ms,
   return NULL;
 }
 
-void
+struct paths *
+resolver_paths (struct resolver *resolver)
+{
+  return resolver != NULL && resolver->paths.count > 1 ? &resolver->paths
+                                                       : NULL;
+}
+
+int
 resolver_prefer (struct resolver *resolver,
                  const struct lookup_address *address)
 {
-  if (resolver->lookup != NULL)
-    lookup_prefer (resolver->lookup, address);
+  struct paths *paths = &resolver->paths;
+  int path = paths_find (paths, address);
+  uint64_t now_ms = clock_ms ();
+
+  if (path == -1)
+    return 0;
+  lookup_prefer (paths->list[path].lookup, address);
+  paths_tested (paths, path, true, now_ms);
+  for (int i = 0; i < path; i++)
+    paths_failed (paths, i, now_ms);
+  return path;
 }
 
 void

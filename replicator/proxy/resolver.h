@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "conf/uri.h"
-#include "net/lookup.h"
+#include "net/paths.h"
 
 struct resolver;
 
@@ -31,13 +31,16 @@ void resolver_free (struct resolver *resolver);
 const char *resolver_find (struct resolver *resolver, int cancel_fd,
                            uint64_t until_ms, struct resolver_result *result);
 
-/* Prefers ADDRESS the next time, because it has answered. */
-void resolver_prefer (struct resolver *resolver,
-                      const struct lookup_address *address);
+/* Returns the paths to the node, or NULL unless there are several. */
+struct paths *resolver_paths (struct resolver *resolver);
+
+/* Prefers ADDRESS the next time, because it has answered.  Returns its path. */
+int resolver_prefer (struct resolver *resolver,
+                     const struct lookup_address *address);
 
 /* Records that the node at the first address does not serve.  The next attempt
  * tries the other addresses first, because one host name may resolve to both
- * nodes.
+ * nodes.  This does not apply to a node with several paths.
  */
 void resolver_demote (struct resolver *resolver);
 

@@ -59,6 +59,7 @@ connect_node (struct targets *targets, uint32_t node)
   struct resolver *resolver = targets->resolvers[node];
   struct resolver_result all, one = { .count = 1 };
   const char *why = "out of memory";
+  bool has_paths;
 
   if (resolver != NULL)
     why = resolver_find (resolver, search->cancel, targets->until_ms, &all);
@@ -67,11 +68,14 @@ connect_node (struct targets *targets, uint32_t node)
     add_reason (search, node, "cannot be reached: %s", why);
     return;
   }
-  for (size_t i = 0; i < all.count && targets->count < TARGETS_MAX; i++) {
+  /* All paths lead to the same node, so one connection is enough. */
+  has_paths = resolver_paths (resolver) != NULL;
+  for (size_t i = 0;
+       i < (has_paths ? 1 : all.count) && targets->count < TARGETS_MAX; i++) {
     one.addresses[0] = all.addresses[i];
     targets->nodes[targets->count] = node;
     upstream_start (&targets->openings[targets->count++], &targets->uris[node],
-                    &one, targets->until_ms);
+                    has_paths ? &all : &one, targets->until_ms);
   }
 }
 

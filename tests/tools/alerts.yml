@@ -51,6 +51,26 @@ tests:
       - {eval_time: 15m, alertname: DuetProxyErrors, exp_alerts: []}
       - {eval_time: 15m, alertname: DuetProxyMoves, exp_alerts: []}
 
+  # One path of a is down.  All paths of b are down: DuetLinkDown reports that.
+  - interval: 15s
+    input_series:
+      - {series: 'duet_link_up{job="duet",instance="a"}', values: '1x24'}
+      - {series: 'duet_path_up{job="duet",instance="a",address="x:1"}', values: '1x24'}
+      - {series: 'duet_path_up{job="duet",instance="a",address="y:1"}', values: '1x4 0x20'}
+      - {series: 'duet_link_up{job="duet",instance="b"}', values: '0x24'}
+      - {series: 'duet_path_up{job="duet",instance="b",address="z:1"}', values: '0x24'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: DuetPathDown, exp_alerts: []}
+      - eval_time: 5m
+        alertname: DuetPathDown
+        exp_alerts:
+          - exp_labels: {severity: warning, job: duet, instance: a, address: 'y:1'}
+            exp_annotations:
+              summary: 'a: no path to y:1'
+              description: >-
+                The link uses another path. Check the cable, the switch and the
+                firewall of this one.
+
   # A node is gone, the other is a candidate: nobody serves.
   - interval: 15s
     input_series:

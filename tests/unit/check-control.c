@@ -127,7 +127,7 @@ START_TEST (status_has_the_keys_and_values)
     " \"peer\": {\"node\": \"fedcba9876543210\","
     "  \"address\": \"127.0.0.1:7001\", \"connected\": true,"
     "  \"state\": \"backup\", \"serving\": false, \"name\": \"beta\","
-    "  \"version\": \"0.2.0\"},"
+    "  \"version\": \"0.2.0\", \"paths\": []},"
     " \"dirty_bytes\": 2048,"
     " \"resync\": {\"active\": true, \"done_bytes\": 1024,"
     "  \"total_bytes\": 3072, \"bytes_per_second\": 512,"

@@ -163,8 +163,9 @@ converge_stops_both (const struct apply *apply,
                      const json_t *const volumes[HOSTS])
 {
   static const char *const keys[] = {
-    "listen=",  "peer=", "nbd-port=", "tls-",   "--tls",       "insecure=",
-    "arbiter=", "etcd",  "lease=",    "grace=", "durability=", "clients=",
+    "listen=", "peer=",       "nbd-listen=", "nbd-port=", "tls-",
+    "--tls",   "insecure=",   "arbiter=",    "etcd",      "lease=",
+    "grace=",  "durability=", "clients=",
   };
 
   for (enum host host = HERE; host < HOSTS; host++) {

@@ -3,17 +3,12 @@
  * plan.c: shows what "duetctl apply" will change, and refuses changes that are
  * not safe.  It changes nothing.
  */
-#include <errno.h>
-#include <netdb.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "apply.h"
 #include "conf/inherit.h"
 #include "duetctl/duetctl.h"
-
-enum { REACH_S = 5 };
+#include "duetctl/reach.h"
 
 static json_t *
 volumes_of (const json_t *survey)
@@ -44,30 +39,6 @@ plan_volumes (json_t *const surveys[HOSTS])
 }
 
 /* ----------------------------------------------------------------- checks */
-
-/* Does the host with ADDRESS accept or refuse a connection to PORT? */
-static bool
-is_reachable (const char *address, unsigned port)
-{
-  struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
-  struct timeval limit = { .tv_sec = REACH_S };
-  bool reached = false;
-  char service[16];
-  int fd;
-
-  snprintf (service, sizeof service, "%u", port);
-  if (getaddrinfo (address, service, &hints, &found) != 0)
-    return false;
-  fd = socket (found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd != -1) {
-    setsockopt (fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-    reached = connect (fd, found->ai_addr, found->ai_addrlen) == 0 ||
-      errno == ECONNREFUSED;
-    close (fd);
-  }
-  freeaddrinfo (found);
-  return reached;
-}
 
 /* Does the skipped VOLUME use a key file that gets new keys? */
 static bool
@@ -140,7 +111,7 @@ check_hosts (const struct apply *apply, json_t *const surveys[HOSTS])
       survey_changes (volume, "listen=");
   if (strcmp (format_get_text (surveys[THERE], "node"), peer->name) != 0)
     complain ("%s %s leads to %s instead of %s.", apply->peer_via,
-              peer->address, format_get_text (surveys[THERE], "node"),
+              reach_address (peer), format_get_text (surveys[THERE], "node"),
               peer->name);
   else if (is_true (surveys[THERE], "applying"))
     complain ("this command is not complete on %s.  Run it there.", peer->name);
@@ -148,7 +119,7 @@ check_hosts (const struct apply *apply, json_t *const surveys[HOSTS])
            json_object_size (volumes_of (surveys[THERE])) > 0)
     complain ("%s has volumes, and this host has none.  Run the command on %s.",
               peer->name, peer->name);
-  else if (moves && !is_reachable (peer->address, apply->pair->link_port))
+  else if (moves && !reach_port (peer, apply->pair->link_port))
     complain ("%s cannot be reached at %s, port %u.  Check the network and the "
               "firewall.",
               peer->name, peer->address, apply->pair->link_port);

@@ -374,6 +374,21 @@ is_local_address (const char *address)
   return local;
 }
 
+/* Copies an address of NODE that this host lacks to ABSENT, if there is one. */
+static bool
+lacks_address (const struct conf_node *node, char absent[PATHS_TEXT])
+{
+  struct paths_text list;
+
+  paths_split (node->address, &list);
+  for (size_t i = 0; i < list.count; i++)
+    if (!is_local_address (list.items[i])) {
+      memcpy (absent, list.items[i], PATHS_TEXT);
+      return true;
+    }
+  return false;
+}
+
 /* Returns this machine in PAIR if it can run nodes with these settings.
  * Returns NULL after printing an error.
  */
@@ -381,16 +396,16 @@ static const struct conf_node *
 check_host (const struct volume_conf *pair)
 {
   const struct conf_line *missing = missing_certificate (pair);
-  char host[CONF_HOST];
+  char host[CONF_HOST], absent[PATHS_TEXT];
   int me = conf_this_node (pair, host);
 
   if (me == -1)
     complain ("%s: no node= line has the name of the host %s.", pair->path,
               host);
-  else if (!is_local_address (pair->nodes[me].address))
+  else if (lacks_address (&pair->nodes[me], absent))
     complain ("%s:%u: %s does not have the address %s.  Configure its network "
               "first.",
-              pair->path, pair->nodes[me].line, host, pair->nodes[me].address);
+              pair->path, pair->nodes[me].line, host, absent);
   else if (missing != NULL)
     complain ("%s:%u: %s does not have %s.  Each host has its own "
               "certificates: install them first.",

@@ -54,6 +54,24 @@ show_peer (FILE *out, const json_t *status)
   fprintf (out, "\n");
 }
 
+static void
+show_paths (FILE *out, const json_t *status)
+{
+  const json_t *peer = json_object_get (status, "peer"), *path;
+  size_t i;
+
+  json_array_foreach (json_object_get (peer, "paths"), i, path) {
+    const json_t *up = json_object_get (path, "up");
+
+    fprintf (out, "path        %s, %s%s\n", format_get_text (path, "address"),
+             json_is_true (up)      ? "up"
+               : json_is_false (up) ? "down"
+                                    : "not tested yet",
+             json_is_true (json_object_get (path, "current")) ? ", in use"
+                                                              : "");
+  }
+}
+
 /* Shows the last comparison of both copies. */
 static void
 show_compared (FILE *out, const json_t *status)
@@ -370,6 +388,7 @@ status_show (FILE *out, const json_t *status)
     fprintf (out, "holder      %s\n",
              format_holder (json_object_get (status, "holder"), holder));
   show_peer (out, status);
+  show_paths (out, status);
   show_arbiter (out, status);
   show_dirty (out, status);
   if (strcmp (format_get_text (status, "durability"), "flush") == 0)

@@ -40,14 +40,14 @@ jq -r '.panels[].targets[]?.expr, .annotations.list[].expr' "$dashboard" |
 "$promtool" check rules "$dir/exprs.yml" > "$dir/out" 2>&1 ||
   fail "$(cat "$dir/out")"
 
-# All names exist, here and now.  Those of etcd and mirrors are in the manual.
+# All names exist, here and now.  The manual has those of etcd, mirrors, paths.
 start_node a "$(http_of a)"
 start_proxy "$(http_of proxy)"
 {
   http_get a metrics
   http_get proxy metrics
 } | sed -n 's/^\([a-z_]*\)[ {].*/\1/p' | sort -u > "$dir/there"
-documented duet | grep '^duet_\(arbiter\|lease\|mirror\)_' >> "$dir/there"
+documented duet | grep '^duet_\(arbiter\|lease\|mirror\|path\)_' >> "$dir/there"
 {
   sed 's/#.*//' "$rules"
   jq -r '.panels[].targets[]?.expr, .annotations.list[].expr,

@@ -37,7 +37,7 @@ health_says b '^backup: '
 # those of arbiter=etcd, and of a comparison that there was not.
 diff <(documented 'duet\|process' |
        grep -v '^duet_arbiter_\|^duet_lease_left_seconds$' |
-       grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_') \
+       grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
      <(metric_names a) || fail 'the manual has other names'
 
 # They count.
@@ -120,7 +120,7 @@ stop_node a
 start_node a "$(http_of a)" file="$dir/c.img" arbiter=etcd \
   etcd=http://127.0.0.1:1
 diff <(documented 'duet\|process' |
-       grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_') \
+       grep -v '^duet_[a-z]*_timestamp_seconds$\|^duet_mirror_\|^duet_path_') \
      <(metric_names a) ||
   fail 'the manual has other names with etcd'
 [ "$(metric a duet_arbiter_reached)" = 0 ]

@@ -104,7 +104,11 @@ kill -USR2 "${pid[proxy]}"
 wait_for 20 "[ /proc/${pid[proxy]}/exe -ef $dir/duetproxy ]" ||
   fail 'the proxy still runs the old program'
 wait_written 20
-upgrade_node b tls-psk="$dir/psk"
+# The older node has one address, so b's preferred path is dead.
+upgrade_node b tls-psk="$dir/psk" \
+  listen="127.0.0.2:${link_port[b]},127.0.0.1:${link_port[b]}" \
+  peer="127.0.0.2:${link_port[a]},127.0.0.1:${link_port[a]}"
+wait_for 20 "node_status b '.peer.paths[].up' | xargs | grep -x 'false true'"
 kill_each tls-psk="$dir/psk"
 ask_each
 ctl b snapshot create between || fail "$(cat "$dir/says")"
