@@ -21,7 +21,8 @@ enum { WAIT_POLL_MS = 100 };
 void
 duetctl_show_json (const json_t *answer)
 {
-  json_dumpf (answer, stdout, JSON_INDENT (2) | JSON_PRESERVE_ORDER);
+  json_dumpf (answer, stdout,
+              JSON_INDENT (2) | JSON_ENCODE_ANY | JSON_PRESERVE_ORDER);
   printf ("\n");
 }
 
