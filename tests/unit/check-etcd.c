@@ -154,6 +154,22 @@ START_TEST (attempt_outlives_the_process)
 END_TEST
 
 /* Made by this node, whose disk was set back since, or by its clone. */
+START_TEST (attempt_ends_with_the_arbiter)
+{
+  struct gen_record record;
+
+  primary_asks ();
+  record = w.record;
+  ck_assert_uint_eq (record.attempt.kind, GEN_SOLO);
+  w.no_etcd = true;
+  boot (&record, TAKEOVER_PROXY);
+  w.no_etcd = false;
+  link_up ();
+  ck_assert (w.hello);
+  end ();
+}
+END_TEST
+
 START_TEST (own_child_is_not_believed)
 {
   struct arbiter_value child;
@@ -428,6 +444,7 @@ main (void)
   tcase_add_test (alone, conflict_ends_an_attempt);
   tcase_add_test (alone, unreachable_at_first_is_nothing);
   tcase_add_test (alone, attempt_outlives_the_process);
+  tcase_add_test (alone, attempt_ends_with_the_arbiter);
   tcase_add_test (alone, own_child_is_not_believed);
   tcase_add_test (alone, pair_is_told_of_a_later_generation);
   tcase_add_test (alone, failed_copy_takes_its_attempt_back);

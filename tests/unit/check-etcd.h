@@ -35,6 +35,7 @@ static struct {
   bool hold_disk; /* superblocks do not become durable */
   bool hold_map;  /* the region map does not become durable */
   bool follows;   /* primary=holder, on the host "here" */
+  bool no_etcd;   /* arbiter=client */
   uint64_t boots; /* added to the id of the process */
   uint64_t held;  /* version of one that waits */
 
@@ -192,7 +193,7 @@ boot (const struct gen_record *record, enum core_takeover takeover)
     .heartbeat_ms = BEAT,
     .dead_ms = DEAD,
     .takeover = takeover,
-    .arbiter = ARBITER_ETCD,
+    .arbiter = w.no_etcd ? ARBITER_CLIENT : ARBITER_ETCD,
     .lease_ms = LEASE,
     .grace_ms = GRACE,
     .boot = 1 + w.boots,

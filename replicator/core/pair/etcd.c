@@ -60,6 +60,11 @@ void
 etcd_start (struct core *core)
 {
   own (core)->start_ms = core->now_ms;
+  /* After a change to arbiter=client, an unfinished attempt would block the
+   * handshake permanently.  No client was served in its generation.
+   */
+  if (!core_uses_etcd (core) && etcd_key_is_undecided (core))
+    record_attempt_failed (core);
 }
 
 static struct core_action *
