@@ -47,6 +47,7 @@ void follow_configure (const struct sim *sim, const struct node *node,
                        struct core_config *config);
 void follow_check_action (struct sim *sim, struct node *node,
                           const struct core_action *action);
+void follow_check_alone (struct sim *sim, const struct node *node);
 void follow_check_command (struct sim *sim, const struct node *node,
                            const struct core_action *action);
 bool follow_is_due (struct sim *sim, uint64_t elapsed_ms);

@@ -202,6 +202,8 @@ check_name (struct sim *sim, struct node *node)
       sim->nodes[1 - node->index].disk.record.data == DATA_CURRENT)
     sim_fail (sim, "%c asks to go on alone and has not tried to reach its peer",
               'A' + node->index);
+  if (alone)
+    follow_check_alone (sim, node);
 }
 
 void

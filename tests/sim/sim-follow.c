@@ -6,7 +6,7 @@
  * The rules that are checked: only the node on the holder's host asks for an
  * automatic switchover.  Such a switchover does not undo the operator's, and
  * does not make a command fail.  In the end, the primary is on the holder's
- * host.
+ * host.  After a network cut, the node on the holder's host asks etcd first.
  */
 #include "sim.h"
 
@@ -97,6 +97,9 @@ follow_check_action (struct sim *sim, struct node *node,
   case WIRE_HELLO_FRAME:
     sim->follow.automatic = sim->follow.commanded = sim->follow.chosen = false;
     break;
+  case WIRE_PING:
+    sim->follow.pinged_ms[node->index] = node_clock_ms (sim, node);
+    break;
   case WIRE_HOLDER_FRAME: sim->follow.chosen = false; break;
   case WIRE_SWITCH_REQUEST:
     sim->follow.automatic = (action->frame.arg & WIRE_SWITCH_FOLLOW) != 0;
@@ -109,6 +112,23 @@ follow_check_action (struct sim *sim, struct node *node,
     break;
   default: break;
   }
+}
+
+/* Called when NODE decides to ask etcd whether it may continue alone. */
+void
+follow_check_alone (struct sim *sim, const struct node *node)
+{
+  struct core_view view;
+
+  core_view (node->core, &view);
+  if (has_option (sim, node->index) && !view.linked &&
+      view.link_reason == REASON_PEER_SILENT &&
+      core_record (node->core)->holder.host[0] != '\0' &&
+      !is_on_holders_host (node) &&
+      node_clock_ms (sim, node) <
+        sim->follow.pinged_ms[node->index] + sim->grace_ms)
+    sim_fail (sim, "follow: %c gives the holder's host no head start",
+              'A' + node->index);
 }
 
 /* Called when NODE has answered a command. */

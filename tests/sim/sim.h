@@ -680,6 +680,8 @@ struct sim {
     uint64_t holder; /* and with this holder */
     /* The command with this number was given during an automatic switchover. */
     uint32_t command[SIM_NODES];
+    /* The clock of each node at its last heartbeat. */
+    uint64_t pinged_ms[SIM_NODES];
   } follow;
 
   /* sim-check.c */

@@ -169,6 +169,45 @@ START_TEST (an_offer_that_crosses_a_request_is_repeated)
 }
 END_TEST
 
+/* Lets MS pass while the peer is unreachable and etcd answers reads.  Returns
+ * true if the node has asked etcd for a new generation.
+ */
+static bool
+asks_within (uint64_t ms)
+{
+  struct arbiter_value value = present ();
+
+  for (uint64_t i = 0; i < ms / 10 && !w.swap; i++) {
+    if (w.read)
+      answer (ARBITER_DONE, 30, &value);
+    else if (i % 2 == 0)
+      no_peer ();
+    else
+      pass (20);
+  }
+  return w.swap;
+}
+
+START_TEST (the_holders_host_asks_etcd_first)
+{
+  static const struct {
+    const char *holder;
+    bool closed, waits;
+  } cases[] = {
+    { "there", false, true },
+    { "there", true, false },
+    { "here", false, false },
+  };
+
+  pair_held (ME, cases[_i].holder, WIRE_CAN_FOLLOW);
+  frame (WIRE_PING, 1);
+  link_down (cases[_i].closed);
+  ck_assert (asks_within (GRACE - BEAT) != cases[_i].waits);
+  ck_assert (asks_within (2 * BEAT));
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -181,6 +220,7 @@ main (void)
   tcase_add_test (tests, a_second_client_delays_the_switchover);
   tcase_add_test (tests, a_slow_request_cancels_the_switchover);
   tcase_add_test (tests, an_offer_that_crosses_a_request_is_repeated);
+  tcase_add_loop_test (tests, the_holders_host_asks_etcd_first, 0, 3);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -20,11 +20,10 @@
  * A command that has begun delays the switchover.  A command that arrives
  * during the switchover waits for it (admin.c).
  */
-#include <string.h>
-
 #include "core/internal.h"
 #include "core/pair/etcd.h"
 #include "core/state/etcd-key.h"
+#include "core/state/holder.h"
 #include "core/state/link.h"
 #include "core/state/peering.h"
 #include "core/state/role.h"
@@ -61,13 +60,6 @@ is_enabled (const struct core *core)
 {
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     peering_can (core, WIRE_CAN_FOLLOW);
-}
-
-static bool
-is_holder_here (const struct core *core)
-{
-  return core->config.host[0] != '\0' &&
-    memcmp (core->record.holder.host, core->config.host, GEN_HOST) == 0;
 }
 
 /* Must the primary stay, because of a running or a finished command? */
@@ -133,7 +125,7 @@ may_grant (const struct core *core)
   uint64_t count = has_second_client (core) ? SECOND_CLIENT_DELAYS : 1;
 
   return is_enabled (core) && core_is_primary (core) &&
-    core->record.holder.client != 0 && !is_holder_here (core) &&
+    core->record.holder.client != 0 && !holder_is_here (core) &&
     core->now_ms >= core->follow.since_ms + delays_ms (core, count) &&
     core->now_ms >= core->follow.backoff_end_ms && !command_objects (core);
 }
@@ -182,7 +174,7 @@ static bool
 wants_role (const struct core *core)
 {
   return is_enabled (core) && !core_is_primary (core) &&
-    is_holder_here (core) && !command_objects (core) &&
+    holder_is_here (core) && !command_objects (core) &&
     !role_is_changing (core) && switchover_may_request (core);
 }
 

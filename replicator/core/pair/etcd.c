@@ -27,6 +27,7 @@
 #include "core/state/action.h"
 #include "core/state/etcd-key.h"
 #include "core/state/generation-change.h"
+#include "core/state/holder.h"
 #include "core/state/lease.h"
 #include "core/state/link.h"
 #include "core/state/peering.h"
@@ -127,6 +128,22 @@ agreed (const struct core *core)
   return core->phase == LINK_DECIDED || core->alone.consent;
 }
 
+/* With primary=holder, returns the time until which this node lets the node on
+ * the holder's host ask etcd first.  After a network cut, the holder can reach
+ * only that node.  A peer that has closed the link is not cut off.
+ */
+static uint64_t
+head_start_end_ms (const struct core *core)
+{
+  bool is_cut = core->peer.lost == REASON_PEER_SILENT ||
+    !core->lease.peer_resigned;
+
+  if (core->config.primary != PRIMARY_HOLDER || !is_cut ||
+      holder_is_free (core) || holder_is_here (core))
+    return 0;
+  return core_add_time (core->etcd.linked_ms, core->config.grace_ms);
+}
+
 static enum gen_kind
 wanted_alone (const struct core *core)
 {
@@ -136,7 +153,7 @@ wanted_alone (const struct core *core)
     return GEN_NONE;
   if (core->alone.consent)
     return core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER;
-  if (core->pause.here)
+  if (core->pause.here || core->now_ms < head_start_end_ms (core))
     return GEN_NONE;
   /* A node that has just started gives its peer grace_ms to start, too. */
   if (core->peer.lost == REASON_NONE &&
@@ -466,6 +483,8 @@ etcd_advance (struct core *core)
 
   if (!uses_etcd (core))
     return;
+  if (core->phase == LINK_DECIDED)
+    etcd->linked_ms = core->now_ms;
   if (etcd_key_is_undecided (core)) {
     send_attempt (core);
     return;
@@ -515,6 +534,7 @@ etcd_deadline (const struct core *core)
   }
   if (core->phase == LINK_NONE && core->record.both) {
     lower_deadline (core, lease_free_ms (core), &deadline_ms);
+    lower_deadline (core, head_start_end_ms (core), &deadline_ms);
     lower_deadline (core, core->etcd.start_ms + core->config.grace_ms,
                     &deadline_ms);
   }

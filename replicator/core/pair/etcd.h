@@ -21,9 +21,10 @@ enum etcd_swap {
 };
 
 struct etcd {
-  uint64_t start_ms; /* when this node was started */
-  uint64_t ticket;   /* serial number of the newest request */
-  bool in_flight;    /* that request is in flight */
+  uint64_t start_ms;  /* when this node was started */
+  uint64_t linked_ms; /* time of the last step with a working link */
+  uint64_t ticket;    /* serial number of the newest request */
+  bool in_flight;     /* that request is in flight */
   enum etcd_swap swap;
   /* next_ms is the earliest time of the next request, wait_ms is the current
    * retry delay, and probe_ms is the time of the next health check.

@@ -375,6 +375,14 @@ holder_is_passive (const struct core_open *open)
   return (open->idle || open->release) && !open->take;
 }
 
+/* Is the holder on this node's host? */
+bool
+holder_is_here (const struct core *core)
+{
+  return core->config.host[0] != '\0' &&
+    memcmp (core->record.holder.host, core->config.host, GEN_HOST) == 0;
+}
+
 /* Is the volume free for any host, because it has no holder? */
 bool
 holder_is_free (const struct core *core)

@@ -45,6 +45,7 @@ bool holder_replaces (const struct gen_holder *next, const struct conn *conn);
 enum reason holder_refusal (const struct core *core,
                             const struct core_open *open);
 bool holder_is_passive (const struct core_open *open);
+bool holder_is_here (const struct core *core);
 bool holder_is_free (const struct core *core);
 bool holder_may_promote (const struct core *core, const struct core_open *open);
 bool holder_plain_may_promote (const struct core *core);
