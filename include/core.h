@@ -695,6 +695,8 @@ const uint64_t *core_clear (const struct core *core);
 const uint8_t *core_holes (const struct core *core);
 /* Returns the value for ACT_KEY_CAS.  Valid until the next core_step. */
 const struct arbiter_value *core_arbiter_value (const struct core *core);
+/* Returns the value that describes the present generation of RECORD. */
+struct arbiter_value core_arbiter_value_of (const struct gen_record *record);
 /* Is the core waiting for this HASH_REPLY?  Call this before core_step, because
  * an unexpected reply must not overwrite hashes that are in use.
  */

@@ -46,6 +46,17 @@ $(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
 $(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
   CPPFLAGS_ALL += -I$(BUILD)/gen
 
+# The script that duetctl runs on a witness, as the bytes of an array.
+$(BUILD)/gen/instance.inc: replicator/duetctl/witness/instance.sh
+	@mkdir -p $(@D)
+	$(call say,EMBED)
+	$(Q)od -A n -v -t u1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
+
+INSTANCE_OBJ := $(call obj,replicator/duetctl/witness/instance.c) \
+  $(call checkobj,replicator/duetctl/witness/instance.c)
+$(INSTANCE_OBJ): $(BUILD)/gen/instance.inc
+$(INSTANCE_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen
+
 # q instead of r: objects of different folders may have the same name.
 $(BUILD)/libduet.a: $(call obj,$(LIBRARY))
 	@rm -f $@

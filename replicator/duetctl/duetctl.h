@@ -32,6 +32,7 @@
 #include <stdio.h>
 
 #include "conf/conf.h"
+#include "format/reasons.h"
 
 /* Exit status; see duetctl(1). */
 enum {
@@ -113,6 +114,8 @@ uint64_t format_get_connections (const json_t *status);
 
 /* Returns the string at KEY, or "-" if KEY is missing. */
 const char *format_get_text (const json_t *object, const char *key);
+/* Does a node's STATUS show this REASON? */
+bool format_has_reason (const json_t *status, enum reason reason);
 /* Prints the strings of an array on one line. */
 void format_names (FILE *out, const json_t *names);
 /* Returns the name of the node with this ID.  Returns the ID if the name is

@@ -124,3 +124,12 @@ format_holder (const json_t *holder, char buffer[HOLDER_TEXT])
               "; %s is refused", fenced);
   return buffer;
 }
+
+bool
+format_has_reason (const json_t *status, enum reason reason)
+{
+  const char *start = reason_text (reason);
+
+  return strncmp (format_get_text (status, "reason"), start, strlen (start)) ==
+    0;
+}

@@ -24,6 +24,7 @@
 #include <wordexp.h>
 
 #include "base/clock.h"
+#include "base/fileio.h"
 #include "reach.h"
 #include "run.h"
 #include "duetctl.h"
@@ -93,6 +94,7 @@ struct program {
   int output;        /* descriptor for standard output; -1: inherited */
   const int *errors; /* descriptor for standard error, or NULL */
   bool no_output, no_errors;
+  bool prints_text;  /* for run_and_parse: the output is not JSON */
   uint64_t limit_ms; /* time limit for the program; 0: none */
 };
 
@@ -235,6 +237,17 @@ run_with_input (const char *const *words, int input, uint64_t limit_ms)
     .words = words, .input = &input, .output = -1, .limit_ms = limit_ms });
 }
 
+static json_t *
+read_text (int fd)
+{
+  char text[65536];
+  ssize_t length = read (fd, text, sizeof text);
+
+  return length >= 0 && (size_t) length < sizeof text
+    ? json_stringn (text, (size_t) length)
+    : NULL;
+}
+
 /* Runs a program, and parses its output.  The output goes to a file: a pipe
  * could become full, because it is read only after the program's end.
  */
@@ -250,7 +263,8 @@ run_and_parse (struct program program)
   }
   program.output = output;
   if (run (&program) == 0 && lseek (output, 0, SEEK_SET) == 0)
-    answer = json_loadfd (output, JSON_DECODE_ANY, NULL);
+    answer = program.prints_text ? read_text (output)
+                                 : json_loadfd (output, JSON_DECODE_ANY, NULL);
   close (output);
   return answer;
 }
@@ -266,6 +280,25 @@ json_t *
 run_for_json (const char *const *words)
 {
   return run_for_json_limited (words, 0);
+}
+
+json_t *
+run_for_text (const char *const *words, const char *input, uint64_t limit_ms)
+{
+  int fd = memfd_create ("input", MFD_CLOEXEC);
+  json_t *text = NULL;
+
+  if (fd == -1 || fileio_write (fd, input, strlen (input), 0) != 0)
+    complain ("the input of %s cannot be stored: %s", words[0],
+              strerror (errno));
+  else
+    text = run_and_parse ((struct program){ .words = words,
+                                            .input = &fd,
+                                            .prints_text = true,
+                                            .limit_ms = limit_ms });
+  if (fd != -1)
+    close (fd);
+  return text;
 }
 
 /* ----------------------------------------------------------- the other node */

@@ -39,6 +39,11 @@ pid_t run_start (const char *const *words, int socket, int errors);
 /* Run a program and parse its output as JSON.  Return NULL after an error. */
 json_t *run_for_json (const char *const *words);
 json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);
+/* Runs a program with the standard input INPUT.  Returns its output as a JSON
+ * string, or NULL after an error.
+ */
+json_t *run_for_text (const char *const *words, const char *input,
+                      uint64_t limit_ms);
 
 /* From now on, ctrl-C, SIGTERM and SIGHUP end the child process, but not
  * duetctl.

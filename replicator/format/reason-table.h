@@ -1033,8 +1033,8 @@ REASON (ETCD_JOIN_UNREACHED,
         "etcd cannot be reached: the peer cannot become a member")
 
 /* Meaning: this copy is outdated
- * What to do: start the other node. If its disk is lost, follow [No whole
- * copy](#no-whole-copy), keep this copy, and remove the volume's key from etcd.
+ * What to do: start the other node. If its disk is lost, run
+ * `duetctl witness recover`.
  * **Lost:** all writes since the other node continued alone
  */
 ADVICE (ETCD_PEER_AHEAD,
@@ -1044,9 +1044,8 @@ ADVICE (ETCD_PEER_AHEAD,
 /* Meaning: this copy was restored from a backup, or a clone of this node has
  * served the volume in its place
  * What to do: start the other node; stop the clone. If no newer copy exists,
- * follow [No whole copy](#no-whole-copy), keep this copy, and remove the
- * volume's key from etcd. **Lost:** all writes since the backup or the clone
- * was made
+ * run `duetctl witness recover`. **Lost:** all writes since the backup or the
+ * clone was made
  */
 ADVICE (ETCD_FORGOT,
         "etcd holds a later generation of this node, which this node does not "
@@ -1055,8 +1054,8 @@ ADVICE (ETCD_FORGOT,
 
 /* Meaning: a copy that served alone was restored, cloned or lost
  * What to do: find the up-to-date copy, and start its node with it. If that
- * copy is lost, remove the volume's key from etcd; the pair writes the key
- * again. **Lost** in that case: all writes that only the lost copy had
+ * copy is lost, run `duetctl witness recover`. **Lost** in that case:
+ * all writes that only the lost copy had
  */
 REASON (ETCD_BOTH_BEHIND,
         "etcd holds a later generation, which neither node knows, so neither "

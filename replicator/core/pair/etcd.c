@@ -100,8 +100,8 @@ value_of (const struct gen_record *record, const struct generation *gen,
   };
 }
 
-static struct arbiter_value
-present_value (const struct gen_record *record)
+struct arbiter_value
+core_arbiter_value_of (const struct gen_record *record)
 {
   struct gen_id none = { 0, 0 };
 
@@ -262,7 +262,7 @@ send_attempt (struct core *core)
   if (etcd->in_flight || core->now_ms < etcd->next_ms)
     return;
   if (cancels)
-    etcd->value = present_value (record);
+    etcd->value = core_arbiter_value_of (record);
   else if (core->saving.durable < etcd->version)
     return;
   else
@@ -416,7 +416,7 @@ should_publish (const struct core *core)
 static void
 publish (struct core *core)
 {
-  own (core)->value = present_value (&core->record);
+  own (core)->value = core_arbiter_value_of (&core->record);
   send_request (core, ACT_KEY_CAS, SWAP_PUBLISH)->seq = core->etcd_key.revision;
   etcd_key_forget (core);
 }

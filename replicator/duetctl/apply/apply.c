@@ -7,6 +7,7 @@
  *   copy pair.conf and the keys to the other host
  *   converge one volume after the other
  *   with --new-keys, repeat the last two steps for each stage of the keys
+ *   for "duetctl witness", remove the previous witness
  *   delete the task file
  *
  * Between two steps, a volume can be without a running node.  So
@@ -21,6 +22,50 @@
 #include "duetctl/commands.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/task.h"
+#include "duetctl/witness/instance.h"
+
+/* Takes PAIR, which may be NULL, and reads its keys.  Returns false after
+ * printing an error.
+ */
+static bool
+load_pair (struct apply *apply, struct volume_conf *pair)
+{
+  char host[CONF_HOST];
+  int me;
+
+  conf_free (apply->pair);
+  apply->pair = pair;
+  if (pair == NULL || !new_conf_check_pair (pair))
+    return false;
+  me = conf_this_node (pair, host);
+  if (me == -1 || pair->node_count != CONF_NODES) {
+    complain ("%s must have two node= lines, and one of them must name this "
+              "machine, %s.",
+              pair->path, host);
+    return false;
+  }
+  apply->nodes[HERE] = &pair->nodes[me];
+  apply->nodes[THERE] = &pair->nodes[1 - me];
+  json_decref (apply->files);
+  apply->files = shared_files_read (pair);
+  return apply->files != NULL;
+}
+
+bool
+apply_use_pair (struct apply *apply, const char *text)
+{
+  char error[CONF_ERROR];
+  struct volume_conf *pair = conf_parse (apply->pair->path, text, strlen (text),
+                                         error);
+
+  if (pair == NULL) {
+    complain ("%s", error);
+    return false;
+  }
+  apply->old_pair = json_incref (json_object_get (apply->files, pair->path));
+  return load_pair (apply, pair) &&
+    json_object_set_new (apply->files, pair->path, json_string (text)) == 0;
+}
 
 /* Reads pair.conf and the keys, and checks that the other host answers.
  * Returns the exit status.
@@ -28,31 +73,16 @@
 static int
 prepare (struct apply *apply)
 {
-  char host[CONF_HOST];
   enum peer_answer peer;
-  int me;
 
-  apply->pair = new_conf_read_pair ();
-  if (apply->pair == NULL || !new_conf_check_pair (apply->pair))
+  if (!load_pair (apply, new_conf_read_pair ()))
     return EXIT_REFUSED;
-  me = conf_this_node (apply->pair, host);
-  if (me == -1 || apply->pair->node_count != CONF_NODES) {
-    complain ("%s must have two node= lines, and one of them must name this "
-              "machine, %s.",
-              apply->pair->path, host);
-    return EXIT_REFUSED;
-  }
-  apply->nodes[HERE] = &apply->pair->nodes[me];
-  apply->nodes[THERE] = &apply->pair->nodes[1 - me];
   if (apply->key_name != NULL && conf_find (apply->pair, "tls-psk") == NULL &&
       conf_find (apply->pair, "nbd-tls-psk") == NULL) {
     complain ("--new-keys: %s has neither tls-psk= nor nbd-tls-psk=.",
               apply->pair->path);
     return EXIT_REFUSED;
   }
-  apply->files = shared_files_read (apply->pair);
-  if (apply->files == NULL)
-    return EXIT_REFUSED;
   peer = run_reach_peer (apply->peer_via, apply->nodes[THERE]);
   if (peer == PEER_AWAY)
     complain ("%s cannot be reached at %s.  This command needs both hosts.",
@@ -66,6 +96,7 @@ clear (struct apply *apply)
   conf_free (apply->pair);
   json_decref (apply->files);
   json_decref (apply->confirmed);
+  json_decref (apply->old_pair);
 }
 
 /* --------------------------------------------------------------- the work */
@@ -130,6 +161,8 @@ carry_out (struct apply *apply, json_t *const surveys[HOSTS])
     printf ("new keys, stage %s\n", stage);
     done = converge_all (apply, names);
   }
+  if (done && apply->changes_witness)
+    done = instance_remove_unused (apply, false);
   if (done)
     printf ("Both hosts match %s.  Volumes in sync: %zu.\n", apply->pair->path,
             json_object_size (names));
@@ -160,9 +193,10 @@ static bool
 write_task (const struct apply *apply)
 {
   json_t *task = json_pack (
-    "{s:s, s:O, s:O, s:s*}", "peer_via", apply->peer_via, "pair",
+    "{s:s, s:O, s:O, s:s*, s:O*, s:b}", "peer_via", apply->peer_via, "pair",
     json_object_get (apply->files, apply->pair->path), "confirmed",
-    apply->confirmed, "key_name", apply->key_name);
+    apply->confirmed, "key_name", apply->key_name, "old_pair", apply->old_pair,
+    "changes_witness", apply->changes_witness);
   bool written = task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
 
   json_decref (task);
@@ -177,6 +211,7 @@ apply_of_task (const json_t *task)
     .peer_via = format_get_text (task, "peer_via"),
     .confirmed = json_object (),
     .key_name = json_string_value (json_object_get (task, "key_name")),
+    .changes_witness = is_true (task, "changes_witness"),
   };
 
   json_object_update (apply.confirmed, json_object_get (task, "confirmed"));
@@ -190,6 +225,12 @@ resume (const json_t *task)
   json_t *surveys[HOSTS] = { NULL, NULL };
   int status = prepare (&apply);
 
+  /* The command may have been killed before it stored its new pair.conf. */
+  if (status == EXIT_OK &&
+      json_equal (json_object_get (task, "old_pair"),
+                  json_object_get (apply.files, apply.pair->path)) &&
+      !apply_use_pair (&apply, format_get_text (task, "pair")))
+    status = EXIT_REFUSED;
   if (status == EXIT_OK &&
       !json_equal (json_object_get (task, "pair"),
                    json_object_get (apply.files, apply.pair->path))) {
@@ -226,24 +267,32 @@ apply_resume (void)
 
 /* ------------------------------------------------------------ the command */
 
-static int
-plan_and_apply (struct apply *apply, bool ask_first)
+static void
+report_unchanged (const struct apply *apply)
+{
+  complain ("nothing was changed.%s",
+            apply->old_pair != NULL
+              ? ""
+              : "  A node reads pair.conf when it starts, so undo any edit "
+                "that you do not apply.");
+}
+
+int
+apply_carry_out (struct apply *apply, const struct command_line *line)
 {
   json_t *surveys[HOSTS] = { NULL, NULL };
-  int status = prepare (apply);
+  int status = survey (apply, surveys);
 
-  if (status == EXIT_OK)
-    status = survey (apply, surveys);
-  if (status == EXIT_OK && plan_show (apply, surveys) && ask_first &&
-      !duetctl_confirm ("Apply this plan?"))
+  if (status == EXIT_OK && plan_show (apply, surveys) &&
+      !is_given (line, OPTION_YES) && !duetctl_confirm ("Apply this plan?"))
     status = EXIT_REFUSED;
   if (status == EXIT_OK && write_task (apply)) {
+    apply->has_begun = true;
     task_finish_later ();
     status = carry_out (apply, surveys);
   }
   else {
-    complain ("nothing was changed.  A node reads pair.conf when it starts, so "
-              "undo any edit that you do not apply.");
+    report_unchanged (apply);
     status = status != EXIT_OK ? status : EXIT_REFUSED;
   }
   json_decref (surveys[HERE]);
@@ -252,15 +301,14 @@ plan_and_apply (struct apply *apply, bool ask_first)
 }
 
 int
-run_apply (const struct command_line *line)
+apply_run (const struct command_line *line,
+           int (*work) (struct apply *, const struct command_line *))
 {
   char key_name[KEY_NAME];
   struct apply apply;
   json_t *task;
   int lock, status;
 
-  if (is_given (line, OPTION_SECOND))
-    return step_answer ();
   if (task_exists (PAIR_NAME, TASK_APPLY)) {
     printf ("An earlier command is not complete.  If it runs, it goes first: "
             "journalctl -fu duet-finish\n");
@@ -278,9 +326,20 @@ run_apply (const struct command_line *line)
     shared_files_new_key_name (key_name);
     apply.key_name = key_name;
   }
-  status = plan_and_apply (&apply, !is_given (line, OPTION_YES));
+  status = prepare (&apply);
+  if (status == EXIT_OK)
+    status = work (&apply, line);
+  else
+    report_unchanged (&apply);
   clear (&apply);
   json_decref (task);
   close (lock);
   return status;
+}
+
+int
+run_apply (const struct command_line *line)
+{
+  return is_given (line, OPTION_SECOND) ? step_answer ()
+                                        : apply_run (line, apply_carry_out);
 }

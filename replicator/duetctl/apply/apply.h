@@ -32,9 +32,26 @@ struct apply {
   /* The volumes whose only copy the user has confirmed, as keys. */
   json_t *confirmed;
   const char *key_name; /* name of the new keys; NULL: the keys stay */
+  /* The stored text of pair.conf, if the command replaces it; else NULL. */
+  json_t *old_pair;
+  bool changes_witness; /* unused witnesses are removed at the end */
+  bool has_begun;       /* the task file is written */
   bool peer_is_lost;    /* ssh has failed */
 };
 
+struct command_line;
+
+/* Locks the pair, reads pair.conf, and calls WORK.  Returns the exit status. */
+int apply_run (const struct command_line *line,
+               int (*work) (struct apply *, const struct command_line *));
+/* Makes TEXT the pair.conf that both hosts will get.  Stores nothing.  Returns
+ * false after printing an error.
+ */
+bool apply_use_pair (struct apply *apply, const char *text);
+/* Shows the plan, asks for confirmation, and carries the plan out.  Returns the
+ * exit status.
+ */
+int apply_carry_out (struct apply *apply, const struct command_line *line);
 /* Continues an interrupted command.  Returns the exit status. */
 int apply_resume (void);
 
@@ -73,6 +90,13 @@ bool survey_changes (const json_t *volume, const char *start);
 bool survey_changes_arbiter (const json_t *volume);
 /* Does the node of this entry need a restart? */
 bool survey_needs_restart (const json_t *volume);
+/* Returns a client of the etcd in CONF, or NULL with a message in ERROR. */
+struct arbiter *survey_open_etcd (const struct volume_conf *conf, char *error,
+                                  size_t size);
+/* Can this host use the etcd in CONF, if there is one?  Returns false after
+ * printing an error.
+ */
+bool survey_check_etcd (const struct volume_conf *conf);
 
 /* ------------------------------------------------------------------- plan */
 
@@ -143,6 +167,8 @@ json_t *shared_files_read (const struct volume_conf *pair);
  */
 bool shared_files_write (const char *path, const char *text);
 
+/* Writes COUNT random bytes, at most 32, to HEX in hexadecimal. */
+void shared_files_random_hex (char *hex, size_t count);
 /* Returns the line of a key file with a new random key for the user NAME. */
 json_t *shared_files_new_key (const char *name);
 /* Creates a name that no older key has. */

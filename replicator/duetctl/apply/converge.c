@@ -14,7 +14,6 @@
 #include "base/clock.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/volume/volumes.h"
-#include "format/reasons.h"
 
 enum {
   POLL_MS = 100,
@@ -73,15 +72,6 @@ is_resyncing (const json_t *status)
      node_commands_status_is (status, "syncing"));
 }
 
-static bool
-has_reason (const json_t *status, enum reason reason)
-{
-  const char *start = reason_text (reason);
-
-  return strncmp (format_get_text (status, "reason"), start, strlen (start)) ==
-    0;
-}
-
 /* A volume without a client does not resync a blank node, because the lost copy
  * may have been newer.  If the user has confirmed the remaining copy, this
  * function starts the resync.  A node refuses to promote a blank or incomplete
@@ -92,9 +82,9 @@ confirm_copy (const struct work *work, const json_t *status)
 {
   if (!is_true (work->apply->confirmed, work->name))
     return true;
-  if (has_reason (status, REASON_BLANK_THERE_NOT_CHOSEN))
+  if (format_has_reason (status, REASON_BLANK_THERE_NOT_CHOSEN))
     return run_step (work, HERE, "promote");
-  if (has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN))
+  if (format_has_reason (status, REASON_BLANK_HERE_NOT_CHOSEN))
     return run_step (work, THERE, "promote");
   return true;
 }
@@ -330,6 +320,22 @@ check_volume (const struct work *work)
   return false;
 }
 
+/* Does the volume leave an etcd that a node cannot reach?  A resync cannot
+ * finish without etcd.
+ */
+static bool
+leaves_lost_etcd (const struct work *work)
+{
+  for (enum host host = HERE; host < HOSTS; host++) {
+    const json_t *arbiter = json_object_get (status_of (work, host), "arbiter");
+
+    if (survey_changes_arbiter (work->volumes[host]) &&
+        json_is_false (json_object_get (arbiter, "reached")))
+      return true;
+  }
+  return false;
+}
+
 static enum converge_result
 converge (struct work *work)
 {
@@ -351,7 +357,8 @@ converge (struct work *work)
     abort ();
   if (converge_stops_both (work->apply, work->volumes)) {
     /* Let a resync finish first: its source has the only current copy. */
-    if (is_true (peer, "connected") && !wait_in_sync (work))
+    if (is_true (peer, "connected") && !leaves_lost_etcd (work) &&
+        !wait_in_sync (work))
       return CONVERGE_DEGRADED;
     done = restart_together (work) && wait_in_sync (work);
   }

@@ -119,9 +119,8 @@ enum { NAME_BYTES = 4, KEY_BYTES = 32 };
 
 enum stage { STAGE_OLD, STAGE_ACCEPTED, STAGE_USED, STAGE_ONLY };
 
-/* Writes COUNT random bytes to HEX, in hexadecimal. */
-static void
-random_hex (char *hex, size_t count)
+void
+shared_files_random_hex (char *hex, size_t count)
 {
   unsigned char bytes[KEY_BYTES];
 
@@ -136,7 +135,7 @@ shared_files_new_key_name (char name[KEY_NAME])
 {
   char hex[2 * NAME_BYTES + 1];
 
-  random_hex (hex, NAME_BYTES);
+  shared_files_random_hex (hex, NAME_BYTES);
   snprintf (name, KEY_NAME, "duet-%s", hex);
 }
 
@@ -145,7 +144,7 @@ shared_files_new_key (const char *name)
 {
   char hex[2 * KEY_BYTES + 1];
 
-  random_hex (hex, KEY_BYTES);
+  shared_files_random_hex (hex, KEY_BYTES);
   return json_sprintf ("%s:%s\n", name, hex);
 }
 

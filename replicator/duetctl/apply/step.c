@@ -10,6 +10,7 @@
 #include "apply.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/volume/delete.h"
+#include "duetctl/witness/instance.h"
 
 static const char *
 volume_of (const json_t *request)
@@ -112,6 +113,27 @@ promote_node (const json_t *request)
   return status == EXIT_OK;
 }
 
+static bool
+check_etcd (const json_t *request)
+{
+  const char *text = format_get_text (request, "pair");
+  char error[CONF_ERROR];
+  struct volume_conf *pair = conf_parse (PAIR_NAME ".conf", text, strlen (text),
+                                         error);
+  bool usable = pair != NULL && survey_check_etcd (pair);
+
+  if (pair == NULL)
+    complain ("%s", error);
+  conf_free (pair);
+  return usable;
+}
+
+static bool
+forget_witness (const json_t *request)
+{
+  return instance_delete_file (format_get_text (request, "witness"));
+}
+
 static json_t *
 carry_out (const json_t *request)
 {
@@ -119,10 +141,11 @@ carry_out (const json_t *request)
     const char *name;
     bool (*run) (const json_t *request);
   } steps[] = {
-    { "files", store_files },    { "conf", store_conf },
-    { "start", start_node },     { "stop", stop_node },
-    { "restart", restart_node }, { "reload", reload_proxy },
-    { "promote", promote_node },
+    { "files", store_files },     { "conf", store_conf },
+    { "start", start_node },      { "stop", stop_node },
+    { "restart", restart_node },  { "reload", reload_proxy },
+    { "promote", promote_node },  { "etcd", check_etcd },
+    { "forget", forget_witness },
   };
   const char *step = format_get_text (request, "step");
 

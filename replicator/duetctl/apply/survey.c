@@ -154,19 +154,20 @@ own_settings (const struct volume_conf *conf, const struct volume_conf *pair)
   return own;
 }
 
-/* Returns the first key file or certificate of CONF that only this host has,
- * and that is missing.  Returns NULL if there is none.
+/* Returns the first key file or certificate of the pair that is missing, and
+ * that the command does not copy.  Returns NULL if there is none.
  */
 static const struct conf_line *
-missing_certificate (const struct volume_conf *conf)
+missing_certificate (const struct wanted *wanted)
 {
   static const char *const keys[] = { "tls-cert", "tls-key", "etcd-cert",
                                       "etcd-key", "nbd-tls-certificates" };
 
   for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
-    const struct conf_line *line = conf_find (conf, keys[i]);
+    const struct conf_line *line = conf_find (wanted->pair, keys[i]);
 
-    if (line != NULL && access (line->value, F_OK) == -1)
+    if (line != NULL && access (line->value, F_OK) == -1 &&
+        !is_true (wanted->changed_files, line->value))
       return line;
   }
   return NULL;
@@ -227,13 +228,30 @@ describe (const struct wanted *wanted, const char *name,
   return entry;
 }
 
+struct arbiter *
+survey_open_etcd (const struct volume_conf *conf, char *error, size_t size)
+{
+  struct node_options options = { .control = NULL };
+  char ignored[OPTION_ERROR];
+  struct arbiter *arbiter;
+
+  /* conf_parse has checked the values. */
+  for (size_t i = 0; i < conf->count; i++)
+    if (conf->lines[i].table == &node_table && conf->lines[i].option != NULL)
+      options_set (&node_table, &options, conf->lines[i].key,
+                   conf->lines[i].value, ignored);
+  options_complete (&node_table, &options, ignored);
+  arbiter = arbiter_new (&options.config.arbiter, error, size);
+  options_free (&node_table, &options);
+  return arbiter;
+}
+
 /* Reads a key from the etcd in CONF, if there is one.  Returns NULL, or the
  * reason why a node could not use this etcd.
  */
 static json_t *
 etcd_problem (const struct volume_conf *conf)
 {
-  struct node_options options = { .control = NULL };
   struct arbiter_answer answer;
   char error[OPTION_ERROR];
   struct arbiter *arbiter;
@@ -242,13 +260,7 @@ etcd_problem (const struct volume_conf *conf)
 
   if (conf_find (conf, "etcd") == NULL)
     return NULL;
-  /* server_command_new has checked these options. */
-  for (size_t i = 0; i < conf->count; i++)
-    if (conf->lines[i].table == &node_table && conf->lines[i].option != NULL)
-      options_set (&node_table, &options, conf->lines[i].key,
-                   conf->lines[i].value, error);
-  options_complete (&node_table, &options, error);
-  arbiter = arbiter_new (&options.config.arbiter, error, sizeof error);
+  arbiter = survey_open_etcd (conf, error, sizeof error);
   if (arbiter != NULL) {
     arbiter_read (arbiter, 0, &answer);
     why = answer.result != ARBITER_DONE ? arbiter_reason (arbiter) : NULL;
@@ -256,8 +268,20 @@ etcd_problem (const struct volume_conf *conf)
   if (why != NULL)
     problem = json_sprintf ("etcd cannot be used: %s", why);
   arbiter_free (arbiter);
-  options_free (&node_table, &options);
   return problem;
+}
+
+bool
+survey_check_etcd (const struct volume_conf *conf)
+{
+  json_t *problem = etcd_problem (conf);
+  bool usable = problem == NULL;
+
+  if (!usable)
+    complain ("%s.  Check that %s runs, and that the firewall allows its port.",
+              json_string_value (problem), conf_value (conf, "etcd"));
+  json_decref (problem);
+  return usable;
 }
 
 /* Describes a volume of the pair, whose file NOW has TEXT. */
@@ -277,7 +301,8 @@ describe_converted (const struct wanted *wanted, const char *name,
   entry = conf != NULL ? describe (wanted, name, conf)
                        : json_pack ("{s:s}", "refused", error);
   /* Files that this host does not have yet were tested on the other host. */
-  if (survey_changes_arbiter (entry) && !lacks_key (wanted, conf))
+  if (conf != NULL && survey_changes_arbiter (entry) &&
+      !lacks_key (wanted, conf))
     json_object_set_new (entry, "refused", etcd_problem (conf));
   json_object_set_new (entry, "text", json_string (new));
   json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));
@@ -389,13 +414,14 @@ lacks_address (const struct conf_node *node, char absent[PATHS_TEXT])
   return false;
 }
 
-/* Returns this machine in PAIR if it can run nodes with these settings.
+/* Returns this machine in the pair if it can run nodes with these settings.
  * Returns NULL after printing an error.
  */
 static const struct conf_node *
-check_host (const struct volume_conf *pair)
+check_host (const struct wanted *wanted)
 {
-  const struct conf_line *missing = missing_certificate (pair);
+  const struct volume_conf *pair = wanted->pair;
+  const struct conf_line *missing = missing_certificate (wanted);
   char host[CONF_HOST], absent[PATHS_TEXT];
   int me = conf_this_node (pair, host);
 
@@ -447,7 +473,7 @@ survey_host (const json_t *request)
   if (wanted.pair == NULL)
     complain ("%s", error);
   else
-    node = check_host (wanted.pair);
+    node = check_host (&wanted);
   if (node != NULL)
     survey = json_pack (
       "{s:s, s:b, s:O, s:o}", "node", node->name, "applying",

@@ -23,9 +23,8 @@ enum {
   POLL_MS = 200,
 };
 
-/* Returns the number of connections to the volume's proxy on this host. */
-static json_int_t
-proxy_connections (const char *volume)
+json_int_t
+clients_count_here (const char *volume)
 {
   FILE *sockets = fopen ("/proc/net/unix", "re");
   char line[LINE], path[LINE];
@@ -73,7 +72,7 @@ this_host (const struct client_query *query)
     : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
   json_t *host = host_json (me != -1 ? query->conf->nodes[me].name : name,
-                            json_integer (proxy_connections (query->volume)),
+                            json_integer (clients_count_here (query->volume)),
                             status);
 
   json_decref (status);

@@ -15,6 +15,8 @@ struct client_query {
   const char *peer_via;           /* NULL: the other host is not queried */
 };
 
+/* Returns the number of connections to the volume's proxy on this host. */
+json_int_t clients_count_here (const char *volume);
 /* Prints the clients of each host. */
 void clients_show (const struct client_query *query);
 /* Checks that the volume has no client.  If the other host was not queried, or

@@ -76,6 +76,11 @@ enum existing_data_use {
 enum existing_data_use existing_data_use (const struct volume_conf *conf,
                                           const char *file);
 
+struct gen_record;
+
+/* Reads the metadata of the volume with the data FILE.  CONF may be NULL. */
+bool existing_read_metadata (const struct volume_conf *conf, const char *file,
+                             struct gen_record *record);
 /* Reads the volume's id from its metadata.  Returns false if there is none yet,
  * because the nodes have never connected.
  */

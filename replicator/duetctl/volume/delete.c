@@ -72,7 +72,7 @@ delete_file (const char *start, const char *end)
   return deleted;
 }
 
-static bool
+bool
 delete_proxy_state (const char *path)
 {
   static const char *const ends[] = { "", ".new", ".turn", ".turn.new",

@@ -33,6 +33,8 @@ long units_main_pid (const char *program, const char *name);
  * proxy has created beside it.  Returns false after printing an error.
  */
 bool delete_default_proxy_state (const char *name);
+/* The same for the state file PATH. */
+bool delete_proxy_state (const char *path);
 
 /* Deletes the data FILE of the volume, its metadata, and the state of its
  * proxy.  Returns false after printing an error.

@@ -160,9 +160,9 @@ use_of_record (const struct gen_record *record)
 /* Like read_record, for the metadata that belongs to the data FILE.  errno is
  * ENOENT if no node was ever started with FILE.
  */
-static bool
-read_metadata (const struct volume_conf *conf, const char *file,
-               struct gen_record *record)
+bool
+existing_read_metadata (const struct volume_conf *conf, const char *file,
+                        struct gen_record *record)
 {
   const char *meta = conf != NULL ? conf_value (conf, "meta") : NULL;
   char *beside = NULL;
@@ -183,7 +183,7 @@ existing_data_use (const struct volume_conf *conf, const char *file)
   enum existing_data_use use = USE_NONE;
   struct gen_record record;
 
-  if (read_metadata (conf, file, &record))
+  if (existing_read_metadata (conf, file, &record))
     use = use_of_record (&record);
   else if (errno != ENOENT)
     use = USE_SERVED;
@@ -198,7 +198,7 @@ existing_volume_id (const struct volume_conf *conf, const char *file,
 {
   struct gen_record record;
 
-  if (!read_metadata (conf, file, &record) || record.volume == 0)
+  if (!existing_read_metadata (conf, file, &record) || record.volume == 0)
     return false;
   id_text (record.volume, id);
   return true;

@@ -1,35 +1,31 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands of docs/failover.md work as they stand there: the pair of the
-# guide gets a referee, three members of etcd of which one is beside each node,
-# and a machine with a node and a member loses its power.
+# The commands of docs/failover.md work as they stand there: a pair gets a
+# witness, a host loses its power, and then a host and the witness do.
 . "$(dirname "$0")/../lib/functions.sh"
-. tests/e2e/lib/guide-functions.sh
+. tests/e2e/lib/hosts-functions.sh
 
-[ -z "$SAN" ] || skip 'the packages are not sanitized'
-require_command dpkg-buildpackage dh psktool etcd etcdctl
+require_command etcd openssl qemu-io
 
-after_cut () { write_cut; }
-after_return () { read_cut; }
+# on_beta COMMAND: runs the qemu-io COMMAND on the volume.
+on_beta ()
+{
+  on_machine beta timeout 60 qemu-io -f raw -c "$1" \
+    nbd:unix:/run/duetproxy/disk.sock || fail "$1"
+}
 
-# From the guide, what is before the plug is pulled.
-blocks_of docs/guide.md "$dir/guide"
-run_kernel_block () { :; }
-pulled=
-for at in "$dir"/guide/*.at; do
-  ! grep -q loses "$at" || pulled=yes
-  if [ -n "$pulled" ] || grep -qx alone "$at"; then
-    rm "$at" "${at%.at}"
-  fi
-done
-[ -n "$pulled" ] || fail 'no plug in the guide'
+# If the witness is down too, the volume waits for the documented commands.
+after_cut ()
+{
+  [ -z "${pid[gamma]:-}" ] || on_beta 'write -P 7 0 1M'
+}
+
+after_return () { on_beta 'read -P 7 0 1M'; }
+
 blocks_of docs/failover.md "$dir/ha"
-
-copy_sources
-make_machines alpha beta gamma
-make_scp
-run_blocks "$dir/guide"
+start_these_hosts 'alpha beta gamma'
+on_machine alpha duetctl create disk 16M --peer-via=ssh
 run_blocks "$dir/ha"
-read_cut
+on_beta 'read -P 7 0 1M'
 cmp "$hosts_dir"/{alpha,beta}/upper/var/lib/duet/disk.img ||
   fail 'the data files differ'

@@ -56,6 +56,12 @@ make_network ()
   for host in a b c1 c2 "${members[@]}"; do
     make_host "$host"
   done
+  make_filter
+}
+
+# Prepares the switch for cut and isolate.
+make_filter ()
+{
   within switch nft -f - <<'END' || skip 'no packet filter here'
 table bridge duet {
   set cut { type ipv4_addr . ipv4_addr; }

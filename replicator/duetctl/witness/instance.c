@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * instance.c: installs and removes the etcd instance of a witness.  instance.sh
+ * does the work on the witness machine.
+ */
+#include <errno.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fileio.h"
+#include "duetctl/duetctl.h"
+#include "duetctl/run.h"
+#include "duetctl/volume/volumes.h"
+#include "instance.h"
+
+enum {
+  INSTALL_MS = 900000, /* includes the download of the packages */
+  COMMAND_MS = 120000,
+};
+
+#define PREFIX "witness-"
+
+static const char script[] = {
+#include "instance.inc"
+  0
+};
+
+/* ------------------------------------------------------------------ files */
+
+static bool
+has_id (const char *text)
+{
+  return strspn (text, "0123456789abcdef") == INSTANCE_ID - 1;
+}
+
+static void
+path_of (const char *id, char path[PATH_MAX])
+{
+  snprintf (path, PATH_MAX, "%s/" PREFIX "%s.pem", conf_folder (), id);
+}
+
+/* Copies the rest of the first line of TEXT that begins with START. */
+static void
+copy_line (const char *text, const char *start, char value[INSTANCE_TEXT])
+{
+  size_t skip = strlen (start);
+
+  while (*text != '\0' && strncmp (text, start, skip) != 0) {
+    text += strcspn (text, "\n");
+    text += *text == '\n';
+  }
+  text += *text != '\0' ? skip : 0;
+  snprintf (value, INSTANCE_TEXT, "%.*s", (int) strcspn (text, "\n"), text);
+}
+
+bool
+instance_read (const char *path, struct instance *instance)
+{
+  const char *name = path != NULL ? strrchr (path, '/') : NULL;
+  json_t *text;
+
+  if (name == NULL || strncmp (name, "/" PREFIX, sizeof PREFIX) != 0 ||
+      !has_id (name + sizeof PREFIX))
+    return false;
+  snprintf (instance->id, INSTANCE_ID, "%.8s", name + sizeof PREFIX);
+  path_of (instance->id, instance->path);
+  text = strcmp (path, instance->path) == 0 ? shared_files_text (path) : NULL;
+  if (text == NULL)
+    return false;
+  copy_line (json_string_value (text), "ssh=", instance->destination);
+  copy_line (json_string_value (text), "etcd=", instance->url);
+  json_decref (text);
+  return instance->destination[0] != '\0';
+}
+
+bool
+instance_delete_file (const char *id)
+{
+  char path[PATH_MAX];
+
+  path_of (id, path);
+  if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
+    errno = EINVAL;
+  else if (unlink (path) == 0 ? fileio_sync_folder (path) == 0
+                              : errno == ENOENT)
+    return true;
+  complain ("%s: %s", path, strerror (errno));
+  return false;
+}
+
+/* -------------------------------------------------------------------- ssh */
+
+/* Runs instance.sh.  ADDRESS is NULL, except for an installation.  The words
+ * pass through a shell, so they must be plain.  Returns the output, or NULL.
+ */
+static json_t *
+run_script (const struct instance *instance, const char *action,
+            const char *address)
+{
+  const char *words[] = {
+    "ssh",  "-oConnectTimeout=10", "-oServerAliveInterval=10",
+    "--",   instance->destination, "bash -s",
+    action, instance->id,          address,
+    NULL
+  };
+
+  return run_for_text (words, script,
+                       address != NULL ? INSTALL_MS : COMMAND_MS);
+}
+
+/* Finds the name or address that ssh connects to.  Returns false after printing
+ * an error.
+ */
+static bool
+find_address (const char *destination, char address[INSTANCE_TEXT])
+{
+  static const char plain[] = "abcdefghijklmnopqrstuvwxyz"
+                              "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_";
+  const char *words[] = { "ssh", "-T", "-G", "--", destination, NULL };
+  bool is_word = strlen (destination) < INSTANCE_TEXT &&
+    strpbrk (destination, " \t\n") == NULL;
+  json_t *settings = is_word ? run_for_text (words, "", COMMAND_MS) : NULL;
+
+  copy_line (settings != NULL ? json_string_value (settings) : "", "hostname ",
+             address);
+  json_decref (settings);
+  if (address[0] != '\0' && address[strspn (address, plain)] == '\0')
+    return true;
+  complain ("\"%s\": give one host as for ssh, such as root@192.0.2.3.",
+            destination);
+  return false;
+}
+
+/* -------------------------------------------------------------- instances */
+
+/* Stores the file of INSTANCE with the OUTPUT of its installation, on both
+ * hosts.
+ */
+static bool
+store_file (struct apply *apply, const struct instance *instance,
+            const char *output)
+{
+  json_t *text = json_sprintf ("ssh=%s\n%s", instance->destination, output);
+  bool done = true;
+
+  for (enum host host = HERE; done && host < HOSTS; host++)
+    done = step_run (apply, host,
+                     json_pack ("{s:s, s:{s:O}}", "step", "files", "files",
+                                instance->path, text));
+  json_decref (text);
+  return done;
+}
+
+bool
+instance_install (struct apply *apply, const char *destination,
+                  struct instance *instance)
+{
+  char address[INSTANCE_TEXT];
+  json_t *output;
+  bool done;
+
+  if (!find_address (destination, address))
+    return false;
+  shared_files_random_hex (instance->id, INSTANCE_ID / 2);
+  path_of (instance->id, instance->path);
+  snprintf (instance->destination, INSTANCE_TEXT, "%s", destination);
+  if (!store_file (apply, instance, ""))
+    return false;
+  printf ("install etcd on %s as duet-witness-%s.service\n", destination,
+          instance->id);
+  output = run_script (instance, "install", address);
+  if (output != NULL)
+    copy_line (json_string_value (output), "etcd=", instance->url);
+  done = instance->url[0] != '\0';
+  if (!done)
+    complain ("the witness was not installed on %s.  Fix the error above, and "
+              "check that \"ssh %s\" logs in as root.",
+              destination, destination);
+  else
+    done = store_file (apply, instance, json_string_value (output));
+  json_decref (output);
+  return done;
+}
+
+bool
+instance_start (const struct instance *instance, bool *exists)
+{
+  json_t *output = run_script (instance, "start", NULL);
+
+  if (output == NULL) {
+    complain ("the witness on %s cannot be started.  Fix the error above, or "
+              "run duetctl witness replace with another machine.",
+              instance->destination);
+    return false;
+  }
+  *exists = strstr (json_string_value (output), "running\n") != NULL;
+  json_decref (output);
+  return true;
+}
+
+bool
+instance_remove (struct apply *apply, const struct instance *instance)
+{
+  json_t *output = run_script (instance, "remove", NULL);
+  const char *id = instance->id;
+
+  if (output != NULL)
+    printf ("Removed duet-witness-%s.service from %s.\n", id,
+            instance->destination);
+  else if (instance->url[0] != '\0')
+    printf ("The unused witness stays on %s.  If that machine returns, run "
+            "there:\n  systemctl disable --now duet-witness-%s\n"
+            "  rm -r /etc/systemd/system/duet-witness-%s.service "
+            "/var/lib/duet-witness/%s\n",
+            instance->destination, id, id, id);
+  json_decref (output);
+  /* This host is last, because a repeated command starts from its files. */
+  return step_run (apply, THERE,
+                   json_pack ("{s:s, s:s}", "step", "forget", "witness", id)) &&
+    instance_delete_file (id);
+}
+
+static bool
+names_file (const struct volume_conf *conf, const char *path)
+{
+  const char *value = conf != NULL ? conf_value (conf, "etcd-ca") : NULL;
+
+  return value != NULL && strcmp (value, path) == 0;
+}
+
+/* A volume can name a witness in its own file. */
+static bool
+is_used (const struct apply *apply, const struct volumes *volumes,
+         const char *path)
+{
+  for (size_t i = 0; i < volumes->count; i++)
+    if (names_file (volumes->list[i].conf, path))
+      return true;
+  return names_file (apply->pair, path);
+}
+
+bool
+instance_remove_unused (struct apply *apply, bool only_incomplete)
+{
+  struct instance instance;
+  char pattern[PATH_MAX];
+  struct volumes volumes;
+  glob_t found = { 0 };
+  bool done = true;
+
+  if (!list_read_volumes (&volumes))
+    return false;
+  path_of ("*", pattern);
+  glob (pattern, 0, NULL, &found);
+  for (size_t i = 0; done && i < found.gl_pathc; i++)
+    if (instance_read (found.gl_pathv[i], &instance) &&
+        (!only_incomplete || instance.url[0] == '\0') &&
+        !is_used (apply, &volumes, instance.path))
+      done = instance_remove (apply, &instance);
+  globfree (&found);
+  volumes_free (&volumes);
+  return done;
+}

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * instance.h: an etcd instance that "duetctl witness" has installed.
+ *
+ * Each instance has a random id, and the file witness-ID.pem beside pair.conf.
+ * The file has the lines ssh=DESTINATION and etcd=URL, the client's key and
+ * certificate, and the authority's certificate.  Until the installation is
+ * complete, the file has only its first line.  So each instance can be found
+ * and removed after an interruption.
+ *
+ * A pair never returns to an earlier instance, because its keys are outdated.
+ */
+#ifndef DUET_DUETCTL_INSTANCE_H
+#define DUET_DUETCTL_INSTANCE_H
+
+#include <limits.h>
+
+#include "duetctl/apply/apply.h"
+
+enum { INSTANCE_ID = 9, INSTANCE_TEXT = 512 };
+
+struct instance {
+  char id[INSTANCE_ID];
+  char path[PATH_MAX];
+  char destination[INSTANCE_TEXT]; /* for ssh */
+  char url[INSTANCE_TEXT];         /* empty: the installation is incomplete */
+};
+
+/* Returns false if PATH is NULL, or is not the file of an instance. */
+bool instance_read (const char *path, struct instance *instance);
+/* Installs a new instance, and stores its file on both hosts.  Returns false
+ * after printing an error.  If instance->path is set, the caller then removes
+ * the instance.
+ */
+bool instance_install (struct apply *apply, const char *destination,
+                       struct instance *instance);
+/* Starts the instance if it still has its data, and sets *EXISTS.  Returns
+ * false after printing an error.
+ */
+bool instance_start (const struct instance *instance, bool *exists);
+/* Removes the instance and its files.  If its machine does not answer, only the
+ * files are removed.  Returns false after printing an error.
+ */
+bool instance_remove (struct apply *apply, const struct instance *instance);
+/* Removes the instances that no configuration names.  Call this only if all
+ * nodes match pair.conf, or with ONLY_INCOMPLETE.  Returns false after printing
+ * an error.
+ */
+bool instance_remove_unused (struct apply *apply, bool only_incomplete);
+/* Deletes the file of the instance ID on this host.  Returns false after
+ * printing an error.
+ */
+bool instance_delete_file (const char *id);
+
+#endif /* DUET_DUETCTL_INSTANCE_H */

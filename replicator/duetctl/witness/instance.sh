@@ -1,0 +1,226 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# instance.sh: manages one etcd instance on the witness machine.  duetctl
+# contains this script, and sends it to bash by ssh.
+#
+#   install ID ADDRESS  prints the URL and the credentials of a new instance
+#   start ID            prints "running", or "missing" if the data is lost
+#   remove ID
+#
+# An instance has its own unit, port, data and certificate authority.
+set -euo pipefail
+export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin
+umask 077
+
+fail ()
+{
+  echo "$HOSTNAME: $*" >&2
+  exit 1
+}
+
+# Shows the output only after a failure.  The command does not write to ssh, so
+# a lost connection cannot interrupt dpkg.
+quietly ()
+{
+  local output
+  output=$("$@" 2>&1 9>&-) || fail "$1 has failed: $output"
+}
+
+apt_install ()
+{
+  local install=(apt-get install -y -q --no-install-recommends
+                 -o DPkg::Lock::Timeout=120 "$@")
+  export DEBIAN_FRONTEND=noninteractive
+  umask 022
+  "${install[@]}" || { apt-get update -q; "${install[@]}"; }
+}
+
+# The package starts an etcd without access control.  That service stays off,
+# unless the machine had it before.
+install_etcd ()
+{
+  local status=0
+  if systemctl cat etcd.service; then
+    apt_install etcd-server
+    return
+  fi
+  systemctl mask --runtime etcd.service
+  apt_install etcd-server || status=$?
+  systemctl unmask --runtime etcd.service
+  systemctl disable --now etcd.service
+  return $status
+}
+
+# certify NAME OPTION...: creates NAME.key and NAME.pem.  The dates allow any
+# clock, because a small machine may start without the correct time.
+certify ()
+{
+  quietly openssl req -config openssl.cnf -new -nodes -newkey ec \
+    -pkeyopt ec_paramgen_curve:P-256 -subj "/CN=duet witness $id $1" \
+    -keyout "$1.key" -out "$1.csr"
+  quietly openssl ca -config openssl.cnf -batch -notext -rand_serial \
+    -keyfile authority.key -extensions "$1" -startdate 19700101000000Z \
+    -enddate 99991231235959Z -in "$1.csr" -out "$1.pem" "${@:2}"
+}
+
+# Works in the current folder.  etcd's HTTP gateway is a client of etcd itself,
+# so the server's certificate needs clientAuth too.
+make_certificates ()
+{
+  local kind=DNS
+  [[ $1 != *:* && $1 == *[!0-9.]* ]] || kind=IP
+  cat > openssl.cnf << END
+[req]
+distinguished_name = names
+[names]
+commonName = supplied
+[ca]
+default_ca = signing
+[signing]
+database = index
+serial = serial
+new_certs_dir = .
+default_md = sha256
+policy = names
+[authority]
+basicConstraints = critical, CA:true
+keyUsage = critical, keyCertSign
+[server]
+keyUsage = critical, digitalSignature
+extendedKeyUsage = serverAuth, clientAuth
+subjectAltName = $kind:$1
+[client]
+keyUsage = critical, digitalSignature
+extendedKeyUsage = clientAuth
+END
+  touch index
+  certify authority -selfsign
+  certify server -cert authority.pem
+  certify client -cert authority.pem
+}
+
+free_port ()
+{
+  local port=2390
+  while [ -n "$(ss -Hltn "sport = $port")" ] ||
+        grep -qs ":$port " /etc/systemd/system/duet-witness-*.service; do
+    port=$((port + 1))
+  done
+  echo $port
+}
+
+# write_unit URL.  The only member needs no peer port, so it gets a unix socket.
+# Without compaction, etcd would reach its quota and refuse writes.  At lower
+# log levels, etcd logs each request that has a client certificate.
+write_unit ()
+{
+  local architecture
+  architecture=$(etcd_architecture)
+  install -m 644 /dev/stdin "$unit_file" << END
+# Written by "duetctl witness".
+[Unit]
+Description=duet: witness $id
+After=network.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+User=etcd
+WorkingDirectory=$folder
+Environment=GOGC=50 ETCD_UNSUPPORTED_ARCH=$architecture
+ExecStart=/usr/bin/etcd --name=witness --data-dir=data \\
+  --listen-client-urls=https://0.0.0.0:${1##*:} --advertise-client-urls=$1 \\
+  --listen-peer-urls=unix://peer:0 --trusted-ca-file=authority.pem \\
+  --client-cert-auth --cert-file=server.pem --key-file=server.key \\
+  --quota-backend-bytes=67108864 --snapshot-count=1000 \\
+  --auto-compaction-retention=1 --logger=zap --log-level=error
+Restart=always
+RestartSec=5s
+MemoryHigh=96M
+MemoryMax=128M
+NoNewPrivileges=yes
+ProtectSystem=strict
+ProtectHome=yes
+ReadWritePaths=$folder
+
+[Install]
+WantedBy=multi-user.target
+END
+}
+
+# On some architectures, etcd starts only if it is given Go's name for them.
+etcd_architecture ()
+{
+  /usr/bin/etcd --version 2>&1 |
+    sed -n 's/.*ETCD_UNSUPPORTED_ARCH=\([a-z0-9]*\).*/\1/p' || true
+}
+
+start_unit ()
+{
+  systemctl enable --quiet --now "$unit" ||
+    fail "etcd does not start: $(journalctl -q -n 10 -u "$unit")"
+}
+
+install_instance ()
+{
+  local host=$1 url
+  # duetctl has just stored this file on both hosts.
+  [ ! -e "/etc/duet/witness-$id.pem" ] ||
+    fail 'this is a host of the pair.  Give a third machine.'
+  [[ $host != *:* ]] || host="[$host]"
+  [ -x /usr/bin/etcd ] || quietly install_etcd
+  command -v openssl > /dev/null || quietly apt_install openssl
+  command -v ss > /dev/null || quietly apt_install iproute2
+  url=https://$host:$(free_port)
+  install -d -m 755 "${folder%/*}"
+  mkdir "$folder" "$folder/new"
+  cd "$folder/new"
+  make_certificates "$1"
+  mv authority.pem server.pem server.key ..
+  echo "etcd=$url"
+  cat client.key client.pem ../authority.pem
+  # Without the authority's key, nobody can create further certificates.
+  cd /
+  rm -r "$folder/new"
+  chown -R etcd: "$folder"
+  write_unit "$url"
+  systemctl daemon-reload
+  start_unit
+  sync "$folder"/*.{pem,key} "$folder" "${folder%/*}" "$unit_file" \
+    /etc/systemd/system{,/multi-user.target.wants}
+}
+
+start_instance ()
+{
+  if [ -e "$unit_file" ] && [ -d "$folder/data/member" ]; then
+    start_unit
+    echo running
+  else
+    echo missing
+  fi
+}
+
+remove_instance ()
+{
+  [ ! -e "$unit_file" ] || systemctl disable --quiet --now "$unit"
+  rm -rf "$unit_file" "$folder"
+  rmdir "${folder%/*}" 2> /dev/null || true
+  systemctl daemon-reload
+}
+
+main ()
+{
+  id=$2 unit=duet-witness-$2.service folder=/var/lib/duet-witness/$2
+  unit_file=/etc/systemd/system/$unit
+  [ "$UID" = 0 ] || fail 'the witness needs root.  Give root@HOST.'
+  [ -d /run/systemd/system ] && command -v apt-get > /dev/null ||
+    fail 'the witness needs Debian with systemd.  Give another machine.'
+  # The script of an interrupted command may still run.
+  exec 9> /run/duet-witness.lock
+  flock 9
+  "$1_instance" "${@:3}"
+}
+
+# bash reads this script from standard input, so the commands must not.
+main "$@" < /dev/null

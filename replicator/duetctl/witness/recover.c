@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * recover.c: "duetctl witness recover" makes the outdated copies of this host
+ * current, after the other copy is lost permanently.
+ *
+ * The command writes the generation of this copy into the volume's key.  The
+ * node then takes over as after any failure.  If the lost node returns, it
+ * finds an unknown generation in the key, and does not serve.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/arbiter.h"
+#include "base/clock.h"
+#include "duetctl/apply/apply.h"
+#include "duetctl/commands.h"
+#include "duetctl/status/clients.h"
+#include "duetctl/volume/create.h"
+#include "duetctl/volume/delete.h"
+
+enum { POLL_MS = 100, TAKEOVER_MS = 30000 };
+
+static json_t *
+ask_status (const char *name, const struct volume_conf *conf)
+{
+  char *control = volume_control (name, conf);
+  json_t *status = control == NULL
+    ? NULL
+    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
+
+  free (control);
+  return status;
+}
+
+/* Does the key in etcd keep the node with STATUS from continuing alone? */
+static bool
+is_blocked (const json_t *status)
+{
+  return format_has_reason (status, REASON_ETCD_PEER_AHEAD) ||
+    format_has_reason (status, REASON_ETCD_FORGOT) ||
+    format_has_reason (status, REASON_ETCD_BOTH_BEHIND) ||
+    format_has_reason (status, REASON_ETCD_UNKNOWN_GENERATION);
+}
+
+static bool
+is_available (const json_t *status)
+{
+  return is_true (status, "serving") ||
+    node_commands_status_is (status, "insync");
+}
+
+/* The proxy refuses a copy that is older than the data that it has seen.  Its
+ * clients would be corrupted by such a copy, so they must be stopped first.
+ */
+static bool
+reset_proxy (const char *name, const struct volume_conf *conf)
+{
+  const char *state = conf_value (conf, "proxy-state");
+
+  if (clients_count_here (name) > 0) {
+    complain ("%s: a program on this host has the volume open, and may have "
+              "seen the lost writes.  Stop it, and run the command again.",
+              name);
+    return false;
+  }
+  return (units_main_pid ("duetproxy", name) == 0 ||
+          units_run_job ("stop", "duetproxy", name)) &&
+    (state != NULL ? delete_proxy_state (state)
+                   : delete_default_proxy_state (name));
+}
+
+/* Returns NULL, or the reason why the key was not written. */
+static const char *
+write_key (struct arbiter *arbiter, const struct volume_conf *conf,
+           const char *file)
+{
+  struct arbiter_answer answer;
+  struct arbiter_value value;
+  struct gen_record record;
+
+  if (!existing_read_metadata (conf, file, &record))
+    return "the metadata cannot be read";
+  arbiter_read (arbiter, record.volume, &answer);
+  if (answer.result != ARBITER_DONE)
+    return arbiter_reason (arbiter);
+  /* After an interrupted command, the node may be taking over right now.  So
+   * the record must be at least as new as the key.
+   */
+  if (!existing_read_metadata (conf, file, &record))
+    return "the metadata cannot be read";
+  value = core_arbiter_value_of (&record);
+  if (answer.understood &&
+      (gen_id_equal (answer.value.gen, value.gen) ||
+       gen_id_equal (answer.value.gen, record.attempt.gen)))
+    return NULL;
+  arbiter_swap (arbiter, answer.revision, &value, &answer);
+  if (answer.result == ARBITER_CONFLICT)
+    return "a node has changed it meanwhile";
+  return answer.result == ARBITER_DONE ? NULL : arbiter_reason (arbiter);
+}
+
+static bool
+reset_key (const char *name, const struct volume_conf *conf)
+{
+  char error[OPTION_ERROR], *file = volume_file (name, conf);
+  struct arbiter *arbiter = survey_open_etcd (conf, error, sizeof error);
+  const char *why;
+
+  if (file == NULL)
+    abort ();
+  why = arbiter != NULL ? write_key (arbiter, conf, file) : error;
+  if (why != NULL)
+    complain ("%s: its key in etcd was not changed: %s.  Check the status, and "
+              "run the command again.",
+              name, why);
+  arbiter_free (arbiter);
+  free (file);
+  return why == NULL;
+}
+
+static bool
+wait_available (const char *name, const struct volume_conf *conf)
+{
+  uint64_t until_ms = clock_ms () + TAKEOVER_MS;
+  json_t *status = ask_status (name, conf);
+  bool available;
+
+  while (!(available = is_available (status)) && clock_ms () < until_ms) {
+    json_decref (status);
+    duetctl_sleep_ms (POLL_MS);
+    status = ask_status (name, conf);
+  }
+  if (available)
+    printf ("%s: this copy is current.\n", name);
+  else
+    complain ("%s: the node does not serve: %s.  See \"No whole copy\" in "
+              "docs/recovery.md.",
+              name, format_get_text (status, "reason"));
+  json_decref (status);
+  return available;
+}
+
+static bool
+recover_volume (const char *name)
+{
+  struct volume_conf *conf = volume_read_conf (name);
+  json_t *status = ask_status (name, conf);
+  bool done = conf != NULL;
+
+  /* The peer may have returned while the user read the question. */
+  if (done && is_blocked (status))
+    done = (is_available (status) || reset_proxy (name, conf)) &&
+      reset_key (name, conf);
+  done = done && wait_available (name, conf);
+  json_decref (status);
+  conf_free (conf);
+  return done;
+}
+
+/* Adds VOLUME to BLOCKED if the command applies to it.  Returns false after
+ * printing an error, if the volume is unavailable for another reason.
+ */
+static bool
+select_volume (const char *name, const struct volume_conf *conf,
+               json_t *blocked)
+{
+  json_t *status = ask_status (name, conf);
+  bool good = is_blocked (status) || is_available (status);
+
+  if (is_blocked (status))
+    json_array_append_new (blocked, json_string (name));
+  if (!good)
+    complain ("%s: not changed: %s.  See: duetctl status %s", name,
+              status != NULL ? format_get_text (status, "reason")
+                             : "the node does not answer",
+              name);
+  json_decref (status);
+  return good;
+}
+
+static bool
+confirm (const struct command_line *line, const json_t *blocked)
+{
+  printf ("These copies become current.  All newer writes are lost:\n");
+  format_names (stdout, blocked);
+  printf ("\n");
+  return is_given (line, OPTION_YES) ||
+    duetctl_confirm ("Is the other copy lost permanently?");
+}
+
+int
+run_witness_recover (const struct command_line *line)
+{
+  const char *only = line->volume;
+  json_t *blocked, *name;
+  struct volumes volumes;
+  bool done = true;
+  size_t i;
+
+  if (only != NULL && !is_volume (only)) {
+    volume_report_missing (only);
+    return EXIT_NO_VOLUME;
+  }
+  if (!list_read_volumes (&volumes))
+    return EXIT_REFUSED;
+  blocked = json_array ();
+  for (i = 0; i < volumes.count; i++) {
+    const struct volume_conf *conf = volumes.list[i].conf;
+    const char *one = volumes.list[i].name;
+
+    if (conf != NULL && conf_find (conf, "etcd") != NULL &&
+        strcmp (one, PAIR_NAME) != 0 &&
+        (only == NULL || strcmp (only, one) == 0))
+      done = select_volume (one, conf, blocked) && done;
+  }
+  volumes_free (&volumes);
+  if (json_array_size (blocked) == 0)
+    printf ("The witness blocks no copy of this host.\n");
+  else if (!confirm (line, blocked))
+    done = false;
+  else
+    json_array_foreach (blocked, i, name)
+      done = recover_volume (json_string_value (name)) && done;
+  json_decref (blocked);
+  return done ? EXIT_OK : EXIT_REFUSED;
+}

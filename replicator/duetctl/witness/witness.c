@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * witness.c: the commands that show, add, replace and remove the witness.  They
+ * prepare a new pair.conf.  apply.c stores that file, moves the volumes, and
+ * then removes the instance that is no longer used.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "duetctl/commands.h"
+#include "duetctl/volume/create.h"
+#include "instance.h"
+
+static const char risk[] = "If a host loses its network, it continues to "
+                           "write, and a takeover loses these writes.";
+
+/* -------------------------------------------------------------- pair.conf */
+
+static bool
+is_replaced (const char *key, bool keeps_etcd)
+{
+  return strcmp (key, "arbiter") == 0 || strncmp (key, "etcd", 4) == 0 ||
+    (!keeps_etcd && (strcmp (key, "lease") == 0 || strcmp (key, "grace") == 0));
+}
+
+/* Returns pair.conf with the witness INSTANCE, or without one if it is NULL.
+ * The caller frees the result.
+ */
+static char *
+pair_with (const struct apply *apply, const struct instance *instance)
+{
+  const struct volume_conf *pair = apply->pair;
+  const struct conf_line *line = pair->lines, *end = line + pair->count;
+  const char *text = format_get_text (apply->files, pair->path);
+  char *result = NULL;
+  size_t size;
+  FILE *out = open_memstream (&result, &size);
+
+  if (out == NULL)
+    abort ();
+  for (unsigned number = 1; *text != '\0'; number++) {
+    int length = (int) strcspn (text, "\n");
+    bool dropped = false;
+
+    if (line < end && line->line == number)
+      dropped = is_replaced ((line++)->key, instance != NULL);
+    if (!dropped)
+      fprintf (out, "%.*s\n", length, text);
+    text += length + (text[length] == '\n');
+  }
+  /* The explicit default keeps duet-proxmox from adding a witness again. */
+  if (instance == NULL)
+    fputs ("arbiter=client\n", out);
+  else
+    fprintf (out,
+             "arbiter=etcd\netcd=%s\netcd-ca=%s\netcd-cert=%s\n"
+             "etcd-key=%s\n",
+             instance->url, instance->path, instance->path, instance->path);
+  if (fclose (out) != 0)
+    abort ();
+  return result;
+}
+
+/* Moves all volumes to INSTANCE, which may be NULL.  Returns the exit status.
+ */
+static int
+move_to (struct apply *apply, const struct command_line *line,
+         const struct instance *instance)
+{
+  char *text = pair_with (apply, instance);
+  bool ready = true;
+
+  for (enum host host = HERE; ready && host < HOSTS; host++)
+    ready = step_run (apply, host,
+                      json_pack ("{s:s, s:s}", "step", "etcd", "pair", text));
+  ready = ready && apply_use_pair (apply, text);
+  free (text);
+  apply->changes_witness = true;
+  return ready ? apply_carry_out (apply, line) : EXIT_REFUSED;
+}
+
+/* --------------------------------------------------------------- commands */
+
+static bool
+read_current (const struct volume_conf *pair, struct instance *instance)
+{
+  return instance_read (conf_value (pair, "etcd-ca"), instance);
+}
+
+static int
+move_to_new (struct apply *apply, const struct command_line *line)
+{
+  struct instance instance = { .path = "" };
+  int status = EXIT_REFUSED;
+
+  if (instance_remove_unused (apply, true) &&
+      instance_install (apply, line->words[0], &instance))
+    status = move_to (apply, line, &instance);
+  if (!apply->has_begun && instance.path[0] != '\0')
+    instance_remove (apply, &instance);
+  return status;
+}
+
+/* If the witness is already on this machine, the command was interrupted, or
+ * the machine was reinstalled.
+ */
+static bool
+is_same_machine (const struct apply *apply, const struct command_line *line,
+                 struct instance *current)
+{
+  return read_current (apply->pair, current) &&
+    strcmp (current->destination, line->words[0]) == 0;
+}
+
+static int
+replace (struct apply *apply, const struct command_line *line)
+{
+  struct instance current;
+  bool exists = false;
+  int status;
+
+  if (is_same_machine (apply, line, &current) &&
+      !instance_start (&current, &exists))
+    return EXIT_UNREACHABLE;
+  status = exists ? move_to (apply, line, &current) : move_to_new (apply, line);
+  if (status == EXIT_OK)
+    printf ("The witness is %s.\n", line->words[0]);
+  return status;
+}
+
+static int
+add (struct apply *apply, const struct command_line *line)
+{
+  const char *url = conf_value (apply->pair, "etcd");
+  struct instance current;
+
+  if (url == NULL || is_same_machine (apply, line, &current))
+    return replace (apply, line);
+  complain ("the pair already uses the etcd at %s.  To change that, run: "
+            "duetctl witness replace %s",
+            url, line->words[0]);
+  return EXIT_REFUSED;
+}
+
+static int
+remove_current (struct apply *apply, const struct command_line *line)
+{
+  int status = move_to (apply, line, NULL);
+
+  if (status == EXIT_OK)
+    printf ("The pair has no witness.  %s\n", risk);
+  return status;
+}
+
+int
+run_witness_add (const struct command_line *line)
+{
+  return apply_run (line, add);
+}
+
+int
+run_witness_replace (const struct command_line *line)
+{
+  return apply_run (line, replace);
+}
+
+int
+run_witness_remove (const struct command_line *line)
+{
+  return apply_run (line, remove_current);
+}
+
+int
+run_witness_show (const struct command_line *line)
+{
+  struct volume_conf *pair = new_conf_read_pair ();
+  struct instance current;
+  int status = EXIT_OK;
+
+  (void) line;
+  if (pair == NULL)
+    return EXIT_REFUSED;
+  if (read_current (pair, &current))
+    printf ("The witness is duet-witness-%s.service on %s.\n", current.id,
+            current.destination);
+  if (conf_find (pair, "etcd") == NULL)
+    printf ("The pair has no witness.  %s\nTo add one, run: duetctl witness "
+            "add root@HOST\n",
+            risk);
+  else if (survey_check_etcd (pair))
+    printf ("etcd answers at %s.\n", conf_value (pair, "etcd"));
+  else
+    status = EXIT_UNREACHABLE;
+  conf_free (pair);
+  return status;
+}
