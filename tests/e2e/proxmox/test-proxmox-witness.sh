@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# "duet-proxmox setup" installs a witness on the machine of the quorum device,
+# and reports the risk if there is none.  With the witness, a guest restarts on
+# the other host after a power failure.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/proxmox-functions.sh
+
+require_command etcd openssl ss
+third=gamma start_cluster
+make_filter
+disk=vm-100-disk-0
+
+# prints PART ARGUMENT...: duet-proxmox succeeds, and prints PART.
+prints ()
+{
+  on_machine alpha duet-proxmox --yes "${@:2}" > "$dir/says" 2>&1 &&
+    grep -q -e "$1" "$dir/says" || fail "${*:2}: $(cat "$dir/says")"
+}
+
+has_witness ()
+{
+  [ -e "$(root_of gamma)/var/lib/duet-witness" ]
+}
+
+prints 'acknowledged writes are lost' setup --storage=shop
+cat > "$pve/corosync.conf" << 'END'
+quorum {
+  device {
+    model: net
+    net {
+      algorithm: ffsplit
+      host: 192.0.2.3
+      tls: on
+    }
+    votes: 1
+  }
+  provider: corosync_votequorum
+}
+END
+cut beta gamma
+prints 'acknowledged writes are lost' setup
+mend
+prints 'The witness is root@192.0.2.3' setup
+! grep 'no witness' "$dir/says" || fail 'the risk is reported'
+
+returns "[\"$disk\"]" alpha alloc_image shop conf 100 raw undef 4096
+belongs 100 beta
+use beta $disk 'write -P 5 0 1M'
+await_status beta $disk .arbiter.reached
+cut_power beta
+cluster_sees beta offline
+belongs 100 alpha
+warning=degraded use alpha $disk 'read -P 5 0 1M'
+warning=degraded use alpha $disk 'write -P 6 0 1M'
+
+# The witness protects the current copy, even if the cluster has no report.
+cut_power alpha
+rm -f "$pve"/duet-alone.*
+give_power beta
+cluster_sees alpha offline
+belongs 100 beta
+await_status beta $disk '.reason | test("without this copy")'
+refuses 'without this copy' beta activate_volume shop conf $disk
+give_power alpha
+cluster_sees alpha online
+on_machine alpha duetctl wait insync $disk --timeout=60
+use beta $disk 'read -P 6 0 1M'
+
+# A later setup keeps the choice of the user.
+prints 'no witness' setup --witness=none
+prints 'acknowledged writes are lost' setup
+! has_witness || fail 'the witness is back'
+prints 'The witness is gamma' setup --witness=gamma
+has_witness || fail 'no witness'
+on_machine alpha duetctl delete $disk --data --yes --peer-via=ssh
+prints 'remove the witness' remove
+! has_witness || fail 'the witness stays'
