@@ -66,17 +66,13 @@ static json_t *
 this_host (const struct client_query *query)
 {
   char name[CONF_HOST] = "this host";
-  char *control = volume_control (query->volume, query->conf);
-  json_t *status = control == NULL
-    ? NULL
-    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
+  json_t *status = volume_ask_status (query->volume, query->conf);
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
   json_t *host = host_json (me != -1 ? query->conf->nodes[me].name : name,
                             json_integer (clients_count_here (query->volume)),
                             status);
 
   json_decref (status);
-  free (control);
   return host;
 }
 

@@ -30,10 +30,7 @@ show_volume (const struct volume_request *request,
              const struct client_query *clients)
 {
   char *file = volume_file (request->name, clients->conf);
-  char *control = volume_control (request->name, clients->conf);
-  json_t *status = control == NULL
-    ? NULL
-    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
+  json_t *status = volume_ask_status (request->name, clients->conf);
   char size[SIZE_TEXT];
 
   if (status != NULL)
@@ -48,7 +45,6 @@ show_volume (const struct volume_request *request,
           request->peer_via != NULL ? " on both nodes" : " on this node", file,
           request->data ? "is deleted" : "stays");
   json_decref (status);
-  free (control);
   free (file);
 }
 

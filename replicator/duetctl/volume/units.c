@@ -203,19 +203,6 @@ use_once (const char *name)
   free (path);
 }
 
-/* Returns NULL if the node does not answer. */
-static json_t *
-ask_status (const char *name)
-{
-  char *control = volume_control (name, NULL);
-  json_t *status = control == NULL
-    ? NULL
-    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
-
-  free (control);
-  return status;
-}
-
 int
 units_wait_for_peer (const struct creation *creation)
 {
@@ -228,7 +215,7 @@ units_wait_for_peer (const struct creation *creation)
   while (!ready && !run_was_interrupted () &&
          (own_limit || clock_ms () < until_ms)) {
     json_decref (status);
-    status = ask_status (name);
+    status = volume_ask_status (name, NULL);
     ready = status != NULL &&
       (node_commands_status_is (status, "insync") ||
        node_commands_status_is (status, "solo"));
@@ -238,7 +225,7 @@ units_wait_for_peer (const struct creation *creation)
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     use_once (name);
     json_decref (status);
-    status = ask_status (name);
+    status = volume_ask_status (name, NULL);
   }
   if (ready && !creation->alone)
     printf ("%s: %s: %s\n", name, format_get_text (status, "state"),
@@ -253,7 +240,7 @@ units_wait_for_peer (const struct creation *creation)
 bool
 units_is_connected (const char *name)
 {
-  json_t *status = ask_status (name);
+  json_t *status = volume_ask_status (name, NULL);
   bool connected = json_is_true (
     json_object_get (json_object_get (status, "peer"), "connected"));
 

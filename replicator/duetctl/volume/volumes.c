@@ -128,6 +128,18 @@ volume_read_conf (const char *name)
   return conf;
 }
 
+json_t *
+volume_ask_status (const char *name, const struct volume_conf *conf)
+{
+  char *control = volume_control (name, conf);
+  json_t *status = control == NULL
+    ? NULL
+    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
+
+  free (control);
+  return status;
+}
+
 const struct conf_node *
 volume_other_node (const struct volume_conf *conf)
 {

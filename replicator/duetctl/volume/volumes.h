@@ -81,6 +81,10 @@ struct volume_conf *new_conf_read_pair (void);
 
 /* Returns the content of NAME.conf, or NULL if it is missing or invalid. */
 struct volume_conf *volume_read_conf (const char *name);
+/* Returns the status of the volume's node on this machine, or NULL if the node
+ * does not answer.  CONF may be NULL.
+ */
+json_t *volume_ask_status (const char *name, const struct volume_conf *conf);
 /* Returns the peer of this machine in CONF, or NULL if there is none.  CONF may
  * be NULL.
  */

@@ -20,18 +20,6 @@
 
 enum { POLL_MS = 100, TAKEOVER_MS = 30000 };
 
-static json_t *
-ask_status (const char *name, const struct volume_conf *conf)
-{
-  char *control = volume_control (name, conf);
-  json_t *status = control == NULL
-    ? NULL
-    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
-
-  free (control);
-  return status;
-}
-
 /* Does the key in etcd keep the node with STATUS from continuing alone? */
 static bool
 is_blocked (const json_t *status)
@@ -122,13 +110,13 @@ static bool
 wait_available (const char *name, const struct volume_conf *conf)
 {
   uint64_t until_ms = clock_ms () + TAKEOVER_MS;
-  json_t *status = ask_status (name, conf);
+  json_t *status = volume_ask_status (name, conf);
   bool available;
 
   while (!(available = is_available (status)) && clock_ms () < until_ms) {
     json_decref (status);
     duetctl_sleep_ms (POLL_MS);
-    status = ask_status (name, conf);
+    status = volume_ask_status (name, conf);
   }
   if (available)
     printf ("%s: this copy is current.\n", name);
@@ -144,7 +132,7 @@ static bool
 recover_volume (const char *name)
 {
   struct volume_conf *conf = volume_read_conf (name);
-  json_t *status = ask_status (name, conf);
+  json_t *status = volume_ask_status (name, conf);
   bool done = conf != NULL;
 
   /* The peer may have returned while the user read the question. */
@@ -164,7 +152,7 @@ static bool
 select_volume (const char *name, const struct volume_conf *conf,
                json_t *blocked)
 {
-  json_t *status = ask_status (name, conf);
+  json_t *status = volume_ask_status (name, conf);
   bool good = is_blocked (status) || is_available (status);
 
   if (is_blocked (status))
