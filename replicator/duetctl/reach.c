@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "duetctl.h"
 #include "net/paths.h"
 #include "reach.h"
 
@@ -48,23 +49,20 @@ answers (const char *address, unsigned port, time_t limit_s)
   return reached;
 }
 
-/* Returns the first address in LIST that answers, or NULL. */
-static const char *
-find_answer (const struct paths_text *list, unsigned port, time_t limit_s)
-{
-  for (size_t i = 0; i < list->count; i++)
-    if (answers (list->items[i], port, limit_s))
-      return list->items[i];
-  return NULL;
-}
-
 bool
-reach_port (const struct conf_node *node, unsigned port)
+reach_check_port (const struct conf_node *node, unsigned port)
 {
   struct paths_text list;
 
   paths_split (node->address, &list);
-  return find_answer (&list, port, PORT_S) != NULL;
+  for (size_t i = 0; i < list.count; i++)
+    if (!answers (list.items[i], port, PORT_S)) {
+      complain ("%s cannot be reached at %s, port %u.  Check the network and "
+                "the firewall.",
+                node->name, list.items[i], port);
+      return false;
+    }
+  return true;
 }
 
 const char *
@@ -80,7 +78,10 @@ reach_address (const struct conf_node *node)
   if (clock_ms () >= until_ms || strcmp (tested, node->address) != 0) {
     snprintf (tested, sizeof tested, "%s", node->address);
     paths_split (node->address, &list);
-    found = find_answer (&list, SSH_PORT, SSH_S);
+    found = NULL;
+    for (size_t i = 0; i < list.count && found == NULL; i++)
+      if (answers (list.items[i], SSH_PORT, SSH_S))
+        found = list.items[i];
     until_ms = clock_ms () + REMEMBER_MS;
   }
   return found != NULL ? found : list.items[0];

@@ -7,8 +7,10 @@
 
 #include "conf/conf.h"
 
-/* Does NODE's host accept or refuse a connection to PORT on any path? */
-bool reach_port (const struct conf_node *node, unsigned port);
+/* Does NODE's host accept or refuse a connection to PORT on each path?  Prints
+ * an error otherwise.
+ */
+bool reach_check_port (const struct conf_node *node, unsigned port);
 
 /* Returns the address of NODE for ssh: the first one that answers, or else the
  * first one.  The text is valid until the next call.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Two test hosts as a Proxmox VE cluster with a third vote.  The cluster's
-network is eth0, and duet replicates over eth1."""
+network is eth0, and duet replicates over eth1.  eth0 is duet's second path."""
 import contextlib
 import errno
 import glob
@@ -157,7 +157,8 @@ class Cluster:
         alpha.peer, beta.peer = beta, alpha
         self.folder = alpha.machine.folder + "/../pve"
         self.dead_seconds = dead_ms / 1000
-        self.is_link_cut = False
+        self.is_link_cut = False                # on both paths
+        self.is_cable_out = False               # only eth1
         self.error: Optional[str] = None        # of pvestatd
         host.shell('ip -n "$1" link add eth1 type veth peer eth1 netns "$2"',
                    alpha.machine.network, beta.machine.network)
@@ -208,9 +209,23 @@ class Cluster:
         return "%s/nodes/%s/qemu-server/%d.conf" % (self.folder, member, vmid)
 
     def set_link(self, is_cut: bool) -> None:
+        """The cluster's network drops only the packets of duet."""
         self.is_link_cut = is_cut
+        for one in self.members:
+            host.shell("""for ports in 7100-8099 10809-11808; do
+                for end in sport dport; do
+                  ip -n "$1" rule "$2" ipproto tcp $end $ports blackhole
+                done; done""", one.machine.network, "add" if is_cut else "del")
+        self.pull_cable(self.is_cable_out)
+
+    def pull_cable(self, is_out: bool) -> None:
+        self.is_cable_out = is_out
         for one in self.up():
-            one.set_cable("eth1", "down" if is_cut else "up")
+            self.update_cable(one)
+
+    def update_cable(self, member: Member) -> None:
+        is_down = self.is_link_cut or self.is_cable_out
+        member.set_cable("eth1", "down" if is_down else "up")
 
     def leave(self, member: Member) -> None:
         """Ends the polls of pvestatd.  Call before the host goes down."""
@@ -243,7 +258,7 @@ class Cluster:
 
     def boot(self, member: Member) -> None:
         member.set_cable("eth0", "up")
-        member.set_cable("eth1", "down" if self.is_link_cut else "up")
+        self.update_cable(member)
         member.machine.boot()
         wait_for(lambda: "" if os.path.exists(
             member.machine.path("/run/pve-guests"))

@@ -204,6 +204,21 @@ def cut_link(world: World, _: Member) -> Repairs:
     return [repair]
 
 
+def pull_cable(world: World, _: Member) -> Repairs:
+    """The second path takes over, so all steps must work as before."""
+    def repair() -> None:
+        world.log("REPAIR: the cable is back")
+        world.cluster.pull_cable(is_out=False)
+
+    if world.cluster.is_cable_out:
+        return []
+    world.log("FAULT: the cable of the first path is pulled")
+    world.cluster.pull_cable(is_out=True)
+    wake_guests(world)
+    world.wait_for_guests()
+    return [repair]
+
+
 def fill(world: World, members: List[Member]) -> Repairs:
     def repair(member: Member) -> None:
         world.log("REPAIR: %s has room again" % member)
@@ -233,7 +248,7 @@ def full_disks(world: World, _: Member) -> Repairs:
 
 
 FAULTS = [shutdown, reboot, power_cut, power_cut_of_all, isolation, cut_link,
-          full_disk, full_disks]
+          pull_cable, full_disk, full_disks]
 
 
 # ------------------------------------------------------- all faults are over

@@ -119,12 +119,8 @@ check_hosts (const struct apply *apply, json_t *const surveys[HOSTS])
            json_object_size (volumes_of (surveys[THERE])) > 0)
     complain ("%s has volumes, and this host has none.  Run the command on %s.",
               peer->name, peer->name);
-  else if (moves && !reach_port (peer, apply->pair->link_port))
-    complain ("%s cannot be reached at %s, port %u.  Check the network and the "
-              "firewall.",
-              peer->name, peer->address, apply->pair->link_port);
   else
-    return true;
+    return !moves || reach_check_port (peer, apply->pair->link_port);
   return false;
 }
 

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # A second "duet-proxmox setup --network=" moves the disk of a running guest to
 # another network.  If the hosts cannot reach each other there, nothing changes.
+# The network of the cluster stays as the second path.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
@@ -39,3 +40,8 @@ guest_does alpha $disk 'read -P 1 0 1M'
 # Without --network, the addresses stay.
 setup || fail "$(cat "$dir/says")"
 await_status beta $disk '.peer | .connected and (.address | test ("^198"))'
+
+ip -n "$net-beta" route add blackhole 198.51.100.1
+guest_does alpha $disk 'write -P 2 0 1M'
+await_status beta $disk \
+  '.healthy and any (.peer.paths[]; .current and (.address | test ("^192")))'
