@@ -11,6 +11,7 @@
 #include "access.h"
 #include "catalog.h"
 #include "copy.h"
+#include "duetctl/reach.h"
 #include "duetctl/volume/volumes.h"
 #include "retain.h"
 #include "source.h"
@@ -158,7 +159,7 @@ install_at (const char *name, const char *via, const struct conf_node *host,
     complain ("%s: not set up on %s.  Check that \"%s %s duetctl --version\" "
               "works as root, and prints this version.  Then run the same "
               "command again.",
-              name, host->name, via, host->address);
+              name, host->name, via, reach_address (host));
   return keys;
 }
 

@@ -25,6 +25,7 @@
 #include "create.h"
 #include "delete.h"
 #include "pool.h"
+#include "duetctl/reach.h"
 #include "duetctl/run.h"
 #include "task.h"
 #include "duetctl/duetctl.h"
@@ -160,7 +161,7 @@ create_on_peer (const struct creation *creation, bool attempt)
   status = run_on_peer (request->peer_via, peer, words);
   if (status != EXIT_OK && status != EXIT_TAKEN && status != PEER_LOST)
     complain ("%s: not created on %s (%s %s).", request->name, peer->name,
-              request->peer_via, peer->address);
+              request->peer_via, reach_address (peer));
   return status;
 }
 
