@@ -37,6 +37,7 @@ enum {
   /* Low priority, because clients of the volume may run on this machine. */
   NICE = 19,
   SHOW_MS = 500,
+  SECTOR = 512,
 };
 
 struct backup {
@@ -313,6 +314,22 @@ sync_file (const char *path)
   return synced;
 }
 
+/* qemu-img rounds the size of an image up to whole sectors.  If the volume has
+ * shrunk, the rest of the last sector shows old data of the backing file.  A
+ * later backup of the grown volume would inherit this data.
+ */
+static bool
+clear_padding (const struct backup *backup)
+{
+  uint8_t padding[SECTOR];
+  uint64_t size = backup->plan.size, length = -size % SECTOR;
+
+  return length == 0 ||
+    (nbd_pread (backup->image, padding, length, size, 0) == 0 &&
+     (is_zeros (padding, length) ||
+      nbd_zero (backup->image, length, size, 0) == 0));
+}
+
 static bool
 finish (struct backup *backup, bool resumed)
 {
@@ -320,7 +337,7 @@ finish (struct backup *backup, bool resumed)
   char label[QCOW2_LABEL];
 
   label_of (backup->source.identity, " id=", label);
-  if (nbd_flush (backup->image, 0) == -1 ||
+  if (!clear_padding (backup) || nbd_flush (backup->image, 0) == -1 ||
       nbd_shutdown (backup->image, 0) == -1) {
     complain ("%s: %s", backup->part, nbd_get_error ());
     return false;
