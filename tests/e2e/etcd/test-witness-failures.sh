@@ -26,7 +26,8 @@ start_writer "$(uri beta used)" connections=1 depth=2 max=8192
 
 echo "The holder's host wins, although it has the backup"
 await beta used '.state == "primary"'
-succeeds beta switchover used
+# The peer refuses while it finishes the previous change of roles.
+wait_for 20 'duetctl_at beta switchover used' || fail "$(cat "$dir/says")"
 cut alpha beta
 await beta used '.state == "solo"'
 await alpha idle '.state == "solo"'
