@@ -407,6 +407,40 @@ START_TEST (switch_is_adopted_from_the_key)
 }
 END_TEST
 
+/* The peer's request reaches etcd after the peer has lost its record of it. */
+START_TEST (switch_of_a_restored_peer_is_replaced)
+{
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_frame marks = { .type = WIRE_MARKS,
+                              .arg = 1,
+                              .payload_length = BITMAPS_PAGE_BYTES };
+  struct arbiter_value value;
+  struct wire_hello hello;
+
+  begin (ME);
+  value = present ();
+  answer (ARBITER_DONE, 30, &value);
+  join_up ();
+  frame (WIRE_SWITCH_REQUEST, WIRE_SWITCH_END_PLAIN);
+  link_down (true);
+  link_up ();
+  hello = peer_hello ();
+  hello.record.data = DATA_SYNCING;
+  say_hello (hello);
+  step ((struct core_event){
+    .type = EV_FRAME, .link = w.link, .frame = &marks, .payload = page });
+  value.parent = value.gen;
+  value.gen = (struct gen_id){ 6, 700 };
+  value.kind = GEN_SWITCH;
+  value.maker = value.primary = PEER;
+  answer (ARBITER_DONE, 31, &value);
+  ck_assert (w.swap);
+  ck_assert_uint_eq (w.asked.kind, GEN_SOLO);
+  ck_assert_uint_eq (w.revision, 31);
+  end ();
+}
+END_TEST
+
 /* ---------------------------------------------------- the administrator */
 
 /* No word of a person's stands in for the key's, linked or not. */
@@ -456,6 +490,7 @@ main (void)
   tcase_add_test (takes, new_process_waits_again);
   tcase_add_test (takes, manual_takeover_asks_nothing);
   tcase_add_test (takes, switch_is_adopted_from_the_key);
+  tcase_add_test (takes, switch_of_a_restored_peer_is_replaced);
   suite_add_tcase (suite, alone);
   suite_add_tcase (suite, takes);
   return run_suite (suite);

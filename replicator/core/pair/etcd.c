@@ -340,6 +340,24 @@ refuse_wanted (struct core *core)
     client_requests_end_conns (core, true, ESHUTDOWN);
 }
 
+/* May this node replace the generation that it has read from the key? */
+static bool
+may_replace_key (const struct core *core)
+{
+  switch (core->etcd_key.state) {
+  case KEY_MINE: return true;
+  case KEY_ABSENT:
+  case KEY_OLDER: return agreed (core);
+  /* The peer created this generation for a switchover, and was then restored
+   * to an earlier state.  This node never entered the generation, so no write
+   * was acknowledged in it.
+   */
+  case KEY_PEER_SWITCH:
+    return core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE;
+  default: return false;
+  }
+}
+
 static void
 on_read (struct core *core, const struct arbiter_answer *answer)
 {
@@ -359,9 +377,7 @@ on_read (struct core *core, const struct arbiter_answer *answer)
     adopt_from_key (core, &answer->value);
     return;
   }
-  etcd->allowed = core->etcd_key.state == KEY_MINE ||
-    (agreed (core) &&
-     (core->etcd_key.state == KEY_ABSENT || core->etcd_key.state == KEY_OLDER));
+  etcd->allowed = may_replace_key (core);
   if (!etcd->allowed)
     refuse_wanted (core);
 }
