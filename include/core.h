@@ -138,6 +138,8 @@ struct core_config {
    * grace_ms must be at least core_grace_min (lease_ms).
    */
   uint32_t lease_ms, grace_ms;
+  /* Identifies the kernel's page cache: changes at each boot.  0: unknown. */
+  uint64_t cache_id;
   uint64_t boot;    /* random number, new at each start */
   uint64_t version; /* version of this program, below 2^63 */
   bool alone;       /* peer=none: the volume has only one copy */
@@ -803,7 +805,8 @@ struct core_view {
   /* If "diverged" is true: the number of generations that only this node has.
    */
   uint32_t fork;
-  bool refused; /* the last link was refused; "reason" says why */
+  bool needs_peer; /* the peer may have writes that clients rely on */
+  bool refused;    /* the last link was refused; "reason" says why */
   /* Size of the peer's volume.  Valid only if "refused" is true. */
   uint64_t peer_size_bytes;
   bool paused;      /* this node's operator has paused the link */

@@ -99,9 +99,10 @@ check_etcd_options (const struct engine_config *config)
   if (config->core.takeover == TAKEOVER_ANY)
     return "takeover=any is for arbiter=client: with arbiter=etcd it is etcd "
            "that decides";
-  if (config->core.durability == DURABILITY_FLUSH)
-    return "durability=flush cannot be used with arbiter=etcd: writes that are "
-           "sent again after a crash could undo another client's write";
+  if (config->core.durability == DURABILITY_FLUSH &&
+      config->core.clients != CLIENTS_ONE)
+    return "durability=flush with arbiter=etcd needs clients=one: writes that "
+           "are sent again after a crash could undo another client's write";
   if ((etcd->user == NULL) != (etcd->password_file == NULL))
     return "etcd-user= and etcd-password-file= need each other";
   if ((etcd->cert == NULL) != (etcd->cert_key == NULL))

@@ -6,6 +6,7 @@
 #include "process.h"
 
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -159,4 +160,18 @@ process_host_name (char *name, size_t size)
   if (gethostname (name, size) == -1)
     name[0] = '\0';
   name[strcspn (name, ".")] = '\0';
+}
+
+bool
+process_boot_id (char text[PROCESS_BOOT_ID])
+{
+  FILE *file = fopen ("/proc/sys/kernel/random/boot_id", "re");
+  bool found;
+
+  if (file == NULL)
+    return false;
+  found = fscanf (file, "%36s", text) == 1 &&
+    strlen (text) == PROCESS_BOOT_ID - 1;
+  fclose (file);
+  return found;
 }

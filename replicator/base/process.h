@@ -39,4 +39,10 @@ uint64_t process_descriptor_limit (void);
  */
 void process_host_name (char *name, size_t size);
 
+enum { PROCESS_BOOT_ID = 37 };
+/* Writes the UUID that the kernel chose at its boot to TEXT.  Returns false if
+ * the kernel does not report it.
+ */
+bool process_boot_id (char text[PROCESS_BOOT_ID]);
+
 #endif /* DUET_PROCESS_H */

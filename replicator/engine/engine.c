@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "internal.h"
+#include "base/process.h"
 #include "base/thread.h"
 #include "version.h"
 
@@ -135,6 +136,17 @@ open_parts (struct engine *engine, char *error, size_t error_size)
   return engine->core != NULL;
 }
 
+/* Returns the last 48 bits of the kernel's boot id.  If that is unknown, returns
+ * RANDOM, so that each start counts as a reboot.
+ */
+static uint64_t
+find_cache_id (uint64_t random)
+{
+  char text[PROCESS_BOOT_ID];
+
+  return process_boot_id (text) ? strtoull (text + 24, NULL, 16) : random;
+}
+
 struct engine *
 engine_new (const struct engine_config *config, char *error, size_t error_size)
 {
@@ -174,6 +186,7 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
     engine->random = engine_now_ms ();
   engine->random |= 1;
   engine->config.core.boot = engine_random_locked (engine);
+  engine->config.core.cache_id = find_cache_id (engine->config.core.boot);
   engine->config.core.version = version_number (duet_version);
   if (!allocate (engine) || !open_parts (engine, error, error_size)) {
     int failed = errno;

@@ -26,8 +26,7 @@ how_to_serve (const struct engine *engine, const struct core_view *view)
   if (engine->arbiter != NULL)
     return "";
   if (!alone || view->linked || view->refused || view->peer_paused ||
-      !record->both || record->data != DATA_CURRENT ||
-      record->possibly_outdated)
+      !record->both || record->data != DATA_CURRENT || view->needs_peer)
     return "";
   if (engine->config.core.takeover == TAKEOVER_MANUAL &&
       record->primary != record->node)

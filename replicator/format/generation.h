@@ -144,6 +144,11 @@ struct gen_record {
    * (durability=flush).  Not sent to the peer.
    */
   bool cached;
+  /* The page cache (core_config.cache_id) that holds these writes.  0 if the
+   * copy may also miss flushed writes, or if an older release has set "cached".
+   * Not sent to the peer.
+   */
+  uint64_t cache_id;
   /* The peer's copy may have more writes, because this node may have lost its
    * page cache, or was replaced by a clone.  This flag is sent, but not stored.
    */

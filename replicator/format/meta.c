@@ -19,7 +19,7 @@
  *       8  u32  version         META_VERSION
  *      12  u32  features        1 attempt, 2 cached, 4 growing, 8 grown,
  *                               16 disk, 32 compared, 64 idle, 128 unreadable,
- *                               256 holder, 512 fork;
+ *                               256 holder, 512 fork, 1024 cache_id;
  *                               an unknown bit counts as a newer version
  *      16  u64  sequence        starts at 1 and is incremented at each write;
  *                               at most INT64_MAX
@@ -72,7 +72,9 @@
  *    1916  u32  fork            1 overrules, 2 same_data, 4 overruled
  *    1920  16 u64 discarded     ids of generations that this copy gave up
  *          (bytes 1916 .. 2047 are zeros without feature 512)
- *    2048  zeros
+ *    2048  u64  cache_id        with features 2 and 1024, else 0: identifies the
+ *                               boot in which unflushed writes were accepted
+ *    2056  zeros
  *    2160  u32  unreadable      number of ranges, 1 .. 120
  *    2164  u32  0
  *    2168  120 ranges of the data that cannot be read, ascending, without
@@ -158,6 +160,8 @@ enum {
   SLOT_FORK = SLOT_HOLDER_END,
   SLOT_DISCARDED = SLOT_FORK + 4,
   SLOT_FORK_END = SLOT_DISCARDED + GEN_DISCARDED * 8,
+  SLOT_CACHE_ID = SLOT_FORK_END,
+  SLOT_UNUSED = SLOT_CACHE_ID + 8,
   SLOT_UNREADABLE = 2160,
   SLOT_RANGES = SLOT_UNREADABLE + 8,
   SLOT_RANGE = 16,
@@ -180,7 +184,8 @@ enum {
   FEATURE_UNREADABLE = 128,
   FEATURE_HOLDER = 256,
   FEATURE_FORK = 512,
-  FEATURE_ALL = 1023,
+  FEATURE_CACHE_ID = 1024,
+  FEATURE_ALL = 2047,
 
   FORK_OVERRULES = 1,
   FORK_SAME_DATA = 2,
@@ -259,6 +264,8 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
     features |= FEATURE_ATTEMPT;
   if (record->cached)
     features |= FEATURE_CACHED;
+  if (record->cache_id != 0)
+    features |= FEATURE_CACHE_ID;
   if (record->grow_to != 0)
     features |= FEATURE_GROWING;
   if (record->made_size != 0)
@@ -294,6 +301,7 @@ meta_encode (const struct gen_record *record, uint64_t sequence,
   put_u64 (slot + SLOT_GROW_TO, record->grow_to);
   put_u64 (slot + SLOT_MADE_SIZE, record->made_size);
   put_u32 (slot + SLOT_IDLE, record->idle);
+  put_u64 (slot + SLOT_CACHE_ID, record->cache_id);
   if ((features & FEATURE_COMPARED) != 0) {
     put_u64 (slot + SLOT_WHOLE_S, record->compared.whole_s);
     put_u64 (slot + SLOT_FOUND_S, record->compared.found_s);
@@ -441,8 +449,17 @@ decode_fork (const uint8_t *slot, struct gen_record *record)
   for (size_t i = 0; i < GEN_DISCARDED; i++)
     record->discarded.ids[i] = get_u64 (slot + SLOT_DISCARDED + i * 8);
   return flags <= FORK_ALL &&
-    used == !all_bytes (slot + SLOT_FORK, SLOT_FORK_END - SLOT_FORK, 0) &&
-    all_bytes (slot + SLOT_FORK_END, SLOT_UNREADABLE - SLOT_FORK_END, 0);
+    used == !all_bytes (slot + SLOT_FORK, SLOT_FORK_END - SLOT_FORK, 0);
+}
+
+static bool
+decode_cache_id (const uint8_t *slot, struct gen_record *record)
+{
+  bool used = (get_u32 (slot + SLOT_FEATURES) & FEATURE_CACHE_ID) != 0;
+
+  record->cache_id = get_u64 (slot + SLOT_CACHE_ID);
+  return used == (record->cache_id != 0) && (record->cached || !used) &&
+    all_bytes (slot + SLOT_UNUSED, SLOT_UNREADABLE - SLOT_UNUSED, 0);
 }
 
 /* Is the list of unreadable ranges in SLOT valid? */
@@ -577,7 +594,8 @@ meta_decode (const uint8_t slot[META_SLOT], struct gen_record *record,
       !decode_idle (slot, &found) || !decode_attempt (slot, &found) ||
       !decode_growth (slot, &found) || !disk_is_valid (slot, found.size) ||
       !decode_compared (slot, &found) || !decode_holder (slot, &found) ||
-      !decode_fork (slot, &found) || !unreadable_is_valid (slot, found.size))
+      !decode_fork (slot, &found) || !decode_cache_id (slot, &found) ||
+      !unreadable_is_valid (slot, found.size))
     return META_BAD_VALUE;
 
   *record = found;

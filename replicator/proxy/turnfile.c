@@ -24,6 +24,7 @@
 #include <string.h>
 
 #include "atomic-file.h"
+#include "base/process.h"
 #include "turnfile.h"
 
 enum { BOOT_MAX = 40, WORD_MAX = 16 };
@@ -34,12 +35,8 @@ static const char attached[] = "attached", fenced[] = "fenced";
 static void
 read_boot (char boot[BOOT_MAX])
 {
-  FILE *file = fopen ("/proc/sys/kernel/random/boot_id", "re");
-
-  if (file == NULL || fscanf (file, "%39s", boot) != 1)
+  if (!process_boot_id (boot))
     strcpy (boot, "-");
-  if (file != NULL)
-    fclose (file);
 }
 
 static int

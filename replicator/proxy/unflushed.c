@@ -72,19 +72,11 @@ drop (struct proxy *proxy, uint64_t number)
 void
 unflushed_forget (struct proxy *proxy)
 {
-  unflushed_lost (proxy->unflushed);
-  /* The ring drops only answered writes, so mark each one as sent and answered.
-   */
-  unflushed_session (proxy->unflushed, 0);
-  while (unflushed_count (proxy->unflushed) > 0) {
-    uint64_t number;
+  struct unflushed_write write;
 
-    while (unflushed_next (proxy->unflushed, &number)) {
-      unflushed_sent (proxy->unflushed, number);
-      unflushed_answered (proxy->unflushed, number);
-    }
-    drop (proxy, UINT64_MAX);
-  }
+  unflushed_lost (proxy->unflushed);
+  while (unflushed_give_up (proxy->unflushed, &write))
+    free (write.data);
   proxy->flush_error = 0;
 }
 

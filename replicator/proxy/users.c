@@ -53,6 +53,7 @@ proxy_end_user (struct proxy *proxy, struct proxy_user *user, bool closed)
   if (user->counted && --proxy->users == 0) {
     proxy->idle_ms = proxy->now_us / 1000;
     proxy->advertised_bytes = 0;
+    proxy_flush_soon (proxy);
   }
   user->counted = false;
   if (user->program == NULL)
@@ -151,6 +152,8 @@ users_adopted_locked (struct proxy *proxy, struct session *session)
   const struct export_description *description = &session->info.description;
 
   proxy->updating_idle = false;
+  if (turns_has_ended (&proxy->turns))
+    unflushed_forget (proxy);
   turns_accepted (&proxy->turns, session->version, description->turn);
   session->ask.turn = description->turn;
   session->ask.claim = EXPORT_CLAIM_WRITES;

@@ -36,6 +36,7 @@
 #include <xxhash.h>
 
 #include "base/clock.h"
+#include "base/process.h"
 #include "commit-fdatasync.h"
 #include "base/fileio.h"
 #include "fingerprint-file.h"
@@ -137,23 +138,20 @@ same_mtime (const struct file_times *saved, const struct file_times *found)
 static void
 read_boot_id (uint8_t boot[16])
 {
-  char text[37] = "";
-  int fd = open ("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+  char text[PROCESS_BOOT_ID];
   unsigned digit = 0;
 
   memset (boot, 0, 16);
-  if (fd == -1)
+  if (!process_boot_id (text))
     return;
-  if (read (fd, text, sizeof text - 1) > 0)
-    for (const char *c = text; *c != '\0' && digit < 32; c++)
-      if (*c != '-') {
-        unsigned value = *c >= 'a' ? (unsigned) (*c - 'a') + 10
-                                   : (unsigned) (*c - '0');
+  for (const char *c = text; *c != '\0' && digit < 32; c++)
+    if (*c != '-') {
+      unsigned value = *c >= 'a' ? (unsigned) (*c - 'a') + 10
+                                 : (unsigned) (*c - '0');
 
-        boot[digit / 2] |= (uint8_t) ((value & 15) << (digit % 2 == 0 ? 4 : 0));
-        digit++;
-      }
-  close (fd);
+      boot[digit / 2] |= (uint8_t) ((value & 15) << (digit % 2 == 0 ? 4 : 0));
+      digit++;
+    }
 }
 
 static uint64_t

@@ -231,6 +231,8 @@ send_again (struct sim *sim, struct client *client)
     unflushed_sent (client->keeper.unflushed, number);
     client->keeper.again_ms = sim->now_us / SIM_MS;
     sim_trace (sim, "client %d: op %u again", client->index, op + 1);
+    if (sim->model->hosts)
+      hosts_sent (sim, client, &sim->ops[op]);
     /* A node does what came on one connection in any order, too. */
     nbd = client->nbd[number % client->nbd_count];
     nbd_request (sim, nbd->client_open ? nbd : client->nbd[0], op);
@@ -466,6 +468,19 @@ keep (struct client *client, const struct op *op, uint32_t slot,
   write.offset = cell_offset (op->first);
   write.length = cell_offset (op->first + op->count) - write.offset;
   unflushed_add (client->keeper.unflushed, &write, op->count);
+}
+
+void
+proxy_give_up (struct client *client)
+{
+  struct unflushed_write write;
+
+  if (client->keeper.unflushed == NULL)
+    return;
+  unflushed_lost (client->keeper.unflushed);
+  client->keeper.again_count = 0;
+  while (unflushed_give_up (client->keeper.unflushed, &write))
+    continue;
 }
 
 bool

@@ -199,6 +199,8 @@ disk_power_cut (struct sim *sim, int node)
   struct disk *disk = &sim->nodes[node].disk;
   uint32_t sector, i, mood = (uint32_t) sim_below (sim, 3);
 
+  disk->boots++;
+  disk->lost_cache = true;
   for (sector = next_dirty (disk, 0) / 2; sector < SIM_SECTORS;
        sector = next_dirty (disk, 2 * sector + 2) / 2)
     if (mood == 0 || (mood == 1 && sim_chance (sim, 2)))

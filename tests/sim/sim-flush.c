@@ -6,8 +6,8 @@
  *   when a write is answered  all members have it in their page caches
  *   when a flush is answered  what was written when it came is durable on
  *                             all members
- *   T1, T2                    are not made by a copy that may lack
- *                             something, nor while anything is not durable
+ *   T1, T2                    are not made while anything is not durable, nor
+ *                             (with clients=any) after a power cut
  *   what the client sees      as long as it lives nothing answered is lost;
  *                             when it has died, what was not flushed may
  *                             be, if no member's process has outlived it
@@ -136,6 +136,14 @@ flush_check_answer (struct sim *sim, const struct node *node,
   }
 }
 
+static void
+note_loss (struct sim *sim)
+{
+  assert (sim->flush.loss_count < FLUSH_ENDS);
+  sim_trace (sim, "what is not flushed may be lost");
+  sim->flush.losses[sim->flush.loss_count++] = ++sim->order;
+}
+
 /* NODE, one of two members until now, goes on alone. */
 void
 flush_check_change (struct sim *sim, const struct node *node, bool linked)
@@ -145,9 +153,12 @@ flush_check_change (struct sim *sim, const struct node *node, bool linked)
 
   if (!flush_mode (sim) || !disk->record.both || linked)
     return;
-  if (node->lacks && !sim->model->force)
-    sim_fail (sim, "flush: %c goes on alone, and was restarted as one of two",
-              'A' + node->index);
+  if (node->lacks && disk->lost_cache) {
+    if (!sim->model->force && !sim->model->hosts)
+      sim_fail (sim, "flush: %c goes on alone, and lost power as one of two",
+                'A' + node->index);
+    note_loss (sim);
+  }
   if (is_target (&sim->nodes[1 - node->index]))
     return;
   for (cell = 0; cell < sim->cells; cell++)
@@ -184,8 +195,10 @@ flush_note_step (struct node *node)
 {
   struct core_view view;
 
-  if (!node->lacks)
+  if (!node->lacks) {
+    node->disk.lost_cache = false;
     return;
+  }
   core_view (node->core, &view);
   if (view.linked || !view.record.both || view.record.data != DATA_CURRENT)
     node->lacks = view.record.possibly_outdated;
@@ -237,11 +250,8 @@ flush_note_death (struct sim *sim)
 void
 flush_note_end (struct sim *sim, const struct node *node)
 {
-  if (!flush_mode (sim) || other_holds_all (sim, node))
-    return;
-  assert (sim->flush.loss_count < FLUSH_ENDS);
-  sim_trace (sim, "what is not flushed may be lost");
-  sim->flush.losses[sim->flush.loss_count++] = ++sim->order;
+  if (flush_mode (sim) && !other_holds_all (sim, node))
+    note_loss (sim);
 }
 
 /* Is anything not durable anywhere? */

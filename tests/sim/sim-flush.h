@@ -67,6 +67,11 @@ void flush_note_end (struct sim *sim, const struct node *node);
 bool flush_all_durable (const struct sim *sim);
 void flush_check_history (struct sim *sim);
 
+/* sim-flush-hosts.c */
+void flush_check_hosts (struct sim *sim);
+
+/* sim-client.c: gives up the unflushed writes of a turn that has ended. */
+void proxy_give_up (struct client *client);
 /* sim-client.c: is there room for a write of so many cells? */
 bool proxy_has_room (struct client *client, uint32_t count);
 /* sim-check-sync.c */

@@ -118,6 +118,11 @@ drop_requests (struct sim *sim, struct client *client)
 {
   if (client->op_count == 0)
     return;
+  for (int i = 0; i < SIM_OUTSTANDING && flush_mode (sim); i++)
+    if (client->ops[i] != NO_OP && op_writes (&sim->ops[client->ops[i]]) &&
+        !client->answered[i])
+      unflushed_release (client->keeper.unflushed,
+                         sim->ops[client->ops[i]].count);
   load_dropped (sim, client);
   proxy_forget (client);
   if (client->live)
@@ -192,6 +197,7 @@ void
 hosts_lost (struct sim *sim, struct client *client)
 {
   turns_fence_all (&client->host.turns);
+  proxy_give_up (client);
   if (client->host.program != NULL && client->host.program->fenced)
     machine_leave (sim, client);
   hosts_step (sim, client);
@@ -244,6 +250,8 @@ hosts_adopted (struct sim *sim, struct client *client, struct nbd *nbd)
   struct host *host = host_of (client);
 
   host->version = host->asked;
+  if (turns_has_ended (&host->turns))
+    proxy_give_up (client);
   turns_accepted (&host->turns, host->version, nbd->turn);
   nbd->open.turn = nbd->turn;
   nbd->open.take = nbd->open.fence = nbd->open.release = false;
@@ -257,6 +265,7 @@ hosts_refused (struct sim *sim, struct client *client, const struct nbd *nbd)
 
   if (!nbd->fenced || !turns_fenced (&host->turns, host->asked))
     return;
+  proxy_give_up (client);
   fence (sim, client);
   hosts_step (sim, client);
 }
@@ -278,9 +287,11 @@ hosts_may_send (const struct client *client)
 void
 hosts_sent (struct sim *sim, struct client *client, struct op *op)
 {
-  if (client->host.program != NULL)
+  if (client->host.program != NULL && op->answered == 0)
     client->host.program->began = true;
   op->turn = client->host.turns.turn;
+  if (op->pid == 0)
+    op->pid = client->host.pid;
   if (op_writes (op) && op->turn > sim->hosts.sent)
     sim->hosts.sent = op->turn;
 }

@@ -113,6 +113,21 @@ const struct model sim_models[MODE_COUNT] = {
     .takeover = TAKEOVER_PROXY, .arbiter = ARBITER_ETCD, .partition = true,
     .hosts = true,
   },
+  [MODE_FHOSTS] = {
+    .name = "fhosts",
+    .text = "durability=flush, and everything of mode hosts: a restarted node"
+            " serves alone, and no write of a former holder is sent again",
+    .proxied_min = 2, .proxied_max = 2,
+    .takeover = TAKEOVER_PROXY, .durability = DURABILITY_FLUSH,
+    .partition = true, .hosts = true,
+  },
+  [MODE_FEHOSTS] = {
+    .name = "fehosts",
+    .text = "as fhosts, and everything of mode ehosts",
+    .proxied_min = 2, .proxied_max = 3,
+    .takeover = TAKEOVER_PROXY, .arbiter = ARBITER_ETCD,
+    .durability = DURABILITY_FLUSH, .partition = true, .hosts = true,
+  },
   [MODE_APART] = {
     .name = "apart",
     .text = "one or two proxied clients and perhaps one without, everything"

@@ -535,6 +535,7 @@ node_start (struct sim *sim, struct node *node)
     .durability = sim->model->durability,
     .flush_bytes = sim->flush.bytes,
     .flush_ms = sim->flush.ms,
+    .cache_id = 1 + (uint64_t) node->disk.boots,
     .rollback = node->disk.rollback,
     .limit = node->disk.limit,
     .disabled = node->unable,

@@ -394,7 +394,9 @@ poll (struct sim *sim, const struct sim_event *event)
       check_identical (sim);
       snapshot_check_end (sim);
       if (!sim->model->split && !sim->old_served && !sim->hosts.overruled) {
-        if (flush_mode (sim))
+        if (flush_mode (sim) && sim->model->hosts)
+          flush_check_hosts (sim);
+        else if (flush_mode (sim))
           flush_check_history (sim);
         else
           history_check (sim);

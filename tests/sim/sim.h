@@ -118,6 +118,8 @@ struct disk {
   uint64_t overruled; /* id of the snapshot of an overruled state */
   uint64_t slow_us;   /* added to each operation */
   bool cached;        /* a node with durability=flush has used it */
+  uint32_t boots;     /* how often its machine has lost the page cache */
+  bool lost_cache;    /* since the copy was last known to be complete */
   uint32_t cells;     /* length of the data file */
   uint32_t room;      /* and the most that it can have */
 };
@@ -370,6 +372,7 @@ struct op {
   int error;     /* of the answer */
   bool stale;    /* what a read has found does not count */
   uint64_t turn; /* with clients=one */
+  uint64_t pid;  /* the same: the program that has sent it */
   bool aside;    /* sent by a proxy on its own behalf, or by a backup program */
   uint32_t over; /* order number; without an answer, it has not
                                    happened since; 0: it may yet */
@@ -477,6 +480,8 @@ enum sim_mode {
   MODE_FFORCE,
   MODE_HOSTS,
   MODE_EHOSTS,
+  MODE_FHOSTS,
+  MODE_FEHOSTS,
   MODE_COUNT,
 };
 

@@ -17,7 +17,7 @@ enum {
   DISK_HANGS_US = 9000000,
 };
 
-static const struct model models[4] = {
+static const struct model models[5] = {
   { .name = "story",
     .text = "what the story says",
     .takeover = TAKEOVER_PROXY,
@@ -39,6 +39,12 @@ static const struct model models[4] = {
     .takeover = TAKEOVER_PROXY,
     .partition = true,
     .store = true,
+    .hosts = true },
+  { .name = "story",
+    .text = "what the story says; durability=flush and clients=one",
+    .takeover = TAKEOVER_PROXY,
+    .durability = DURABILITY_FLUSH,
+    .partition = true,
     .hosts = true },
 };
 
@@ -526,7 +532,7 @@ static void
 do_durability_flush (struct sim *sim, const struct step_arguments *arguments)
 {
   (void) arguments;
-  sim->model = &models[2];
+  sim->model = &models[sim->model->hosts ? 4 : 2];
   sim->flush.bytes = UINT64_C (1) << 30;
   sim->flush.ms = 60000;
 }
@@ -536,7 +542,7 @@ static void
 do_clients_one (struct sim *sim, const struct step_arguments *arguments)
 {
   (void) arguments;
-  sim->model = &models[3];
+  sim->model = &models[flush_mode (sim) ? 4 : 3];
 }
 
 /* --- time --------------------------------------------------------------- */

@@ -7,6 +7,7 @@
  * $LOSSY_FILE, what is there goes to the end of $LOSSY_FILE.undo; an
  * fdatasync drops what was there when it began.  After the process was
  * killed, power-cut.py takes back some of the changes that are left.
+ * Each process sees another boot id, as after a power cut.
  * All other calls are libc's.
  *
  * The log: u64 start, u64 end, then from byte 16 on, between start and end,
@@ -20,6 +21,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -157,4 +159,15 @@ fdatasync (int fd)
   }
   errno = saved;
   return r;
+}
+
+EXPORT FILE *
+fopen (const char *path, const char *mode)
+{
+  FILE *(*real) (const char *, const char *);
+  static const char boot_id[] = "/proc/sys/kernel/random/boot_id";
+
+  FIND (real, "fopen");
+  return real (
+    strcmp (path, boot_id) == 0 ? "/proc/sys/kernel/random/uuid" : path, mode);
 }

@@ -67,6 +67,7 @@ assert_same (const struct gen_record *a, const struct gen_record *b)
   ck_assert_int_eq (a->outdated, b->outdated);
   ck_assert_int_eq (a->has_data, b->has_data);
   ck_assert_int_eq (a->cached, b->cached);
+  ck_assert_uint_eq (a->cache_id, b->cache_id);
   ck_assert_uint_eq (a->idle, b->idle);
   ck_assert_uint_eq (a->grow_to, b->grow_to);
   ck_assert_uint_eq (a->made_size, b->made_size);
@@ -129,6 +130,7 @@ START_TEST (what_is_written_is_read)
       record.outdated = flags & 4;
       record.has_data = flags & 8;
       record.cached = flags & 16;
+      record.cache_id = record.cached && full ? UINT64_MAX - flags : 0;
       record.compared = (struct gen_compared){
         .whole_s = flags & 32 ? 1700000000 : 0,
         .found_s = flags & 64 ? 1700000001 : 0,
@@ -252,7 +254,8 @@ START_TEST (strange_values_are_refused)
     { 1912, 1, META_BAD_VALUE }, /* the same */
     { 1916, 1, META_BAD_VALUE }, /* a fork without its feature */
     { 1920, 1, META_BAD_VALUE }, /* the same */
-    { 2048, 1, META_BAD_VALUE }, /* reserved */
+    { 2048, 1, META_BAD_VALUE }, /* a cache id without its feature */
+    { 2056, 1, META_BAD_VALUE }, /* reserved */
     { 2160, 1, META_BAD_VALUE }, /* unreadable without its feature */
     { 4091, 1, META_BAD_VALUE }, /* reserved */
   };

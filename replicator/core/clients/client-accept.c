@@ -254,7 +254,7 @@ open_unlinked (struct core *core, struct conn *conn)
     return core->peering.relation == REL_DIVERGED
       ? ANSWER (OPEN_NO, REASON_DIVERGED)
       : ANSWER (OPEN_WAIT, REASON_LINK_CHANGING);
-  if (core->record.possibly_outdated)
+  if (record_needs_peer (core))
     return ANSWER (OPEN_NO, status_view_outdated_reason (core));
   if (!has_proof (core, &conn->open) && core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN);

@@ -12,11 +12,11 @@
  * The node flushes by itself when too many bytes are unflushed, or when the
  * oldest unflushed write is too old.  Before a switchover, both nodes flush.
  *
- * When a node's process ends, its unflushed writes count as lost.  So
+ * When a node's process ends, its unflushed writes may be lost.  So
  *
  *   - if one node of a pair in sync restarts, its copy is possibly outdated.
- *     If the peer stayed up, the peer is the source of a resync.  The restarted
- *     node does not serve alone (generation.c, client-accept.c);
+ *     If the peer stayed up, the peer is the source of a resync
+ *     (generation.c).  Without the peer, record_needs_peer decides;
  *   - if both were restarted, neither copy is better, and they reconcile: all
  *     flushed writes are on both;
  *   - a node that has lost its peer syncs its store before it goes solo.
@@ -339,6 +339,8 @@ flush_advance (struct core *core)
       record_flushed (core);
     return;
   }
+  if (!core->record.possibly_outdated)
+    record_cache_is_whole (core);
   if (f->sync_due && core->phase == LINK_NONE && core->requests.local == 0 &&
       !core->disk.failed) {
     f->sync_due = false;

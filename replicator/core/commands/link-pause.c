@@ -159,12 +159,17 @@ link_pause_set_peer (struct core *core, bool there)
   own (core)->there = there;
 }
 
-/* Is the node of RECORD unable to take over, even after a restart? */
+/* Is the node of RECORD unable to take over, even after a restart?  With
+ * durability=flush, a restarted node may still do so for a proxy.  But with
+ * clients=any, this mode has only one client, which chooses only one node.
+ */
 static bool
-cannot_take_over (const struct gen_record *record)
+cannot_take_over (const struct core *core, const struct gen_record *record)
 {
   return record->outdated || record->data == DATA_SYNCING ||
-    record->data == DATA_FAILED || record->possibly_outdated;
+    record->data == DATA_FAILED ||
+    (record->possibly_outdated &&
+     !(core_uses_flush (core) && core->config.clients == CLIENTS_ONE));
 }
 
 /* Called at the end of the handshake.  If either node has paused the link,
@@ -183,8 +188,13 @@ link_pause_handshake (struct core *core, enum gen_verdict verdict)
   link_pause_set_peer (core, there);
   if (verdict >= GEN_REFUSE_VOLUME || (!core->pause.here && !there))
     return false;
-  if (verdict == GEN_SOURCE && core->record.both && cannot_take_over (peer))
+  if (verdict == GEN_SOURCE && core->record.both &&
+      cannot_take_over (core, peer))
     alone_peer_resigned (core);
+  /* This copy is valid again, but the restarted peer may serve alone, too. */
+  else if (verdict == GEN_SOURCE && !link_pause_is_safe (core) &&
+           !core->alone.consent)
+    own (core)->here = false;
   reconnect_refused (core, verdict != GEN_SOURCE && verdict != GEN_DIVERGED);
   link_drop_now (core, there ? REASON_PAUSED_THERE : REASON_PAUSED_HERE);
   return true;

@@ -76,7 +76,7 @@ unlinked_reason (const struct core *core)
     return REASON_BLANK;
   if (core->phase == LINK_DECIDED)
     return REASON_JOINING_HERE;
-  if (core->record.possibly_outdated)
+  if (record_needs_peer (core))
     return status_view_outdated_reason (core);
   if (core->config.alone)
     return REASON_ALONE_HAD_PEER;
@@ -280,6 +280,7 @@ core_view (const struct core *core, struct core_view *view)
     .lease_left_ms = lease_left_ms (core),
     .grace_left_ms = lease_wait_ms (core),
     .disk_late_ms = disk_late_ms (core),
+    .needs_peer = record_needs_peer (core),
     .unflushed_bytes = core->flush.wrote - core->flush.durable,
     .cloned = client_sessions_is_cloned (core),
     .held_ms = core->snapshot.held_ms,

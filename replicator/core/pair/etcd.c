@@ -23,6 +23,7 @@
 #include <errno.h>
 
 #include "core/clients/client-requests.h"
+#include "core/clients/flush.h"
 #include "core/internal.h"
 #include "core/state/action.h"
 #include "core/state/etcd-key.h"
@@ -149,7 +150,7 @@ wanted_alone (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
-  if (!record->both || record->possibly_outdated)
+  if (!record->both || record_needs_peer (core))
     return GEN_NONE;
   if (core->alone.consent)
     return core_is_primary (core) ? GEN_SOLO : GEN_TAKEOVER;
@@ -480,7 +481,8 @@ follow_wanted (struct core *core)
       probe_peer (core);
   }
   else if (core->phase == LINK_DECIDED ||
-           (core->reconnect.failed >= etcd->attempt && role_is_drained (core)))
+           (core->reconnect.failed >= etcd->attempt && role_is_drained (core) &&
+            flush_is_synced (core)))
     begin_attempt (core, etcd->wanted);
 }
 
@@ -601,7 +603,7 @@ etcd_reason (const struct core *core)
   const struct etcd *etcd = &core->etcd;
 
   if (!core_uses_etcd (core) || core->record.data != DATA_CURRENT ||
-      core->record.possibly_outdated)
+      record_needs_peer (core))
     return REASON_NONE;
   if (core->phase == LINK_DECIDED &&
       (core->peering.relation == REL_SYNC ||

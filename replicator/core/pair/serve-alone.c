@@ -29,8 +29,7 @@ may_go_solo (const struct core *core)
   return !core_uses_etcd (core) && core->phase == LINK_NONE &&
     role_is_drained (core) && core->record.data == DATA_CURRENT &&
     core->record.both && !core->record.outdated && !core->disk.failed &&
-    !core->stopping && flush_is_synced (core) &&
-    !core->record.possibly_outdated;
+    !core->stopping && flush_is_synced (core) && !record_needs_peer (core);
 }
 
 /* Makes this node serve alone if the peer reported that it cannot serve.  Also

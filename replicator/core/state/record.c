@@ -15,7 +15,8 @@
  *                         +--------fail---------+
  *
  * A current copy serves no client while it is outdated (the peer's copy
- * replaces it) or possibly outdated (the peer's copy may hold more).
+ * replaces it).  If it is possibly outdated (the peer's copy may hold more), it
+ * serves only after a handshake, or in a new generation (record_needs_peer).
  */
 #include <string.h>
 
@@ -130,8 +131,26 @@ record_start (struct core *core)
     record->data == DATA_CURRENT;
   if (core_uses_flush (core) && !record->cached) {
     record->cached = true;
+    record->cache_id = core->config.cache_id;
     save (core, true);
   }
+}
+
+/* Must this node wait for its peer, because the peer's copy may have writes that
+ * clients rely on?  A copy that has only lost unflushed writes is like a disk
+ * after a power failure.  That is enough for the one client of clients=one: its
+ * proxy sends these writes again, or has died with them.  Without a reboot, the
+ * page cache still has them.
+ */
+bool
+record_needs_peer (const struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  return record->possibly_outdated &&
+    (record->cache_id == 0 ||
+     (core->config.clients != CLIENTS_ONE &&
+      record->cache_id != core->config.cache_id));
 }
 
 /* ---------------------------------------------------- state of the copy */
@@ -225,6 +244,7 @@ record_suspect (struct core *core)
 
   assert (record->data == DATA_CURRENT && record->both);
   record->cached = record->possibly_outdated = true;
+  record->cache_id = 0;
   save (core, true);
 }
 
@@ -357,7 +377,7 @@ record_make (struct core *core, enum gen_kind kind, uint64_t client,
   if (kind == GEN_FORCE)
     record->outdated = false;
   else
-    assert (!record->outdated && !record->possibly_outdated);
+    assert (!record->outdated && !record_needs_peer (core));
   if (kind == GEN_TAKEOVER || kind == GEN_SWITCH)
     assert (!core_is_primary (core));
   if (kind == GEN_JOIN || kind == GEN_SWITCH)
@@ -525,6 +545,18 @@ record_flushed (struct core *core)
 {
   assert (!core->record.possibly_outdated);
   writable (&core->record)->cached = false;
+  writable (&core->record)->cache_id = 0;
+  save (core, false);
+}
+
+/* Records that the present page cache has all unflushed writes. */
+void
+record_cache_is_whole (struct core *core)
+{
+  assert (core->record.cached && !core->record.possibly_outdated);
+  if (core->record.cache_id == core->config.cache_id)
+    return;
+  writable (&core->record)->cache_id = core->config.cache_id;
   save (core, false);
 }
 

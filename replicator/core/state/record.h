@@ -27,6 +27,7 @@ struct saving {
 
 void record_load (struct core *core, const struct gen_record *stored);
 void record_start (struct core *core);
+bool record_needs_peer (const struct core *core);
 
 /* The following functions change the state of this node's copy. */
 void record_create (struct core *core);
@@ -62,6 +63,7 @@ void record_set_peer (struct core *core, bool is_newest);
 
 /* The following functions update the remaining fields of the record. */
 void record_flushed (struct core *core);
+void record_cache_is_whole (struct core *core);
 void record_grow (struct core *core, uint64_t to);
 void record_grown (struct core *core, uint64_t size);
 void record_grow_undone (struct core *core);

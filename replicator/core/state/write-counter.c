@@ -483,7 +483,7 @@ write_counter_advance (struct core *core)
       core->change.kind != GEN_NONE || etcd_key_is_undecided (core))
     return;
   if (record->both && record->data == DATA_CURRENT && !record->outdated &&
-      !record->possibly_outdated)
+      !(record->possibly_outdated && record->cache_id == 0))
     record_suspect (core);
 }
 

@@ -162,6 +162,12 @@ turns_ask (const struct turns *turns, struct export_ask *ask)
   return turns->version;
 }
 
+bool
+turns_has_ended (const struct turns *turns)
+{
+  return turns->exclusive && turns->turn == 0;
+}
+
 void
 turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
 {

@@ -125,6 +125,12 @@ void turns_claim (struct turns *turns, enum export_claim claim);
 
 /* Fills ASK for the handshake of the next session.  Returns turns->version. */
 uint64_t turns_ask (const struct turns *turns, struct export_ask *ask);
+/* Has a turn ended, and the next one not begun?  Then the caller must give up
+ * its unflushed writes before it calls turns_accepted.  Their programs have
+ * ended or are fenced.  If they were sent again with the new turn, they could
+ * overwrite what another host has written in between.
+ */
+bool turns_has_ended (const struct turns *turns);
 /* Records that a node accepted a session.  VERSION is what turns_ask returned
  * for that session.  TURN is the fencing token that the node assigned, or 0 if
  * the node does not use clients=one.

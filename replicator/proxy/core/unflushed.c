@@ -252,6 +252,15 @@ unflushed_flushed (struct unflushed *unflushed, uint64_t number,
 }
 
 bool
+unflushed_give_up (struct unflushed *unflushed, struct unflushed_write *write)
+{
+  assert (unflushed->sent == 0);
+  unflushed->again = 0;
+  unflushed->next = unflushed->sent_first = unflushed->first + unflushed->count;
+  return unflushed_flushed (unflushed, UINT64_MAX, write);
+}
+
+bool
 unflushed_wants_flush (const struct unflushed *unflushed)
 {
   return unflushed->count > unflushed->capacity / 2 ||

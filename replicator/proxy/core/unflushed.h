@@ -82,6 +82,11 @@ uint64_t unflushed_newest (const struct unflushed *unflushed);
  */
 bool unflushed_flushed (struct unflushed *unflushed, uint64_t number,
                         struct unflushed_write *write);
+/* Removes the oldest write, although it may not be durable.  No write may be on
+ * its way again (unflushed_lost).  Call this until it returns false.
+ */
+bool unflushed_give_up (struct unflushed *unflushed,
+                        struct unflushed_write *write);
 
 /* Is more than half of the room used, so that a flush is needed? */
 bool unflushed_wants_flush (const struct unflushed *unflushed);

@@ -269,10 +269,16 @@ unhang_disk ()
 # (preload-lossy.c).
 start_lossy_node ()
 {
+  with_lossy_disk "$1" start_node "$@" durability=flush
+}
+
+# with_lossy_disk NAME COMMAND...: COMMAND starts such a node.
+with_lossy_disk ()
+{
   local saved=("${preload[@]}") shim=$BUILD/tests/preload-lossy.so
   [ -e "$dir/$1.img" ] || truncate -s "$SIZE" "$dir/$1.img"
   preload=("${preload[0]:-LD_PRELOAD=} $shim" LOSSY_FILE="$dir/$1.img")
-  start_node "$@" durability=flush
+  "${@:2}"
   preload=("${saved[@]}")
 }
 

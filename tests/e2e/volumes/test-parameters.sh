@@ -62,7 +62,7 @@ for bad in 0 x 3601; do
 done
 node 'flush-after= needs durability=flush' flush-after=1M
 node 'flush-every= needs durability=flush' durability=write flush-every=3
-node 'durability=flush cannot be used with arbiter=etcd' durability=flush \
+node 'durability=flush with arbiter=etcd needs clients=one' durability=flush \
   arbiter=etcd etcd=http://127.0.0.1:2379
 
 # HTTP.

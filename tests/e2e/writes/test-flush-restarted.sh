@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# With durability=flush a node that was restarted as one of two serves nobody
+# With durability=flush a node that was rebooted as one of two serves nobody
 # without its peer, not even the client that it served last, and says why;
+# after a restart without a reboot it serves;
 # beside a peer that stayed up it becomes the backup; the operator can take
 # it as it is; and a peer with another durability= is refused.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
+. tests/e2e/lib/writer-functions.sh
 
 start_nodes durability=flush flush-every=1
 start_proxy state="$dir/proxy.state"
@@ -30,10 +32,19 @@ start_node "$first" durability=flush
 wait_insync
 nbdsh "$proxy_uri" "$write"
 
-# Both were killed, one is back.
+# Both were killed, and one is back with its page cache.
 kill_node a
 kill_node b
 start_node "$first" durability=flush
+nbdsh "$proxy_uri" "assert h.pread(5000, 0) == b'x' * 5000; $write"
+wait_state "$first" solo
+start_node "$second" durability=flush
+wait_insync
+
+# Both were killed, and one is back after a reboot.
+kill_node a
+kill_node b
+start_lossy_node "$first"
 wait_for 20 '[[ $(node_status $first .reason) == *"unflushed writes"* ]]'
 ! nbdsh "$(node_uri "$first")" pass 2> "$dir/refused" ||
   fail "$first serves though it may lack something"

@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# durability=flush with clients=one and arbiter=etcd.  After a power failure of
+# everything, one node serves all flushed writes alone.  A proxy never sends the
+# unflushed writes of an ended program again in the turn of a new one.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/volume-functions.sh
+. tests/e2e/lib/writer-functions.sh
+. tests/e2e/lib/linear-functions.sh
+. tests/e2e/lib/etcd-functions.sh
+
+# on PROXY CODE
+on ()
+{
+  nbdsh "nbd+unix:///?socket=$dir/$1.sock" "$2"
+}
+
+start_host_proxy ()
+{
+  at c1 start_duetproxy "$1" -U "$dir/$1.sock" state="$dir/$1.state" \
+    node="$(node_uri a)" node="$(node_uri b)"
+}
+
+boot ()
+{
+  with_lossy_disk "$1" restart_node "$1"
+}
+
+make_network 1
+start_etcd
+node_args+=(clients=one insecure=yes durability=flush flush-every=3600)
+boot a
+boot b
+wait_insync
+start_host_proxy alpha
+start_host_proxy beta
+
+echo 'A power failure, after which one node returns'
+on alpha "h.pwrite(b'1' * 65536, 0); h.flush(); h.pwrite(b'2' * 4096, 65536)"
+kill_nbdkit alpha
+kill -STOP "${pid[a]}"
+cut_power b
+cut_power a
+boot a
+start_host_proxy alpha
+on alpha "assert h.pread(65536, 0) == b'1' * 65536; h.pwrite(b'3' * 4096, 0)"
+wait_state a solo
+boot b
+wait_insync 60
+identical
+
+echo 'A program is killed, and its proxy hangs with an unflushed write'
+on alpha "import os, signal
+h.pwrite(b'4' * 4096, 0)
+os.kill(${pid[alpha]}, signal.SIGSTOP)
+os._exit(0)"
+on beta "h.pwrite(b'5' * 4096, 0); h.flush()"
+cut_power a
+cut_power b
+kill -CONT "${pid[alpha]}"
+on alpha "assert h.pread(4096, 0) == b'5' * 4096" &
+reader=$!
+boot a
+boot b
+wait "$reader" || fail 'an old write has replaced that of the other host'
+wait_insync 60
+identical
