@@ -11,7 +11,7 @@
 #include "duetctl.h"
 #include "base/suggest.h"
 
-enum { COMMANDS_MAX = 64, OPTION_WIDTH = 17 };
+enum { COMMANDS_MAX = 96, OPTION_WIDTH = 17 };
 
 static const char *const headings[GROUPS] = {
   [GROUP_STATE] = "Status",      [GROUP_VOLUMES] = "Volumes",
