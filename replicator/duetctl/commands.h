@@ -26,6 +26,12 @@ enum option_id {
   OPTION_END_PLAIN,
   OPTION_FORCE,
   OPTION_FENCE,
+  OPTION_OTHER_HOST,
+  OPTION_OTHER_RECORD,
+  OPTION_OWN_RECORD,
+  OPTION_NO_QUORUM,
+  OPTION_WRITING,
+  OPTION_DRY_RUN,
   OPTION_FULL,
   OPTION_YES,
   OPTION_REPAIR,
@@ -192,6 +198,7 @@ int run_dump_meta (const struct command_line *line);
 int run_check (const struct command_line *line);
 
 int run_take (const struct command_line *line);
+int run_takeover (const struct command_line *line);
 int run_release (const struct command_line *line);
 
 int run_take_all (const struct command_line *line);

@@ -509,9 +509,8 @@ sub volume_has_feature {
 
 # ------------------------------------------------------ which copy is newer
 
-# Returns the entries of HOST's SOLO_FILE by volume name.  An entry is a line:
-# the name, the volume's id, and a generation in which HOST served the volume
-# alone.  Older versions wrote only the name.
+# Returns the entries of HOST's SOLO_FILE by volume name.  An entry is a line
+# with a record of "duetctl take --other-host", which begins with the name.
 sub solo_entries {
     my ($host) = @_;
     open(my $file, '<', SOLO_FILE . $host) or return {};
@@ -525,40 +524,26 @@ sub write_solo_entries {
     PVE::Tools::file_set_contents(SOLO_FILE . $host, $new) if $new ne $old;
 }
 
-sub metadata_of {
-    my ($name) = @_;
-    my $pool = pool_of(find_volume($name));
-    return "/var/lib/duet/$name.img.duet" if $pool eq DEFAULT_POOL;
-    my ($here) = pool_hosts({ pool => $pool });
-    return "$here->{folder}/duet/$name.img.duet";
+# Returns the duetctl command that decides whether this host can use the volume.
+# PEER is the result of peer().  Only the administrator, or the cluster after
+# fencing, moves a guest away from a failed host.  So an offline host that does
+# not own the guest VMID counts as fenced.
+sub takeover_command {
+    my ($name, $vmid, $peer, $will_write) = @_;
+    my $state = $peer->{is_online} ? 'online'
+        : !defined($vmid) || belongs_to($vmid, $peer->{host}) ? 'offline'
+        : 'fenced';
+    my ($own, $other) = map { solo_entries($_)->{$name} }
+        PVE::INotify::nodename(), $peer->{host};
+    return ('take', $name, "--other-host=$state",
+        defined($own) ? "--own-record=$own" : (),
+        defined($other) ? "--other-record=$other" : (),
+        PVE::Cluster::check_cfs_quorum(1) ? () : '--no-quorum',
+        $will_write ? '--writing' : ());
 }
 
-# True if the other host's ENTRY says that the local copy is outdated.  A host
-# that fails cannot remove its entries.  So an entry does not count if the local
-# copy was resynced after the entry's generation, or if it belongs to a deleted
-# volume of the same name.
-sub outdates {
-    my ($entry, $status) = @_;
-    return 0 if !defined($entry);
-    my ($name, $id, $generation) = split(' ', $entry);
-    return 0 if $id && $status->{volume} && $id ne $status->{volume};
-    return 1 if !$generation;
-    my $meta = eval { duetctl_json('dump-meta', metadata_of($name)) };
-    return !grep { $_->{id} eq $generation } @{ $meta->{record}->{history} };
-}
-
-# Returns what this host's entry for a volume has to be, or undef for none.  OLD
-# is the present entry.  WILL_WRITE is true if a guest is about to use the disk.
-sub solo_entry {
-    my ($name, $status, $old, $will_write) = @_;
-    return undef if @{ $status->{members} } != 1;
-    return undef if $status->{state} eq 'syncing';
-    return $old if $status->{state} ne 'solo' && !$status->{overrules};
-    my $is_newer = $will_write || ($status->{written_alone} // 1)
-        || (defined($old) && is_held_here($status));
-    return undef if !$is_newer;
-    return "$name $status->{volume} $status->{generation}->{id}";
-}
+# Takes the arguments of takeover_command.  Returns duetctl's decision.
+sub decide { return decode_json(duetctl(takeover_command(@_), '--dry-run')) }
 
 # Calls CHANGE with this host's entries, and writes the result.
 sub change_solo_entries {
@@ -584,13 +569,12 @@ sub report_solo {
         my $theirs = solo_entries($peer->{host});
         for my $name (@names) {
             delete $entries->{$name} if !volume_exists($name);
-            my $status = eval { duetctl_json('status', $name) } or next;
-            my $entry =
-                solo_entry($name, $status, $entries->{$name}, $will_write);
-            if (!defined($entry)) {
+            my $decision = eval { decide($name, undef, $peer, $will_write) }
+                or next;
+            if (!defined($decision->{record})) {
                 delete $entries->{$name};
-            } elsif (!outdates($theirs->{$name}, $status)) {
-                $entries->{$name} = $entry;
+            } elsif (!$decision->{outdated}) {
+                $entries->{$name} = $decision->{record};
                 delete $theirs->{$name};
             }
         }
@@ -618,100 +602,62 @@ sub is_held_by {
 
 sub is_held_here { return is_held_by($_[0], PVE::INotify::nodename()) }
 
-# Returns why this host must not use a volume that has this STATUS, or undef.
-sub refusal {
-    my ($name, $vmid, $status, $peer) = @_;
-    my ($state, $host) = ($status->{state}, $peer->{host});
-    # Connected nodes know which copy is current.  If the local copy is being
-    # resynced or has failed, the proxy uses the other host's node.
-    return undef if $status->{peer}->{connected} && $state ne 'diverged';
-    return undef if $state eq 'failed' && $peer->{is_online};
-    return "the copy of this host is unusable ($status->{reason}), and there "
-        . "is no connection to $host.  Start $host, or repair the replication "
-        . "link."
-        if $state eq 'failed' || $state eq 'syncing';
-    return "there is no connection to $host or the copies have diverged, and "
-        . "this host has no quorum.  Restore the quorum."
-        if !PVE::Cluster::check_cfs_quorum(1);
-
-    my $is_outdated = outdates(solo_entries($host)->{$name}, $status);
-    if ($state eq 'diverged') {
-        return "the copies have diverged, and the copy of this host is "
-            . "outdated.  Run the guest on $host, or give up this copy: "
-            . "duetctl discard $name"
-            if $is_outdated;
-        return undef if $status->{serving} && ($status->{overrules}
-            || solo_entries(PVE::INotify::nodename())->{$name});
-        return "the copies have diverged, and the cluster does not know which "
-            . "one is current.  Run \"duetctl discard $name\" on the host "
-            . "whose copy you give up.";
-    }
-    if (!$status->{serving}) {
-        return "the replication link to $host is interrupted, and $host may "
-            . "use the volume.  Repair the link."
-            if $peer->{is_online};
-        return "$host is offline, and guest $vmid still belongs to it.  Make "
-            . "sure that $host is off, and move the guest's configuration to "
-            . "this host."
-            if belongs_to($vmid, $host);
-    }
-    return undef if !$is_outdated;
-    return "$host has served this volume alone, so that the copy of this host "
-        . "is outdated.  "
-        . ($peer->{is_online} ? "Repair the replication link."
-            : "Start $host.  If its data is lost: rm " . SOLO_FILE . $host);
-}
-
-# Makes the local node serve alone, although the other host may hold the volume.
-sub take_over {
-    my ($name, $status, $peer) = @_;
-    # The entry comes first, in case this host fails during the takeover.
-    change_solo_entries(sub { $_[0]->{$name} //= $name });
-    eval {
-        duetctl($status->{exclusive} ? ('take', $name, '--fence')
-            : ('promote', $name, '--force'));
-    };
-    my $error = $@;
-    report_solo($peer, 1, $name);
-    die $error if $error;
+sub check_decision {
+    my ($name, $vmid, $peer, $decision) = @_;
+    my ($cause, $host) = ($decision->{cause} // return, $peer->{host});
+    die "$name: $host is offline, and guest $vmid still belongs to it.  Make "
+        . "sure that $host is off, and move the guest's configuration to this "
+        . "host.\n"
+        if $cause eq 'not-fenced';
+    die "$name: $decision->{message}  If its data is lost: rm " . SOLO_FILE
+        . "$host\n"
+        if $cause eq 'outdated' && !$peer->{is_online};
+    die "$name: $decision->{message}\n";
 }
 
 # Dies unless this host can use the current data of the volume.  Changes
-# nothing.  Returns the node's status, and the result of peer().
+# nothing.  Takes the arguments of takeover_command, and returns the decision.
 sub check_usable {
-    my ($name, $vmid) = @_;
-    my $peer = peer();
-    my $status = status_of($name);
+    my ($name, $vmid, $peer) = my @request = @_;
+    check_exists($name);
+    my $decision = decide(@request);
     # The node may notice a moment later than the cluster that the host is off.
     for (1 .. 50) {
-        last if $peer->{is_online} || !$status->{peer}->{connected};
+        last if $peer->{is_online} || !$decision->{status}->{peer}->{connected};
         select(undef, undef, undef, 0.1);
-        $status = duetctl_json('status', $name);
+        $decision = decide(@request);
     }
-    my $why = refusal($name, $vmid, $status, $peer);
     # If a host has just started, the nodes are about to connect.
-    wait_until(sub {
-        $status = duetctl_json('status', $name);
-        return !($why = refusal($name, $vmid, $status, $peer));
-    }) if $why && $peer->{is_online};
-    die "$name: $why\n" if $why;
-    return ($status, $peer);
+    wait_until(sub { ($decision = decide(@request))->{action} eq 'none' })
+        if $decision->{action} ne 'none' && $peer->{is_online};
+    check_decision($name, $vmid, $peer, $decision);
+    return $decision;
 }
 
-# Like check_usable.  Also takes the volume over if the other host has left the
-# cluster and no longer owns the guest.  That is safe, because only the
-# administrator, or the cluster after fencing, moves a guest away from a failed
-# host.  Returns the node's status.
+# Makes the local node serve alone.  Returns the node's new status.
+sub take_over {
+    my ($name, $vmid, $peer) = @_;
+    check_unused_on_peer($name) if $peer->{is_online};
+    # The entry comes first, in case this host fails during the takeover.
+    change_solo_entries(sub { $_[0]->{$name} //= $name });
+    eval { duetctl(takeover_command(@_)) };
+    my $error = $@;
+    report_solo($peer, 1, $name);
+    die $error if $error;
+    # If the quorum was lost meanwhile, the cluster may not have the entry.
+    my $decision = decide(@_);
+    check_decision($name, $vmid, $peer, $decision);
+    return $decision->{status};
+}
+
+# Like check_usable, but also takes the volume over if that is necessary.
+# WILL_WRITE is true if a guest of this host starts.  Returns the node's status.
 sub make_usable {
-    my ($name, $vmid) = @_;
-    my ($status, $peer) = check_usable($name, $vmid);
-    if (!$peer->{is_online} && !$status->{peer}->{connected}
-        && !belongs_to($vmid, $peer->{host})
-        && (!$status->{serving} || is_held_by($status, $peer->{host})))
-    {
-        take_over($name, $status, $peer);
-        $status = duetctl_json('status', $name);
-    }
+    my ($name, $vmid, $will_write) = @_;
+    my @request = ($name, $vmid, peer(), $will_write);
+    my $decision = check_usable(@request);
+    my $status = $decision->{action} eq 'none' ? $decision->{status}
+        : take_over(@request);
     my $is_switching = $status->{state} eq 'primary' && !$status->{serving};
     log_warning("$name is degraded: $status->{reason}\n")
         if !$status->{healthy} && !$is_switching || $status->{state} eq 'solo';
@@ -737,6 +683,7 @@ sub make_changeable {
 # outdated.
 sub is_local_guest {
     my ($vmid) = @_;
+    PVE::Cluster::cfs_update(1);
     return !$ENV{PVE_MIGRATED_FROM} && PVE::Cluster::check_cfs_quorum(1)
         && belongs_to($vmid, PVE::INotify::nodename());
 }
@@ -756,7 +703,7 @@ sub activate_volume {
         check_template($base) if $base;
         return 1;
     }
-    my $status = make_usable($name, $vmid);
+    my $status = make_usable($name, $vmid, !$is_base && is_local_guest($vmid));
     check_template($base) if $base;
     return 1 if $is_base || !is_local_guest($vmid);
     # A second "take" would fence the destination of a migration in progress.
@@ -1096,7 +1043,7 @@ sub volume_rollback_is_possible {
     my $name = $class->volume($volname);
     my $vmid = ($class->parse_volname($volname))[2];
     check_readable($name, $snapshot);
-    my ($status) = check_usable($name, $vmid);
+    my $status = check_usable($name, $vmid, peer())->{status};
     check_not_failed($name, $vmid, $status);
     die "$name: the copy of this host is being resynced.  Repeat the rollback "
         . "after: duetctl wait insync $name\n"
@@ -1202,10 +1149,9 @@ sub warn_of_degraded {
 # its copy is current.  A template or a stopped guest has no client, and would
 # stay with one copy.  So the cluster confirms it, and the resync begins.
 sub resync_to_new_disk {
-    my ($name, $host) = @_;
-    my $status = status_of($name);
+    my ($name) = @_;
     return if !PVE::Cluster::check_cfs_quorum(1)
-        || outdates(solo_entries($host)->{$name}, $status);
+        || decide($name, undef, peer())->{outdated};
     duetctl('promote', $name, '--force');
 }
 
@@ -1225,7 +1171,7 @@ sub status {
     warn_of_degraded($storeid, $volumes);
     for my $volume (grep { waits_with_blank_peer($_) } @$volumes) {
         my ($name) = $volume->{volume} =~ /^($name_re(?:\.$base_re)?)$/ or next;
-        eval { resync_to_new_disk($name, $peer->{host}) };
+        eval { resync_to_new_disk($name) };
         warn $@ if $@;
     }
     my %names = %{ solo_entries($here->{host}) };

@@ -108,6 +108,7 @@ NOT_RUN (run_snapshot_delete)
 NOT_RUN (run_group_create)
 NOT_RUN (run_group_delete)
 NOT_RUN (run_take)
+NOT_RUN (run_takeover)
 NOT_RUN (run_upgrade)
 
 bool

@@ -47,6 +47,25 @@ cluster_sees ()
   echo "{\"node_status\": {\"$1\": \"$2\"}}" > "$pve/ha/manager_status"
 }
 
+# cut_replication: beta drops all packets of duet's ports.  ssh still works.
+cut_replication ()
+{
+  on_host_input beta nft -f - << 'END' || skip 'no packet filter here'
+table ip replication {
+  chain input {
+    type filter hook input priority 0
+    ip saddr 192.0.2.1 tcp dport { 7100-8099, 10809-11808 } drop
+    ip saddr 192.0.2.1 tcp sport { 7100-8099, 10809-11808 } drop
+  }
+}
+END
+}
+
+repair_replication ()
+{
+  on_machine beta nft delete table ip replication
+}
+
 # has_status HOST VOLUME CONDITION: the node's status fulfills a jq CONDITION.
 has_status ()
 {

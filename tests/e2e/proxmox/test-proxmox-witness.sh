@@ -47,7 +47,20 @@ prints 'The witness is root@192.0.2.3' setup
 returns "[\"$disk\"]" alpha alloc_image shop conf 100 raw undef 4096
 belongs 100 beta
 use beta $disk 'write -P 5 0 1M'
-await_status beta $disk .arbiter.reached
+await_status beta $disk '.arbiter.reached and .state == "primary"'
+
+# Without a path between the hosts, the guest starts only where it last ran.
+does beta deactivate_volume shop conf $disk
+cut_replication
+await_status beta $disk '.peer.connected == false'
+belongs 100 alpha
+refuses 'without this copy' alpha activate_volume shop conf $disk
+[ ! -s "$pve/duet-alone.alpha" ] || fail "$(cat "$pve/duet-alone.alpha")"
+belongs 100 beta
+warning=degraded use beta $disk 'write -P 5 0 1M'
+repair_replication
+on_machine alpha duetctl wait insync $disk --timeout=60
+
 cut_power beta
 cluster_sees beta offline
 belongs 100 alpha
