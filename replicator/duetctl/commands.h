@@ -26,6 +26,7 @@ enum option_id {
   OPTION_END_PLAIN,
   OPTION_FORCE,
   OPTION_FENCE,
+  OPTION_IF_NEEDED,
   OPTION_OTHER_HOST,
   OPTION_OTHER_RECORD,
   OPTION_OWN_RECORD,
@@ -53,6 +54,7 @@ enum option_id {
   OPTION_NEW_KEYS,
   OPTION_FOREGROUND,
   OPTION_LOOP,
+  OPTION_PROXY,
   OPTION_PEER_VIA,
   OPTION_NUMBER,
   OPTION_SECOND,
@@ -225,6 +227,9 @@ int run_attach (const struct command_line *line);
 int run_detach (const struct command_line *line);
 int run_loop_attach (const struct command_line *line);
 int run_loop_detach (const struct command_line *line);
+int run_proxy_attach (const struct command_line *line);
+int run_proxy_detach (const struct command_line *line);
+int run_detach_all (const struct command_line *line);
 
 int run_mirror_list (const struct command_line *line);
 int run_mirror_states (const struct command_line *line);

@@ -97,6 +97,10 @@ json_t *switchover_ask (const char *path, const char *to, bool end_plain);
 json_t *resize_volume (const char *path, uint64_t bytes, int *status);
 /* Runs "duetctl take".  Returns the exit status. */
 int take_volume (const char *volume, bool fence);
+/* Runs "duetctl release", if this host is the holder and reaches a node that
+ * serves.  Prints only errors.
+ */
+void take_release_if_held (const char *volume);
 
 /* Do A and B name the same host?  Their domains are ignored. */
 bool names_is_host (const char *a, const char *b);

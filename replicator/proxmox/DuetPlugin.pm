@@ -213,7 +213,7 @@ sub create {
 
 # ------------------------------------------------------------------- systemd
 
-# Starts, stops or restarts a unit, and waits for the result.  duet's units are
+# Stops or restarts a unit, and waits for the result.  duet's units are
 # ordered before pve-guests and pve-ha-lrm.  While one of those stops, an
 # ordinary job would wait for it, although it may be the caller.
 sub systemctl {
@@ -221,27 +221,6 @@ sub systemctl {
     run_command(
         ['systemctl', $action, '--quiet', '--job-mode=ignore-dependencies',
             $unit]);
-}
-
-# During a shutdown, systemd refuses a start job even for a unit that runs.
-sub start_unit {
-    my ($unit) = @_;
-    systemctl('start', $unit)
-        if run_command(['systemctl', 'is-active', '--quiet', $unit],
-            noerr => 1);
-}
-
-sub is_shutdown {
-    my $state = '';
-    run_command(['systemctl', 'is-system-running'],
-        outfunc => sub { $state = $_[0] }, noerr => 1);
-    return $state eq 'stopping';
-}
-
-# If the socket started the proxy, it would use an ordinary job.
-sub start_proxy {
-    my ($name) = @_;
-    start_unit("duetproxy\@$name.$_") for qw(socket service);
 }
 
 # ------------------------------------------------------------------- cluster
@@ -593,15 +572,6 @@ sub activate_storage {
     return 1;
 }
 
-# The nodes store only the first 31 characters of a host name.
-sub is_held_by {
-    my ($status, $host) = @_;
-    my $holder = $status ? $status->{holder} : undef;
-    return $holder && $holder->{host} eq substr($host, 0, 31);
-}
-
-sub is_held_here { return is_held_by($_[0], PVE::INotify::nodename()) }
-
 sub check_decision {
     my ($name, $vmid, $peer, $decision) = @_;
     my ($cause, $host) = ($decision->{cause} // return, $peer->{host});
@@ -696,20 +666,18 @@ sub activate_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
     my ($vmid, $base, $is_base) = ($class->parse_volname($volname))[2, 3, 5];
     my $name = $class->volume($volname);
-    check_exists($name);
-    start_unit("duetproxy\@$name.socket");
+    my $will_write = !defined($snapshot) && !$is_base && is_local_guest($vmid);
+    my $status;
     if (defined($snapshot)) {
         check_readable($name, $snapshot);
-        check_template($base) if $base;
-        return 1;
+    } else {
+        $status = make_usable($name, $vmid, $will_write);
     }
-    my $status = make_usable($name, $vmid, !$is_base && is_local_guest($vmid));
     check_template($base) if $base;
-    return 1 if $is_base || !is_local_guest($vmid);
-    # A second "take" would fence the destination of a migration in progress.
-    duetctl('take', $name)
-        if $status->{exclusive}
-        && !(is_held_here($status) && client_count($name));
+    duetctl('attach', '--proxy', $name) if !-S socket_of($name);
+    # The guest may have moved during the checks.
+    return 1 if !$will_write || !is_local_guest($vmid);
+    duetctl('take', '--if-needed', $name);
     report_solo(peer(), 1, $name) if $status->{state} eq 'solo';
     return 1;
 }
@@ -726,12 +694,15 @@ sub check_unused_on_peer {
     my $peer = peer();
     return if !$peer->{is_online};
     my $host = $peer->{host};
-    my $there = duetctl_json('clients', $name, peer_via())->[1] or return;
+    my ($here, $there) = @{ duetctl_json('clients', $name, peer_via()) };
+    return if !$there;
     my $count = $there->{proxy_connections};
     die "$name is in use on $host.  Stop its guest first.\n" if $count;
+    my $holder = $here->{holder} // '';
+    # The nodes store only the first 31 characters of a host name.
     die "$name may be in use on $host, which holds it and does not report its "
         . "clients.  Check ssh to $host, and upgrade duet there.\n"
-        if !defined($count) && is_held_by(status_of($name), $host);
+        if !defined($count) && $holder eq substr($host, 0, 31);
 }
 
 # True if no program here uses the volume, and the other host has failed and no
@@ -745,38 +716,20 @@ sub is_abandoned {
     return $status && !$status->{peer}->{connected} && !client_count($name);
 }
 
-# The next client starts the proxy again.  During a shutdown, the proxy has to
-# wait for its turn, because its unit then unmounts all NBD devices.
-sub stop_unused_proxy {
-    my ($name) = @_;
-    systemctl('stop', "duetproxy\@$name.service")
-        if !client_count($name) && !is_shutdown();
-}
-
-# Releases the volume if this host holds it (clients=one).  The other host can
-# then use the volume even if this host fails.
-sub release {
-    my ($name) = @_;
-    my $status = duetctl_json('status', $name);
-    duetctl('release', $name)
-        if $status->{exclusive} && is_held_here($status)
-        && ($status->{serving} || $status->{peer}->{connected});
-    # The guest may start on the other host before pvestatd's next report.
-    report_solo(peer(), 0, $name) if $status->{state} eq 'solo';
-}
-
+# The volume is released, so that the other host can use it even if this host
+# fails.  "detach --all" also removes the snapshot that pct clone leaves mapped,
+# which would prevent the other host from deleting the snapshot.
 sub deactivate_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
+    return $class->unmap_volume($storeid, $scfg, $volname, $snapshot)
+        if defined($snapshot);
     my $name = $class->volume($volname);
-    $class->unmap_volume($storeid, $scfg, $volname, $snapshot);
-    return 1 if defined($snapshot);
-    # pct clone leaves its snapshot mapped, which would prevent the other host
-    # from deleting the snapshot.
-    duetctl('detach', '--snapshots', $name);
-    return 1 if !volume_exists($name) || client_count($name);
-    eval { release($name) };
-    warn $@ if $@;
-    stop_unused_proxy($name);
+    detach_nbd($name);
+    duetctl('detach', '--all', $name);
+    # The guest may start on the other host before pvestatd's next report.
+    my $status = eval { status_of($name) };
+    eval { report_solo(peer(), 0, $name); 1 } or warn $@
+        if $status && $status->{state} eq 'solo';
     return 1;
 }
 
@@ -821,7 +774,7 @@ sub volume_resize {
         return undef;
     }
     # Stop the proxy, so that the next client sees the new size.
-    stop_unused_proxy($name);
+    duetctl('detach', '--proxy', $name);
     wait_for_device($name, $size) if -b "/dev/duet/$name";
     if ($base) {
         eval {
@@ -925,7 +878,7 @@ sub snapshots_of {
 # True if the volume's proxy finds a node that serves the snapshot.
 sub proxy_finds {
     my ($name, $snapshot) = @_;
-    start_proxy($name);
+    duetctl('attach', '--proxy', $name);
     return eval {
         run_command(['nbdinfo', '--size', uri_of($name, $snapshot)],
             outfunc => sub { }, errfunc => sub { }, timeout => 10);
@@ -1265,8 +1218,6 @@ sub map_volume {
         if ($class->parse_volname($volname))[6] ne 'raw';
     return duetctl('attach', '--loop', $name, $snapshot // ()) =~ s/\n$//r
         if defined($snapshot) || system('modprobe -q nbd') != 0;
-    start_proxy($name);
-    start_unit("duet-attach\@$name.service");
     duetctl('attach', $name);
     return "/dev/duet/$name";
 }
@@ -1284,8 +1235,9 @@ sub wait_for_device {
 
 # duetctl returns before the unit has ended and udev has removed the link.
 # Proxmox VE may map or unmap the volume again at once.
-sub detach {
+sub detach_nbd {
     my ($name) = @_;
+    return if !-e "/dev/duet/$name";
     duetctl('detach', $name);
     systemctl('stop', "duet-attach\@$name.service");
     wait_until(sub { !-l "/dev/duet/$name" });
@@ -1294,7 +1246,7 @@ sub detach {
 sub unmap_volume {
     my ($class, $storeid, $scfg, $volname, $snapshot) = @_;
     my $name = $class->volume($volname);
-    detach($name) if !defined($snapshot) && -e "/dev/duet/$name";
+    detach_nbd($name) if !defined($snapshot);
     duetctl('detach', '--loop', $name, $snapshot // ());
     return 1;
 }

@@ -9,7 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json-values.h"
 #include "duetctl/commands.h"
+#include "duetctl/status/clients.h"
 #include "exportname.h"
 #include "duetctl/volume/delete.h"
 
@@ -91,10 +93,68 @@ take_volume (const char *volume, bool fence)
   return status;
 }
 
+/* Does the node's STATUS name this host as the holder? */
+static bool
+is_held_here (const struct volume_conf *conf, const json_t *status)
+{
+  char host[CONF_HOST];
+
+  conf_this_node (conf, host);
+  return is_true (status, "exclusive") &&
+    names_is_holder (host,
+                     text_at (json_object_get (status, "holder"), "host"));
+}
+
+/* If a program here uses the volume already, another take would fence the
+ * destination of a live migration in progress.
+ */
+static bool
+is_needed (const char *volume)
+{
+  struct volume_conf *conf = volume_read_conf (volume);
+  const char *clients;
+  json_t *status;
+  bool needed;
+
+  if (conf == NULL)
+    return true; /* take_volume reports the error */
+  clients = conf_value (conf, "clients");
+  status = volume_ask_status (volume, conf);
+  if (status == NULL)
+    needed = clients != NULL && strcmp (clients, "one") == 0;
+  else
+    needed = is_true (status, "exclusive") &&
+      !(is_held_here (conf, status) && clients_count_here (volume) > 0);
+  json_decref (status);
+  conf_free (conf);
+  return needed;
+}
+
 int
 run_take (const struct command_line *line)
 {
+  if (is_given (line, OPTION_IF_NEEDED) && !is_needed (line->words[0]))
+    return EXIT_OK;
   return take_volume (line->words[0], is_given (line, OPTION_FENCE));
+}
+
+void
+take_release_if_held (const char *volume)
+{
+  struct volume_conf *conf = volume_read_conf (volume);
+  json_t *status = conf != NULL ? volume_ask_status (volume, conf) : NULL;
+  struct export_description holder;
+
+  if (status == NULL)
+    complain ("%s was not released, because its node does not answer.  See: "
+              "duetctl status %s",
+              volume, volume);
+  else if (is_held_here (conf, status) &&
+           (is_true (status, "serving") ||
+            is_true (json_object_get (status, "peer"), "connected")))
+    claim (volume, EXPORTNAME_RELEASE, &holder);
+  json_decref (status);
+  conf_free (conf);
 }
 
 int

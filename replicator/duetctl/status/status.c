@@ -9,6 +9,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/json-values.h"
 #include "duetctl/duetctl.h"
 
 enum { WATCH_MS = 500 };
@@ -67,8 +68,7 @@ show_paths (FILE *out, const json_t *status)
              json_is_true (up)      ? "up"
                : json_is_false (up) ? "down"
                                     : "not tested yet",
-             json_is_true (json_object_get (path, "current")) ? ", in use"
-                                                              : "");
+             is_true (path, "current") ? ", in use" : "");
   }
 }
 

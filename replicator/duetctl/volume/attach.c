@@ -29,6 +29,7 @@
 
 enum {
   POLL_MS = 100,
+  UNIT_NAME = CONF_VOLUME + 32,
   /* After this time, tell the user what the command waits for. */
   REPORT_MS = 3000,
   LINK_MS = 10000,               /* how long to wait for udev's symlink */
@@ -116,15 +117,11 @@ keep_attached (const char *volume, int index)
 
 /* ------------------------------------------------------------- in the unit */
 
-/* Runs systemctl ACTION duet-attach@VOLUME.  Returns the exit status. */
-static int
-run_systemctl (const char *action, const char *option, const char *volume)
+static const char *
+unit_of (const char *volume, char unit[UNIT_NAME])
 {
-  char unit[CONF_VOLUME + 32];
-  const char *words[] = { "systemctl", action, option, unit, NULL };
-
-  snprintf (unit, sizeof unit, "duet-attach@%s.service", volume);
-  return run_program (words);
+  snprintf (unit, UNIT_NAME, "duet-attach@%s.service", volume);
+  return unit;
 }
 
 /* Writes the environment file that tells the unit which device to use.  Returns
@@ -157,11 +154,12 @@ static int
 await_device (const char *volume, const char *name)
 {
   uint64_t began_ms = clock_ms ();
+  char unit[UNIT_NAME];
   bool reported = false;
   int index;
 
   while ((index = device_find (DEVICES, name)) == DEVICE_NONE) {
-    if (run_systemctl ("is-active", "--quiet", volume) != 0) {
+    if (!units_is_active (unit_of (volume, unit))) {
       complain ("%s is not attached: journalctl -u duet-attach@%s shows why.",
                 volume, volume);
       return DEVICE_NONE;
@@ -209,7 +207,7 @@ int
 run_attach (const struct command_line *line)
 {
   const char *volume = line->words[0];
-  char name[ATTACHMENT_NAME];
+  char name[ATTACHMENT_NAME], unit[UNIT_NAME];
   int index = DEVICE_NONE, found;
 
   if (line->words[1] != NULL) {
@@ -234,8 +232,10 @@ run_attach (const struct command_line *line)
     complain ("%s is attached already, as /dev/nbd%d.", volume, found);
     return EXIT_REFUSED;
   }
+  /* If the proxy fails now, the unit waits for it. */
+  units_start_proxy (volume);
   if (!save_device (volume, index) ||
-      run_systemctl ("start", "--quiet", volume) != 0)
+      !units_start_if_inactive (unit_of (volume, unit)))
     return EXIT_REFUSED;
   found = await_device (volume, name);
   return found != DEVICE_NONE ? show_device (volume, name, found)
@@ -273,15 +273,16 @@ int
 run_detach (const struct command_line *line)
 {
   const char *volume = line->words[0];
-  char name[ATTACHMENT_NAME];
+  char name[ATTACHMENT_NAME], unit[UNIT_NAME];
+  const char *stop[] = { "systemctl", "stop", "--no-block",
+                         unit_of (volume, unit), NULL };
   struct driver driver;
   int index, status = EXIT_OK;
 
   attachment_name (volume, name);
   index = device_find (DEVICES, name);
   if (index == DEVICE_NONE &&
-      (!units_has_systemd () ||
-       run_systemctl ("is-active", "--quiet", volume) != 0)) {
+      (!units_has_systemd () || !units_is_active (unit))) {
     complain ("%s is not attached.", volume);
     return EXIT_REFUSED;
   }
@@ -295,7 +296,7 @@ run_detach (const struct command_line *line)
    * for that case.  Do not block: the unit itself may be running this command.
    */
   if (status == EXIT_OK && units_has_systemd ())
-    run_systemctl ("stop", "--no-block", volume);
+    run_program (stop);
   return status;
 }
 

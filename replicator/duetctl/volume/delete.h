@@ -21,11 +21,18 @@ bool units_are_enabled (const char *name);
  * "duetproxy".  Returns false after printing an error.
  */
 bool units_run_job (const char *verb, const char *program, const char *name);
-/* Starts the volume's proxy, if its socket unit is active.  If a client made
- * the socket start it, that job could wait for the client's own unit.
+/* Starts the volume's proxy and its socket.  If a client made the socket start
+ * the proxy, that job could wait for the client's own unit.  Returns false if
+ * systemctl has failed.
  */
-void units_start_proxy (const char *name);
-/* Returns false after printing an error. */
+bool units_start_proxy (const char *name);
+/* Stops the volume's proxy, except during a shutdown.  The next client starts
+ * it again.  Returns false after printing an error.
+ */
+bool units_stop_proxy (const char *name);
+bool units_is_active (const char *unit);
+/* Both return false after systemctl has printed an error. */
+bool units_start_if_inactive (const char *unit);
 bool units_stop_if_active (const char *unit);
 /* Returns the process id of the volume's PROGRAM, or 0 if it does not run. */
 long units_main_pid (const char *program, const char *name);

@@ -261,6 +261,18 @@ detach_unmounted_snapshots (const struct mapping *volume)
 }
 
 int
+loop_detach_all (const char *volume)
+{
+  struct mapping mapping;
+
+  if (!describe (&mapping, volume, NULL))
+    return EXIT_USAGE;
+  return detach (&mapping) && detach_unmounted_snapshots (&mapping)
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+int
 run_loop_detach (const struct command_line *line)
 {
   struct mapping mapping;

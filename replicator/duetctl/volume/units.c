@@ -38,8 +38,8 @@ is_enabled (const char *unit)
   return run_quietly (words) == 0;
 }
 
-static bool
-is_active (const char *unit)
+bool
+units_is_active (const char *unit)
 {
   const char *words[] = { "systemctl", "is-active", unit, NULL };
 
@@ -101,23 +101,57 @@ units_run_job (const char *verb, const char *program, const char *name)
   return false;
 }
 
-void
-units_start_proxy (const char *name)
+/* During a shutdown, systemd refuses a start job even for a unit that runs. */
+bool
+units_start_if_inactive (const char *unit)
 {
-  char service[UNIT_NAME], socket[UNIT_NAME];
-
-  snprintf (service, sizeof service, "duetproxy@%s.service", name);
-  snprintf (socket, sizeof socket, "duetproxy@%s.socket", name);
-  /* During a shutdown, systemd refuses a start job even for a unit that runs.
-   */
-  if (units_has_systemd () && !is_active (service) && is_active (socket))
-    run_job ("start", service);
+  return units_is_active (unit) || run_job ("start", unit) == 0;
 }
 
 bool
 units_stop_if_active (const char *unit)
 {
-  return !is_active (unit) || run_job ("stop", unit) == 0;
+  return !units_is_active (unit) || run_job ("stop", unit) == 0;
+}
+
+bool
+units_start_proxy (const char *name)
+{
+  char service[UNIT_NAME], socket[UNIT_NAME], path[UNIT_NAME];
+
+  snprintf (service, sizeof service, "duetproxy@%s.service", name);
+  snprintf (socket, sizeof socket, "duetproxy@%s.socket", name);
+  snprintf (path, sizeof path, PROXY_SOCKET, name);
+  if (!units_has_systemd ())
+    return true;
+  if (!units_is_active (socket)) {
+    /* The unit would replace the socket of a proxy that was started by hand. */
+    if (access (path, F_OK) == 0 && !is_enabled (socket))
+      return true;
+    if (run_job ("start", socket) != 0)
+      return false;
+  }
+  return units_start_if_inactive (service);
+}
+
+static bool
+is_shutdown (void)
+{
+  const char *words[] = { "sh", "-c",
+                          "[ \"$(systemctl is-system-running)\" = stopping ]",
+                          NULL };
+
+  return run_quietly (words) == 0;
+}
+
+/* During a shutdown, the proxy has to wait for its turn, because its unit then
+ * unmounts all NBD devices.
+ */
+bool
+units_stop_proxy (const char *name)
+{
+  return !units_has_systemd () || is_shutdown () ||
+    units_run_job ("stop", "duetproxy", name);
 }
 
 long

@@ -13,6 +13,8 @@
  *   task.h             interrupted commands, and finish
  *   list.c             list
  *   attach.c           attach, detach
+ *   loop.c             the same with --loop
+ *   proxy-commands.c   the same with --proxy, and detach --all
  *   run.h              other programs, here and on the other node
  */
 #ifndef DUET_DUETCTL_VOLUMES_H
@@ -100,6 +102,10 @@ bool list_read_volumes (struct volumes *volumes);
  * that use the device would wait forever.
  */
 void attach_force_detach (const char *volume);
+/* Removes the loop device of VOLUME, and those of its snapshots that are not
+ * mounted.  Returns the exit status.
+ */
+int loop_detach_all (const char *volume);
 
 /* ----------------------------------------------------------------- ports */
 

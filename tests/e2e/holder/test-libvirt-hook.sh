@@ -53,5 +53,20 @@ hook beta migrate prepare start started
 own_is_held_by alpha
 hook beta stopped release prepare
 own_is_held_by beta
+
+# A stopped socket is started.  A proxy that another guest uses keeps running.
+on_machine beta systemctl stop duetproxy@own.socket
+on_machine beta systemd-run --quiet qemu-nbd --read-only --format=raw \
+  --persistent --socket=/run/other nbd:unix:/run/duetproxy/shared.sock
+wait_for 20 'on_machine beta nbdinfo --size nbd+unix:///?socket=/run/other'
 hook beta release prepare release
-wait_for 20 '! on_machine beta systemctl is-active duetproxy@own'
+! on_machine beta systemctl is-active duetproxy@own || fail 'own has a proxy'
+on_machine beta systemctl is-active duetproxy@shared ||
+  fail 'a proxy with a client was stopped'
+
+# A volume with clients=any is not taken.
+for name in alpha beta; do
+  sed -i /^clients=/d "$(root_of $name)"/etc/duet/own.conf
+  on_machine $name systemctl restart duet@own
+done
+hook alpha prepare

@@ -48,6 +48,18 @@ on_machine alpha ls /mnt/lost+found
 on_machine alpha umount /mnt
 ctl detach --loop disk used.1
 
+# detach --all also releases the volume, and stops the proxy.
+ctl attach --loop disk idle
+ctl attach --loop disk
+ctl take disk
+ctl detach --all disk
+mapped
+[ "$(ctl status disk --json | jq .holder)" = null ] || fail 'disk is held'
+! on_machine alpha systemctl is-active duetproxy@disk || fail 'the proxy runs'
+on_machine alpha systemctl stop duetproxy@disk.socket
+ctl attach --proxy disk
+on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
+
 refused_at 1 'disk@missing: nbdfuse' alpha attach --loop disk missing
 refused_at 2 'not the name' alpha attach --loop disk 'two words'
 mapped
