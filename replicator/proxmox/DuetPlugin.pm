@@ -541,6 +541,8 @@ sub change_solo_entries {
 # has the newer copy.  If this host fails, the other host then knows which of
 # its copies are outdated.  The first report counts: a fenced host that returns
 # with its own writes does not list a volume that the other host has listed.
+# A lock in /etc/pve could not replace the entries, because it expires after two
+# minutes even if its owner still writes.
 sub report_solo {
     my ($peer, $will_write, @names) = @_;
     change_solo_entries(sub {

@@ -59,6 +59,16 @@ refused_at ()
   grep -q -e "$2" "$dir/says" || fail "'$2' is not in: $(cat "$dir/says")"
 }
 
+# as_documented PAGE NAME COMMAND: runs COMMAND on the host NAME, and confirms
+# its question.  COMMAND must be a line of a block in docs/PAGE.md.
+as_documented ()
+{
+  sed -En 's/^ {4,}([a-z]+# +)?//p' "docs/$1.md" |
+    grep -xF -e "$3" > /dev/null || fail "not in $1.md: $3"
+  on_machine "$2" bash -o pipefail -c "cd /usr/sbin && { $3; } <<< yes" \
+    > "$dir/says" 2>&1 || fail "$3: $(cat "$dir/says")"
+}
+
 # mount_pool NAME FOLDER MIB: mounts a new file system on the host NAME.
 mount_pool ()
 {

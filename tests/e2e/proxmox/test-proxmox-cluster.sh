@@ -52,7 +52,8 @@ mount_pool beta /srv/slow 48
 is_refused 'mounted at /srv/slow on alpha' setup --storage=slow \
   --folder=/srv/slow
 mount_pool alpha /srv/slow 64
-succeeds setup --storage=slow --folder=/srv/slow
+as_documented proxmox alpha \
+  'duet-proxmox setup --storage=slow --folder=/srv/slow'
 grep -q 'pool slow' "$pve/storage.cfg" || fail "$(cat "$pve/storage.cfg")"
 returns '["vm-100-disk-0"]' alpha alloc_image shop conf 100 raw undef 4096
 returns '["vm-100-disk-1"]' alpha alloc_image slow slow-conf 100 raw undef 4096
@@ -89,7 +90,7 @@ succeeds remove --storage=slow
 ! grep slow "$pve/storage.cfg" "$(root_of beta)/etc/duet/pair.conf" ||
   fail 'the pool remains'
 does alpha free_image shop conf vm-100-disk-0
-succeeds remove
+as_documented proxmox alpha 'duet-proxmox remove'
 diff "$dir/host.fw" "$pve/nodes/beta/host.fw" || fail "beta's rules"
 ! grep duet "$pve/storage.cfg" "$pve/nodes/alpha/host.fw" || fail 'duet remains'
 [ ! -e "$(root_of gamma)$plugin_file" ] || fail 'gamma still has the plugin'

@@ -37,7 +37,8 @@ for name in $healed $diverged; do
 done
 cut_power beta
 cluster_sees beta offline
-belongs 100 alpha
+as_documented proxmox alpha \
+  "mv $(echo /etc/pve/nodes/{beta/qemu-server/100.conf,alpha/qemu-server/})"
 for name in $healed $diverged; do
   warning='is degraded' use alpha "$name" 'write -P 3 0 1M'
   does alpha deactivate_volume shop conf "$name"

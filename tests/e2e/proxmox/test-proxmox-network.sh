@@ -15,8 +15,7 @@ setup ()
 }
 
 # A script has to answer only one question.
-on_machine alpha sh -c 'echo y | duet-proxmox setup' > "$dir/says" 2>&1 ||
-  fail "$(cat "$dir/says")"
+as_documented proxmox alpha './duet-proxmox setup'
 belongs 100 alpha
 does alpha alloc_image shop conf 100 raw $disk 16384
 does alpha activate_volume shop conf $disk
