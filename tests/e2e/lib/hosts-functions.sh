@@ -60,7 +60,7 @@ refused_at ()
 }
 
 # as_documented PAGE NAME COMMAND: runs COMMAND on the host NAME, and confirms
-# its question.  COMMAND must be a line of a block in docs/PAGE.md.
+# its question.  COMMAND must be a line of a block on that page of the manual.
 as_documented ()
 {
   sed -En 's/^ {4,}([a-z]+# +)?//p' "docs/$1.md" |

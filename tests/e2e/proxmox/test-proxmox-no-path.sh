@@ -18,8 +18,15 @@ for name in $disk $idle $open; do
 done
 does beta activate_volume shop conf $open
 start_guest beta $open
+on_machine alpha duetctl create any 16M --peer-via=ssh
+for host in alpha beta; do
+  on_machine $host duetctl detach --proxy any
+  sed -i /^clients=/d "$(root_of $host)/etc/duet/any.conf"
+  on_machine $host systemctl restart duet@any
+done
+on_machine alpha duetctl wait insync any --timeout=60
 cut_replication
-for name in $disk $idle $held $open; do
+for name in $disk $idle $held $open any; do
   for host in alpha beta; do
     await_status $host "$name" '.peer.connected == false'
   done
@@ -39,6 +46,7 @@ done << END
 take       alpha $held --other-host=online --writing
 link       alpha $held --other-host=online
 link       beta  $held --other-host=online --writing
+link       alpha any   --other-host=online --writing
 no-quorum  alpha $held --other-host=online --writing --no-quorum
 outdated   alpha $held --other-host=online --writing --other-record=$held
 not-fenced alpha $held --other-host=offline --writing
@@ -47,6 +55,8 @@ outdated   beta  $held --other-host=fenced --other-record=$held
 END
 refused_at 2 'online, offline or fenced' alpha take $held --other-host=off
 refused_at 1 'link to alpha' beta take $held --other-host=online --writing
+on_machine beta duetctl take any --other-host=fenced
+has_status beta any .serving || fail 'no takeover with clients=any'
 
 # Only the guest's own host takes a volume, and only if the other host does not
 # use it.

@@ -60,6 +60,12 @@ on_machine alpha systemctl stop duetproxy@disk.socket
 ctl attach --proxy disk
 on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
 
+# attach starts its units too.  The hosts have no NBD driver.
+on_machine alpha systemctl stop duetproxy@disk.socket
+refused_at 1 'journalctl -u duet-attach@disk' alpha attach disk
+on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
+on_machine alpha systemctl stop duet-attach@disk
+
 refused_at 1 'disk@missing: nbdfuse' alpha attach --loop disk missing
 refused_at 2 'not the name' alpha attach --loop disk 'two words'
 mapped
