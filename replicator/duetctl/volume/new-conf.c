@@ -86,6 +86,16 @@ print_value (FILE *out, const char *key, const char *value)
   fprintf (out, "%s=%s%s%s\n", key, quote, value, quote);
 }
 
+/* A node without a peer refuses these settings. */
+static bool
+is_for_arbiter (const struct conf_line *line)
+{
+  const char *needs = line->option != NULL ? line->option->needs : NULL;
+
+  return strcmp (line->key, "arbiter") == 0 ||
+    (needs != NULL && strcmp (needs, "arbiter=etcd") == 0);
+}
+
 static void
 print_conf (FILE *out, const struct creation *creation)
 {
@@ -114,7 +124,7 @@ print_conf (FILE *out, const struct creation *creation)
     const char *colon = strrchr (line->value, ':');
 
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
-        strcmp (line->key, ports[1]) == 0 ||
+        strcmp (line->key, ports[1]) == 0 || is_for_arbiter (line) ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
     if (new_conf_port_of_number (pair, line->key, creation->number) != 0 &&
