@@ -151,6 +151,8 @@ task_lock (const char *volume, bool first)
   char *path;
   int fd = -1, locked = -1;
 
+  if (strcmp (volume, PAIR_NAME) == 0)
+    until_ms = UINT64_MAX;
   if (asprintf (&path, "/run/duetctl-%s.lock", volume) == -1)
     return -1;
   fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);

@@ -40,6 +40,7 @@ bool task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind);
 /* Locks the volume against other duetctl processes, and waits if it is locked.
  * FIRST is true on the node where the user has typed the command.  On the
  * second node the wait is short, because the first node waits for the result.
+ * The wait for the pair has no limit, because its commands can take hours.
  * Returns a file descriptor, which the caller closes, or -1 after printing an
  * error.
  */
