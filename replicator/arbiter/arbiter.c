@@ -214,6 +214,35 @@ arbiter_swap (struct arbiter *arbiter, uint64_t revision,
   fill (answer, outcome, &present, value->volume);
 }
 
+static const char placeholder[] = "reserved by duetctl";
+
+bool
+arbiter_reserve (struct arbiter *arbiter, uint64_t volume)
+{
+  struct etcd_value wanted = { .size = strlen (placeholder) }, present;
+  char key[ETCD_KEY_MAX];
+  enum etcd_outcome outcome;
+
+  name_key (arbiter, volume, key);
+  memcpy (wanted.bytes, placeholder, wanted.size);
+  outcome = etcd_swap (arbiter->etcd, key, &wanted, &present);
+  return outcome == ETCD_DONE || outcome == ETCD_CONFLICT;
+}
+
+bool
+arbiter_release (struct arbiter *arbiter, uint64_t volume)
+{
+  char key[ETCD_KEY_MAX];
+  struct etcd_value present;
+
+  name_key (arbiter, volume, key);
+  if (etcd_read (arbiter->etcd, key, &present) != ETCD_DONE)
+    return false;
+  return present.size != strlen (placeholder) ||
+    memcmp (present.bytes, placeholder, present.size) != 0 ||
+    etcd_delete (arbiter->etcd, key);
+}
+
 const char *
 arbiter_reason (const struct arbiter *arbiter)
 {

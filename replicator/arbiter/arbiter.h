@@ -39,6 +39,16 @@ void arbiter_swap (struct arbiter *arbiter, uint64_t revision,
                    const struct arbiter_value *value,
                    struct arbiter_answer *answer);
 
+/* If the key does not exist, writes a placeholder.  A node does not understand
+ * that value, so it neither replaces it nor continues alone.  Returns false if
+ * etcd has not answered.
+ */
+bool arbiter_reserve (struct arbiter *arbiter, uint64_t volume);
+/* Deletes the placeholder, if the key has it.  Returns false if etcd has not
+ * answered.
+ */
+bool arbiter_release (struct arbiter *arbiter, uint64_t volume);
+
 /* Returns why the last call has failed. */
 const char *arbiter_reason (const struct arbiter *arbiter);
 

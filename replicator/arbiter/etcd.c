@@ -175,11 +175,13 @@ hear_swap (struct call *call, const char *text, size_t size)
                           call->value);
 }
 
-static enum etcd_outcome
-read_key (struct etcd *etcd, const char *key, struct etcd_value *value)
+/* Sends a request whose only argument is the KEY. */
+static bool
+ask_about_key (struct etcd *etcd, const char *path, const char *key,
+               struct etcd_value *value)
 {
   struct call call = {
-    .path = "/v3/kv/range",
+    .path = path,
     .key = key,
     .parse = hear_range,
     .value = value,
@@ -188,7 +190,14 @@ read_key (struct etcd *etcd, const char *key, struct etcd_value *value)
   bool answered = ask_as_user (etcd, &call, body);
 
   free (body);
-  return answered ? ETCD_DONE : ETCD_UNREACHABLE;
+  return answered;
+}
+
+static enum etcd_outcome
+read_key (struct etcd *etcd, const char *key, struct etcd_value *value)
+{
+  return ask_about_key (etcd, "/v3/kv/range", key, value) ? ETCD_DONE
+                                                          : ETCD_UNREACHABLE;
 }
 
 static void
@@ -287,6 +296,15 @@ etcd_swap (struct etcd *etcd, const char *key, const struct etcd_value *wanted,
     return ETCD_DONE;
   }
   return is_done (present, wanted) ? ETCD_DONE : ETCD_CONFLICT;
+}
+
+bool
+etcd_delete (struct etcd *etcd, const char *key)
+{
+  struct etcd_value unused;
+
+  begin (etcd);
+  return ask_about_key (etcd, "/v3/kv/deleterange", key, &unused);
 }
 
 const char *

@@ -83,6 +83,11 @@ enum etcd_outcome etcd_swap (struct etcd *etcd, const char *key,
                              const struct etcd_value *wanted,
                              struct etcd_value *present);
 
+/* Deletes the key, whatever its revision is.  Returns false if the key may
+ * still exist.
+ */
+bool etcd_delete (struct etcd *etcd, const char *key);
+
 /* Returns why the last call has failed, as one sentence for a log. */
 const char *etcd_last_reason (const struct etcd *etcd);
 

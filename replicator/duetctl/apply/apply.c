@@ -4,6 +4,7 @@
  *
  *   survey both hosts, show the plan, and ask for confirmation
  *   write the task file (task.h)
+ *   if the volumes move to another etcd, reserve their keys there
  *   copy pair.conf and the keys to the other host
  *   converge one volume after the other
  *   with --new-keys, repeat the last two steps for each stage of the keys
@@ -153,7 +154,8 @@ static int
 carry_out (struct apply *apply, json_t *const surveys[HOSTS])
 {
   json_t *names = plan_volumes (surveys);
-  bool done = converge_all (apply, names);
+  bool done = new_etcd_reserve (apply, surveys, names) &&
+    converge_all (apply, names);
   const char *stage;
 
   while (done && apply->key_name != NULL &&
@@ -162,7 +164,8 @@ carry_out (struct apply *apply, json_t *const surveys[HOSTS])
     done = converge_all (apply, names);
   }
   if (done && apply->changes_witness)
-    done = instance_remove_unused (apply, false);
+    done = new_etcd_wait_for_keys (apply, surveys, names) &&
+      instance_remove_unused (apply, false);
   if (done)
     printf ("Both hosts match %s.  Volumes in sync: %zu.\n", apply->pair->path,
             json_object_size (names));

@@ -6,6 +6,7 @@
  *   survey.c       how one host differs from pair.conf
  *   plan.c         shows these differences, or refuses them
  *   converge.c     the order of the steps for one volume
+ *   new-etcd.c     the volume's key, while the nodes move to another etcd
  *   step.c         carries out one step, on this host or by ssh
  *   shared-files.c pair.conf and the keys, and the change to new keys
  *
@@ -77,6 +78,7 @@ apply_other_host (enum host host)
  *   converts     the file has another text now
  *   own          its settings that differ from pair.conf
  *   has_copy     the metadata exists, and belongs to a volume
+ *   id           the id of that volume
  *   runs         the node runs, and its units are enabled
  *   node, proxy  the settings that differ in the running process
  *   old_keys     a key file has changed since the node started
@@ -130,6 +132,25 @@ enum converge_result converge_volume (struct apply *apply, const char *name);
  */
 bool converge_stops_both (const struct apply *apply,
                           const json_t *const volumes[HOSTS]);
+
+/* --------------------------------------------------------------- new etcd */
+
+/* Does the node of this entry in a survey use another etcd than it should? */
+bool new_etcd_is_pending (const json_t *volume);
+/* Reserves the keys of those volumes in NAMES that move to another etcd.  Call
+ * this before pair.conf is stored.  This function and the next two return false
+ * after printing an error.
+ */
+bool new_etcd_reserve (const struct apply *apply, json_t *const surveys[HOSTS],
+                       json_t *names);
+/* Ends the reservation.  No node of the volume may use the previous etcd. */
+bool new_etcd_release (const struct apply *apply, const char *name,
+                       const json_t *const volumes[HOSTS]);
+/* Waits until the nodes have written the keys of the volumes in NAMES.  Without
+ * its key, a node cannot continue alone.
+ */
+bool new_etcd_wait_for_keys (const struct apply *apply,
+                             json_t *const surveys[HOSTS], json_t *names);
 
 /* ------------------------------------------------------------------- step */
 

@@ -207,7 +207,8 @@ restart_together (const struct work *work)
     return false;
   done = (!survey_needs_restart (work->volumes[server]) ||
           run_step (work, server, "restart")) &&
-    start_missing (work, server);
+    start_missing (work, server) &&
+    new_etcd_release (work->apply, work->name, work->volumes);
   /* The standby starts also after an error, so that clients can use it. */
   return (stops ? run_step (work, standby, "start")
                 : start_missing (work, standby)) &&
@@ -320,12 +321,16 @@ check_volume (const struct work *work)
   return false;
 }
 
-/* Does the volume leave an etcd that a node cannot reach?  A resync cannot
- * finish without etcd.
+/* Can a resync finish only after the change of the arbiter?  A resync needs
+ * etcd, but the previous one may be lost.  A node that has already moved finds
+ * its key reserved.
  */
 static bool
-leaves_lost_etcd (const struct work *work)
+resync_needs_change (const struct work *work)
 {
+  if (new_etcd_is_pending (work->volumes[HERE]) !=
+      new_etcd_is_pending (work->volumes[THERE]))
+    return true;
   for (enum host host = HERE; host < HOSTS; host++) {
     const json_t *arbiter = json_object_get (status_of (work, host), "arbiter");
 
@@ -355,9 +360,14 @@ converge (struct work *work)
   conf_free (conf);
   if (work->control == NULL)
     abort ();
+  /* After an interruption, both nodes may have moved already. */
+  if (!new_etcd_is_pending (work->volumes[HERE]) &&
+      !new_etcd_is_pending (work->volumes[THERE]) &&
+      !new_etcd_release (work->apply, work->name, work->volumes))
+    return CONVERGE_FAILED;
   if (converge_stops_both (work->apply, work->volumes)) {
     /* Let a resync finish first: its source has the only current copy. */
-    if (is_true (peer, "connected") && !leaves_lost_etcd (work) &&
+    if (is_true (peer, "connected") && !resync_needs_change (work) &&
         !wait_in_sync (work))
       return CONVERGE_DEGRADED;
     done = restart_together (work) && wait_in_sync (work);

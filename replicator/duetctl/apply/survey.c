@@ -20,6 +20,8 @@
 #include "duetctl/volume/delete.h"
 #include "duetctl/volume/task.h"
 
+enum { ETCD_ATTEMPTS = 10 };
+
 /* What this host is compared with. */
 struct wanted {
   struct volume_conf *pair;
@@ -204,18 +206,19 @@ describe (const struct wanted *wanted, const char *name,
     : proxy->error;
   char *file = volume_file (name, conf), *control = volume_control (name, conf);
   long pid = units_main_pid ("duet", name);
-  char id[ID_TEXT];
+  char id[ID_TEXT] = "";
+  bool has_copy;
   json_t *entry;
 
   if (file == NULL || control == NULL)
     abort ();
+  has_copy = existing_volume_id (conf, file, id);
   if (error != NULL)
     entry = json_pack ("{s:s}", "refused", error);
   else
     entry = json_pack (
-      "{s:o, s:b, s:b, s:o, s:o, s:b, s:o*}", "own",
-      own_settings (conf, wanted->pair), "has_copy",
-      existing_volume_id (conf, file, id), "runs",
+      "{s:o, s:b, s:s, s:b, s:o, s:o, s:b, s:o*}", "own",
+      own_settings (conf, wanted->pair), "has_copy", has_copy, "id", id, "runs",
       pid != 0 && units_are_enabled (name), "node",
       node_differences (node, pid, psk, control), "proxy",
       differences (proxy, units_main_pid ("duetproxy", name)), "old_keys",
@@ -252,7 +255,7 @@ survey_open_etcd (const struct volume_conf *conf, char *error, size_t size)
 static json_t *
 etcd_problem (const struct volume_conf *conf)
 {
-  struct arbiter_answer answer;
+  struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
   char error[OPTION_ERROR];
   struct arbiter *arbiter;
   const char *why = error;
@@ -262,7 +265,9 @@ etcd_problem (const struct volume_conf *conf)
     return NULL;
   arbiter = survey_open_etcd (conf, error, sizeof error);
   if (arbiter != NULL) {
-    arbiter_read (arbiter, 0, &answer);
+    /* The first TLS handshake can be too slow on a small or busy machine. */
+    for (int i = 0; i < ETCD_ATTEMPTS && answer.result != ARBITER_DONE; i++)
+      arbiter_read (arbiter, 0, &answer);
     why = answer.result != ARBITER_DONE ? arbiter_reason (arbiter) : NULL;
   }
   if (why != NULL)

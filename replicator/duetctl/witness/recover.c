@@ -27,6 +27,7 @@ is_blocked (const json_t *status)
   return format_has_reason (status, REASON_ETCD_PEER_AHEAD) ||
     format_has_reason (status, REASON_ETCD_FORGOT) ||
     format_has_reason (status, REASON_ETCD_BOTH_BEHIND) ||
+    format_has_reason (status, REASON_ETCD_FOREIGN_KEY) ||
     format_has_reason (status, REASON_ETCD_UNKNOWN_GENERATION);
 }
 

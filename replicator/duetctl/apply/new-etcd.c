@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * new-etcd.c: keeps a volume from using two etcds at the same time.
+ *
+ * A node that restarts reads the new pair.conf, while its peer may still use
+ * the previous etcd.  The nodes cannot detect that.  If both etcds had the
+ * volume's key, each node could continue alone after a network cut.  So the key
+ * in the new etcd is reserved until no node uses the previous etcd.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "apply.h"
+#include "arbiter/arbiter.h"
+#include "base/clock.h"
+#include "duetctl/duetctl.h"
+
+enum { RETRY_MS = 100, LIMIT_MS = 30000 };
+
+typedef bool key_action (struct arbiter *arbiter, uint64_t volume);
+
+bool
+new_etcd_is_pending (const json_t *volume)
+{
+  const char *setting;
+  unsigned count = 0;
+  json_t *is_new;
+
+  /* The differences have the old line and the new one. */
+  json_object_foreach (json_object_get (volume, "node"), setting, is_new)
+    count += strncmp (setting, "etcd=", strlen ("etcd=")) == 0;
+  return count == 2;
+}
+
+/* Returns the configuration that the volume NAME with the survey's ENTRY gets,
+ * or NULL.
+ */
+static struct volume_conf *
+new_conf (const struct apply *apply, const char *name, const json_t *entry)
+{
+  char error[CONF_ERROR], *path = conf_path (name);
+  struct volume_conf *conf;
+
+  if (path == NULL)
+    abort ();
+  conf = conf_parse_in_pair (path, format_get_text (entry, "text"),
+                             format_get_text (apply->files, apply->pair->path),
+                             error);
+  free (path);
+  return conf;
+}
+
+/* Repeats ACTION until it succeeds, if the volume gets an etcd.  After a
+ * failure, prints PROBLEM and returns false.  If PROBLEM is NULL, makes only
+ * one attempt, and returns true.
+ */
+static bool
+act_on_key (const struct apply *apply, const char *name,
+            const json_t *const volumes[HOSTS], key_action *action,
+            const char *problem)
+{
+  const json_t
+    *entry = volumes[is_true (volumes[HERE], "has_copy") ? HERE : THERE];
+  uint64_t id = strtoull (format_get_text (entry, "id"), NULL, 16);
+  uint64_t until_ms = clock_ms () + (problem != NULL ? LIMIT_MS : 0);
+  struct volume_conf *conf = new_conf (apply, name, entry);
+  bool done = id == 0 || conf == NULL || conf_find (conf, "etcd") == NULL;
+  struct arbiter *arbiter = NULL;
+  char error[OPTION_ERROR];
+
+  if (!done)
+    arbiter = survey_open_etcd (conf, error, sizeof error);
+  while (arbiter != NULL && !(done = action (arbiter, id)) &&
+         clock_ms () < until_ms)
+    duetctl_sleep_ms (RETRY_MS);
+  if (!done && problem != NULL)
+    complain ("%s: %s.  Check %s, and run the command again.", name, problem,
+              conf_value (conf, "etcd"));
+  arbiter_free (arbiter);
+  conf_free (conf);
+  return done || problem == NULL;
+}
+
+bool
+new_etcd_reserve (const struct apply *apply, json_t *const surveys[HOSTS],
+                  json_t *names)
+{
+  const char *name;
+  json_t *value;
+
+  json_object_foreach (names, name, value) {
+    const json_t *const volumes[] = { survey_volume (surveys[HERE], name),
+                                      survey_volume (surveys[THERE], name) };
+
+    if ((new_etcd_is_pending (volumes[HERE]) ||
+         new_etcd_is_pending (volumes[THERE])) &&
+        !act_on_key (apply, name, volumes, arbiter_reserve,
+                     "its key in the new etcd cannot be reserved"))
+      return false;
+  }
+  return true;
+}
+
+bool
+new_etcd_release (const struct apply *apply, const char *name,
+                  const json_t *const volumes[HOSTS])
+{
+  /* Other commands must work while etcd is down. */
+  bool is_required = apply->changes_witness ||
+    new_etcd_is_pending (volumes[HERE]) || new_etcd_is_pending (volumes[THERE]);
+
+  return act_on_key (apply, name, volumes, arbiter_release,
+                     is_required ? "its key in the new etcd stays reserved"
+                                 : NULL);
+}
+
+static bool
+has_generation (struct arbiter *arbiter, uint64_t volume)
+{
+  struct arbiter_answer answer;
+
+  arbiter_read (arbiter, volume, &answer);
+  return answer.understood;
+}
+
+bool
+new_etcd_wait_for_keys (const struct apply *apply, json_t *const surveys[HOSTS],
+                        json_t *names)
+{
+  const char *name;
+  json_t *value;
+
+  json_object_foreach (names, name, value) {
+    const json_t *const volumes[] = { survey_volume (surveys[HERE], name),
+                                      survey_volume (surveys[THERE], name) };
+
+    /* The volume may have been deleted since the survey. */
+    if (is_volume (name) &&
+        !act_on_key (apply, name, volumes, has_generation,
+                     "its nodes have not written its key to etcd"))
+      return false;
+  }
+  return true;
+}
