@@ -181,9 +181,11 @@ linear: deps-check
 daily: deps-check
 	@$(MAKE) daily-built
 
-## make hosts          two whole hosts: random steps and faults; root
+## make hosts          two whole hosts: random steps, faults, changes; root
 ##   SECONDS=600 SEED= duration; seed
 ##   PVE_SRC=          with the storage code of Proxmox VE
+##   TOUR=killed       instead, each change of the pair with 20 volumes,
+##                     killed and repeated; or undisturbed, or both
 hosts: $(if $(PVE_SRC),deps-proxmox,deps-kernel)
 	@$(MAKE) hosts-built
 

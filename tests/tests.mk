@@ -73,7 +73,8 @@ ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS)
 # browser or promtool cannot be installed, these tests are skipped.
 .PHONY: deps-optional
 deps-optional:
-	@$(if $(filter $(KERNEL) %/test-volumes.sh %/test-hosts.sh,$(E2E)),\
+	@$(if $(filter $(KERNEL) %/test-volumes.sh %/test-hosts.sh \
+	  %/test-hosts-tour.sh,$(E2E)),\
 	  $(MAKE) deps-kernel || true)
 	@$(if $(filter %/test-page.sh,$(E2E)),$(MAKE) deps-page || true)
 	@$(if $(filter %/test-metrics.sh %/test-alerts.sh,$(E2E)),\
@@ -122,7 +123,8 @@ daily-built: all tests
 .PHONY: hosts-built
 hosts-built: all deb
 	@tests/hosts/run.py $(DEB) --seconds $(or $(SECONDS),600) \
-	  $(if $(SEED),--seed $(SEED)) --logs $(BUILD)/hosts $(HOSTS_FLAGS)
+	  $(if $(SEED),--seed $(SEED)) $(if $(TOUR),--tour $(TOUR)) \
+	  --logs $(BUILD)/hosts $(HOSTS_FLAGS)
 
 .PHONY: mirror-built
 mirror-built: all

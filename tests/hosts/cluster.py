@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 """Two test hosts as a Proxmox VE cluster with a third vote.  The cluster's
-network is eth0, and duet replicates over eth1.  eth0 is duet's second path."""
+network is eth0, and duet replicates over eth1.  eth0 is duet's second path.
+Two more machines can become the witness."""
 import contextlib
 import errno
 import glob
@@ -16,6 +17,7 @@ from urllib.parse import urlsplit
 
 import host
 from rules import PATIENCE, Broken, Refused, wait_for
+from witness import Witness
 
 HERE = os.path.dirname(os.path.realpath(__file__))
 STORE = "duet"
@@ -38,6 +40,8 @@ class Member:
         self.name = machine.name
         self.is_up = False
         self.is_full = False
+        self.has_duet = False
+        self.old_journal = ""               # from before a reinstallation
         self.polling = threading.Lock()     # held while pvestatd polls
 
     def __str__(self) -> str:
@@ -61,6 +65,18 @@ class Member:
         shutil.copy(host.HERE + "/call.pl", upper + "usr/sbin/pve-call")
         for program in pvesm, HERE + "/stop-guests.sh":
             shutil.copy(program, upper + "usr/sbin")
+
+    def erase(self) -> None:
+        """Leaves the files of a new host.  The host must be off."""
+        self.old_journal = self.journal()
+        self.has_duet = False
+        host.shell("""cd "$1"; rm -rf upper work home
+            find conf disk -mindepth 1 -delete""", self.machine.folder)
+        self.machine.prepare("create")
+
+    def journal(self) -> str:
+        return "%s%s\n" % (self.old_journal,
+                           self.machine.journal("-o", "short-precise"))
 
     def run(self, command: str, check: bool = True) -> str:
         return self.machine.run(command, check, PATIENCE).stdout
@@ -88,7 +104,7 @@ class Member:
     def poll(self) -> None:
         """Asks for the status of the storage, as pvestatd does."""
         with self.polling:
-            if self.is_up:
+            if self.is_up and self.has_duet:
                 answer = self.request("storage_info")
                 if not answer["returned"][0][STORE]["active"]:
                     raise Broken("the storage is not active on %s: %s"
@@ -98,6 +114,9 @@ class Member:
         found = json.loads(self.run("duetctl list --json 2> /dev/null"))
         return {one["volume"]: one for one in found}
 
+    def status(self, volume: str) -> Dict[str, Any]:
+        return dict(json.loads(self.run("duetctl status --json " + volume)))
+
     def snapshots(self, volume: str) -> Set[str]:
         """Returns the names of the snapshots that this host can serve."""
         found = json.loads(self.run("duetctl snapshot list --json " + volume))
@@ -106,8 +125,7 @@ class Member:
 
     def snapshot_hash(self, volume: str, name: str) -> str:
         """Reads the snapshot from this host's node, not through the proxy."""
-        status = json.loads(self.run("duetctl status --json " + volume))
-        uri = urlsplit(status["nbd"][0])
+        uri = urlsplit(self.status(volume)["nbd"][0])
         return self.run("set -o pipefail; nbdcopy '%s://%s/snapshot/%s?%s' - "
                         "| cksum" % (uri.scheme, uri.netloc, name, uri.query))
 
@@ -155,6 +173,12 @@ class Cluster:
         self.members = [Member(one) for one in host.create_pair(DISK_MIB)]
         alpha, beta = self.members
         alpha.peer, beta.peer = beta, alpha
+        self.third_machines = [
+            Witness(name, number, [alpha.machine, beta.machine])
+            for number, name in enumerate(["gamma", "delta"])]
+        self.witness: Optional[Witness] = None
+        self.packages, self.source = packages, source
+        self.subnet = -1                        # of eth1
         self.folder = alpha.machine.folder + "/../pve"
         self.dead_seconds = dead_ms / 1000
         self.is_link_cut = False                # on both paths
@@ -163,26 +187,65 @@ class Cluster:
         host.shell('ip -n "$1" link add eth1 type veth peer eth1 netns "$2"',
                    alpha.machine.network, beta.machine.network)
         os.mkdir(self.folder + "/ha")
-        for number, one in enumerate(self.members, 1):
+        self.add_subnet()
+        for one in self.members:
             os.mkdir("%s/nodes/%s/qemu-server" % (self.folder, one))
-            host.shell('ip -n "$1" addr add "$2" dev eth1', one.machine.network,
-                       "198.51.100.%d/24" % number)
             one.set_cable("eth1", "up")
-            one.install(source)
-            for package in glob.glob(packages + "/*.deb"):
-                shutil.copy(package, one.machine.folder + "/home")
+            self.install(one)
             one.machine.boot()
             one.run("dpkg -i --no-triggers ./*.deb")
-        alpha.run("duet-proxmox setup --yes --network=198.51.100.0/24")
+        alpha.run("duet-proxmox setup --yes --network=" + self.network())
         for one in self.members:
             one.run("printf '%%s\\n' dead=%d proxy-timeout=%d "
                     ">> /etc/duet/pair.conf" % (dead_ms, dead_ms))
-            one.run("systemctl enable --now pve-guests")
+            self.start_services(one)
             one.is_up = True
         self.publish_members()
         for one in self.members:
             threading.Thread(target=self.pvestatd, args=(one,),
                              daemon=True).start()
+
+    def install(self, member: Member) -> None:
+        """Installs Proxmox VE, and copies duet's packages to root's home."""
+        member.install(self.source)
+        member.machine.prepare("trust")
+        for path in (*glob.glob(self.packages + "/*.deb"),
+                     self.packages + "/duet-proxmox"):
+            shutil.copy(path, member.machine.folder + "/home")
+
+    def start_services(self, member: Member) -> None:
+        """Call when the host has duet's storage plugin."""
+        member.run("systemctl enable --now pve-guests")
+        member.has_duet = True
+
+    def reinstall(self, member: Member) -> None:
+        """The host is off.  It returns to the cluster without duet."""
+        member.erase()
+        self.install(member)
+        self.connect(member)
+        member.machine.boot()
+        self.join(member)
+
+    def network(self) -> str:
+        return "198.51.100.%d/29" % (8 * self.subnet)
+
+    def address_of(self, member: Member, subnet: Optional[int] = None) -> str:
+        """Returns the address on eth1, by default in the newest subnet."""
+        first = 8 * (self.subnet if subnet is None else subnet) + 1
+        return "198.51.100.%d" % (first + self.members.index(member))
+
+    def change_addresses(self, action: str, subnet: int) -> None:
+        for one in self.members:
+            host.shell('ip -n "$1" addr "$2" "$3/29" dev eth1',
+                       one.machine.network, action,
+                       self.address_of(one, subnet))
+
+    def add_subnet(self) -> None:
+        self.subnet = (self.subnet + 1) % 32
+        self.change_addresses("add", self.subnet)
+
+    def remove_subnet(self, subnet: int) -> None:
+        self.change_addresses("del", subnet)
 
     def pvestatd(self, member: Member) -> None:
         while not self.error:
@@ -232,9 +295,19 @@ class Cluster:
         with member.polling:
             member.is_up = False
 
+    def join(self, member: Member) -> None:
+        with member.polling:
+            member.is_up = True
+            self.publish_members()
+
     def disconnect(self, member: Member) -> None:
-        for device in "eth1", "eth0":
+        for device in *map(str, self.third_machines), "eth1", "eth0":
             member.set_cable(device, "down")
+
+    def connect(self, member: Member) -> None:
+        for device in *map(str, self.third_machines), "eth0":
+            member.set_cable(device, "up")
+        self.update_cable(member)
 
     def switch_off(self, *members: Member) -> None:
         """The other host gets no last packet from these hosts."""
@@ -248,8 +321,8 @@ class Cluster:
         self.publish_members()
 
     def shut_down(self, member: Member) -> None:
+        assert member.machine.process
         process = member.machine.process
-        assert process
         member.run("systemctl --no-block poweroff", check=False)
         wait_for(lambda: "" if process.poll() is not None
                  else "the shutdown of %s does not end" % member)
@@ -257,18 +330,17 @@ class Cluster:
         self.publish_members()
 
     def boot(self, member: Member) -> None:
-        member.set_cable("eth0", "up")
-        self.update_cable(member)
+        self.connect(member)
         member.machine.boot()
         wait_for(lambda: "" if os.path.exists(
             member.machine.path("/run/pve-guests"))
             else "the boot of %s does not end" % member)
-        with member.polling:
-            member.is_up = True
-            self.publish_members()
+        self.join(member)
 
     def save_logs(self, folder: str, history: List[str]) -> None:
         replace_file(folder + "/steps", "\n".join(history) + "\n")
+        with contextlib.suppress(FileNotFoundError):
+            shutil.copy(self.folder + "/../command.log", folder)
         for one in self.members:
             with open("%s/%s.status" % (folder, one), "w") as file, \
                     contextlib.suppress(AssertionError):
@@ -284,4 +356,4 @@ class Cluster:
                       duetctl snapshot list "$volume"
                     done""", check=False).stdout)
             with open("%s/%s.journal" % (folder, one), "w") as file:
-                file.write(one.machine.journal("-o", "short-precise") + "\n")
+                file.write(one.journal())

@@ -6,8 +6,9 @@ import filecmp
 import os
 import time
 from functools import partial
-from typing import Callable, List
+from typing import Callable, List, Set
 
+import settings
 import steps
 from cluster import Member
 from rules import Broken, wait_for
@@ -38,6 +39,21 @@ def wake_guests(world: World) -> None:
             guest.workload.is_idle = False
 
 
+def wait_for_takeover(world: World, member: Member) -> None:
+    """With a witness, a host without its peer must serve each current copy
+    without a command.  The peer's copy is then outdated."""
+    def problem() -> str:
+        world.check()
+        found = member.volumes()
+        return " ".join(
+            "%s does not take over the disk of guest %s." % (member, one)
+            for one in world.guests if member in one.current_on
+            and found[one.volume()]["state"] != "solo")
+
+    distrust(world, member.peer)
+    wait_for(problem, 0.5)
+
+
 def wait_until_noticed(world: World) -> None:
     """A real cluster needs minutes for fencing.  The test waits only until the
     nodes have lost their peers, and the guests had time to continue."""
@@ -46,6 +62,8 @@ def wait_until_noticed(world: World) -> None:
             "%s on %s does not notice the loss of its peer." % (name, member)
             for name, one in member.volumes().items()
             if one["state"] in ("primary", "backup")), 1)
+        if world.cluster.witness and not member.peer.is_up:
+            wait_for_takeover(world, member)
     wake_guests(world)
     world.wait_for_guests()
     if not all(world.must_work(one, one.owner) for one in world.running()):
@@ -101,6 +119,8 @@ def boot(world: World, member: Member) -> None:
     """Guests start at boot, and some recovered guests return at once."""
     world.log("REPAIR: boot %s" % member)
     world.cluster.boot(member)
+    if world.cluster.witness and not member.peer.is_up:
+        wait_for_takeover(world, member)
     for guest in list(world.guests):
         if guest.content.replicated is not None and guest.owner is member:
             # The guest was not recovered, so its last writes count.
@@ -158,8 +178,47 @@ def power_cut_of_all(world: World, _: Member) -> Repairs:
     return [partial(boot, world, one) for one in members]
 
 
+def isolate_with_witness(world: World, member: Member) -> None:
+    """Each guest of MEMBER sends a write after the host has lost its network.
+    If the other host may take over, that write must not be acknowledged."""
+    workloads = [one.workload for one in world.running(member)
+                 if one.workload and world.is_healthy]
+    begin(world, "%s loses its network, with a witness" % member)
+    world.cluster.leave(member)
+    with contextlib.ExitStack() as paused:
+        for one in workloads:
+            paused.enter_context(one.paused())
+            one.writes_first = True
+        world.cluster.disconnect(member)
+        writes = [one.writes for one in workloads]
+    world.cluster.publish_members()
+    wait_for(lambda: "a guest does not write"
+             if any(one.writes_first for one in workloads) else "")
+    if member.peer.is_up:
+        distrust(world, member)
+        wait_until_noticed(world)
+    for guest in world.running(member) if workloads else []:
+        wait_for(partial(stop_problem, guest), 0.5)
+    if writes != [one.writes for one in workloads]:
+        raise Broken("%s has acknowledged a write without a network" % member)
+
+
+def stop_problem(guest: Guest) -> str:
+    """The node must give up, so that it cannot acknowledge the write later."""
+    status = guest.owner.status(guest.volume())
+    is_stopped = "neither the peer nor etcd" in status["reason"]
+    return "" if is_stopped and not status["serving"] else \
+        "the isolated node of guest %s reports: %s" % (guest, status["reason"])
+
+
 def isolation(world: World, member: Member) -> Repairs:
-    """The host loses its network.  Its guests continue until it is fenced."""
+    """The host loses its network.  Without a witness, its guests continue until
+    it is fenced."""
+    if world.cluster.witness:
+        isolate_with_witness(world, member)
+        world.log("%s is fenced" % member)
+        switch_off(world, member)
+        return after_loss(world, member)
     begin(world, "%s is isolated, and then fenced" % member)
     with contextlib.ExitStack() as paused:
         for guest in world.running(member):
@@ -186,8 +245,11 @@ def isolation(world: World, member: Member) -> Repairs:
 
 
 def separate(world: World) -> None:
-    for guest in world.running():
-        guest.current_on &= {guest.owner} if guest.is_holder else set()
+    """With a witness, either node of an unused volume may continue alone."""
+    is_race = world.cluster.witness and len(world.cluster.up()) == 2
+    for guest in world.guests if is_race else world.running():
+        holds = guest.workload and guest.is_holder
+        guest.current_on &= {guest.owner} if holds else set()
 
 
 def cut_link(world: World, _: Member) -> Repairs:
@@ -251,14 +313,64 @@ FAULTS = [shutdown, reboot, power_cut, power_cut_of_all, isolation, cut_link,
           pull_cable, full_disk, full_disks]
 
 
+# ------------------------------ faults of a healthy pair that has a witness
+
+
+def network_loss(world: World, _: Member) -> Repairs:
+    """The network returns before the host is fenced.  Its guests continue."""
+    if not world.running():
+        steps.create(world)
+        wait_until_healed(world)
+    member = world.random.choice(world.running()).owner
+    isolate_with_witness(world, member)
+    world.log("REPAIR: %s has its network again" % member)
+    world.cluster.connect(member)
+    world.cluster.join(member)
+    world.wait_for_guests()
+    return []
+
+
+def lose_witness(world: World) -> None:
+    """The pair must report the outage, and continue."""
+    witness = world.cluster.witness
+    assert witness
+    world.log("FAULT: the witness %s loses its power" % witness)
+    witness.switch_off()
+    for member in world.cluster.members:
+        wait_for(lambda: " ".join(
+            "%s does not report the outage for guest %s." % (member, one)
+            for one in world.guests
+            if member.status(one.volume())["arbiter"]["reached"]), 1)
+    wake_guests(world)
+    world.wait_for_guests()
+
+
+def witness_outage(world: World, _: Member) -> Repairs:
+    def repair() -> None:
+        world.log("REPAIR: boot %s" % witness)
+        witness.boot()
+        settings.check(world)
+
+    assert world.cluster.witness
+    witness = world.cluster.witness
+    lose_witness(world)
+    return [repair]
+
+
+WITNESS_FAULTS = [network_loss, witness_outage]
+
+
 # ------------------------------------------------------- all faults are over
+
+
+def snapshot_names(guest: Guest) -> Set[str]:
+    return set(guest.snapshots) | (
+        {"template.base"} if guest.is_template else set())
 
 
 def snapshot_problem(guest: Guest, member: Member) -> str:
     """MEMBER must have all snapshots of GUEST, and no deleted ones."""
-    wanted = set(guest.snapshots)
-    if guest.is_template:
-        wanted.add("template.base")
+    wanted = snapshot_names(guest)
     found = member.snapshots(guest.volume()) - guest.unsafely_deleted
     # Other names with a dot are duet's own snapshots.
     found = {one for one in found if one in wanted or "." not in one}
@@ -273,6 +385,18 @@ def compare_snapshots(world: World, guest: Guest) -> None:
                 for one in world.cluster.members}) > 1:
             raise Broken("the snapshot %s of guest %s differs between the hosts"
                          % (name, guest))
+
+
+def check_no_divergence(world: World) -> None:
+    """A node resyncs a diverged copy without a command, but keeps a snapshot of
+    it.  With a witness, there must be no new one."""
+    found = {name for member in world.cluster.members for guest in world.guests
+             for name in member.snapshots(guest.volume())
+             if name.startswith("overruled.")}
+    if world.cluster.witness and found - world.overruled:
+        raise Broken("copies have diverged in spite of the witness: %s"
+                     % sorted(found - world.overruled))
+    world.overruled |= found
 
 
 def replication_problem(world: World) -> str:
@@ -321,6 +445,7 @@ def wait_until_healed(world: World) -> None:
     command, and each primary must follow its guest."""
     wait_for(partial(replication_problem, world), 1)
     world.log("all volumes have two copies")
+    check_no_divergence(world)
     world.is_healthy = True
     world.were_full.clear()
     for guest in world.guests:

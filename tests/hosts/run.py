@@ -1,9 +1,9 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: BSD-3-Clause
 """A random test of two whole hosts with duet's packages.  Guests write and
-verify, while steps of users and faults follow each other.  The test uses the
-storage code of Proxmox VE if PVE_SRC names its sources, and otherwise a
-stand-in.  It needs root."""
+verify, while steps of users, faults and changes of the pair follow each other.
+The test uses the storage code of Proxmox VE if PVE_SRC names its sources, and
+otherwise a stand-in.  It needs root."""
 import argparse
 import os
 import random
@@ -20,8 +20,10 @@ if os.environ.get("DUET_OWN_MOUNTS") != "1":
                           sys.executable, "-B"] + sys.argv)
 sys.path.append(os.path.dirname(os.path.realpath(__file__)) + "/../proxmox")
 
+import changes                                                  # noqa: E402
 import faults                                                   # noqa: E402
 import steps                                                    # noqa: E402
+import tour                                                     # noqa: E402
 from cluster import Cluster, Member                             # noqa: E402
 from rules import Broken, wait_for                              # noqa: E402
 from world import World                                         # noqa: E402
@@ -30,7 +32,8 @@ Fault = Callable[[World, Member], faults.Repairs]
 
 
 def parse_arguments() -> argparse.Namespace:
-    names = [one.__name__ for one in faults.FAULTS]
+    names = [one.__name__ for one in faults.FAULTS + faults.WITNESS_FAULTS]
+    known = sorted({one.__name__ for one in changes.CHANGES})
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("packages", help="folder with the output of `make deb`")
     parser.add_argument("--seconds", type=int, default=600,
@@ -40,6 +43,13 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--seed", type=int, default=random.randrange(10 ** 6))
     parser.add_argument("--faults", nargs="+", choices=names, default=names,
                         metavar="FAULT", help="only these of: %(choices)s")
+    parser.add_argument("--changes", nargs="*", choices=known, default=known,
+                        metavar="CHANGE", help="only these of: %(choices)s")
+    parser.add_argument("--tour", nargs="?", const="both", choices=tour.MODES,
+                        help="instead of random rounds, make each change of "
+                        "the pair: undisturbed, killed and repeated, or both")
+    parser.add_argument("--volumes", type=int, default=20,
+                        help="for --tour; a quarter of them is in use")
     parser.add_argument("--without", nargs="+", default=[], metavar="STEP",
                         choices=[one[0].__name__ for one in steps.STEPS],
                         help="omit these random steps of: %(choices)s")
@@ -65,11 +75,20 @@ def one_round(world: World, first: Fault, second: Fault) -> None:
     steps.random_steps(world, world.random.randint(0, 2))
 
 
+def witness_round(world: World, fault: Fault) -> None:
+    """A second fault could stop the volumes, so this one is alone."""
+    faults.wait_until_healed(world)
+    changes.need_witness(world)
+    for repair in fault(world, world.cluster.members[0]):
+        steps.random_steps(world, world.random.randint(1, 4))
+        repair()
+
+
 def check_no_crash(world: World) -> None:
     """systemd restarts a node or proxy so fast that guests may not notice."""
     for member in world.cluster.members:
         crash = re.search(r"duet\S*\.service: .*status=\d+/(SEGV|ABRT|BUS|FPE)",
-                          member.machine.journal())
+                          member.journal())
         if crash:
             raise Broken("crash on %s: %s" % (member, crash.group()))
 
@@ -77,15 +96,27 @@ def check_no_crash(world: World) -> None:
 def play(world: World, arguments: argparse.Namespace) -> int:
     """Returns the number of rounds."""
     end = time.monotonic() + arguments.seconds
-    kinds = [one for one in faults.FAULTS if one.__name__ in arguments.faults]
+    kinds = [one for one in faults.FAULTS + faults.WITNESS_FAULTS
+             if one.__name__ in arguments.faults]
+    seconds = [one for one in kinds if one in faults.FAULTS]
+    wanted = [one for one in changes.CHANGES
+              if one.__name__ in arguments.changes]
     deck: List[Fault] = []
+    change_deck: List[changes.Change] = []
     rounds = 0
     for _ in range(steps.GUESTS_MIN):
         steps.create(world)
     while time.monotonic() < end and rounds < arguments.rounds:
         deck = deck or world.random.sample(kinds, len(kinds))
         steps.random_steps(world, 2)
-        one_round(world, deck.pop(), world.random.choice(kinds))
+        if wanted and world.chance(0.4):
+            change_deck = change_deck or world.random.sample(wanted,
+                                                             len(wanted))
+            changes.random_change(world, change_deck.pop())
+        if deck[-1] in faults.WITNESS_FAULTS:
+            witness_round(world, deck.pop())
+        else:
+            one_round(world, deck.pop(), world.random.choice(seconds))
         rounds += 1
         # Sometimes, the next fault interrupts the resync.
         if world.chance(0.8):
@@ -94,11 +125,8 @@ def play(world: World, arguments: argparse.Namespace) -> int:
     for guest in world.guests:
         if steps.is_off(world, guest):
             steps.start(world, guest)
-        elif guest.workload:
-            guest.workload.is_verified = False
-    world.wait_for_guests()
+    world.verify_guests()
     wait_for(lambda: faults.primary_problem(world), 1)
-    check_no_crash(world)
     return rounds
 
 
@@ -112,7 +140,10 @@ def main() -> int:
     cluster = Cluster(arguments.packages, source, arguments.dead)
     world = World(cluster, arguments.seed, arguments.without)
     try:
-        rounds = play(world, arguments)
+        rounds = tour.play(world, arguments.volumes, arguments.tour,
+                           arguments.changes) \
+            if arguments.tour else play(world, arguments)
+        check_no_crash(world)
     except (Exception, KeyboardInterrupt) as error:
         if not isinstance(error, Broken):
             traceback.print_exc()
@@ -124,8 +155,9 @@ def main() -> int:
         print("Steps, journals and status are in %s." % folder)
         return 1
     world.log("seed %d: no rule was broken in %d rounds, with %d steps of "
-              "which %d were refused for a cause"
-              % (arguments.seed, rounds, world.attempts, world.refusals))
+              "which %d were refused for a cause, and %d commands of which %d "
+              "were killed" % (arguments.seed, rounds, world.attempts,
+                               world.refusals, world.commands, world.kills))
     return 0
 
 

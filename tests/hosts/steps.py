@@ -413,6 +413,8 @@ STEPS: List[Tuple[Step, int, Condition]] = [
     (delete, 2, can_be_deleted),
     (delete_running, 1, runs),
 ]
+# These steps may have to choose a primary, which needs the witness.
+NEED_WITNESS = {create, linked_clone, full_clone, template, resize, rollback}
 deck: List[Tuple[Step, Condition]] = []
 
 
@@ -425,6 +427,9 @@ def random_steps(world: World, count: int) -> None:
                         if step.__name__ not in world.omitted)
             world.random.shuffle(deck)
         step, condition = deck.pop()
+        witness = world.cluster.witness
+        if witness and not witness.is_up and step in NEED_WITNESS:
+            continue
         guests = [one for one in world.guests
                   if one.owner.is_up and condition(world, one)]
         if guests:

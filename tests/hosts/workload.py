@@ -27,6 +27,8 @@ class Workload:
         self.is_idle = is_idle          # the guest only reads
         self.may_be_full = may_be_full  # ENOSPC breaks no rule
         self.rounds = 0                 # counts successful calls of one_round
+        self.writes = 0                 # counts acknowledged writes of data
+        self.writes_first = False       # the next request is such a write
         self.error: Optional[str] = None
         self.busy = threading.Lock()
         self.stopping = threading.Event()
@@ -54,12 +56,12 @@ class Workload:
         self.content.check(range(first, first + USED),
                            self.disk.pread(USED * BLOCK, mib * MIB))
 
-    def write(self) -> None:
+    def write(self, may_free: bool = True) -> None:
         """Writes a few blocks.  Sometimes it frees blocks instead, so that
         later writes need space."""
         first = self.random.randrange(self.mib) * MIB // BLOCK
         stamp, count = 0, USED
-        if self.random.random() < 0.9:
+        if not may_free or self.random.random() < 0.9:
             stamp, count = next(stamps), self.random.randint(1, 8)
             first += self.random.randint(0, USED - count)
         blocks = range(first, first + count)
@@ -67,6 +69,7 @@ class Workload:
         if stamp:
             self.disk.pwrite(b"".join(data_of(one, stamp) for one in blocks),
                              first * BLOCK)
+            self.writes += 1
         else:
             self.disk.zero(count * BLOCK, first * BLOCK)
         self.content.end_write(blocks, stamp)
@@ -77,6 +80,9 @@ class Workload:
 
     def one_round(self) -> None:
         """The first round on a connection reads the whole disk."""
+        if self.writes_first:
+            self.writes_first = False
+            self.write(may_free=False)
         for mib in [self.random.randrange(self.mib)] if self.is_verified \
                 else range(self.mib):
             self.read(mib)

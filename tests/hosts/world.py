@@ -17,7 +17,7 @@ from workload import Workload
 # A refusal must name a cause that exists.
 LINK = "link|not connected"
 SPACE = "space|room|full"
-OUTDATED = "outdated|overruled|diverged"
+OUTDATED = "outdated|overruled|diverged|without this copy"
 MISSING = "no such volume"
 NO_SNAPSHOT = "no (such )?snapshot"
 RESYNC = "in ?sync|resync|up to date|compared"
@@ -70,7 +70,10 @@ class World:
         self.is_healthy = True      # no fault since the pair was last in sync
         self.were_full: Set[Member] = set()     # in the same time
         self.history: List[str] = []
-        self.attempts = self.refusals = 0
+        self.attempts = self.refusals = self.commands = self.kills = 0
+        self.must_interrupt = False     # no command may end before its kill
+        self.lost_witnesses: Set[str] = set()   # ids that cannot be removed
+        self.overruled: Set[str] = set()    # snapshots of copies that diverged
 
     def log(self, text: str) -> None:
         now = datetime.datetime.now().strftime("%T.%f")[:-3]
@@ -148,6 +151,14 @@ class World:
         for guest in self.guests:
             if guest.workload and guest.workload.error:
                 raise Broken("guest %s: %s" % (guest, guest.workload.error))
+
+    def verify_guests(self) -> None:
+        """Each running guest reads its whole disk."""
+        for guest in self.guests:
+            if guest.workload:
+                with guest.workload.paused():
+                    guest.workload.is_verified = False
+        self.wait_for_guests()
 
     def wait_for_guests(self, rounds: int = 2) -> None:
         """Each guest whose disk must work has to complete new requests."""

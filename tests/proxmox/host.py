@@ -64,16 +64,20 @@ class Host:
         with open(self.folder + "/boot.log") as file:
             raise SystemExit("%s does not boot: %s" % (self.name, file.read()))
 
+    def inside(self, *words: str) -> List[str]:
+        """Returns the command line that runs WORDS as root on this host."""
+        return ["nsenter", "-t", self.init_pid, "-m", "-u", "-i", "-n", "-p",
+                "-r", "-w", "env", "-i", "-C", "/root", "HOME=/root",
+                "LC_ALL=C", "PATH=" + PATH, *words]
+
     def run(self, command: str, check: bool = True, timeout: int = 100,
             **options: Any) -> "subprocess.CompletedProcess[str]":
         """Runs COMMAND as root on this host.  Error output goes to .stdout too,
         unless the option stderr is given."""
         options.setdefault("stderr", subprocess.STDOUT)
         done = subprocess.run(
-            ["nsenter", "-t", self.init_pid, "-m", "-u", "-i", "-n", "-p", "-r",
-             "-w", "env", "-i", "-C", "/root", "HOME=/root", "LC_ALL=C",
-             "PATH=" + PATH, "timeout", "-k", "2", str(timeout),
-             "bash", "-c", command],
+            self.inside("timeout", "-k", "2", str(timeout), "bash", "-c",
+                        command),
             stdout=subprocess.PIPE, text=True, **options)
         assert done.returncode not in TIMED_OUT, \
             "%s: not done within %d s: %s" % (self.name, timeout, command)

@@ -14,4 +14,5 @@ findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
 copy_sources
 in_copy make deb > "$dir/deb.out" 2>&1 || fail "$(tail -n 20 "$dir/deb.out")"
 PVE_SRC='' tests/hosts/run.py "$dir/duet/build/deb" --seed=5 --rounds=3 \
-  --logs="$BUILD/hosts"
+  --changes --faults shutdown reboot power_cut power_cut_of_all isolation \
+  cut_link pull_cable full_disk full_disks --logs="$BUILD/hosts"

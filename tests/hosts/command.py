@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: BSD-3-Clause
+"""Runs a command that changes the whole pair.  The command can be killed at a
+random moment, and is then repeated."""
+import os
+import re
+import signal
+import subprocess
+import time
+
+from cluster import Member
+from rules import PATIENCE, Broken
+from world import World
+
+# The command prints such a line before each volume.
+PROGRESS = re.compile(r"^\[\d+/\d+\] ", re.MULTILINE)
+
+
+class Command:
+    """A running command line, in a process group of its own."""
+
+    def __init__(self, world: World, at: Member, line: str) -> None:
+        world.log("%s# %s" % (at, line))
+        self.world = world
+        self.at = at
+        self.path = "%s/../command.log" % at.machine.folder
+        with open(self.path, "w") as log:
+            self.process = subprocess.Popen(
+                at.machine.inside("bash", "-c", line), stdout=log, stderr=log,
+                stdin=subprocess.DEVNULL, start_new_session=True)
+
+    def output(self) -> str:
+        with open(self.path, errors="replace") as file:
+            return file.read()
+
+    def progress(self) -> int:
+        return len(PROGRESS.findall(self.output()))
+
+    def runs(self) -> bool:
+        self.world.check()
+        return self.process.poll() is None
+
+    def wait_for_progress(self, goal: float) -> None:
+        """Returns earlier if the command ends.  A repeated command may have to
+        wait until duet-finish has changed all volumes."""
+        limit = PATIENCE + 60 * len(self.world.guests)
+        last, end = -1, 0.0
+        while self.runs() and (now := self.progress()) < goal:
+            if now != last:
+                last, end = now, time.monotonic() + limit
+            if time.monotonic() > end:
+                raise Broken("the command hangs: " + self.output()[-700:])
+            time.sleep(0.1)
+
+    def finish(self) -> None:
+        self.wait_for_progress(float("inf"))
+        if self.process.returncode != 0:
+            raise Broken("the command has failed: " + self.output()[-1500:])
+
+    def kill(self) -> None:
+        os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+
+
+def interrupt(world: World, command: Command, steps: int) -> None:
+    """Kills COMMAND, which prints STEPS lines of progress.  The moment may be
+    before the first volume, or after the last one."""
+    goal = 0 if world.chance(0.25) else world.random.randint(1, steps)
+    delay = world.random.uniform(0, 1.5 if goal else 5)
+    kills_service = world.chance(0.6)
+    if world.must_interrupt:
+        goal = min(goal, steps - 1)
+    command.wait_for_progress(goal)
+    end = time.monotonic() + delay
+    while command.runs() and time.monotonic() < end and (
+            goal == steps or command.progress() < steps):
+        time.sleep(0.03)
+    if not command.runs():
+        command.finish()
+        world.log("    ended before it could be killed")
+        return
+    command.kill()
+    world.kills += 1
+    world.log("    killed in step %d of %d" % (command.progress(), steps))
+    if kills_service:
+        kill_service(world, command.at)
+    else:
+        # duet-finish must not leave a guest's volume without a node.
+        world.wait_for_guests()
+
+
+def kill_service(world: World, at: Member) -> None:
+    """Without duet-finish, the repeated command has to do all that is left."""
+    at.run("systemctl kill --signal=KILL duet-finish", check=False)
+    world.log("    duet-finish is killed too")
+
+
+def run(world: World, at: Member, line: str, is_killed: bool,
+        passes: int = 1) -> None:
+    """The command LINE goes through all volumes PASSES times."""
+    if is_killed:
+        interrupt(world, Command(world, at, line), passes * len(world.guests))
+    Command(world, at, line).finish()
+    world.commands += 1
