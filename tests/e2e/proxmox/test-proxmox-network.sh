@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # A second "duet-proxmox setup --network=" moves the disk of a running guest to
 # another network.  If the hosts cannot reach each other there, nothing changes.
-# The network of the cluster stays as the second path.
+# The network of the cluster stays as the second path.  --durability= changes
+# the mode in the same way.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
@@ -44,3 +45,15 @@ ip -n "$net-beta" route add blackhole 198.51.100.1
 guest_does alpha $disk 'write -P 2 0 1M'
 await_status beta $disk \
   '.healthy and any (.peer.paths[]; .current and (.address | test ("^192")))'
+
+# The mode changes while the guest runs, and only with the option.
+ip -n "$net-beta" route del blackhole 198.51.100.1
+await_status beta $disk '.durability == "write"'
+! setup --durability=never || fail 'an unknown mode is accepted'
+for mode in flush write; do
+  setup --durability=$mode || fail "$(cat "$dir/says")"
+  grep -q "set durability=$mode" "$dir/says" || fail "$(cat "$dir/says")"
+  await_status beta $disk ".healthy and .durability == \"$mode\""
+  guest_does alpha $disk 'read -P 2 0 1M'
+  guest_does alpha $disk 'write -P 2 0 1M'
+done
