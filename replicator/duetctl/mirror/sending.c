@@ -100,7 +100,7 @@ sending_plan (struct sending *sending, const json_t *request, const char *since)
 /* ------------------------------------------------------------ one answer */
 
 /* With short messages, the line sets the pace for each piece.  The pair then
- * works in short bursts, and a guest's request never waits for a long one.
+ * works in short bursts, so a guest's request waits little for the processor.
  */
 enum { MESSAGE_DATA = PIECE };
 
