@@ -172,7 +172,10 @@ open_solo (struct core *core, struct conn *conn)
 
   if (alone_searching (core))
     return ANSWER (OPEN_WAIT, REASON_ALONE_SEARCHING);
+  /* A proxy that has taken a free volume needs no further proof. */
   if (!has_proof (core, &conn->open) && !core->record.answered &&
+      !(is_made_for (core, &conn->open) &&
+        core->record.holder.client == conn->open.client) &&
       core->config.takeover != TAKEOVER_ANY)
     return ANSWER (OPEN_NO, REASON_CLIENT_UNKNOWN_SOLO);
   /* With clients=one, one client has the right to write.  Refuse all other

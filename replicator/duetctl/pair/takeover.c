@@ -17,9 +17,8 @@
 #include "base/json-values.h"
 #include "duetctl/commands.h"
 #include "duetctl/volume/create.h"
-#include "duetctl/volume/delete.h"
 
-enum { MESSAGE = 1024, OPEN_MS = 5000 };
+enum { MESSAGE = 1024 };
 
 enum other_host { OTHER_ONLINE, OTHER_OFFLINE, OTHER_FENCED, OTHER_STATES };
 static const char *const other_names[] = { "online", "offline", "fenced" };
@@ -253,12 +252,6 @@ carry_out (const struct takeover *takeover, enum action action,
   }
   if (action == ACTION_NONE)
     return EXIT_OK;
-  /* A node without a link accepts a proxy that was never served only while the
-   * volume is free.  So the proxy has to be served before it takes the volume.
-   */
-  if (action == ACTION_TAKE && takeover->is_free &&
-      units_start_proxy (takeover->name))
-    units_use_once (takeover->name, OPEN_MS);
   if (is_true (takeover->status, "exclusive"))
     return take_volume (takeover->name, action == ACTION_FENCE);
   json_decref (ask_and_check (

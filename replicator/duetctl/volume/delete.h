@@ -30,10 +30,6 @@ bool units_start_proxy (const char *name);
  * it again.  Returns false after printing an error.
  */
 bool units_stop_proxy (const char *name);
-/* Opens and closes the volume through this machine's proxy.  Returns false if
- * no node serves within LIMIT_MS.
- */
-bool units_use_once (const char *name, uint64_t limit_ms);
 bool units_is_active (const char *unit);
 /* Both return false after systemctl has printed an error. */
 bool units_start_if_inactive (const char *unit);

@@ -208,26 +208,33 @@ units_start (const char *name)
   return status;
 }
 
-bool
-units_use_once (const char *name, uint64_t limit_ms)
+/* Connects to the volume once through this machine's proxy.  That selects the
+ * first primary, which snapshots and resizes need.  With clients=any, the proxy
+ * also needs this connection before it can fail over (docs/architecture.md,
+ * "Who may serve").
+ */
+static void
+use_once (const char *name)
 {
-  uint64_t until_ms = clock_ms () + limit_ms;
+  uint64_t until_ms = clock_ms () + CONNECT_MS;
   struct nbd_handle *nbd = nbd_create ();
-  char path[UNIT_NAME];
-  bool connected;
+  char *path;
 
-  if (nbd == NULL)
-    return false;
-  snprintf (path, sizeof path, PROXY_SOCKET, name);
+  if (nbd == NULL || asprintf (&path, PROXY_SOCKET, name) == -1) {
+    nbd_close (nbd);
+    return;
+  }
   if (nbd_aio_connect_unix (nbd, path) == 0)
     while (nbd_aio_is_connecting (nbd) > 0 && clock_ms () < until_ms &&
            !run_timed_out () && nbd_poll (nbd, POLL_MS) != -1)
       ;
-  connected = nbd_aio_is_ready (nbd) > 0;
-  if (connected)
+  if (nbd_aio_is_ready (nbd) > 0)
     nbd_shutdown (nbd, 0);
+  else
+    complain ("%s: cannot connect: journalctl -u duetproxy@%s shows why.", path,
+              name);
   nbd_close (nbd);
-  return connected;
+  free (path);
 }
 
 int
@@ -250,14 +257,7 @@ units_wait_for_peer (const struct creation *creation)
       duetctl_sleep_ms (POLL_MS);
   }
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
-    /* The first client selects the primary, which snapshots and resizes need.
-     * With clients=any, the proxy also needs this connection before it can fail
-     * over (docs/architecture.md, "Who may serve").
-     */
-    if (!units_use_once (name, CONNECT_MS))
-      complain (PROXY_SOCKET ": cannot connect: journalctl -u duetproxy@%s "
-                             "shows why.",
-                name, name);
+    use_once (name);
     json_decref (status);
     status = volume_ask_status (name, NULL);
   }
