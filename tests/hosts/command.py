@@ -65,14 +65,16 @@ def interrupt(world: World, command: Command, steps: int) -> None:
     """Kills COMMAND, which prints STEPS lines of progress.  The moment may be
     before the first volume, or after the last one."""
     goal = 0 if world.chance(0.25) else world.random.randint(1, steps)
-    delay = world.random.uniform(0, 1.5 if goal else 5)
+    # The preparation takes seconds, or much longer if it installs packages.
+    delay = world.random.uniform(0, 1.5) if goal \
+        else world.random.uniform(0, 5) ** 2
     kills_service = world.chance(0.6)
     if world.must_interrupt:
         goal = min(goal, steps - 1)
     command.wait_for_progress(goal)
     end = time.monotonic() + delay
-    while command.runs() and time.monotonic() < end and (
-            goal == steps or command.progress() < steps):
+    while command.runs() and time.monotonic() < end and \
+            command.progress() == goal:
         time.sleep(0.03)
     if not command.runs():
         command.finish()

@@ -29,6 +29,7 @@ def write_config(world: World, guest: Guest) -> None:
 
 def move_config(world: World, guest: Guest) -> None:
     source, guest.owner = guest.owner, guest.owner.peer
+    guest.is_holder = False
     os.rename(world.cluster.config_of(source, guest.vmid),
               world.cluster.config_of(guest.owner, guest.vmid))
 
@@ -182,7 +183,6 @@ def migrate(world: World, guest: Guest) -> None:
             wait_for(lambda: migration_problem(one))
         move_config(world, guest)
         begin_workload(world, guest, vm)
-        guest.is_holder = False
         stop_qemu(source, guest)
         source.call("deactivate_volumes", [guest.volid])
 

@@ -46,7 +46,7 @@ class Guest:
     # Deleted on a host with a possibly outdated copy, while the other was off.
     unsafely_deleted: Set[str] = dataclasses.field(default_factory=set)
     workload: Optional[Workload] = None     # while it runs
-    is_holder: bool = False     # false from a migration until the first write
+    is_holder: bool = False     # false from a move until a start or a write
     was_running: bool = False   # when its host went down
     recovered_from: Optional[Member] = None     # until the pair is in sync
     missing_on: Optional[Member] = None     # was away when the disk was created
