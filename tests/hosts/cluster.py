@@ -191,6 +191,11 @@ class Cluster:
         for one in self.members:
             os.mkdir("%s/nodes/%s/qemu-server" % (self.folder, one))
             one.set_cable("eth1", "up")
+            # The plugin has 25 seconds to create a disk.  On a busy machine, it
+            # cannot spend ten of them on waiting for a host that is off.
+            host.shell("""for device in eth0 eth1; do
+                ip -n "$1" ntable change name arp_cache dev $device retrans 250
+                done""", one.machine.network)
             self.install(one)
             one.machine.boot()
             one.run("dpkg -i --no-triggers ./*.deb")
