@@ -215,7 +215,7 @@ class Cluster:
         member.install(self.source)
         member.machine.prepare("trust")
         for path in (*glob.glob(self.packages + "/*.deb"),
-                     self.packages + "/duet-proxmox"):
+                     *glob.glob(self.packages + "/duet-proxmox")):
             shutil.copy(path, member.machine.folder + "/home")
 
     def start_services(self, member: Member) -> None:

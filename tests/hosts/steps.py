@@ -41,6 +41,19 @@ def new_guest(world: World, at: Member, vmid: int, volid: str,
                  missing_on=None if at.peer.is_up else at.peer)
 
 
+def allocate(world: World, at: Member, function: str, *arguments: Any) -> str:
+    """Creates a disk.  The plugin gives up after 25 seconds, which a busy
+    machine can exceed.  So there is a second attempt, unless a fault explains
+    the delay."""
+    try:
+        return str(at.call(function, *arguments))
+    except Refused as error:
+        if "time limit is over" not in str(error) or world.causes(at, None):
+            raise
+        world.log("    repeated: %s" % error)
+    return str(at.call(function, *arguments))
+
+
 def activate(world: World, guest: Guest, at: Member,
              snapshot: Optional[str] = None) -> None:
     world.use(guest, at)
@@ -119,7 +132,8 @@ def resync_cause(world: World) -> str:
 def create(world: World, _: Optional[Guest] = None) -> None:
     at, vmid = world.random.choice(world.cluster.up()), next(world.numbers)
     with world.attempt("create %d" % vmid, at):
-        volid = at.call("vdisk_alloc", STORE, vmid, "raw", None, MIB_NEW * 1024)
+        volid = allocate(world, at, "vdisk_alloc", STORE, vmid, "raw", None,
+                         MIB_NEW * 1024)
         guest = new_guest(world, at, vmid, volid, MIB_NEW)
         write_config(world, guest)
         world.guests.append(guest)
@@ -276,7 +290,7 @@ def linked_clone(world: World, base: Guest) -> None:
     at, vmid = base.owner, next(world.numbers)
     with world.attempt("linked clone %d of %s" % (vmid, base), at, base):
         activate(world, base, at)
-        volid = at.call("vdisk_clone", base.volid, vmid)
+        volid = allocate(world, at, "vdisk_clone", base.volid, vmid)
         guest = new_guest(world, at, vmid, volid, base.mib)
         guest.base = base
         finish_clone(world, base, guest, None)
@@ -294,7 +308,8 @@ def full_clone(world: World, source: Guest) -> None:
             vmid, source, " at " + name if name else ""), at, source, cause):
         activate(world, source, at, name)
         size = int(at.call("volume_size_info", source.volid, 10))
-        volid = at.call("vdisk_alloc", STORE, vmid, "raw", None, size // 1024)
+        volid = allocate(world, at, "vdisk_alloc", STORE, vmid, "raw", None,
+                         size // 1024)
         guest = new_guest(world, at, vmid, volid, max(mib, size // MIB))
         write_config(world, guest)
         world.leftovers.append(guest)
