@@ -136,8 +136,8 @@ open_parts (struct engine *engine, char *error, size_t error_size)
   return engine->core != NULL;
 }
 
-/* Returns the last 48 bits of the kernel's boot id.  If that is unknown, returns
- * RANDOM, so that each start counts as a reboot.
+/* Returns the last 48 bits of the kernel's boot id.  If that is unknown,
+ * returns RANDOM, so that each start counts as a reboot.
  */
 static uint64_t
 find_cache_id (uint64_t random)

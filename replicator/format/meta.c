@@ -72,8 +72,8 @@
  *    1916  u32  fork            1 overrules, 2 same_data, 4 overruled
  *    1920  16 u64 discarded     ids of generations that this copy gave up
  *          (bytes 1916 .. 2047 are zeros without feature 512)
- *    2048  u64  cache_id        with features 2 and 1024, else 0: identifies the
- *                               boot in which unflushed writes were accepted
+ *    2048  u64  cache_id        with features 2 and 1024, else 0: id of the
+ *                               boot whose cache has the unflushed writes
  *    2056  zeros
  *    2160  u32  unreadable      number of ranges, 1 .. 120
  *    2164  u32  0

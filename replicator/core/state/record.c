@@ -136,11 +136,11 @@ record_start (struct core *core)
   }
 }
 
-/* Must this node wait for its peer, because the peer's copy may have writes that
- * clients rely on?  A copy that has only lost unflushed writes is like a disk
- * after a power failure.  That is enough for the one client of clients=one: its
- * proxy sends these writes again, or has died with them.  Without a reboot, the
- * page cache still has them.
+/* Must this node wait for its peer, whose copy may have writes that clients
+ * rely on?  A copy that has only lost unflushed writes is like a disk after a
+ * power failure.  That is enough for the one client of clients=one: its proxy
+ * sends these writes again, or has died with them.  Without a reboot, the page
+ * cache still has them.
  */
 bool
 record_needs_peer (const struct core *core)
