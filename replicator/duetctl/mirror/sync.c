@@ -4,6 +4,7 @@
  * In both cases, the mirror sends the requests, and the pair answers them.
  */
 #include <errno.h>
+#include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -313,6 +314,16 @@ sync_opened (struct mirror *mirror, const struct command_line *line,
   return EXIT_REFUSED;
 }
 
+/* With SCHED_BATCH, a process that wakes up does not preempt another one. */
+static void
+yield_to_guests (void)
+{
+  if (getpriority (PRIO_PROCESS, 0) < NICENESS)
+    setpriority (PRIO_PROCESS, 0, NICENESS);
+  if (sched_getscheduler (0) == SCHED_OTHER)
+    sched_setscheduler (0, SCHED_BATCH, &(struct sched_param){ 0 });
+}
+
 static int
 sync_named (const struct command_line *line, enum round_mode mode)
 {
@@ -321,8 +332,7 @@ sync_named (const struct command_line *line, enum round_mode mode)
 
   if (!mirror_open (&mirror, line->words[0]))
     return EXIT_REFUSED;
-  if (getpriority (PRIO_PROCESS, 0) < NICENESS)
-    setpriority (PRIO_PROCESS, 0, NICENESS);
+  yield_to_guests ();
   status = sync_opened (&mirror, line, mode);
   mirror_close (&mirror);
   return status;
