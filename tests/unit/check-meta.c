@@ -217,7 +217,7 @@ START_TEST (strange_values_are_refused)
   } cases[] = {
     { 8, 2, META_BAD_VERSION },   /* version */
     { 8, 0, META_BAD_VALUE },     /* version 0 never was */
-    { 13, 4, META_BAD_VERSION },  /* features */
+    { 13, 8, META_BAD_VERSION },  /* features */
     { 13, 2, META_BAD_VALUE },    /* a fork, but its fields are empty */
     { 13, 1, META_BAD_VALUE },    /* a holder, but nothing is told of it */
     { 12, 128, META_BAD_VALUE },  /* unreadable, but no range is there */
