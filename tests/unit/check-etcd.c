@@ -443,6 +443,28 @@ END_TEST
 
 /* ---------------------------------------------------- the administrator */
 
+/* One failed probe does not refuse the switchovers of the next seconds. */
+START_TEST (switchover_reads_the_key_again)
+{
+  struct arbiter_value value;
+
+  begin (PEER);
+  value = present ();
+  answer (ARBITER_UNREACHABLE, 0, NULL);
+  join_up ();
+  forget_actions ();
+  step ((struct core_event){
+    .type = EV_ADMIN, .command = { .kind = ADMIN_SWITCH, .to = ADMIN_TO_ME } });
+  ck_assert (!w.told);
+  pass (CORE_ARBITER_WAIT_MS);
+  answer (_i == 0 ? ARBITER_DONE : ARBITER_UNREACHABLE, 30, &value);
+  ck_assert_int_eq ((w.frames & UINT64_C (1) << WIRE_SWITCH_REQUEST) != 0,
+                    _i == 0);
+  ck_assert_int_eq (w.told, _i == 1);
+  end ();
+}
+END_TEST
+
 /* No word of a person's stands in for the key's, linked or not. */
 START_TEST (nobody_promotes_by_force)
 {
@@ -484,6 +506,7 @@ main (void)
   tcase_add_test (alone, failed_copy_takes_its_attempt_back);
   tcase_add_test (alone, late_and_repeated_answers_count_for_nothing);
   tcase_add_test (alone, nobody_promotes_by_force);
+  tcase_add_loop_test (alone, switchover_reads_the_key_again, 0, 2);
   tcase_add_test (takes, backup_waits_for_the_lease);
   tcase_add_test (takes, backup_need_not_wait_for_the_dead);
   tcase_add_test (takes, goodbye_ends_the_lease);

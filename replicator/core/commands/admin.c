@@ -98,6 +98,14 @@ switched (const struct core *core)
     record_is_saved (core) && core->peering.switching == SWITCH_NONE;
 }
 
+/* Has etcd been read since the command was given? */
+static bool
+etcd_was_read (const struct core *core)
+{
+  return !core_uses_etcd (core) ||
+    (core->admin.read != 0 && etcd_read_done (core, core->admin.read));
+}
+
 /* Returns why a switchover is refused, or NONE. */
 static enum reason
 switch_refusal (const struct core *core)
@@ -117,7 +125,8 @@ switch_refusal (const struct core *core)
     return why;
   if (core->record.primary == 0)
     return REASON_NO_PRIMARY;
-  if (!core->admin.asked && !etcd_key_allows_switch (core))
+  if (!core->admin.asked && !etcd_key_allows_switch (core) &&
+      etcd_was_read (core))
     return REASON_SWITCH_ETCD;
   if (core->admin.asked && core->peering.switching == SWITCH_NONE &&
       core->admin.denied != REASON_NONE)
@@ -173,6 +182,12 @@ advance_switch (struct core *core)
     return;
   }
   why = core->admin.asked ? REASON_SWITCH_FAILED : wait_reason (core);
+  /* The last read may have failed, or may be from an earlier generation. */
+  if (why == REASON_NONE && !etcd_key_allows_switch (core)) {
+    if (core->admin.read == 0)
+      own (core)->read = etcd_read_soon (core);
+    why = REASON_ETCD_ASKING;
+  }
   if (why == REASON_NONE && core->now_ms < core->admin.retry_ms)
     return;
   if (why == REASON_NONE)
@@ -348,14 +363,6 @@ in_transition (const struct core *core)
     etcd_key_is_undecided (core) || core->resync.phase == SYNC_JOIN ||
     core->phase == LINK_DRAINING || core->phase == LINK_HELLO ||
     core->peering.relation == REL_CREATE;
-}
-
-/* Has etcd been read since the command was given? */
-static bool
-etcd_was_read (const struct core *core)
-{
-  return !core_uses_etcd (core) ||
-    (core->admin.read != 0 && etcd_read_done (core, core->admin.read));
 }
 
 /* Returns why etcd would not let the primary continue alone.  Returns NONE if

@@ -18,6 +18,7 @@
 #include "active-regions.h"
 #include "adoption.h"
 #include "data-receive.h"
+#include "etcd.h"
 
 /* Sends the present generation to the peer. */
 void
@@ -107,6 +108,8 @@ announce_generation (struct core *core, enum gen_kind kind)
       active_regions_switched (core);
     data_receive_ended (core);
     etcd_key_forget (core);
+    if (core_uses_etcd (core))
+      etcd_read_soon (core);
     write_counter_joined (core);
     link_send (core, WIRE_ADOPTED);
     return;
