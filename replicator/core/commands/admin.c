@@ -98,6 +98,14 @@ switched (const struct core *core)
     record_is_saved (core) && core->peering.switching == SWITCH_NONE;
 }
 
+/* Starts the command's read of etcd, unless it has one. */
+static void
+read_etcd_once (struct core *core)
+{
+  if (core_uses_etcd (core) && core->admin.read == 0)
+    own (core)->read = etcd_read_soon (core);
+}
+
 /* Has etcd been read since the command was given? */
 static bool
 etcd_was_read (const struct core *core)
@@ -184,8 +192,7 @@ advance_switch (struct core *core)
   why = core->admin.asked ? REASON_SWITCH_FAILED : wait_reason (core);
   /* The last read may have failed, or may be from an earlier generation. */
   if (why == REASON_NONE && !etcd_key_allows_switch (core)) {
-    if (core->admin.read == 0)
-      own (core)->read = etcd_read_soon (core);
+    read_etcd_once (core);
     why = REASON_ETCD_ASKING;
   }
   if (why == REASON_NONE && core->now_ms < core->admin.retry_ms)
@@ -405,8 +412,7 @@ ask_to_resign (struct core *core)
 {
   enum reason why;
 
-  if (core_uses_etcd (core) && core->admin.read == 0)
-    own (core)->read = etcd_read_soon (core);
+  read_etcd_once (core);
   why = etcd_was_read (core) ? wait_reason (core) : REASON_ETCD_ASKING;
   if (why != REASON_NONE)
     return why;
@@ -621,8 +627,7 @@ wait_for_follow (struct core *core)
   if (!core->follow.granted || core_is_primary (core))
     return false;
   /* The new generation has invalidated what this node knew of etcd's key. */
-  if (core_uses_etcd (core) && admin->read == 0)
-    own (core)->read = etcd_read_soon (core);
+  read_etcd_once (core);
   if (!needs_primary (&admin->command))
     return is_switching (core) && admin->to_me && !etcd_was_read (core);
   if (core->now_ms >= admin->retry_ms && switchover_may_request (core)) {

@@ -137,6 +137,8 @@ bool converge_stops_both (const struct apply *apply,
 
 /* Does the node of this entry in a survey use another etcd than it should? */
 bool new_etcd_is_pending (const json_t *volume);
+/* Is that true for the node of either host? */
+bool new_etcd_any_is_pending (const json_t *const volumes[HOSTS]);
 /* Reserves the keys of those volumes in NAMES that move to another etcd.  Call
  * this before pair.conf is stored.  This function and the next two return false
  * after printing an error.

@@ -361,8 +361,7 @@ converge (struct work *work)
   if (work->control == NULL)
     abort ();
   /* After an interruption, both nodes may have moved already. */
-  if (!new_etcd_is_pending (work->volumes[HERE]) &&
-      !new_etcd_is_pending (work->volumes[THERE]) &&
+  if (!new_etcd_any_is_pending (work->volumes) &&
       !new_etcd_release (work->apply, work->name, work->volumes))
     return CONVERGE_FAILED;
   if (converge_stops_both (work->apply, work->volumes)) {

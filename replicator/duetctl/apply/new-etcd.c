@@ -32,6 +32,13 @@ new_etcd_is_pending (const json_t *volume)
   return count == 2;
 }
 
+bool
+new_etcd_any_is_pending (const json_t *const volumes[HOSTS])
+{
+  return new_etcd_is_pending (volumes[HERE]) ||
+    new_etcd_is_pending (volumes[THERE]);
+}
+
 /* Returns the configuration that the volume NAME with the survey's ENTRY gets,
  * or NULL.
  */
@@ -92,8 +99,7 @@ new_etcd_reserve (const struct apply *apply, json_t *const surveys[HOSTS],
     const json_t *const volumes[] = { survey_volume (surveys[HERE], name),
                                       survey_volume (surveys[THERE], name) };
 
-    if ((new_etcd_is_pending (volumes[HERE]) ||
-         new_etcd_is_pending (volumes[THERE])) &&
+    if (new_etcd_any_is_pending (volumes) &&
         !act_on_key (apply, name, volumes, arbiter_reserve,
                      "its key in the new etcd cannot be reserved"))
       return false;
@@ -107,7 +113,7 @@ new_etcd_release (const struct apply *apply, const char *name,
 {
   /* Other commands must work while etcd is down. */
   bool is_required = apply->changes_witness ||
-    new_etcd_is_pending (volumes[HERE]) || new_etcd_is_pending (volumes[THERE]);
+    new_etcd_any_is_pending (volumes);
 
   return act_on_key (apply, name, volumes, arbiter_release,
                      is_required ? "its key in the new etcd stays reserved"

@@ -316,7 +316,7 @@ sync_opened (struct mirror *mirror, const struct command_line *line,
 
 /* With SCHED_BATCH, a process that wakes up does not preempt another one. */
 static void
-yield_to_guests (void)
+lower_priority (void)
 {
   if (getpriority (PRIO_PROCESS, 0) < NICENESS)
     setpriority (PRIO_PROCESS, 0, NICENESS);
@@ -332,7 +332,7 @@ sync_named (const struct command_line *line, enum round_mode mode)
 
   if (!mirror_open (&mirror, line->words[0]))
     return EXIT_REFUSED;
-  yield_to_guests ();
+  lower_priority ();
   status = sync_opened (&mirror, line, mode);
   mirror_close (&mirror);
   return status;
