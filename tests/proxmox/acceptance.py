@@ -402,7 +402,7 @@ def _() -> None:
     one = volume("disk-0")
     for at in both:
         call(at, "activate_volumes", [one])
-    target = "tcp:192.0.2.2:60000"
+    target = "tcp:192.0.2.2:%d" % host.MIGRATION_PORT
     with VM(beta, 100, blockdev(beta, one), incoming=target) as new:
         with VM(alpha, 100, blockdev(alpha, one)) as old:
             old.io("write -P 13 0 1M")

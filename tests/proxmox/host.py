@@ -14,6 +14,8 @@ import time
 from typing import Any, List, Optional
 
 ADDRESSES = {"alpha": "192.0.2.1", "beta": "192.0.2.2"}
+# Below the ports that the kernel gives to outgoing connections.
+MIGRATION_PORT = 30000
 HERE = os.path.dirname(os.path.realpath(__file__))
 PERL = "usr/share/perl5/PVE"
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
