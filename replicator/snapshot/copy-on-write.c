@@ -163,6 +163,20 @@ add_piece (struct batch *batch, uint64_t piece, bool zeros)
                          batch->content ? batch->buffer : NULL);
 }
 
+/* A client's write may wait for the next step of a long discard.  So the disk
+ * reads the pieces of that step, from FIRST on, before it begins.
+ */
+static void
+read_next_step_ahead (struct snapshots *snapshots, uint64_t first)
+{
+  uint64_t size = store_size (snapshots->store);
+  struct piece_range left = { first, size / SNAPSHOT_PIECE };
+  uint32_t count = batch_pieces (snapshots);
+
+  for (; count > 0 && skip_safe (snapshots, &left, true); count--, left.first++)
+    store_cache (snapshots->store, left.first * SNAPSHOT_PIECE, SNAPSHOT_PIECE);
+}
+
 /* Adds the pieces of WAITER.  Returns 1 if that was all, 0 if the batch is
  * full, or -1 with errno set.
  */
@@ -176,6 +190,8 @@ add_waiter (struct batch *batch, struct copy_waiter *waiter)
     if (add_piece (batch, waiter->left.first, waiter->zeros) == -1)
       return -1;
   }
+  if (waiter->zeros && batch->reads_left == 0)
+    read_next_step_ahead (batch->snapshots, waiter->left.end);
   return 1;
 }
 
