@@ -18,7 +18,9 @@ from typing import Any
 from servers import Failure
 
 MIB = 1 << 20
-CHANGED_MIB = {'smoke': 1, 'quick': 16}
+# The changed MiB of a round, and how often the guest's latency is measured.
+AMOUNTS = {'smoke': ('1', '1'), 'quick': ('16', '1')}
+FULL = ('64', '5')
 PROGRAM = os.path.dirname(os.path.abspath(__file__)) + \
     '/../tests/mirror/measure.py'
 
@@ -28,7 +30,7 @@ def run(bench: Any) -> dict[str, Any]:
             or not os.path.exists('/usr/sbin/sshd')):
         return {'skipped': 'needs root, vde2 and openssh-server'}
     bench.say('mirror')
-    done = subprocess.run([PROGRAM, str(CHANGED_MIB.get(bench.mode, 64))],
+    done = subprocess.run([PROGRAM, *AMOUNTS.get(bench.mode, FULL)],
                           capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise Failure(f'mirror: {done.stderr.strip()}')

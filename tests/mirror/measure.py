@@ -1,7 +1,8 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: BSD-3-Clause
-"""measure.py MIB: measures rounds that send MIB of changes, and prints JSON for
-bench/mirror.py."""
+"""measure.py MIB TURNS: measures rounds that send MIB of changes, and prints
+JSON for bench/mirror.py.  The guest's latency is measured TURNS times without a
+round and with one."""
 import json
 import os
 import random
@@ -64,12 +65,17 @@ def main():
     seconds = timed(sync)
     sent = sites.sent_bytes() - before
     unchanged = statistics.median(timed(sync) for _ in range(3))
-    change(alpha, length)
-    normal = guest_p99_ms(alpha, lambda: time.sleep(seconds))
+    normal, during = [], []
+    for _ in range(int(sys.argv[2])):
+        sync()
+        change(alpha, length)
+        normal.append(guest_p99_ms(alpha, lambda: time.sleep(seconds)))
+        during.append(guest_p99_ms(alpha, sync))
     json.dump({"changed_bytes": length, "sent_bytes": sent, "seconds": seconds,
                "line_bytes_per_second": LINE_BITS / 8,
-               "unchanged_seconds": unchanged, "normal_p99_ms": normal,
-               "round_p99_ms": guest_p99_ms(alpha, sync)}, sys.stdout)
+               "unchanged_seconds": unchanged,
+               "normal_p99_ms": statistics.median(normal),
+               "round_p99_ms": statistics.median(during)}, sys.stdout)
 
 
 main()
