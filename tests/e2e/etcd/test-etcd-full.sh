@@ -48,9 +48,7 @@ done
 
 # As docs/recovery.md says.
 ask_member e1 del junk --prefix
-revision=$(ask_member e1 get x -w json | jq .header.revision)
-ask_member e1 compact "$revision"
-ask_member e1 defrag
-ask_member e1 alarm disarm
+within e1 env "ETCDCTL_ENDPOINTS=http://${address[e1]}:2379" bash -e -c \
+  "$(sed -n '/export ETCDCTL_API/,/^$/p' docs/recovery.md)"
 has_writable true
 wait_for 5 "grep -q 'duet: etcd accepts writes again' '$dir/a.log'"

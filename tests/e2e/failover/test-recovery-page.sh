@@ -47,6 +47,15 @@ at alpha 'duetctl list' 'duetctl upgrade disk' 'duetctl check disk' \
   'duetctl snapshot rollback NAME disk'
 use alpha 'read -P 2 0 1M'
 
+# Snapshots; no whole copy.
+id=$(on_machine alpha duetctl snapshot list disk --json |
+       jq -r '.snapshots[] | select (.name == "NAME") | .id')
+as_documented recovery alpha 'duetctl snapshot delete ID disk' "s/ID/$id/"
+duetctl_at beta snapshot list disk --json
+! grep -q "$id" "$dir/says" || fail 'the snapshot is still there'
+at alpha \
+  'dd if=/var/lib/duet/disk.img of=/dev/null bs=1M conv=noerror iflag=direct'
+
 # No client can choose a node.  The forced node makes the copies diverge.
 at beta 'systemctl stop duet@disk'
 use alpha 'write -P 4 0 1M'

@@ -29,6 +29,12 @@ in_guest 'mkswap /dev/duet/disk && swapon /dev/duet/disk'
 in_guest 'wait_until 20 "grep swap.space /run/attachment.log"'
 in_guest 'wait_until 20 "! grep nbd /proc/swaps"'
 
+# The command of recovery.md zeroes exactly one block.
+in_guest 'tr "\0" x < /dev/zero | head -c 12288 > /dev/duet/disk'
+in_guest "OFFSET=4096; $(grep -o 'dd if=/dev/zero .*' docs/recovery.md)"
+in_guest 'head -c 12288 /dev/duet/disk | tr -d x | wc -c'
+[ "$said" = 4096 ] || fail "$said bytes were overwritten"
+
 in_guest "disk=/dev/duet/disk; make_fs $type"
 in_guest 'start_pauses /mnt/fs/pause'
 start_in_guest fio 'fio_rounds /mnt/fs/fio'

@@ -59,13 +59,16 @@ refused_at ()
   grep -q -e "$2" "$dir/says" || fail "'$2' is not in: $(cat "$dir/says")"
 }
 
-# as_documented PAGE NAME COMMAND: runs COMMAND on the host NAME, and confirms
-# its question.  COMMAND must be a line of a block on that page of the manual.
+# as_documented PAGE NAME COMMAND [SCRIPT]: runs COMMAND on the host NAME, and
+# confirms its question.  COMMAND must be a line of a block on that page of the
+# manual.  The sed SCRIPT replaces its placeholders.
 as_documented ()
 {
+  local command
+  command=$(sed "${4:-}" <<< "$3")
   sed -En 's/^ {4,}([a-z]+# +)?//p' "docs/$1.md" |
     grep -xF -e "$3" > /dev/null || fail "not in $1.md: $3"
-  on_machine "$2" bash -o pipefail -c "cd /usr/sbin && { $3; } <<< yes" \
+  on_machine "$2" bash -o pipefail -c "cd /usr/sbin && { $command; } <<< yes" \
     > "$dir/says" 2>&1 || fail "$3: $(cat "$dir/says")"
 }
 
