@@ -39,7 +39,7 @@ struct batch {
   struct piece_set added;
   /* The volume is known to have a hole in these pieces. */
   struct piece_range hole;
-  uint8_t buffer[SNAPSHOT_PIECE];
+  uint8_t *buffer;
 };
 
 /* ------------------------------------------------------- what is missing */
@@ -278,6 +278,7 @@ copy_batch_locked (struct snapshots *snapshots)
       .target = chain_hold (chain->entries[head].snapshot),
       .content = chain_wants_content (chain, head),
       .reads_left = batch_pieces (snapshots),
+      .buffer = snapshots->copy_buffer,
     };
 
     snapshots->copy_target = batch.target;

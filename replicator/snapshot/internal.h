@@ -120,6 +120,7 @@ struct snapshots {
   pthread_cond_t copied;
   const struct snapshot *copy_target; /* gets the batch in progress, or NULL */
   struct copy_waiter *first_waiter, **last_waiter;
+  uint8_t copy_buffer[SNAPSHOT_PIECE]; /* for the batch in progress */
 
   atomic_bool any;           /* see snapshots_any */
   _Atomic uint64_t progress; /* see snapshots_progress */
