@@ -6,6 +6,10 @@ mirror is behind a line with 20 Mbit/s and a round trip of 30 ms.  The time of a
 round includes the ssh login, and the sent bytes include all headers.  The line
 and the mirror have a processor of their own, because they stand for other
 machines.
+
+The guest's latency is measured twice.  With "ssd", fdatasync takes 2 ms, as in
+hosts.py; the goal is for this case.  With "memory", it takes no time.  Then the
+latency is only the processor time of both hosts, which may share one processor.
 """
 
 import json
@@ -20,7 +24,7 @@ from servers import Failure
 MIB = 1 << 20
 # The changed MiB of a round, and how often the guest's latency is measured.
 AMOUNTS = {'smoke': ('1', '1'), 'quick': ('16', '1')}
-FULL = ('64', '5')
+FULL = ('64', '3')
 PROGRAM = os.path.dirname(os.path.abspath(__file__)) + \
     '/../tests/mirror/measure.py'
 
@@ -48,14 +52,17 @@ def goals(part: Any) -> Iterator[tuple[str, float, str, float, bool]]:
            part['sent_bytes'] / part['changed_bytes'], 'x', 1.1, False)
     yield ('mirror: a round of an unchanged volume',
            part['unchanged_seconds'], ' s', 2, False)
-    yield ("mirror: a guest's p99 during a round, relative to normal",
-           part['round_p99_ms'] / part['normal_p99_ms'], 'x', 1.5, False)
+    p99 = part['p99']['ssd']
+    yield ("mirror: a guest's p99 on SSDs during a round, relative to normal",
+           p99['round_ms'] / p99['normal_ms'], 'x', 1.5, False)
 
 
 def table(part: Any) -> tuple[list[str], list[list[str]]]:
-    return ['changed, MiB', 'sent, MiB', 'seconds', 'if unchanged',
-            "guest's p99, ms", 'during a round'], [[
-                f'{part["changed_bytes"] / MIB:.0f}',
-                f'{part["sent_bytes"] / MIB:.1f}', f'{part["seconds"]:.1f}',
-                f'{part["unchanged_seconds"]:.2f}',
-                f'{part["normal_p99_ms"]:.2f}', f'{part["round_p99_ms"]:.2f}']]
+    head = ['changed, MiB', 'sent, MiB', 'seconds', 'if unchanged']
+    row = [f'{part["changed_bytes"] / MIB:.0f}',
+           f'{part["sent_bytes"] / MIB:.1f}', f'{part["seconds"]:.1f}',
+           f'{part["unchanged_seconds"]:.2f}']
+    for disk, p99 in part['p99'].items():
+        head += [f"guest's p99 ({disk}), ms", 'during a round']
+        row += [f'{p99["normal_ms"]:.2f}', f'{p99["round_ms"]:.2f}']
+    return head, [row]

@@ -6,6 +6,7 @@ round and with one."""
 import json
 import os
 import random
+import shutil
 import statistics
 import sys
 import threading
@@ -16,6 +17,7 @@ from sites import LINE_BITS, MIB, Sites, connect
 PIECE = 64 << 10
 GUEST_AREA = 8 * MIB            # the guest writes here, 100 times a second
 SLOT = 16 * MIB                 # distance between the changed pieces
+SSD_SYNC_US = 2000
 
 
 def timed(action):
@@ -46,6 +48,19 @@ def guest_p99_ms(machine, action):
     return sorted(seconds)[len(seconds) * 99 // 100] * 1e3
 
 
+def slow_down_syncs(machine):
+    """Restarts the node, so that its fdatasync takes as long as on an SSD."""
+    library, folder = "/usr/lib/sync-delay.so", "/run/systemd/system/duet@large"
+    shutil.copy(os.environ["BUILD"] + "/tests/preload-sync-delay.so",
+                machine.path(library))
+    os.makedirs(machine.path(folder + ".service.d"))
+    with open(machine.path(folder + ".service.d/delay.conf"), "w") as unit:
+        unit.write("[Service]\nEnvironment=LD_PRELOAD=%s SYNC_DELAY_US=%d\n"
+                   % (library, SSD_SYNC_US))
+    machine.run("systemctl daemon-reload && systemctl restart duet@large && "
+                "duetctl wait insync large")
+
+
 def main():
     length = int(sys.argv[1]) * MIB
     # The line and the other site take no processor time from a real pair.
@@ -65,17 +80,24 @@ def main():
     seconds = timed(sync)
     sent = sites.sent_bytes() - before
     unchanged = statistics.median(timed(sync) for _ in range(3))
-    normal, during = [], []
-    for _ in range(int(sys.argv[2])):
-        sync()
-        change(alpha, length)
-        normal.append(guest_p99_ms(alpha, lambda: time.sleep(seconds)))
-        during.append(guest_p99_ms(alpha, sync))
+
+    def latencies():
+        normal, during = [], []
+        for _ in range(int(sys.argv[2])):
+            sync()
+            change(alpha, length)
+            normal.append(guest_p99_ms(alpha, lambda: time.sleep(seconds)))
+            during.append(guest_p99_ms(alpha, sync))
+        return {"normal_ms": statistics.median(normal),
+                "round_ms": statistics.median(during)}
+
+    in_memory = latencies()
+    for machine in sites.pair:
+        slow_down_syncs(machine)
     json.dump({"changed_bytes": length, "sent_bytes": sent, "seconds": seconds,
                "line_bytes_per_second": LINE_BITS / 8,
                "unchanged_seconds": unchanged,
-               "normal_p99_ms": statistics.median(normal),
-               "round_p99_ms": statistics.median(during)}, sys.stdout)
+               "p99": {"memory": in_memory, "ssd": latencies()}}, sys.stdout)
 
 
 main()

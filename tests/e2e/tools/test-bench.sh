@@ -43,7 +43,7 @@ wrong=$(jq -r '
     snapshot_scale: ([.snapshot_scale.runs[].operations[]] | length == 24 and
       all (.in_sync and .seconds > 0 and .peak_bytes > 0 and .disk_ms > 0)),
     mirror: (.mirror | .skipped or
-      (.sent_bytes > .changed_bytes and .round_p99_ms > 0)),
+      (.sent_bytes > .changed_bytes and .p99.ssd.round_ms > 2)),
     versions: (.machine.versions | length > 4)
   } | to_entries[] | select(.value | not) | .key' "$dir/out/results.json")
 if [ -n "$wrong" ]; then
