@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import content
 from model import Model, Snapshot
-from pair import NODES, Failure, Pair, Result
+from pair import NODES, Failure, Pair, Result, peer_of
 
 MIB = 1 << 20
 
@@ -91,9 +91,20 @@ class World:
     # ------------------------------------------------------------- the nodes
 
     def serving(self) -> str:
-        self.finish([self.client().aio_pread(bytearray(1), 0)])
-        self.pair.wait(20, 'a serving node', self.pair.primary)
-        return str(self.pair.primary())
+        """A primary may answer a read before it notices that its peer is dead.
+        Then it waits for the next request before it serves alone."""
+        found: list[str] = []
+
+        def is_found() -> bool:
+            self.finish([self.client().aio_pread(bytearray(1), 0)])
+            node = self.pair.primary()
+            if node and (peer_of(node) in self.pair.running()
+                         or self.pair.status(node)['state'] == 'solo'):
+                found.append(node)
+            return bool(found)
+
+        self.pair.wait(20, 'a serving node', is_found)
+        return found[0]
 
     def commanded(self) -> str:
         """Returns a node that must accept snapshot commands."""
