@@ -114,6 +114,25 @@ uint64_t engine_size (const struct engine *engine);
  */
 struct engine_conn *engine_open (struct engine *engine, const char *name,
                                  char *error, size_t error_size);
+
+enum { ENGINE_CLIENT = 80 }; /* longest name of a client, with its zero byte */
+
+struct engine_client {
+  char name[ENGINE_CLIENT]; /* its process or address; "": unknown */
+  bool is_local;
+  /* Its unix socket, which must stay open until engine_close.  -1: the engine
+   * asks config.client_disconnected instead.
+   */
+  int socket;
+};
+
+/* Like engine_open, but does not ask config.client_name who the client is. */
+struct engine_conn *engine_open_for (struct engine *engine, const char *name,
+                                     const struct engine_client *client,
+                                     char *error, size_t error_size);
+/* Aborts the requests of a client that has disconnected.  Does not block. */
+void engine_hang_up (struct engine_conn *conn);
+/* Call this when no request of CONN is in progress.  Does not block. */
 void engine_close (struct engine_conn *conn);
 /* Records that a client was refused for lack of file descriptors.  The status
  * then shows a warning for a minute.
@@ -162,6 +181,44 @@ int engine_extents (struct engine_conn *conn, uint64_t length, uint64_t offset,
                                    uint64_t length, bool hole),
                     void *opaque);
 int engine_cache (struct engine_conn *conn, uint64_t length, uint64_t offset);
+
+enum engine_kind {
+  ENGINE_READ,
+  ENGINE_WRITE,
+  ENGINE_TRIM,
+  ENGINE_ZERO,
+  ENGINE_FLUSH,
+  ENGINE_EXTENTS,
+  ENGINE_CACHE,
+  ENGINE_KINDS,
+};
+
+/* A request for engine_submit.  The fields up to "then_flush" are the arguments
+ * of the function above for its kind.  It cannot read a snapshot.
+ */
+struct engine_call {
+  struct engine_call *next;
+  struct engine_conn *conn;
+  enum engine_kind kind;
+  uint64_t offset, length;
+  void *buffer; /* the data, or the first argument of "extent" */
+  /* To end the list early, it fails with ECANCELED. */
+  int (*extent) (void *opaque, uint64_t offset, uint64_t length, bool hole);
+  bool punch, fast;
+  bool then_flush; /* the call ends with a flush */
+  int error;       /* the result: 0 or an errno */
+  uint64_t began_us;
+};
+
+/* Call this once, before engine_submit.  DONE gets lists of finished calls.  It
+ * runs in any thread, also inside engine_submit, engine_hang_up and
+ * engine_close.  It must neither block nor call the engine.
+ */
+int engine_start_calls (struct engine *engine,
+                        void (*done) (void *opaque, struct engine_call *list),
+                        void *opaque);
+/* Begins the calls in LIST.  Does not block. */
+void engine_submit (struct engine *engine, struct engine_call *list);
 
 /* Writes the description of this node's export (exportname.h), at most
  * EXPORTNAME_DESCRIPTION_MAX bytes.
@@ -264,17 +321,6 @@ int engine_changes (struct engine *engine, struct engine_interval *interval,
 
 /* ----------------------------------------------------------- statistics */
 
-enum engine_kind {
-  ENGINE_READ,
-  ENGINE_WRITE,
-  ENGINE_TRIM,
-  ENGINE_ZERO,
-  ENGINE_FLUSH,
-  ENGINE_EXTENTS,
-  ENGINE_CACHE,
-  ENGINE_KINDS,
-};
-
 struct engine_stats {
   uint64_t count; /* requests answered without an error */
   uint64_t errors;
@@ -286,7 +332,6 @@ struct engine_stats {
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
   ENGINE_WARNINGS = 13 + PATHS_MAX,
-  ENGINE_CLIENT = 80, /* longest name of a client, with its zero byte */
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
 };

@@ -6,7 +6,6 @@
 #include "connections.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <netdb.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -87,27 +86,6 @@ connections_preconnect (int readonly)
                 "end other clients, or raise the limit (systemd: LimitNOFILE=)",
                 (unsigned long long) process_descriptor_limit ());
   return -1;
-}
-
-/* Writes a description of process PID to NAME, for example "qemu-img (process
- * 4711)".
- */
-static void
-process_name (int64_t pid, char *name, size_t size)
-{
-  char path[64], command[32] = "";
-  FILE *file;
-
-  snprintf (path, sizeof path, "/proc/%" PRIi64 "/comm", pid);
-  file = fopen (path, "re");
-  if (file != NULL && fgets (command, sizeof command, file) != NULL)
-    command[strcspn (command, "\n")] = '\0';
-  if (file != NULL)
-    fclose (file);
-  snprintf (name, size,
-            command[0] != '\0' ? "%s (process %" PRIi64 ")"
-                               : "%sprocess %" PRIi64,
-            command, pid);
 }
 
 int64_t

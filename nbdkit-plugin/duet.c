@@ -20,6 +20,7 @@
 #include "exportname.h"
 #include "heap.h"
 #include "link/link.h"
+#include "local/local.h"
 #include "admin/control.h"
 #include "admin/node-http.h"
 #include "base/notice.h"
@@ -42,6 +43,7 @@ static struct node_options options;
 static char help[OPTIONS_HELP];
 static struct engine *engine;
 static struct control *control;
+static struct local *local;
 static struct node_http *http;
 static void (*disconnect) (int force);
 
@@ -165,6 +167,23 @@ refuse_start (const char *why)
   return -1;
 }
 
+/* Call this after engine_new, which locks out a second process of this node. */
+static bool
+open_sockets (char *error, size_t error_size)
+{
+  if (options.control != NULL) {
+    control = control_new (options.control, engine, error, error_size);
+    if (control == NULL)
+      return false;
+  }
+  if (options.local_socket == NULL)
+    return true;
+  local = local_new (options.local_socket, engine,
+                     options.config.core.durability == DURABILITY_FLUSH, error,
+                     error_size);
+  return local != NULL;
+}
+
 static int
 duet_get_ready (void)
 {
@@ -195,13 +214,10 @@ duet_get_ready (void)
   engine = engine_new (&options.config, error, sizeof error);
   if (engine == NULL)
     return refuse_start (error);
-  if (options.control != NULL) {
-    control = control_new (options.control, engine, error, sizeof error);
-    if (control == NULL) {
-      engine_undo (engine);
-      nbdkit_error ("%s", error);
-      return -1;
-    }
+  if (!open_sockets (error, sizeof error)) {
+    engine_undo (engine);
+    nbdkit_error ("%s", error);
+    return -1;
   }
   client_sockets_note (false);
   return 0;
@@ -225,6 +241,7 @@ duet_after_fork (void)
     return -1;
   }
   if ((control != NULL && control_start (control) == -1) ||
+      (local != NULL && local_start (local) == -1) ||
       (http != NULL && node_http_start (http, engine) == -1) ||
       connections_start (end_requests) == -1) {
     nbdkit_error ("cannot start a thread: %m");
@@ -242,6 +259,8 @@ duet_cleanup (void)
     node_http_stop (http);
   if (engine == NULL)
     return;
+  if (local != NULL)
+    local_stop (local);
   /* End the requests before stopping the control thread, which may be waiting
    * for a command to finish.
    */
@@ -258,6 +277,7 @@ duet_unload (void)
   node_http_free (http);
   if (control != NULL)
     control_free (control);
+  local_free (local);
   engine_free (engine);
   options_free (&node_table, &options);
 }

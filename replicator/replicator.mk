@@ -10,7 +10,7 @@ PURE := $(sort $(wildcard $(foreach folder,\
 
 # Shells: the I/O layers that carry out the decisions of the pure parts.
 SHELLS := $(sort $(wildcard $(foreach folder,\
-  base engine store snapshot link arbiter admin proxy conf net kernel,\
+  base engine store snapshot link arbiter admin proxy conf net kernel local,\
     replicator/$(folder)/*.c)))
 
 LIBRARY := $(PURE) $(SHELLS)

@@ -23,8 +23,6 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -42,7 +40,6 @@ enum {
   /* Time to send the next step of a snapshot, while other commands wait. */
   STEP_MS = 30000,
   CLIENTS_MAX = 64, /* further clients wait in the backlog */
-  BACKLOG = 16,
 };
 
 #define NEVER UINT64_MAX
@@ -57,13 +54,10 @@ struct control_client {
 
 struct control {
   struct engine *engine;
-  int listener;
+  struct socketfile listener;
   int wake; /* readable after control_stop was called */
   pthread_t thread;
   bool running;
-  bool bound;
-  struct sockaddr_un address;
-  struct stat made; /* the socket file that this process has created */
   struct control_client clients[CLIENTS_MAX];
 };
 
@@ -261,7 +255,7 @@ accept_client (struct control *control)
 
   if (client == NULL)
     return false;
-  client->fd = accept4 (control->listener, NULL, NULL,
+  client->fd = accept4 (control->listener.fd, NULL, NULL,
                         SOCK_CLOEXEC | SOCK_NONBLOCK);
   if (client->fd == -1)
     return errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
@@ -280,7 +274,7 @@ run (void *argument)
 {
   struct control *control = argument;
 
-  while (wait_for (control, control->listener, POLLIN, NEVER) == WAIT_READY)
+  while (wait_for (control, control->listener.fd, POLLIN, NEVER) == WAIT_READY)
     if (!accept_client (control))
       wait_for (control, -1, 0, clock_ms () + ACCEPT_AGAIN_MS);
   for (unsigned i = 0; i < CLIENTS_MAX; i++)
@@ -290,62 +284,22 @@ run (void *argument)
 
 /* ----------------------------------------------------------- the socket */
 
-static int
-bind_socket (struct control *control, char *error, size_t error_size)
-{
-  const struct sockaddr *address = (const struct sockaddr *) &control->address;
-  const char *path = control->address.sun_path;
-  int failed;
-
-  /* The socket file gets this mode when bind creates it. */
-  if (fchmod (control->listener, S_IRUSR | S_IWUSR) == -1)
-    goto fail;
-  failed = bind (control->listener, address, sizeof control->address);
-  if (failed == -1 && errno == EADDRINUSE) {
-    if (!socketfile_remove_stale (path, "control=", error, error_size))
-      return -1;
-    failed = bind (control->listener, address, sizeof control->address);
-  }
-  if (failed == -1)
-    goto fail;
-  control->bound = lstat (path, &control->made) == 0;
-  /* No client can connect before this call. */
-  if (listen (control->listener, BACKLOG) == -1)
-    goto fail;
-  return 0;
-
-fail:
-  snprintf (error, error_size, "%s: %s", path, strerror (errno));
-  return -1;
-}
-
 struct control *
 control_new (const char *path, struct engine *engine, char *error,
              size_t error_size)
 {
-  struct sockaddr_un address = { .sun_family = AF_UNIX };
-
-  if (path[0] == '\0' || strlen (path) >= sizeof address.sun_path) {
-    snprintf (error, error_size,
-              "control=%s: the path of a socket has 1 to %zu bytes", path,
-              sizeof address.sun_path - 1);
-    return NULL;
-  }
-  strcpy (address.sun_path, path);
-
   struct control *control = calloc (1, sizeof *control);
   if (control == NULL) {
     snprintf (error, error_size, "control=%s: out of memory", path);
     return NULL;
   }
   control->engine = engine;
-  control->address = address;
+  control->listener.fd = -1;
   control->wake = eventfd (0, EFD_CLOEXEC | EFD_NONBLOCK);
-  control->listener = socket (AF_UNIX,
-                              SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (control->wake == -1 || control->listener == -1)
+  if (control->wake == -1)
     snprintf (error, error_size, "control=%s: %s", path, strerror (errno));
-  else if (bind_socket (control, error, error_size) == 0)
+  else if (socketfile_listen (&control->listener, path, "control=", error,
+                              error_size))
     return control;
   control_free (control);
   return NULL;
@@ -367,19 +321,12 @@ control_start (struct control *control)
 void
 control_stop (struct control *control)
 {
-  struct stat found;
-
   if (control->running) {
     eventfd_write (control->wake, 1);
     pthread_join (control->thread, NULL);
     control->running = false;
   }
-  /* Deletes the file only if it is still this process's. */
-  if (control->bound && lstat (control->address.sun_path, &found) == 0 &&
-      found.st_dev == control->made.st_dev &&
-      found.st_ino == control->made.st_ino)
-    unlink (control->address.sun_path);
-  control->bound = false;
+  socketfile_close (&control->listener);
 }
 
 void
@@ -388,8 +335,6 @@ control_free (struct control *control)
   if (control == NULL)
     return;
   control_stop (control);
-  if (control->listener != -1)
-    close (control->listener);
   if (control->wake != -1)
     close (control->wake);
   free (control);

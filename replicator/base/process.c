@@ -5,6 +5,7 @@
  */
 #include "process.h"
 
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -174,4 +175,22 @@ process_boot_id (char text[PROCESS_BOOT_ID])
     strlen (text) == PROCESS_BOOT_ID - 1;
   fclose (file);
   return found;
+}
+
+void
+process_name (int64_t pid, char *name, size_t size)
+{
+  char path[64], command[32] = "";
+  FILE *file;
+
+  snprintf (path, sizeof path, "/proc/%" PRIi64 "/comm", pid);
+  file = fopen (path, "re");
+  if (file != NULL && fgets (command, sizeof command, file) != NULL)
+    command[strcspn (command, "\n")] = '\0';
+  if (file != NULL)
+    fclose (file);
+  snprintf (name, size,
+            command[0] != '\0' ? "%s (process %" PRIi64 ")"
+                               : "%sprocess %" PRIi64,
+            command, pid);
 }

@@ -45,4 +45,9 @@ enum { PROCESS_BOOT_ID = 37 };
  */
 bool process_boot_id (char text[PROCESS_BOOT_ID]);
 
+/* Writes a description of process PID to NAME, for example "qemu-img (process
+ * 4711)".
+ */
+void process_name (int64_t pid, char *name, size_t size);
+
 #endif /* DUET_PROCESS_H */

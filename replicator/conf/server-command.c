@@ -114,6 +114,22 @@ add_parameters (struct command *command, const struct volume_conf *conf,
   free (values);
 }
 
+/* Writes the path of the socket for this machine's proxy to PATH.  Returns
+ * false if there is none.
+ */
+static bool
+find_local_socket (const struct volume_conf *conf, const char *volume,
+                   char path[SOCKET_PATH])
+{
+  const char *own = conf_value (conf, "local-socket");
+  const char *same_host = conf_value (conf, "same-host");
+
+  if (own != NULL)
+    return snprintf (path, SOCKET_PATH, "%s", own) < SOCKET_PATH;
+  return same_host != NULL && strcmp (same_host, "socket") == 0 &&
+    snprintf (path, SOCKET_PATH, "/run/duet/%s/local", volume) < SOCKET_PATH;
+}
+
 static void
 add_node (struct command *command, const struct volume_conf *conf,
           const char *volume)
@@ -121,7 +137,7 @@ add_node (struct command *command, const struct volume_conf *conf,
   const char *psk = conf_value (conf, "nbd-tls-psk");
   const char *certificates = conf_value (conf, "nbd-tls-certificates");
   const char *queue = getenv ("DUET_RESYNC_QUEUE");
-  char host[CONF_HOST], folder[POOL_PATH];
+  char host[CONF_HOST], folder[POOL_PATH], local[SOCKET_PATH];
   int me = conf_this_node (conf, host);
   bool has_paths;
 
@@ -162,6 +178,9 @@ add_node (struct command *command, const struct volume_conf *conf,
          pools_data_folder (conf, pools_of_volume (conf), folder), volume);
   if (conf_find (conf, "control") == NULL)
     add (command, "control=/run/duet/%s/control", volume);
+  if (conf_find (conf, "local-socket") == NULL &&
+      find_local_socket (conf, volume, local))
+    add (command, "local-socket=%s", local);
   if (conf->node_count < CONF_NODES) {
     add (command, "peer=none");
     return;
@@ -189,6 +208,21 @@ first_name (struct command *command, const struct conf_line *line)
   return name;
 }
 
+/* Appends KEY=VALUE to the URI that is the last word of COMMAND. */
+static void
+add_query (struct command *command, const char *key, const char *value)
+{
+  char *uri = command->words[--command->count];
+  char *escaped = node_uri_escape (value);
+
+  if (escaped == NULL)
+    abort ();
+  add (command, "%s%c%s=%s", uri, strchr (uri, '?') != NULL ? '&' : '?', key,
+       escaped);
+  free (escaped);
+  free (uri);
+}
+
 /* Adds the options of a proxy.  The proxy gets its listening socket from
  * systemd, or else creates /run/duetproxy/VOLUME.sock.
  */
@@ -199,43 +233,36 @@ add_proxy (struct command *command, const struct volume_conf *conf,
   const struct conf_line *psk = conf_find (conf, "nbd-tls-psk");
   const char *certificates = conf_value (conf, "nbd-tls-certificates");
   char *user = psk != NULL ? first_name (command, psk) : NULL;
-  char *file = node_uri_escape (psk != NULL              ? psk->value
-                                  : certificates != NULL ? certificates
-                                                         : "");
+  char this_host[CONF_HOST], local[SOCKET_PATH];
+  int me = conf_this_node (conf, this_host);
 
   if (getenv ("LISTEN_FDS") == NULL) {
     add (command, "-U");
     add (command, "/run/duetproxy/%s.sock", volume);
   }
-  for (int i = 0; i < conf->node_count && file != NULL; i++) {
+  for (int i = 0; i < conf->node_count; i++) {
     const char *others = strchr (conf->nodes[i].address, ',');
-    char host[URI_HOST],
-      *more = node_uri_escape (others != NULL ? others + 1 : "");
+    char host[URI_HOST];
     struct paths_text list;
 
-    if (more == NULL)
-      abort ();
     paths_split (conf->nodes[i].address, &list);
-    add (command, "node=nbd%s://%s%s%s:%u/%s%s%s%s", file[0] != '\0' ? "s" : "",
+    add (command, "node=nbd%s://%s%s%s:%u/",
+         psk != NULL || certificates != NULL ? "s" : "",
          user != NULL ? user : "", user != NULL ? "@" : "",
-         uri_format_host (list.items[0], host), conf->nbd_port,
-         psk != NULL              ? "?tls-psk-file="
-           : certificates != NULL ? "?tls-certificates="
-                                  : "",
-         file,
-         others == NULL      ? ""
-           : file[0] != '\0' ? "&fallback="
-                             : "?fallback=",
-         more);
-    free (more);
+         uri_format_host (list.items[0], host), conf->nbd_port);
+    if (psk != NULL)
+      add_query (command, "tls-psk-file", psk->value);
+    else if (certificates != NULL)
+      add_query (command, "tls-certificates", certificates);
+    if (others != NULL)
+      add_query (command, "fallback", others + 1);
+    if (i == me && find_local_socket (conf, volume, local))
+      add_query (command, "local", local);
   }
-  if (file == NULL)
-    refuse (command, "out of memory");
   if (conf_find (conf, "proxy-state") == NULL)
     add (command, "state=" PROXY_FOLDER "/%s.state", volume);
   add_parameters (command, conf, &proxy_table);
   free (user);
-  free (file);
 }
 
 struct command *

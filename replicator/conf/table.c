@@ -55,6 +55,9 @@ static const struct conf_option node_options[] = {
     .help = "Metadata file (default: FILENAME.duet)" },
   { "control", TYPE_PATH, NODE (control), .example = "/run/duet/disk/control",
     .placeholder = "SOCKET", .help = "Unix socket for duetctl(1)" },
+  { "local-socket", TYPE_PATH, NODE (local_socket),
+    .example = "/run/duet/disk/local", .placeholder = "SOCKET",
+    .help = "Unix socket for the proxy on this machine" },
   { "http", TYPE_LISTEN, NODE (http.address), .example = "127.0.0.1:7180",
     .help = "Serve metrics, status and health over HTTP" },
   { "http-expose", TYPE_YES_NO, NODE (http.expose), .needs = "http",
@@ -167,6 +170,7 @@ static const struct conf_option file_options[] = {
   { "nbd-port", TYPE_PORT, .initial = "10809" },
   { "nbd-tls-psk", TYPE_PATH, .example = "/etc/duet/disk.nbd.psk" },
   { "nbd-tls-certificates", TYPE_PATH, .example = "/etc/duet/pki" },
+  { "same-host", TYPE_WORD, .words = { "port", "socket" } },
   { "nbdkit", TYPE_LIST, .example = "--threads=32" },
 };
 

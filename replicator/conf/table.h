@@ -17,8 +17,9 @@ struct http_options {
 struct node_options {
   struct engine_config config;
   struct http_options http;
-  const char *nbd_listen; /* NULL: nbdkit opens its own sockets */
-  const char *control;    /* path of the socket; NULL: none */
+  const char *nbd_listen;   /* NULL: nbdkit opens its own sockets */
+  const char *control;      /* path of the socket; NULL: none */
+  const char *local_socket; /* NULL: none */
 };
 
 struct proxy_options {

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/un.h>
 
 #include "net/lookup.h"
 #include "uri.h"
@@ -95,6 +94,8 @@ parse_query (struct uri *uri, char *query)
       uri->tls_host = value;
     else if (strcmp (query, "fallback") == 0)
       uri->fallback = value;
+    else if (strcmp (query, "local") == 0)
+      uri->local = value;
     query = next;
   }
 }
@@ -161,6 +162,10 @@ parse (struct uri *uri)
     rest = at + 1;
   }
   parse_query (uri, query);
+  if (uri->local != NULL &&
+      (uri->local[0] != '/' || strlen (uri->local) >= SOCKET_PATH))
+    return "has a wrong local=: write the absolute path of the node's "
+           "local-socket=";
   if (!is_unix) {
     const char *wrong = parse_authority (uri, rest);
 
@@ -176,7 +181,7 @@ parse (struct uri *uri)
     return "names no socket: nbd+unix:///?socket=/PATH";
   if (uri->socket[0] != '/')
     return "needs the absolute path of the socket";
-  return strlen (uri->socket) < sizeof ((struct sockaddr_un *) 0)->sun_path
+  return strlen (uri->socket) < SOCKET_PATH
     ? NULL
     : "has a longer path than a socket may have";
 }

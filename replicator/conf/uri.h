@@ -7,10 +7,14 @@
 #define DUET_URI_H
 
 #include <stdbool.h>
+#include <sys/un.h>
 
 #include "net/paths.h"
 
-enum { URI_HOST = PATHS_TEXT + 8 };
+enum {
+  URI_HOST = PATHS_TEXT + 8,
+  SOCKET_PATH = sizeof ((struct sockaddr_un *) 0)->sun_path,
+};
 
 struct uri {
   bool has_tls;
@@ -18,6 +22,7 @@ struct uri {
   /* More addresses of the host, with commas in between; NULL: not given. */
   const char *fallback;
   const char *socket;       /* path of a unix socket; NULL: TCP */
+  const char *local;        /* the node's local-socket=; NULL: not given */
   const char *user;         /* user of the pre-shared key; NULL: not given */
   const char *psk;          /* file with pre-shared keys; NULL: not given */
   const char *certificates; /* folder with certificates; NULL: not given */

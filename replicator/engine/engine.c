@@ -51,7 +51,10 @@ allocate (struct engine *engine)
   engine->etcd_jobs = jobs_new (1, engine);
   engine->snapshot_jobs = jobs_new (3, engine);
   engine->queue.jobs = jobs_new (1, engine);
-  return engine->hash_buffer != NULL && engine->jobs != NULL &&
+  engine->calls.io_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
+  engine->calls.waiting_jobs = jobs_new (ENGINE_CALL_THREADS, engine);
+  return engine->calls.io_jobs != NULL && engine->calls.waiting_jobs != NULL &&
+    engine->hash_buffer != NULL && engine->jobs != NULL &&
     engine->queue.jobs != NULL && engine->chunk_jobs != NULL &&
     engine->log_jobs != NULL && engine->etcd_jobs != NULL &&
     engine->snapshot_jobs != NULL;
@@ -303,6 +306,8 @@ engine_stop (struct engine *engine)
   if (running)
     pthread_join (engine->timer, NULL);
   link_stop (engine->link);
+  jobs_stop (engine->calls.waiting_jobs);
+  jobs_stop (engine->calls.io_jobs);
   jobs_stop (engine->queue.jobs);
   jobs_stop (engine->etcd_jobs);
   jobs_stop (engine->chunk_jobs);
@@ -332,6 +337,8 @@ engine_free (struct engine *engine)
   jobs_free (engine->etcd_jobs);
   jobs_free (engine->snapshot_jobs);
   jobs_free (engine->queue.jobs);
+  jobs_free (engine->calls.io_jobs);
+  jobs_free (engine->calls.waiting_jobs);
   if (engine->queue.fd != -1)
     close (engine->queue.fd);
   arbiter_free (engine->arbiter);

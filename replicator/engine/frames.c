@@ -52,9 +52,13 @@ frame_done (struct link_frame *link_frame)
     free (frame);
   if (chunk != NO_SLOT)
     chunk_frame_done (engine, chunk);
-  if (request != NO_SLOT &&
-      atomic_fetch_sub (&engine->requests[request].frames_out, 1) ==
+  if (request == NO_SLOT ||
+      atomic_fetch_sub (&engine->requests[request].frames_out, 1) !=
         ENGINE_FRAMES_AWAITED + 1)
+    return;
+  if (engine->requests[request].call != NULL)
+    engine_call_frames_done (engine, request);
+  else
     sem_post (&engine->requests[request].wake);
 }
 

@@ -6,7 +6,10 @@
  *   step.c              calls the core, dispatches its actions; the timer
  *   store.c             actions on the store
  *   full-disk.c         waits until a full disk has room again
- *   client.c            clients' requests, each in its nbdkit thread
+ *   connection.c        opens and closes the connections of clients
+ *   request.c           the steps of a client's request
+ *   client.c            requests whose caller waits, as nbdkit's threads do
+ *   calls.c             requests whose caller gets a callback
  *   holder.c            clients=one: host names and messages
  *   status.c            status, statistics and export description
  *   admin.c             commands of the administrator
@@ -29,7 +32,6 @@
  *   queue-file.c        shares the resync queue with the host's other nodes
  *   repair.c            fetches unreadable blocks from the peer
  *   core-clock.c        the core's clock
- *   jobs.c              threads for work that may block
  *
  * LOCK in comments means engine->lock.  LOCK guards the core and the fields
  * whose comment says so.  LOCK is never held across a system call that may
@@ -45,7 +47,7 @@
 
 #include "engine.h"
 #include "exportname.h"
-#include "jobs.h"
+#include "base/jobs.h"
 #include "base/latency.h"
 #include "link/link.h"
 #include "core/resync/resync-queue.h"
@@ -87,7 +89,9 @@ enum {
    * client is taken to be writing steadily at queue depth 1.
    */
   ENGINE_DEPTH_ONE_US = 4000,
-  ENGINE_SAMPLES = 10, /* samples for the speed of a resync */
+  ENGINE_IO_BATCH = 64,     /* writes of clients in one job */
+  ENGINE_CALL_THREADS = 32, /* limit for each kind of job in calls.c */
+  ENGINE_SAMPLES = 10,      /* samples for the speed of a resync */
   ENGINE_SAMPLE_MS = 500,
   ENGINE_RANGES = 512, /* changed ranges in one reply */
   /* How many labels (id, name, time) of pending snapshots are remembered. */
@@ -133,6 +137,9 @@ struct engine_deferred {
   uint32_t batched;
   /* Slots of the requests whose workers must be woken. */
   uint32_t woken[CORE_REQUESTS_MAX], woken_count;
+  /* Slots of the calls whose local I/O is due. */
+  uint32_t local[CORE_REQUESTS_MAX], local_count;
+  struct engine_call *finished;
   uint32_t drop_link; /* number of the link to close; 0: none */
 };
 
@@ -161,6 +168,8 @@ struct out_frame {
  *
  * To wait for its frames, the worker sets ENGINE_FRAMES_AWAITED in frames_out
  * instead.  The thread that releases the last frame posts "wake".
+ *
+ * The request of a call (calls.c) has no worker, and never uses "wake".
  */
 struct engine_request {
   sem_t wake;
@@ -169,10 +178,11 @@ struct engine_request {
   bool local_io_due, done, asleep;
   bool local_sync; /* the local I/O ends with an fdatasync */
   int error;
-  struct core_event event; /* the original EV_REQUEST */
-  void *buffer;            /* data of a read or write */
-  uint64_t local_us;       /* when its local I/O began */
-  atomic_uint frames_out;  /* frames that refer to buffer */
+  struct core_event event;  /* the original EV_REQUEST */
+  void *buffer;             /* data of a read or write */
+  struct engine_call *call; /* NULL: a worker waits for the request */
+  uint64_t local_us;        /* when its local I/O began */
+  atomic_uint frames_out;   /* frames that refer to buffer */
   struct out_frame frame;
 };
 
@@ -191,6 +201,7 @@ struct engine_conn {
   uint64_t turn;
   /* The client's name as shown in the status output; empty if it is unknown. */
   char client[ENGINE_CLIENT];
+  int socket;        /* as in struct engine_client */
   uint64_t ended_ms; /* when the core ended the connection; 0: it has not */
   bool idle;         /* the client is a proxy without a client of its own */
   /* The remaining fields are for a connection to a snapshot.  Such a connection
@@ -360,6 +371,13 @@ struct engine_full {
   uint64_t resumed_ms; /* time of the last return */
 };
 
+/* The state of calls.c.  It does not change after engine_start_calls. */
+struct engine_calls {
+  struct jobs *io_jobs, *waiting_jobs;
+  void (*done) (void *opaque, struct engine_call *list);
+  void *opaque;
+};
+
 struct engine {
   struct engine_config config;
   struct store *store;
@@ -376,6 +394,7 @@ struct engine {
   struct jobs *snapshot_jobs; /* frees, fetches and sends snapshots */
   struct arbiter *arbiter;    /* NULL with arbiter=client */
   struct jobs *etcd_jobs;     /* requests to etcd, one thread */
+  struct engine_calls calls;
   /* Size of the volume for clients; written under LOCK. */
   _Atomic uint64_t size;
 
@@ -544,11 +563,40 @@ void engine_log_once_locked (struct engine *engine, const char *format, ...)
 /* Logs the state and its reason; LOCK is held. */
 void engine_log_state_locked (struct engine *engine);
 
-/* client.c */
+/* request.c */
+/* Takes a free slot, reports EVENT to the core, and returns the slot.  CALL is
+ * NULL if this thread will wait for the request.  LOCK is held.
+ */
+uint32_t engine_begin_request_locked (struct engine_conn *conn,
+                                      struct core_event *event, void *buffer,
+                                      struct engine_call *call);
+void engine_end_request_locked (struct engine *engine, uint32_t slot);
+/* Carries out ACT_LOCAL for at most ENGINE_IO_BATCH requests, and reports that
+ * to the core.  LOCK is not held before, and is held afterwards.
+ */
+void engine_do_local_io (struct engine *engine, const uint32_t *slots,
+                         uint32_t count);
+/* Tries a read that neither blocks nor needs the core. */
+bool engine_read_fast (struct engine_conn *conn, void *buffer, uint64_t length,
+                       uint64_t offset);
+/* Adds a request to the statistics.  Returns its result R, and preserves errno.
+ */
+int engine_count_request (struct engine *engine, enum engine_kind kind,
+                          uint64_t began_us, uint64_t length, int r);
 /* The store calls this when the fdatasync for the clients' writes in LIST has
  * finished.  ERROR is its errno, or 0.
  */
 void engine_on_synced (void *engine, struct commit_waiter *list, int error);
+
+/* calls.c */
+/* Queues jobs for ACT_LOCAL of the calls in SLOTS. */
+void engine_start_local_io (struct engine *engine, const uint32_t *slots,
+                            uint32_t count);
+/* Carries out ACT_COMPLETE; LOCK is held.  If frames still refer to the call's
+ * buffer, the call ends after engine_call_frames_done.
+ */
+void engine_complete_call_locked (struct engine *engine, uint32_t slot);
+void engine_call_frames_done (struct engine *engine, uint32_t slot);
 
 /* admin.c: engine_admin in three parts, for callers that need more than one
  * action in their turn.  Call them without LOCK.
@@ -699,7 +747,15 @@ void engine_receive_snapshots_locked (struct engine *engine,
                                       const struct wire_frame *frame,
                                       const uint8_t *payload);
 
-/* client.c */
+/* connection.c */
+/* Has the client of the connection in SLOT disconnected? */
+bool engine_client_is_gone (struct engine *engine, uint32_t slot);
+/* Waits for WAKE.  Periodically checks whether the client of connection SLOT
+ * has disconnected or the server is stopping, because nbdkit can neither close
+ * the connection nor exit while a request waits.  In that case, reports
+ * EV_HANGUP and returns false.
+ */
+bool engine_wait_for_wake (struct engine *engine, sem_t *wake, uint32_t slot);
 /* Records why the last open in this thread was refused.  The client gets REASON
  * if it then lists the exports.  REASON may be NULL.
  */

@@ -3,8 +3,8 @@
  * step.c: calls the core under the mutex and distributes its actions.
  * The timer calls the core at its next deadline.
  *
- * A client's thread does the local part of its request.  The receiver thread
- * stores the peer's writes.  Job threads write metadata and call fdatasync.
+ * A client's thread, or a job, does the local part of a request.  The receiver
+ * thread stores the peer's writes.  Jobs write metadata and call fdatasync.
  * The chunk thread reads the data for a resync.  While the mutex is held, this
  * file only queues actions and wakes threads.
  */
@@ -80,12 +80,16 @@ carry_out_locked (struct engine *engine, const struct core_action *action)
     request = &engine->requests[action->slot];
     request->local_io_due = true;
     request->local_sync = action->durable;
+    if (request->call != NULL)
+      engine->deferred.local[engine->deferred.local_count++] = action->slot;
     wake_request_locked (engine, action->slot);
     break;
   case ACT_COMPLETE:
     request = &engine->requests[action->slot];
     request->done = true;
     request->error = action->error;
+    if (request->call != NULL)
+      engine_complete_call_locked (engine, action->slot);
     wake_request_locked (engine, action->slot);
     break;
   case ACT_OPEN_DONE: open_done_locked (engine, action); break;
@@ -213,18 +217,25 @@ engine_unlock_and_send (struct engine *engine)
      !core_may_batch (engine->core, deferred->batched));
   uint32_t drop = deferred->drop_link;
   uint32_t woken[CORE_REQUESTS_MAX], woken_count = deferred->woken_count, i;
+  uint32_t local[CORE_REQUESTS_MAX], local_count = deferred->local_count;
+  struct engine_call *finished = deferred->finished;
 
   deferred->flush = false;
   if (flush)
     deferred->batched = 0;
   deferred->drop_link = 0;
-  deferred->woken_count = 0;
+  deferred->woken_count = deferred->local_count = 0;
+  deferred->finished = NULL;
+  memcpy (local, deferred->local, local_count * sizeof local[0]);
   memcpy (woken, deferred->woken, woken_count * sizeof woken[0]);
   pthread_mutex_unlock (&engine->lock);
   if (flush)
     link_flush (engine->link);
   for (i = 0; i < woken_count; i++)
     sem_post (&engine->requests[woken[i]].wake);
+  engine_start_local_io (engine, local, local_count);
+  if (finished != NULL)
+    engine->calls.done (engine->calls.opaque, finished);
   /* Close the link last, so that a queued BYE frame is sent first. */
   if (drop != 0)
     link_drop (engine->link, drop);

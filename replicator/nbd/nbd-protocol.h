@@ -67,6 +67,9 @@ enum {
   NBD_FLAG_SEND_FAST_ZERO = 1 << 11,
 };
 
+/* The flags of an extent in base:allocation. */
+enum { NBD_STATE_HOLE = 1 << 0, NBD_STATE_ZERO = 1 << 1 };
+
 enum nbd_command {
   NBD_CMD_READ = 0,
   NBD_CMD_WRITE = 1,

@@ -321,13 +321,15 @@ put_export (const struct nbd_server *server, struct answer *answer,
 
 /* Lists the volume, which has the name "", and the snapshots. */
 static void
-put_list (struct answer *answer, const struct nbd_list *snapshots)
+put_list (struct answer *answer, const struct nbd_query *query)
 {
+  const struct nbd_list *snapshots = query->snapshots;
+  size_t at = 0, length = query->listed != NULL ? strlen (query->listed) : 0;
   const uint8_t *export;
-  size_t at = 0, length;
 
-  put_reply (answer, NBD_REP_SERVER, 4);
+  put_reply (answer, NBD_REP_SERVER, 4 + length);
   answer->end = nbd_put (answer->end, 0, 4);
+  put_bytes (answer, query->listed, length);
   while (snapshots != NULL &&
          (export = nbd_list_next (snapshots, &at, &length)) != NULL)
     if (is_snapshot (export + 4, nbd_get (export, 4))) {
@@ -383,7 +385,7 @@ answer_option (struct nbd_server *server, const struct nbd_query *query,
   case NBD_OPT_LIST:
     good = length == 0;
     if (good)
-      put_list (answer, query->snapshots);
+      put_list (answer, query);
     break;
   case NBD_OPT_INFO:
   case NBD_OPT_GO:

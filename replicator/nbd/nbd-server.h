@@ -107,6 +107,7 @@ struct nbd_query {
    * listed to the client.
    */
   const struct nbd_list *snapshots;
+  const char *listed; /* the volume's description in the list, or NULL */
 };
 
 /* Writes the reply to the handshake message QUERY into ANSWER, which must have

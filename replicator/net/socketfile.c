@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * socketfile.c: deletes the socket file of a process that has ended.  If two
- * processes did this for the same path at the same time, one could delete the
- * socket of the other.  The callers prevent this with a lock.
+ * socketfile.c: unix sockets with a file.  The file of a process that has ended
+ * is deleted.  If two processes did this for the same path at the same time,
+ * one could delete the other's socket.  The callers prevent this with a lock.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -75,4 +75,58 @@ socketfile_remove_stale (const char *path, const char *option, char *error,
   else
     snprintf (error, error_size, "%s: %s", path, strerror (failed));
   return false;
+}
+
+bool
+socketfile_listen (struct socketfile *listener, const char *path,
+                   const char *option, char *error, size_t error_size)
+{
+  enum { BACKLOG = 16 };
+  const struct sockaddr *address = (const struct sockaddr *) &listener->address;
+  int failed;
+
+  *listener = (struct socketfile){ .fd = -1, .address.sun_family = AF_UNIX };
+  if (path[0] == '\0' || strlen (path) >= sizeof listener->address.sun_path) {
+    snprintf (error, error_size,
+              "%s%s: the path of a socket has 1 to %zu bytes", option, path,
+              sizeof listener->address.sun_path - 1);
+    return false;
+  }
+  strcpy (listener->address.sun_path, path);
+  listener->fd = socket (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK,
+                         0);
+  /* The socket file gets this mode when bind creates it. */
+  if (listener->fd == -1 || fchmod (listener->fd, S_IRUSR | S_IWUSR) == -1)
+    goto fail;
+  failed = bind (listener->fd, address, sizeof listener->address);
+  if (failed == -1 && errno == EADDRINUSE) {
+    if (!socketfile_remove_stale (path, option, error, error_size))
+      return false;
+    failed = bind (listener->fd, address, sizeof listener->address);
+  }
+  if (failed == -1)
+    goto fail;
+  listener->is_bound = lstat (path, &listener->made) == 0;
+  /* No client can connect before this call. */
+  if (listen (listener->fd, BACKLOG) == 0)
+    return true;
+
+fail:
+  snprintf (error, error_size, "%s: %s", path, strerror (errno));
+  return false;
+}
+
+void
+socketfile_close (struct socketfile *listener)
+{
+  struct stat found;
+
+  if (listener->is_bound && lstat (listener->address.sun_path, &found) == 0 &&
+      found.st_dev == listener->made.st_dev &&
+      found.st_ino == listener->made.st_ino)
+    unlink (listener->address.sun_path);
+  listener->is_bound = false;
+  if (listener->fd != -1)
+    close (listener->fd);
+  listener->fd = -1;
 }

@@ -8,6 +8,24 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+/* A listening socket that only its owner can connect to. */
+struct socketfile {
+  int fd; /* does not block; -1: there is none */
+  bool is_bound;
+  struct sockaddr_un address;
+  struct stat made; /* the file that this process has created */
+};
+
+/* Listens at PATH.  Returns false with a message in ERROR if it fails.  OPTION
+ * is as for socketfile_remove_stale.  In both cases, call socketfile_close.
+ */
+bool socketfile_listen (struct socketfile *listener, const char *path,
+                        const char *option, char *error, size_t error_size);
+/* Deletes the file, if it is still this process's, and closes the socket. */
+void socketfile_close (struct socketfile *listener);
 
 /* Deletes the socket PATH if no process listens on it.  If the file remains,
  * returns false with a message in ERROR.  OPTION is the name of the option that

@@ -108,6 +108,7 @@ struct session {
   struct export_ask ask; /* sent as export name by each connection */
   uint64_t version;      /* turns.version when "ask" was filled */
   struct export_info info;
+  bool is_local; /* it uses the node's local-socket= */
 };
 
 /* A task for a node's thread.  The fields are those of struct route_step. */

@@ -19,6 +19,8 @@
 #include "internal.h"
 #include "base/clock.h"
 
+static const struct uri without_tls; /* for a node's local socket */
+
 void
 node_ask_locked (struct node *node, const struct node_task *task)
 {
@@ -423,7 +425,7 @@ static void
 open_session (struct node *node, const struct node_task *task,
               struct opening *opening)
 {
-  struct session session = { 0 };
+  struct session session = { .is_local = opening->uri == &without_tls };
   char name[EXPORTNAME_MAX];
   struct conn *conn;
 
@@ -464,6 +466,53 @@ open_session (struct node *node, const struct node_task *task,
     report (node, task, opening->stage, opening->message);
 }
 
+/* Returns false if the node has no local socket, for example because it runs an
+ * older release.
+ */
+static bool
+greet_locally (struct node *node, const struct node_task *task,
+               struct opening *opening)
+{
+  struct resolver_result socket = { .count = 1 };
+
+  if (node->parts.local == NULL)
+    return false;
+  resolver_set_socket (&socket.addresses[0], node->parts.local);
+  upstream_start (opening, &without_tls, &socket, task->handshake_deadline_ms);
+  if (opening->stage == UPSTREAM_UNREACHABLE) {
+    upstream_drop (opening);
+    return false;
+  }
+  wait_stage (node, opening, UPSTREAM_NEGOTIATING, task->handshake_deadline_ms);
+  if (task->ask == ROUTE_ASK_OPEN)
+    node->path = 0;
+  return true;
+}
+
+/* Returns NULL, or the reason why the node has no address. */
+static const char *
+greet (struct node *node, const struct node_task *task, struct opening *opening)
+{
+  const char *why = resolver_find (node->resolver, node->cancel,
+                                   task->handshake_deadline_ms,
+                                   &node->addresses);
+
+  if (why != NULL)
+    return why;
+  upstream_start (opening, &node->parts, &node->addresses,
+                  task->handshake_deadline_ms);
+  wait_stage (node, opening, UPSTREAM_NEGOTIATING, task->handshake_deadline_ms);
+  if (opening->stage == UPSTREAM_NEGOTIATING) {
+    /* All connections of the session must be to the same node. */
+    node->addresses.addresses[0] = dial_best (&opening->dial)->address;
+    node->addresses.count = 1;
+    node_paths_answered (
+      node, task,
+      resolver_prefer (node->resolver, &node->addresses.addresses[0]));
+  }
+  return NULL;
+}
+
 static void
 carry_out (struct node *node, const struct node_task *task)
 {
@@ -472,23 +521,11 @@ carry_out (struct node *node, const struct node_task *task)
   const char *why = "out of memory";
 
   if (node->resolver != NULL)
-    why = resolver_find (node->resolver, node->cancel,
-                         task->handshake_deadline_ms, &node->addresses);
+    why = greet_locally (node, task, &opening) ? NULL
+                                               : greet (node, task, &opening);
   if (why != NULL) {
     report (node, task, UPSTREAM_UNREACHABLE, why);
     return;
-  }
-  upstream_start (&opening, &node->parts, &node->addresses,
-                  task->handshake_deadline_ms);
-  wait_stage (node, &opening, UPSTREAM_NEGOTIATING,
-              task->handshake_deadline_ms);
-  if (opening.stage == UPSTREAM_NEGOTIATING) {
-    /* All connections of the session must be to the same node. */
-    node->addresses.addresses[0] = dial_best (&opening.dial)->address;
-    node->addresses.count = 1;
-    node_paths_answered (
-      node, task,
-      resolver_prefer (node->resolver, &node->addresses.addresses[0]));
   }
   if (task->ask == ROUTE_ASK_OPEN)
     open_session (node, task, &opening);

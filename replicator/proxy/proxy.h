@@ -24,7 +24,7 @@
 #include <sys/queue.h>
 
 #include "conf/proxy-config.h"
-#include "proxy/buffer.h"
+#include "base/buffer.h"
 #include "proxy/core/route.h"
 #include "proxy/core/turns.h"
 #include "turnfile.h"

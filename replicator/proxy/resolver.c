@@ -22,12 +22,12 @@ struct resolver {
   bool is_demoted;
 };
 
-static void
-set_socket (struct lookup_address *address, const char *path)
+void
+resolver_set_socket (struct lookup_address *address, const char *path)
 {
   struct sockaddr_un *un = (struct sockaddr_un *) &address->sockaddr;
 
-  address->length = sizeof *un;
+  *address = (struct lookup_address){ .length = sizeof *un };
   un->sun_family = AF_UNIX;
   strncpy (un->sun_path, path, sizeof un->sun_path - 1);
 }
@@ -41,7 +41,7 @@ resolver_new (const struct uri *uri)
   if (resolver == NULL)
     return NULL;
   if (uri->socket != NULL)
-    set_socket (&resolver->socket, uri->socket);
+    resolver_set_socket (&resolver->socket, uri->socket);
   else
     uri_hosts (uri, &hosts);
   for (size_t i = 0; i < hosts.count; i++)

@@ -31,6 +31,9 @@ void resolver_free (struct resolver *resolver);
 const char *resolver_find (struct resolver *resolver, int cancel_fd,
                            uint64_t until_ms, struct resolver_result *result);
 
+/* Makes ADDRESS that of the unix socket PATH. */
+void resolver_set_socket (struct lookup_address *address, const char *path);
+
 /* Returns the paths to the node, or NULL unless there are several. */
 struct paths *resolver_paths (struct resolver *resolver);
 

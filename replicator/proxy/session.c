@@ -58,7 +58,10 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
   proxy->session = *session;
   users_adopted_locked (proxy, &proxy->session);
   proxy->conn_count = 0;
-  proxy->conn_max = session->info.is_multi_conn ? proxy->config.connections : 1;
+  /* A node's local socket has no limit of requests for each connection. */
+  proxy->conn_max = session->info.is_multi_conn && !session->is_local
+    ? proxy->config.connections
+    : 1;
   proxy->join_failures = 0;
   proxy->join_ms = 0;
   unflushed_adopted_locked (proxy);

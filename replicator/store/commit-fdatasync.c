@@ -301,14 +301,15 @@ commit_on_done (struct commit *commit,
 }
 
 void
-commit_start (struct commit *commit, struct commit_waiter *waiter)
+commit_start (struct commit *commit, struct commit_waiter *first,
+              struct commit_waiter *last)
 {
   lock (commit);
   uint32_t round = commit->begun + 1;
 
-  waiter->next = NULL;
-  *commit->waiters_end[round % 2] = waiter;
-  commit->waiters_end[round % 2] = &waiter->next;
+  last->next = NULL;
+  *commit->waiters_end[round % 2] = first;
+  commit->waiters_end[round % 2] = &last->next;
   if (commit->running && commit->elected)
     unlock (commit);
   else

@@ -42,9 +42,11 @@ void commit_on_done (struct commit *commit,
                      void *opaque);
 
 /* Like commit_sync, but DONE reports the result, perhaps before this call
- * returns.  The caller does not wait for an fdatasync of another thread.
+ * returns.  The caller does not wait for an fdatasync of another thread.  The
+ * waiters from FIRST to LAST are linked by "next".
  */
-void commit_start (struct commit *commit, struct commit_waiter *waiter);
+void commit_start (struct commit *commit, struct commit_waiter *first,
+                   struct commit_waiter *last);
 
 /* Has an fdatasync failed?  Returns 0, or the errno of the first one.  After an
  * error, the page cache may lack written data, so check this after each read.

@@ -188,7 +188,9 @@ store_read_cached (struct store *store, void *buffer, uint64_t offset,
   if (atomic_load_explicit (&store->no_nowait, memory_order_relaxed) ||
       unreadable_is_invalid (store, offset, length))
     return false;
-  ssize_t r = preadv2 (store->fd, &iov, 1, (off_t) offset, RWF_NOWAIT);
+  /* tmpfs refuses RWF_NOWAIT, but has no disk to wait for. */
+  ssize_t r = preadv2 (store->fd, &iov, 1, (off_t) offset,
+                       store->in_memory == store->path ? 0 : RWF_NOWAIT);
 
   if (r == -1 && is_unsupported (errno))
     atomic_store_explicit (&store->no_nowait, true, memory_order_relaxed);
@@ -301,9 +303,10 @@ store_sync (struct store *store)
 }
 
 void
-store_start_sync (struct store *store, struct commit_waiter *waiter)
+store_start_sync (struct store *store, struct commit_waiter *first,
+                  struct commit_waiter *last)
 {
-  commit_start (store->commit, waiter);
+  commit_start (store->commit, first, last);
 }
 
 void

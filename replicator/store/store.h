@@ -232,7 +232,8 @@ int store_sync (struct store *store);
 /* Begins a sync.  Does not wait for an fdatasync of another caller, see
  * commit_start and commit_on_done.
  */
-void store_start_sync (struct store *store, struct commit_waiter *waiter);
+void store_start_sync (struct store *store, struct commit_waiter *first,
+                       struct commit_waiter *last);
 void store_on_synced (struct store *store,
                       void (*synced) (void *opaque, struct commit_waiter *list,
                                       int error),

@@ -73,7 +73,7 @@ try_client (const uint8_t *bytes, size_t size, unsigned how)
     if (server.phase == NBD_SERVING)
       try_request (&server, &message, &export);
     else {
-      struct nbd_query query = { &message, bytes, NULL, &list };
+      struct nbd_query query = { &message, bytes, NULL, &list, NULL };
 
       if (nbd_server_needs_export (&server, &message))
         query.export = &export;

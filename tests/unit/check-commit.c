@@ -249,7 +249,7 @@ START_TEST (a_lonely_starter_is_told_at_once)
 {
   struct starter starter = { .error = -1 };
 
-  commit_start (commit, &starter.waiter);
+  commit_start (commit, &starter.waiter, &starter.waiter);
   ck_assert_int_eq (starter.told, 1);
   ck_assert_int_eq (starter.error, 0);
   assert_counts (1, 1);
@@ -261,7 +261,7 @@ start_in_thread (void *opaque)
 {
   struct starter *starter = opaque;
 
-  commit_start (commit, &starter->waiter);
+  commit_start (commit, &starter->waiter, &starter->waiter);
   return NULL;
 }
 
@@ -287,7 +287,7 @@ check_starters (bool elected_starts, int error)
     start (&second, 1);
   wait_until (1, 1);
   for (unsigned i = elected_starts; i < 4; i++)
-    commit_start (commit, &starters[i].waiter);
+    commit_start (commit, &starters[i].waiter, &starters[i].waiter);
   atomic_store (&tickets, 1);
   join (&first, 1, 0);
   wait_until (2, 0);
@@ -317,7 +317,7 @@ START_TEST (starters_are_told_of_a_failure)
   struct starter late = { .error = 0 };
 
   check_starters (_i != 0, EIO);
-  commit_start (commit, &late.waiter);
+  commit_start (commit, &late.waiter, &late.waiter);
   ck_assert_int_eq (late.told, 1);
   ck_assert_int_eq (late.error, EIO);
   ck_assert_int_eq (atomic_load (&calls), 2);
@@ -372,7 +372,7 @@ write_and_sync (void *opaque)
     if (caller->number % 2 == 0)
       ck_assert_int_eq (commit_sync (commit), 0);
     else {
-      commit_start (commit, &starter.waiter);
+      commit_start (commit, &starter.waiter, &starter.waiter);
       while (atomic_load (&starter.told) == 0)
         sched_yield ();
       ck_assert_int_eq (starter.error, 0);

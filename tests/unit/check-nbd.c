@@ -50,8 +50,8 @@ send_option (uint32_t option, const void *data, uint32_t data_length)
     nbd_server_parse (&server, bytes, (size_t) (at - bytes), &message),
     NBD_WHOLE);
   return nbd_server_answer (
-    &server, &(struct nbd_query){ &message, bytes, &export, &list }, answer,
-    &length);
+    &server, &(struct nbd_query){ &message, bytes, &export, &list, NULL },
+    answer, &length);
 }
 
 /* Returns the type of the reply at offset *AT in "answer", and advances *AT. */
@@ -95,8 +95,8 @@ START_TEST (old_client)
   ck_assert_int_eq (nbd_server_parse (&server, flags, sizeof flags, &message),
                     NBD_WHOLE);
   nbd_server_answer (&server,
-                     &(struct nbd_query){ &message, flags, NULL, NULL }, answer,
-                     &length);
+                     &(struct nbd_query){ &message, flags, NULL, NULL, NULL },
+                     answer, &length);
   ck_assert_uint_eq (length, 0);
   ck_assert_int_eq (send_option (NBD_OPT_EXPORT_NAME, "x", 1), NBD_GO_ON);
   ck_assert_int_eq (server.phase, NBD_SERVING);
@@ -223,9 +223,9 @@ negotiate (struct nbd_handshake *handshake, const uint8_t *sent,
     ck_assert_int_eq (progress, NBD_HANDSHAKE_NEXT);
     ck_assert_int_eq (nbd_server_parse (&server, sent, sent_length, &message),
                       NBD_WHOLE);
-    nbd_server_answer (&server,
-                       &(struct nbd_query){ &message, sent, &export, NULL },
-                       answer, &length);
+    nbd_server_answer (
+      &server, &(struct nbd_query){ &message, sent, &export, NULL, NULL },
+      answer, &length);
     for (size_t at = 0; at < length; at += size) {
       size_t whole = 20 + nbd_get (answer + at + 16, 4);
 

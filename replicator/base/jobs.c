@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * jobs.c: a few threads and a queue.  Jobs are rare (metadata, resync
- * chunks, log lines), so a mutex and a list are enough.
+ * jobs.c: a few threads and a queue.  A thread that takes a job starts another
+ * thread if none is idle, up to the limit.  So jobs_add never has to.
  */
 #include <errno.h>
 #include <pthread.h>
@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "jobs.h"
-#include "base/thread.h"
+#include "thread.h"
 
 struct job {
   struct job *next;
@@ -24,7 +24,8 @@ struct jobs {
   pthread_cond_t wake;
   struct job *head, **tail; /* guarded by "lock" */
   bool stopping;            /* guarded by "lock" */
-  unsigned threads, running;
+  unsigned threads;
+  unsigned running, busy; /* guarded by "lock" */
   pthread_t *ids;
 };
 
@@ -48,21 +49,36 @@ jobs_new (unsigned threads, void *owner)
   return jobs;
 }
 
+static void *job_thread (void *opaque);
+
+/* Returns 0, or an errno. */
+static int
+add_thread_locked (struct jobs *jobs)
+{
+  int error = thread_start (&jobs->ids[jobs->running], "duet-job", job_thread,
+                            jobs);
+
+  jobs->running += error == 0;
+  return error;
+}
+
 static struct job *
-take_job (struct jobs *jobs)
+take_job_locked (struct jobs *jobs)
 {
   struct job *job;
 
-  pthread_mutex_lock (&jobs->lock);
   while (jobs->head == NULL && !jobs->stopping)
     pthread_cond_wait (&jobs->wake, &jobs->lock);
   job = jobs->head;
-  if (job != NULL) {
-    jobs->head = job->next;
-    if (jobs->head == NULL)
-      jobs->tail = &jobs->head;
-  }
-  pthread_mutex_unlock (&jobs->lock);
+  if (job == NULL)
+    return NULL;
+  jobs->head = job->next;
+  if (jobs->head == NULL)
+    jobs->tail = &jobs->head;
+  /* If this fails, later jobs wait for one of the existing threads. */
+  if (++jobs->busy == jobs->running && jobs->running < jobs->threads &&
+      !jobs->stopping)
+    add_thread_locked (jobs);
   return job;
 }
 
@@ -72,27 +88,41 @@ job_thread (void *opaque)
   struct jobs *jobs = opaque;
   struct job *job;
 
-  while ((job = take_job (jobs)) != NULL) {
+  pthread_mutex_lock (&jobs->lock);
+  while ((job = take_job_locked (jobs)) != NULL) {
+    pthread_mutex_unlock (&jobs->lock);
     job->run (jobs->owner, job->data);
     free (job);
+    pthread_mutex_lock (&jobs->lock);
+    jobs->busy--;
   }
+  pthread_mutex_unlock (&jobs->lock);
   return NULL;
+}
+
+static int
+start_threads (struct jobs *jobs, unsigned count)
+{
+  int error = 0;
+
+  pthread_mutex_lock (&jobs->lock);
+  while (error == 0 && jobs->running < count)
+    error = add_thread_locked (jobs);
+  pthread_mutex_unlock (&jobs->lock);
+  errno = error;
+  return error == 0 ? 0 : -1;
 }
 
 int
 jobs_start (struct jobs *jobs)
 {
-  int error;
+  return start_threads (jobs, jobs->threads);
+}
 
-  for (; jobs->running < jobs->threads; jobs->running++) {
-    error = thread_start (&jobs->ids[jobs->running], "duet-job", job_thread,
-                          jobs);
-    if (error != 0) {
-      errno = error;
-      return -1;
-    }
-  }
-  return 0;
+int
+jobs_start_first (struct jobs *jobs)
+{
+  return start_threads (jobs, 1);
 }
 
 void *
@@ -116,8 +146,8 @@ jobs_add (struct jobs *jobs, void (*run) (void *owner, void *job), void *data)
   pthread_mutex_lock (&jobs->lock);
   *jobs->tail = job;
   jobs->tail = &job->next;
-  pthread_cond_signal (&jobs->wake);
   pthread_mutex_unlock (&jobs->lock);
+  pthread_cond_signal (&jobs->wake);
 }
 
 void

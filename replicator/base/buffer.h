@@ -18,14 +18,14 @@
 #include <sys/types.h>
 
 enum {
-  BUFFER_CHUNK = 512 << 10, /* size of a chunk for received data */
-  BUFFER_SPARE_MAX = 16,    /* maximum number of free chunks in the pool */
+  BUFFER_CHUNK = 512 << 10,     /* size of a chunk for received data */
+  BUFFER_SPARE_BYTES = 8 << 20, /* limit for the free chunks of a pool */
 };
 
-/* The free chunks of BUFFER_CHUNK bytes.  Initialize the struct with zeros. */
+/* Free chunks of at least BUFFER_CHUNK bytes.  Initialize it with zeros. */
 struct pool {
   struct chunk *spare;
-  unsigned count;
+  size_t bytes;
   bool freed;      /* chunks were freed since buffer_pool_trim */
   bool needs_trim; /* malloc may still have the memory of freed chunks */
 };

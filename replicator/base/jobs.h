@@ -14,6 +14,8 @@ struct jobs;
  */
 struct jobs *jobs_new (unsigned threads, void *owner);
 int jobs_start (struct jobs *jobs);
+/* Starts only one thread.  The others are started when they are needed. */
+int jobs_start_first (struct jobs *jobs);
 /* Carries out what is queued, then ends the threads. */
 void jobs_stop (struct jobs *jobs);
 void jobs_free (struct jobs *jobs);

@@ -19,11 +19,13 @@ enum { ROOM_MIN = 16 << 10 };
 struct chunk *
 buffer_chunk_new (struct pool *pool, size_t size)
 {
-  struct chunk *chunk = pool->spare;
+  struct chunk **link = &pool->spare, *chunk = NULL;
 
-  if (size == BUFFER_CHUNK && chunk != NULL) {
-    pool->spare = chunk->next;
-    pool->count--;
+  while (size >= BUFFER_CHUNK && (chunk = *link) != NULL && chunk->size != size)
+    link = &chunk->next;
+  if (chunk != NULL) {
+    *link = chunk->next;
+    pool->bytes -= size;
   }
   else {
     chunk = malloc (sizeof *chunk + size);
@@ -54,14 +56,15 @@ buffer_chunk_unref (struct chunk *chunk)
   if (--chunk->refs > 0)
     return;
   pool = chunk->pool;
-  if (chunk->size != BUFFER_CHUNK || pool->count == BUFFER_SPARE_MAX) {
+  if (chunk->size < BUFFER_CHUNK ||
+      pool->bytes + chunk->size > BUFFER_SPARE_BYTES) {
     free (chunk);
     pool->freed = true;
     return;
   }
   chunk->next = pool->spare;
   pool->spare = chunk;
-  pool->count++;
+  pool->bytes += chunk->size;
 }
 
 void
@@ -73,12 +76,24 @@ buffer_pool_empty (struct pool *pool)
     pool->spare = chunk->next;
     free (chunk);
   }
-  pool->count = 0;
+  pool->bytes = 0;
 }
 
 void
 buffer_pool_trim (struct pool *pool)
 {
+  struct chunk **link = &pool->spare, *chunk;
+
+  /* Larger chunks of a size that is no longer used would fill the pool. */
+  while ((chunk = *link) != NULL)
+    if (chunk->size == BUFFER_CHUNK)
+      link = &chunk->next;
+    else {
+      *link = chunk->next;
+      pool->bytes -= chunk->size;
+      pool->freed = true;
+      free (chunk);
+    }
   if (pool->needs_trim && !pool->freed)
     malloc_trim (0);
   pool->needs_trim = pool->freed;

@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * calls.c: requests whose caller does not wait.  It submits a list of calls,
+ * and gets lists of finished calls back.  No thread sleeps for a read, a write
+ * or a flush:
+ *
+ *   engine_submit --> core --> io_jobs: pwrite, fdatasync --> core --> done
+ *                        `--> link --> peer --> receiver ------^
+ *
+ * A read from the page cache is finished in engine_submit.  Writes that become
+ * ready together share one job and one fdatasync.
+ *
+ * Other calls may have to block before they reach the core, so one of the
+ * waiting_jobs carries them out with the functions of client.c.  Those jobs can
+ * wait for the range lock of a write, so the two kinds must not share threads.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "internal.h"
+#include "base/clock.h"
+
+struct io_job {
+  uint32_t count;
+  uint32_t slots[ENGINE_IO_BATCH];
+};
+
+int
+engine_start_calls (struct engine *engine,
+                    void (*done) (void *opaque, struct engine_call *list),
+                    void *opaque)
+{
+  engine->calls.done = done;
+  engine->calls.opaque = opaque;
+  return jobs_start_first (engine->calls.io_jobs) == 0
+    ? jobs_start_first (engine->calls.waiting_jobs)
+    : -1;
+}
+
+static void
+push (struct engine_call **list, struct engine_call *call)
+{
+  call->next = *list;
+  *list = call;
+}
+
+static void
+finish_call_locked (struct engine *engine, struct engine_call *call, int error)
+{
+  call->error = error;
+  if (error != 0 && error != ESHUTDOWN && error != EOPNOTSUPP &&
+      error != ECANCELED)
+    engine_log_once_locked (engine, "request failed: %s", strerror (error));
+  push (&engine->deferred.finished, call);
+}
+
+/* ------------------------------------------------------ calls that block */
+
+static int
+run_call (const struct engine_call *call)
+{
+  struct engine_conn *conn = call->conn;
+  uint64_t length = call->length, offset = call->offset;
+
+  switch (call->kind) {
+  case ENGINE_READ: return engine_read (conn, call->buffer, length, offset);
+  case ENGINE_WRITE: return engine_write (conn, call->buffer, length, offset);
+  case ENGINE_TRIM: return engine_trim (conn, length, offset);
+  case ENGINE_ZERO:
+    return engine_zero (conn, length, offset, call->punch, call->fast);
+  case ENGINE_EXTENTS:
+    return engine_extents (conn, length, offset, call->extent, call->buffer);
+  case ENGINE_CACHE: return engine_cache (conn, length, offset);
+  case ENGINE_FLUSH:
+  case ENGINE_KINDS: break;
+  }
+  return engine_flush (conn);
+}
+
+static void
+run_waiting (void *owner, void *job)
+{
+  struct engine *engine = owner;
+  struct engine_call *call = *(struct engine_call **) job;
+  int r = run_call (call);
+
+  if (r == 0 && call->then_flush)
+    r = engine_flush (call->conn);
+  int error = r == 0 ? 0 : errno;
+
+  pthread_mutex_lock (&engine->lock);
+  finish_call_locked (engine, call, error);
+  engine_unlock_and_send (engine);
+}
+
+static void
+add_waiting (struct engine *engine, struct engine_call *call)
+{
+  struct engine_call **job = job_new (sizeof *job);
+
+  *job = call;
+  jobs_add (engine->calls.waiting_jobs, run_waiting, job);
+}
+
+/* ------------------------------------------------------------- local I/O */
+
+/* Lets the writes of JOB share the fdatasync of the snapshot's file.  If this
+ * fails, each write tries again and reports its own error.
+ */
+static void
+keep_old_data (struct engine *engine, const struct io_job *job)
+{
+  struct snapshot_write writes[ENGINE_IO_BATCH];
+
+  for (uint32_t i = 0; i < job->count; i++) {
+    const struct core_event *event = &engine->requests[job->slots[i]].event;
+
+    writes[i] = (struct snapshot_write){ event->request.offset,
+                                         event->request.length, false };
+  }
+  snapshots_before_writes (engine->snapshots.store, writes, job->count);
+}
+
+static void
+run_io (void *owner, void *data)
+{
+  struct engine *engine = owner;
+  const struct io_job *job = data;
+
+  if (job->count > 1 && snapshots_any (engine->snapshots.store))
+    keep_old_data (engine, job);
+  engine_do_local_io (engine, job->slots, job->count);
+  engine_unlock_and_send (engine);
+}
+
+/* A write of partial blocks may have to read from the disk, so it must not
+ * delay other writes.
+ */
+static bool
+can_share_job (const struct core_event *event)
+{
+  return event->request.kind == REQ_WRITE &&
+    (event->request.offset | event->request.length) % STORE_BLOCK == 0;
+}
+
+void
+engine_start_local_io (struct engine *engine, const uint32_t *slots,
+                       uint32_t count)
+{
+  struct io_job *shared = NULL;
+
+  for (uint32_t i = 0; i < count; i++) {
+    bool shares = can_share_job (&engine->requests[slots[i]].event);
+    struct io_job *job = shares && shared != NULL ? shared
+                                                  : job_new (sizeof *job);
+
+    job->slots[job->count++] = slots[i];
+    if (shares)
+      shared = job->count < ENGINE_IO_BATCH ? job : NULL;
+    if (job != shared)
+      jobs_add (engine->calls.io_jobs, run_io, job);
+  }
+  if (shared != NULL)
+    jobs_add (engine->calls.io_jobs, run_io, shared);
+}
+
+/* Carries out those reads among the deferred local I/O whose data is in the
+ * page cache.  LOCK is held before and after.
+ */
+static void
+read_cached_locked (struct engine *engine)
+{
+  struct engine_deferred *deferred = &engine->deferred;
+  uint32_t reads[CORE_REQUESTS_MAX], count = 0, others = 0, cached = 0;
+
+  for (uint32_t i = 0; i < deferred->local_count; i++)
+    if (engine->requests[deferred->local[i]].event.request.kind == REQ_READ)
+      reads[count++] = deferred->local[i];
+    else
+      deferred->local[others++] = deferred->local[i];
+  deferred->local_count = others;
+  if (count == 0)
+    return;
+  engine_unlock_and_send (engine);
+  for (uint32_t i = 0; i < count; i++) {
+    const struct engine_request *request = &engine->requests[reads[i]];
+
+    if (store_read_cached (engine->store, request->buffer,
+                           request->event.request.offset,
+                           request->event.request.length))
+      reads[cached++] = reads[i];
+    else
+      engine_start_local_io (engine, &reads[i], 1);
+  }
+  pthread_mutex_lock (&engine->lock);
+  for (uint32_t i = 0; i < cached; i++)
+    engine_step_locked (
+      engine, &(struct core_event){ .type = EV_LOCAL_DONE, .slot = reads[i] });
+}
+
+/* ---------------------------------------------------------------- the end */
+
+static void
+finish_request_locked (struct engine *engine, uint32_t slot)
+{
+  struct engine_request *request = &engine->requests[slot];
+  struct engine_call *call = request->call;
+
+  engine_count_request (engine, call->kind, call->began_us, call->length,
+                        request->error == 0 ? 0 : -1);
+  finish_call_locked (engine, call, request->error);
+  engine_end_request_locked (engine, slot);
+}
+
+void
+engine_complete_call_locked (struct engine *engine, uint32_t slot)
+{
+  atomic_uint *frames_out = &engine->requests[slot].frames_out;
+
+  if (atomic_load (frames_out) > 0) {
+    if (atomic_fetch_add (frames_out, ENGINE_FRAMES_AWAITED) > 0)
+      return;
+    atomic_fetch_sub (frames_out, ENGINE_FRAMES_AWAITED);
+  }
+  finish_request_locked (engine, slot);
+}
+
+static void
+run_finish (void *owner, void *job)
+{
+  struct engine *engine = owner;
+  uint32_t slot = *(uint32_t *) job;
+
+  pthread_mutex_lock (&engine->lock);
+  atomic_fetch_sub (&engine->requests[slot].frames_out, ENGINE_FRAMES_AWAITED);
+  finish_request_locked (engine, slot);
+  engine_unlock_and_send (engine);
+}
+
+void
+engine_call_frames_done (struct engine *engine, uint32_t slot)
+{
+  uint32_t *job = job_new (sizeof *job);
+
+  *job = slot;
+  jobs_add (engine->calls.io_jobs, run_finish, job);
+}
+
+/* ---------------------------------------------------------- the beginning */
+
+static void
+begin_locked (struct engine *engine, struct engine_call *call)
+{
+  struct core_event event = {
+    .request = { .kind = call->kind == ENGINE_READ ? REQ_READ
+                   : call->kind == ENGINE_WRITE    ? REQ_WRITE
+                                                   : REQ_FLUSH,
+                 .offset = call->offset,
+                 .length = call->length },
+  };
+
+  if (engine->free_request_count == 0 || engine->stopping)
+    add_waiting (engine, call);
+  else
+    engine_begin_request_locked (call->conn, &event, call->buffer, call);
+}
+
+static bool
+may_block (const struct engine_call *call)
+{
+  return call->then_flush ||
+    (call->kind != ENGINE_READ && call->kind != ENGINE_WRITE &&
+     call->kind != ENGINE_FLUSH);
+}
+
+void
+engine_submit (struct engine *engine, struct engine_call *list)
+{
+  struct engine_call *finished = NULL, *for_core = NULL, **end = &for_core;
+  struct engine_call *call;
+  uint64_t now_us = clock_us ();
+
+  while ((call = list) != NULL) {
+    list = call->next;
+    call->began_us = now_us;
+    if (may_block (call))
+      add_waiting (engine, call);
+    else if (call->kind == ENGINE_READ &&
+             engine_read_fast (call->conn, call->buffer, call->length,
+                               call->offset)) {
+      engine_count_request (engine, ENGINE_READ, now_us, call->length, 0);
+      push (&finished, call);
+    }
+    else {
+      *end = call;
+      end = &call->next;
+    }
+  }
+  *end = NULL;
+  if (finished != NULL)
+    engine->calls.done (engine->calls.opaque, finished);
+  if (for_core == NULL)
+    return;
+  pthread_mutex_lock (&engine->lock);
+  while ((call = for_core) != NULL) {
+    for_core = call->next;
+    begin_locked (engine, call);
+  }
+  read_cached_locked (engine);
+  engine_unlock_and_send (engine);
+  link_resume_receiver (engine->link);
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * request.c: the steps of a client's request, whether its caller waits
+ * (client.c) or not (calls.c): its slot, its local I/O, and its statistics.
+ */
+#include <errno.h>
+
+#include "internal.h"
+#include "base/clock.h"
+
+uint32_t
+engine_begin_request_locked (struct engine_conn *conn, struct core_event *event,
+                             void *buffer, struct engine_call *call)
+{
+  struct engine *engine = conn->engine;
+  uint32_t slot = engine->free_requests[--engine->free_request_count];
+  struct engine_request *request = &engine->requests[slot];
+
+  event->type = EV_REQUEST;
+  event->request.conn = conn->slot;
+  event->slot = slot;
+  request->event = *event;
+  request->buffer = buffer;
+  request->call = call;
+  request->done = request->local_io_due = request->asleep = false;
+  engine_step_locked (engine, event);
+  return slot;
+}
+
+void
+engine_end_request_locked (struct engine *engine, uint32_t slot)
+{
+  pthread_cond_signal (&engine->slot_free);
+  engine->free_requests[engine->free_request_count++] = slot;
+}
+
+/* ----------------------------------------------------------- local I/O */
+
+/* Does the I/O of ACT_LOCAL, without the fdatasync. */
+static int
+access_store (struct engine *engine, const struct engine_request *request)
+{
+  const struct core_event *event = &request->event;
+  uint64_t offset = event->request.offset, length = event->request.length;
+
+  switch (event->request.kind) {
+  case REQ_READ:
+    return store_read (engine->store, request->buffer, offset, length);
+  case REQ_WRITE:
+    return store_write (engine->store, request->buffer, offset, length);
+  case REQ_TRIM:
+  case REQ_ZERO:
+    return store_zero (engine->store, offset, length,
+                       event->request.punch || event->request.kind == REQ_TRIM,
+                       false);
+  case REQ_FLUSH:
+  default: return 0;
+  }
+}
+
+/* Calls access_store.  After a medium error, tries to repair the blocks and
+ * retries.  Stores the result in DONE.
+ */
+static void
+carry_out_locally (struct engine *engine, const struct engine_request *request,
+                   struct core_event *done)
+{
+  const struct core_event *event = &request->event;
+  bool is_read = event->request.kind == REQ_READ;
+
+  if (access_store (engine, request) == 0)
+    return;
+  done->error = errno;
+  if (!store_is_medium_error (done->error))
+    return;
+  switch (engine_repair (engine, event->request.offset, event->request.length,
+                         !is_read)) {
+  case REPAIR_DONE:
+    done->error = access_store (engine, request) == -1 ? errno : 0;
+    break;
+  case REPAIR_LOST: done->lost = is_read; break;
+  case REPAIR_AGAIN: done->again = true; break;
+  case REPAIR_NO_PEER:
+  case REPAIR_FAILED: break;
+  }
+}
+
+void
+engine_on_synced (void *opaque, struct commit_waiter *list, int error)
+{
+  struct engine *engine = opaque;
+  struct engine_request *request;
+  struct core_event done;
+  uint64_t now_us = clock_us ();
+
+  pthread_mutex_lock (&engine->lock);
+  while (list != NULL) {
+    request = caa_container_of (list, struct engine_request, synced);
+    /* Read list->next first.  Once the core has handled EV_LOCAL_DONE, a new
+     * request may reuse this list entry.
+     */
+    list = list->next;
+    done = (struct core_event){ .type = EV_LOCAL_DONE,
+                                .slot = (uint32_t) (request - engine->requests),
+                                .error = error,
+                                .fatal = error != 0,
+                                .took_us = now_us - request->local_us };
+    engine_step_locked (engine, &done);
+  }
+  engine_unlock_and_send (engine);
+}
+
+void
+engine_do_local_io (struct engine *engine, const uint32_t *slots,
+                    uint32_t count)
+{
+  struct core_event done[ENGINE_IO_BATCH];
+  struct commit_waiter *first = NULL, *last = NULL;
+  uint32_t done_count = 0;
+
+  for (uint32_t i = 0; i < count; i++) {
+    struct engine_request *request = &engine->requests[slots[i]];
+    struct core_event *event = &done[done_count];
+
+    request->local_us = clock_us ();
+    *event = (struct core_event){ .type = EV_LOCAL_DONE, .slot = slots[i] };
+    carry_out_locally (engine, request, event);
+    event->fatal = event->error != 0 &&
+      request->event.request.kind != REQ_READ &&
+      store_write_errors_are_fatal (engine->store);
+    if (event->error != 0 || !request->local_sync)
+      done_count++;
+    else {
+      *(last == NULL ? &first : &last->next) = &request->synced;
+      last = &request->synced;
+    }
+  }
+  /* engine_on_synced reports the result of the fdatasync to the core, perhaps
+   * in this thread.
+   */
+  if (first != NULL)
+    store_start_sync (engine->store, first, last);
+  pthread_mutex_lock (&engine->lock);
+  for (uint32_t i = 0; i < done_count; i++)
+    engine_step_locked (engine, &done[i]);
+}
+
+/* ---------------------------------------------------- without the core */
+
+int
+engine_count_request (struct engine *engine, enum engine_kind kind,
+                      uint64_t began_us, uint64_t length, int r)
+{
+  if (r == -1) {
+    atomic_fetch_add_explicit (&engine->errors[kind], 1, memory_order_relaxed);
+    return r;
+  }
+  atomic_fetch_add_explicit (&engine->count[kind], 1, memory_order_relaxed);
+  atomic_fetch_add_explicit (&engine->bytes[kind], length,
+                             memory_order_relaxed);
+  latency_add (&engine->latency[kind], clock_us () - began_us);
+  return r;
+}
+
+/* The fast path: reads from the page cache without the core and without LOCK.
+ * As with a seqlock, the result is valid if fast_read_period is unchanged after
+ * the read, and the connection is still open.  Then no write had begun, and
+ * this node was serving.
+ *
+ * A read that needs the disk goes through the core, so that the core can detect
+ * a hung disk.  A read also goes through the core if the core's deadline has
+ * passed, because this process may have been suspended for a long time.
+ *
+ * The second load of fast_read_period must not be reordered before the read of
+ * the data.  The kernel ensures this order: after it copies the data into
+ * BUFFER, it performs an atomic operation on the cached page.
+ */
+bool
+engine_read_fast (struct engine_conn *conn, void *buffer, uint64_t length,
+                  uint64_t offset)
+{
+  struct engine *engine = conn->engine;
+  uint64_t number = atomic_load (&engine->fast_read_period);
+  uint64_t size = atomic_load (&engine->size);
+
+  return number != 0 && offset <= size && length <= size - offset &&
+    store_read_cached (engine->store, buffer, offset, length) &&
+    engine_now_ms () < atomic_load (&engine->deadline_ms) &&
+    atomic_load (&engine->fast_read_period) == number &&
+    atomic_load (&conn->open);
+}

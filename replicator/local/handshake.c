@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * handshake.c: answers the options of a client.  Each handshake has a thread,
+ * because the engine may need seconds to accept or refuse a client.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include "base/notice.h"
+#include "base/process.h"
+#include "exportname.h"
+#include "internal.h"
+
+enum {
+  SILENT_S = 5,
+  BLOCK_PREFERRED = 4096,
+  BLOCK_MAX = 32 << 20,
+  SEND_BUFFER = 4 << 20, /* the kernel reduces it to net.core.wmem_max */
+  MESSAGE = 1024,
+};
+
+struct handshake {
+  struct local_client *client;
+  bool was_refused;
+  char refusal[MESSAGE];
+  char description[EXPORTNAME_DESCRIPTION_MAX];
+  uint8_t received[2 * NBD_OPTION_MAX], answer[NBD_ANSWER_MAX];
+};
+
+static bool
+send_answer (const struct handshake *handshake, size_t length)
+{
+  return length == 0 ||
+    send (handshake->client->fd, handshake->answer, length, MSG_NOSIGNAL) ==
+    (ssize_t) length;
+}
+
+/* Receives exactly one message, so that the loop gets all requests. */
+static bool
+receive_message (struct handshake *handshake, struct nbd_message *message)
+{
+  const struct local_client *client = handshake->client;
+  enum nbd_parsed parsed;
+  size_t count = 0;
+
+  while ((parsed = nbd_server_parse (&client->nbd, handshake->received, count,
+                                     message)) == NBD_PART) {
+    ssize_t got = recv (client->fd, handshake->received + count,
+                        message->size - count, 0);
+
+    if (got <= 0)
+      return false;
+    count += (size_t) got;
+  }
+  return parsed == NBD_WHOLE;
+}
+
+static void
+open_volume (struct handshake *handshake, const char *name)
+{
+  struct local_client *client = handshake->client;
+  struct engine_client who = { .is_local = true, .socket = client->fd };
+  struct ucred peer;
+  socklen_t length = sizeof peer;
+
+  if (getsockopt (client->fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 &&
+      peer.pid > 0)
+    process_name (peer.pid, who.name, sizeof who.name);
+  client->conn = engine_open_for (client->local->engine, name, &who,
+                                  handshake->refusal, MESSAGE);
+  handshake->was_refused = client->conn == NULL;
+  if (client->conn == NULL) {
+    notice_error ("%s", handshake->refusal);
+    client->export.refusal = handshake->refusal;
+    return;
+  }
+  engine_conn_describe (client->conn, handshake->description);
+  client->export.description = handshake->description;
+  client->export.size_bytes = engine_conn_size (client->conn);
+}
+
+/* Fills in what the answer to QUERY needs to know about the volume. */
+static void
+prepare_answer (struct handshake *handshake, struct nbd_query *query)
+{
+  struct local_client *client = handshake->client;
+  uint32_t option = query->message->option;
+  char name[EXPORTNAME_MAX + 1];
+
+  client->export.refusal = client->export.description = NULL;
+  if (nbd_server_opens (&client->nbd, query, "", name, sizeof name) &&
+      exportname_snapshot (name) == NULL)
+    open_volume (handshake, name);
+  else if (option == NBD_OPT_GO || option == NBD_OPT_INFO ||
+           option == NBD_OPT_EXPORT_NAME)
+    client->export
+      .refusal = "local-socket= is only for a proxy: use the node's NBD port";
+  else if (option == NBD_OPT_LIST) {
+    /* This thread may have refused another client before. */
+    (handshake->was_refused ? engine_describe_list : engine_describe) (
+      client->local->engine, handshake->description);
+    query->listed = handshake->description;
+  }
+}
+
+static bool
+negotiate (struct handshake *handshake)
+{
+  struct local_client *client = handshake->client;
+
+  nbd_server_greeting (handshake->answer);
+  if (!send_answer (handshake, NBD_GREETING_BYTES))
+    return false;
+  while (client->conn == NULL) {
+    struct nbd_message message;
+    struct nbd_query query = { .message = &message,
+                               .bytes = handshake->received,
+                               .export = &client->export };
+    enum nbd_next next;
+    size_t length;
+
+    if (!receive_message (handshake, &message))
+      return false;
+    prepare_answer (handshake, &query);
+    next = nbd_server_answer (&client->nbd, &query, handshake->answer, &length);
+    if (!send_answer (handshake, length) || next != NBD_GO_ON)
+      return false;
+  }
+  return client->nbd.phase == NBD_SERVING;
+}
+
+bool
+local_handshake (struct local_client *client)
+{
+  const struct timeval limit = { .tv_sec = SILENT_S };
+  const int send_buffer = SEND_BUFFER;
+  struct handshake *handshake = malloc (sizeof *handshake);
+  bool is_open;
+
+  if (handshake == NULL)
+    return false;
+  handshake->client = client;
+  handshake->was_refused = false;
+  client->export = (struct nbd_export){
+    .flags = NBD_FLAG_HAS_FLAGS | NBD_FLAG_SEND_FLUSH | NBD_FLAG_SEND_FUA |
+      NBD_FLAG_SEND_TRIM | NBD_FLAG_SEND_WRITE_ZEROES | NBD_FLAG_SEND_DF |
+      NBD_FLAG_SEND_FAST_ZERO | NBD_FLAG_SEND_CACHE | NBD_FLAG_CAN_MULTI_CONN,
+    .extents = true,
+    .block_preferred = BLOCK_PREFERRED,
+    .block_max = BLOCK_MAX,
+  };
+  setsockopt (client->fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+  setsockopt (client->fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+  setsockopt (client->fd, SOL_SOCKET, SO_SNDBUF, &send_buffer,
+              sizeof send_buffer);
+  is_open = negotiate (handshake);
+  client->export.refusal = client->export.description = NULL;
+  free (handshake);
+  return is_open;
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * internal.h: the state of the local server.
+ *
+ * local->mutex guards everything that is not marked otherwise.  The loop holds
+ * it while it receives, and the engine's threads hold it while they send
+ * answers.  Neither blocks meanwhile.  The engine is called without the mutex,
+ * because it may report finished calls from inside any of its functions.
+ */
+#ifndef DUET_LOCAL_INTERNAL_H
+#define DUET_LOCAL_INTERNAL_H
+
+#include <pthread.h>
+#include <sys/queue.h>
+
+#include "base/buffer.h"
+#include "local.h"
+#include "nbd/nbd-server.h"
+#include "net/socketfile.h"
+
+enum { LOCAL_CLIENTS_MAX = 32 }; /* further clients wait in the backlog */
+
+enum local_stage {
+  LOCAL_FREE,
+  LOCAL_GREETING, /* a job does the handshake */
+  LOCAL_READING,
+  LOCAL_ENDING, /* nothing more is read, but answers are sent */
+  LOCAL_GONE,   /* answers are dropped */
+};
+
+struct local_task;
+
+struct local_client {
+  struct local *local;
+  enum local_stage stage;
+  int fd; /* only the loop opens and closes it */
+  /* The handshake's job owns the next three fields while it runs. */
+  struct engine_conn *conn; /* NULL: the volume was not opened */
+  struct nbd_server nbd;
+  struct nbd_export export;
+  bool is_hung_up; /* the engine knows that the client is gone */
+  struct input input;
+  size_t need;     /* size of the next message, as far as it is known */
+  bool is_stalled; /* that message waits until earlier ones are answered */
+  uint32_t tasks;  /* requests whose answer is not sent yet */
+  uint64_t bytes;  /* their payload */
+  STAILQ_HEAD (, local_task) answers;
+  size_t sent;  /* bytes of the first answer */
+  bool is_full; /* the loop waits for room in the socket */
+};
+
+struct local {
+  /* The fields up to "mutex" do not change after local_start. */
+  struct engine *engine;
+  bool has_cache;
+  struct socketfile listener;
+  int kick; /* eventfd that wakes the loop */
+  struct jobs *handshakes;
+  pthread_t thread;
+  bool is_running;
+
+  pthread_mutex_t mutex;
+  bool is_stopping;
+  struct pool pool;
+  struct chunk *reads; /* short reads share this chunk */
+  size_t reads_used;
+  struct local_client clients[LOCAL_CLIENTS_MAX];
+};
+
+/* handshake.c */
+/* Returns true if the client has opened the volume.  Blocks. */
+bool local_handshake (struct local_client *client);
+
+/* requests.c; the mutex is held, except for local_on_done. */
+/* A list of calls for engine_submit, in the order of their arrival. */
+struct local_calls {
+  struct engine_call *first, **end;
+};
+void local_receive (struct local_client *client);
+/* Adds the requests that were received to CALLS. */
+void local_take_requests (struct local_client *client,
+                          struct local_calls *calls);
+/* Sends answers until the socket is full. */
+void local_send (struct local_client *client);
+/* Moves the client to the stage GONE. */
+void local_drop (struct local_client *client);
+/* The callback of engine_start_calls. */
+void local_on_done (void *local, struct engine_call *list);
+
+#endif /* DUET_LOCAL_INTERNAL_H */

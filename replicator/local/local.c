@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * local.c: the socket, and the loop that serves all clients.  In each round,
+ * the loop receives what has arrived, and submits all requests to the engine at
+ * once.  Nothing in the loop blocks, except poll.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/jobs.h"
+#include "base/thread.h"
+#include "internal.h"
+
+enum {
+  TRIM_MS = 5000,        /* how often unused memory is returned */
+  ACCEPT_AGAIN_MS = 100, /* pause if no client can be accepted */
+  /* When the node stops, requests in progress have this much time to finish. */
+  GRACE_MS = 300,
+};
+
+enum { POLL_KICK, POLL_LISTENER, POLL_CLIENTS };
+
+/* Only the loop's thread uses this state. */
+struct loop {
+  struct local *local;
+  struct pollfd polls[POLL_CLIENTS + LOCAL_CLIENTS_MAX];
+  uint32_t count; /* all clients from this index on are free */
+  uint64_t now_ms;
+  /* When the next trim, accept and end of all requests are due; 0: never. */
+  uint64_t trim_ms, accept_ms, end_ms;
+};
+
+/* ------------------------------------------------------------ new clients */
+
+static void
+run_handshake (void *owner, void *job)
+{
+  struct local *local = owner;
+  struct local_client *client = *(struct local_client **) job;
+  bool is_open = local_handshake (client);
+
+  pthread_mutex_lock (&local->mutex);
+  client->stage = is_open ? LOCAL_READING : LOCAL_GONE;
+  pthread_mutex_unlock (&local->mutex);
+  eventfd_write (local->kick, 1);
+}
+
+static void
+accept_client (struct loop *loop)
+{
+  struct local *local = loop->local;
+  struct local_client *client, **job;
+  uint32_t index = 0;
+  int fd = -1;
+
+  while (index < LOCAL_CLIENTS_MAX && local->clients[index].stage != LOCAL_FREE)
+    index++;
+  if (index < LOCAL_CLIENTS_MAX)
+    fd = accept4 (local->listener.fd, NULL, NULL, SOCK_CLOEXEC);
+  if (fd == -1) {
+    loop->accept_ms = loop->now_ms + ACCEPT_AGAIN_MS;
+    return;
+  }
+  client = &local->clients[index];
+  *client = (struct local_client){ .local = local,
+                                   .stage = LOCAL_GREETING,
+                                   .fd = fd,
+                                   .input.pool = &local->pool,
+                                   .need = NBD_REQUEST_BYTES };
+  STAILQ_INIT (&client->answers);
+  if (index == loop->count)
+    loop->count++;
+  job = job_new (sizeof *job);
+  *job = client;
+  jobs_add (local->handshakes, run_handshake, job);
+}
+
+/* ----------------------------------------------------------------- the end */
+
+/* Calls FUNCTION of the engine for CLIENT's connection, without the mutex. */
+static void
+tell_engine (struct local_client *client,
+             void (*function) (struct engine_conn *conn))
+{
+  if (client->conn == NULL)
+    return;
+  pthread_mutex_unlock (&client->local->mutex);
+  function (client->conn);
+  pthread_mutex_lock (&client->local->mutex);
+}
+
+static void
+end_client (struct local_client *client)
+{
+  if (client->stage == LOCAL_GONE && client->tasks > 0 && !client->is_hung_up) {
+    client->is_hung_up = true;
+    tell_engine (client, engine_hang_up);
+  }
+  if (client->tasks > 0)
+    return;
+  tell_engine (client, engine_close);
+  buffer_input_free (&client->input);
+  close (client->fd);
+  client->stage = LOCAL_FREE;
+}
+
+/* The node stops.  First only the reading ends, and later everything. */
+static void
+stop_clients (struct loop *loop)
+{
+  struct local *local = loop->local;
+
+  if (loop->end_ms == 0)
+    loop->end_ms = loop->now_ms + GRACE_MS;
+  if (loop->now_ms >= loop->end_ms) {
+    pthread_mutex_unlock (&local->mutex);
+    engine_end_requests (local->engine);
+    pthread_mutex_lock (&local->mutex);
+  }
+  for (uint32_t i = 0; i < loop->count; i++) {
+    struct local_client *client = &local->clients[i];
+
+    if (client->stage == LOCAL_GREETING)
+      shutdown (client->fd, SHUT_RDWR);
+    else if (client->stage != LOCAL_FREE && loop->now_ms >= loop->end_ms)
+      local_drop (client);
+    else if (client->stage == LOCAL_READING)
+      client->stage = LOCAL_ENDING;
+  }
+}
+
+/* ---------------------------------------------------------------- the loop */
+
+static void
+free_unused_memory (struct local *local)
+{
+  for (uint32_t i = 0; i < LOCAL_CLIENTS_MAX; i++)
+    buffer_input_trim (&local->clients[i].input);
+  buffer_chunk_unref (local->reads);
+  local->reads = NULL;
+  /* An idle client needs two chunks, which are not worth a trim of the heap. */
+  local->pool.freed |= local->pool.bytes > 2 * BUFFER_CHUNK;
+  buffer_pool_empty (&local->pool);
+  buffer_pool_trim (&local->pool);
+}
+
+static void
+watch_client (const struct local_client *client, struct pollfd *watch)
+{
+  bool reads = client->stage == LOCAL_READING && !client->is_stalled;
+  bool is_polled = client->stage == LOCAL_READING ||
+    client->stage == LOCAL_ENDING;
+
+  *watch = (struct pollfd){
+    .fd = is_polled ? client->fd : -1,
+    .events = (short) ((reads ? POLLIN : 0) | (client->is_full ? POLLOUT : 0)),
+  };
+}
+
+/* Waits without the mutex.  Returns false if nothing has happened. */
+static bool
+wait_for_events (struct loop *loop)
+{
+  struct local *local = loop->local;
+  bool accepts = loop->now_ms >= loop->accept_ms && !local->is_stopping;
+  int timeout_ms = !accepts ? ACCEPT_AGAIN_MS
+    : loop->trim_ms != 0    ? TRIM_MS
+                            : -1;
+  eventfd_t kicks;
+  int ready;
+
+  loop->polls[POLL_KICK] = (struct pollfd){ local->kick, POLLIN, 0 };
+  loop->polls[POLL_LISTENER] = (struct pollfd){ accepts ? local->listener.fd
+                                                        : -1,
+                                                POLLIN, 0 };
+  for (uint32_t i = 0; i < loop->count; i++)
+    watch_client (&local->clients[i], &loop->polls[POLL_CLIENTS + i]);
+  pthread_mutex_unlock (&local->mutex);
+  ready = poll (loop->polls, POLL_CLIENTS + loop->count, timeout_ms);
+  if (loop->polls[POLL_KICK].revents != 0)
+    eventfd_read (local->kick, &kicks);
+  loop->now_ms = clock_ms ();
+  pthread_mutex_lock (&local->mutex);
+  return ready != 0;
+}
+
+static void
+serve_clients (struct loop *loop)
+{
+  struct local *local = loop->local;
+  struct local_calls calls = { NULL, &calls.first };
+
+  for (uint32_t i = 0; i < loop->count; i++) {
+    struct local_client *client = &local->clients[i];
+    short events = loop->polls[POLL_CLIENTS + i].revents;
+
+    if (events & POLLOUT)
+      local_send (client);
+    if (events & POLLIN)
+      local_receive (client);
+    else if (events & (POLLHUP | POLLERR))
+      local_drop (client);
+    local_take_requests (client, &calls);
+  }
+  if (calls.first == NULL)
+    return;
+  pthread_mutex_unlock (&local->mutex);
+  engine_submit (local->engine, calls.first);
+  pthread_mutex_lock (&local->mutex);
+}
+
+static void
+trim_if_due (struct loop *loop, bool is_busy)
+{
+  if (loop->trim_ms != 0 && loop->now_ms >= loop->trim_ms) {
+    free_unused_memory (loop->local);
+    loop->trim_ms = 0;
+  }
+  if ((is_busy || loop->local->pool.needs_trim) && loop->trim_ms == 0)
+    loop->trim_ms = loop->now_ms + TRIM_MS;
+}
+
+static void *
+run_loop (void *opaque)
+{
+  struct local *local = opaque;
+  struct loop loop = { .local = local };
+
+  pthread_mutex_lock (&local->mutex);
+  while (!local->is_stopping || loop.count > 0) {
+    trim_if_due (&loop, wait_for_events (&loop));
+    serve_clients (&loop);
+    if (local->is_stopping)
+      stop_clients (&loop);
+    else if (loop.polls[POLL_LISTENER].revents != 0)
+      accept_client (&loop);
+    for (uint32_t i = 0; i < loop.count; i++)
+      if (local->clients[i].stage >= LOCAL_ENDING)
+        end_client (&local->clients[i]);
+    while (loop.count > 0 && local->clients[loop.count - 1].stage == LOCAL_FREE)
+      loop.count--;
+  }
+  pthread_mutex_unlock (&local->mutex);
+  return NULL;
+}
+
+/* -------------------------------------------------------------- life cycle */
+
+struct local *
+local_new (const char *path, struct engine *engine, bool has_cache, char *error,
+           size_t error_size)
+{
+  struct local *local = calloc (1, sizeof *local);
+
+  snprintf (error, error_size, "local-socket=%s: out of memory", path);
+  if (local == NULL)
+    return NULL;
+  local->engine = engine;
+  local->has_cache = has_cache;
+  local->listener.fd = -1;
+  pthread_mutex_init (&local->mutex, NULL);
+  local->handshakes = jobs_new (LOCAL_CLIENTS_MAX, local);
+  local->kick = eventfd (0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (local->handshakes == NULL || local->kick == -1)
+    snprintf (error, error_size, "local-socket=%s: %s", path, strerror (errno));
+  else if (socketfile_listen (&local->listener, path, "local-socket=", error,
+                              error_size))
+    return local;
+  local_free (local);
+  return NULL;
+}
+
+int
+local_start (struct local *local)
+{
+  if (engine_start_calls (local->engine, local_on_done, local) == -1 ||
+      jobs_start_first (local->handshakes) == -1)
+    return -1;
+  errno = thread_start (&local->thread, "duet-local", run_loop, local);
+  local->is_running = errno == 0;
+  return local->is_running ? 0 : -1;
+}
+
+void
+local_stop (struct local *local)
+{
+  pthread_mutex_lock (&local->mutex);
+  local->is_stopping = true;
+  pthread_mutex_unlock (&local->mutex);
+  if (local->is_running) {
+    eventfd_write (local->kick, 1);
+    pthread_join (local->thread, NULL);
+    local->is_running = false;
+  }
+  if (local->handshakes != NULL)
+    jobs_stop (local->handshakes);
+  socketfile_close (&local->listener);
+}
+
+void
+local_free (struct local *local)
+{
+  if (local == NULL)
+    return;
+  local_stop (local);
+  free_unused_memory (local);
+  jobs_free (local->handshakes);
+  if (local->kick != -1)
+    close (local->kick);
+  pthread_mutex_destroy (&local->mutex);
+  free (local);
+}
