@@ -24,9 +24,9 @@ restart_node a
 restart_node b
 wait_insync
 at c1 start_duetproxy alpha -U "$dir/alpha.sock" state="$dir/alpha.state" \
-  node="$(node_uri a)" node="$(node_uri b)"
+  node="$(proxied_uri a)" node="$(proxied_uri b)"
 at c2 start_duetproxy beta -U "$dir/beta.sock" state="$dir/beta.state" \
-  node="$(node_uri b)" node="$(node_uri a)"
+  node="$(proxied_uri b)" node="$(proxied_uri a)"
 
 # This qemu-io stays connected, and reads its commands from a FIFO.
 mkfifo "$dir/commands"

@@ -18,7 +18,7 @@ on ()
 start_host_proxy ()
 {
   at c1 start_duetproxy "$1" -U "$dir/$1.sock" state="$dir/$1.state" \
-    node="$(node_uri a)" node="$(node_uri b)"
+    node="$(proxied_uri a)" node="$(proxied_uri b)"
 }
 
 boot ()

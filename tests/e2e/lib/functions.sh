@@ -306,6 +306,13 @@ node_uri ()
   echo "nbd://127.0.0.1:${nbd_port[$1]}"
 }
 
+# proxied_uri NAME: the URI that a proxy gets.  With LOCAL=yes, the proxy is on
+# the machine of both nodes, and uses their local sockets.
+proxied_uri ()
+{
+  echo "$(node_uri "$1")${LOCAL:+?local=$dir/$1.local}"
+}
+
 # start_node NAME [PARAMETER...]: a parameter that begins with "-" is for
 # nbdkit, others are for the plugin and stand instead of those below.
 start_node ()
@@ -322,6 +329,7 @@ start_node ()
                  listen=127.0.0.1:"${link_port[$name]}" \
                  peer=127.0.0.1:"${link_port[$(peer_of "$name")]}" \
                  control="$dir/$name.ctl" \
+                 ${LOCAL:+local-socket="$dir/$name.local"} \
                  ${SAN:+dead=$((1000 * patience))}; do
     [[ " $* " == *" ${default%%=*}="* ]] || parameters+=("$default")
   done
@@ -341,7 +349,7 @@ start_proxy ()
     patient=(timeout=$((1000 * patience)))
   rm -f "$dir/proxy.sock"
   start_duetproxy proxy -U "$dir/proxy.sock" \
-    node="$(node_uri a)" node="$(node_uri b)" "${patient[@]}" "$@"
+    node="$(proxied_uri a)" node="$(proxied_uri b)" "${patient[@]}" "$@"
 }
 
 # ----------------------------------------------------------------- status

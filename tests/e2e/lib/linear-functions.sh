@@ -58,7 +58,7 @@ proxy2_uri="nbd+unix:///?socket=$dir/proxy2.sock"
 start_second_proxy ()
 {
   start_duetproxy proxy2 -U "$dir/proxy2.sock" \
-    node="$(node_uri a)" node="$(node_uri b)" state="$dir/proxy2.state"
+    node="$(proxied_uri a)" node="$(proxied_uri b)" state="$dir/proxy2.state"
 }
 
 # ------------------------------------------------------------------ load
