@@ -128,7 +128,7 @@ class Volume(Pair):  # type: ignore[misc]
         """Keeps a client connected on the host NODE.  Yields its proxy's URI.
         """
         with self.cable.host(node):
-            uri = self.start_proxy(f'proxy-{node}')
+            uri = self.start_proxy(f'proxy-{node}', beside=node)
         client = nbd.NBD()
         client.connect_uri(uri)
         yield uri

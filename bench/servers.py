@@ -265,6 +265,7 @@ class Pair:
         self.link_port = {node: free_port() for node in 'ab'}
         self.address = {node: '127.0.0.1' for node in 'ab'}
         self.proxy_servers = []
+        self.is_local = self.has_local_socket()
 
     def path(self, node, suffix):
         return self.tools.path(f'{self.name}-{node}.{suffix}')
@@ -279,6 +280,17 @@ class Pair:
         if self.is_unix:
             return ['-U', self.path(node, 'sock')]
         return ['-i', '127.0.0.1', '-p', str(self.port[node])]
+
+    def has_local_socket(self) -> bool:
+        """An older build, in bench-compare, has none."""
+        return 'local-socket=' in subprocess.run(
+            [self.tools.nbdkit_program, self.tools.duet, '--help'],
+            capture_output=True, text=True, check=False).stdout
+
+    def proxy_uri(self, node: str) -> str:
+        """Returns the URI at which the proxy on NODE's machine reaches it."""
+        uri = self.uri(node)
+        return uri + '&?'['?' not in uri] + 'local=' + self.path(node, 'local')
 
     def node_parameters(self, _node: str) -> list[str]:
         return self.parameters
@@ -296,6 +308,7 @@ class Pair:
             f'listen={self.address[node]}:{self.link_port[node]}',
             f'peer={self.address[other]}:{self.link_port[other]}',
             'control=' + self.path(node, 'ctl'), *self.node_parameters(node),
+            *['local-socket=' + self.path(node, 'local')] * self.is_local,
             threads=self.threads)
         return time.monotonic() - begun
 
@@ -305,11 +318,12 @@ class Pair:
         self.wait_insync()
         return self
 
-    def start_proxy(self, name='proxy'):
-        """Its URI."""
+    def start_proxy(self, name='proxy', beside='ab'):
+        """Its URI.  It runs on the machine of the nodes BESIDE."""
         name = f'{self.name}-{name}'
         uri = self.tools.duetproxy(
-            name, 'node=' + self.uri('a'), 'node=' + self.uri('b'),
+            name, *('node=' + (self.proxy_uri if node in beside else self.uri)(
+                node) for node in 'ab'),
             'state=' + self.tools.path(name + '.st'))
         self.proxy_servers.append(Server.running[-1])
         return uri
