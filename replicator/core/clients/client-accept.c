@@ -302,6 +302,8 @@ open_with_etcd (struct core *core, struct conn *conn)
     return ANSWER (OPEN_YES, REASON_NONE);
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_DIVERGED)
     return refuse_with_status (core);
+  if (core->phase == LINK_NONE && record_needs_peer (core))
+    reason = status_view_outdated_reason (core);
   if (core->record.both && core->phase == LINK_NONE && etcd_refuses (core))
     return ANSWER (OPEN_NO, reason);
   return ANSWER (OPEN_WAIT, reason != REASON_NONE ? reason : REASON_ETCD_WAITS);

@@ -41,7 +41,11 @@ kill_nbdkit alpha
 kill -STOP "${pid[a]}"
 cut_power b
 cut_power a
+# The unflushed write is torn.  It looks as if a superblock had been changed.
+printf 2%.0s {1..512} | dd of="$dir/a.img" bs=4096 seek=16 conv=notrunc,sync \
+  status=none
 boot a
+grep -q 'may have changed' "$dir/a.log" || fail 'no false alarm'
 start_host_proxy alpha
 on alpha "assert h.pread(65536, 0) == b'1' * 65536; h.pwrite(b'3' * 4096, 0)"
 wait_state a solo
