@@ -206,6 +206,7 @@ apply_rules (struct core *core)
     follow_advance,
     admin_advance,
     advance_pause,
+    resize_advance_limit, /* after all rules that can end a snapshot command */
   };
 
   for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {

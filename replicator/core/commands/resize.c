@@ -326,8 +326,6 @@ resize_begin (struct core *core, const struct core_command *command)
   own (core)->raised = false;
   if (command->size > core->size)
     begin_command (core, command->size);
-  else if (!snapshot_runs (core))
-    raise_limit (core);
   return REASON_NONE;
 }
 
@@ -559,7 +557,13 @@ resize_advance (struct core *core)
   }
   if (grow->phase == GROW_SAVING && core->saving.durable >= grow->version)
     finish (core);
-  if (grow->phase == GROW_OFF && grow->view.active && !snapshot_runs (core))
+}
+
+/* Starts the snapshot command that raises the limit, or reports its result. */
+void
+resize_advance_limit (struct core *core)
+{
+  while (!resize_runs (core) && core->grow.view.active && !snapshot_runs (core))
     raise_limit (core);
 }
 
@@ -573,6 +577,9 @@ resize_check (const struct core *core)
   uint64_t there = core->peer.hello.record.size;
 
   assert (core->size <= record->size);
+  /* Otherwise no event may follow that ends the command. */
+  if (grow->view.active)
+    assert (resize_runs (core) || snapshot_runs (core));
   assert (bitmaps_size (core->bitmaps) == record->size);
   assert (record->grow_to == 0 || record->grow_to > record->size);
   if (record->size > core->size)

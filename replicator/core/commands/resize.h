@@ -59,6 +59,7 @@ void resize_link_lost (struct core *core);
 
 void resize_on_grown (struct core *core, const struct core_event *event);
 void resize_advance (struct core *core);
+void resize_advance_limit (struct core *core);
 
 void resize_check (const struct core *core);
 
