@@ -297,6 +297,15 @@ def play(world, arguments):
     return count
 
 
+def show_stacks(machine):
+    """Shows where a round waits, if one is running."""
+    print(machine.run("""ps -e -o pid,etimes,wchan:20,args
+        for pid in $(pgrep -x duetctl) $(pgrep -x duetctl > /dev/null &&
+                                         pgrep -x nbdkit); do
+          gdb -q -batch -p $pid -ex "thread apply all bt 12" 2>&1 | grep ^[#T]
+        done""", check=False, timeout=PATIENCE).stdout)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=int, default=600)
@@ -316,6 +325,7 @@ def main():
         for machine in world.sites.all:
             print("== %s\n%s" % (machine.name, machine.journal("-n", "60")))
             print(machine.run("duetctl list", check=False).stdout)
+            show_stacks(machine)
         print("failed: seed %d" % arguments.seed)
         return 1
     world.log("seed %d: %d steps, and all %d states were right"
