@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: BSD-3-Clause
+# shellcheck shell=bash
+#
+# local-functions.sh: for tests of the local socket.  Sourced after
+# functions.sh.
+
+# repeat_locally NAME...: runs these tests with proxies that use local sockets.
+repeat_locally ()
+{
+  local name result
+  for name; do
+    result=0
+    LOCAL=yes "$(echo tests/e2e/*/test-"$name".sh)" || result=$?
+    [ $result = 0 ] || [ $result = 77 ] || fail "test-$name"
+  done
+}
