@@ -37,3 +37,8 @@ wait_for 30 'served_by beta 192.0.2.1' || fail "$(cat "$dir/says")"
 on_machine alpha systemctl start duet@disk
 wait_for 30 'served_by alpha duetproxy' || fail "$(cat "$dir/says")"
 use 'read -P 7 1M 1M'
+
+# A filter must see all requests.
+on_machine alpha sh -c 'echo nbdkit=--filter=noextents >> /etc/duet/pair.conf'
+duetctl_at alpha apply --yes || fail "$(cat "$dir/says")"
+wait_for 30 'served_by alpha 192.0.2.1' || fail "$(cat "$dir/says")"
