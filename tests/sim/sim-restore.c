@@ -203,6 +203,9 @@ restore_node (struct sim *sim)
 
   if (!is_restore_due (sim) || !image->taken || !image_matches_pair (sim, node))
     return false;
+  /* A frozen peer could not reveal the restore. */
+  if (sim->nodes[1 - node].pause_until > sim->now_us)
+    return true;
   if (sim->settled_us == 0)
     sim->settled_us = sim->now_us;
   if (is_still_primary (sim, node) &&
