@@ -109,6 +109,7 @@ report_size_limit (uint64_t limit)
 /* The data files keep their size.  The size limit is also sent to the peer. */
 START_TEST (the_volume_has_the_size_of_the_snapshot)
 {
+  struct core_view view;
   uint64_t all;
 
   pair_with_snapshots ();
@@ -133,6 +134,13 @@ START_TEST (the_volume_has_the_size_of_the_snapshot)
   ck_assert (!sent (WIRE_RESIZE));
   report_size_limit (0);
   ck_assert_uint_eq (core_size (w.core), all);
+
+  /* The resize needs no further event to end. */
+  frame (WIRE_SNAPSHOT_DONE, 0);
+  step ((struct core_event){ .type = EV_SNAPSHOT, .slot = SNAPSHOT_FOR_ME });
+  core_view (w.core, &view);
+  ck_assert (!view.resize.active);
+  ck_assert_int_eq (view.resize.ended, REASON_NONE);
   end ();
 }
 END_TEST
