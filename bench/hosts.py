@@ -151,11 +151,13 @@ class Volume(Pair):  # type: ignore[misc]
 def in_turns(bench: Any, job: Job, uris: dict[str, str]) -> Results:
     """Returns {contestant: [figures of each round]}."""
     scale = bench.scale
+    # After a pause, the first write to each region waits for the region map.
+    warm = scale.warm_s * (1 if job.options['rw'] == 'read' else 10)
     figures: Results = {name: [] for name in uris}
     for _ in range(scale.rounds):
         for name, uri in uris.items():
             figures[name].append(bench.meter.load(
-                uri, seconds=scale.slice_s, warm=scale.warm_s, **job.options))
+                uri, seconds=scale.slice_s, warm=warm, **job.options))
     return figures
 
 
