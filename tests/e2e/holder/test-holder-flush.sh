@@ -45,7 +45,7 @@ cut_power a
 printf 2%.0s {1..512} | dd of="$dir/a.img" bs=4096 seek=16 conv=notrunc,sync \
   status=none
 boot a
-grep -q 'may have changed' "$dir/a.log" || fail 'no false alarm'
+wait_for 20 'grep -q "may have changed" "$dir/a.log"' || fail 'no false alarm'
 start_host_proxy alpha
 on alpha "assert h.pread(65536, 0) == b'1' * 65536; h.pwrite(b'3' * 4096, 0)"
 wait_state a solo
