@@ -12,9 +12,29 @@
  *
  * Preloaded into nbdkit by tests/e2e/lib/functions.sh; never part of a program.
  */
+#include <dlfcn.h>
+#include <semaphore.h>
 
 #ifdef __SANITIZE_THREAD__
 #define INIT __tsan_init
+
+void __tsan_acquire (void *address);
+
+/* TSan knows sem_post and sem_wait, but not this function.  It would report a
+ * race between the thread that posts and the one that waits.
+ */
+__attribute__ ((visibility ("default"))) int
+sem_clockwait (sem_t *sem, clockid_t clock, const struct timespec *until)
+{
+  __typeof__ (sem_clockwait) *real;
+  int r;
+
+  *(void **) &real = dlsym (RTLD_NEXT, "sem_clockwait");
+  r = real (sem, clock, until);
+  if (r == 0)
+    __tsan_acquire (sem);
+  return r;
+}
 #else
 #define INIT __asan_init
 #endif

@@ -105,11 +105,8 @@ ctl a snapshot release released || fail "$(cat "$dir/says")"
 nbdsh "$(node_uri a)" 'h.pwrite(os.urandom(8 << 20), 8 << 20)'
 PROXY=program
 try_proxy
-# The plugin waits by sem_clockwait, which the thread sanitizer does not know.
-if [ "$SAN" != thread ]; then
-  PROXY=plugin
-  try_proxy
-fi
+PROXY=plugin
+try_proxy
 
 # If no node answers, reads fail after give-up=.  The first read is in flight,
 # and the second one waits for a connection.
