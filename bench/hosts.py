@@ -9,6 +9,7 @@ file plugin with the same flush time.  It takes turns with the volumes.
 """
 
 import contextlib
+import math
 import os
 import socket
 import statistics
@@ -261,18 +262,25 @@ def run(bench: Any) -> Results:
     return results
 
 
+def rates(results: Results, job: str, name: str,
+          field: str = 'per_second') -> list[float]:
+    return [figures[field] for figures in results['jobs'][job][name]]
+
+
+def relative(results: Results, job: str, mode: str) -> float:
+    """Returns the median rate of JOB in MODE, relative to the local disk."""
+    found = ratios(rates(results, job, mode), rates(results, job, 'local'))
+    return float(found['median']) if found else math.nan
+
+
 def rows(results: Results, cable_rate: float) -> Iterator[tuple[str, ...]]:
     """Yields the label, a figure for each of MODES, and the goal."""
-    def rates(job: str, name: str, field: str = 'per_second') -> list[float]:
-        return [figures[field] for figures in results['jobs'][job][name]]
-
     for name, job in JOBS.items():
-        found = (ratios(rates(name, mode), rates(name, 'local'))
-                 for mode in MODES)
-        yield (job.label, *(f'{r["median"]:.3f}' if r else '-' for r in found),
-               job.goal)
-    carried = (statistics.median(rates('write-32', mode, 'bytes_per_second'))
-               for mode in MODES)
+        yield (job.label, *(f'{relative(results, name, mode):.3f}'
+                            for mode in MODES), job.goal)
+    carried = (
+        statistics.median(rates(results, 'write-32', mode, 'bytes_per_second'))
+        for mode in MODES)
     yield ('4 KiB writes, depth 32, relative to the cable',
            *(f'{rate / cable_rate:.3f}' for rate in carried), '0.9')
     resyncs = results['resyncs']

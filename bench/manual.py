@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any
 
 import drbd
+import hosts
 import snapshot_scale
 
 # The contents of results.json: the machine, and an entry for each part.
@@ -31,8 +32,9 @@ Results = dict[str, Any]
 
 TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
-PARTS = ('jobs', 'pauses', 'figures', 'growth', 'idle', 'snapshots',
-         'snapshot_scale', 'drbd')
+PARTS = ('hosts', 'jobs', 'pauses', 'figures', 'growth', 'idle', 'snapshots',
+         'snapshot_scale', 'mirror', 'drbd')
+SSD_MS = '2'  # the flush time of the README's figures
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
                    r'(<!-- end -->\n)')
@@ -109,6 +111,22 @@ def machine(results: Results) -> str:
         f'QEMU {qemu}.')
 
 
+def two_hosts(results: Results) -> str:
+    part = results['hosts']
+    columns = [(ms, 'flush') for ms in part['flush_ms']] + [(SSD_MS, 'write')]
+    resyncs = part['flush_ms'][SSD_MS]['resyncs']
+    return table(['relative to the local disk', *(
+        f'{ms} ms' + ', `durability=write`' * (mode == 'write')
+        for ms, mode in columns)], (
+        [job.label, *(number(hosts.relative(part['flush_ms'][ms], name, mode))
+                      for ms, mode in columns)]
+        for name, job in hosts.JOBS.items())) + '\n' + paragraph(
+        f'While {resyncs["count"]} other volumes resync, the median write '
+        f'takes {number(resyncs["p50_ms"] / resyncs["normal_p50_ms"])} times '
+        f'as long, and {resyncs["cable_used"] * 100:.0f} % of the cable is '
+        f'used (flush time {SSD_MS} ms).')
+
+
 def requests(results: Results) -> str:
     def cell(job: str, names: tuple[str, ...]) -> str:
         measured = results['jobs']['jobs'][job]
@@ -173,6 +191,18 @@ def large_volumes(results: Results) -> str:
     ) + '\n' + table(*snapshot_scale.table(part))
 
 
+def rounds_of_mirror(results: Results) -> str:
+    part = results['mirror']
+    changed = f'{part["changed_bytes"] // MIB} MiB'
+    return table(['round', 'result'], [
+        [f'{changed} have changed', f'{number(part["seconds"])} s'],
+        ['nothing has changed', f'{number(part["unchanged_seconds"])} s'],
+        *([f"a guest's p99 latency {disk}: normal, and during a round",
+           f'{number(p99["normal_ms"])} ms, {number(p99["round_ms"])} ms']
+          for disk, p99 in (('on SSDs', part['p99']['ssd']),
+                            ('without a flush time', part['p99']['memory'])))])
+
+
 def idle(results: Results) -> str:
     return table(['idle process', 'memory, MiB', '% of a processor'], (
         [title, number((used['bytes'] + used['kernel_bytes']) / MIB),
@@ -191,7 +221,13 @@ def summary(results: Results) -> str:
                  / median(writes['mirror'], 'per_second'))
     to_drbd = drbd.relative(results['drbd'], 'depth-32', 'proxy')
     pause = results['pauses']['primary killed']['median']
+    reads, commits = (
+        hosts.relative(results['hosts']['flush_ms'][SSD_MS], job, 'flush')
+        for job in ('read-1m', 'commit'))
     return paragraph(
+        f'On two hosts with SSDs and 1 Gbit/s, a guest gets **{number(reads)} '
+        f'times** the large reads of a local disk, and **{number(commits)} '
+        'times** its commits (`durability=flush`).', bullet=True) + paragraph(
         f'With 32 durable 4 KiB writes in flight, duet reaches '
         f"**{number(to_mirror)} times** the rate of QEMU's mirror, and "
         f'**{number(to_drbd)} times** the rate of DRBD (in emulated machines).',
@@ -202,7 +238,8 @@ def summary(results: Results) -> str:
 
 
 BLOCKS: dict[str, Callable[[Results], str]] = {
-    'machine': machine, 'requests': requests, 'pauses': pauses,
+    'machine': machine, 'two hosts': two_hosts, 'requests': requests,
+    'pauses': pauses, 'mirror': rounds_of_mirror,
     'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
     'large volumes': large_volumes, 'idle': idle, 'drbd': versus_drbd,
     'summary': summary}

@@ -70,7 +70,7 @@ for page in README.md docs/performance.md; do
   sed '/^<!-- From bench/,/^<!-- end/{/^<!--/!d}' $page > "$dir/pages/$page"
 done
 ! bench/manual.py --into "$dir/pages" "$dir/out" 2> "$dir/error" &&
-  grep -q 'drbd was skipped' "$dir/error" || fail 'a part may be left out'
+  grep -q ' was skipped' "$dir/error" || fail 'a part may be left out'
 mkdir "$dir/more"
 jq '{mode, machine, drbd: {rates: ({drbd: [100], proxy: [25]} |
   {"depth-1": ., "depth-32": ., ext4: .})}}' "$dir/out/results.json" \
@@ -78,14 +78,15 @@ jq '{mode, machine, drbd: {rates: ({drbd: [100], proxy: [25]} |
 for plot in "${plots[@]}"; do
   touch "$dir/out/$plot.png" # in case there is no gnuplot
 done
-if jq -e '.jobs.jobs["write-32"].mirror' "$dir/out/results.json" > /dev/null
-then
+if jq -e '.jobs.jobs["write-32"].mirror and
+  ([.hosts, .mirror] | all (.skipped | not))' "$dir/out/results.json" \
+  > /dev/null; then
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
   grep -qF '**0.25 times**' "$dir/pages/README.md" || fail 'no DRBD in README'
   ! grep -A 1 '^<!-- From' "$dir"/pages/{.,docs}/*.md |
     grep '<!-- end' || fail 'a block is empty'
   diff <(ls docs/plots) <(ls "$dir/pages/docs/plots")
 else
-  echo 'skip: the figures of the documentation: no qemu-storage-daemon here'
+  echo 'skip: the figures of the documentation: a part cannot run here'
 fi
 [ -z "$(ls "$dir/data")" ] || fail 'it left files behind'
