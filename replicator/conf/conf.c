@@ -149,11 +149,8 @@ port_of (const struct volume_conf *conf, const char *key)
                        : (unsigned) options_default (&file_table, key);
 }
 
-/* Does the volume use a filter of nbdkit?  Then unknown keys are accepted,
- * because they may be parameters of the filter.
- */
-static bool
-has_filter (const struct volume_conf *conf)
+bool
+conf_has_filter (const struct volume_conf *conf)
 {
   for (size_t i = 0; i < conf->count; i++)
     if (strcmp (conf->lines[i].key, "nbdkit") == 0 &&
@@ -176,7 +173,8 @@ check_keys (const struct volume_conf *conf, char error[CONF_ERROR])
                      line->key);
     if (line->option != NULL || line->path != conf->path)
       continue;
-    if (strncmp (line->key, "proxy-", 6) != 0 && has_filter (conf))
+    /* An unknown key may be a parameter of the filter. */
+    if (strncmp (line->key, "proxy-", 6) != 0 && conf_has_filter (conf))
       continue;
     similar = conf_suggest (line->key, meant);
     return refuse (error, conf, line->line,

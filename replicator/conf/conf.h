@@ -85,6 +85,8 @@ const struct conf_line *conf_find (const struct volume_conf *conf,
                                    const char *key);
 /* Returns the value of KEY, or NULL if there is none. */
 const char *conf_value (const struct volume_conf *conf, const char *key);
+/* Returns true if the volume uses a filter of nbdkit. */
+bool conf_has_filter (const struct volume_conf *conf);
 
 /* Returns the configuration folder: DUET_CONF_DIR or /etc/duet. */
 const char *conf_folder (void);

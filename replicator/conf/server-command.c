@@ -114,16 +114,6 @@ add_parameters (struct command *command, const struct volume_conf *conf,
   free (values);
 }
 
-static bool
-has_filter (const struct volume_conf *conf)
-{
-  for (size_t i = 0; i < conf->count; i++)
-    if (strcmp (conf->lines[i].key, "nbdkit") == 0 &&
-        strncmp (conf->lines[i].value, "--filter", strlen ("--filter")) == 0)
-      return true;
-  return false;
-}
-
 /* Writes the path of the socket for this machine's proxy to PATH.  Returns
  * false if there is none.  Requests on that socket would bypass a filter.
  */
@@ -137,7 +127,7 @@ find_local_socket (const struct volume_conf *conf, const char *volume,
   if (own != NULL)
     return snprintf (path, SOCKET_PATH, "%s", own) < SOCKET_PATH;
   return same_host != NULL && strcmp (same_host, "socket") == 0 &&
-    !has_filter (conf) &&
+    !conf_has_filter (conf) &&
     snprintf (path, SOCKET_PATH, "/run/duet/%s/local", volume) < SOCKET_PATH;
 }
 
