@@ -71,7 +71,7 @@ ssize_t channel_send (struct channel *channel, const struct iovec *iov,
                       int count);
 bool channel_has_unsent (const struct channel *channel);
 
-/* Receives at most SIZE bytes, with at most one system call.  It waits if the
+/* Receives the data that has arrived, up to SIZE bytes.  It waits once if the
  * socket is blocking.  Returns 0 if there is no data yet.  Returns -1 if the
  * connection has ended; WHY is the reason, as static text.  Then errno is 0 if
  * the other side has closed the connection, or EPROTO after an error of TLS.

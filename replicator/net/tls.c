@@ -556,30 +556,46 @@ decrypt (struct tls *tls, uint8_t *buffer, size_t size)
   return count;
 }
 
+/* Refills "received".  Returns true if more data may be waiting. */
+static bool
+refill (struct channel *channel, int flags)
+{
+  struct tls *tls = channel->tls;
+  struct span *received = &tls->received;
+  ssize_t arrived;
+
+  assert (received->start == received->end);
+  arrived = recv (channel->fd, received->bytes, RECEIVED_MAX, flags);
+  channel->receives++;
+  received->start = 0;
+  received->end = arrived > 0 ? (size_t) arrived : 0;
+  if (arrived == 0)
+    tls->end_reason = "closed by the peer";
+  else if (arrived == -1 && errno != EAGAIN && errno != EINTR) {
+    tls->end_errno = errno;
+    tls->end_reason = strerrordesc_np (errno);
+  }
+  return arrived == RECEIVED_MAX;
+}
+
+/* Returns all data that has arrived, as recv does.  A backup syncs its disk
+ * when it finds no further frame.  So if a call ended after RECEIVED_MAX bytes,
+ * each of these pieces would wait for its own fdatasync.
+ */
 ssize_t
 tls_receive (struct channel *channel, void *buffer, size_t size,
              const char **why)
 {
   struct tls *tls = channel->tls;
-  struct span *received = &tls->received;
   size_t count = decrypt (tls, buffer, size);
+  bool has_more = true;
 
-  if (count == 0 && tls->end_reason == NULL) {
-    ssize_t arrived;
+  while (has_more && count < size && tls->end_reason == NULL) {
+    size_t before = count;
 
-    assert (received->start == received->end);
-    arrived = recv (channel->fd, received->bytes, RECEIVED_MAX, 0);
-    channel->receives++;
-    if (arrived == -1 && (errno == EAGAIN || errno == EINTR))
-      return 0;
-    if (arrived <= 0) {
-      errno = arrived == 0 ? 0 : errno;
-      *why = arrived == 0 ? "closed by the peer" : strerrordesc_np (errno);
-      return -1;
-    }
-    received->start = 0;
-    received->end = (size_t) arrived;
-    count = decrypt (tls, buffer, size);
+    has_more = refill (channel, count > 0 ? MSG_DONTWAIT : 0);
+    count += decrypt (tls, (uint8_t *) buffer + count, size - count);
+    has_more &= count > before;
   }
   if (count > 0)
     return (ssize_t) count;

@@ -318,6 +318,37 @@ START_TEST (corrupted_records_end_the_connection)
 }
 END_TEST
 
+/* A backup shares one fdatasync among the frames of one call.  In the second
+ * run, the connection ends behind the data.
+ */
+START_TEST (one_call_receives_all_that_has_arrived)
+{
+  enum { PIECE = 4000, PIECES = 40 };
+  static uint8_t sent[PIECE * PIECES], got[2 * sizeof sent];
+  const char *why;
+  long none = -1;
+  struct two two;
+
+  two_open (&two, KEY, KEY);
+  setsockopt (two.wire_b, SOL_SOCKET, SO_SNDBUF, &(int){ sizeof got },
+              sizeof (int));
+  ck_assert_int_eq (run_handshake (&two, 4096, -1).b, CHANNEL_READY);
+  for (int i = 0; i < PIECES; i++) {
+    const struct iovec iov = { memset (sent + i * PIECE, i, PIECE), PIECE };
+
+    ck_assert_int_eq (channel_send (&two.a, &iov, 1), PIECE);
+    relay (two.wire_a, two.wire_b, 4096, &none);
+  }
+  if (_i == 1)
+    shutdown (two.wire_b, SHUT_WR);
+  ck_assert_int_eq (channel_receive (&two.b, got, sizeof got, &why),
+                    sizeof sent);
+  ck_assert_int_eq (memcmp (got, sent, sizeof sent), 0);
+  ck_assert_int_eq (channel_receive (&two.b, got, sizeof got, &why), -_i);
+  two_close (&two);
+}
+END_TEST
+
 /* A TLS close_notify counts as a clean close, even if the socket stays open. */
 START_TEST (close_notify_is_a_clean_close)
 {
@@ -668,6 +699,7 @@ main (void)
   tcase_add_test (one, wrong_keys_are_refused_with_a_reason);
   tcase_add_test (one, plain_text_is_refused_with_a_reason);
   tcase_add_test (one, corrupted_records_end_the_connection);
+  tcase_add_loop_test (one, one_call_receives_all_that_has_arrived, 0, 2);
   tcase_add_test (one, close_notify_is_a_clean_close);
   tcase_add_test (one, data_after_a_key_update_is_received);
   tcase_add_test (one, two_threads_and_key_updates);
