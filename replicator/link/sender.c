@@ -47,6 +47,10 @@ enum {
   BATCH_FRAMES = 64,         /* frames in one batch */
   BATCH_BYTES = 1024 * 1024, /* a batch gets no more frames after so many */
   BATCHES_FOR_OTHERS = 8,    /* after so many, the drain thread continues */
+  /* With TLS, batches are short, so that the network and the peer work on one
+   * while the next is encrypted.  Seven writes of 4 KiB fill two TLS records.
+   */
+  TLS_BATCH_BYTES = 7 * 4096,
 };
 
 enum lock { LOCK_FREE, LOCK_HELD, LOCK_AWAITED };
@@ -196,10 +200,11 @@ static void
 take_frames (struct sender *sender)
 {
   struct batch *batch = &sender->batch;
-  size_t bytes = 0;
+  bool has_tls = sender->channel != NULL && sender->channel->tls != NULL;
+  size_t bytes = 0, limit = has_tls ? TLS_BATCH_BYTES : BATCH_BYTES;
 
   assert (batch->frames_count == 0);
-  while (batch->frames_count < BATCH_FRAMES && bytes < BATCH_BYTES &&
+  while (batch->frames_count < BATCH_FRAMES && bytes < limit &&
          !is_queue_empty (sender)) {
     struct link_frame *frame = dequeue (sender);
 
