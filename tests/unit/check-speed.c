@@ -199,14 +199,15 @@ START_TEST (a_reconcile_ignores_the_budget)
 }
 END_TEST
 
+/* A short resync has little time to measure the capacity. */
 START_TEST (a_client_of_another_volume_finds_the_link_free)
 {
   static const uint32_t flush_us[] = { 100, 2000, 10000 };
   struct model_pair pair = lan;
   struct model_result result;
 
-  pair.missed_bytes = UINT64_C (4096) * MIB;
-  pair.peers_disk.sync_us = flush_us[_i];
+  pair.missed_bytes = (_i < 3 ? UINT64_C (4096) : 512) * MIB;
+  pair.peers_disk.sync_us = flush_us[_i % 3];
   pair.has_neighbour = true;
   result = run (&pair, 0, 1);
   ck_assert_uint_le (result.resync.p50_us, 1000);
@@ -232,7 +233,7 @@ main (void)
   tcase_add_loop_test (tcase, a_resync_waits_until_the_budget_expires, 0, 2);
   tcase_add_test (tcase, a_reconcile_ignores_the_budget);
   tcase_add_loop_test (tcase, a_client_of_another_volume_finds_the_link_free, 0,
-                       3);
+                       6);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

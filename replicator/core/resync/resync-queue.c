@@ -195,6 +195,8 @@ resync_queue_update (struct resync_queue *queue,
   const struct host host = { entries, count, own, input->now_ms };
   struct queue_entry *entry = &queue->entry;
   struct core_budget *budget = &queue->budget;
+  uint64_t capacity;
+  bool is_rising;
 
   if (!input->sends)
     *queue = (struct resync_queue){ .entry.request_ms = entry->request_ms };
@@ -213,10 +215,13 @@ resync_queue_update (struct resync_queue *queue,
   *budget = (struct core_budget){ .waits = queue->position > QUEUE_RUNNING,
                                   .yields = has_active_clients (&host) };
   set (entry, QUEUE_WAITS, budget->waits);
-  entry->capacity = capacity_of (&host, entry);
-  if (budget->yields && entry->capacity != 0 &&
+  capacity = capacity_of (&host, entry);
+  is_rising = has (entry, QUEUE_UNLIMITED) &&
+    capacity * 100 > entry->capacity * (100 + QUEUE_RISE_PERCENT);
+  entry->capacity = capacity;
+  if (budget->yields && capacity != 0 && !is_rising &&
       input->now_ms % QUEUE_PERIOD_MS >= QUEUE_PROBE_MS)
-    budget->rate = share_of (&host, entry->capacity);
+    budget->rate = share_of (&host, capacity);
   return queue->position <= 2 * QUEUE_RUNNING ? QUEUE_POLL_MS
                                               : QUEUE_SLOW_POLL_MS;
 }

@@ -20,7 +20,8 @@
  * together use QUEUE_PERCENT of the capacity, and space their chunks evenly.
  * So the link's queue stays short.  The capacity is the speed that the resyncs
  * reach without this limit.  To measure it, all nodes lift the limit at the
- * same time, for QUEUE_PROBE_MS in each QUEUE_PERIOD_MS.
+ * same time, for QUEUE_PROBE_MS in each QUEUE_PERIOD_MS.  A measurement
+ * continues while each update raises its result by QUEUE_RISE_PERCENT.
  */
 #ifndef DUET_CORE_RESYNC_QUEUE_H
 #define DUET_CORE_RESYNC_QUEUE_H
@@ -38,6 +39,7 @@ enum {
   QUEUE_PERCENT = 70,
   QUEUE_PERIOD_MS = 4000,
   QUEUE_PROBE_MS = 300,
+  QUEUE_RISE_PERCENT = 5,
   /* Interval of the updates of a node that runs a resync, or is about to. */
   QUEUE_POLL_MS = 50,
   QUEUE_SLOW_POLL_MS = 250, /* the same for all other nodes */

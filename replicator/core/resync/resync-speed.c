@@ -26,6 +26,7 @@
 #include "core/state/chunk.h"
 #include "core/structures/resync-window-disk.h"
 #include "core/structures/resync-window-link.h"
+#include "resync-queue.h"
 #include "resync-speed.h"
 
 enum {
@@ -74,10 +75,29 @@ window_for (struct core *core, uint64_t rate)
   uint64_t ack_ms = baseline_update (&own (core)->link.baseline_ms,
                                      core->now_ms, BASELINE_NONE);
   uint64_t chunks = ack_ms != BASELINE_NONE
-    ? FACTOR * ack_ms * (rate / 1000) / BITMAPS_CHUNK
+    ? FACTOR * ack_ms * (rate / 1000) / BITMAPS_CHUNK + 1
     : 0;
 
   return chunks < CORE_CHUNKS_MAX ? (uint32_t) chunks : CORE_CHUNKS_MAX;
+}
+
+/* While the queue measures the capacity, the window follows the speed that the
+ * resync has just reached.  Otherwise the queue would measure the window.
+ */
+static void
+widen_window (struct core *core)
+{
+  struct budget *budget = &own (core)->budget;
+  uint64_t work_bytes = budget->work_bytes - budget->granted_work_bytes;
+  uint64_t passed_ms = core->now_ms - budget->granted_ms;
+  uint32_t window;
+
+  if (passed_ms == 0 || core->now_ms >= budget->expires_ms)
+    return;
+  window = window_for (core,
+                       work_bytes * 1000 / passed_ms * QUEUE_PERCENT / 100);
+  if (window > budget->window)
+    budget->window = window;
 }
 
 void
@@ -87,12 +107,16 @@ resync_speed_on_budget (struct core *core, const struct core_budget *granted)
 
   if (core->peering.relation != REL_SOURCE)
     return;
+  if (granted->rate != 0)
+    speed->budget.window = window_for (core, granted->rate);
+  else
+    widen_window (core);
   speed->budget.granted = *granted;
+  speed->budget.granted_ms = core->now_ms;
+  speed->budget.granted_work_bytes = speed->budget.work_bytes;
   speed->budget.expires_ms = core->now_ms + BUDGET_EXPIRES_MS;
   if (granted->yields)
     resync_window_link_client (&speed->link, core->now_ms);
-  if (granted->rate != 0)
-    speed->budget.window = window_for (core, granted->rate);
 }
 
 /* ----------------------------------------------------------- decisions */

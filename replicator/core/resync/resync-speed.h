@@ -21,6 +21,8 @@ struct budget {
   uint32_t window; /* chunks in flight that the last limited rate needs */
   uint64_t chunk_work_bytes[CORE_CHUNKS_MAX];
   uint64_t work_bytes; /* of all finished chunks */
+  /* The time and "work_bytes" at the last EV_BUDGET. */
+  uint64_t granted_ms, granted_work_bytes;
 };
 
 struct speed {
