@@ -23,10 +23,11 @@ node_args+=(clients=one insecure=yes)
 restart_node a
 restart_node b
 wait_insync
+# A local socket of the other host's node would bypass the cut.
 at c1 start_duetproxy alpha -U "$dir/alpha.sock" state="$dir/alpha.state" \
-  node="$(proxied_uri a)" node="$(proxied_uri b)"
+  node="$(proxied_uri a)" node="$(node_uri b)"
 at c2 start_duetproxy beta -U "$dir/beta.sock" state="$dir/beta.state" \
-  node="$(proxied_uri b)" node="$(proxied_uri a)"
+  node="$(proxied_uri b)" node="$(node_uri a)"
 
 # This qemu-io stays connected, and reads its commands from a FIFO.
 mkfifo "$dir/commands"

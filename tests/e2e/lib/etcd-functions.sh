@@ -210,7 +210,7 @@ start_host_node ()
   [[ " $* " == *" arbiter="* ]] || set -- arbiter=etcd etcd="$etcd_urls" "$@"
   at "$name" start_nbdkit "$name" -i "${address[$name]}" -p 10809 "$DUET" \
     file="$dir/$name.img" size="$SIZE" control="$dir/$name.ctl" \
-    listen="${address[$name]}:7100" \
+    listen="${address[$name]}:7100" ${LOCAL:+local-socket="$dir/$name.local"} \
     peer="${address[$(peer_of "$name")]}:7100" "$@"
 }
 

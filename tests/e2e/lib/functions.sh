@@ -330,6 +330,7 @@ start_node ()
                  peer=127.0.0.1:"${link_port[$(peer_of "$name")]}" \
                  control="$dir/$name.ctl" \
                  ${LOCAL:+local-socket="$dir/$name.local"} \
+                 ${DURABILITY:+durability="$DURABILITY"} \
                  ${SAN:+dead=$((1000 * patience))}; do
     [[ " $* " == *" ${default%%=*}="* ]] || parameters+=("$default")
   done
