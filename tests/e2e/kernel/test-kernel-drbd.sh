@@ -8,7 +8,7 @@
 #
 #   machine 1: fio --- /dev/drbd0 ------------------- machine 2: drbd
 #                  --- /dev/nbd0 --- duetproxy
-#                                       |
+#                                       | local socket
 #                  --- /dev/nbd1 --- node a --------- machine 2: node b
 #                  --- /dev/nbd2 --- nbdkit's file plugin, one copy
 . "$(dirname "$0")/../lib/functions.sh"
@@ -72,7 +72,8 @@ start_duet ()
   in_guest 'mount -t ext4 /dev/vde /mnt/meta'
   in_guest "start_nbdkit $2 -p 10811 /duet/nbdkit-duet-plugin.so \
     file=/dev/vdc meta=/mnt/meta/$2.duet control=/run/$2.ctl insecure=yes \
-    listen=10.0.3.$1:7101 peer=10.0.3.$((3 - $1)):7101"
+    listen=10.0.3.$1:7101 peer=10.0.3.$((3 - $1)):7101 \
+    local-socket=/run/$2.local"
 }
 
 # cpu_ms N: prints the CPU time that machine N has used.
@@ -151,8 +152,9 @@ in_guest 'wait_until 30 "node_is a backup"'
 in_guest 'nbd-client 10.0.3.1 10811 /dev/nbd1'
 in_guest "start_nbdkit file -U /run/file.sock \
   /duet/nbdkit-file-plugin.so /dev/vdd"
-in_guest 'start_proxy nbd://10.0.3.1:10811 nbd://10.0.3.2:10811'
-in_guest 'attach nbd0'
+in_guest "start_proxy nbd://10.0.3.1:10811?local=/run/a.local \
+  nbd://10.0.3.2:10811"
+in_guest 'attach_volume /dev/nbd0'
 in_guest 'nbd-client -unix /run/file.sock /dev/nbd2'
 
 size=$((disk_mib - 32))M
@@ -178,7 +180,7 @@ contestants='drbd node proxy file'
 show depth-1 '4 KiB and fsync, depth 1'
 show depth-32 '4 KiB and fsync, depth 32'
 
-in_guest 'detach nbd0 && detach nbd2 && stop_nbdkit proxy'
+in_guest '/duet/duetctl detach disk && detach nbd2 && stop_nbdkit proxy'
 in_guest 'drbdsetup-84 secondary 0 && drbdsetup-84 down r'
 in_guest 'wait_until 30 "node_is a primary" && stop_nbdkit a'
 stop_guest
