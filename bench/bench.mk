@@ -31,6 +31,6 @@ bench-docs-built:
 	bench/manual.py $(or $(OUT),bench/out)
 
 .PHONY: bench-compare-built
-bench-compare-built: all $(BENCHES)
+bench-compare-built: all $(BENCHES) $(BUILD)/tests/preload-sync-delay.so
 	@BUILD=$(BUILD) BENCH='$(BENCH)' DIR='$(DIR)' WITH='$(WITH)' \
 	  ROUNDS='$(ROUNDS)' PARTS='$(PARTS)' bench/compare.py

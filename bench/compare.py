@@ -10,9 +10,11 @@ the machine's speed affects both.  Each round starts new servers, because the
 speed of a server depends on where its files and threads were placed.
 
 PARTS=jobs compares reads and writes.  PARTS=lines compares resyncs over links
-with latency, and needs root.
+with latency, and needs root.  PARTS=processor compares the requests per second
+of processor time, for both nodes and the proxy together (see processor.py).
 """
 
+import contextlib
 import math
 import os
 import signal
@@ -21,6 +23,8 @@ import sys
 import tempfile
 
 import lines
+import processor
+import proxies
 from jobs import job_list
 from run import SCALES, Bench
 from servers import Failure, Tools, kill_all
@@ -50,6 +54,10 @@ def interval(values: list[float]) -> tuple[float, float]:
     return ordered[skip], ordered[-1 - skip]
 
 
+def ratio(of: float, to: float) -> float:
+    return of / to if to > 0 else math.inf
+
+
 def start_volume(bench: Bench, build: str, name: str) -> dict[str, str]:
     """Starts two nodes and a proxy of BUILD.  Returns the URI of each path."""
     pair = Tools(build, bench.tools.folder).pair(name, bench.scale.area).start()
@@ -67,8 +75,7 @@ def measure_jobs(bench: Bench, builds: Builds, number: int) -> Ratios:
         for path in DIRECT, PROXY:
             speed = {name: bench.meter.load(uris[path], **options)['per_second']
                      for name, uris in volumes.items()}
-            ratios[title, path] = (speed['this'] / speed['other']
-                                   if speed['other'] > 0 else math.inf)
+            ratios[title, path] = ratio(speed['this'], speed['other'])
     return ratios
 
 
@@ -102,7 +109,28 @@ def measure_lines(bench: Bench, builds: Builds, _: int) -> Ratios:
     return ratios
 
 
-PARTS = {'jobs': measure_jobs, 'lines': measure_lines}
+def measure_processor(bench: Bench, builds: Builds, number: int) -> Ratios:
+    ratios: Ratios = {}
+    with contextlib.ExitStack() as stack:
+        volumes = {name: stack.enter_context(
+            processor.servers_in_memory(bench, build))['proxy']
+            for name, build in builds}
+        for job in 'write-32', 'read-32':
+            title, options = proxies.JOBS[job]
+            speed, used_us = {}, {}
+            for name, (uri, pids) in volumes.items():
+                figures = proxies.measure(bench, pids, uri,
+                                          dict(options, seed=number))
+                speed[name] = figures['per_second']
+                used_us[name] = sum(figures['cpu_us'][who] for who in pids)
+            ratios[title, PROXY] = ratio(speed['this'], speed['other'])
+            ratios[title, 'per processor time'] = ratio(used_us['other'],
+                                                        used_us['this'])
+    return ratios
+
+
+PARTS = {'jobs': measure_jobs, 'lines': measure_lines,
+         'processor': measure_processor}
 
 
 def measure_part(bench: Bench, part: str, other: str,

@@ -22,6 +22,10 @@ WITH=$BUILD ROUNDS=6 bench/compare.py > "$dir/table"
   fail "the table is incomplete: $(cat "$dir/table")"
 [ -z "$(ls "$dir/data")" ] || fail 'data files were left behind'
 
+WITH=$BUILD ROUNDS=6 PARTS=processor bench/compare.py > "$dir/table"
+[ "$(grep -c 'x (.* to .*|.*x (.* to ' "$dir/table")" = 2 ] ||
+  fail "the table of processor times is incomplete: $(cat "$dir/table")"
+
 if PYTHONPATH=bench /usr/bin/python3 -c \
      'import sys, lines; sys.exit(lines.missing())'; then
   WITH=$BUILD ROUNDS=6 PARTS=lines bench/compare.py > "$dir/table"
