@@ -23,7 +23,7 @@ MIB, GIB, TIB = 1 << 20, 1 << 30, 1 << 40
 SIZES = (TIB, 10 * TIB)
 REQUEST_MAX = 4 * GIB - PIECE
 DEPTH = 8
-REPEATS = 9  # of the commands that take milliseconds
+REPEATS = 49  # of the commands that take milliseconds
 ROLLBACKS = 5  # each creates a snapshot, and 250 are there already
 OPERATIONS = {
     'list': 'list',
