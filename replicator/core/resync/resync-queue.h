@@ -36,7 +36,7 @@ enum {
   QUEUE_STALLED_BYTES = 1024 * 1024,
   /* Clients count as active for this time after a request. */
   QUEUE_ACTIVE_MS = 2000,
-  QUEUE_PERCENT = 70,
+  QUEUE_PERCENT = 65,
   QUEUE_PERIOD_MS = 4000,
   QUEUE_PROBE_MS = 300,
   QUEUE_RISE_PERCENT = 5,
