@@ -9,7 +9,9 @@ name all its folders.  FOLDER contains README.md and docs/.
 
 The pages have measured figures only between the lines
 "<!-- From bench/manual.py: NAME -->" and "<!-- end -->".  This program replaces
-all these blocks and the plots, so that all figures are from the same run.
+all these blocks and the plots, so that the figures are from the same machine.
+If only the parts hosts and drbd were measured, it replaces only their blocks,
+which name their own machine.
 """
 
 import argparse
@@ -34,6 +36,7 @@ TOP = Path(__file__).resolve().parent.parent
 PAGES = ('README.md', 'docs/performance.md')
 PARTS = ('hosts', 'jobs', 'pauses', 'figures', 'growth', 'idle', 'snapshots',
          'snapshot_scale', 'mirror', 'drbd')
+PARTS_OF_HOSTS = ('hosts', 'drbd')
 SSD_MS = '2'  # the flush time of the README's figures
 PLOTS = ('states.png', 'latency.png', 'conflicts.png')  # of the part 'figures'
 BLOCK = re.compile(r'(<!-- From bench/manual.py: (.+) -->\n)(?s:.*?)'
@@ -88,10 +91,8 @@ def table(head: list[str], rows: Iterable[Iterable[object]]) -> str:
             + ''.join(map(line, rows)))
 
 
-def paragraph(text: str, bullet: bool = False) -> str:
-    return textwrap.fill(text, WIDTH, initial_indent='* ' * bullet,
-                         subsequent_indent='  ' * bullet,
-                         break_on_hyphens=False) + '\n'
+def paragraph(text: str) -> str:
+    return textwrap.fill(text, WIDTH, break_on_hyphens=False) + '\n'
 
 
 def median(rounds: Iterable[dict[str, float]], field: str) -> float:
@@ -124,7 +125,7 @@ def two_hosts(results: Results) -> str:
         f'While {resyncs["count"]} other volumes resync, the median write '
         f'takes {number(resyncs["p50_ms"] / resyncs["normal_p50_ms"])} times '
         f'as long, and {resyncs["cable_used"] * 100:.0f} % of the cable is '
-        f'used (flush time {SSD_MS} ms).')
+        f'used (flush time {SSD_MS} ms).') + '\n' + machine(results)
 
 
 def requests(results: Results) -> str:
@@ -215,34 +216,42 @@ def versus_drbd(results: Results) -> str:
     return table(*drbd.table(results['drbd']))
 
 
-def summary(results: Results) -> str:
-    writes = results['jobs']['jobs']['write-32']
-    to_mirror = (median(writes['proxy'], 'per_second')
-                 / median(writes['mirror'], 'per_second'))
+def summary_of_hosts(results: Results) -> str:
     to_drbd = drbd.relative(results['drbd'], 'depth-32', 'proxy')
-    pause = results['pauses']['primary killed']['median']
     reads, commits = (
         hosts.relative(results['hosts']['flush_ms'][SSD_MS], job, 'flush')
         for job in ('read-1m', 'commit'))
     return paragraph(
         f'On two hosts with SSDs and 1 Gbit/s, a guest gets **{number(reads)} '
         f'times** the large reads of a local disk, and **{number(commits)} '
-        'times** its commits (`durability=flush`).', bullet=True) + paragraph(
+        'times** its commits (`durability=flush`). In emulated machines, 32 '
+        f'writers get **{number(to_drbd)} times** the rate of DRBD.')
+
+
+def summary(results: Results) -> str:
+    writes = results['jobs']['jobs']['write-32']
+    to_mirror = (median(writes['proxy'], 'per_second')
+                 / median(writes['mirror'], 'per_second'))
+    pause = results['pauses']['primary killed']['median']
+    return paragraph(
         f'With 32 durable 4 KiB writes in flight, duet reaches '
-        f"**{number(to_mirror)} times** the rate of QEMU's mirror, and "
-        f'**{number(to_drbd)} times** the rate of DRBD (in emulated machines).',
-        bullet=True) + paragraph(
+        f"**{number(to_mirror)} times** the rate of QEMU's mirror. "
         f"If the primary's process is killed, the client waits "
         f'**{number(pause)} ms**. If its machine fails, the client waits a '
-        'little longer than the timeout `dead=` (one second).', bullet=True)
+        'little longer than the timeout `dead=` (one second).')
 
 
+BLOCKS_OF_HOSTS = {'two hosts': two_hosts, 'drbd': versus_drbd,
+                   'summary of hosts': summary_of_hosts}
 BLOCKS: dict[str, Callable[[Results], str]] = {
-    'machine': machine, 'two hosts': two_hosts, 'requests': requests,
+    **BLOCKS_OF_HOSTS, 'machine': machine, 'requests': requests,
     'pauses': pauses, 'mirror': rounds_of_mirror,
     'resync': resync, 'snapshot writes': snapshot_writes, 'backups': backups,
-    'large volumes': large_volumes, 'idle': idle, 'drbd': versus_drbd,
-    'summary': summary}
+    'large volumes': large_volumes, 'idle': idle, 'summary': summary}
+
+
+def has_only_hosts(results: Results) -> bool:
+    return all(part in PARTS_OF_HOSTS for part in PARTS if part in results)
 
 
 def load(folders: list[Path]) -> tuple[Results, list[Path]]:
@@ -258,12 +267,14 @@ def load(folders: list[Path]) -> tuple[Results, list[Path]]:
         results.update(more)
         if 'figures' in more:
             plots = [folder / name for name in PLOTS]
-    for part in PARTS:
+    for part in PARTS_OF_HOSTS if has_only_hosts(results) else PARTS:
         if part not in results:
             raise Unusable(f'the part {part} was not measured; run make bench '
                            f'BENCH=manual PARTS={part} with another OUT=')
         if why := results[part].get('skipped'):
             raise Unusable(f'the part {part} was skipped: {why}')
+    if has_only_hosts(results):
+        return results, []
     if 'mirror' not in results['jobs']['jobs']['write-32'] or not all(
             plot.exists() for plot in plots):
         raise Unusable("QEMU's mirror or the plots are missing; run make "
@@ -276,6 +287,8 @@ def fill(page: str, results: Results) -> str:
         if match[2] not in BLOCKS:
             raise Unusable(f'a page names the unknown block "{match[2]}"; use '
                            f'one of: {", ".join(BLOCKS)}')
+        if has_only_hosts(results) and match[2] not in BLOCKS_OF_HOSTS:
+            return match[0]
         return match[1] + BLOCKS[match[2]](results) + match[3]
 
     return BLOCK.sub(block, page)

@@ -69,8 +69,10 @@ mkdir -p "$dir/pages/docs/plots"
 for page in README.md docs/performance.md; do
   sed '/^<!-- From bench/,/^<!-- end/{/^<!--/!d}' $page > "$dir/pages/$page"
 done
+skipped=$(jq -r 'first (("hosts", "mirror", "drbd") as $part |
+  select (.[$part].skipped) | $part)' "$dir/out/results.json")
 ! bench/manual.py --into "$dir/pages" "$dir/out" 2> "$dir/error" &&
-  grep -q ' was skipped' "$dir/error" || fail 'a part may be left out'
+  grep -q "$skipped was skipped" "$dir/error" || fail 'a part may be left out'
 mkdir "$dir/more"
 jq '{mode, machine, drbd: {rates: ({drbd: [100], proxy: [25]} |
   {"depth-1": ., "depth-32": ., ext4: .})}}' "$dir/out/results.json" \
@@ -81,8 +83,16 @@ done
 if jq -e '.jobs.jobs["write-32"].mirror and
   ([.hosts, .mirror] | all (.skipped | not))' "$dir/out/results.json" \
   > /dev/null; then
+  mkdir "$dir/hosts"
+  jq '{mode, machine, hosts}' "$dir/out/results.json" \
+    > "$dir/hosts/results.json"
+  bench/manual.py --into "$dir/pages" "$dir/hosts" "$dir/more"
+  grep -q '^On two hosts' "$dir/pages/README.md" &&
+    ! grep -q '^With 32' "$dir/pages/README.md" ||
+    fail 'the parts hosts and drbd do not fill exactly their blocks'
   bench/manual.py --into "$dir/pages" "$dir/out" "$dir/more"
-  grep -qF '**0.25 times**' "$dir/pages/README.md" || fail 'no DRBD in README'
+  [[ $(paste -sd ' ' "$dir/pages/README.md") = *'**0.25 times**'* ]] ||
+    fail 'no DRBD in README'
   ! grep -A 1 '^<!-- From' "$dir"/pages/{.,docs}/*.md |
     grep '<!-- end' || fail 'a block is empty'
   diff <(ls docs/plots) <(ls "$dir/pages/docs/plots")
