@@ -144,10 +144,19 @@ note_loss (struct sim *sim)
   sim->flush.losses[sim->flush.loss_count++] = ++sim->order;
 }
 
+/* Has a resync created RECORD's generation, which PEER has never adopted? */
+static bool
+has_missed_join (const struct node *peer, const struct gen_record *record)
+{
+  return record->history[0].kind == GEN_JOIN &&
+    !gen_knows (&peer->disk.record, gen_current (record));
+}
+
 /* NODE, one of two members until now, goes on alone. */
 void
 flush_check_change (struct sim *sim, const struct node *node, bool linked)
 {
+  const struct node *peer = &sim->nodes[1 - node->index];
   const struct disk *disk = &node->disk;
   uint32_t cell;
 
@@ -159,7 +168,7 @@ flush_check_change (struct sim *sim, const struct node *node, bool linked)
                 'A' + node->index);
     note_loss (sim);
   }
-  if (is_target (&sim->nodes[1 - node->index]))
+  if (is_target (peer) || has_missed_join (peer, &disk->record))
     return;
   for (cell = 0; cell < sim->cells; cell++)
     if (disk->kept[cell] != disk->written[cell])
@@ -195,13 +204,13 @@ flush_note_step (struct node *node)
 {
   struct core_view view;
 
-  if (!node->lacks) {
-    node->disk.lost_cache = false;
-    return;
+  if (node->lacks) {
+    core_view (node->core, &view);
+    if (view.linked || !view.record.both || view.record.data != DATA_CURRENT)
+      node->lacks = view.record.possibly_outdated;
   }
-  core_view (node->core, &view);
-  if (view.linked || !view.record.both || view.record.data != DATA_CURRENT)
-    node->lacks = view.record.possibly_outdated;
+  if (!node->lacks)
+    node->disk.lost_cache = false;
 }
 
 /* NODE's process is about to end.  Does the other one hold all that was

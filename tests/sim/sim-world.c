@@ -307,11 +307,22 @@ nodes_idle (const struct sim *sim)
   int n;
 
   for (n = 0; n < SIM_NODES; n++) {
+    if (!sim->nodes[n].alive)
+      continue;
     core_view (sim->nodes[n].core, &view);
     if (view.requests > 0 || sim->nodes[n].wanting)
       return false;
   }
   return true;
+}
+
+/* Is all data durable on both nodes?  With durability=flush, even an idle
+ * client's proxy writes: it sends its unflushed writes again in a new session.
+ */
+static bool
+is_flushed (const struct sim *sim)
+{
+  return !flush_mode (sim) || (flush_all_durable (sim) && nodes_idle (sim));
 }
 
 /* Liveness: with all faults repaired the pair must be whole in time. */
@@ -346,7 +357,7 @@ poll_quiet (struct sim *sim, uint64_t elapsed_ms)
 {
   bool wait = sim->options.seed % 4 == 0;
 
-  if (flush_mode (sim) && !flush_all_durable (sim)) {
+  if (!is_flushed (sim)) {
     if (elapsed_ms > 3 * QUIET_MS)
       sim_fail (sim, "liveness: all is quiet, and not all is durable");
     return;
@@ -386,11 +397,9 @@ poll (struct sim *sim, const struct sim_event *event)
   case PHASE_HEAL: poll_heal (sim, elapsed_ms); break;
   case PHASE_QUIET: poll_quiet (sim, elapsed_ms); break;
   case PHASE_READ:
-    /* With durability=flush what was kept may have been sent again. */
     resize_reconnect (sim, true);
     if (load_idle (sim) && sim->read_next >= resize_cells (sim) &&
-        (!flush_mode (sim) || flush_all_durable (sim)) &&
-        snapshot_settled (sim)) {
+        is_flushed (sim) && snapshot_settled (sim)) {
       check_identical (sim);
       snapshot_check_end (sim);
       if (!sim->model->split && !sim->old_served && !sim->hosts.overruled) {
