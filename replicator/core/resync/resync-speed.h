@@ -18,7 +18,7 @@ struct budget {
   struct core_budget granted;
   uint64_t expires_ms;
   int64_t tokens;
-  uint32_t window; /* chunks in flight that the last limited rate needs */
+  uint32_t window; /* chunks in flight for the granted or measured rate */
   uint64_t chunk_work_bytes[CORE_CHUNKS_MAX];
   uint64_t work_bytes; /* of all finished chunks */
   /* The time and "work_bytes" at the last EV_BUDGET. */
