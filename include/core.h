@@ -854,6 +854,11 @@ struct core_view {
 };
 void core_view (const struct core *core, struct core_view *view);
 
+/* Returns a number that changes whenever this copy may have lost unflushed
+ * writes.  A proxy that sees a new number sends these writes again.
+ */
+uint64_t core_write_verifier (const struct core *core);
+
 /* Returns a counter that grows when the state, its reason, the link, the
  * generation or the size changes, or when a resync begins or ends.
  */

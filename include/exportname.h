@@ -116,7 +116,8 @@ struct export_description {
   uint64_t size_bytes;
   char primary[EXPORTNAME_ADDRESS_MAX]; /* empty if it is unknown */
   bool cached;                          /* the node has durability=flush */
-  /* A random id that the node chooses at each start.  0 if "cached" is false.
+  /* A random id that changes at each start of the node, and when a resync
+   * overwrites its copy.  0 if "cached" is false.
    */
   uint64_t boot;
   /* True if the node processes several requests of one connection concurrently.

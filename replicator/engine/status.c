@@ -446,6 +446,10 @@ engine_describe_to (struct engine *engine,
 
   pthread_mutex_lock (&engine->lock);
   core_view (engine->core, &view);
+  if (engine->config.core.durability == DURABILITY_FLUSH) {
+    description.cached = true;
+    description.boot = core_write_verifier (engine->core);
+  }
   pthread_mutex_unlock (&engine->lock);
   if (view.record.primary == view.record.node)
     address = engine->own_addresses.items[0];
@@ -458,10 +462,6 @@ engine_describe_to (struct engine *engine,
   description.generation = gen_current (&view.record);
   description.node = view.record.node;
   description.volume = view.record.volume;
-  if (engine->config.core.durability == DURABILITY_FLUSH) {
-    description.cached = true;
-    description.boot = engine->config.core.boot;
-  }
   description.parallel = engine->config.parallel;
   description.knows_idle = true;
   description.held = view.record.holder.turn;

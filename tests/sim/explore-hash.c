@@ -306,7 +306,7 @@ plain_versions (struct core *c, struct node_model *n)
   saving->durable = saving->version - saving->durable;
   c->disk.sync_durable = c->disk.sync_version - c->disk.sync_durable;
   saving->version = c->disk.sync_version = 0;
-  saving->began_ms = 0;
+  saving->began_ms = saving->overwrites = 0;
 }
 
 static uint64_t

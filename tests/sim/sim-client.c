@@ -162,13 +162,6 @@ flap (struct sim *sim, const struct sim_event *event)
                client_event (client, turn_away));
 }
 
-/* What the node's process tells of itself. */
-static uint64_t
-boot_of (const struct nbd *nbd)
-{
-  return (uint64_t) nbd->node_life << 1 | (uint64_t) nbd->node;
-}
-
 static void
 adopt (struct sim *sim, struct client *client)
 {
@@ -183,7 +176,7 @@ adopt (struct sim *sim, struct client *client)
   client->served = nbd->gen;
   if (sim->model->hosts)
     hosts_adopted (sim, client, nbd);
-  client->keeper.boot = boot_of (nbd);
+  client->keeper.boot = nbd->boot;
   if (client->keeper.unflushed != NULL)
     unflushed_session (client->keeper.unflushed, client->keeper.boot);
   if (client->keeper.unflushed != NULL &&
@@ -538,7 +531,7 @@ joined (struct sim *sim, struct client *client, struct nbd *nbd,
   uint32_t i;
 
   if (message->error == 0 && gen_id_equal (message->gen, client->served) &&
-      boot_of (nbd) == client->keeper.boot) {
+      nbd->boot == client->keeper.boot) {
     nbd->client_open = true;
     return;
   }

@@ -123,6 +123,15 @@ strike_node (struct sim *sim, const struct fault *fault, int index,
                 (uint32_t) index, 0);
 }
 
+/* Cuts the power of NODE for a moment, outside the plan of faults. */
+void
+fault_reboot (struct sim *sim, int node)
+{
+  struct fault fault = { .length_us = sim_below (sim, 100 * SIM_MS) };
+
+  strike_node (sim, &fault, node, FAULT_POWER);
+}
+
 static void
 strike_both (struct sim *sim, const struct fault *fault)
 {

@@ -403,7 +403,8 @@ migrate (struct sim *sim, struct client *from, struct client *to)
 }
 
 /* Freezes the host FROM with its in-flight requests, and sometimes its node.
- * Starts the machine on TO meanwhile.
+ * Starts the machine on TO meanwhile.  With durability=flush, the other node
+ * may lose its cache instead, so that only FROM has the unflushed writes.
  */
 static void
 freeze_host (struct sim *sim, struct client *from, struct client *to)
@@ -415,6 +416,12 @@ freeze_host (struct sim *sim, struct client *from, struct client *to)
   from->hangs_until = until;
   if (sim_chance (sim, 2) && node->alive && node->pause_until < until)
     node->pause_until = until;
+  if (flush_mode (sim) && sim->repairs == 0 && sim_chance (sim, 3)) {
+    /* The proxy may miss the failover, the resync and the way back. */
+    from->hangs_until += sim_below (sim, 3000 * SIM_MS);
+    fault_reboot (sim, 1 - node->index);
+    return;
+  }
   sim->hosts.at = to->index;
   hosts_run (sim, to);
 }

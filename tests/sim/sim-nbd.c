@@ -275,6 +275,7 @@ nbd_opened (struct sim *sim, struct nbd *nbd, int error, struct gen_id gen)
   assert (nbd->server == NBD_OPENING);
   nbd->server = error == 0 ? NBD_OPEN : NBD_DONE;
   nbd->bound = gen;
+  nbd->boot = core_write_verifier (sim->nodes[nbd->node].core);
   message->type = MSG_OPENED;
   message->error = error;
   message->gen = gen;

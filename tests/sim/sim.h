@@ -336,6 +336,7 @@ struct nbd {
   uint32_t id;
   int node;
   uint32_t node_life;
+  uint64_t boot; /* core_write_verifier when the node answered */
   int client;
   uint32_t client_life;
   struct core_open open;
@@ -763,6 +764,7 @@ void fault_plan (struct sim *sim);
 void fault_begin (struct sim *sim);
 void fault_on_action (struct sim *sim, int node,
                       const struct core_action *action);
+void fault_reboot (struct sim *sim, int node);
 void fault_heal (struct sim *sim);
 void fault_mend_late (struct sim *sim);
 

@@ -258,7 +258,17 @@ record_overwrite (struct core *core)
   record->volume = core->peer.hello.record.volume;
   record->data = DATA_SYNCING;
   record->has_data = false;
+  saving_of (core)->overwrites++;
   save (core, true);
+}
+
+/* The source of a resync may have lost its page cache.  Then the resync removes
+ * unflushed writes from this copy, although this process has kept running.
+ */
+uint64_t
+core_write_verifier (const struct core *core)
+{
+  return core->config.boot + core->saving.overwrites;
 }
 
 /* Reverts a new generation that is not known outside this node yet, so that the

@@ -22,7 +22,8 @@ struct saving {
    * example, it does not serve, store the peer's data or announce a generation.
    */
   uint64_t binding;
-  uint64_t serving; /* only clients wait until this version is durable */
+  uint64_t serving;    /* only clients wait until this version is durable */
+  uint64_t overwrites; /* resyncs into this copy since the node started */
 };
 
 void record_load (struct core *core, const struct gen_record *stored);

@@ -4,7 +4,7 @@
  * of these states:
  *
  *   SAFE   the node process of the current session has the write
- *   AGAIN  only an earlier process had the write, so it must be sent again
+ *   AGAIN  the node may lack the write, so it must be sent again
  *   SENT   the write was sent again, and is in flight
  *
  *   add --> SAFE --new boot id--> AGAIN --sent--> SENT --answered--> SAFE

@@ -2,10 +2,11 @@
 /*
  * unflushed.h: the unflushed writes.  With durability=flush, a node
  * acknowledges a write before it is durable.  The proxy has a copy of each
- * write until a flush is acknowledged.  Each node reports the boot id of its
- * process.  If a session begins at a node with another boot id, the proxy sends
- * all copies again, in order and before any other request (as NFS clients do
- * when a server's write verifier has changed).
+ * write until a flush is acknowledged.  Each node reports a boot id, which
+ * changes at a restart and when a resync overwrites the node's copy.  If a
+ * session begins with another boot id, the proxy sends all copies again, in
+ * order and before any other request (as NFS clients do when a server's write
+ * verifier has changed).
  *
  * The proxy keeps no copy of a failed write.  So when an older write to the
  * same range is resent, it can overwrite data that the failed write left there.

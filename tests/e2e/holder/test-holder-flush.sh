@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # durability=flush with clients=one and arbiter=etcd.  After a power failure of
 # everything, one node serves all flushed writes alone.  A proxy never sends the
-# unflushed writes of an ended program again in the turn of a new one.
+# unflushed writes of an ended program again in the turn of a new one.  It does
+# send those of a running program again if a resync has removed them.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
@@ -69,3 +70,25 @@ boot b
 wait "$reader" || fail 'an old write has replaced that of the other host'
 wait_insync 60
 identical
+
+echo 'A host hangs with an unflushed write, and a resync removes that write'
+wait_primary
+mkfifo "$dir/awake"
+on alpha "h.pwrite(b'6' * 65536, 0)
+open('$dir/written', 'w').close()
+open('$dir/awake').read()
+assert h.pread(65536, 0) == b'6' * 65536" &
+reader=$!
+wait_for 20 '[ -e "$dir/written" ]' || fail 'the write has no reply'
+kill -STOP "${pid[alpha]}" "${pid[$first]}"
+cut_power "$second"
+boot "$second"
+wait_state "$second" solo
+kill -CONT "${pid[$first]}"
+wait_insync 60
+# The proxy must return to the process that has acknowledged the write.
+kill_node "$second"
+wait_state "$first" solo
+kill -CONT "${pid[alpha]}"
+: > "$dir/awake"
+wait "$reader" || fail 'an acknowledged write is lost'
