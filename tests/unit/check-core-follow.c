@@ -101,6 +101,25 @@ START_TEST (the_backup_asks_once_in_each_delay)
 }
 END_TEST
 
+START_TEST (a_denied_request_does_not_keep_a_client_out)
+{
+  pair_held (PEER, "here", WIRE_CAN_FOLLOW);
+  ck_assert_uint_eq (pass_linked (PRIMARY_DELAY + 50), 1);
+  forget_actions ();
+  step ((struct core_event){ .type = EV_OPEN,
+                             .open = { .proxied = true,
+                                       .client = HOLDER,
+                                       .session = 1,
+                                       .shown = present ().gen,
+                                       .unreachable = true,
+                                       .counts_turns = true,
+                                       .turn = 1 } });
+  ck_assert (!w.opened);
+  ck_assert_uint_eq (pass_linked (20), 1);
+  end ();
+}
+END_TEST
+
 START_TEST (a_peer_without_the_option_is_not_asked)
 {
   pair_held (PEER, "here", 0);
@@ -215,6 +234,7 @@ main (void)
   TCase *tests = tcase_create ("core-follow");
 
   tcase_add_test (tests, the_backup_asks_once_in_each_delay);
+  tcase_add_test (tests, a_denied_request_does_not_keep_a_client_out);
   tcase_add_test (tests, a_peer_without_the_option_is_not_asked);
   tcase_add_test (tests, the_primary_stays_on_the_holders_host);
   tcase_add_test (tests, a_second_client_delays_the_switchover);

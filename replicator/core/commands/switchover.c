@@ -48,7 +48,9 @@ switchover_request (struct core *core, const struct conn *conn, uint64_t how)
   *(struct switchover *) &core->switchover = (struct switchover){
     .client = is_proxied ? conn->open.client : 0,
     .session = is_proxied ? conn->open.session : 0,
-    .next_ms = core->now_ms + CORE_RETRY_MS,
+    /* Automatic requests are repeated, and must not keep a client out. */
+    .next_ms = how & WIRE_SWITCH_FOLLOW ? core->switchover.next_ms
+                                        : core->now_ms + CORE_RETRY_MS,
   };
   link_send (core, WIRE_SWITCH_REQUEST)->frame.arg = how;
 }
