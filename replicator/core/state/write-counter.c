@@ -131,6 +131,7 @@ write_counter_link_lost (struct core *core)
   struct counters *counters = own (core);
 
   counters->counting = counters->restored = counters->peer_restored = false;
+  counters->peer_counted_seq = 0;
 }
 
 void
@@ -270,6 +271,7 @@ write_counter_on_frame (struct core *core, const struct wire_frame *frame)
   own (core)->count.peer = (uint32_t) frame->arg;
   own (core)->peer_counts = true;
   bitmaps_want_first (core->bitmaps);
+  own (core)->peer_counted_seq = frame->seq;
   forget_recent (own (core), frame->seq);
 }
 
@@ -282,7 +284,8 @@ write_counter_acked (struct core *core, uint64_t seq, uint64_t offset,
 {
   struct counters *counters = own (core);
 
-  if (!core->counters.counting)
+  /* A backup that saves its record delays acknowledgements, but no counter. */
+  if (!core->counters.counting || seq <= counters->peer_counted_seq)
     return;
   if (counters->recent_count == RECENT) {
     counters->known = false;

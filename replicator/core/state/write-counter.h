@@ -39,6 +39,7 @@ struct counters {
   bool counting; /* both nodes update their write counters */
   /* This copy, or the peer's copy, was restored to an older state. */
   bool restored, peer_restored;
+  uint64_t peer_counted_seq; /* the last frame that the peer's counter covers */
 
   /* Used when this node is the source of a resync: */
   /* True if each block that the peer may be missing is dirty, marked for
