@@ -241,8 +241,8 @@ requests_send (struct proxy *proxy)
 /* ---------------------------------------------------------------- answers */
 
 /* Adopts the volume size that the live session reported, so that new clients
- * see it.  This is called only after the session's first answer, because until
- * then the proxy may abandon the session for one at the other node.
+ * see it.  This is called only when the proxy records the generation.  Until
+ * then, the proxy may abandon the session for one at the other node.
  */
 static void
 adopt_size (struct proxy *proxy)

@@ -56,6 +56,13 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
     session->node != proxy->session.node;
   proxy->renewed_ms = 0;
   proxy->session = *session;
+  /* Until a node answers a first request, no client is told the size and
+   * features.  So the new session's values can still replace them.
+   */
+  if (!proxy->has_answer) {
+    proxy->info = session->info;
+    proxy->info_known = true;
+  }
   users_adopted_locked (proxy, &proxy->session);
   proxy->conn_count = 0;
   /* A node's local socket has no limit of requests for each connection. */
@@ -65,13 +72,6 @@ session_adopt_locked (struct proxy *proxy, const struct session *session,
   proxy->join_failures = 0;
   proxy->join_ms = 0;
   unflushed_adopted_locked (proxy);
-  /* Until a node answers a first request, no client is told the size and
-   * features.  So the new session's values can still replace them.
-   */
-  if (!proxy->has_answer) {
-    proxy->info = session->info;
-    proxy->info_known = true;
-  }
   session_add_conn_locked (proxy, conn);
 }
 

@@ -154,7 +154,8 @@ users_adopted_locked (struct proxy *proxy, struct session *session)
   proxy->updating_idle = false;
   if (turns_has_ended (&proxy->turns))
     unflushed_forget (proxy);
-  turns_accepted (&proxy->turns, session->version, description->turn);
+  if (turns_accepted (&proxy->turns, session->version, description->turn))
+    request_record_generation (proxy);
   session->ask.turn = description->turn;
   session->ask.claim = EXPORT_CLAIM_WRITES;
   update_holder (proxy, description);

@@ -39,6 +39,7 @@ void plain_crash (struct sim *sim, struct client *client);
 void plain_message (struct sim *sim, struct nbd *nbd, struct message *message);
 void plain_refused (struct sim *sim, struct nbd *nbd);
 
+void proxy_record_generation (struct sim *sim, struct client *client);
 void proxy_reopen (struct sim *sim, struct client *client);
 void proxy_forget (struct client *client);
 

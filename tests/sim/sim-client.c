@@ -390,6 +390,15 @@ save (struct sim *sim, struct client *client)
   sim_after (sim, sim_delay (sim, 300), event);
 }
 
+void
+proxy_record_generation (struct sim *sim, struct client *client)
+{
+  last_served_update (&client->last_served, client->served, 0);
+  resize_counts (client);
+  if (last_served_needs_save (&client->last_served) && !client->saving)
+    save (sim, client);
+}
+
 static void
 on_saved (struct sim *sim, const struct sim_event *event)
 {
@@ -417,7 +426,6 @@ static bool
 answered_again (struct sim *sim, struct client *client,
                 const struct message *message)
 {
-  uint64_t change;
   uint32_t i;
 
   for (i = 0; i < client->keeper.again_count; i++)
@@ -431,10 +439,7 @@ answered_again (struct sim *sim, struct client *client,
   /* The proxy fails the next flush: nothing is promised any more. */
   if (message->error != 0)
     sim->flush.broken = true;
-  change = last_served_update (&client->last_served, client->served, 0);
-  resize_counts (client);
-  if (!last_served_is_durable (&client->last_served, change) && !client->saving)
-    save (sim, client);
+  proxy_record_generation (sim, client);
   unflushed_answered (client->keeper.unflushed, client->keeper.again[i].number);
   client->keeper.again[i] = client->keeper.again[--client->keeper.again_count];
   client->keeper.again_ms = sim->now_us / SIM_MS;

@@ -252,7 +252,8 @@ hosts_adopted (struct sim *sim, struct client *client, struct nbd *nbd)
   host->version = host->asked;
   if (turns_has_ended (&host->turns))
     proxy_give_up (client);
-  turns_accepted (&host->turns, host->version, nbd->turn);
+  if (turns_accepted (&host->turns, host->version, nbd->turn))
+    proxy_record_generation (sim, client);
   nbd->open.turn = nbd->turn;
   nbd->open.take = nbd->open.fence = nbd->open.release = false;
   save_if_due (sim, client);

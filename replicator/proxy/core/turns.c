@@ -168,17 +168,20 @@ turns_has_ended (const struct turns *turns)
   return turns->exclusive && turns->turn == 0;
 }
 
-void
+bool
 turns_accepted (struct turns *turns, uint64_t version, uint64_t turn)
 {
+  bool had_turn = turns->turn != 0;
+
   if (version != turns->version)
-    return;
+    return false;
   turns->claim = EXPORT_CLAIM_WRITES;
   turns->exclusive = turn != 0;
   if (turn == 0 || turn == turns->turn)
-    return;
+    return false;
   turns->turn = turn;
   turns->turn_seq = ++turns->change;
+  return had_turn;
 }
 
 /* A process that has neither read nor written cannot have outdated data, so it

@@ -134,8 +134,15 @@ bool turns_has_ended (const struct turns *turns);
 /* Records that a node accepted a session.  VERSION is what turns_ask returned
  * for that session.  TURN is the fencing token that the node assigned, or 0 if
  * the node does not use clients=one.
+ *
+ * Returns true if the current turn continues with a new number, as after
+ * duetctl take.  Then the caller must record the session's generation, as for
+ * an answer (last-served.h).  The node may have missed another host's writes,
+ * and the new number may be above that host's.  If the node's copy is
+ * discarded, only the generation shows that this proxy's programs and unflushed
+ * writes are outdated.
  */
-void turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
+bool turns_accepted (struct turns *turns, uint64_t version, uint64_t turn);
 /* Fences all client processes of this proxy that have read or written, and
  * requests a new turn.
  */

@@ -32,16 +32,9 @@ proxy ()
 # claim HOST take|fence|release: what duetctl take and duetctl release send.
 claim ()
 {
-  /usr/bin/python3 - "$dir/proxy-$1.sock" "duet/$2" << 'END' || fail "claim $*"
-import nbd, sys
-h = nbd.NBD()
-h.set_opt_mode(True)
-h.set_full_info(True)
-h.set_export_name(sys.argv[2])
-h.connect_unix(sys.argv[1])
-h.opt_info()
-assert "state=done" in h.get_export_description(), h.get_export_description()
-END
+  local answer
+  answer=$(send_claim "$(uri "$1")" "$2")
+  [[ $answer == *state=done* ]] || fail "claim $*: $answer"
 }
 
 writes () { nbdsh "$(uri "$1")" "h.pwrite(b'$2' * 4096, 4096); h.shutdown()"; }

@@ -248,6 +248,21 @@ start_duetproxy ()
   fi
 }
 
+# send_claim URI take|fence|release: sends a proxy the request of duetctl take
+# or duetctl release, and prints the answer.
+send_claim ()
+{
+  /usr/bin/python3 -c "
+import nbd
+h = nbd.NBD ()
+h.set_opt_mode (True)
+h.set_full_info (True)
+h.connect_uri ('$1')
+h.set_export_name ('duet/$2')
+h.opt_info ()
+print (h.get_export_description ())"
+}
+
 # Wait for the process of NAME to end; its exit status.
 wait_nbdkit ()
 {

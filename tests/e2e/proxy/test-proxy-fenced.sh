@@ -104,20 +104,7 @@ echo 'connect ()' >&"$to"
 expect EIO "$write"
 [ "$(head -c 1 "$dir/disk")" = y ] || fail 'the fenced program has written'
 
-# claim COMMAND: sends the proxy the request that duetctl take or duetctl
-# release sends, and prints the answer.
-claim ()
-{
-  /usr/bin/python3 -c "
-import nbd
-h = nbd.NBD ()
-h.set_opt_mode (True)
-h.set_full_info (True)
-h.connect_uri ('$proxy_uri')
-h.set_export_name ('duet/$1')
-h.opt_info ()
-print (h.get_export_description ())"
-}
+claim () { send_claim "$proxy_uri" "$1"; }
 
 if [ "$PROXY" != plugin ]; then
   describe 'turn=112 held=112 holder=alpha since=1700000000' \

@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A host takes the volume at a node that has missed the other host's writes.
+# That node fails before it answers a request, and its copy is discarded.  The
+# host's running program must be fenced, although it has the highest turn.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/volume-functions.sh
+
+[ "$PROXY" != plugin ] || skip 'the proxy plugin cannot take a volume'
+
+uri_of ()
+{
+  echo "nbd+unix:///?socket=$dir/$1.sock"
+}
+
+take ()
+{
+  [[ $(send_claim "$(uri_of "$1")" fence) == *state=done* ]] ||
+    fail "$1 cannot take the volume"
+}
+
+options=(clients=one durability=flush)
+start_node a "${options[@]}"
+start_node b "${options[@]}"
+wait_insync
+for host in alpha beta; do
+  start_duetproxy $host -U "$dir/$host.sock" state="$dir/$host.state" \
+    node="$(proxied_uri a)" node="$(proxied_uri b)"
+done
+
+mkfifo "$dir/awake"
+exec {awake}<> "$dir/awake"
+nbdsh "$(uri_of alpha)" "import contextlib, os, signal
+h.pwrite(b'1' * 4096, 0)
+os.kill(${pid[alpha]}, signal.SIGSTOP)
+open('$dir/written', 'w').close()
+open('$dir/awake').readline()
+with contextlib.suppress(nbd.Error):
+    h.pwrite(b'1' * 4096, 4096)
+    os._exit(1)" &
+program=$!
+tracked+=("$program")
+wait_for 20 '[ -e "$dir/written" ]' || fail 'the write has no reply'
+
+kill_node a
+take beta
+nbdsh "$(uri_of beta)" "h.pwrite(b'2' * 8192, 0); h.flush()"
+kill_nbdkit beta
+kill_node b
+
+start_node a "${options[@]}" --filter=delay rdelay=3600 wdelay=3600
+kill -CONT "${pid[alpha]}"
+# Each command increases the turn.
+for _ in 1 2 3 4; do
+  take alpha
+done
+kill -STOP "${pid[alpha]}"
+kill_node a
+
+start_node a "${options[@]}"
+start_node b "${options[@]}"
+wait_state a diverged
+ctl a discard --yes
+wait_insync 60
+kill -CONT "${pid[alpha]}"
+echo >&"$awake"
+wait "$program" || fail 'the old program has written'
+nbdsh "$(uri_of alpha)" "assert h.pread(8192, 0) == b'2' * 8192"
