@@ -173,9 +173,9 @@ prepare_session (struct node *node, const struct node_task *task,
 
 /* Compares two export descriptions: the one that the node sent on a new
  * connection (NOW), and the one that it sent when SESSION began.  If the node
- * was restarted, the session is lost.  If only the generation is newer, for
- * example because the node's peer has returned, the session continues in that
- * generation.
+ * has another boot id, the session is lost.  If only the generation is newer,
+ * for example because the node's peer has returned, the session continues in
+ * that generation.
  */
 static void
 compare_locked (struct proxy *proxy, const struct session *session,
@@ -187,7 +187,7 @@ compare_locked (struct proxy *proxy, const struct session *session,
     return;
   if (now->boot != session->info.description.boot)
     session_lost_locked (proxy, session->number, ROUTE_LOST_SHUTDOWN,
-                         "the node was restarted");
+                         "the node was restarted or resynced");
   else if (now->generation.epoch > known->epoch)
     *known = now->generation;
 }
