@@ -6,6 +6,7 @@
  */
 #include "check-etcd.h"
 #include "check-suite.h"
+#include "core/state/write-counter.h"
 
 static bool
 linked (void)
@@ -181,6 +182,38 @@ START_TEST (a_backup_keeps_its_counter_until_it_is_checked)
 }
 END_TEST
 
+/* The peer's counter covers a write before the peer acknowledges that write. */
+START_TEST (a_counter_may_overtake_an_acknowledgement)
+{
+  static const uint8_t page[BITMAPS_PAGE_BYTES];
+  struct wire_frame in = { .type = WIRE_HELLO_FRAME, .arg = WIRE_CAN_COUNT };
+  struct wire_hello hello;
+  struct core_event event = {
+    .type = EV_FRAME, .frame = &in, .hello = &hello, .payload = page
+  };
+
+  begin (ME);
+  link_up ();
+  hello = peer_hello ();
+  event.link = w.link;
+  step (event);
+  in = (struct wire_frame){ .type = WIRE_MARKS,
+                            .arg = 1,
+                            .payload_length = BITMAPS_PAGE_BYTES };
+  step (event);
+  frame (WIRE_PONG, w.ping);
+  step ((struct core_event){ .type = EV_OPEN, .slot = 3 });
+  ck_assert (try_write (1, 4096));
+  in = (struct wire_frame){ .type = WIRE_COUNT, .arg = 10, .seq = 1 };
+  step (event);
+  ack (1);
+  pass (DEAD / 2);
+  ck_assert (linked ());
+  ck_assert_uint_eq (write_counter_covered_ms (w.core), w.now);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -193,6 +226,7 @@ main (void)
   tcase_add_test (tests, a_lease_keeps_the_queue_short);
   tcase_add_test (tests, a_restored_member_is_detected_on_every_link);
   tcase_add_test (tests, a_backup_keeps_its_counter_until_it_is_checked);
+  tcase_add_test (tests, a_counter_may_overtake_an_acknowledgement);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }
