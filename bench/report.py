@@ -63,6 +63,8 @@ def reach_lines(results):
     words = {True: 'yes', False: 'no', None: '-'}
     rows = [(r['what'], r['value'], r['bound'], words[r['reached']])
             for r in results['reach']]
+    if not rows:
+        return []
     return section('Reach', ['what', 'measured', 'goal', 'reached'], rows)
 
 
