@@ -74,11 +74,13 @@ identical
 echo 'A host hangs with an unflushed write, and a resync removes that write'
 wait_primary
 mkfifo "$dir/awake"
+exec {awake}<> "$dir/awake"
 on alpha "h.pwrite(b'6' * 65536, 0)
 open('$dir/written', 'w').close()
-open('$dir/awake').read()
+open('$dir/awake').readline()
 assert h.pread(65536, 0) == b'6' * 65536" &
 reader=$!
+tracked+=("$reader")
 wait_for 20 '[ -e "$dir/written" ]' || fail 'the write has no reply'
 kill -STOP "${pid[alpha]}" "${pid[$first]}"
 cut_power "$second"
@@ -90,5 +92,5 @@ wait_insync 60
 kill_node "$second"
 wait_state "$first" solo
 kill -CONT "${pid[alpha]}"
-: > "$dir/awake"
+echo >&"$awake"
 wait "$reader" || fail 'an acknowledged write is lost'

@@ -155,6 +155,8 @@ in_guest "start_nbdkit file -U /run/file.sock \
 in_guest "start_proxy nbd://10.0.3.1:10811?local=/run/a.local \
   nbd://10.0.3.2:10811"
 in_guest 'attach_volume /dev/nbd0'
+# A node knows the program name only of a client on its local socket.
+in_guest 'duetctl -s /run/a.ctl status --json | grep -q duetproxy'
 in_guest 'nbd-client -unix /run/file.sock /dev/nbd2'
 
 size=$((disk_mib - 32))M

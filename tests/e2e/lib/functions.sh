@@ -322,10 +322,15 @@ node_uri ()
 }
 
 # proxied_uri NAME: the URI that a proxy gets.  With LOCAL=yes, the proxy is on
-# the machine of both nodes, and uses their local sockets.
+# the machine of both nodes, and uses their local sockets.  Its fallback address
+# does not exist, so that no test passes over TCP by mistake.
 proxied_uri ()
 {
-  echo "$(node_uri "$1")${LOCAL:+?local=$dir/$1.local}"
+  if [ -n "${LOCAL:-}" ]; then
+    echo "nbd+unix:///?socket=$dir/$1.none&local=$dir/$1.local"
+  else
+    node_uri "$1"
+  fi
 }
 
 # start_node NAME [PARAMETER...]: a parameter that begins with "-" is for

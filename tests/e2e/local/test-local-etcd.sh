@@ -31,8 +31,6 @@ start_etcd
 node_args+=(clients=one insecure=yes durability=flush)
 boot a b
 wait_insync
-# Without a network, the proxy cannot fall back to the ports of the nodes.
-isolate c1
 at c1 start_proxy state="$dir/proxy.state"
 start_load "$proxy_uri" connections=2 depth=4
 recover

@@ -89,7 +89,9 @@ for flags, want in (0, [2 * mib, 0, mib, 3]), (nbd.CMD_FLAG_REQ_ONE,
   # As with a node of an older release, there is no socket.
   stop_nbdkit proxy
   rm "$dir/$second.local"
-  start_proxy state="$dir/proxy.state"
+  rm -f "$dir/proxy.sock"
+  start_duetproxy proxy -U "$dir/proxy.sock" state="$dir/proxy.state" \
+    node="$(node_uri "$second")?local=$dir/$second.local"
   proxy_is 127.0.0.1
   stop_nbdkit proxy
   stop_node "$second"
