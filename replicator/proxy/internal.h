@@ -247,6 +247,8 @@ struct proxy {
 
   char host[EXPORTNAME_HOST_MAX]; /* name of this machine; does not change */
   struct turns turns;
+  /* turns.change when programs were last fenced for a discarded copy */
+  uint64_t discard_seq;
   struct proxy_holder holder; /* the last known writer of the volume */
   bool fence_pending; /* programs were fenced, so their requests must end */
   uint32_t users;     /* client connections that have asked for the volume */

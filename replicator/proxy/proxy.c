@@ -123,6 +123,15 @@ is_save_due_locked (const struct proxy *proxy)
   return is_state_due_locked (proxy) || turns_is_due (&proxy->turns);
 }
 
+/* Writes the turn file if TURNS has changed.  Returns 0, or an errno. */
+static int
+save_turns (const char *path, uint64_t client, const struct turns *turns)
+{
+  if (turns_is_due (turns) && turnfile_save (path, client, turns) == -1)
+    return errno;
+  return 0;
+}
+
 /* Writes the state to the file, if it has changed or if ALWAYS is true.
  * Returns false if that fails.
  */
@@ -133,27 +142,30 @@ save (struct proxy *proxy, bool always)
   struct turns turns;
   uint64_t change;
   int error = 0;
-  bool due;
+  bool due, turns_first;
 
   pthread_mutex_lock (&proxy->save_mutex);
   proxy_lock (proxy);
   due = always || is_state_due_locked (proxy);
   turns = proxy->turns;
+  turns_first = turns.saved < proxy->discard_seq;
   state = proxy->state;
   state.generation = proxy->last_served.generation;
   state.volume = proxy->last_served.volume;
   state.session = proxy->next_session + PROXY_SESSIONS_AHEAD;
   change = proxy->last_served.change;
   proxy_unlock (proxy);
-  /* The turn file comes first.  If the proxy forgets a discarded generation,
-   * the programs that used it must be recorded as fenced by then.
+  /* A renumbered turn must not be durable before its generation
+   * (turns_accepted).  But if the proxy forgets a discarded generation, the
+   * programs that used it must be recorded as fenced by then.
    */
-  if (turns_is_due (&turns) &&
-      turnfile_save (proxy->config.state_path, state.client, &turns) == -1)
-    error = errno;
+  if (turns_first)
+    error = save_turns (proxy->config.state_path, state.client, &turns);
   if (error == 0 && due &&
       proxystate_save (proxy->config.state_path, &state) == -1)
     error = errno;
+  if (error == 0 && !turns_first)
+    error = save_turns (proxy->config.state_path, state.client, &turns);
   proxy_lock (proxy);
   if (due || error != 0)
     proxy->state_error = error;

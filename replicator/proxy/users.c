@@ -227,6 +227,7 @@ forget_generation (struct proxy *proxy, enum gen_fate fate)
   proxy_log_locked (proxy, PROXY_NOTICE, "%s: using the other copy", why);
   if (fate == GEN_LOST) {
     turns_fence_all (&proxy->turns);
+    proxy->discard_seq = proxy->turns.change;
     fence (proxy, why);
   }
   last_served_update (&proxy->last_served, (struct gen_id){ 0, 0 },

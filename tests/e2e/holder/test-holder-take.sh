@@ -19,6 +19,13 @@ take ()
     fail "$1 cannot take the volume"
 }
 
+# Makes each update of alpha's state file fail.
+block_state_file ()
+{
+  rm -f "$dir/alpha.state.new"
+  mkdir "$dir/alpha.state.new"
+}
+
 options=(clients=one durability=flush)
 start_node a "${options[@]}"
 start_node b "${options[@]}"
@@ -49,11 +56,23 @@ kill_nbdkit beta
 kill_node b
 
 start_node a "${options[@]}" --filter=delay rdelay=3600 wdelay=3600
+
+# A crash must not leave the new turn on disk without its generation.
+cp "$dir/alpha.state.turn" "$dir/old.turn"
+block_state_file
 kill -CONT "${pid[alpha]}"
+take alpha
+wait_for 20 'grep -q "cannot write" "$dir/alpha.log"' || fail 'nothing is saved'
+cmp "$dir/alpha.state.turn" "$dir/old.turn" || fail 'the turn was saved first'
+rmdir "$dir/alpha.state.new"
+
 # Each command increases the turn.
-for _ in 1 2 3 4; do
+for _ in 1 2; do
   take alpha
 done
+turn=$(send_claim "$(uri_of alpha)" fence | grep -o 'held=[0-9]*')
+wait_for 20 "grep -qx 'turn ${turn#*=}' '$dir/alpha.state.turn'" ||
+  fail 'the turn is not saved'
 kill -STOP "${pid[alpha]}"
 kill_node a
 
@@ -62,7 +81,12 @@ start_node b "${options[@]}"
 wait_state a diverged
 ctl a discard --yes
 wait_insync 60
+
+# The program must be recorded as fenced before the generation is forgotten.
+block_state_file
 kill -CONT "${pid[alpha]}"
+wait_for 20 'grep -q fenced "$dir/alpha.state.turn"' || fail 'nothing is fenced'
+rmdir "$dir/alpha.state.new"
 echo >&"$awake"
 wait "$program" || fail 'the old program has written'
 nbdsh "$(uri_of alpha)" "assert h.pread(8192, 0) == b'2' * 8192"
