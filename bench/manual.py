@@ -217,15 +217,17 @@ def versus_drbd(results: Results) -> str:
 
 
 def summary_of_hosts(results: Results) -> str:
-    to_drbd = drbd.relative(results['drbd'], 'depth-32', 'proxy')
+    one, many = (drbd.relative(results['drbd'], job, 'proxy')
+                 for job in ('depth-1', 'depth-32'))
     reads, commits = (
         hosts.relative(results['hosts']['flush_ms'][SSD_MS], job, 'flush')
         for job in ('read-1m', 'commit'))
     return paragraph(
         f'On two hosts with SSDs and 1 Gbit/s, a guest gets **{number(reads)} '
         f'times** the large reads of a local disk, and **{number(commits)} '
-        'times** its commits (`durability=flush`). In emulated machines, 32 '
-        f'writers get **{number(to_drbd)} times** the rate of DRBD.')
+        'times** its commits (`durability=flush`). In emulated machines, one '
+        f'writer gets **{number(one)} times** the rate of DRBD, and 32 writers '
+        f'get **{number(many)} times**.')
 
 
 def summary(results: Results) -> str:
