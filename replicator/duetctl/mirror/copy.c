@@ -132,8 +132,7 @@ reconfigure (const char *name, bool is_copy)
     complain ("%s: its configuration is invalid, or has no size=: see duetctl "
               "check %s.",
               name, name);
-  else {
-    units_stop (name);
+  else if (units_stop (name)) {
     done = write_conf (name, size,
                        is_copy ? copy_settings () : new_conf_read_pair (),
                        is_copy) &&

@@ -111,8 +111,9 @@ start_alone (struct creation *creation)
   creation->alone = false;
   if (status != EXIT_OK)
     return status;
-  units_stop (name);
-  return new_conf_rewrite (creation) ? units_start (name) : EXIT_REFUSED;
+  if (!units_stop (name) || !new_conf_rewrite (creation))
+    return EXIT_REFUSED;
+  return units_start (name);
 }
 
 /* ---------------------------------------------------------------- the peer */
@@ -402,8 +403,7 @@ resume_creation (struct creation *creation, const struct volume_conf *conf)
   creation->conf_written = true;
   creation->number = (long) conf->link_port - (long) creation->pair->link_port;
   if (conf->node_count != creation->pair->node_count) {
-    units_stop (name);
-    if (!new_conf_rewrite (creation))
+    if (!units_stop (name) || !new_conf_rewrite (creation))
       return EXIT_REFUSED;
   }
   status = units_start (name);

@@ -159,9 +159,7 @@ delete_here (const char *name, const char *file, bool with_data)
   bool mounted = pool_check_mounted (conf, pools_of_volume (conf));
   int status = EXIT_REFUSED;
 
-  if (mounted)
-    units_stop (name);
-  if (!mounted ||
+  if (!mounted || !units_stop (name) ||
       (data &&
        (!delete_data (name, file) || !delete_configured (conf) ||
         !delete_snapshots (snapshots))))

@@ -11,10 +11,11 @@
 #include "volumes.h"
 
 /* Start and stop the units of the volume on this node: the node, the proxy, and
- * the socket of the proxy.  units_start returns the exit status.
+ * the socket of the proxy.  units_start returns the exit status.  If the node
+ * may still run, units_stop prints an error and returns false.
  */
 int units_start (const char *name);
-void units_stop (const char *name);
+bool units_stop (const char *name);
 bool units_has_systemd (void);
 bool units_are_enabled (const char *name);
 /* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or

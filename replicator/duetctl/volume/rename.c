@@ -157,8 +157,7 @@ rename_here (const struct volume_request *request)
   conf = conf_read (path, error);
   if (conf == NULL)
     complain ("%s", error);
-  else if (check_here (request, conf)) {
-    units_stop (request->name);
+  else if (check_here (request, conf) && units_stop (request->name)) {
     if (move_volume (request, conf))
       status = units_start (request->new_name);
     else

@@ -282,10 +282,12 @@ units_is_connected (const char *name)
   return connected;
 }
 
-void
+bool
 units_stop (const char *name)
 {
+  enum { NOT_INSTALLED = 5 }; /* an exit status of systemctl */
   char *units[4] = { NULL }, *socket;
+  int status = -1;
 
   attach_force_detach (name);
   if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
@@ -297,15 +299,23 @@ units_stop (const char *name)
 
     run_program (words);
     run_job ("stop", units[3]);
-    for (int i = 0; i < 3; i++)
-      run_job ("stop", units[i]);
+    run_job ("stop", units[0]);
+    run_job ("stop", units[1]);
+    status = run_job ("stop", units[2]);
   }
-  pool_remove_from_unit (name);
   for (int i = 0; i < 4; i++)
     free (units[i]);
+  if (status != 0 && status != NOT_INSTALLED && units_has_systemd ()) {
+    complain ("%s: systemd did not stop the node.  Check systemctl status "
+              "duet@%s, and run the same command again.",
+              name, name);
+    return false;
+  }
+  pool_remove_from_unit (name);
   /* systemd leaves the file of a stopped socket unit. */
   if (asprintf (&socket, PROXY_SOCKET, name) != -1) {
     unlink (socket);
     free (socket);
   }
+  return true;
 }

@@ -89,6 +89,19 @@ same_state ()
   esac
 }
 
+# If systemd does not answer, the volume's files stay until it does.
+duetctl_at alpha create vm 16M --peer-via=ssh || fail "$(cat "$dir/says")"
+on_machine alpha sh -c 'mkdir /tmp/bin && ln -s /bin/false /tmp/bin/systemctl'
+for words in 'rename vm other' 'delete vm --data --yes'; do
+  ! on_machine alpha sh -c "PATH=/tmp/bin:\$PATH duetctl $words" \
+    > "$dir/says" 2>&1 || fail "$words has succeeded"
+  grep -q 'did not stop the node' "$dir/says" || fail "$(cat "$dir/says")"
+  on_machine alpha test -e /var/lib/duet/vm.img || fail "$words: no data file"
+done
+duetctl_at alpha delete vm --data --yes --peer-via=ssh ||
+  fail "$(cat "$dir/says")"
+same_state delete || fail "$(traces_of vm)"
+
 hows=(ctrl-c kill power other-power cable)
 from=()
 there=no
