@@ -114,6 +114,22 @@ START_TEST (primary_is_ready_then_asks_then_grows)
 }
 END_TEST
 
+/* A node whose disk grows slowly drops each new link. */
+START_TEST (a_slow_resize_does_not_reconnect_in_a_loop)
+{
+  leased_pair (ME);
+  wanted (MORE);
+  link_down (true);
+  pass (DEAD / 2);
+  link_up ();
+  ck_assert (w.bye);
+  ck_assert (!w.connect);
+  pass (DEAD / 4);
+  ck_assert (w.connect);
+  end ();
+}
+END_TEST
+
 START_TEST (own_disk_is_looked_at_first)
 {
   leased_pair (ME);
@@ -478,6 +494,7 @@ main (void)
   TCase *tcase = tcase_create ("resize");
 
   tcase_add_test (tcase, primary_is_ready_then_asks_then_grows);
+  tcase_add_test (tcase, a_slow_resize_does_not_reconnect_in_a_loop);
   tcase_add_test (tcase, own_disk_is_looked_at_first);
   tcase_add_loop_test (tcase, peer_cannot, 0,
                        sizeof excuses / sizeof excuses[0]);

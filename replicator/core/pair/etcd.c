@@ -455,14 +455,16 @@ etcd_read_done (const struct core *core, uint64_t number)
 }
 
 /* Before this node serves alone, it tries once more to reach its peer.  If the
- * peer has paused the link, the regular attempts are enough.
+ * peer has paused the link, the regular attempts are enough.  The same applies
+ * while this node extends its files.  It may then drop each new link, so that
+ * immediate attempts would follow each other without a pause.
  */
 static void
 probe_peer (struct core *core)
 {
   if (agreed (core))
     own (core)->attempt = 0;
-  else if (core->pause.there)
+  else if (core->pause.there || core->grow.phase == GROW_EXTENDING)
     own (core)->attempt = core->reconnect.number + 1;
   else
     own (core)->attempt = reconnect_ask (core);
