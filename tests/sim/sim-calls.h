@@ -30,7 +30,7 @@ void proxy_start (struct sim *sim, struct client *client, bool amnesia);
 void proxy_crash (struct sim *sim, struct client *client);
 void proxy_message (struct sim *sim, struct nbd *nbd, struct message *message);
 void proxy_refused (struct sim *sim, struct nbd *nbd);
-void proxy_pump (struct sim *sim, struct client *client);
+void proxy_resume (struct sim *sim, struct client *client);
 void proxy_begin (struct sim *sim, struct client *client, uint32_t slot);
 
 /* sim-plain.c */

@@ -233,7 +233,7 @@ send_again (struct sim *sim, struct client *client)
   return unflushed_all_sent (client->keeper.unflushed);
 }
 
-void
+static void
 proxy_pump (struct sim *sim, struct client *client)
 {
   uint32_t slot = UINT32_MAX;
@@ -333,6 +333,14 @@ schedule (struct sim *sim, struct client *client)
   sim_at (sim, time, event);
 }
 
+/* Sends the requests that wait, and sets the timer for their answers. */
+void
+proxy_resume (struct sim *sim, struct client *client)
+{
+  proxy_pump (sim, client);
+  schedule (sim, client);
+}
+
 static void
 feed (struct sim *sim, struct client *client, enum route_event_type type,
       uint64_t attempt)
@@ -353,8 +361,7 @@ feed (struct sim *sim, struct client *client, enum route_event_type type,
     adopt (sim, client);
   if (step.ask != ROUTE_ASK_NONE)
     ask (sim, client, &step);
-  proxy_pump (sim, client);
-  schedule (sim, client);
+  proxy_resume (sim, client);
 }
 
 /* --- answers ------------------------------------------------------------ */
@@ -417,8 +424,7 @@ on_saved (struct sim *sim, const struct sim_event *event)
   }
   if (last_served_needs_save (&client->last_served))
     save (sim, client);
-  proxy_pump (sim, client);
-  schedule (sim, client);
+  proxy_resume (sim, client);
 }
 
 /* Is it the answer to a kept write that was sent again? */
@@ -443,8 +449,7 @@ answered_again (struct sim *sim, struct client *client,
   unflushed_answered (client->keeper.unflushed, client->keeper.again[i].number);
   client->keeper.again[i] = client->keeper.again[--client->keeper.again_count];
   client->keeper.again_ms = sim->now_us / SIM_MS;
-  proxy_pump (sim, client);
-  schedule (sim, client);
+  proxy_resume (sim, client);
   return true;
 }
 
@@ -520,8 +525,7 @@ answered (struct sim *sim, struct client *client, struct nbd *nbd,
   resize_counts (client);
   if (last_served_is_durable (&client->last_served, late->change)) {
     pass_on (sim, client, late);
-    proxy_pump (sim, client);
-    schedule (sim, client);
+    proxy_resume (sim, client);
     return;
   }
   if (client->late != NULL)

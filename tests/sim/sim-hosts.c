@@ -80,7 +80,7 @@ on_saved (struct sim *sim, const struct sim_event *event)
   client->host.files[client->host.file_count++ % SIM_TURN_FILES] = *saved;
   turns_saved (&client->host.turns, saved->change);
   hosts_step (sim, client);
-  proxy_pump (sim, client);
+  proxy_resume (sim, client);
 }
 
 static void
