@@ -486,6 +486,27 @@ START_TEST (nobody_promotes_by_force)
 }
 END_TEST
 
+/* The node restarts while etcd decides on the peer's join.  If it has run with
+ * durability=flush, only the peer may still have the unflushed writes.
+ */
+START_TEST (a_join_after_a_restart_may_miss_writes)
+{
+  struct gen_record record = member (ME);
+
+  record.both = false;
+  record.history[0].kind = GEN_SOLO;
+  record.cached = _i == 1;
+  record.attempt = (struct generation){ .gen = { 6, 66 }, .kind = GEN_JOIN };
+  w.now = 1000000;
+  boot (&record, TAKEOVER_PROXY);
+  ck_assert (w.swap);
+  answer (ARBITER_DONE, 9, NULL);
+  ck_assert (w.record.both);
+  ck_assert (core_record (w.core)->possibly_outdated == record.cached);
+  end ();
+}
+END_TEST
+
 int
 main (void)
 {
@@ -515,6 +536,7 @@ main (void)
   tcase_add_test (takes, switch_is_adopted_from_the_key);
   tcase_add_test (takes, switch_of_a_restored_peer_is_replaced);
   suite_add_tcase (suite, alone);
+  tcase_add_loop_test (takes, a_join_after_a_restart_may_miss_writes, 0, 2);
   suite_add_tcase (suite, takes);
   return run_suite (suite);
 }

@@ -129,6 +129,8 @@ record_start (struct core *core)
 
   record->possibly_outdated = record->cached && record->both &&
     record->data == DATA_CURRENT;
+  if (record->cached && record->attempt.kind == GEN_JOIN)
+    saving_of (core)->old_join = record->attempt.gen.id;
   if (core_uses_flush (core) && !record->cached) {
     record->cached = true;
     record->cache_id = core->config.cache_id;
@@ -467,6 +469,9 @@ record_attempt_done (struct core *core)
   record->attempt_revision = 0;
   advance (core, (enum gen_kind) made.kind, made.gen.id, 0, 0);
   become_primary (core, (enum gen_kind) made.kind);
+  /* As in record_start, the peer may have writes that this copy has lost. */
+  if (made.gen.id == core->saving.old_join && record->data == DATA_CURRENT)
+    record->cached = record->possibly_outdated = true;
 }
 
 /* Forgets the requested generation, once it is certain that etcd will never

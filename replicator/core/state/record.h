@@ -24,6 +24,10 @@ struct saving {
   uint64_t binding;
   uint64_t serving;    /* only clients wait until this version is durable */
   uint64_t overwrites; /* resyncs into this copy since the node started */
+  /* The id of a join that an earlier process with durability=flush has
+   * requested from etcd, or 0.
+   */
+  uint64_t old_join;
 };
 
 void record_load (struct core *core, const struct gen_record *stored);
