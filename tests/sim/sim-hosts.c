@@ -640,6 +640,27 @@ hosts_begin (struct sim *sim)
              (struct sim_event){ .run = manage, .node = -1 });
 }
 
+/* A switchover that PEER has missed does not count as an idle generation. */
+static bool
+forks_at_switchover (const struct gen_record *record,
+                     const struct gen_record *peer)
+{
+  return !record->both && record->idle > 0 &&
+    record->history[record->idle].kind == GEN_SWITCH &&
+    !gen_knows (peer, record->history[record->idle].gen);
+}
+
+/* Has the node opened the holder's generation to other clients, after a write?
+ * That generation is no longer discarded if the holder moves to the peer.
+ */
+static bool
+has_opened_after_write (const struct gen_record *record)
+{
+  return record->history_count > 1 && record->idle <= 1 &&
+    record->history[0].client == 0 && record->history[1].client != 0 &&
+    record->history[1].client == record->holder.client;
+}
+
 /* Allows a split brain in this run if the solo NODE accepts a client other than
  * the holder, while the holder's proxy could still make the other node solo.
  * Only etcd prevents that.
@@ -653,17 +674,16 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
                              const struct nbd *nbd)
 {
   const struct gen_record *record = core_record (node->core);
+  const struct gen_record *peer = &sim->nodes[1 - node->index].disk.record;
+  bool never_writes = (nbd->open.idle && !nbd->open.take) ||
+    sim->clients[nbd->client].host.is_backup;
   int i;
 
-  /* A switchover that the peer has missed does not count as idle. */
-  if (!record->both && record->idle > 0 &&
-      record->history[record->idle].kind == GEN_SWITCH &&
-      !gen_knows (&sim->nodes[1 - node->index].disk.record,
-                  record->history[record->idle].gen))
+  if (forks_at_switchover (record, peer) ||
+      (!record->both && forks_at_switchover (peer, record)))
     sim->may_split = true;
   if (record->both || sim->model->arbiter == ARBITER_ETCD ||
-      (nbd->open.idle && !nbd->open.take) ||
-      sim->clients[nbd->client].host.is_backup ||
+      (never_writes && !has_opened_after_write (record)) ||
       record->holder.client == nbd->open.client)
     return;
   if (record->holder.host[0] == '\0' && record->history[0].client == 0 &&
@@ -671,8 +691,7 @@ allow_split_if_other_client (struct sim *sim, const struct node *node,
     sim->may_split = true;
   for (i = 0; i < sim->client_count; i++)
     if (sim->clients[i].id == record->holder.client &&
-        gen_knows (&sim->nodes[1 - node->index].disk.record,
-                   sim->clients[i].last_served.generation))
+        gen_knows (peer, sim->clients[i].last_served.generation))
       sim->may_split = true;
 }
 

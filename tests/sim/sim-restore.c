@@ -211,6 +211,11 @@ restore_node (struct sim *sim)
   if (is_still_primary (sim, node) &&
       sim->now_us < sim->settled_us + COUNTERS_SYNCED_MS * SIM_MS)
     return true;
+  /* If the restore removes a generation that only this node and etcd know, the
+   * pair waits for duetctl witness recover.
+   */
+  if (n->disk.record.attempt.kind != GEN_NONE)
+    return true;
   sim->settled_us = 0;
   sim->restores++;
   if (etcd_shows_outdated (sim, image) && sim_chance (sim, 2)) {
