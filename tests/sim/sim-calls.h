@@ -46,6 +46,8 @@ void proxy_forget (struct client *client);
 /* sim-follow.c */
 void follow_configure (const struct sim *sim, const struct node *node,
                        struct core_config *config);
+void follow_note_step (struct sim *sim, const struct core_event *event,
+                       const struct core_actions *actions);
 void follow_check_action (struct sim *sim, struct node *node,
                           const struct core_action *action);
 void follow_check_alone (struct sim *sim, const struct node *node);

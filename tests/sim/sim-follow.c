@@ -87,6 +87,22 @@ check_grant (struct sim *sim, struct node *node)
                node_event (node, give_command));
 }
 
+/* Notes the kind of the request that the primary accepts.  On a slow link,
+ * several requests of different kinds may be in flight.
+ */
+void
+follow_note_step (struct sim *sim, const struct core_event *event,
+                  const struct core_actions *actions)
+{
+  if (event->type != EV_FRAME || event->frame->type != WIRE_SWITCH_REQUEST)
+    return;
+  for (uint32_t i = 0; i < actions->count; i++)
+    if (actions->list[i].type == ACT_SEND &&
+        actions->list[i].frame.type == WIRE_SWITCH_DENY)
+      return;
+  sim->follow.automatic = (event->frame->arg & WIRE_SWITCH_FOLLOW) != 0;
+}
+
 void
 follow_check_action (struct sim *sim, struct node *node,
                      const struct core_action *action)
@@ -102,9 +118,10 @@ follow_check_action (struct sim *sim, struct node *node,
     break;
   case WIRE_HOLDER_FRAME: sim->follow.chosen = false; break;
   case WIRE_SWITCH_REQUEST:
-    sim->follow.automatic = (action->frame.arg & WIRE_SWITCH_FOLLOW) != 0;
-    if (sim->follow.automatic)
+    if (action->frame.arg & WIRE_SWITCH_FOLLOW)
       check_request (sim, node);
+    else
+      sim->follow.automatic = false;
     break;
   case WIRE_SWITCH_GRANT:
     if (sim->follow.automatic)

@@ -112,6 +112,7 @@ node_step (struct sim *sim, struct node *node, struct core_event *event)
   node->data_before = core_record (node->core)->data;
   node->gen_before = gen_current (core_record (node->core));
   actions = core_step (node->core, event);
+  follow_note_step (sim, event, actions);
   for (i = 0; i < actions->count; i++) {
     sim_mix (sim, actions->list[i].type + actions->list[i].slot * 32u);
     check_action (sim, node, &actions->list[i]);

@@ -679,7 +679,7 @@ struct sim {
     bool overruled;         /* a fenced host may have lost writes */
   } hosts;
   struct {
-    bool automatic;  /* the last request for a switchover was automatic */
+    bool automatic;  /* the last accepted switchover was automatic */
     bool commanded;  /* since the last handshake: an operator's switchover */
     bool chosen;     /* such a switchover is in effect, */
     uint64_t epoch;  /* in this generation, */
