@@ -122,4 +122,6 @@ link_events_on_up (struct core *core, const struct core_event *event)
               REASON_NOT_TAKING_PART);
   else if (resize_is_long (core))
     link_bye (core, WIRE_BYE_DEADLINE, REASON_GROWING_HERE);
+  else if (disk_hangs (core))
+    link_bye (core, WIRE_BYE_DEADLINE, REASON_DISK_LATE_HERE);
 }

@@ -734,8 +734,8 @@ REASON (NO_GREETING, "it accepts connections but sends nothing")
  */
 REASON (HANDSHAKE_LATE, "it did not finish the handshake in time")
 
-/* Meaning: the other node is being stopped
- * What to do: start it
+/* Meaning: the other node is being stopped, or its disk hangs
+ * What to do: check the other node
  */
 REASON (HANGS_UP, "it closes the connection")
 

@@ -487,7 +487,8 @@ is_acceptable (const struct connector *connector,
                const struct wire_greeting *greeting)
 {
   return greeting->answer == WIRE_TAKEN && !is_late (connector, greeting) &&
-    !handshake_is_closed (handshake);
+    !handshake_is_closed (handshake) &&
+    !connector->callbacks.blocked (connector->opaque);
 }
 
 /* Returns why this node must not be linked to, or NULL if it may be. */

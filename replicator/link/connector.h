@@ -33,6 +33,8 @@ struct connector_callbacks {
   void (*path_changed) (void *opaque, unsigned path, bool works);
   /* Is there a connection that is still in use? */
   bool (*connected) (void *opaque);
+  /* Is this node unable to use a new connection? */
+  bool (*blocked) (void *opaque);
 };
 
 /* Opens the sockets that listen.  Returns NULL with a message in ERROR if that

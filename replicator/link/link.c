@@ -45,6 +45,7 @@ struct link {
   pthread_mutex_t mutex;
   pthread_cond_t changed; /* signalled when "waiting" or "stopping" is set */
   struct channel waiting; /* under the mutex; CHANNEL_NONE: none */
+  uint64_t waiting_ms;    /* under the mutex; since when there is one */
   struct channel present; /* under the mutex; set by the receiver's thread */
   struct path path;       /* under the mutex; of "present" */
   uint32_t id;            /* under the mutex; of "present", 0: none */
@@ -93,6 +94,8 @@ on_taken (void *opaque, struct channel channel)
   report_closing (link);
   pthread_mutex_lock (&link->mutex);
   end_present_locked (link, "replaced by a new connection");
+  if (link->waiting.fd == -1)
+    link->waiting_ms = clock_ms ();
   channel_close (&link->waiting);
   link->waiting = channel;
   pthread_cond_signal (&link->changed);
@@ -135,6 +138,21 @@ on_connected (void *opaque)
     (link->present.fd != -1 && !atomic_load (&link->ended));
   pthread_mutex_unlock (&link->mutex);
   return connected;
+}
+
+/* The receiver's thread writes the peer's data, so it can hang with the disk.
+ * Each new connection would then make the peer's clients wait for a handshake.
+ */
+static bool
+on_blocked (void *opaque)
+{
+  struct link *link = opaque;
+
+  pthread_mutex_lock (&link->mutex);
+  bool blocked = link->waiting.fd != -1 &&
+    clock_ms () - link->waiting_ms >= link->probe_ms;
+  pthread_mutex_unlock (&link->mutex);
+  return blocked;
 }
 
 /* ------------------------------------------------ the receiver thread */
@@ -262,6 +280,7 @@ link_new (const struct link_config *config,
     .refused = on_refused,
     .path_changed = on_path_changed,
     .connected = on_connected,
+    .blocked = on_blocked,
   };
   struct link *link = calloc (1, sizeof *link);
 

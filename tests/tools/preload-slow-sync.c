@@ -3,8 +3,9 @@
  * preload-slow-sync.c: a disk that is slow while a test wants it to be.
  *
  * If the file $SLOW_SYNC_FILE contains a number, fsync and fdatasync take that
- * many milliseconds longer.  Concurrent calls wait at the same time.  Each slow
- * call appends one byte to the file $SLOW_SYNC_COUNT, if that exists.
+ * many milliseconds longer.  If it is negative, they hang until it changes.
+ * Concurrent calls wait at the same time.  Each slow call appends one byte to
+ * the file $SLOW_SYNC_COUNT, if that exists.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -51,6 +52,8 @@ sync_slowly (long call, int fd)
     count_call ();
   while (delay_ms > 0 && nanosleep (&left, &left) == -1 && errno == EINTR)
     continue;
+  for (; delay_ms < 0; delay_ms = read_delay_ms ())
+    usleep (10000);
   errno = saved;
   return (int) syscall (call, fd);
 }

@@ -52,6 +52,54 @@ START_TEST (nothing_is_asked_before_the_peer_was_tried)
 }
 END_TEST
 
+/* The peer accepts the connection, but ends it (0), sends no hello (1), or
+ * belongs to another volume (2).
+ */
+START_TEST (a_failed_handshake_lets_the_node_go_solo)
+{
+  pair (ME);
+  struct arbiter_value value = present ();
+  struct wire_hello foreign = peer_hello ();
+
+  foreign.record.volume++;
+  link_down (true);
+  link_up ();
+  answer (ARBITER_DONE, 30, &value);
+  ck_assert (!w.swap);
+  if (_i == 0)
+    frame (WIRE_BYE, WIRE_BYE_DEADLINE);
+  else if (_i == 1)
+    pass (DEAD);
+  else
+    say_hello (foreign);
+  ck_assert (w.swap);
+  ck_assert (!w.connect);
+  end ();
+}
+END_TEST
+
+/* The peer may serve without etcd, so an earlier failure no longer counts. */
+START_TEST (a_peer_with_another_arbiter_keeps_the_node_waiting)
+{
+  pair (ME);
+  struct arbiter_value value = present ();
+  struct wire_hello hello = peer_hello ();
+
+  hello.features = hello.lease_ms = hello.grace_ms = 0;
+  link_down (true);
+  no_peer ();
+  link_up ();
+  say_hello (hello);
+  ck_assert (w.bye);
+  ck_assert (!w.connect);
+  answer (ARBITER_DONE, 30, &value);
+  ck_assert (!w.swap);
+  pass (CORE_PROBE_MS);
+  ck_assert (w.read);
+  end ();
+}
+END_TEST
+
 START_TEST (key_then_disk_then_service)
 {
   primary_asks ();
@@ -516,6 +564,8 @@ main (void)
 
   tcase_add_test (alone, name_is_durable_before_it_is_sent);
   tcase_add_test (alone, nothing_is_asked_before_the_peer_was_tried);
+  tcase_add_loop_test (alone, a_failed_handshake_lets_the_node_go_solo, 0, 3);
+  tcase_add_test (alone, a_peer_with_another_arbiter_keeps_the_node_waiting);
   tcase_add_test (alone, key_then_disk_then_service);
   tcase_add_test (alone, unknown_is_asked_again_under_its_name);
   tcase_add_test (alone, conflict_ends_an_attempt);

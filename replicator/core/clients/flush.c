@@ -63,6 +63,8 @@ flush_link_lost (struct core *core)
 {
   struct flush *f = own (core);
 
+  if (f->target_version != 0 && core->disk.late && !core->disk.failed)
+    disk_repeat_sync (core, f->target_ms);
   f->asked = f->done = 0;
   f->mutual_done = false;
   f->running = false;

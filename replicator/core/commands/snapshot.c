@@ -706,6 +706,7 @@ on_peers_command (struct core *core, const struct wire_frame *frame)
     return;
   }
   link_of (core)->busy = true;
+  link_of (core)->busy_ms = core->now_ms;
   action = action_emit (core, ACT_SNAPSHOT);
   action->slot = SNAPSHOT_FOR_PEER;
   action->seq = frame->arg;

@@ -56,8 +56,9 @@ struct snapshot {
 
 /* The state that is reset when the link is lost. */
 struct snapshot_link {
-  bool listed; /* the peer knows this node's snapshots */
-  bool busy;   /* the store is running a command that the peer sent */
+  bool listed;      /* the peer knows this node's snapshots */
+  bool busy;        /* the store is running a command that the peer sent */
+  uint64_t busy_ms; /* when that command began */
 };
 
 bool snapshot_runs (const struct core *core);

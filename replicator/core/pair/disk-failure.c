@@ -12,6 +12,9 @@
  * moment later.  Those calls may have changed the data after the peer took over
  * (invariants I1 and I8 in docs/architecture.md).
  *
+ * After the same time, a backup ends the link.  The primary cannot always
+ * detect such a disk: the page cache accepts writes while an fdatasync hangs.
+ *
  * A full disk fails a copy until there is room again.  Both disks are often
  * full at the same time, and two failed copies cannot resync each other.  So a
  * backup fails only for a data frame that it has not answered, and a primary
@@ -84,7 +87,10 @@ disk_failure_advance_hung (struct core *core)
   if (core->requests.local > 0 && core->now_ms >= disk_late_at (core, 1))
     client_requests_find_oldest (core);
   disk_update_late (core);
-  if (core->disk.late && disk_may_fail_over (core) &&
-      core->now_ms >= disk_late_at (core, CORE_STALL_FACTOR))
+  if (!core->disk.late || core->now_ms < disk_late_at (core, CORE_STALL_FACTOR))
+    return;
+  if (disk_may_fail_over (core))
     disk_failure_begin (core, EIO, REASON_DISK_HANGS);
+  else if (disk_may_delay_peer (core))
+    link_bye (core, WIRE_BYE_DEADLINE, REASON_DISK_LATE_HERE);
 }

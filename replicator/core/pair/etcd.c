@@ -7,8 +7,8 @@
  * creates that generation as follows:
  *
  *   1. It reads the key.  It also tries to connect to the peer, and continues
- *      only if that fails.  This check is skipped if the peer is linked, or
- *      reported that it cannot serve.
+ *      only if the connection or the handshake fails.  This check is skipped if
+ *      the peer is linked, or reported that it cannot serve.
  *   2. It durably records an attempt: the new id, and the key's revision.
  *   3. It repeats the same compare-and-swap until the result is definite.
  *   4. The attempt becomes the new generation, or is dropped.
@@ -26,6 +26,7 @@
 #include "core/clients/flush.h"
 #include "core/internal.h"
 #include "core/state/action.h"
+#include "core/state/disk.h"
 #include "core/state/etcd-key.h"
 #include "core/state/generation-change.h"
 #include "core/state/holder.h"
@@ -196,7 +197,13 @@ wanted_generation (const struct core *core)
     return GEN_NONE;
   if (core->phase == LINK_NONE)
     return wanted_alone (core);
-  return core->phase == LINK_DECIDED ? wanted_linked (core) : GEN_NONE;
+  if (core->phase == LINK_DECIDED)
+    return wanted_linked (core);
+  /* A peer whose disk hangs accepts each connection, but never finishes the
+   * handshake.  So a new link must not restart the steps.
+   */
+  return core->etcd.wanted == wanted_alone (core) ? core->etcd.wanted
+                                                  : GEN_NONE;
 }
 
 /* ------------------------------------------------------------- attempts */
@@ -455,19 +462,28 @@ etcd_read_done (const struct core *core, uint64_t number)
 }
 
 /* Before this node serves alone, it tries once more to reach its peer.  If the
- * peer has paused the link, the regular attempts are enough.  The same applies
- * while this node extends its files.  It may then drop each new link, so that
- * immediate attempts would follow each other without a pause.
+ * peer has paused the link, the regular attempts are enough.
  */
 static void
 probe_peer (struct core *core)
 {
   if (agreed (core))
     own (core)->attempt = 0;
-  else if (core->pause.there || core->grow.phase == GROW_EXTENDING)
+  else if (core->pause.there)
     own (core)->attempt = core->reconnect.number + 1;
   else
     own (core)->attempt = reconnect_ask (core);
+}
+
+static bool
+may_begin_attempt (const struct core *core)
+{
+  if (core->phase != LINK_NONE)
+    return core->phase == LINK_DECIDED;
+  if (!agreed (core) &&
+      (core->reconnect.failed < core->etcd.attempt || core->reconnect.reached))
+    return false;
+  return role_is_drained (core) && flush_is_synced (core) && !disk_hangs (core);
 }
 
 static void
@@ -475,17 +491,20 @@ follow_wanted (struct core *core)
 {
   struct etcd *etcd = own (core);
 
-  if (!etcd->allowed) {
-    if (etcd->in_flight || core->now_ms < etcd->next_ms)
-      return;
-    send_request (core, ACT_KEY_READ, SWAP_NONE);
-    if (core->reconnect.failed >= etcd->attempt)
-      probe_peer (core);
-  }
-  else if (core->phase == LINK_DECIDED ||
-           (core->reconnect.failed >= etcd->attempt && role_is_drained (core) &&
-            flush_is_synced (core)))
+  if (etcd->allowed && may_begin_attempt (core)) {
     begin_attempt (core, etcd->wanted);
+    return;
+  }
+  /* The wait can be long.  The status and commands need the current key. */
+  if (core->phase == LINK_NONE && core->now_ms >= etcd->probe_ms)
+    etcd->allowed = false;
+  if (etcd->allowed || etcd->in_flight || core->now_ms < etcd->next_ms)
+    return;
+  send_request (core, ACT_KEY_READ, SWAP_NONE);
+  /* The peer's switchover can only be adopted while there is no link. */
+  if (core->reconnect.failed >= etcd->attempt &&
+      core->etcd_key.state != KEY_PEER_SWITCH)
+    probe_peer (core);
 }
 
 static bool
@@ -549,7 +568,7 @@ etcd_deadline (const struct core *core)
     return UINT64_MAX;
   if (!etcd->in_flight) {
     lower_deadline (core, etcd->next_ms, &deadline_ms);
-    if (etcd->wanted == GEN_NONE)
+    if (etcd->wanted == GEN_NONE || etcd->allowed)
       lower_deadline (core, etcd->probe_ms, &deadline_ms);
   }
   if (core->phase == LINK_NONE && core->record.both) {

@@ -34,6 +34,17 @@ disk_want_sync (struct core *core)
   action->version = ++disk->sync_version;
 }
 
+/* Like disk_want_sync.  The fdatasync replaces one that began at BEGAN_MS and
+ * is no longer tracked, so the disk counts as busy since then.
+ */
+void
+disk_repeat_sync (struct core *core, uint64_t began_ms)
+{
+  disk_want_sync (core);
+  if (began_ms < core->disk.sync_ms)
+    own (core)->sync_ms = began_ms;
+}
+
 bool
 disk_is_synced (const struct core *core)
 {
@@ -143,6 +154,8 @@ busy_since (const struct core *core)
   keep_oldest (&since_ms, core->flush.target_version != 0,
                core->flush.target_ms);
   keep_oldest (&since_ms, core->snapshot.local_busy, core->snapshot.local_ms);
+  keep_oldest (&since_ms, core->snapshot_link.busy,
+               core->snapshot_link.busy_ms);
   keep_oldest (&since_ms,
                core->phase != LINK_NONE &&
                  core->target.issued_seq > core->target.applied_seq,
@@ -164,6 +177,16 @@ disk_late_at (const struct core *core, uint64_t factor)
   return since_ms > UINT64_MAX - wait_ms ? UINT64_MAX : since_ms + wait_ms;
 }
 
+/* Must this node refuse new links, so that its peer can serve without waiting
+ * for this disk?  The limit is half of the peer's timeout, because the peer's
+ * timer starts before the operation.
+ */
+bool
+disk_hangs (const struct core *core)
+{
+  return core->now_ms >= disk_late_at (core, CORE_STALL_FACTOR / 2);
+}
+
 /* Is there a backup that has all acknowledged writes? */
 bool
 disk_may_fail_over (const struct core *core)
@@ -172,6 +195,14 @@ disk_may_fail_over (const struct core *core)
     core->record.both && core->record.data == DATA_CURRENT &&
     core_is_primary (core) && core->peering.peer_joined && !core->disk.failed &&
     !core->stopping;
+}
+
+/* Is this node a backup, for whose disk the primary may be waiting? */
+bool
+disk_may_delay_peer (const struct core *core)
+{
+  return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
+    !core_is_primary (core);
 }
 
 /* Notes whether an operation has taken longer than dead_ms. */
@@ -196,8 +227,9 @@ disk_deadline (const struct core *core)
     return UINT64_MAX;
   if (!core->disk.late)
     return disk_late_at (core, 1);
-  return disk_may_fail_over (core) ? disk_late_at (core, CORE_STALL_FACTOR)
-                                   : UINT64_MAX;
+  return disk_may_fail_over (core) || disk_may_delay_peer (core)
+    ? disk_late_at (core, CORE_STALL_FACTOR)
+    : UINT64_MAX;
 }
 
 /* --------------------------------------------------- a disk that is full */

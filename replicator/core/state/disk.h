@@ -37,6 +37,7 @@ struct disk {
 /* Requests an fdatasync of the data file. */
 void disk_want_sync (struct core *core);
 /* Have all requested fdatasyncs completed? */
+void disk_repeat_sync (struct core *core, uint64_t began_ms);
 bool disk_is_synced (const struct core *core);
 void disk_sync_done (struct core *core, uint64_t version);
 void disk_save_map (struct core *core);
@@ -46,7 +47,9 @@ void disk_superblock_written (struct core *core);
 
 void disk_note_awake (struct core *core, uint64_t now_ms);
 uint64_t disk_late_at (const struct core *core, uint64_t factor);
+bool disk_hangs (const struct core *core);
 bool disk_may_fail_over (const struct core *core);
+bool disk_may_delay_peer (const struct core *core);
 void disk_update_late (struct core *core);
 uint64_t disk_late_ms (const struct core *core);
 uint64_t disk_deadline (const struct core *core);

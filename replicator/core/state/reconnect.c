@@ -82,6 +82,7 @@ void
 reconnect_succeeded (struct core *core)
 {
   own (core)->running = false;
+  own (core)->reached = true;
 }
 
 /* Records that the current connection attempt has ended without a handshake. */
@@ -89,6 +90,7 @@ void
 reconnect_failed (struct core *core)
 {
   own (core)->failed = core->reconnect.number;
+  own (core)->reached = false;
 }
 
 /* Records that the peer was reached, but the link was dropped after the
@@ -98,6 +100,7 @@ reconnect_failed (struct core *core)
 void
 reconnect_refused (struct core *core, bool is_newer)
 {
+  own (core)->reached = is_newer;
   if (is_newer)
     own (core)->found_newer = core->reconnect.wanted;
   else

@@ -19,6 +19,7 @@ struct reconnect {
    * establish a link.  This node must not go solo after such an attempt.
    */
   uint64_t found_newer;
+  bool reached; /* a link has come up since the last failure */
   bool running; /* an attempt is in progress */
   /* The running attempt has the long timeout of a background attempt. */
   bool long_timeout;
