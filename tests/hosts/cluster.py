@@ -12,7 +12,7 @@ import signal
 import socket
 import threading
 import time
-from typing import Any, Dict, List, Optional, Set
+from typing import Any, Dict, Iterator, List, Optional, Set
 from urllib.parse import urlsplit
 
 import host
@@ -142,6 +142,20 @@ class Member:
         with open(self.machine.cgroup + "/cgroup.freeze", "w") as file:
             file.write("0")
 
+    def use_ext4(self) -> None:
+        """Replaces the empty tmpfs, which cannot hang."""
+        host.shell("""cd "$1"; umount disk; truncate -s "$2M" disk.ext4
+            mkfs.ext4 -q -m 0 -b 4096 -N 8192 disk.ext4
+            mount -o loop disk.ext4 disk""", self.machine.folder, str(DISK_MIB))
+
+    @contextlib.contextmanager
+    def hanging_disk(self) -> Iterator[None]:
+        host.shell('fsfreeze --freeze "$1/disk"', self.machine.folder)
+        try:
+            yield
+        finally:
+            host.shell('fsfreeze --unfreeze "$1/disk"', self.machine.folder)
+
     def fill_disk(self) -> None:
         self.is_full = True
         with open(self.machine.folder + "/disk/filler", "wb") as file:
@@ -169,7 +183,7 @@ class Member:
 
 class Cluster:
     def __init__(self, packages: str, source: Optional[str],
-                 dead_ms: int) -> None:
+                 dead_ms: int, has_ext4: bool) -> None:
         self.members = [Member(one) for one in host.create_pair(DISK_MIB)]
         alpha, beta = self.members
         alpha.peer, beta.peer = beta, alpha
@@ -196,6 +210,8 @@ class Cluster:
             host.shell("""for device in eth0 eth1; do
                 ip -n "$1" ntable change name arp_cache dev $device retrans 250
                 done""", one.machine.network)
+            if has_ext4:
+                one.use_ext4()
             self.install(one)
             one.machine.boot()
             one.run("dpkg -i --no-triggers ./*.deb")

@@ -313,6 +313,26 @@ FAULTS = [shutdown, reboot, power_cut, power_cut_of_all, isolation, cut_link,
           pull_cable, full_disk, full_disks]
 
 
+def hung_disk(world: World, member: Member) -> Repairs:
+    """The guests of both hosts continue on the other host's copies.  One
+    command repairs the nodes that were primary.  The pair must be healthy."""
+    begin(world, "the disk of %s hangs" % member)
+    distrust(world, member)
+    with member.hanging_disk():
+        wake_guests(world)
+        world.wait_for_guests(rounds=10)
+        for one in world.cluster.members:
+            one.poll()
+    world.log("REPAIR: the disk of %s works again" % member)
+    wait_for(lambda: " ".join(
+        "%s on %s stays %s." % (name, member, one["state"])
+        for name, one in member.volumes().items()
+        if one["state"] not in ("primary", "backup", "failed")), 1)
+    member.run("duetctl restart")
+    wait_until_healed(world)
+    return []
+
+
 # ------------------------------ faults of a healthy pair that has a witness
 
 
@@ -358,6 +378,7 @@ def witness_outage(world: World, _: Member) -> Repairs:
 
 
 WITNESS_FAULTS = [network_loss, witness_outage]
+ALL_FAULTS = FAULTS + WITNESS_FAULTS + [hung_disk]
 
 
 # ------------------------------------------------------- all faults are over

@@ -32,7 +32,7 @@ Fault = Callable[[World, Member], faults.Repairs]
 
 
 def parse_arguments() -> argparse.Namespace:
-    names = [one.__name__ for one in faults.FAULTS + faults.WITNESS_FAULTS]
+    names = [one.__name__ for one in faults.ALL_FAULTS]
     known = sorted({one.__name__ for one in changes.CHANGES})
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("packages", help="folder with the output of `make deb`")
@@ -96,7 +96,7 @@ def check_no_crash(world: World) -> None:
 def play(world: World, arguments: argparse.Namespace) -> int:
     """Returns the number of rounds."""
     end = time.monotonic() + arguments.seconds
-    kinds = [one for one in faults.FAULTS + faults.WITNESS_FAULTS
+    kinds = [one for one in faults.ALL_FAULTS
              if one.__name__ in arguments.faults]
     seconds = [one for one in kinds if one in faults.FAULTS]
     wanted = [one for one in changes.CHANGES
@@ -115,6 +115,9 @@ def play(world: World, arguments: argparse.Namespace) -> int:
             changes.random_change(world, change_deck.pop())
         if deck[-1] in faults.WITNESS_FAULTS:
             witness_round(world, deck.pop())
+        elif deck[-1] is faults.hung_disk:
+            faults.wait_until_healed(world)
+            deck.pop()(world, world.random.choice(world.cluster.members))
         else:
             one_round(world, deck.pop(), world.random.choice(seconds))
         rounds += 1
@@ -137,7 +140,8 @@ def main() -> int:
     print("seed %d, with %s" % (
         arguments.seed, "Proxmox VE's code" if source else "the stand-in"),
         flush=True)
-    cluster = Cluster(arguments.packages, source, arguments.dead)
+    has_ext4 = "hung_disk" in arguments.faults and not arguments.tour
+    cluster = Cluster(arguments.packages, source, arguments.dead, has_ext4)
     world = World(cluster, arguments.seed, arguments.without)
     try:
         rounds = tour.play(world, arguments.volumes, arguments.tour,
