@@ -551,11 +551,13 @@ static void
 advance_resync (struct core *core)
 {
   const struct gen_record *record = &core->record;
-  bool alone = !record->both || core->peering.relation == REL_SYNC;
+  bool is_over = core->peering.relation == REL_SYNC &&
+    core->resync.phase == SYNC_OFF;
 
   if (core->admin.asked) {
     advance_resigning (core,
-                       core->admin.marked && alone && !in_transition (core) &&
+                       core->admin.marked && (!record->both || is_over) &&
+                         !in_transition (core) &&
                          !bitmaps_pages_urgent (core->bitmaps) &&
                          !core->disk.map_writing);
     return;
