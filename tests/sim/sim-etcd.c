@@ -32,6 +32,16 @@ cut (const struct sim *sim, int node)
   return sim->nodes[node].etcd_cut_until > sim->now_us;
 }
 
+/* Loses or delays one message in COUNT, even after all faults are repaired.
+ * Each loss can double the back-off of primary=holder, so the losses end when
+ * that switchover is overdue.
+ */
+static bool
+misbehaves (struct sim *sim, uint32_t count)
+{
+  return sim_chance (sim, count) && !sim->follow.overdue;
+}
+
 /* ---------------------------------------------------------------- etcd */
 
 static void
@@ -116,7 +126,7 @@ question_comes (struct sim *sim, const struct sim_event *event)
     sim_after (sim, sim_below (sim, 2000 * SIM_MS), again);
   }
   carry_out (sim, question);
-  if (!node->alive || node->life != event->b || sim_chance (sim, 16))
+  if (!node->alive || node->life != event->b || misbehaves (sim, 16))
     return;
   send_answer (sim, node, question, sim_delay (sim, 700));
   if (sim_chance (sim, 16))
@@ -163,10 +173,10 @@ etcd_ask (struct sim *sim, struct node *node, const struct core_action *action)
     send_answer (sim, node, question, sim_delay (sim, 20 * SIM_MS));
     return;
   }
-  if (sim_chance (sim, 16))
+  if (misbehaves (sim, 16))
     return;
   sim_after (sim,
-             sim_chance (sim, 12) ? sim_below (sim, 3000 * SIM_MS)
+             misbehaves (sim, 12) ? sim_below (sim, 3000 * SIM_MS)
                                   : sim_delay (sim, 700),
              event);
 }

@@ -11,6 +11,7 @@
 #include "sim.h"
 
 enum {
+  FOLLOW_OVERDUE_MS = 15000,
   FOLLOW_LIMIT_MS = 120000, /* longer than any back-off that a run can cause */
   COMMAND_US = 500,
 };
@@ -184,6 +185,7 @@ follow_is_due (struct sim *sim, uint64_t elapsed_ms)
     if (!node->alive || !is_on_holders_host (node) ||
         core_may_serve (node->core))
       continue;
+    sim->follow.overdue = elapsed_ms > FOLLOW_OVERDUE_MS;
     if (elapsed_ms > FOLLOW_LIMIT_MS)
       sim_fail (sim, "liveness: the primary does not follow the holder");
     return true;

@@ -680,6 +680,7 @@ struct sim {
   } hosts;
   struct {
     bool automatic;  /* the last accepted switchover was automatic */
+    bool overdue;    /* the run only waits for such a switchover */
     bool commanded;  /* since the last handshake: an operator's switchover */
     bool chosen;     /* such a switchover is in effect, */
     uint64_t epoch;  /* in this generation, */
