@@ -350,7 +350,7 @@ plain_connections (struct core *c)
   reconnect->wanted = reconnect->wanted > reconnect->number;
   /* Nobody is paused here, so none is held. */
   reconnect->number = reconnect->failed = reconnect->found_newer = 0;
-  reconnect->reached = false; /* only used with etcd */
+  reconnect->reached &= c->phase != LINK_NONE;
   reconnect->next_ms = reconnect->delay_ms = 0;
   c->heartbeat.ping_token = c->heartbeat.pong_token = 0;
 }

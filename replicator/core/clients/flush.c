@@ -343,8 +343,9 @@ flush_advance (struct core *core)
   }
   if (!core->record.possibly_outdated)
     record_cache_is_whole (core);
+  /* If the disk hangs, each refused link would queue another fdatasync. */
   if (f->sync_due && core->phase == LINK_NONE && core->requests.local == 0 &&
-      !core->disk.failed) {
+      !core->disk.failed && !disk_hangs (core)) {
     f->sync_due = false;
     disk_want_sync (core);
   }

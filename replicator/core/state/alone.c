@@ -134,11 +134,12 @@ alone_link_lost (struct core *core)
 }
 
 /* Called when all operations of the lost link have ended. Before this node goes
- * solo for clients without a proxy, it tries once more to reach the peer.
+ * solo for clients without a proxy, it tries once more to reach the peer.  If
+ * the handshake has failed, the lost link was that attempt.
  */
 void
 alone_link_down (struct core *core)
 {
-  if (core->alone.for_plain && !core->alone.consent)
+  if (core->alone.for_plain && !core->alone.consent && core->reconnect.reached)
     own (core)->attempt = reconnect_ask (core);
 }

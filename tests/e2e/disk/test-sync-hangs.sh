@@ -23,7 +23,7 @@ start_with_disk ()
 # flush_while_hung NODE: like a guest, the client writes on during its flush.
 flush_while_hung ()
 {
-  nbdsh "$proxy_uri" "
+  nbdsh "$uri" "
 import os, pathlib, time
 data = os.urandom(4096)
 buffer = nbd.Buffer.from_bytearray(bytearray(data))
@@ -45,7 +45,7 @@ assert h.pread(8192, 0) == data * 2" || fail "the disk of $1 stops the volume"
 attach_while_hung ()
 {
   echo -1 > "$dir/$1.delay"
-  timeout $((30 * patience)) qemu-io -f raw -c 'write 0 4k' "$proxy_uri" \
+  timeout $((30 * patience)) qemu-io -f raw -c 'write 0 4k' "$uri" \
     > /dev/null || fail "the disk of $1 keeps a new client out"
 }
 
@@ -83,7 +83,7 @@ hang ()
   identical
 }
 
-# new_volume PARAMETER...
+# new_volume proxy|direct PARAMETER...: sets "uri" for this kind of client.
 new_volume ()
 {
   local name
@@ -91,24 +91,30 @@ new_volume ()
     [ -z "${pid[$name]:-}" ] || stop_node "$name"
   done
   rm -rf "$dir"/[ab].img*
-  node_args=(insecure=yes clients=one "$@")
+  node_args=(insecure=yes "${@:2}")
   start_with_disk a
   start_with_disk b
   wait_insync
-  at c1 start_proxy
-  nbdsh "$proxy_uri" 'h.pwrite(b"x", 0); h.flush()'
+  uri="nbd+unix:///?socket=$dir/a.local"
+  if [ "$1" = proxy ]; then
+    at c1 start_proxy
+    uri=$proxy_uri
+  fi
+  nbdsh "$uri" 'h.pwrite(b"x", 0); h.flush()'
 }
 
 make_network 1
 start_etcd
-new_volume durability=flush "${client_args[@]}"
+new_volume proxy clients=one durability=flush "${client_args[@]}"
 hang second snapshot
 hang second attach
 hang second flush
 hang first flush
-new_volume durability=flush "${etcd_args[@]}"
+new_volume proxy clients=one durability=flush "${etcd_args[@]}"
 hang second flush
 hang first flush
-new_volume durability=write "${etcd_args[@]}"
+new_volume proxy clients=one durability=write "${etcd_args[@]}"
 hang second refusal
 hang first flush
+new_volume direct durability=flush "${client_args[@]}"
+hang second flush
