@@ -6,26 +6,23 @@
 #
 # A TEST that ends in .sh is an end-to-end script and counts as one.  Anything
 # else is a program: a libcheck program counts as many tests as it has checks,
-# any other one as one.  First the programs run, then the scripts, JOBS at a
-# time: one more than there are processors, because most tests wait a lot.
+# any other one as one.  Each test runs once, and JOBS tests run at a time.
+# A script with a line "# Runs alone: WHY" runs after all others have ended.
 # Exit status 77 is "skipped".  If a test passes without some of its parts, each
 # line "skip: WHY" of it counts as skipped.  Logs: $BUILD/logs/NAME.log.
-# An end-to-end test that fails is run once more, alone, when all others are
-# over: machines under load break promises about time.  It counts as it ends
-# then, and both logs are kept; what it says of wrong data, or a sanitizer of
-# it, counts at once.  The line before the last names those that passed then.
 # A test during which a sanitizer reported something has failed, whatever
-# it says itself.
+# it says itself.  With LONG=yes, tests do all their repetitions.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 export BUILD=${BUILD:-build}
 export SAN=${SAN:-}
 export CC=${CC:-gcc}
+export LONG=${LONG:-}
 # Of the make that runs this; a test has its own.
 unset MAKEFLAGS MFLAGS MAKELEVEL
-# Seconds for each test; sanitized programs are several times slower.
-TIMEOUT=${TIMEOUT:-$([ -n "$SAN" ] && echo 1200 || echo 300)}
+# Seconds for each test.  This limit ends a test that hangs, not a slow one.
+TIMEOUT=${TIMEOUT:-$([ -n "$SAN$LONG" ] && echo 3600 || echo 900)}
 JOBS=${JOBS:-$(($(nproc) + 1))}
 logs=$BUILD/logs
 # libcheck gives each check 4 seconds, which are not meant for sanitizers.
@@ -38,8 +35,6 @@ slow='explore resize-kill dead-client guide flush-power kill-primary kill-backup
 
 exit_skipped=77
 exit_timeout=124
-wrong_data='data files differ|wrong data|what was [a-z]+ is lost'
-wrong_data+='|not linearizable|[Aa]ssert'
 sanitizer_report='ERROR: (Address|Leak)Sanitizer|WARNING: ThreadSanitizer'
 sanitizer_report+='|: runtime error: '
 
@@ -142,51 +137,36 @@ run_all ()
     true  # a test without a result is found below
 }
 
-programs=() scripts=()
+together=() alone=()
 declare -A seen=()
 for name in $slow '*'; do
   for test in "$@"; do
     # shellcheck disable=SC2053 # * is all others
     [[ $test = */?(test-)$name?(.sh) && -z ${seen[$test]:-} ]] || continue
     seen[$test]=1
-    case $test in
-      *.sh) scripts+=("$test") ;;
-      *) programs+=("$test") ;;
-    esac
+    if [[ $test = *.sh ]] && grep -q '^# Runs alone: ' "$test"; then
+      alone+=("$test")
+    else
+      together+=("$test")
+    fi
   done
 done
 
 rm -rf "$logs"
 mkdir -p "$logs"
-run_all "$JOBS" "${programs[@]}"
-run_all "$JOBS" "${scripts[@]}"
+run_all "$JOBS" "${together[@]}"
+run_all 1 "${alone[@]}"
 
-# Those that failed for want of time, perhaps.
-for test in "${scripts[@]}"; do
-  [ ${#scripts[@]} -gt 1 ] || break  # it was alone
-  name=$(basename "$test" .sh)
-  read -r _ f _ < "$logs/$name.result" || f=0
-  [ "${f:-0}" -gt 0 ] &&
-    ! grep -qE "$wrong_data|$sanitizer_report" "$logs/$name.log" || continue
-  mv "$logs/$name.log" "$logs/$name.first.log"
-  echo "once more, alone: $name"
-  run_all 1 "$test"
-done
-
-passed=0 failed=0 skipped=0 second=()
+passed=0 failed=0 skipped=0
 for test in "$@"; do
   result=$logs/$(basename "$test" .sh).result
   if [ -s "$result" ]; then
     read -r p f s < "$result"
-    [ "$f" -gt 0 ] || [ ! -e "${result%.result}.first.log" ] ||
-      second+=("$(basename "$test" .sh)")
   else
     p=0 f=1 s=0
     echo "FAIL $test: no result"
   fi
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
 done
-[ ${#second[@]} -eq 0 ] ||
-  echo "${#second[@]} passed only at the second try: ${second[*]}"
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" -eq 0 ]

@@ -4,6 +4,7 @@
 #
 #   unit/check-NAME.c          a unit test program
 #   e2e/SUBJECT/test-NAME.sh   an end-to-end test
+#   e2e/SUBJECT/long-NAME.sh   one that only `make check-long` runs
 #   tools/tool-NAME.c          a program that end-to-end tests call
 #   tools/preload-NAME.c       a library that they preload, to simulate faults
 #   linear/linear*.c           the linearizability checker of tool-history
@@ -65,7 +66,7 @@ KERNEL := $(sort $(wildcard tests/e2e/kernel/test-kernel-*.sh))
 # Sanitizers add nothing to the tests of mutants and kernel, so they skip them.
 E2E := $(filter-out $(if $(SAN),tests/e2e/tools/test-sim-mutants.sh) \
   $(filter-out $(if $(SAN),,tests/e2e/kernel/test-kernel-short.sh),$(KERNEL)),\
-  $(sort $(wildcard tests/e2e/*/test-*.sh)))
+  $(sort $(wildcard tests/e2e/*/test-*.sh $(if $(LONG),tests/e2e/*/long-*.sh))))
 # Single-threaded programs, which are not run under TSan.
 ONE_THREAD := $(STORY) $(SIM) $(EXPLORE) $(FUZZERS)
 
@@ -80,6 +81,11 @@ deps-optional:
 	@$(if $(filter %/test-metrics.sh %/test-alerts.sh,$(E2E)),\
 	  tests/tools/promtool-fetch.sh build-deps/promtool || true)
 
+# LONG on make's command line reaches the tests through the environment.
+.PHONY: check-long
+check-long:
+	@$(MAKE) check LONG=yes
+
 .PHONY: check-built
 check-built: all tests
 	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' \
@@ -88,10 +94,12 @@ check-built: all tests
 
 # T is the name of one test of any kind, with or without the prefix.
 T ?=
-only = $(patsubst test-%,%,$(patsubst check-%,%,$(basename $(notdir $(T)))))
+only = $(patsubst long-%,%,$(patsubst test-%,%,$(patsubst check-%,%,\
+  $(basename $(notdir $(T))))))
 one_unit = $(filter %/check-$(only),$(UNIT))
 one_program = $(filter %/$(only) %/fuzz-$(only),$(ONE_THREAD))
-one_script = $(wildcard tests/e2e/*/test-$(only).sh)
+one_script = $(wildcard $(foreach kind,test long,\
+  tests/e2e/*/$(kind)-$(only).sh))
 one_story = $(wildcard tests/sim/stories/$(only).txt)
 one = $(one_unit) $(one_program) $(one_script)
 

@@ -81,7 +81,7 @@ done
 
 # The test's status would be that of the trap's first command.
 complain_lines < <(
-  grep -nE '^ *trap .*EXIT' tests/e2e/*/test-*.sh /dev/null |
+  grep -snE '^ *trap .*EXIT' tests/e2e/*/{test,long}-*.sh /dev/null |
     sed 's/\(:[0-9]*\):.*/\1: a trap of its own: use at_exit, before_kills/')
 
 # ----------------------------------------------------------------- rooms
@@ -195,10 +195,12 @@ complain_lines < <(tests/tools/missing-files.py 2>&1)
 
 # run.sh names the log of a test after the file, without its folder.
 complain_lines < <(
-  find tests/e2e -name 'test-*.sh' -printf '%f\n' | sort | uniq -d |
+  find tests/e2e -regex '.*/\(test\|long\)-[^/]*\.sh' -printf '%f\n' |
+    sort | uniq -d |
     sed 's/$/: two tests have this name/')
 complain_lines < <(
-  find tests/e2e -name 'test-*.sh' | grep -vE '^tests/e2e/[^/]+/[^/]+$' |
+  find tests/e2e -name 'test-*.sh' -o -name 'long-*.sh' |
+    grep -vE '^tests/e2e/[^/]+/[^/]+$' |
     sed 's/$/: make check finds only tests in the folder of a subject/')
 
 # --------------------------------------------------------- planted bugs

@@ -165,6 +165,13 @@ require_root ()
   [ "$(id -u)" = 0 ] || skip 'needs root'
 }
 
+# short_or_long SHORT LONG: prints SHORT in `make check`, and LONG in
+# `make check-long`.  SHORT must still reach each behaviour of the test once.
+short_or_long ()
+{
+  if [ -z "${LONG:-}" ]; then echo "$1"; else echo "$2"; fi
+}
+
 # --------------------------------------------------------------- waiting
 
 now_ms ()
