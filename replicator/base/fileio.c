@@ -204,26 +204,95 @@ fileio_sync_folder (const char *path)
   return r;
 }
 
+/* -------------------------------------------------------- durable changes */
+
+/* Some network file systems cannot sync a folder.  Their server makes a change
+ * of the folder durable before it answers.
+ */
+static int
+commit_entry (const char *path)
+{
+  return fileio_sync_folder (path) == 0 || errno == EINVAL ||
+      errno == EOPNOTSUPP
+    ? 0
+    : -1;
+}
+
+/* Creates the file PATH.  Calls chown and chmod only if they are needed,
+ * because some file systems refuse them.
+ */
+static int
+write_synced (const char *path, const char *text, mode_t mode, gid_t group)
+{
+  int fd = open (path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+  if (fd == -1)
+    return -1;
+  bool written = (group == FILEIO_OWN_GROUP ||
+                  fchown (fd, (uid_t) -1, group) == 0) &&
+    (mode == 0600 || fchmod (fd, mode) == 0) &&
+    fileio_write (fd, text, strlen (text), 0) == 0 && fsync (fd) == 0;
+  int error = errno;
+  close (fd);
+  errno = error;
+  return written ? 0 : -1;
+}
+
+int
+fileio_commit (const char *path)
+{
+  int fd = open (path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+
+  if (fd == -1)
+    return -1;
+  /* EINVAL: the file is in a file system that has nothing to write. */
+  bool synced = fsync (fd) == 0 || errno == EINVAL;
+  int error = errno;
+  close (fd);
+  errno = error;
+  return synced ? commit_entry (path) : -1;
+}
+
+int
+fileio_remove (const char *path)
+{
+  if (remove (path) == -1 && errno != ENOENT)
+    return -1;
+  /* An earlier deletion may not be durable yet.  The folder may be missing. */
+  return commit_entry (path) == 0 || errno == ENOENT ? 0 : -1;
+}
+
 int
 fileio_replace (const char *path, const char *text, mode_t mode, gid_t group)
 {
-  bool replaced;
+  int result, error;
   char *new;
-  int fd, error;
 
   if (asprintf (&new, "%s.new", path) == -1)
     return -1;
   unlink (new);
-  fd = open (new, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  replaced = fd != -1 && fchown (fd, (uid_t) -1, group) == 0 &&
-    fchmod (fd, mode) == 0 && fileio_write (fd, text, strlen (text), 0) == 0 &&
-    fsync (fd) == 0 && rename (new, path) == 0;
+  if (text == NULL)
+    result = fileio_remove (path);
+  else if ((result = write_synced (new, text, mode, group)) == 0)
+    result = fileio_rename (new, path);
   error = errno;
-  if (fd != -1)
-    close (fd);
-  if (!replaced)
+  if (result == -1)
     unlink (new);
   free (new);
   errno = error;
-  return replaced ? fileio_sync_folder (path) : -1;
+  return result;
+}
+
+int
+fileio_rename (const char *from, const char *to)
+{
+  return rename (from, to) == 0 ? commit_entry (to) : -1;
+}
+
+int
+fileio_make_folder (const char *path, mode_t mode)
+{
+  if (mkdir (path, mode) == 0 ? chmod (path, mode) == -1 : errno != EEXIST)
+    return -1;
+  return commit_entry (path);
 }

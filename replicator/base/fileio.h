@@ -67,13 +67,27 @@ const char *fileio_error (int error, const char *path);
 /* Makes the entry of PATH in its folder durable. */
 int fileio_sync_folder (const char *path);
 
+/* -------------------------------------------------------- durable changes */
+
+/* Each of these changes is atomic, and durable when the function returns 0.
+ * After an error, the functions return -1 with errno set.
+ */
+
 #define FILEIO_OWN_GROUP ((gid_t) -1)
 
-/* Creates or replaces the file PATH, atomically and durably.  The new file has
- * the content TEXT, MODE and GROUP.  If the process is killed, PATH.new may
- * remain.  Returns 0, or -1 with errno set.
+/* Gives the file PATH the content TEXT, MODE and GROUP.  If TEXT is NULL,
+ * deletes the file.  An interruption can leave PATH.new, which the next call
+ * deletes.
  */
 int fileio_replace (const char *path, const char *text, mode_t mode,
                     gid_t group);
+/* Deletes the file or empty folder PATH, if it exists. */
+int fileio_remove (const char *path);
+/* Makes a file durable that a user or another program has written. */
+int fileio_commit (const char *path);
+/* FROM and TO must be in the same folder. */
+int fileio_rename (const char *from, const char *to);
+/* Creates the folder PATH, unless it exists.  The umask does not apply. */
+int fileio_make_folder (const char *path, mode_t mode);
 
 #endif /* DUET_FILEIO_H */

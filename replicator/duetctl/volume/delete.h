@@ -16,6 +16,11 @@
  */
 int units_start (const char *name);
 bool units_stop (const char *name);
+/* Enables or disables up to four UNITS durably.  The list ends with NULL.  No
+ * other code may run "systemctl enable" or "disable".  Returns false after
+ * printing an error.
+ */
+bool units_set_enabled (const char *const *units, bool enabled);
 bool units_has_systemd (void);
 bool units_are_enabled (const char *name);
 /* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or

@@ -18,6 +18,7 @@
 
 #include "base/fileio.h"
 #include "base/textfile.h"
+#include "delete.h"
 #include "duetctl/duetctl.h"
 #include "pool.h"
 #include "volumes.h"
@@ -65,8 +66,7 @@ pool_prepare_folder (const struct volume_conf *conf, const char *pool)
   if (!pool_check_mounted (conf, pool))
     return false;
   pools_data_folder (conf, pool, folder);
-  if ((mkdir (folder, 0750) == -1 && errno != EEXIST) ||
-      stat (folder, &found) == -1) {
+  if (fileio_make_folder (folder, 0750) == -1 || stat (folder, &found) == -1) {
     complain ("%s: %s", folder, strerror (errno));
     return false;
   }
@@ -142,17 +142,16 @@ static bool
 install_drop_in (const char *volume, const char *text)
 {
   char folder[PATH_MAX], path[PATH_MAX], unit[PATH_MAX];
-  const char *enable[] = { "systemctl", "enable", "--quiet", unit, NULL };
+  const char *units[] = { unit, NULL };
 
   snprintf (folder, sizeof folder, DROP_IN_FOLDER, volume);
   snprintf (path, sizeof path, DROP_IN, volume);
   snprintf (unit, sizeof unit, "duet@%s.service", volume);
   if (has_text (path, text))
     return true;
-  if (mkdir (folder, 0755) == 0)
-    fileio_sync_folder (folder);
-  if (fileio_replace (path, text, 0644, FILEIO_OWN_GROUP) == 0)
-    return run_program (enable) == 0;
+  if (fileio_make_folder (folder, 0755) == 0 &&
+      fileio_replace (path, text, 0644, FILEIO_OWN_GROUP) == 0)
+    return units_set_enabled (units, true);
   complain ("%s: %s", path, fileio_error (errno, path));
   return false;
 }
@@ -181,9 +180,8 @@ pool_remove_from_unit (const char *volume)
   char path[PATH_MAX];
 
   snprintf (path, sizeof path, DROP_IN, volume);
-  if (unlink (path) == -1)
-    return;
+  fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP);
   /* The folder stays if the administrator has drop-ins there. */
   snprintf (path, sizeof path, DROP_IN_FOLDER, volume);
-  rmdir (path);
+  fileio_remove (path);
 }

@@ -3,13 +3,17 @@
  * units.c: starts and stops the systemd units of a volume on this machine, and
  * waits until its node serves.
  */
+#include <assert.h>
+#include <glob.h>
 #include <libnbd.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/fileio.h"
 #include "conf/volumes.h"
 #include "create.h"
 #include "delete.h"
@@ -17,8 +21,11 @@
 #include "duetctl/run.h"
 #include "duetctl/duetctl.h"
 
+#define UNIT_FOLDER "/etc/systemd/system"
+
 enum {
   POLL_MS = 100,
+  UNITS_MAX = 4, /* units in one call of systemctl */
   UNIT_NAME = CONF_VOLUME + 32,
   CONNECT_MS = 60000,       /* how long to wait for the nodes to connect */
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
@@ -46,6 +53,40 @@ units_is_active (const char *unit)
   return run_quietly (words) == 0;
 }
 
+/* systemctl does not sync the links that it creates and deletes. */
+static bool
+sync_links (void)
+{
+  glob_t folders = { 0 };
+  bool synced = true;
+
+  glob (UNIT_FOLDER "/{,*.wants/,*.requires/}", GLOB_BRACE, NULL, &folders);
+  for (size_t i = 0; synced && i < folders.gl_pathc; i++) {
+    synced = fileio_sync_folder (folders.gl_pathv[i]) == 0 || errno == ENOENT;
+    if (!synced)
+      complain ("%s cannot be synced: %s", folders.gl_pathv[i],
+                strerror (errno));
+  }
+  globfree (&folders);
+  return synced;
+}
+
+bool
+units_set_enabled (const char *const *units, bool enabled)
+{
+  const char *words[UNITS_MAX + 4] = { "systemctl",
+                                       enabled ? "enable" : "disable",
+                                       "--quiet" };
+
+  for (size_t i = 0; units[i] != NULL; i++) {
+    assert (i < UNITS_MAX);
+    words[3 + i] = units[i];
+  }
+  /* systemctl can fail after it has changed some links. */
+  bool changed = run_program (words) == 0;
+  return sync_links () && changed;
+}
+
 /* Starts or stops UNIT without waiting for other jobs.  The caller may belong
  * to a unit that is being stopped and is ordered after UNIT.  An ordinary job
  * would then wait for its own caller.
@@ -64,18 +105,16 @@ run_job (const char *verb, const char *unit)
  * is away, and each "systemctl enable" would reload systemd.  So units that are
  * enabled already are only started.
  */
-static int
+static bool
 enable_and_start (const char *node, const char *socket)
 {
-  const char *enable[] = {
-    "systemctl", "enable", "--quiet", node, socket, NULL
-  };
-  int status = is_enabled (node) && is_enabled (socket) ? 0
-                                                        : run_program (enable);
+  const char *units[] = { node, socket, NULL };
+  bool enabled = is_enabled (node) && is_enabled (socket)
+    ? sync_links ()
+    : units_set_enabled (units, true);
 
-  if (status == 0)
-    status = run_job ("start", socket);
-  return status == 0 ? run_job ("start", node) : status;
+  return enabled && run_job ("start", socket) == 0 &&
+    run_job ("start", node) == 0;
 }
 
 bool
@@ -194,7 +233,7 @@ units_start (const char *name)
       asprintf (&node, "duet@%s.service", name) == -1)
     return status;
   if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {
-    if (enable_and_start (node, socket) == 0)
+    if (enable_and_start (node, socket))
       status = EXIT_OK;
     else if (is_disk_full (name, folder))
       complain ("%s: its units do not start, and %s is full.  Make room there.",
@@ -294,10 +333,9 @@ units_stop (const char *name)
       asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
       asprintf (&units[2], "duet@%s.service", name) != -1 &&
       asprintf (&units[3], "duet-attach@%s.service", name) != -1) {
-    const char *words[] = { "systemctl", "disable", "--quiet", units[3],
-                            units[0],    units[1],  units[2],  NULL };
+    const char *all[] = { units[3], units[0], units[1], units[2], NULL };
 
-    run_program (words);
+    units_set_enabled (all, false);
     run_job ("stop", units[3]);
     run_job ("stop", units[0]);
     run_job ("stop", units[1]);
