@@ -38,6 +38,7 @@
 #include "format/zeros.h"
 #include "base/fileio.h"
 #include "snapshot.h"
+#include "store/allocation.h"
 #include "wire.h"
 
 enum {
@@ -59,7 +60,9 @@ struct piece_file {
   int fd;
   uint64_t id, size, pieces;
   uint64_t content_at; /* file offset of the content area */
+  bool seek_is_slow;
   _Atomic uint64_t disk_bytes;
+  struct allocation *content; /* the pieces of the kind KIND_CONTENT */
 
   /* Only the thread that adds pieces uses the following fields. */
   uint64_t count; /* durable records */
@@ -128,20 +131,6 @@ piece_file_lacks_content (const struct piece_file *file)
   return file->lacks_content;
 }
 
-/* Returns the next file offset with data or a hole, at most END. */
-static uint64_t
-seek (const struct piece_file *file, uint64_t offset, uint64_t end, int whence)
-{
-  off_t at = lseek (file->fd, (off_t) offset, whence);
-
-  /* ENXIO means that the rest of the file is a hole.  After any other error,
-   * the range is treated as data.
-   */
-  if (at == -1)
-    return whence == SEEK_DATA && errno != ENXIO ? offset : end;
-  return (uint64_t) at < end ? (uint64_t) at : end;
-}
-
 /* ------------------------------------------------------------- the batch */
 
 static int
@@ -173,6 +162,9 @@ static void
 accept_record (struct piece_file *file, const struct record *record,
                struct piece_set *pieces)
 {
+  if (record->kind == KIND_CONTENT)
+    allocation_add (file->content, record->piece * SNAPSHOT_PIECE,
+                    SNAPSHOT_PIECE);
   piece_set_add (pieces, record->piece);
   file->lacks_content |= record->kind == KIND_NOTHING;
   file->count++;
@@ -189,7 +181,7 @@ clear_leftovers (struct piece_file *file, bool sync)
 
   if (end > file->content_at)
     end = file->content_at;
-  for (; (at = seek (file, at, end, SEEK_DATA)) < end; at += length) {
+  for (; at < end; at += length) {
     length = PAGE - at % PAGE;
     if (fileio_read (file->fd, page, length, at) == -1)
       return -1;
@@ -217,8 +209,10 @@ allocate (const char *path, int flags, uint64_t id, uint64_t size)
   file->content_at = (file->pieces * RECORD + SNAPSHOT_PIECE - 1) /
     SNAPSHOT_PIECE * SNAPSHOT_PIECE;
   file->fd = open (path, flags | O_RDWR | O_CLOEXEC | O_NOCTTY, 0600);
-  if (file->fd != -1)
+  if (file->fd != -1 && (file->content = allocation_new ()) != NULL) {
+    file->seek_is_slow = allocation_seek_is_slow (file->fd);
     return file;
+  }
   piece_file_close (file);
   return NULL;
 }
@@ -232,6 +226,7 @@ piece_file_close (struct piece_file *file)
     return;
   if (file->fd != -1)
     close (file->fd);
+  allocation_free (file->content);
   free (file->records);
   free (file);
   errno = saved;
@@ -356,14 +351,27 @@ punch (const struct piece_file *file, uint64_t offset, uint64_t length)
   return r;
 }
 
+/* Returns true if the range of the volume certainly has zeros in the file. */
+static bool
+is_clear (const struct piece_file *file, uint64_t offset, uint64_t length)
+{
+  uint8_t buffer[SNAPSHOT_PIECE];
+  off_t at = (off_t) (file->content_at + offset), data;
+
+  if (file->seek_is_slow)
+    return piece_file_read (file, buffer, length, offset) == 0 &&
+      is_zeros (buffer, length);
+  data = lseek (file->fd, at, SEEK_DATA);
+  return data == -1 ? errno == ENXIO : data >= at + (off_t) length;
+}
+
 /* Stores a piece of zeros as a hole.  The range must be cleared, because a
  * crash may have left content there.
  */
 static int
 put_zeros (const struct piece_file *file, uint64_t offset, uint64_t length)
 {
-  if (piece_file_next_data (file, offset, offset + length) == offset + length ||
-      punch (file, offset, length) == 0)
+  if (is_clear (file, offset, length) || punch (file, offset, length) == 0)
     return 0;
   return fileio_write_zeros (file->fd, length, file->content_at + offset);
 }
@@ -472,18 +480,14 @@ uint64_t
 piece_file_next_data (const struct piece_file *file, uint64_t offset,
                       uint64_t end)
 {
-  return seek (file, file->content_at + offset, file->content_at + end,
-               SEEK_DATA) -
-    file->content_at;
+  return allocation_next_data (file->content, offset, end);
 }
 
 uint64_t
 piece_file_next_hole (const struct piece_file *file, uint64_t offset,
                       uint64_t end)
 {
-  return seek (file, file->content_at + offset, file->content_at + end,
-               SEEK_HOLE) -
-    file->content_at;
+  return allocation_next_hole (file->content, offset, end);
 }
 
 /* ------------------------------------------------------------- the space */

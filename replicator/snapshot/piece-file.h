@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "piece-set.h"
+#include "base/piece-set.h"
 
 struct piece_file;
 
@@ -69,7 +69,9 @@ void piece_file_abort (struct piece_file *file);
  */
 int piece_file_read (const struct piece_file *file, void *buffer,
                      uint64_t length, uint64_t offset);
-/* Returns the first offset at or after OFFSET that may have data, or END. */
+/* Returns the first offset at or after OFFSET that may have data, or END.  This
+ * function and the next one make no system call.
+ */
 uint64_t piece_file_next_data (const struct piece_file *file, uint64_t offset,
                                uint64_t end);
 /* Returns the first offset at or after OFFSET that is in a hole, or END. */

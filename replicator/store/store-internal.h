@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "allocation.h"
 #include "commit-fdatasync.h"
 #include "metafile.h"
 #include "store.h"
@@ -73,6 +74,7 @@ struct store {
   uint64_t align;        /* alignment for fallocate on a device */
   struct metafile *meta;
   struct commit *commit;
+  struct allocation *allocation; /* on ZFS; elsewhere NULL */
   uint8_t *map;       /* as it is on disk; under known.lock after the start */
   uint64_t map_bytes; /* size of "map" */
   uint32_t bad_pages;

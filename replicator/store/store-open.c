@@ -459,6 +459,12 @@ open_volume (struct store *store, const struct store_config *config,
   else if (metafile_is_memory (store->meta))
     store->in_memory = store->meta_path;
   store->size = record->size;
+  if (!store->is_device && allocation_seek_is_slow (store->fd)) {
+    store->allocation = allocation_new ();
+    if (store->allocation == NULL)
+      return store_refuse (message, ENOMEM, "out of memory");
+    allocation_scan (store->allocation, store->fd, 0, store->size);
+  }
   unreadable_load (store);
   store->commit = commit_new (store->fd);
   if (store->commit == NULL)

@@ -17,6 +17,10 @@
  * pwrite in one large folio.  A later write of 4 KiB checks all blocks of its
  * folio, twice.  In a folio of 1 MiB, this takes three times the processor time
  * as in one of 64 KiB.
+ *
+ * On ZFS, the holes of the data file are tracked in memory (allocation.h).  A
+ * range is added after it was written, and removed before it is zeroed.  So if
+ * both happen at the same time, the map still has all data.
  */
 #include "store.h"
 
@@ -36,6 +40,7 @@
 #include "base/fileio.h"
 #include "change-detector.h"
 #include "disk-identity.h"
+#include "format/zeros.h"
 #include "store-internal.h"
 
 enum {
@@ -53,6 +58,7 @@ store_close (struct store *store)
     detector_stop (store->detector, store->size);
   detector_free (store->detector);
   commit_free (store->commit);
+  allocation_free (store->allocation);
   metafile_close (store->meta);
   if (store->fd != -1)
     close (store->fd);
@@ -162,6 +168,33 @@ make_room (struct store *store)
     store->guard.make_room (store->guard.opaque);
 }
 
+static void
+note_data (struct store *store, uint64_t offset, uint64_t length)
+{
+  int saved = errno;
+
+  if (store->allocation != NULL)
+    allocation_add (store->allocation, offset, length);
+  errno = saved;
+}
+
+/* If another program has written into a hole, a read finds the data.  So after
+ * "duetctl verify", a resync does not skip that data.
+ */
+static void
+note_foreign_data (struct store *store, const uint8_t *buffer, uint64_t offset,
+                   uint64_t length)
+{
+  uint64_t end = offset + length, hole, data = offset;
+
+  while (store->allocation != NULL &&
+         (hole = allocation_next_hole (store->allocation, data, end)) < end) {
+    data = allocation_next_data (store->allocation, hole, end);
+    if (!is_zeros (buffer + (hole - offset), data - hole))
+      note_data (store, hole, data - hole);
+  }
+}
+
 int
 store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
 {
@@ -175,6 +208,7 @@ store_read (struct store *store, void *buffer, uint64_t offset, uint64_t length)
   if (may_be_old (store))
     return -1;
   unreadable_was_read (store, offset, length);
+  note_foreign_data (store, buffer, offset, length);
   return 0;
 }
 
@@ -229,6 +263,7 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   identity_note_write (store, offset, length);
   followed = detector_before_write (store->detector, buffer, offset, length);
   r = write_pieces (store, buffer, offset, length);
+  note_data (store, offset, length);
   if (followed)
     detector_after_write (store->detector);
   return r;
@@ -457,9 +492,13 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
     return -1;
   identity_note_write (store, offset, length);
   followed = detector_before_write (store->detector, NULL, offset, length);
+  if (store->allocation != NULL)
+    allocation_remove (store->allocation, offset, length);
   r = zero (store, offset, length, punch, fast);
   if (r == -1 && make_room (store))
     r = zero (store, offset, length, punch, fast);
+  if (r == -1)
+    note_data (store, offset, length);
   if (followed)
     detector_after_write (store->detector);
   return r == 0 ? unreadable_was_written (store, offset, length) : -1;
@@ -533,6 +572,12 @@ static int
 seek (const struct store *store, uint64_t offset, uint64_t end, int whence,
       uint64_t *found)
 {
+  if (store->allocation != NULL) {
+    *found = whence == SEEK_DATA
+      ? allocation_next_data (store->allocation, offset, end)
+      : allocation_next_hole (store->allocation, offset, end);
+    return 0;
+  }
   off_t r = lseek (store->fd, (off_t) offset, whence);
 
   if (r == -1 && errno == ENXIO)
@@ -561,6 +606,13 @@ store_holes (struct store *store, uint64_t offset, uint64_t bytes,
 {
   uint64_t size = store->size, data = 0, i, start;
 
+  /* Another program may have written into a hole.  The file system is asked
+   * only if that delays no write.
+   */
+  if (store->allocation != NULL && allocation_is_idle (store->allocation))
+    allocation_scan (
+      store->allocation, store->fd, offset,
+      offset + count * 8 * bytes < size ? offset + count * 8 * bytes : size);
   memset (bits, 0, count);
   for (i = 0; i < count * 8 && !store->is_device; i++) {
     start = offset + i * bytes;

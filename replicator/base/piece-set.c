@@ -86,6 +86,50 @@ piece_set_add (struct piece_set *set, uint64_t piece)
             UINT64_C (1) << (piece % 64));
 }
 
+/* Returns the bits of PIECE and the following pieces of its word, up to END. */
+static uint64_t
+bits_from (uint64_t piece, uint64_t end)
+{
+  uint64_t bits = UINT64_MAX << (piece % 64);
+
+  return end / 64 > piece / 64 ? bits : bits & ~(UINT64_MAX << (end % 64));
+}
+
+void
+piece_set_add_range (struct piece_set *set, uint64_t first, uint64_t end)
+{
+  for (uint64_t piece = first; piece < end; piece += 64 - piece % 64)
+    add_bits (set, &words_for (set, piece)[piece / 64 % WORDS],
+              bits_from (piece, end));
+}
+
+static bool
+is_empty (const struct piece_leaf *leaf)
+{
+  for (unsigned i = 0; i < WORDS; i++)
+    if (leaf->words[i] != 0)
+      return false;
+  return true;
+}
+
+void
+piece_set_remove_range (struct piece_set *set, uint64_t first, uint64_t end)
+{
+  for (uint64_t piece = first; (piece = piece_set_next (set, piece)) < end;) {
+    size_t i = find_leaf (set, piece);
+    struct piece_leaf *leaf = &set->leaves[i];
+    uint64_t *word = &leaf->words[piece / 64 % WORDS];
+    uint64_t bits = *word & bits_from (piece, end);
+
+    set->count -= (uint64_t) __builtin_popcountll (bits);
+    *word &= ~bits;
+    if (!is_empty (leaf))
+      continue;
+    free (leaf->words);
+    memmove (leaf, leaf + 1, (--set->leaf_count - i) * sizeof *leaf);
+  }
+}
+
 bool
 piece_set_has (const struct piece_set *set, uint64_t piece)
 {

@@ -27,6 +27,10 @@ void piece_set_clear (struct piece_set *set);
  * make a snapshot return wrong data.
  */
 void piece_set_add (struct piece_set *set, uint64_t piece);
+/* Add or remove the pieces from FIRST up to END. */
+void piece_set_add_range (struct piece_set *set, uint64_t first, uint64_t end);
+void piece_set_remove_range (struct piece_set *set, uint64_t first,
+                             uint64_t end);
 bool piece_set_has (const struct piece_set *set, uint64_t piece);
 /* Returns the first piece from PIECE on that is in the set, or NO_PIECE. */
 uint64_t piece_set_next (const struct piece_set *set, uint64_t piece);
