@@ -41,10 +41,8 @@ $(BUILD)/gen/page.inc: replicator/admin/page.pl replicator/admin/page.html
 	$(call say,PAGE)
 	$(Q)perl $^ > $@
 
-$(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
-  $(BUILD)/gen/page.inc
-$(call obj,replicator/admin/page.c) $(call checkobj,replicator/admin/page.c): \
-  CPPFLAGS_ALL += -I$(BUILD)/gen
+$(call obj,replicator/admin/page.c): $(BUILD)/gen/page.inc
+$(call obj,replicator/admin/page.c): CPPFLAGS_ALL += -I$(BUILD)/gen
 
 # The script that duetctl runs on a witness, as the bytes of an array.
 $(BUILD)/gen/instance.inc: replicator/duetctl/witness/instance.sh
@@ -63,7 +61,10 @@ $(BUILD)/libduet.a: $(call obj,$(LIBRARY))
 	$(call say,AR)
 	$(Q)$(AR) qcs $@ $^
 
-$(BUILD)/libduet-check.a: $(call checkobj,$(LIBRARY))
+# Only the sources that test DUET_CHECK are compiled a second time.
+CHECKING := $(shell grep -lw DUET_CHECK $(LIBRARY))
+$(BUILD)/libduet-check.a: $(call checkobj,$(CHECKING)) \
+    $(call obj,$(filter-out $(CHECKING),$(LIBRARY)))
 	@rm -f $@
 	$(call say,AR)
 	$(Q)$(AR) qcs $@ $^

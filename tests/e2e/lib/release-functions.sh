@@ -8,14 +8,14 @@ require_command git make "${CC:-gcc}"
 [ -z "$SAN" ] || skip 'older releases are built without sanitizers'
 
 # build_older COMMIT PROGRAM...: build these programs from the git history, or
-# use those of an earlier run.  They are in $older.
+# use those of an earlier run.  They are in $older, and survive `make clean`.
 build_older ()
 {
-  local sources=$BUILD/releases/$1 lock
+  local sources=$PWD/build-deps/releases/$1 lock
   git cat-file -e "$1^{commit}" 2> /dev/null ||
     skip "this folder has no git history with the release $1"
   # Several tests may need the same release at the same time.
-  mkdir -p "$BUILD/releases"
+  mkdir -p build-deps/releases
   exec {lock}> "$sources.lock"
   flock "$lock"
   if [ ! -e "$sources" ]; then
