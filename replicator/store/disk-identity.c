@@ -294,11 +294,8 @@ identity_before_map_write (struct store *store, uint32_t first, uint32_t count,
 static uint64_t
 next_data (const struct store *store, uint64_t offset)
 {
-  off_t data = store->is_device ? -1
-                                : lseek (store->fd, (off_t) offset, SEEK_DATA);
-
-  return data == -1 ? offset
-                    : (uint64_t) data / META_SAMPLE_BYTES * META_SAMPLE_BYTES;
+  return store_next_data (store, offset) / META_SAMPLE_BYTES *
+    META_SAMPLE_BYTES;
 }
 
 /* Reads the block at OFFSET, unless its region is dirty.  The block becomes the
