@@ -112,6 +112,7 @@ end_machines ()
       kill_nbdkit "$name"
     }
     umount -l "$hosts_dir/$name/root" || true
+    tests/proxmox/disks.py remove "$hosts_dir/$name"
     find /sys/fs/cgroup/{unified,systemd,.}/"$net-$name" -depth -type d \
       -exec rmdir {} + 2> /dev/null || true
   done

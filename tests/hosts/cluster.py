@@ -8,7 +8,6 @@ import glob
 import json
 import os
 import shutil
-import signal
 import socket
 import threading
 import time
@@ -21,7 +20,7 @@ from witness import Witness
 
 HERE = os.path.dirname(os.path.realpath(__file__))
 STORE = "duet"
-DISK_MIB = 256
+DISK_MIB = 320
 POLL_SECONDS = 10               # the interval of pvestatd
 
 
@@ -41,7 +40,6 @@ class Member:
         self.is_up = False
         self.is_full = False
         self.has_duet = False
-        self.old_journal = ""               # from before a reinstallation
         self.polling = threading.Lock()     # held while pvestatd polls
 
     def __str__(self) -> str:
@@ -68,15 +66,11 @@ class Member:
 
     def erase(self) -> None:
         """Leaves the files of a new host.  The host must be off."""
-        self.old_journal = self.journal()
         self.has_duet = False
-        host.shell("""cd "$1"; rm -rf upper work home
-            find conf disk -mindepth 1 -delete""", self.machine.folder)
-        self.machine.prepare("create")
+        self.machine.replace_disks()
 
     def journal(self) -> str:
-        return "%s%s\n" % (self.old_journal,
-                           self.machine.journal("-o", "short-precise"))
+        return self.machine.journal("-o", "short-precise") + "\n"
 
     def run(self, command: str, check: bool = True) -> str:
         return self.machine.run(command, check, PATIENCE).stdout
@@ -142,12 +136,6 @@ class Member:
         with open(self.machine.cgroup + "/cgroup.freeze", "w") as file:
             file.write("0")
 
-    def use_ext4(self) -> None:
-        """Replaces the empty tmpfs, which cannot hang."""
-        host.shell("""cd "$1"; umount disk; truncate -s "$2M" disk.ext4
-            mkfs.ext4 -q -m 0 -b 4096 -N 8192 disk.ext4
-            mount -o loop disk.ext4 disk""", self.machine.folder, str(DISK_MIB))
-
     @contextlib.contextmanager
     def hanging_disk(self) -> Iterator[None]:
         host.shell('fsfreeze --freeze "$1/disk"', self.machine.folder)
@@ -183,8 +171,9 @@ class Member:
 
 class Cluster:
     def __init__(self, packages: str, source: Optional[str],
-                 dead_ms: int, has_ext4: bool) -> None:
-        self.members = [Member(one) for one in host.create_pair(DISK_MIB)]
+                 dead_ms: int, file_system: str) -> None:
+        self.members = [Member(one) for one in
+                        host.create_pair(DISK_MIB, file_system)]
         alpha, beta = self.members
         alpha.peer, beta.peer = beta, alpha
         self.third_machines = [
@@ -210,15 +199,14 @@ class Cluster:
             host.shell("""for device in eth0 eth1; do
                 ip -n "$1" ntable change name arp_cache dev $device retrans 250
                 done""", one.machine.network)
-            if has_ext4:
-                one.use_ext4()
             self.install(one)
             one.machine.boot()
             one.run("dpkg -i --no-triggers ./*.deb")
         alpha.run("duet-proxmox setup --yes --network=" + self.network())
         for one in self.members:
             one.run("printf '%%s\\n' dead=%d proxy-timeout=%d "
-                    ">> /etc/duet/pair.conf" % (dead_ms, dead_ms))
+                    ">> /etc/duet/pair.conf; sync /etc/duet/pair.conf"
+                    % (dead_ms, dead_ms))
             self.start_services(one)
             one.is_up = True
         self.publish_members()
@@ -236,7 +224,8 @@ class Cluster:
 
     def start_services(self, member: Member) -> None:
         """Call when the host has duet's storage plugin."""
-        member.run("systemctl enable --now pve-guests")
+        member.run("systemctl enable --now pve-guests && "
+                   "sync /etc/systemd/system/multi-user.target.wants")
         member.has_duet = True
 
     def reinstall(self, member: Member) -> None:
@@ -336,9 +325,11 @@ class Cluster:
             one.freeze()
         for one in members:
             self.disconnect(one)
-            os.kill(int(one.machine.init_pid), signal.SIGKILL)
+            if not os.environ.get("REAL_CUTS"):
+                one.machine.sync_disks()
+        host.cut_power(*(one.machine for one in members))
+        for one in members:
             one.thaw()
-            one.machine.stop()
         self.publish_members()
 
     def shut_down(self, member: Member) -> None:

@@ -140,8 +140,7 @@ def main() -> int:
     print("seed %d, with %s" % (
         arguments.seed, "Proxmox VE's code" if source else "the stand-in"),
         flush=True)
-    has_ext4 = "hung_disk" in arguments.faults and not arguments.tour
-    cluster = Cluster(arguments.packages, source, arguments.dead, has_ext4)
+    cluster = Cluster(arguments.packages, source, arguments.dead, "ext4")
     world = World(cluster, arguments.seed, arguments.without)
     try:
         rounds = tour.play(world, arguments.volumes, arguments.tour,

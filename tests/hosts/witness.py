@@ -11,7 +11,8 @@ import host
 class Witness:
     def __init__(self, name: str, number: int, hosts: List[host.Host]) -> None:
         """NUMBER selects the subnet, and is 0 or 1."""
-        self.machine = host.Host(name, os.path.dirname(hosts[0].folder), 1)
+        self.machine = host.Host(name, os.path.dirname(hosts[0].folder),
+                                 hosts[0].disk_mib, hosts[0].file_system)
         self.name = name        # also that of the hosts' network device
         self.address = "203.0.113.%d" % (128 * number + 3)
         self.destination = "root@" + self.address
@@ -38,7 +39,9 @@ class Witness:
     def switch_off(self) -> None:
         """The hosts get no last packet from this machine."""
         self.drop_packets("add")
-        self.machine.stop()
+        if not os.environ.get("REAL_CUTS"):
+            self.machine.sync_disks()
+        host.cut_power(self.machine)
         self.is_up = False
 
     def drop_packets(self, action: str, check: bool = True) -> None:

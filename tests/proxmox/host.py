@@ -13,6 +13,8 @@ import tempfile
 import time
 from typing import Any, List, Optional
 
+import disks
+
 ADDRESSES = {"alpha": "192.0.2.1", "beta": "192.0.2.2"}
 # Below the ports that the kernel gives to outgoing connections.
 MIGRATION_PORT = 30000
@@ -30,7 +32,8 @@ def shell(command: str, *arguments: str) -> str:
 
 
 class Host:
-    def __init__(self, name: str, folder: str, disk_mib: int) -> None:
+    def __init__(self, name: str, folder: str, disk_mib: int,
+                 file_system: str = "ext4") -> None:
         self.name = name
         self.folder = "%s/%s" % (folder, name)
         self.network = "pve%d-%s" % (os.getpid(), name)
@@ -39,11 +42,25 @@ class Host:
         self.process: Optional[subprocess.Popen[bytes]] = None
         self.init_pid = ""      # the host's PID 1, as seen from outside
         atexit.register(self.remove)
+        self.disk_mib, self.file_system = disk_mib, file_system
+        self.create_disks()
+        os.symlink("system/conf", self.folder + "/conf")
+        shell('ip netns add "$1"', self.network)
+
+    def create_disks(self) -> None:
+        disks.create(self.folder, self.disk_mib, self.file_system)
+        os.mkdir(self.folder + "/system/conf")
         self.prepare("create")
-        shell("""mkdir "$1"/{disk,conf}
-            ip netns add "$2"
-            mount -t tmpfs -o "size=$3M" tmpfs "$1/disk" """,
-              self.folder, self.network, str(disk_mib))
+
+    def replace_disks(self) -> None:
+        """Leaves the files of a new host.  The host must be off."""
+        disks.remove(self.folder)
+        self.create_disks()
+
+    def sync_disks(self) -> None:
+        """What was written so far survives a power cut.  Use it for the test's
+        own files, never after a command of duet."""
+        shell('sync --file-system "$1"/{system,disk}', self.folder)
 
     def prepare(self, step: str, *lines: str) -> None:
         """Runs a step of prepare-host.sh.  Call before the first boot."""
@@ -97,7 +114,9 @@ class Host:
     def cut_power(self) -> None:
         """The cluster fences the host and knows that it is off."""
         self.set_link("down")
-        self.stop()
+        if not os.environ.get("REAL_CUTS"):
+            self.sync_disks()
+        cut_power(self)
         self.set_ha_state("unknown")
 
     def power_on(self) -> None:
@@ -116,7 +135,7 @@ class Host:
         """Returns the log of all boots, also if the host is off.  ARGUMENTS are
         for journalctl."""
         return shell('journalctl -q --no-pager -D "$@"',
-                     self.folder + "/upper/var/log/journal", *arguments)
+                     self.folder + "/journal", *arguments)
 
     def set_ha_state(self, state: str) -> None:
         """Writes this host's STATE to the status file of the HA manager."""
@@ -132,10 +151,19 @@ class Host:
         self.stop()
         subprocess.run(
             ["bash", "-c", """ip netns del "$1"
-                umount -l "$3/disk"
                 find "$2" -depth -type d -exec rmdir {} +""",
-             "-", self.network, self.cgroup, self.folder],
+             "-", self.network, self.cgroup],
             stderr=subprocess.DEVNULL)
+        disks.remove(self.folder)
+
+
+def cut_power(*hosts: Host) -> None:
+    """These hosts stop at the same moment, and their disks lose what was not
+    synced.  Disconnect them first, or their peers get a last packet."""
+    disks.cut({one.folder: int(one.init_pid) for one in hosts})
+    for one in hosts:
+        assert one.process
+        one.process.wait()
 
 
 def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
@@ -156,13 +184,13 @@ def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:
         shutil.copy(package, host.folder + "/home")
 
 
-def create_pair(disk_mib: int) -> List[Host]:
+def create_pair(disk_mib: int, file_system: str = "ext4") -> List[Host]:
     """Creates and connects the hosts alpha and beta, but does not boot them."""
     folder = tempfile.mkdtemp(prefix="duet-hosts.")
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     shell('cd "$1"; mkdir -p pve/nodes pve/priv; ln -s nodes/local pve/local',
           folder)
-    hosts = [Host(name, folder, disk_mib) for name in ADDRESSES]
+    hosts = [Host(name, folder, disk_mib, file_system) for name in ADDRESSES]
     shell('ip -n "$1" link add eth0 type veth peer name eth0 netns "$2"',
           *(host.network for host in hosts))
     for host in hosts:

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # prepare-host.sh STEP FOLDER [LINE...]: prepares the files of a test host
-# before boot-host.sh boots it for the first time.  The folders of all hosts of
-# a test have the same parent.  The steps are:
+# on the disks from disks.py, before boot-host.sh boots it for the first time.
+# The folders of all hosts of a test have the same parent.  The steps are:
 #
 #   create   a host with sshd, on which root of the other hosts may log in
 #   trust    root's ssh accepts the keys of the other hosts
@@ -24,11 +24,11 @@ os.setxattr(sys.argv[1], "trusted.overlay.opaque", b"y")' "$upper$1"
 create ()
 {
   local folder
-  mkdir -p "$here"/{work,root,home/.ssh} "$upper"/etc/dpkg/dpkg.cfg.d
-  echo force-unsafe-io > "$upper/etc/dpkg/dpkg.cfg.d/test"
+  mkdir -p "$here"/{root,journal,system/{upper,work,home/.ssh}}
+  ln -sf system/{upper,work,home} "$here"
   empty_folder /etc/ssh
   # duet may be in use on this machine.
-  for folder in /etc/duet /var/lib/duet /var/lib/duetproxy; do
+  for folder in /etc/duet /var/lib/duetproxy; do
     [ ! -d $folder ] || empty_folder $folder
   done
   [ -e "$key" ] || ssh-keygen -q -t ed25519 -N '' -C '' -f "$key"

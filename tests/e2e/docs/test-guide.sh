@@ -56,5 +56,5 @@ for name in alpha beta; do
   done
 done
 read_cut
-cmp "$hosts_dir"/{alpha,beta}/upper/var/lib/duet/disk.img ||
+cmp "$hosts_dir"/{alpha,beta}/disk/disk.img ||
   fail 'the data files differ'

@@ -40,7 +40,7 @@ await beta used '.state == "primary"'
 isolate beta
 await alpha used '.state == "solo"'
 before=$(written)
-verify "$hosts_dir/alpha/upper/var/lib/duet/used.img"
+verify "$hosts_dir/alpha/disk/used.img"
 await beta used '.reason | test("neither the peer nor etcd")'
 [ "$(written)" = "$before" ] || fail 'the isolated host has written'
 mend
@@ -81,7 +81,7 @@ await alpha used '(.reason | test("without this copy")) and (.serving | not)'
 echo 'A reinstalled host'
 cut_power alpha
 mend
-rm -r "$hosts_dir"/alpha/upper/{etc/duet/*,var/lib/duet*} \
+rm -r "$hosts_dir"/alpha/{upper/{etc/duet/*,var/lib/duet*},disk/*} \
   "$hosts_dir"/alpha/upper/etc/systemd/system/*.wants/duet*@*
 give_power alpha
 succeeds beta apply --yes

@@ -70,10 +70,10 @@ files_are_whole ()
   local name
   wait_healthy
   for name in alpha beta; do
-    e2fsck -fn "$hosts_dir/$name/upper/var/lib/duet/vm.img" > "$dir/out" 2>&1 ||
+    e2fsck -fn "$hosts_dir/$name/disk/vm.img" > "$dir/out" 2>&1 ||
       fail "$name: $(cat "$dir/out")"
   done
-  cmp "$dir/files.img" "$hosts_dir/alpha/upper/var/lib/duet/vm.img" ||
+  cmp "$dir/files.img" "$hosts_dir/alpha/disk/vm.img" ||
     fail 'the volume differs from the written data'
   same_data
 }

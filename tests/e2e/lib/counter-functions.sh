@@ -30,7 +30,7 @@ make_disk ()
 # counted MACHINE VOLUME: prints the counter from MACHINE's copy of VOLUME.
 counted ()
 {
-  od -A n -t u4 -j 512 -N 4 "$hosts_dir/$1/upper/var/lib/duet/$2.img"
+  od -A n -t u4 -j 512 -N 4 "$hosts_dir/$1/disk/$2.img"
 }
 
 # counts MACHINE VOLUME...: waits until the counter of each VOLUME changes in

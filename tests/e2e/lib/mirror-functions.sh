@@ -18,6 +18,7 @@ start_sites ()
     mkdir "$(root_of $name)/etc/systemd/system/duet-mirror@.service.d"
     printf '%s\n' '[Unit]' ConditionPathExists=/root/scheduled \
       > "$(root_of $name)/etc/systemd/system/duet-mirror@.service.d/test.conf"
+    sync_disks $name
   done
 }
 

@@ -31,6 +31,7 @@ start_cluster ()
       install -D -m 644 -t "$root/etc/systemd/system/$unit@.service.d" \
         $from/proxmox.conf
     done
+    sync_disks "$name"
   done
 }
 

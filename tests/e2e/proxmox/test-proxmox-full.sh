@@ -7,15 +7,8 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
-require_root
 require_command nbdinfo
-for host in alpha beta; do
-  mkdir -p "$hosts_dir/$host/disk"
-  mount -t tmpfs -o size=96M none "$hosts_dir/$host/disk" 2> /dev/null ||
-    skip 'no mount here'
-  at_exit "umount -l $hosts_dir/$host/disk"
-done
-start_cluster
+disk_mib=102 start_cluster
 disk=vm-100-disk-0
 
 fill_disks ()

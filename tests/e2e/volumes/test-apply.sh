@@ -152,7 +152,7 @@ applies
 
 echo 'A reinstalled host'
 cut_power beta
-rm -r "$hosts_dir"/beta/upper/{etc/duet/*,var/lib/duet*} \
+rm -r "$hosts_dir"/beta/{upper/{etc/duet/*,var/lib/duet*},disk/*} \
   "$hosts_dir"/beta/upper/etc/systemd/system/*.wants/duet*@*
 wait_written 20
 refused_at 3 'needs both hosts' alpha apply --yes

@@ -88,7 +88,7 @@ said=$(on_machine alpha duetctl create new 16M --from=disk.raw)
 said=$(sed -n 's/^  \(duetctl create new .*\)/\1/p' <<< "$said")
 on_machine beta bash -c "$said" || fail "$said"
 on_machine alpha duetctl -s /run/duet/new/control wait insync --timeout 60
-cmp -n 8M "$hosts_dir/beta/upper/var/lib/duet/new.img" "$dir/disk.raw" ||
+cmp -n 8M "$hosts_dir/beta/disk/new.img" "$dir/disk.raw" ||
   fail 'the copy on beta differs from the image'
 
 # beta refuses a volume because of a leftover data file.  alpha must then keep

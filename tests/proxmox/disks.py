@@ -1,0 +1,173 @@
+#!/usr/bin/python3 -IS
+# SPDX-License-Identifier: BSD-3-Clause
+"""The disks of a test host, and its power cut.
+
+  disks.py create FOLDER [MIB [ext4|xfs]]   the size is that of the data disk
+  disks.py cut FOLDER PID [FOLDER PID...]   PID is the host's first process
+  disks.py remove FOLDER
+
+Each disk is a file system on a loop device, whose image is in memory.  The
+system disk is mounted at FOLDER/system, and the data disk at FOLDER/disk.  Both
+are mounted also while the host is off.  With KEEP=1, "remove" leaves the images
+in FOLDER."""
+import fcntl
+import os
+import select
+import signal
+import struct
+import subprocess
+import sys
+import time
+from typing import Dict, List
+
+SYSTEM_MIB = 8 << 10
+DATA_MIB = 64 << 10
+PATIENCE = 120
+# ext4 and XFS share this ioctl.  With the flag, it writes neither data nor log.
+FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
+MKFS = {
+    "ext4": "mkfs.ext4 -q -m 0 -b 4096 -I 256 -i 65536 -J size=4 "
+            "-O ^resize_inode,sparse_super2 "
+            "-E nodiscard,lazy_itable_init,lazy_journal_init",
+    "xfs": "mkfs.xfs -q -K"}
+# By default, ext4 commits its log every five seconds.  That would hide a
+# missing sync whenever the test is slow.
+OPTIONS = {"ext4": "noinit_itable,commit=600", "xfs": "defaults"}
+
+
+def run(*words: str) -> None:
+    subprocess.run(words, check=True)
+
+
+def read(path: str) -> str:
+    """Returns an empty string if the file is missing, or disappears."""
+    try:
+        with open(path) as file:
+            return file.read().rstrip("\n")
+    except OSError:
+        return ""
+
+
+class Disk:
+    def __init__(self, folder: str, name: str) -> None:
+        self.path = os.path.join(os.path.realpath(folder), name)
+        self.memory = self.path + ".memory"
+        self.image = self.memory + "/image"
+        self.kind_file = self.path + ".kind"
+
+    def create(self, mib: int, kind: str) -> None:
+        os.makedirs(self.memory)
+        run("mount", "-t", "tmpfs", "-o", "size=%dM" % mib, "tmpfs",
+            self.memory)
+        with open(self.kind_file, "w") as file:
+            file.write(kind)
+        with open(self.image, "w") as file:
+            file.truncate(mib << 20)
+        run(*MKFS[kind].split(), self.image)
+        self.mount()
+
+    def mount(self) -> None:
+        kind = read(self.kind_file)
+        os.mkdir(self.path)
+        run("mount", "-t", kind, "-o", "loop," + OPTIONS[kind], self.image,
+            self.path)
+
+    def shut_down(self) -> None:
+        """Afterwards, nothing reaches the image.  The ioctl would stop any file
+        system, so the open folder must be on this disk's own loop device."""
+        folder = os.open(self.path, os.O_RDONLY | os.O_DIRECTORY)
+        try:
+            device = os.fstat(folder).st_dev
+            if read("/sys/dev/block/%d:%d/loop/backing_file" % (
+                    os.major(device), os.minor(device))) != self.image:
+                raise OSError("%s is not the disk of a test host" % self.path)
+            fcntl.ioctl(folder, FS_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
+        finally:
+            os.close(folder)
+
+    def unmount(self) -> None:
+        """Other mount namespaces may have copied the mount.  The removal of the
+        mount point ends those copies."""
+        run("umount", "--lazy", "--no-canonicalize", self.path)
+        os.rmdir(self.path)
+
+    def is_attached(self) -> bool:
+        return any(read("/sys/block/%s/loop/backing_file" % one) == self.image
+                   for one in os.listdir("/sys/block"))
+
+    def remount(self) -> None:
+        """The old cache exists until the loop device is detached."""
+        self.unmount()
+        end = time.monotonic() + PATIENCE
+        while self.is_attached():
+            if time.monotonic() > end:
+                raise OSError("a process still uses %s" % self.path)
+            time.sleep(0.02)
+        self.mount()
+
+    def remove(self) -> None:
+        """Also removes a disk that was created only in part."""
+        if os.path.ismount(self.path):
+            if os.environ.get("KEEP"):
+                run("sync", "--file-system", self.path)
+                run("cp", "--sparse=always", self.image, self.path + ".img")
+            self.shut_down()
+            self.unmount()
+        if os.path.ismount(self.memory):
+            run("umount", "--lazy", self.memory)
+            os.rmdir(self.memory)
+
+
+def disks_of(folder: str) -> List[Disk]:
+    return [Disk(folder, "system"), Disk(folder, "disk")]
+
+
+def create(folder: str, mib: int = DATA_MIB, kind: str = "ext4") -> None:
+    """XFS needs at least 300 MiB."""
+    system, data = disks_of(folder)
+    system.create(SYSTEM_MIB, kind)
+    data.create(mib, kind)
+
+
+def remove(folder: str) -> None:
+    for disk in disks_of(folder):
+        disk.remove()
+
+
+def cut(hosts: Dict[str, int]) -> None:
+    """HOSTS has the folder and the first process of each running host.  The
+    processes die first, so that none of them sees an I/O error."""
+    # The end of a mount namespace would sync the system disk.
+    namespaces = [os.open("/proc/%d/ns/mnt" % pid, os.O_RDONLY)
+                  for pid in hosts.values()]
+    processes = [os.pidfd_open(pid) for pid in hosts.values()]
+    for process in processes:
+        signal.pidfd_send_signal(process, signal.SIGKILL)
+    for process in processes:
+        if not select.select([process], [], [], PATIENCE)[0]:
+            raise OSError("the processes of a host do not end")
+    disks = [disk for folder in hosts for disk in disks_of(folder)]
+    for disk in disks:
+        disk.shut_down()
+    for descriptor in namespaces + processes:
+        os.close(descriptor)
+    for disk in disks:
+        disk.remount()
+    for folder in hosts:
+        with open(folder + "/cut-at", "w") as file:     # for boot-host.sh
+            file.write("%d\n" % time.time())
+
+
+def main(step: str = "", *words: str) -> None:
+    if step == "create" and words:
+        create(words[0], int(words[1]) if words[1:] else DATA_MIB, *words[2:])
+    elif step == "cut" and words and len(words) % 2 == 0:
+        cut(dict(zip(words[::2], map(int, words[1::2]))))
+    elif step == "remove" and len(words) == 1:
+        remove(words[0])
+    else:
+        sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
