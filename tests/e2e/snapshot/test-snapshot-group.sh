@@ -83,7 +83,7 @@ client_continues ()
 # Then runs CODE, and ends without the step "keep".
 steps ()
 {
-  timeout 100 python3 -c "
+  timeout 100 /usr/bin/python3 -c "
 import json, os, socket
 s = socket.socket(socket.AF_UNIX)
 s.connect('$dir/$1.ctl')
@@ -131,7 +131,7 @@ status=0
 is_one_instant apart a || status=$?
 [ "$status" = 7 ] || fail "separate snapshots: status $status"
 
-for i in 1 2 3 4 5; do
+for i in $(seq "$(short_or_long 2 5)"); do
   on a snapshot create "few$i" --volumes=solo1,log,data
   is_one_instant "few$i" a
   is_one_instant "few$i" b

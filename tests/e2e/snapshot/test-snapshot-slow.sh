@@ -9,7 +9,7 @@ require_command nbdcopy
 
 preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so"
          SLOW_SYNC_FILE="$dir/delay")
-start_nodes
+start_nodes dead=$((1000 * patience))
 choose_primary a
 start_proxy
 # scatter BYTE: writes to 200 separate pieces.
