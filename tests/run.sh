@@ -46,7 +46,7 @@ put_result ()
 
 say ()
 {
-  printf '%-4s %s (%s s)%s\n' "$1" "$2" "$3" "${4:+: $4}"
+  printf '%-4s %s (%s)%s\n' "$1" "$2" "$3" "${4:+: $4}"
 }
 
 # What a script says of its failure, the last words of a test that failed, or
@@ -80,12 +80,15 @@ count_checks ()
 
 run_one ()
 {
-  local test=$1 name log start status=0 seconds all bad left_out
+  local test=$1 name log status=0 seconds all bad left_out
+  local wall user system TIMEFORMAT='%1R %1U %1S'
   name=$(basename "$test" .sh)
   log=$logs/$name.log
-  start=$SECONDS
-  timeout -k 20 "$TIMEOUT" "$test" > "$log" 2>&1 < /dev/null || status=$?
-  seconds=$((SECONDS - start))
+  { time timeout -k 20 "$TIMEOUT" "$test" > "$log" 2>&1 < /dev/null; } \
+    2> "$logs/$name.time" || status=$?
+  # In tenths.  The processor time leaves out the services of test hosts.
+  read -r wall user system < <(tail -n 1 "$logs/$name.time" | tr -d .,)
+  seconds="$((10#$wall / 10)) s, processor $(((10#$user + 10#$system) / 10)) s"
 
   all=1 bad=0
   case $test in

@@ -72,7 +72,7 @@ done
 
 ip -n $side link set veth down
 began=$(now_ms)
-wait_for 110 '[ "$(count_dead)" = 0 ]' ||
+slack=1 wait_for 110 '[ "$(count_dead)" = 0 ]' ||
   fail "$(ip netns exec $servers ss -tnoi dst 10.9.0.2)"
 [ $(($(now_ms) - began)) -gt 20000 ] || fail 'a short outage ends connections'
 

@@ -68,9 +68,9 @@ count_returns ()
 }
 returns=$(count_returns)
 truncate -s -1M "$dir/$second/junk"
-if wait_for 3 '[ "$(count_returns)" != "$returns" ]' 2> /dev/null; then
+sleep 3
+[ "$(count_returns)" = "$returns" ] ||
   fail "$second returns to a disk that is nearly full"
-fi
 empty_disk "$second"
 wait_insync 60
 cmp "$dir/a/img" "$dir/b/img"

@@ -19,8 +19,7 @@ while True:
   wait_for 10 "grep -q open '$dir/$1.log'"
 }
 
-# ends NAME: after SIGTERM, within 5 s (the watcher takes milliseconds; it
-# would be for ever without it).
+# ends NAME: after SIGTERM.  Without the watcher, it would never end.
 ends ()
 {
   local p=${pid[$1]}
@@ -31,9 +30,9 @@ ends ()
 }
 
 # A link with a long dead=: a takeover in time came by the goodbye.
-start_nodes dead=60000
+start_nodes dead=600000
 choose_primary a
-start_proxy timeout=60000
+start_proxy timeout=600000
 nbdsh "$proxy_uri" 'h.pwrite(b"1" * 4096, 0)'
 start_idle half "$(node_uri a)"
 exec 4<> "/dev/tcp/127.0.0.1/${nbd_port[a]}"  # never says a word
@@ -45,7 +44,7 @@ ends b
 exec 5<&-
 wait_for 10 "grep -q 'candidate: the peer was stopped' '$dir/a.log'" ||
   fail 'there was no goodbye from the backup'
-start_node b dead=60000
+start_node b dead=600000
 wait_insync
 
 /usr/bin/python3 -c '
@@ -71,7 +70,7 @@ wait_state b solo 10
 grep -q 'peer was stopped' "$dir/b.log" ||
   fail 'there was no goodbye from the primary'
 
-start_node a dead=60000
+start_node a dead=600000
 wait_insync
 ends proxy
 ends b

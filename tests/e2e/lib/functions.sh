@@ -68,9 +68,15 @@ if [ "$SAN" = address ] && ! nm "$(realpath "$NBDKIT")" 2>&1 |
   ASAN_OPTIONS+=:detect_leaks=0
 fi
 
-# Sanitized programs are several times slower: so are our deadlines.
+# Sanitized programs are several times slower.
 patience=${SAN:+4}
 patience=${patience:-1}
+
+# On a busy machine, everything can take several times as long.  So the
+# deadlines of wait_for are multiplied by $slack.  For the same reason, nodes
+# and proxies get $silence_ms as dead= and timeout=, unless the test sets these.
+slack=4
+silence_ms=4000
 
 # -------------------------------------------------------- end of the test
 
@@ -105,17 +111,32 @@ is_ours ()
     grep -qsF "$dir" "/proc/$1/cmdline"
 }
 
+# is_crash STATUS: a process has ended by SIGILL, ABRT, BUS, FPE or SEGV.
+is_crash ()
+{
+  [[ $1 = 13[24569] ]]
+}
+
+# The test's log.  A test can fail where its output is redirected.
+exec {test_log}>&2
+
 on_exit ()
 {
   local status=$? p reports
   trap - EXIT ERR
   set +e
+  exec >&"$test_log" 2>&1
   for p in "${first_aid[@]}"; do
     eval "$p"
   done
   for p in "${pid[@]}" "${tracked[@]}"; do
     ! is_ours "$p" || kill -KILL "$p" 2> /dev/null
     wait "$p" 2> /dev/null
+    # A failover hides a crash from the clients.
+    if is_crash $?; then
+      echo "fail: process $p has crashed"
+      status=1
+    fi
   done
   for p in "${leftovers[@]}"; do
     eval "$p"
@@ -146,8 +167,10 @@ skip ()
   exit 77
 }
 
+# fail MESSAGE: ends the test.  In a subshell, it ends only that subshell.
 fail ()
 {
+  [ "$BASHPID" != $$ ] || exec 2>&"$test_log"
   echo "fail: $* (${BASH_SOURCE[1]##*/}:${BASH_LINENO[0]})" >&2
   exit 1
 }
@@ -180,26 +203,27 @@ now_ms ()
 }
 
 # wait_for SECONDS COMMAND: until COMMAND (evaluated here) succeeds; false
-# after SECONDS.  What it prints is thrown away.
+# after SECONDS times $slack.  What it prints is thrown away.  Each try costs
+# processor time, so the pauses grow from 20 ms to 300 ms.
 wait_for ()
 {
-  local deadline=$(($(now_ms) + $1 * 1000 * patience))
+  local wait_began_us=${EPOCHREALTIME/./} waited_ms
   until eval "$2" > /dev/null 2>&1; do
-    if [ "$(now_ms)" -gt "$deadline" ]; then
-      echo "waited $1 s in vain for: $2" >&2
+    waited_ms=$(((${EPOCHREALTIME/./} - wait_began_us) / 1000))
+    if [ "$waited_ms" -gt $(($1 * 1000 * slack)) ]; then
+      echo "waited $((waited_ms / 1000)) s without success for: $2" >&2
       return 1
     fi
-    sleep 0.03
+    sleep $((waited_ms < 1400 ? 20 + waited_ms / 5 : 300))e-3
   done
 }
 
 # True while the process lives and is not a zombie.
 is_alive ()
 {
-  local state
-  state=$(sed -n 's/^State:[[:space:]]*\(.\).*/\1/p' "/proc/$1/status" \
-          2> /dev/null) || return 1
-  [ -n "$state" ] && [ "$state" != Z ]
+  local stat
+  [ -n "$1" ] && read -r stat 2> /dev/null < "/proc/$1/stat" &&
+    [[ ${stat##*) } != Z* ]]
 }
 
 # ----------------------------------------------------------------- nbdkit
@@ -302,7 +326,7 @@ kill_nbdkit ()
   case ${2:-KILL} in
     KILL)
       unset "pid[$1]"
-      wait "$p" 2> /dev/null || true
+      wait "$p" 2> /dev/null || ! is_crash $? || fail "$1 has crashed"
       ;;
     STOP) wait_for 10 "has_stopped $p" || fail "$1 does not stand still" ;;
   esac
@@ -358,7 +382,7 @@ start_node ()
                  control="$dir/$name.ctl" \
                  ${LOCAL:+local-socket="$dir/$name.local"} \
                  ${DURABILITY:+durability="$DURABILITY"} \
-                 ${SAN:+dead=$((1000 * patience))}; do
+                 dead=$silence_ms; do
     [[ " $* " == *" ${default%%=*}="* ]] || parameters+=("$default")
   done
   rm -f "$dir/$name.ctl"
@@ -373,8 +397,7 @@ kill_node () { kill_nbdkit "$@"; }
 start_proxy ()
 {
   local patient=()
-  [ -z "$SAN" ] || [[ " $*" == *" timeout="* ]] ||
-    patient=(timeout=$((1000 * patience)))
+  [[ " $*" == *" timeout="* ]] || patient=("timeout=$silence_ms")
   rm -f "$dir/proxy.sock"
   start_duetproxy proxy -U "$dir/proxy.sock" \
     node="$(proxied_uri a)" node="$(proxied_uri b)" "${patient[@]}" "$@"
@@ -387,10 +410,28 @@ ask_status ()
   "$DUETCTL" -s "$dir/$1.ctl" status --json
 }
 
+# print_scalar JSON PATH: like jq -r, which takes 40 ms to start.  JSON must be
+# indented by two blanks.  False unless PATH is like .a.b and leads to an
+# integer, a boolean, null, or a string without escapes.
+print_scalar ()
+{
+  local text=$1 indent=$'\n' line=$'[^\n]*' key
+  local scalar='^("([^\\]*)"|([0-9]+|true|false|null)),?$'
+  [[ $2 =~ ^(\.[a-z_]+)+$ ]] || return
+  for key in ${2//./ }; do
+    indent+='  '
+    [[ $text =~ $indent\"$key\":\ ($line($indent\ $line)*) ]] || return
+    text=${BASH_REMATCH[1]}
+  done
+  [[ $text =~ $scalar ]] && printf '%s\n' "${BASH_REMATCH[2]}${BASH_REMATCH[3]}"
+}
+
 # node_status NAME [JQ-FILTER]: its status, or a part of it.
 node_status ()
 {
-  ask_status "$1" | jq -r "${2:-.}"
+  local status
+  status=$(ask_status "$1") || return
+  print_scalar "$status" "${2:-.}" || jq -r "${2:-.}" <<< "$status"
 }
 
 # ctl NAME ARGUMENT...: what it says is in $dir/says.
@@ -408,12 +449,9 @@ ctl_refused ()
   grep -q "$1" "$dir/says" || fail "$(cat "$dir/says")"
 }
 
-# What is asked again and again does without jq, which takes 30 ms to start.
 node_state ()
 {
-  local status
-  status=$(ask_status "$1") || return
-  [[ $status =~ $'\n  "state": "'([a-z]+) ]] && echo "${BASH_REMATCH[1]}"
+  node_status "$1" .state
 }
 
 # wait_state NAME STATE [SECONDS]

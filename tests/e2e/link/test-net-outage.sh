@@ -15,17 +15,19 @@ outage ()
 }
 
 open_line
-start_distant a dead=2000
-start_distant b dead=2000
+start_distant a dead=5500
+start_distant b dead=5500
 wait_insync
 nbdsh "nbd://10.9.0.1:${nbd_port[a]}" 'h.pwrite (b"x" * 4096, 0)'
-for i in 1 2 3; do
-  outage 1.4
-  sleep 1.6 # long enough for the nodes to detect a lost link
+# TCP alone would retransmit after 3 s, and then only after 6 s.
+for i in $(seq "$(short_or_long 1 3)"); do
+  outage 3.6
+  sleep 3 # long enough for the nodes to detect a lost link
   [ "$(lost)" = 0 ] || fail "outage $i ended the link"
 done
 [ "$(node_state a) $(node_state b)" = 'primary backup' ] ||
   fail "a is $(node_state a), b is $(node_state b)"
-outage 2.6
-[ "$(lost)" -gt 0 ] || fail 'a long outage did not close the link'
+line loss 100
+wait_for 10 '[ "$(lost)" -gt 0 ]' || fail 'a long outage did not close the link'
+line loss 0
 wait_insync

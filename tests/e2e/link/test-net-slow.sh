@@ -7,12 +7,12 @@
 . tests/e2e/lib/volume-functions.sh
 
 open_line
-start_distant a
-start_distant b
+start_distant a dead=2000
+start_distant b dead=2000
 wait_insync
 uri=nbd://10.9.0.1:${nbd_port[a]}
 nbdsh "$uri" 'h.pwrite (b"x" * 4096, 0)'
-line bandwidth 300K
+line bandwidth 150K
 begin=$(now_ms)
 nbdsh "$uri" 'h.pwrite (os.urandom (1 << 20), 4096)' &
 writer=$!
@@ -20,7 +20,7 @@ wait_for 10 "node_status a .reason | grep -q 'writes wait for the peer'" ||
   fail "the status does not name the link: $(node_status a .reason)"
 wait "$writer"
 took=$(($(now_ms) - begin))
-[ "$took" -gt 2000 ] || fail "the network is not slow enough: $took ms"
+[ "$took" -gt 4000 ] || fail "the network is not slow enough: $took ms"
 [ "$(node_state a) $(node_state b)" = 'primary backup' ] ||
   fail "a is $(node_state a), b is $(node_state b)"
 ! grep closed "$dir/a.log" "$dir/b.log" || fail 'the link was lost'

@@ -4,6 +4,8 @@
 # announces the failure.  The other node takes over within three seconds,
 # without any client request.
 #
+# Runs alone: it measures the time with the default timeouts.
+#
 #   client -- unix socket -- proxy, b [namespace: 10.9.0.2]
 #                              |  veth
 #                              a [namespace: 10.9.0.1]
@@ -19,7 +21,8 @@ start_at ()
 {
   local run_in=(ip netns exec "$1")
   start_node "$2" --ip-addr=0.0.0.0 listen="$3:${link_port[$2]}" \
-    peer="$4:${link_port[$(peer_of "$2")]}" insecure=yes
+    peer="$4:${link_port[$(peer_of "$2")]}" insecure=yes \
+    dead=$((1000 * patience))
 }
 
 lay_cable $far $near

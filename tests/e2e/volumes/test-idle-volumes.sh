@@ -3,6 +3,8 @@
 # Ten volumes have idle clients.  When a machine with one node of each volume
 # dies, the other nodes serve within a second, without any client request.
 # First the backups die, then the primaries.
+#
+# Runs alone: it measures the time with the default timeouts.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
