@@ -38,8 +38,9 @@ before_kills stop_all
 
 qemu-img create -q -f qcow2 "$dir/some.qcow2" "$SIZE"
 qemu-io -c 'write -q -P 7 1M 3M' "$dir/some.qcow2" > /dev/null
-(cd "$dir" && set -e && . ./commands) > "$dir/out" 2>&1 ||
-  fail "$(cat "$dir/out")"
+# In the background, because bash ignores set -e to the left of "||".
+(cd "$dir" || exit; . ./commands) > "$dir/out" 2>&1 &
+wait $! || fail "$(cat "$dir/out")"
 grep -q '^state ' "$dir/out" || fail "no status: $(cat "$dir/out")"
 wait_insync
 qemu-img compare -q -f raw -F qcow2 "nbd+unix:///?socket=$dir/disk.sock" \

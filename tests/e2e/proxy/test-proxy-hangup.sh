@@ -16,6 +16,10 @@ for NBDKIT in "${servers[@]}"; do
   start_test_proxy a
   nbd_python "
 import threading
+def end_with_error (args):
+    threading.__excepthook__ (args)
+    os._exit (1)
+threading.excepthook = end_with_error
 stop = False
 def work ():
     n = 0
@@ -26,7 +30,7 @@ def work ():
         n += 1
 worker = threading.Thread (target = work)
 worker.start ()
-for i in range (100):
+for i in range ($(short_or_long 30 100)):
     c = nbd.NBD ()
     c.connect_uri ('$proxy_uri')
     for r in range (64):

@@ -36,7 +36,11 @@ sees ()
   nbdsh "$(node_uri a)" 'h.pwrite(bytes(512), 0)'
   grep -q fdatasync "$dir/a.trace" && grep -q fdatasync "$dir/b.trace"
 }
-wait_for 5 sees || skip 'strace cannot attach here'
+for node in a b; do
+  wait_for 5 "grep '^TracerPid:.[1-9]' /proc/${pid[$node]}/status" ||
+    skip 'strace cannot attach here'
+done
+wait_for 20 sees || fail 'a node does not call fdatasync'
 : > "$dir/a.trace"
 : > "$dir/b.trace"
 nbdsh "$(node_uri a)" "$code"
