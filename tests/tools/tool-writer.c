@@ -6,13 +6,14 @@
  *   tool-writer verify URI-OR-FILE STATE        verify only
  *   tool-writer count STATE                     print answered requests
  *
- * It keeps connections= times depth= requests in flight until it gets
- * SIGTERM, or for seconds=, or until count= are answered.  Each write has
- * a number, and bytes that follow from number and place.  STATE, a shared
- * mapping, holds the number of the last answered write of each unit= bytes
- * and the writes in flight: it outlives this process, which may be killed
- * at any moment.  A write in flight then may be there or not; verify takes
- * either, and the next run looks which it is and insists on that.
+ * It keeps connections= times depth= requests in flight until it gets SIGTERM,
+ * or for seconds=, or until count= are answered.  With rate=, it sends bursts
+ * that add up to so many requests a second.  Each write has a number, and
+ * bytes that follow from number and place.  STATE, a shared mapping, holds the
+ * number of the last answered write of each unit= bytes and the writes in
+ * flight: it outlives this process, which may be killed at any moment.  A
+ * write in flight then may be there or not; verify takes either, and the next
+ * run looks which it is and insists on that.
  *
  * Reads among the writes are checked at once.  No two requests in flight
  * overlap.  Any error that the client sees is a failure, and so is
@@ -81,7 +82,7 @@ struct slot {
 
 static struct {
   uint64_t area, unit, max, connections, depth, seconds, count, seed;
-  uint64_t reads, zeros, patience;
+  uint64_t reads, zeros, patience, rate;
 } option = {
   .area = 48 << 20,
   .unit = 512,
@@ -418,6 +419,15 @@ on_signal (int number)
   told_to_stop = 1;
 }
 
+static bool
+may_begin (int64_t start_ms)
+{
+  uint64_t begun = done + busy, ms = (uint64_t) (now_ms () - start_ms);
+
+  return (option.count == 0 || begun < option.count) &&
+    (option.rate == 0 || begun <= ms * option.rate / 1000);
+}
+
 static void
 write_all (const char *uri)
 {
@@ -437,7 +447,7 @@ write_all (const char *uri)
          now_ms () - start >= (int64_t) option.seconds * 1000))
       more = false;
     for (i = 0; more && i < option.connections * option.depth; i++)
-      if (!slots[i].busy && (option.count == 0 || done + busy < option.count))
+      if (!slots[i].busy && may_begin (start))
         begin (i);
     turn ();
   }
@@ -479,6 +489,7 @@ set_option (const char *text)
     { "depth", &option.depth, 1, SLOTS_MAX / LOAD_CONNECTIONS_MAX },
     { "seconds", &option.seconds, 1, 86400 },
     { "count", &option.count, 1, UINT32_MAX / 4 },
+    { "rate", &option.rate, 0, UINT32_MAX },
     { "seed", &option.seed, 0, UINT64_MAX },
     { "reads", &option.reads, 0, 100 },
     { "zeros", &option.zeros, 0, 100 },

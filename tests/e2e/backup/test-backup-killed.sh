@@ -35,7 +35,7 @@ kill -KILL "$begun"
 wait_for 10 "! is_alive $server" || fail 'qemu-nbd is still running'
 
 backup=("$DUETCTL" backup --from="$(node_uri a)" --from="$(node_uri b)")
-for again in {1..4}; do
+for again in $(seq "$(short_or_long 2 4)"); do
   "${backup[@]}" --rate=1M day "$dir/two.qcow2" > "$dir/first" 2>&1 &
   begun=$!
   tracked+=("$begun")
@@ -53,7 +53,7 @@ done
   fail "$(cat "$dir/says")"
 
 # Kill duetctl at many different moments of its startup.
-for i in {1..40}; do
+for i in $(seq 1 "$(short_or_long 4 1)" 40); do
   "${backup[@]}" --rate=1M day "$dir/any.qcow2" > "$dir/first" 2>&1 &
   begun=$!
   tracked+=("$begun")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# 300 clients that hang up with 64 requests in flight, at the primary and
+# Clients that hang up with 64 requests in flight, at the primary and
 # at the proxy, under our nbdkit and under the system's: nobody dies, and
 # another client is served all the time.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -10,7 +10,7 @@ servers=("$NBDKIT")
 system=$(PATH=/usr/bin:/usr/sbin:$PATH command -v nbdkit || true)
 [ -z "$system" ] || [ "$SAN" = thread ] || servers+=("$system")
 # Rounded so that a run with a sanitizer ends in time.
-count=$((300 / (patience > 1 ? 5 : 1)))
+count=$(short_or_long 40 $((300 / (patience > 1 ? 5 : 1))))
 
 for NBDKIT in "${servers[@]}"; do
   rm -f "$dir"/[ab].img*
@@ -19,7 +19,7 @@ for NBDKIT in "${servers[@]}"; do
   choose_primary a
   start_proxy
   for uri in "$(node_uri a)" "$proxy_uri"; do
-    "$BUILD/tests/tool-hangup" $count "$uri"
+    "$BUILD/tests/tool-hangup" "$count" "$uri"
     for name in a b proxy; do
       is_alive "${pid[$name]}" || fail "$name died"
     done

@@ -27,7 +27,7 @@ nbdsh "$proxy_uri" "
 data = [nbd.Buffer (2 << 20) for _ in range (32)]
 for i in range (32):
     h.pwrite (b'x' * (2 << 20), i << 21)
-for _ in range (20):
+for _ in range ($(short_or_long 5 20)):
     for i, part in enumerate (data):
         h.aio_pread (part, i << 21, completion=lambda error: 1)
     while h.aio_in_flight () > 0:

@@ -14,7 +14,7 @@ start_node b dead=400 file="$dir/mnt/img" meta="$dir/b.meta"
 wait_insync
 choose_primary a
 start_proxy
-start_writer
+start_paced_writer
 hang_disk
 start=$(now_ms)
 wait_for 20 'node_status a .reason | grep -q "the peer has not acknowledged"' ||

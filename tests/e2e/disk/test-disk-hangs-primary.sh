@@ -27,7 +27,7 @@ round ()
   wait_insync
   choose_primary a
   start_proxy
-  start_writer
+  start_paced_writer
   wait_written 50
   hang_disk
   wait_for 20 "node_status a .reason | grep -q '$late'" ||

@@ -13,8 +13,7 @@ damage ()
 }
 
 start_pair
-start_writer count=500
-wait_for 30 "! is_alive $writer"
+write_requests 500
 wait_insync
 stop_node b
 

@@ -32,7 +32,7 @@ expect_shared 'h.aio_trim((1 << 32) - 4096, offset + 4096)'
 
 # The backup has all writes, and no discard has removed one.
 rm "$dir/delay"
-python3 - "$dir/b.img" <<'EOF'
+/usr/bin/python3 - "$dir/b.img" <<'EOF'
 import os, sys
 fd = os.open(sys.argv[1], os.O_RDONLY)
 for offset in range(0, 1 << 40, 1 << 32):

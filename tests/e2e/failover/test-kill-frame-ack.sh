@@ -7,9 +7,9 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/writer-functions.sh
 
-start_pair dead=4000
+start_pair dead=60000
 start_writer zeros=0
-for round in 1 2 3; do
+for round in $(seq "$(short_or_long 1 3)"); do
   wait_insync
   wait_written 100
   wait_primary

@@ -15,7 +15,7 @@ start_node b
 wait_insync
 ctl_refused 'no node is primary yet' a pause
 start_proxy
-start_writer area=16777216
+start_paced_writer area=16777216
 wait_primary
 ctl_refused 'is not paused' "$first" resume
 nbdsh "$proxy_uri" 'for mib in (32, 64):

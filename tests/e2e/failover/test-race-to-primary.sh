@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # Both nodes of a new volume get their first client at the same moment,
-# 20 times: never do both become primary, and whoever is served is served
+# repeatedly: never do both become primary, and whoever is served is served
 # right.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
@@ -15,7 +15,9 @@ assert h.pread(4096, 0) == b'$1' * 4096
 " 2> /dev/null
 }
 
-for round in {1..20}; do
+rounds=$(short_or_long 5 20)
+# In some rounds, both nodes refuse.
+for ((round = 1; round <= 20; round++)); do
   rm -f "$dir"/[ab].img*
   start_nodes
   ask a & asked_a=$!
@@ -33,6 +35,7 @@ for round in {1..20}; do
   identical
   kill_node a
   kill_node b
+  [[ $round -lt $rounds || $all != *[ab]* ]] || break
 done
 echo "served: $all"
 case $all in *[ab]*) ;; *) fail 'nobody was ever served' ;; esac

@@ -85,7 +85,7 @@ end_client beta
 
 # Each "take" causes a switchover, at another moment of the commands.
 size=8
-for name in alpha beta alpha beta alpha beta; do
+for name in alpha beta $(short_or_long "" "alpha beta alpha beta"); do
   must "$name" take vm
   must alpha snapshot create "a$size" vm
   must beta snapshot create "b$size" vm

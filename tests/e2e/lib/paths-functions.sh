@@ -65,8 +65,8 @@ write_conf ()
   link_port[a]=${link_port[b]}
   printf '%s\n' 'node=a 10.9.1.1,10.9.2.1' 'node=b 10.9.1.2, 10.9.2.2' \
     link-port="${link_port[b]}" nbd-port="${nbd_port[b]}" size="$SIZE" \
-    proxy-state="$dir/proxy.state" dead=$((1000 * patience)) \
-    proxy-timeout=$((1000 * patience)) "$@" > "$dir/disk.conf"
+    proxy-state="$dir/proxy.state" dead=$silence_ms \
+    proxy-timeout=$silence_ms "$@" > "$dir/disk.conf"
   ln -s "$DUETCTL" "$dir/duet-start"
 }
 
@@ -94,7 +94,7 @@ start_writing_to_b ()
   wait_insync
   eval "words=($(LISTEN_FDS=1 words_of proxy))"
   start_duetproxy proxy -U "$dir/proxy.sock" "${words[@]}"
-  start_writer connections=2 depth=4 max=8192
+  start_paced_writer connections=2 depth=4 max=8192
   wait_primary
   # A switchover is refused while the nodes are still creating the volume.
   [ "$first" = b ] || wait_for 20 'ctl a switchover' ||

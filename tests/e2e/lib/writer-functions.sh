@@ -22,6 +22,22 @@ start_writer ()
   check_writer
 }
 
+# start_paced_writer [URI] [NAME=VALUE...]: the same with little processor time,
+# for tests whose writer only has to notice errors and lost writes.  A test that
+# must interrupt a request needs start_writer.
+start_paced_writer ()
+{
+  start_writer "$@" rate="$(short_or_long 300 0)"
+}
+
+# write_requests N: a writer sends N requests to the proxy, verifies, and ends.
+write_requests ()
+{
+  "$BUILD/tests/tool-writer" run "$proxy_uri" "$writer_state" count="$1" \
+    patience=$((40 * patience)) > "$dir/writer.log" 2>&1 ||
+    fail "the writer: $(tail -n 6 "$dir/writer.log")"
+}
+
 # How many requests the writers on this state file have been answered.
 written ()
 {
@@ -86,11 +102,12 @@ moment ()
 # kill_rounds VARIABLE N: the node that VARIABLE (first: the primary; second:
 # the backup) names is killed N times under load, the client sees no error,
 # and in the end both copies are the same and hold all that was answered.
-# With a sanitizer, fewer times.
+# With a sanitizer, fewer times; in `make check`, twice.
 kill_rounds ()
 {
   local -n victim=$1
-  local round rounds=$(($2 / patience))
+  local round rounds
+  rounds=$(short_or_long 2 $(($2 / patience)))
   start_pair
   start_writer
   for ((round = 1; round <= rounds; round++)); do
@@ -149,13 +166,12 @@ have_not_grown ()
 make_stale ()
 {
   start_pair "$@"
-  start_writer count=200
-  wait_for 30 "! is_alive $writer"
+  write_requests 200
   wait_insync
   wait_primary
   if [ "$first" = b ]; then
     kill_node b
-    wait_written_once
+    write_requests 1 # moves the session to a
     start_node b "$@"
     wait_insync
     [ "$(primary)" = a ] || fail 'a is not primary'
@@ -164,14 +180,7 @@ make_stale ()
   start_writer zeros=0
   wait_written 3000
   stop_writer
-  start_writer connections=1 depth=4 max=8192
-}
-
-# One request, so that a session moves to the node that lives.
-wait_written_once ()
-{
-  "$BUILD/tests/tool-writer" run "$proxy_uri" "$writer_state" count=1 \
-    > "$dir/writer.log" 2>&1 || fail "$(tail -n 3 "$dir/writer.log")"
+  start_paced_writer connections=1 depth=4 max=8192
 }
 
 # Until NAME has sent a part of what the peer lacks, but not all.

@@ -8,7 +8,7 @@
 . tests/e2e/lib/writer-functions.sh
 
 start_pair
-start_writer
+start_paced_writer
 wait_insync
 seed=$RANDOM
 echo "seed $seed"

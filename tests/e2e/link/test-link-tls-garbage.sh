@@ -10,7 +10,7 @@
 
 new_psk "$dir/psk"
 start_pair tls-psk="$dir/psk"
-start_writer
+start_paced_writer
 wait_insync
 before=$(node_status a .generation.epoch)
 seed=$RANDOM

@@ -15,8 +15,7 @@ refuses_to_start ()
 }
 
 start_pair
-start_writer count=100
-wait_for 30 "! is_alive $writer"
+write_requests 100
 wait_insync
 stop_nbdkit proxy
 stop_node a

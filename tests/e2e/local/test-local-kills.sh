@@ -5,4 +5,4 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/local-functions.sh
 
-repeat_locally kill-primary kill-backup kill-both stop-primary
+repeat_locally kill-both kill-primary kill-backup stop-primary

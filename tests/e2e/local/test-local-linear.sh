@@ -5,4 +5,4 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/local-functions.sh
 
-repeat_locally linear-nodes linear-cable linear-proxies
+repeat_locally linear-proxies linear-nodes linear-cable

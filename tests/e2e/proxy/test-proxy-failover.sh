@@ -57,12 +57,12 @@ def start ():
                                               time.monotonic ()),
                       flags = nbd.CMD_FLAG_FUA if length == 512 else 0)
 
-end = time.monotonic () + 8
-while time.monotonic () < end or busy:
-    while len (busy) < 16 and time.monotonic () < end:
+def goes_on ():
+    return not os.path.exists ('$dir/enough')
+while goes_on () or busy:
+    while len (busy) < 16 and goes_on ():
         start ()
     h.poll (-1)
-open ('$dir/ended', 'w').close ()
 assert h.pread (size, 0) == model
 h.flush ()
 open ('$dir/model', 'wb').write (model)
@@ -75,16 +75,19 @@ tracked+=("$writer")
 wait_for 50 '[ -e "$dir/begun" ]' || fail 'the disk is not written'
 victim=a
 kills=0
-while is_alive "$writer" && [ ! -e "$dir/ended" ]; do
+goal=$(short_or_long 4 20)
+while is_alive "$writer" &&
+      [ "$(grep -c 'session .* lost' "$dir/proxy.log")" -lt "$goal" ]; do
+  [ "$kills" -lt $((10 * goal)) ] || fail 'too few sessions were lost'
   kill_nbdkit "$victim"
   start_server "$victim"
   kills=$((kills + 1))
   sleep $((patience * (RANDOM % 5 + 1)))e-1
   case $victim in a) victim=b ;; b) victim=a ;; esac
 done
+touch "$dir/enough"
 wait "$writer" || fail 'the writer saw an error'
 cmp -n $((16 << 20)) "$dir/model" "$dir/disk" || fail 'the disk differs'
 lost=$(grep -c 'session .* lost' "$dir/proxy.log")
 echo "$kills kills, $lost sessions lost"
-[ "$lost" -ge 3 ] || fail 'too few sessions were lost'
 stop_nbdkit proxy

@@ -54,7 +54,7 @@ stop_nbdkit first
 for option in "-U $dir/left.sock" "-rU$dir/left.sock" "--unix $dir/left.sock" \
               "--unix=$dir/left.sock"; do
   rm -f "$dir/left.sock"
-  python3 -c 'import socket, sys
+  /usr/bin/python3 -c 'import socket, sys
 socket.socket (socket.AF_UNIX).bind (sys.argv[1])' "$dir/left.sock"
   # shellcheck disable=SC2086
   env "${preload[@]}" timeout 20 "$NBDKIT" -f $option "$DUETPROXY" \

@@ -8,7 +8,10 @@
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/resize-functions.sh
 
-rounds=$((4 / patience))
+rounds=$(short_or_long 2 $((4 / patience)))
+# Comparing a large volume takes seconds.
+last_size=$(($(short_or_long 128 1024) << 20))
+blocks=$(short_or_long 4096 32768)
 for parameters in durability=write durability=flush; do
   again () { start_node "$1" "$parameters"; }
   again a
@@ -17,16 +20,16 @@ for parameters in durability=write durability=flush; do
   start_writer
   grown=0
   for ((round = 1; round <= rounds; round++)); do
-    case $((RANDOM % 2)) in
-      0) grow_and_kill first $((4096 * (1 + RANDOM))) again ;;
-      1) grow_and_kill second $((4096 * (1 + RANDOM))) again ;;
+    case $((round % 2)) in
+      0) grow_and_kill first $((4096 * (1 + RANDOM % blocks))) again ;;
+      1) grow_and_kill second $((4096 * (1 + RANDOM % blocks))) again ;;
     esac
     check_writer
   done
   echo "$parameters: grown $grown times in $rounds"
   wait_insync
-  ctl "$(primary)" resize $((1 << 30)) || fail "$(cat "$dir/says")"
-  have_size $((1 << 30))
+  ctl "$(primary)" resize "$last_size" || fail "$(cat "$dir/says")"
+  have_size "$last_size"
   nbdsh "$proxy_uri" 'h.pwrite(b"end" * 512, h.get_size() - 1536); h.flush()'
   stop_writer
   stop_nbdkit proxy

@@ -18,7 +18,7 @@ start_node b
 wait_insync
 ctl_refused 'no node is primary yet' a resize 128M
 start_proxy state="$dir/proxy.state"
-start_writer area=16777216
+start_paced_writer area=16777216
 wait_primary
 wait_insync
 

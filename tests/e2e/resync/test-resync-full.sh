@@ -23,7 +23,7 @@ spoil ()
 
 start_nodes
 start_proxy
-start_writer area=16777216
+start_paced_writer area=16777216
 wait_primary
 nbdsh "$proxy_uri" 'for mib in (32, 64):
     h.pwrite(os.urandom(32 << 20), mib << 20)'

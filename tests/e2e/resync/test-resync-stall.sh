@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# Clients go on writing and reading while 512 MiB are resynced; no request
+# Clients go on writing and reading while much data is resynced; no request
 # fails, and none waits for the resync to end.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/writer-functions.sh
 
 # Of 16 MiB; less where all is several times slower.
-pieces=${SAN:+8}
-pieces=${pieces:-32}
+pieces=$(short_or_long 4 $((32 / patience)))
 
-SIZE=640M
-start_nodes
+SIZE=$((96 + 16 * pieces))M
+# The rate makes the resync last for a few seconds on any machine.
+start_nodes resync-rate=$((pieces * 4))M
 choose_primary a
 start_proxy
 nbdsh "$proxy_uri" 'h.pwrite(b"x" * 4096, 80 << 20)'

@@ -18,7 +18,7 @@ compare ()
 
 start_nodes
 start_proxy
-start_writer area=16777216
+start_paced_writer area=16777216
 wait_primary
 nbdsh "$proxy_uri" 'h.pwrite(os.urandom(16 << 20), 32 << 20)'
 compare 0

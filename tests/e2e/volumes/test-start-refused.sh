@@ -8,7 +8,7 @@
 
 sums ()
 {
-  cat "$dir"/a.img* 2> /dev/null | sha256sum
+  cat "$dir"/a.img* 2> /dev/null | cksum
 }
 
 # refuses MESSAGE [PARAMETER...]: node a does not start and says MESSAGE.

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
-for round in 1 2 3; do
+for round in $(seq "$(short_or_long 2 3)"); do
   rm -f "$dir"/[ab].img*
   start_nodes
   choose_primary a

@@ -22,7 +22,8 @@ start_journal ()
 }
 
 : > "$log"
-for ((round = 1; round <= 6 / patience + 1; round++)); do
+rounds=$(short_or_long 3 $((6 / patience + 1)))
+for ((round = 1; round <= rounds; round++)); do
   start_lossy_node a
   start_lossy_node b
   start_proxy state="$dir/proxy.state"
