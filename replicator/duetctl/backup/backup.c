@@ -101,32 +101,18 @@ read_state (const struct backup *backup)
 static bool
 write_state (struct backup *backup, uint64_t offset)
 {
-  char *path;
+  char *text;
 
   if (nbd_flush (backup->image, 0) == -1)
     return false;
-  if (asprintf (&path, "%s.new", backup->state) == -1)
+  if (asprintf (&text, "%s\ncopied %" PRIu64 "\n", backup->source.identity,
+                offset) == -1)
     abort ();
-  FILE *file = fopen (path, "w");
-  bool written = file != NULL &&
-    fprintf (file, "%s\ncopied %" PRIu64 "\n", backup->source.identity,
-             offset) > 0 &&
-    fflush (file) == 0 && fsync (fileno (file)) == 0;
+  bool written = fileio_replace (backup->state, text, 0600, FILEIO_OWN_GROUP) ==
+    0;
 
-  written &= file != NULL && fclose (file) == 0 &&
-    rename (path, backup->state) == 0;
-  free (path);
+  free (text);
   return written;
-}
-
-/* Makes the directory entry of PATH durable.  Ignores the error of network file
- * systems that cannot do that.
- */
-static bool
-sync_folder (const char *path)
-{
-  return fileio_sync_folder (path) == 0 || errno == EINVAL ||
-    errno == EOPNOTSUPP;
 }
 
 /* Creates a new backup file.  The state file of any earlier backup is durably
@@ -136,8 +122,7 @@ sync_folder (const char *path)
 static bool
 begin_image (const struct backup *backup)
 {
-  if ((unlink (backup->state) == -1 && errno != ENOENT) ||
-      !sync_folder (backup->state)) {
+  if (fileio_remove (backup->state) == -1) {
     complain ("%s: %s", backup->state, strerror (errno));
     return false;
   }
@@ -303,17 +288,6 @@ label_of (const char *identity, const char *key, char label[QCOW2_LABEL])
             id != NULL ? id + strlen (key) : "");
 }
 
-static bool
-sync_file (const char *path)
-{
-  int fd = open (path, O_RDONLY | O_CLOEXEC);
-  bool synced = fd != -1 && fsync (fd) == 0;
-
-  if (fd != -1)
-    close (fd);
-  return synced;
-}
-
 /* qemu-img rounds the size of an image up to whole sectors.  If the volume has
  * shrunk, the rest of the last sector shows old data of the backing file.  A
  * later backup of the grown volume would inherit this data.
@@ -349,12 +323,12 @@ finish (struct backup *backup, bool resumed)
   /* The user may release the snapshot as soon as this command exits, so the
    * file must be durable by then.
    */
-  if (!sync_file (backup->part) || rename (backup->part, file) == -1 ||
-      !sync_folder (file)) {
+  if (fileio_commit (backup->part) == -1 ||
+      fileio_rename (backup->part, file) == -1) {
     complain ("%s: %s", file, strerror (errno));
     return false;
   }
-  unlink (backup->state);
+  fileio_replace (backup->state, NULL, 0, FILEIO_OWN_GROUP);
   return true;
 }
 
