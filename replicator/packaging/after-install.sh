@@ -27,6 +27,7 @@ for timer in duet-monitor.timer duet-verify.timer; do
     [ "$(systemctl is-enabled $timer 2> /dev/null)" = masked ] ||
     commands+=("systemctl enable --now $timer")
 done
+commands+=("sync -f /etc $units")
 
 if [ "$(id -u)" = 0 ] && command -v systemd-sysusers > /dev/null; then
   for command in "${commands[@]}"; do

@@ -8,7 +8,8 @@
 #   start ID            prints "running", or "missing" if the data is lost
 #   remove ID
 #
-# An instance has its own unit, port, data and certificate authority.
+# An instance has its own unit, port, data and certificate authority.  If the
+# script succeeds, all its changes are durable.
 set -euo pipefail
 export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin
 umask 077
@@ -33,7 +34,12 @@ apt_install ()
                  -o DPkg::Lock::Timeout=120 "$@")
   export DEBIAN_FRONTEND=noninteractive
   umask 022
-  "${install[@]}" || { apt-get update -q; "${install[@]}"; }
+  "${install[@]}" || {
+    # A power cut may have stopped dpkg.
+    dpkg --configure -a || true
+    apt-get update -q
+    "${install[@]}"
+  }
 }
 
 # The package starts an etcd without access control.  That service stays off,
@@ -187,8 +193,6 @@ install_instance ()
   write_unit "$url"
   systemctl daemon-reload
   start_unit
-  sync "$folder"/*.{pem,key} "$folder" "${folder%/*}" "$unit_file" \
-    /etc/systemd/system{,/multi-user.target.wants}
 }
 
 start_instance ()
@@ -220,6 +224,7 @@ main ()
   exec 9> /run/duet-witness.lock
   flock 9
   "$1_instance" "${@:3}"
+  sync -f /etc /usr /var/lib
 }
 
 # bash reads this script from standard input, so the commands must not.
