@@ -252,20 +252,48 @@ resume (const json_t *task)
   return status;
 }
 
-int
-apply_resume (void)
+/* Removes the witness of TASK, unless the pair has begun to use it. */
+static int
+undo_witness (const json_t *task)
+{
+  struct apply apply = apply_of_task (task);
+  int status = prepare (&apply);
+
+  if (status == EXIT_OK &&
+      !instance_undo (&apply, format_get_text (task, "witness")))
+    status = EXIT_REFUSED;
+  clear (&apply);
+  return status;
+}
+
+static int
+resume_locked (enum task_kind kind, int (*work) (const json_t *task))
 {
   int lock = task_lock (PAIR_NAME, true), status = EXIT_OK;
   json_t *task;
 
   if (lock == -1)
     return EXIT_REFUSED;
-  task = task_read (PAIR_NAME, TASK_APPLY);
+  task = task_read (PAIR_NAME, kind);
   if (task != NULL)
-    status = resume (task);
+    status = work (task);
   json_decref (task);
   close (lock);
   return status;
+}
+
+int
+apply_finish (const char *name)
+{
+  (void) name;
+  return resume_locked (TASK_APPLY, resume);
+}
+
+int
+apply_finish_witness (const char *name)
+{
+  (void) name;
+  return resume_locked (TASK_WITNESS, undo_witness);
 }
 
 /* ------------------------------------------------------------ the command */
@@ -289,8 +317,8 @@ apply_carry_out (struct apply *apply, const struct command_line *line)
   if (status == EXIT_OK && plan_show (apply, surveys) &&
       !is_given (line, OPTION_YES) && !duetctl_confirm ("Apply this plan?"))
     status = EXIT_REFUSED;
-  if (status == EXIT_OK && write_task (apply)) {
-    apply->has_begun = true;
+  if (status == EXIT_OK && shared_files_commit (apply->files) &&
+      write_task (apply)) {
     task_finish_later ();
     status = carry_out (apply, surveys);
   }
@@ -340,9 +368,26 @@ apply_run (const struct command_line *line,
   return status;
 }
 
+/* With --from, pair.conf changes only after the task is written.  So no node
+ * starts with settings that its peer will not get.
+ */
+static int
+apply_file (struct apply *apply, const struct command_line *line)
+{
+  const char *path = line->options[OPTION_FROM];
+  json_t *text = path != NULL ? shared_files_text (path) : NULL;
+  bool ready = path == NULL ||
+    (text != NULL && apply_use_pair (apply, json_string_value (text)));
+
+  if (path != NULL && text == NULL)
+    complain ("--from=%s: this file cannot be read as text.", path);
+  json_decref (text);
+  return ready ? apply_carry_out (apply, line) : EXIT_REFUSED;
+}
+
 int
 run_apply (const struct command_line *line)
 {
   return is_given (line, OPTION_SECOND) ? step_answer ()
-                                        : apply_run (line, apply_carry_out);
+                                        : apply_run (line, apply_file);
 }

@@ -36,7 +36,6 @@ struct apply {
   /* The stored text of pair.conf, if the command replaces it; else NULL. */
   json_t *old_pair;
   bool changes_witness; /* unused witnesses are removed at the end */
-  bool has_begun;       /* the task file is written */
   bool peer_is_lost;    /* ssh has failed */
 };
 
@@ -53,8 +52,9 @@ bool apply_use_pair (struct apply *apply, const char *text);
  * exit status.
  */
 int apply_carry_out (struct apply *apply, const struct command_line *line);
-/* Continues an interrupted command.  Returns the exit status. */
-int apply_resume (void);
+/* Resume the tasks TASK_APPLY and TASK_WITNESS.  Return the exit status. */
+int apply_finish (const char *name);
+int apply_finish_witness (const char *name);
 
 static inline enum host
 apply_other_host (enum host host)
@@ -189,6 +189,10 @@ json_t *shared_files_read (const struct volume_conf *pair);
  * keeps its timestamp.  Returns false after printing an error.
  */
 bool shared_files_write (const char *path, const char *text);
+/* Makes the stored versions of FILES durable, because a user may have just
+ * edited them.  Returns false after printing an error.
+ */
+bool shared_files_commit (json_t *files);
 
 /* Writes COUNT random bytes, at most 32, to HEX in hexadecimal. */
 void shared_files_random_hex (char *hex, size_t count);

@@ -105,12 +105,26 @@ shared_files_write (const char *path, const char *text)
 
   json_decref (old);
   /* With the group of the configuration, nodes and proxies can read it. */
-  if (same ||
-      (stat (conf_folder (), &folder) == 0 &&
-       fileio_replace (path, text, 0640, folder.st_gid) == 0))
+  if (same ? fileio_commit (path) == 0
+           : stat (conf_folder (), &folder) == 0 &&
+          fileio_replace (path, text, 0640, folder.st_gid) == 0)
     return true;
   complain ("%s: %s", path, fileio_error (errno, path));
   return false;
+}
+
+bool
+shared_files_commit (json_t *files)
+{
+  const char *path;
+  json_t *text;
+
+  json_object_foreach (files, path, text)
+    if (fileio_commit (path) == -1) {
+      complain ("%s cannot be synced: %s", path, strerror (errno));
+      return false;
+    }
+  return true;
 }
 
 /* --------------------------------------------------------------- new keys */

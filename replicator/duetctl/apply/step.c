@@ -50,7 +50,8 @@ check_ports (const char *name, const char *path, const char *text)
     good = taken == 0;
     if (!good)
       complain ("%s: its port %u is in use on the host that lacks the volume.\n"
-                "If a rename was interrupted, repeat it.",
+                "If a rename was interrupted, run duetctl finish on both "
+                "hosts.",
                 name, taken);
     volumes_free (&volumes);
   }

@@ -328,6 +328,8 @@ describe_volume (const struct wanted *wanted, const char *name)
 
   if (task_exists (name, TASK_DELETE))
     entry = json_pack ("{s:s}", "skipped", "its deletion is not complete");
+  else if (task_exists (name, TASK_RENAME))
+    entry = json_pack ("{s:s}", "skipped", task_describe (TASK_RENAME));
   else if (text == NULL)
     entry = json_pack ("{s:o}", "refused",
                        json_sprintf ("%s.conf cannot be read as UTF-8", name));

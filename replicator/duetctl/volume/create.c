@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/fileio.h"
 #include "create.h"
 #include "delete.h"
 #include "pool.h"
@@ -233,19 +234,18 @@ write_task (const struct creation *creation)
   return written;
 }
 
-/* Deletes what this command has created on this node.  If KEEP is true, the
- * data file existed before the command, and is left in place.
+/* Deletes what this command has created on this node, except its task file.
+ * The configuration is last, because without it the data would block the name.
  */
 static void
-undo_creation (const struct creation *creation, bool keep)
+undo_creation (const struct creation *creation)
 {
   const char *name = creation->request->name;
 
   units_stop (name);
-  unlink (creation->path);
-  if (!keep)
+  if (!creation->keeps_data)
     delete_data (name, creation->file);
-  task_end (name, TASK_CREATE);
+  fileio_replace (creation->path, NULL, 0, FILEIO_OWN_GROUP);
 }
 
 /* Copies the image to the volume's data.  Returns the exit status. */
@@ -264,15 +264,29 @@ import (struct creation *creation)
                                                            : EXIT_REFUSED;
 }
 
-/* Deletes the volume after a failure: here, and on the other node if
- * MADE_THERE is true.
+/* Ends the task after a failure, and deletes the volume on the other node.  ID
+ * is as for delete_plan_on_peer.
  */
 static void
-abort_creation (const struct creation *creation, bool made_there)
+cancel_task (const struct creation *creation, bool undo_here, const char *id)
+{
+  const struct volume_request *request = creation->request;
+  bool planned = creation->may_be_on_peer && delete_plan_on_peer (creation, id);
+
+  if (undo_here)
+    undo_creation (creation);
+  task_end (request->name, TASK_CREATE);
+  run_set_timeout (request->timeout_ms != 0 ? UNDO_MS : 0);
+  if (planned)
+    delete_resume (request->name, true);
+}
+
+/* Deletes the volume on both nodes after a failure. */
+static void
+abort_creation (const struct creation *creation)
 {
   const struct volume_request *request = creation->request;
   char id[ID_TEXT];
-  bool known;
 
   if (run_was_interrupted ())
     complain ("%s: %s; the incomplete volume is deleted.", request->name,
@@ -284,15 +298,8 @@ abort_creation (const struct creation *creation, bool made_there)
    * an id after the read.
    */
   units_stop (request->name);
-  known = existing_volume_id (NULL, creation->file, id);
-  undo_creation (creation, request->keep);
-  if (!made_there)
-    return;
-  run_set_timeout (request->timeout_ms != 0 ? UNDO_MS : 0);
-  delete_made_on_peer (
-    request, peer_of (creation),
-    new_conf_port_of_number (creation->pair, "link-port", creation->number),
-    known ? id : NULL);
+  cancel_task (creation, true,
+               existing_volume_id (NULL, creation->file, id) ? id : NULL);
 }
 
 /* Creates the volume on both nodes.  Sets *AWAY if the other node cannot be
@@ -302,16 +309,16 @@ static int
 create_and_start (struct creation *creation, bool *away)
 {
   const struct volume_request *request = creation->request;
-  bool made_there = false;
-  int status = new_conf_write (creation);
+  /* An earlier volume may have left its metadata and the state of its proxy. */
+  int status = request->keep || delete_data (request->name, creation->file)
+    ? new_conf_write (creation)
+    : EXIT_REFUSED;
 
-  if (status == EXIT_OK) {
-    existing_clear_leftovers (creation);
+  if (status == EXIT_OK)
     status = import (creation);
-  }
   if (status == EXIT_OK && is_on_peer (creation) && !*away) {
     status = create_on_both (creation);
-    made_there = status == EXIT_OK || status == PEER_LOST;
+    creation->may_be_on_peer |= status == EXIT_OK || status == PEER_LOST;
     *away = status == PEER_LOST;
     if (*away)
       status = EXIT_OK;
@@ -322,7 +329,7 @@ create_and_start (struct creation *creation, bool *away)
     return status;
   if (run_timed_out ())
     status = EXIT_TIMEOUT;
-  abort_creation (creation, made_there);
+  abort_creation (creation);
   return status == EXIT_OK ? EXIT_REFUSED : status;
 }
 
@@ -336,11 +343,15 @@ create_from_scratch (struct creation *creation)
   if (run_timed_out ()) {
     complain ("%s: the time limit is over; nothing was created.",
               request->name);
+    cancel_task (creation, false, NULL);
     return EXIT_TIMEOUT;
   }
   if (!existing_check_free (creation) || !open_image (creation) ||
-      !write_task (creation))
+      !write_task (creation)) {
+    cancel_task (creation, false, NULL);
     return EXIT_REFUSED;
+  }
+  creation->keeps_data = request->keep;
   run_catch_signals ();
   status = create_and_start (creation, &away);
   run_release_signals ();
@@ -349,7 +360,7 @@ create_from_scratch (struct creation *creation)
   if (is_on_peer (creation) || creation->pair->node_count < CONF_NODES) {
     status = units_wait_for_peer (creation);
     if (status != EXIT_OK && request->timeout_ms != 0)
-      abort_creation (creation, is_on_peer (creation) && !away);
+      abort_creation (creation);
     else if (status != EXIT_OK)
       complain ("%s stays, and serves when the cause is fixed.  To cancel it: "
                 "duetctl delete %s",
@@ -447,9 +458,11 @@ create_locked (struct creation *creation, const struct existing *before)
 {
   const char *name = creation->request->name;
   struct existing now;
-  /* Perhaps an old volume of this name was not deleted completely. */
-  int status = delete_resume (name, false);
+  int status = rename_undo (name, false);
 
+  /* Perhaps an old volume of this name was not deleted completely. */
+  if (status == EXIT_OK)
+    status = delete_resume (name, false);
   if (status != EXIT_OK)
     return status;
   now = existing_find_volume (creation);
@@ -466,8 +479,10 @@ create_locked (struct creation *creation, const struct existing *before)
     status = EXIT_REFUSED;
   }
   else {
+    creation->keeps_data = creation->request->keep || now.keep;
+    creation->may_be_on_peer = now.begun && is_on_peer (creation);
     if (now.exists || now.begun)
-      undo_creation (creation, creation->request->keep || now.keep);
+      undo_creation (creation);
     status = create_from_scratch (creation);
   }
   conf_free (now.conf);
@@ -531,5 +546,49 @@ create_volume (const struct volume_request *request)
   conf_free (creation.pair);
   free (creation.path);
   free (creation.file);
+  return status;
+}
+
+/* Completes an interrupted "create --second" as far as its configuration is
+ * written.  The first node may never repeat the command, because the nodes can
+ * connect before the task ends.  If it does, it replaces an unused volume.
+ */
+static int
+finish_second (const char *name)
+{
+  int lock = task_lock (name, true), status = EXIT_OK;
+
+  if (lock == -1)
+    return EXIT_REFUSED;
+  if (task_exists (name, TASK_CREATE) && is_volume (name))
+    status = units_start (name);
+  if (status == EXIT_OK)
+    task_end (name, TASK_CREATE);
+  close (lock);
+  return status;
+}
+
+int
+create_finish (const char *name)
+{
+  json_t *task = task_read (name, TASK_CREATE);
+  struct volume_request request = {
+    .name = name,
+    .size = json_string_value (json_object_get (task, "size")),
+    .from = json_string_value (json_object_get (task, "from")),
+    .format = json_string_value (json_object_get (task, "format")),
+    .pool = json_string_value (json_object_get (task, "pool")),
+    .peer_via = json_string_value (json_object_get (task, "peer_via")),
+    .keep = is_true (task, "keep"),
+    .second = is_true (task, "second"),
+    .number = (long) json_integer_value (json_object_get (task, "number")),
+  };
+  int status = EXIT_OK;
+
+  if (request.second && request.from == NULL)
+    status = finish_second (name);
+  else if (request.size != NULL)
+    status = create_volume (&request);
+  json_decref (task);
   return status;
 }

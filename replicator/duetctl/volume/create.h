@@ -30,6 +30,9 @@ struct creation {
   long number;
   bool conf_written; /* this command has written the configuration */
   bool wrapped;      /* the raw data looks like an image file or an archive */
+  /* This command, or an interrupted one, may have reached the other node. */
+  bool may_be_on_peer;
+  bool keeps_data; /* this command, or an interrupted one, has --keep */
   bool peer_is_away, peer_has_finished;
   bool alone; /* the configuration names only this node, for its first start */
 };
@@ -57,10 +60,6 @@ void new_conf_report_volume_exists (const struct creation *creation);
  * volume.  Returns false after printing an error.
  */
 bool existing_check_free (const struct creation *creation);
-/* Deletes the leftovers of an earlier volume: the node's metadata file and the
- * proxy's state files.  Does nothing with --keep.
- */
-void existing_clear_leftovers (const struct creation *creation);
 
 /* How far a volume has been used, in order of how much would be lost by
  * deleting it.

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "create.h"
 #include "delete.h"
@@ -92,26 +93,6 @@ join_ids (const json_t *task, char option[IDS_TEXT])
   return json_array_size (ids) > 0;
 }
 
-/* Does the peer have the volume?  Asks for its list of volumes, because the
- * exit status of an older duetctl does not reveal this.  If no list arrives,
- * assumes that the volume exists.
- */
-static bool
-has_peer_volume (const char *via, const struct conf_node *peer,
-                 const char *name)
-{
-  const char *words[] = { "list", "--json", NULL };
-  json_t *list = run_on_peer_for_json (via, peer, words);
-  bool has = list == NULL;
-  const json_t *volume;
-  size_t i;
-
-  json_array_foreach (list, i, volume)
-    has = has || strcmp (format_get_text (volume, "volume"), name) == 0;
-  json_decref (list);
-  return has;
-}
-
 /* Deletes the volume on the other node.  Returns the exit status, or PEER_LOST.
  */
 static int
@@ -123,8 +104,11 @@ delete_on_peer (const char *name, const json_t *task)
   const char *via = format_get_text (task, "peer_via");
   const char *words[9] = { "delete", name, "--yes", "--second" };
   size_t count = 4, older;
-  int status;
+  /* The other node may have the volume under another name. */
+  int status = rename_undo (name, true);
 
+  if (status != EXIT_OK)
+    return status;
   if (task_flag (task, "data"))
     words[count++] = "--data";
   older = count;
@@ -144,7 +128,7 @@ delete_on_peer (const char *name, const json_t *task)
     words[older] = NULL;
     status = run_on_peer (via, &peer, words);
   }
-  if (status == EXIT_REFUSED && !has_peer_volume (via, &peer, name))
+  if (status == EXIT_REFUSED && !volume_is_on_peer (via, &peer, name, true))
     status = EXIT_OK;
   return status == EXIT_NO_VOLUME ? EXIT_OK : status;
 }
@@ -205,19 +189,39 @@ delete_resume (const char *name, bool on_peer)
   return status;
 }
 
-void
-delete_made_on_peer (const struct volume_request *request,
-                     const struct conf_node *peer, unsigned link_port,
-                     const char *id)
+int
+delete_finish (const char *name)
 {
-  json_t *task = json_pack (
-    "{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[]}", "here", 0, "data",
-    !request->keep, "unused", id == NULL, "peer_via", request->peer_via, "peer",
-    peer->name, "address", peer->address, "ports", (int) link_port, "ids");
+  int lock = task_lock (name, true), status;
 
+  if (lock == -1)
+    return EXIT_REFUSED;
+  status = delete_resume (name, true);
+  close (lock);
+  return status;
+}
+
+bool
+delete_plan_on_peer (const struct creation *creation, const char *id)
+{
+  const struct volume_request *request = creation->request;
+  const struct conf_node *peer = &creation->pair->nodes[1 - creation->me];
+  json_t *task;
+  bool written;
+
+  /* A creation reaches the other node only after an earlier deletion. */
+  if (task_exists (request->name, TASK_DELETE))
+    return false;
+  task = json_pack ("{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[]}", "here", 0,
+                    "data", !creation->keeps_data, "unused", id == NULL,
+                    "peer_via", request->peer_via, "peer", peer->name,
+                    "address", peer->address, "ports",
+                    (int) new_conf_port_of_number (creation->pair, "link-port",
+                                                   creation->number),
+                    "ids");
   if (id != NULL)
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
-  if (task != NULL && task_write (request->name, TASK_DELETE, task))
-    delete_carry_out (request->name, task, false);
+  written = task != NULL && task_write (request->name, TASK_DELETE, task);
   json_decref (task);
+  return written;
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fileio.h"
 #include "duetctl/status/clients.h"
 #include "create.h"
 #include "delete.h"
@@ -61,7 +62,7 @@ delete_file (const char *start, const char *end)
     return true;
   if (asprintf (&path, "%s%s", start, end) == -1)
     abort ();
-  deleted = unlink (path) == 0 || errno == ENOENT;
+  deleted = fileio_remove (path) == 0;
   if (!deleted)
     complain ("%s: %s", path, strerror (errno));
   free (path);
@@ -120,21 +121,20 @@ delete_snapshots (const char *path)
   DIR *folder = path != NULL ? opendir (path) : NULL;
   const struct dirent *entry;
 
-  if (folder == NULL)
-    return path != NULL && errno == ENOENT;
-  while ((entry = readdir (folder)) != NULL) {
+  if (path == NULL || (folder == NULL && errno != ENOENT))
+    return false;
+  while (folder != NULL && (entry = readdir (folder)) != NULL) {
     const char *end = strrchr (entry->d_name, '.');
 
     if (strcmp (entry->d_name, "index") == 0 ||
         (end != NULL &&
-         (strcmp (end, ".old") == 0 || strcmp (end, ".limit") == 0)))
+         (strcmp (end, ".old") == 0 || strcmp (end, ".new") == 0 ||
+          strcmp (end, ".limit") == 0)))
       unlinkat (dirfd (folder), entry->d_name, 0);
   }
-  closedir (folder);
-  if (rmdir (path) == 0)
-    return true;
-  complain ("%s: %s", path, strerror (errno));
-  return false;
+  if (folder != NULL)
+    closedir (folder);
+  return delete_file (path, "");
 }
 
 bool
@@ -164,7 +164,8 @@ delete_here (const char *name, const char *file, bool with_data)
        (!delete_data (name, file) || !delete_configured (conf) ||
         !delete_snapshots (snapshots))))
     ;
-  else if (path != NULL && unlink (path) == -1 && errno != ENOENT)
+  else if (path != NULL &&
+           fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)
     complain ("%s: %s", path, strerror (errno));
   else {
     task_end (name, TASK_CREATE);
@@ -323,7 +324,9 @@ delete_volume (const struct volume_request *request)
   }
   lock = task_lock (request->name, !request->second);
   if (lock != -1) {
-    status = delete_locked (request);
+    status = rename_undo (request->name, false);
+    if (status == EXIT_OK)
+      status = delete_locked (request);
     close (lock);
   }
   return status == EXIT_NO_VOLUME ? absent : status;

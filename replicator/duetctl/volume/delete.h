@@ -22,14 +22,15 @@ bool units_stop (const char *name);
  */
 bool units_set_enabled (const char *const *units, bool enabled);
 bool units_has_systemd (void);
+bool units_is_enabled (const char *unit);
 bool units_are_enabled (const char *name);
 /* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or
  * "duetproxy".  Returns false after printing an error.
  */
 bool units_run_job (const char *verb, const char *program, const char *name);
 /* Starts the volume's proxy and its socket.  If a client made the socket start
- * the proxy, that job could wait for the client's own unit.  Returns false if
- * systemctl has failed.
+ * the proxy, that job could wait for the client's own unit.  Returns false
+ * after printing an error.
  */
 bool units_start_proxy (const char *name);
 /* Stops the volume's proxy, except during a shutdown.  The next client starts
@@ -37,7 +38,7 @@ bool units_start_proxy (const char *name);
  */
 bool units_stop_proxy (const char *name);
 bool units_is_active (const char *unit);
-/* Both return false after systemctl has printed an error. */
+/* Both return false after printing an error. */
 bool units_start_if_inactive (const char *unit);
 bool units_stop_if_active (const char *unit);
 /* Returns the process id of the volume's PROGRAM, or 0 if it does not run. */
@@ -80,11 +81,13 @@ int delete_carry_out (const char *name, json_t *task, bool peer_is_away);
  * ON_PEER is true.
  */
 int delete_resume (const char *name, bool on_peer);
-/* After a failed creation, deletes the volume on the other node if the volume
- * has this ID.  If ID is NULL, only deletes a volume that was never used.
+
+struct creation;
+
+/* After a failed creation, writes the task that deletes the volume on the other
+ * node if the volume has this ID.  If ID is NULL, the task only deletes a
+ * volume that was never used.  Returns true if it has written the task.
  */
-void delete_made_on_peer (const struct volume_request *request,
-                          const struct conf_node *peer, unsigned link_port,
-                          const char *id);
+bool delete_plan_on_peer (const struct creation *creation, const char *id);
 
 #endif /* DUET_DUETCTL_DELETE_H */

@@ -79,25 +79,6 @@ existing_check_free (const struct creation *creation)
   return is_free;
 }
 
-void
-existing_clear_leftovers (const struct creation *creation)
-{
-  static const char *const states[] = { "state", "state.turn" };
-  char *meta = metadata_of (creation), *state;
-
-  if (creation->request->keep)
-    return;
-  if (meta != NULL)
-    unlink (meta);
-  for (size_t i = 0; i < 2; i++)
-    if (asprintf (&state, PROXY_FOLDER "/%s.%s", creation->request->name,
-                  states[i]) != -1) {
-      unlink (state);
-      free (state);
-    }
-  free (meta);
-}
-
 /* -------------------------------------------------------------------- use */
 
 /* Reads the record in the metadata.  Returns false and sets errno after an

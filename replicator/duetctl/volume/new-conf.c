@@ -18,7 +18,6 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "conf/inherit.h"
@@ -26,7 +25,7 @@
 #include "task.h"
 #include "volumes.h"
 #include "duetctl/duetctl.h"
-#include "base/fileio.h"
+#include "duetctl/apply/apply.h"
 
 struct volume_conf *
 new_conf_read_pair (void)
@@ -139,41 +138,22 @@ print_conf (FILE *out, const struct creation *creation)
   }
 }
 
-/* Writes the configuration file.  The file gets the same group as FOLDER, and
- * is readable by that group.  An existing file is replaced only if this command
- * wrote it.  Returns false after printing an error.
- */
+/* Returns false after printing an error. */
 static bool
-write_conf (const struct creation *creation, int folder)
+write_conf (const struct creation *creation)
 {
-  struct stat stat;
-  char *new;
-  FILE *out = NULL;
-  int fd;
-  bool written = false;
+  char *text = NULL;
+  size_t size;
+  FILE *out = open_memstream (&text, &size);
+  bool written;
 
-  if (asprintf (&new, "%s.new", creation->path) == -1)
-    return false;
-  unlink (new);
-  fd = open (new, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
-  if (fd != -1)
-    out = fdopen (fd, "w");
-  if (out != NULL) {
-    if (fstat (folder, &stat) == 0 &&
-        fchown (fd, (uid_t) -1, stat.st_gid) == -1)
-      complain ("%s: %s", new, fileio_error (errno, new));
-    print_conf (out, creation);
-    written = fflush (out) == 0 && fsync (fd) == 0;
-    written = fclose (out) == 0 && written;
-    written = written &&
-      (creation->conf_written ? rename (new, creation->path)
-                              : link (new, creation->path)) == 0 &&
-      fsync (folder) == 0;
-  }
-  if (!written)
-    complain ("%s: %s", creation->path, fileio_error (errno, creation->path));
-  unlink (new);
-  free (new);
+  if (out == NULL)
+    abort ();
+  print_conf (out, creation);
+  if (fclose (out) != 0)
+    abort ();
+  written = shared_files_write (creation->path, text);
+  free (text);
   return written;
 }
 
@@ -241,7 +221,7 @@ new_conf_write (struct creation *creation)
         complain ("number %ld: port %u is taken on %s.", creation->number,
                   taken, creation->pair->nodes[creation->me].name);
     }
-    else if (write_conf (creation, folder)) {
+    else if (write_conf (creation)) {
       creation->conf_written = true;
       status = EXIT_OK;
     }
@@ -255,7 +235,7 @@ bool
 new_conf_rewrite (struct creation *creation)
 {
   int folder = lock_folder ();
-  bool written = folder != -1 && write_conf (creation, folder);
+  bool written = folder != -1 && write_conf (creation);
 
   if (folder != -1)
     close (folder);

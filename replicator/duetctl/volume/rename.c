@@ -2,9 +2,10 @@
 /*
  * rename.c: gives a volume another name, on one node after the other.
  *
- * The files of the volume are renamed one by one, the configuration last.
- * After an interruption, the same command on either node renames the files that
- * still have the old name.
+ * The files of the volume are renamed one by one, the configuration last.  The
+ * rename counts when the first node ends its task (task.h).  Until then, the
+ * caller knows the volume by its old name, as does a guest's configuration.  So
+ * an interrupted rename is undone.
  */
 #include <errno.h>
 #include <limits.h>
@@ -20,6 +21,9 @@
 #include "task.h"
 #include "duetctl/duetctl.h"
 #include "base/fileio.h"
+#include "base/json-values.h"
+
+enum { UNIT_NAME = CONF_VOLUME + 32 };
 
 /* Renames one of the volume's files in FOLDER from request->name to
  * request->new_name.  END is the suffix of both names, for example ".conf".
@@ -34,8 +38,7 @@ move (const char *folder, const char *end, const struct volume_request *request)
 
   if (moved) {
     moved = access (from, F_OK) == -1 ||
-      (access (to, F_OK) == -1 && rename (from, to) == 0 &&
-       fileio_sync_folder (to) == 0);
+      (access (to, F_OK) == -1 && fileio_rename (from, to) == 0);
     if (!moved)
       complain ("cannot rename %s to %s: %s", from, to,
                 access (to, F_OK) == 0 ? "the file already exists"
@@ -104,20 +107,35 @@ move_volume (const struct volume_request *request,
   return move (conf_folder (), ".conf", request);
 }
 
-/* Refuses the rename if a create or delete command for NAME is still pending,
- * because "duetctl finish" would repeat that command after the rename.  Returns
- * false after printing an error.
+/* Refuses the rename if a task of KIND is pending for NAME, because "duetctl
+ * finish" would work on the wrong volume.  Returns false after printing an
+ * error.
  */
 static bool
-check_no_task (const char *name)
+check_no_task (const char *name, enum task_kind kind)
 {
-  bool creating = task_exists (name, TASK_CREATE);
-
-  if (!creating && !task_exists (name, TASK_DELETE))
+  if (!task_exists (name, kind))
     return true;
-  complain ("%s is not yet %s on both nodes: run duetctl finish %s first.",
-            name, creating ? "created" : "deleted", name);
+  complain ("%s%s %s: run duetctl finish %s first.", name,
+            kind == TASK_RENAME ? ":" : " is", task_describe (kind), name);
   return false;
+}
+
+/* The same rename may replace its own task. */
+static bool
+check_no_tasks (const struct volume_request *request)
+{
+  json_t *task = task_read (request->name, TASK_RENAME);
+  bool is_repeated = strcmp (format_get_text (task, "new_name"),
+                             request->new_name) == 0;
+
+  json_decref (task);
+  return (is_repeated || check_no_task (request->name, TASK_RENAME)) &&
+    check_no_task (request->name, TASK_CREATE) &&
+    check_no_task (request->name, TASK_DELETE) &&
+    check_no_task (request->new_name, TASK_RENAME) &&
+    check_no_task (request->new_name, TASK_CREATE) &&
+    check_no_task (request->new_name, TASK_DELETE);
 }
 
 /* Checks that the volume can be renamed on this node.  Returns false after
@@ -132,46 +150,196 @@ check_here (const struct volume_request *request,
               request->new_name);
     return false;
   }
-  return check_no_task (request->name) && check_no_task (request->new_name) &&
+  return check_no_tasks (request) &&
     pool_check_mounted (conf, pools_of_volume (conf)) &&
     for_each_file (request, conf, check_target);
 }
 
-/* Renames the volume on this node.  Returns EXIT_NO_VOLUME if the old name does
- * not exist.  If an interrupted command has renamed it already, starts the
- * units of the new name.
+/* -------------------------------------------------------------------- undo */
+
+/* The task has these keys:
+ *
+ *   new_name
+ *   peer_via, peer, address  the other node may have the new name
+ *   here                     this node may have changed something
+ *   runs, attaches           the node, and duet-attach@, must be enabled again
+ */
+
+static const char *
+unit_of (const char *program, const char *name, char unit[UNIT_NAME])
+{
+  snprintf (unit, UNIT_NAME, "%s@%s.service", program, name);
+  return unit;
+}
+
+/* A node that is enabled and fails to start has a problem of its own. */
+static bool
+restore_units (const char *name, const json_t *task)
+{
+  char unit[UNIT_NAME];
+  const char *attach[] = { unit_of ("duet-attach", name, unit), NULL };
+
+  if (is_true (task, "runs") && units_start (name) != EXIT_OK &&
+      !units_are_enabled (name))
+    return false;
+  return !is_true (task, "attaches") || units_set_enabled (attach, true);
+}
+
+static bool
+undo_here (const char *name, json_t *task)
+{
+  struct volume_request back = { .name = format_get_text (task, "new_name"),
+                                 .new_name = name };
+  struct volume_conf *conf;
+  bool done;
+
+  if (!is_true (task, "here"))
+    return true;
+  conf = volume_read_conf (is_volume (name) ? name : back.name);
+  if (conf == NULL || (is_volume (name) && is_volume (back.name))) {
+    complain ("%s: its rename to %s cannot be undone.  Exactly one of these "
+              "names must have a valid configuration: duetctl check",
+              name, back.name);
+    conf_free (conf);
+    return false;
+  }
+  done = pool_check_mounted (conf, pools_of_volume (conf)) &&
+    units_stop (back.name) && move_volume (&back, conf) &&
+    restore_units (name, task);
+  conf_free (conf);
+  json_object_del (task, "here");
+  return done && task_write (name, TASK_RENAME, task);
+}
+
+/* Returns the exit status, or PEER_LOST. */
+static int
+undo_on_peer (const char *name, const json_t *task)
+{
+  struct conf_node peer = { .name = format_get_text (task, "peer"),
+                            .address = format_get_text (task, "address") };
+  const char *via = format_get_text (task, "peer_via");
+  const char *words[] = { "rename", format_get_text (task, "new_name"), name,
+                          "--second", NULL };
+  int status = run_on_peer (via, &peer, words);
+
+  /* The other node may have refused, because another volume has the name. */
+  if (status == EXIT_NO_VOLUME ||
+      (status == EXIT_REFUSED && volume_is_on_peer (via, &peer, name, false)))
+    return EXIT_OK;
+  return status;
+}
+
+/* Undoes the task of the old name NAME.  Returns the exit status, or PEER_LOST.
  */
 static int
-rename_here (const struct volume_request *request)
+undo (const char *name, json_t *task, bool on_peer)
 {
-  char error[CONF_ERROR], *path = conf_path (request->name);
-  struct volume_conf *conf;
+  int status = undo_here (name, task) ? EXIT_OK : EXIT_REFUSED;
+
+  if (status == EXIT_OK &&
+      json_is_string (json_object_get (task, "peer_via"))) {
+    if (!on_peer)
+      return status;
+    status = undo_on_peer (name, task);
+  }
+  if (status == EXIT_OK)
+    task_end (name, TASK_RENAME);
+  return status;
+}
+
+int
+rename_undo (const char *name, bool on_peer)
+{
+  DIR *folder = opendir (conf_folder ());
+  char old[CONF_VOLUME];
+  enum task_kind kind;
+  int status = EXIT_OK;
+
+  while (folder != NULL && status == EXIT_OK &&
+         task_next (folder, old, &kind)) {
+    json_t *task = kind == TASK_RENAME ? task_read (old, kind) : NULL;
+
+    if (task != NULL &&
+        (strcmp (old, name) == 0 ||
+         strcmp (format_get_text (task, "new_name"), name) == 0))
+      status = undo (old, task, on_peer);
+    json_decref (task);
+  }
+  if (folder != NULL)
+    closedir (folder);
+  return status;
+}
+
+/* ------------------------------------------------------------------- locks */
+
+struct locks {
+  int fds[2];
+};
+
+static void
+unlock_names (const struct locks *locks)
+{
+  for (size_t i = 0; i < 2; i++)
+    if (locks->fds[i] != -1)
+      close (locks->fds[i]);
+}
+
+/* Locks in alphabetical order, so that a rename and its reverse cannot block
+ * each other.  Returns false after printing an error.
+ */
+static bool
+lock_names (struct locks *locks, const char *a, const char *b, bool first)
+{
+  int order = strcmp (a, b);
+
+  *locks = (struct locks){ { task_lock (order < 0 ? a : b, first), -1 } };
+  if (locks->fds[0] == -1 || order == 0)
+    return locks->fds[0] != -1;
+  locks->fds[1] = task_lock (order < 0 ? b : a, first);
+  if (locks->fds[1] == -1)
+    unlock_names (locks);
+  return locks->fds[1] != -1;
+}
+
+int
+rename_finish (const char *name)
+{
+  json_t *task = task_read (name, TASK_RENAME);
+  const char *new_name = format_get_text (task, "new_name");
+  struct locks locks;
   int status = EXIT_REFUSED;
 
-  if (!is_volume (request->name)) {
-    free (path);
-    if (is_volume (request->new_name))
-      units_start (request->new_name);
-    return EXIT_NO_VOLUME;
+  if (lock_names (&locks, name, conf_is_volume (new_name) ? new_name : name,
+                  true)) {
+    status = rename_undo (name, true);
+    unlock_names (&locks);
   }
-  conf = conf_read (path, error);
-  if (conf == NULL)
-    complain ("%s", error);
-  else if (check_here (request, conf) && units_stop (request->name)) {
-    if (move_volume (request, conf))
-      status = units_start (request->new_name);
-    else
-      /* If the node were restarted under the volume's old name, it would create
-       * new, empty files.
-       */
-      complain ("%s stays stopped on this node, because some of its files may "
-                "have the new name: fix the error, and run the same command "
-                "again.",
-                request->name);
-  }
-  conf_free (conf);
-  free (path);
+  json_decref (task);
   return status;
+}
+
+/* ------------------------------------------------------------- the command */
+
+/* Renames the volume on this node, after it has noted that in TASK. */
+static int
+rename_here (const struct volume_request *request,
+             const struct volume_conf *conf, json_t *task)
+{
+  const char *name = request->name;
+  char unit[UNIT_NAME];
+
+  unit_of ("duet", name, unit);
+  json_object_set_new (task, "here", json_true ());
+  json_object_set_new (
+    task, "runs",
+    json_boolean (units_is_enabled (unit) || units_is_active (unit)));
+  json_object_set_new (
+    task, "attaches",
+    json_boolean (units_is_enabled (unit_of ("duet-attach", name, unit))));
+  return task_write (name, TASK_RENAME, task) && units_stop (name) &&
+      move_volume (request, conf)
+    ? units_start (request->new_name)
+    : EXIT_REFUSED;
 }
 
 /* Checks that the volume has no client.  PEER is the other node, or NULL.
@@ -194,62 +362,130 @@ check_unused (const struct volume_request *request,
   return answer == PEER_READY && clients_check_none (&clients);
 }
 
-/* Renames the volume on PEER, unless it is NULL, and then on this node. */
 static int
-rename_locked (const struct volume_request *request,
-               const struct volume_conf *conf, const struct conf_node *peer)
+rename_there (const struct volume_request *request,
+              const struct conf_node *peer)
 {
   const char *words[] = { "rename", request->name, request->new_name,
                           "--second", NULL };
-  int there = EXIT_NO_VOLUME, here;
+  int status = run_on_peer (request->peer_via, peer, words);
 
-  if ((is_volume (request->name) && !check_here (request, conf)) ||
-      !check_unused (request, conf, peer))
-    return EXIT_REFUSED;
-  if (peer != NULL)
-    there = run_on_peer (request->peer_via, peer, words);
-  if (there == PEER_LOST) {
-    complain ("%s: the connection to %s was lost.  The volume may have its new "
-              "name there.  Run the same command again.",
+  if (status == PEER_LOST)
+    complain ("%s: the connection to %s was lost.  When that host is back, run "
+              "the same command again.",
               request->name, peer->name);
-    return there;
-  }
-  if (there != EXIT_OK && there != EXIT_NO_VOLUME) {
+  else if (status != EXIT_OK && status != EXIT_NO_VOLUME)
     complain ("%s: not renamed on %s.  Nothing was changed on this node.",
               request->name, peer->name);
-    return there;
+  return status;
+}
+
+/* Undoes a rename that has failed with STATUS. */
+static void
+give_up (const char *name, json_t *task, int status)
+{
+  if (status != PEER_LOST && undo (name, task, true) == EXIT_OK)
+    complain ("%s keeps its name.  Fix the error, and run the same command "
+              "again.",
+              name);
+  else {
+    complain ("%s: the rename is not undone yet.  duetctl finish does that in "
+              "the background.",
+              name);
+    task_finish_later ();
   }
-  here = rename_here (request);
-  return here == EXIT_NO_VOLUME ? there : here;
+}
+
+/* Renames the volume on PEER, unless it is NULL, and then on this node. */
+static int
+rename_both (const struct volume_request *request,
+             const struct volume_conf *conf, const struct conf_node *peer)
+{
+  json_t *task = json_pack ("{s:s}", "new_name", request->new_name);
+  int status = EXIT_OK;
+
+  if (peer != NULL) {
+    json_object_update_new (task,
+                            json_pack ("{s:s, s:s, s:s}", "peer_via",
+                                       request->peer_via, "peer", peer->name,
+                                       "address", peer->address));
+    status = task_write (request->name, TASK_RENAME, task)
+      ? rename_there (request, peer)
+      : EXIT_REFUSED;
+  }
+  if (status == EXIT_OK || status == EXIT_NO_VOLUME)
+    status = rename_here (request, conf, task);
+  /* If the other node has refused, it has undone its own steps. */
+  if (status == PEER_LOST || (status != EXIT_OK && is_true (task, "here")))
+    give_up (request->name, task, status);
+  else
+    task_end (request->name, TASK_RENAME);
+  json_decref (task);
+  return status;
+}
+
+/* If this node has the new name already, renames the volume only on the other
+ * one.
+ */
+static int
+rename_checked (const struct volume_request *request,
+                const struct volume_conf *conf)
+{
+  const struct conf_node *other = request->second ? NULL
+                                                  : volume_other_node (conf);
+  const struct conf_node *peer = request->peer_via != NULL ? other : NULL;
+  bool is_here = is_volume (request->name);
+  int status = EXIT_NO_VOLUME;
+
+  if ((is_here && !check_here (request, conf)) ||
+      !check_unused (request, conf, peer))
+    return EXIT_REFUSED;
+  if (is_here)
+    status = rename_both (request, conf, peer);
+  else if (peer != NULL)
+    status = rename_there (request, peer);
+  if (status == EXIT_OK && !request->second) {
+    printf ("%s: its name is %s now\n", request->name, request->new_name);
+    if (other != NULL && peer == NULL)
+      printf ("Run the same command on %s.\n", other->name);
+  }
+  return status;
+}
+
+static int
+rename_locked (const struct volume_request *request)
+{
+  const char *name = request->name;
+  struct volume_conf *conf;
+  int status;
+
+  if (rename_undo (name, false) != EXIT_OK ||
+      rename_undo (request->new_name, false) != EXIT_OK)
+    return EXIT_REFUSED;
+  conf = volume_read_conf (is_volume (name) ? name : request->new_name);
+  status = conf != NULL ? rename_checked (request, conf) : EXIT_NO_VOLUME;
+  if (status == EXIT_NO_VOLUME && (conf == NULL || !request->second))
+    volume_report_missing (name);
+  conf_free (conf);
+  return status;
 }
 
 int
 rename_volume (const struct volume_request *request)
 {
-  struct volume_conf *conf;
-  const struct conf_node *peer;
-  int status = EXIT_NO_VOLUME, lock;
+  struct locks locks;
+  int status;
 
   if (!names_check_new (request->new_name))
     return EXIT_USAGE;
-  conf = volume_read_conf (is_volume (request->name) ? request->name
-                                                     : request->new_name);
-  peer = request->second ? NULL : volume_other_node (conf);
-  if (conf != NULL) {
-    lock = task_lock (request->name, !request->second);
-    status = lock == -1
-      ? EXIT_REFUSED
-      : rename_locked (request, conf, request->peer_via != NULL ? peer : NULL);
-    if (lock != -1)
-      close (lock);
-  }
-  if (status == EXIT_NO_VOLUME && (conf == NULL || !request->second))
+  if (!conf_is_volume (request->name) ||
+      strcmp (request->name, PAIR_NAME) == 0) {
     volume_report_missing (request->name);
-  if (status == EXIT_OK && !request->second) {
-    printf ("%s: its name is %s now\n", request->name, request->new_name);
-    if (peer != NULL && request->peer_via == NULL)
-      printf ("Run the same command on %s.\n", peer->name);
+    return EXIT_NO_VOLUME;
   }
-  conf_free (conf);
+  if (!lock_names (&locks, request->name, request->new_name, !request->second))
+    return EXIT_REFUSED;
+  status = rename_locked (request);
+  unlock_names (&locks);
   return status;
 }

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * task.c: the task files of incomplete commands.  They are called
- * VOLUME.creating, VOLUME.deleting and pair.applying, lie beside VOLUME.conf,
- * and contain JSON.  duetctl finish completes these commands.
- * duet-finish.service runs it at each boot, and again until nothing is left to
- * do.
+ * task.c: the task files of incomplete commands.  They lie beside VOLUME.conf,
+ * and contain JSON.  duet-finish.service runs duetctl finish at each boot, and
+ * again until no task is left.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +14,7 @@
 
 #include "base/clock.h"
 #include "delete.h"
+#include "pool.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/run.h"
 #include "task.h"
@@ -24,11 +23,29 @@
 
 enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
 
-static const char *const endings[TASK_KINDS] = {
-  [TASK_DELETE] = ".deleting",
-  [TASK_CREATE] = ".creating",
-  [TASK_APPLY] = ".applying",
+/* duet-finish.service has a condition for each ending. */
+static const struct {
+  const char *ending, *description;
+  int (*resume) (const char *name); /* returns the exit status, or PEER_LOST */
+} kinds[TASK_KINDS] = {
+  [TASK_RENAME] = { ".renaming", "an incomplete rename is not yet undone",
+                    rename_finish },
+  [TASK_POOL] = { ".pooling", "the pools may differ between the nodes",
+                  pool_finish },
+  [TASK_DELETE] = { ".deleting", "not yet deleted on both nodes",
+                    delete_finish },
+  [TASK_CREATE] = { ".creating", "not yet created on both nodes",
+                    create_finish },
+  [TASK_APPLY] = { ".applying", "not yet applied on both nodes", apply_finish },
+  [TASK_WITNESS] = { ".installing", "a new witness is not yet used or removed",
+                     apply_finish_witness },
 };
+
+const char *
+task_describe (enum task_kind kind)
+{
+  return kinds[kind].description;
+}
 
 /* The caller frees the result. */
 static char *
@@ -36,8 +53,8 @@ task_path (const char *volume, enum task_kind kind)
 {
   char *path;
 
-  return asprintf (&path, "%s/%s%s", conf_folder (), volume, endings[kind]) !=
-      -1
+  return asprintf (&path, "%s/%s%s", conf_folder (), volume,
+                   kinds[kind].ending) != -1
     ? path
     : NULL;
 }
@@ -89,15 +106,8 @@ task_end (const char *volume, enum task_kind kind)
 {
   char *path = task_path (volume, kind);
 
-  char *new;
-
-  if (path != NULL && unlink (path) == 0)
-    fileio_sync_folder (path);
-  /* Remove the temporary file too, in case task_write was interrupted. */
-  if (path != NULL && asprintf (&new, "%s.new", path) != -1) {
-    unlink (new);
-    free (new);
-  }
+  if (path != NULL && fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)
+    complain ("%s: %s", path, strerror (errno));
   free (path);
 }
 
@@ -108,10 +118,10 @@ task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind)
 
   while ((entry = readdir (folder)) != NULL)
     for (int i = 0; i < TASK_KINDS; i++) {
-      size_t length = strlen (entry->d_name), cut = strlen (endings[i]);
+      size_t length = strlen (entry->d_name), cut = strlen (kinds[i].ending);
 
       if (length <= cut || length - cut >= CONF_VOLUME ||
-          strcmp (entry->d_name + length - cut, endings[i]) != 0)
+          strcmp (entry->d_name + length - cut, kinds[i].ending) != 0)
         continue;
       snprintf (volume, CONF_VOLUME, "%.*s", (int) (length - cut),
                 entry->d_name);
@@ -197,67 +207,41 @@ task_finish_later (void)
     run_limited (words, RUN_SILENT, START_MS);
 }
 
-/* Repeats an interrupted create, with the options saved in its task file. */
+/* Works on the tasks of KIND, for VOLUME or for all names if it is NULL. */
 static int
-finish_create (const char *name)
+finish_kind (enum task_kind kind, const char *volume)
 {
-  json_t *task = task_read (name, TASK_CREATE);
-  struct volume_request request = {
-    .name = name,
-    .size = json_string_value (json_object_get (task, "size")),
-    .from = json_string_value (json_object_get (task, "from")),
-    .format = json_string_value (json_object_get (task, "format")),
-    .pool = json_string_value (json_object_get (task, "pool")),
-    .peer_via = json_string_value (json_object_get (task, "peer_via")),
-    .keep = json_is_true (json_object_get (task, "keep")),
-    .number = (long) json_integer_value (json_object_get (task, "number")),
-  };
+  DIR *folder = opendir (conf_folder ());
+  char name[CONF_VOLUME];
+  enum task_kind found;
   int status = EXIT_OK;
 
-  /* A task with --second is not repeated here: the node on which the user began
-   * the command repeats it on both nodes.
-   */
-  if (request.size != NULL && !json_is_true (json_object_get (task, "second")))
-    status = create_volume (&request);
-  json_decref (task);
-  return status;
-}
+  while (folder != NULL && task_next (folder, name, &found)) {
+    if (found != kind || (volume != NULL && strcmp (volume, name) != 0))
+      continue;
+    int one = kinds[kind].resume (name);
 
-static int
-finish_delete (const char *name)
-{
-  int lock = task_lock (name, true), status;
-
-  if (lock == -1)
-    return EXIT_REFUSED;
-  status = delete_resume (name, true);
-  close (lock);
+    if (one == PEER_LOST || (one == EXIT_OK && task_exists (name, kind)))
+      one = EXIT_UNREACHABLE;
+    if (one != EXIT_OK)
+      status = one;
+  }
+  if (folder != NULL)
+    closedir (folder);
   return status;
 }
 
 int
 task_finish_volumes (const char *volume)
 {
-  DIR *folder = opendir (conf_folder ());
-  char name[CONF_VOLUME];
-  enum task_kind kind;
   int status = EXIT_OK;
 
   finishing = true;
-  while (folder != NULL && task_next (folder, name, &kind)) {
-    int one;
+  for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
+    int one = finish_kind (kind, volume);
 
-    if (volume != NULL && strcmp (volume, name) != 0)
-      continue;
-    one = kind == TASK_APPLY ? apply_resume ()
-      : kind == TASK_CREATE  ? finish_create (name)
-                             : finish_delete (name);
-    if (one == EXIT_OK && task_exists (name, kind))
-      one = EXIT_UNREACHABLE;
     if (one != EXIT_OK)
-      status = one == PEER_LOST ? EXIT_UNREACHABLE : one;
+      status = one;
   }
-  if (folder != NULL)
-    closedir (folder);
   return status;
 }

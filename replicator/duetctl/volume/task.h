@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * task.h: a task is a create, delete or apply command that is not complete on
- * both nodes.  Its task file has all that is needed to repeat the command.  The
- * file is durable before the first change, and is deleted after the last one.
+ * task.h: a task is a command that is not complete on both nodes.
+ *
+ * The files in /etc/duet record what should exist on a host.  A command that
+ * needs several steps first writes a task file there, and deletes it after the
+ * last step is durable.  "duetctl finish" makes the host match these files.  It
+ * runs at each boot, and completes or undoes each task.
+ *
+ * Without a task, the links of systemd decide whether a unit starts.  So
+ * "systemctl disable" keeps its meaning.
  */
 #ifndef DUET_DUETCTL_TASK_H
 #define DUET_DUETCTL_TASK_H
@@ -12,11 +18,23 @@
 
 #include "conf/conf.h"
 
-/* A deletion and a creation can be pending for one name.  This happens if a
- * volume is deleted and created again before the other node carries out the
- * deletion.  The deletion then runs first.  TASK_APPLY has the name PAIR_NAME.
+/* "duetctl finish" works on the tasks in this order.  One name can have tasks
+ * of several kinds.  For example, a volume is deleted and created again before
+ * the other node has carried out the deletion.  Tasks that belong to no volume
+ * have the name PAIR_NAME.
  */
-enum task_kind { TASK_DELETE, TASK_CREATE, TASK_APPLY, TASK_KINDS };
+enum task_kind {
+  TASK_RENAME,
+  TASK_POOL,
+  TASK_DELETE,
+  TASK_CREATE,
+  TASK_APPLY,
+  TASK_WITNESS,
+  TASK_KINDS
+};
+
+/* Says what is missing, for example "not yet created on both nodes". */
+const char *task_describe (enum task_kind kind);
 
 /* Returns the task, or NULL if there is none.  An invalid file is returned as
  * an empty object.

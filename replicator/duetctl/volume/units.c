@@ -37,8 +37,8 @@ units_has_systemd (void)
   return access ("/run/systemd/system", F_OK) == 0;
 }
 
-static bool
-is_enabled (const char *unit)
+bool
+units_is_enabled (const char *unit)
 {
   const char *words[] = { "systemctl", "is-enabled", unit, NULL };
 
@@ -109,7 +109,7 @@ static bool
 enable_and_start (const char *node, const char *socket)
 {
   const char *units[] = { node, socket, NULL };
-  bool enabled = is_enabled (node) && is_enabled (socket)
+  bool enabled = units_is_enabled (node) && units_is_enabled (socket)
     ? sync_links ()
     : units_set_enabled (units, true);
 
@@ -124,7 +124,18 @@ units_are_enabled (const char *name)
 
   snprintf (node, sizeof node, "duet@%s.service", name);
   snprintf (socket, sizeof socket, "duetproxy@%s.socket", name);
-  return is_enabled (node) && is_enabled (socket);
+  return units_is_enabled (node) && units_is_enabled (socket);
+}
+
+/* With --quiet, systemctl does not report a job that fails. */
+static bool
+run_and_report (const char *verb, const char *unit)
+{
+  if (run_job (verb, unit) == 0)
+    return true;
+  complain ("systemctl %s %s has failed: journalctl -u %s shows why.", verb,
+            unit, unit);
+  return false;
 }
 
 bool
@@ -133,24 +144,20 @@ units_run_job (const char *verb, const char *program, const char *name)
   char unit[UNIT_NAME];
 
   snprintf (unit, sizeof unit, "%s@%s.service", program, name);
-  if (run_job (verb, unit) == 0)
-    return true;
-  complain ("%s: systemctl %s has failed: journalctl -u %s shows why.", name,
-            verb, unit);
-  return false;
+  return run_and_report (verb, unit);
 }
 
 /* During a shutdown, systemd refuses a start job even for a unit that runs. */
 bool
 units_start_if_inactive (const char *unit)
 {
-  return units_is_active (unit) || run_job ("start", unit) == 0;
+  return units_is_active (unit) || run_and_report ("start", unit);
 }
 
 bool
 units_stop_if_active (const char *unit)
 {
-  return !units_is_active (unit) || run_job ("stop", unit) == 0;
+  return !units_is_active (unit) || run_and_report ("stop", unit);
 }
 
 bool
@@ -165,9 +172,9 @@ units_start_proxy (const char *name)
     return true;
   if (!units_is_active (socket)) {
     /* The unit would replace the socket of a proxy that was started by hand. */
-    if (access (path, F_OK) == 0 && !is_enabled (socket))
+    if (access (path, F_OK) == 0 && !units_is_enabled (socket))
       return true;
-    if (run_job ("start", socket) != 0)
+    if (!run_and_report ("start", socket))
       return false;
   }
   return units_start_if_inactive (service);
@@ -223,13 +230,46 @@ is_disk_full (const char *name, char folder[POOL_PATH])
      (disk.f_files > 0 && disk.f_favail == 0));
 }
 
+/* The node reports a missing file itself. */
+static bool
+commit_file (const char *path)
+{
+  if (fileio_commit (path) == 0 || errno == ENOENT)
+    return true;
+  complain ("%s cannot be synced: %s", path, strerror (errno));
+  return false;
+}
+
+/* A user may have written the configuration or a key just before.  Returns
+ * false after printing an error.
+ */
+static bool
+commit_configuration (const char *name)
+{
+  struct volume_conf *conf = volume_read_conf (name);
+  bool done = conf == NULL ||
+    (commit_file (conf->path) &&
+     (conf->pair == NULL || commit_file (conf->pair->path)));
+
+  for (size_t i = 0; conf != NULL && done && i < conf->count; i++) {
+    const struct conf_line *line = &conf->lines[i];
+
+    if (line->value[0] == '/' &&
+        (strstr (line->key, "tls-") != NULL ||
+         strstr (line->key, "etcd-") != NULL))
+      done = commit_file (line->value);
+  }
+  conf_free (conf);
+  return done;
+}
+
 int
 units_start (const char *name)
 {
   char *node, *socket, folder[POOL_PATH];
   int status = EXIT_REFUSED;
 
-  if (!pool_prepare_unit (name) ||
+  if (!commit_configuration (name) || !pool_prepare_unit (name) ||
       asprintf (&node, "duet@%s.service", name) == -1)
     return status;
   if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {

@@ -149,3 +149,19 @@ volume_other_node (const struct volume_conf *conf)
   return me != -1 && conf->node_count == CONF_NODES ? &conf->nodes[1 - me]
                                                     : NULL;
 }
+
+bool
+volume_is_on_peer (const char *via, const struct conf_node *peer,
+                   const char *name, bool fallback)
+{
+  const char *words[] = { "list", "--json", NULL };
+  json_t *list = run_on_peer_for_json (via, peer, words);
+  bool has = list == NULL && fallback;
+  const json_t *volume;
+  size_t i;
+
+  json_array_foreach (list, i, volume)
+    has = has || strcmp (format_get_text (volume, "volume"), name) == 0;
+  json_decref (list);
+  return has;
+}

@@ -64,7 +64,18 @@ bool task_is_finishing (void);
  * back.
  */
 void task_finish_later (void);
+/* Resume the task (task.h) of the volume NAME.  Return the exit status, or
+ * PEER_LOST.
+ */
+int create_finish (const char *name);
+int delete_finish (const char *name);
+int rename_finish (const char *name);
 int rename_volume (const struct volume_request *request);
+/* Undoes an incomplete rename from or to NAME: on this node, and on the other
+ * one if ON_PEER is true.  The caller has locked NAME.  Returns the exit
+ * status, or PEER_LOST.
+ */
+int rename_undo (const char *name, bool on_peer);
 /* Print the volumes, or the disk space of the hosts.  The other host is queried
  * only if PEER_VIA is not NULL.  Return the exit status.
  */
@@ -91,6 +102,12 @@ json_t *volume_ask_status (const char *name, const struct volume_conf *conf);
  * be NULL.
  */
 const struct conf_node *volume_other_node (const struct volume_conf *conf);
+/* Does PEER have the volume NAME?  Asks for its list of volumes, because the
+ * exit status of an older duetctl does not reveal this.  If no list arrives,
+ * returns FALLBACK.
+ */
+bool volume_is_on_peer (const char *via, const struct conf_node *peer,
+                        const char *name, bool fallback);
 /* Can a volume get this name?  Returns false after printing an error. */
 bool names_check_new (const char *name);
 

@@ -12,6 +12,7 @@
 #include "base/fileio.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/run.h"
+#include "duetctl/volume/task.h"
 #include "duetctl/volume/volumes.h"
 #include "instance.h"
 
@@ -83,8 +84,7 @@ instance_delete_file (const char *id)
   path_of (id, path);
   if (!has_id (id) || id[INSTANCE_ID - 1] != '\0')
     errno = EINVAL;
-  else if (unlink (path) == 0 ? fileio_sync_folder (path) == 0
-                              : errno == ENOENT)
+  else if (fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == 0)
     return true;
   complain ("%s: %s", path, strerror (errno));
   return false;
@@ -153,6 +153,17 @@ store_file (struct apply *apply, const struct instance *instance,
   return done;
 }
 
+static bool
+write_task (const struct apply *apply, const struct instance *instance)
+{
+  json_t *task = json_pack ("{s:s, s:s}", "peer_via", apply->peer_via,
+                            "witness", instance->id);
+  bool written = task != NULL && task_write (PAIR_NAME, TASK_WITNESS, task);
+
+  json_decref (task);
+  return written;
+}
+
 bool
 instance_install (struct apply *apply, const char *destination,
                   struct instance *instance)
@@ -166,7 +177,7 @@ instance_install (struct apply *apply, const char *destination,
   shared_files_random_hex (instance->id, INSTANCE_ID / 2);
   path_of (instance->id, instance->path);
   snprintf (instance->destination, INSTANCE_TEXT, "%s", destination);
-  if (!store_file (apply, instance, ""))
+  if (!write_task (apply, instance) || !store_file (apply, instance, ""))
     return false;
   printf ("install etcd on %s as duet-witness-%s.service\n", destination,
           instance->id);
@@ -239,6 +250,26 @@ is_used (const struct apply *apply, const struct volumes *volumes,
     if (names_file (volumes->list[i].conf, path))
       return true;
   return names_file (apply->pair, path);
+}
+
+bool
+instance_undo (struct apply *apply, const char *id)
+{
+  json_t *task = task_read (PAIR_NAME, TASK_APPLY);
+  struct volume_conf *stored = volume_read_conf (PAIR_NAME);
+  struct instance instance;
+  char path[PATH_MAX];
+  bool done;
+
+  path_of (id, path);
+  done = names_file (stored, path) ||
+    strstr (format_get_text (task, "pair"), path) != NULL ||
+    !instance_read (path, &instance) || instance_remove (apply, &instance);
+  if (done)
+    task_end (PAIR_NAME, TASK_WITNESS);
+  conf_free (stored);
+  json_decref (task);
+  return done;
 }
 
 bool

@@ -29,11 +29,16 @@ struct instance {
 /* Returns false if PATH is NULL, or is not the file of an instance. */
 bool instance_read (const char *path, struct instance *instance);
 /* Installs a new instance, and stores its file on both hosts.  Returns false
- * after printing an error.  If instance->path is set, the caller then removes
- * the instance.
+ * after printing an error.  If instance->path is set, the caller finally calls
+ * instance_undo, also after a success.
  */
 bool instance_install (struct apply *apply, const char *destination,
                        struct instance *instance);
+/* Ends the task (task.h) of instance_install.  First removes the instance ID,
+ * unless pair.conf names it or is about to.  Returns false after printing an
+ * error.
+ */
+bool instance_undo (struct apply *apply, const char *id);
 /* Starts the instance if it still has its data, and sets *EXISTS.  Returns
  * false after printing an error.
  */

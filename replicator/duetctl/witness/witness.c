@@ -96,8 +96,8 @@ move_to_new (struct apply *apply, const struct command_line *line)
   if (instance_remove_unused (apply, true) &&
       instance_install (apply, line->words[0], &instance))
     status = move_to (apply, line, &instance);
-  if (!apply->has_begun && instance.path[0] != '\0')
-    instance_remove (apply, &instance);
+  if (instance.path[0] != '\0' && !instance_undo (apply, instance.id))
+    task_finish_later ();
   return status;
 }
 

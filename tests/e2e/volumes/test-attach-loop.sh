@@ -65,6 +65,13 @@ on_machine alpha systemctl stop duetproxy@disk.socket
 refused_at 1 'journalctl -u duet-attach@disk' alpha attach disk
 on_machine alpha systemctl is-active duetproxy@disk || fail 'no proxy runs'
 on_machine alpha systemctl stop duet-attach@disk
+# If the unit fails quickly, its start fails too.
+on_machine alpha bash -ec 'cd /run/systemd/system
+  mkdir duet-attach@.service.d
+  printf "[Service]\nExecStartPre=false\n" > duet-attach@.service.d/fail.conf
+  systemctl daemon-reload'
+refused_at 1 'journalctl -u duet-attach@disk' alpha attach disk
+on_machine alpha systemctl stop duet-attach@disk
 
 refused_at 1 'disk@missing: nbdfuse' alpha attach --loop disk missing
 refused_at 2 'not the name' alpha attach --loop disk 'two words'

@@ -78,11 +78,11 @@ no_trace_of vm2
   fail 'files of the proxy have the old name'
 use web 'read -P 3 1M 1M'
 run_at alpha wait insync web --timeout=60
-# After an error between two files, the same command completes the rename.
+# After an error between two files, the volume keeps its name.
 on_machine alpha mount --bind /etc/duet/web.conf /etc/duet/web.conf
-refused_at 1 'run the same command again' alpha rename web www
-on_machine alpha test ! -e /var/lib/duet/web.img ||
-  fail 'the node was started without its data'
+refused_at 1 'web keeps its name' alpha rename web www --peer-via=ssh
+no_trace_of www
+use web 'read -P 3 1M 1M'
 on_machine alpha umount /etc/duet/web.conf
 # Only alpha has renamed the volume.  The same command on beta completes it.
 run_at alpha rename web www

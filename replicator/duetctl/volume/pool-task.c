@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pool-task.c: changes a pool= line in pair.conf on both hosts.
+ *
+ * The change counts when this host has stored its file.  After an interruption,
+ * the task (task.h) gives the other host the same line as this one.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/fileio.h"
+#include "duetctl/duetctl.h"
+#include "pool.h"
+#include "task.h"
+#include "volumes.h"
+
+/* The lock of the pair itself can be held for hours. */
+#define LOCK PAIR_NAME ".pools"
+
+enum { WORDS = 7 }; /* pool add --second NAME FOLDER FOLDER, and NULL */
+
+static int
+match_peer (const struct volume_conf *pair, const json_t *task)
+{
+  const struct conf_node *peer = volume_other_node (pair);
+  const char *pool = format_get_text (task, "pool");
+  const struct conf_line *line = pools_find (pair, pool);
+  const char *words[WORDS] = { "pool", line != NULL ? "add" : "remove",
+                               "--second" };
+  char *value = strdup (line != NULL ? line->value : pool), *rest;
+  int status = EXIT_OK;
+
+  if (value == NULL)
+    abort ();
+  for (size_t i = 3; i < WORDS - 1; i++)
+    words[i] = strtok_r (i == 3 ? value : NULL, " \t", &rest);
+  if (peer != NULL)
+    status = run_on_peer (format_get_text (task, "peer_via"), peer, words);
+  free (value);
+  return status;
+}
+
+/* The caller has the lock. */
+static int
+resume (void)
+{
+  json_t *task = task_read (PAIR_NAME, TASK_POOL);
+  struct volume_conf *pair;
+  int status;
+
+  if (task == NULL)
+    return EXIT_OK;
+  pair = new_conf_read_pair ();
+  status = pair != NULL ? match_peer (pair, task) : EXIT_REFUSED;
+  if (status == EXIT_OK)
+    task_end (PAIR_NAME, TASK_POOL);
+  conf_free (pair);
+  json_decref (task);
+  return status;
+}
+
+int
+pool_finish (const char *name)
+{
+  int lock = task_lock (LOCK, true), status;
+
+  (void) name;
+  if (lock == -1)
+    return EXIT_REFUSED;
+  status = resume ();
+  close (lock);
+  return status;
+}
+
+static bool
+store_pair (const struct volume_conf *pair, const char *text)
+{
+  struct stat old;
+
+  if (stat (pair->path, &old) == 0 &&
+      fileio_replace (pair->path, text, old.st_mode & 0777, old.st_gid) == 0)
+    return true;
+  complain ("%s: %s", pair->path, fileio_error (errno, pair->path));
+  return false;
+}
+
+/* Runs WORDS on the other host under a task, which stays if that host may have
+ * changed.  Returns the exit status, or PEER_LOST.
+ */
+static int
+change_peer (const struct conf_node *peer, const char *pool,
+             const char *peer_via, const char *const *words)
+{
+  json_t *task = json_pack ("{s:s, s:s}", "pool", pool, "peer_via", peer_via);
+  /* If the other host refuses an earlier task, this command may be the fix. */
+  int status = resume ();
+
+  if (status != PEER_LOST)
+    status = task_write (PAIR_NAME, TASK_POOL, task)
+      ? run_on_peer (peer_via, peer, words)
+      : EXIT_REFUSED;
+  if (status != EXIT_OK && status != PEER_LOST)
+    task_end (PAIR_NAME, TASK_POOL);
+  if (status != EXIT_OK)
+    complain ("pool %s: the command has failed on %s.  Nothing was changed on "
+              "this host.",
+              pool, peer->name);
+  json_decref (task);
+  return status;
+}
+
+bool
+pool_change (const struct volume_conf *pair, const char *pool,
+             const char *peer_via, const char *const *words, const char *text)
+{
+  const struct conf_node *peer = volume_other_node (pair);
+  bool done;
+  int lock;
+
+  if (peer == NULL || peer_via == NULL)
+    return store_pair (pair, text);
+  lock = task_lock (LOCK, true);
+  if (lock == -1)
+    return false;
+  done = change_peer (peer, pool, peer_via, words) == EXIT_OK &&
+    store_pair (pair, text);
+  if (done)
+    task_end (PAIR_NAME, TASK_POOL);
+  else if (task_exists (PAIR_NAME, TASK_POOL))
+    task_finish_later ();
+  close (lock);
+  return done;
+}
