@@ -182,9 +182,7 @@ show_exposure_warning (const struct volumes *volumes)
     printf (": %s\n", exposure_warning);
 }
 
-/* Lists the create and delete commands that at least one node has yet to
- * finish.
- */
+/* Lists the commands that at least one node has yet to finish. */
 static void
 show_tasks (void)
 {
@@ -193,10 +191,7 @@ show_tasks (void)
   enum task_kind kind;
 
   while (folder != NULL && task_next (folder, volume, &kind))
-    printf ("%s: not yet %s on both nodes: duetctl finish %s\n", volume,
-            kind == TASK_APPLY      ? "applied"
-              : kind == TASK_CREATE ? "created"
-                                    : "deleted",
+    printf ("%s: %s: duetctl finish %s\n", volume, task_describe (kind),
             volume);
   if (folder != NULL)
     closedir (folder);

@@ -7,10 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "base/fileio.h"
 #include "base/textfile.h"
 #include "duetctl/commands.h"
 #include "pool.h"
@@ -183,20 +181,9 @@ change_both (const struct command_line *line, const struct volume_conf *pair,
 {
   const struct conf_node *peer = volume_other_node (pair);
   const char *peer_via = line->options[OPTION_PEER_VIA];
-  struct stat old;
 
-  if (peer != NULL && peer_via != NULL &&
-      run_on_peer (peer_via, peer, words) != EXIT_OK) {
-    complain ("pool %s: the command has failed on %s.  Nothing was changed on "
-              "this host.",
-              line->words[0], peer->name);
+  if (!pool_change (pair, line->words[0], peer_via, words, text))
     return EXIT_REFUSED;
-  }
-  if (stat (pair->path, &old) == -1 ||
-      fileio_replace (pair->path, text, old.st_mode & 0777, old.st_gid) == -1) {
-    complain ("%s: %s", pair->path, fileio_error (errno, pair->path));
-    return EXIT_REFUSED;
-  }
   if (peer != NULL && peer_via == NULL && !is_given (line, OPTION_SECOND))
     printf ("Run the same command on %s.\n", peer->name);
   return EXIT_OK;
