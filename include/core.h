@@ -367,6 +367,8 @@ struct core_command {
   enum { ADMIN_TO_OTHER, ADMIN_TO_ME, ADMIN_TO_PEER } to;
   /* SWITCH: proceed even if clients without a proxy lose their connection. */
   bool end_plain;
+  /* FORCE: proceed even if the peer's copy is better, or may be. */
+  bool any_copy;
   bool repair;   /* VERIFY: make the copies equal */
   uint64_t rate; /* VERIFY: bytes per second; 0: no limit */
   /* RESIZE, ROLLBACK: the new size in bytes.  With ROLLBACK, 0 keeps the size.
@@ -714,6 +716,11 @@ bool core_takes_data (const struct core *core);
  * ended?
  */
 bool core_awaits_room (const struct core *core);
+
+/* Could the data in REGION be old or torn, because this copy has failed or its
+ * resync has not finished?
+ */
+bool core_is_in_doubt (const struct core *core, uint64_t region);
 
 /* Would EV_SNAPSHOT_MISSED have an effect now? */
 bool core_may_send_missed (const struct core *core);

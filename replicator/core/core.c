@@ -24,7 +24,7 @@
  *   diverged   split brain: no data is replicated, and the node serves only if
  *              it went solo before the split brain was detected
  *   failed     does not serve; does not link until it is restarted, or until
- *              its full disk has room again
+ *              its full disk has room again.  Then it is resynced, or recovers
  *
  * The files of this folder must never block or make system calls.  A step never
  * allocates memory.
@@ -267,6 +267,7 @@ handle_event (struct core *core, const struct core_event *event)
     resync_speed_new (core);
     handshake_create_without_peer (core);
     disk_want_sync (core);
+    disk_failure_end (core);
     record_start (core);
     holder_start (core);
     alone_start (core);
@@ -289,9 +290,7 @@ handle_event (struct core *core, const struct core_event *event)
   case EV_HANGUP: client_requests_on_hangup (core, event->slot); break;
   case EV_STOP: on_stop (core); break;
   case EV_ADMIN: admin_on_command (core, event); break;
-  case EV_STORE_SHORT:
-    disk_failure_begin (core, EIO, REASON_DATA_SHORTER);
-    break;
+  case EV_STORE_SHORT: disk_failure_truncated (core); break;
   case EV_LINK_CLOSING: lease_on_link_closing (core, event); break;
   case EV_ARBITER: etcd_on_answer (core, event); break;
   case EV_STORE_FLUSHED: store_events_on_flushed (core, event); break;

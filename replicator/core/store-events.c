@@ -76,8 +76,8 @@ core_awaits_room (const struct core *core)
     core->saving.durable == core->saving.version && !resize_runs (core);
 }
 
-/* The node continues as after a restart: its copy stays failed until a resync
- * has compared all data.
+/* The node continues as after a restart: its copy stays failed until it is
+ * resynced or recovers (disk-failure.c).
  */
 void
 store_events_on_room (struct core *core)
@@ -85,6 +85,7 @@ store_events_on_room (struct core *core)
   if (!core_awaits_room (core))
     return;
   disk_recover (core);
+  disk_failure_end (core);
   alone_reset (core);
   resize_resume (core);
   disk_restart_sync (core);

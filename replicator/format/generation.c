@@ -593,12 +593,75 @@ gen_decide (const struct gen_record *me, const struct gen_record *peer)
   return decide_history (me, peer);
 }
 
+/* --- failed copies ------------------------------------------------------ */
+
+/* Returns what RECORD would be after a recovery. */
+static struct gen_record
+recovered (const struct gen_record *record)
+{
+  struct gen_record result = *record;
+
+  if (gen_is_intact (record))
+    result.data = DATA_CURRENT;
+  return result;
+}
+
+/* If a resync from PEER is possible, it is preferred: that disk has not failed.
+ * Otherwise the copies are judged as if both machines had lost power.
+ */
+bool
+gen_can_recover (const struct gen_record *me, const struct gen_record *peer)
+{
+  enum gen_verdict now = gen_decide (me, peer);
+  struct gen_record mine, theirs;
+
+  if (!gen_is_intact (me) ||
+      (now == GEN_DIVERGED ? gen_can_discard (me, peer)
+                           : now != GEN_REFUSE_STALE))
+    return false;
+  mine = recovered (me);
+  theirs = recovered (peer);
+  switch (gen_decide (&mine, &theirs)) {
+  case GEN_SYNC:
+  case GEN_ADOPT_MINE:
+  case GEN_ADOPT_PEER:
+  case GEN_CREATE_MINE:
+  case GEN_SOURCE: return true;
+  case GEN_DIVERGED: return !gen_can_discard (&mine, &theirs);
+  default: return false;
+  }
+}
+
+/* Ranks a copy by how much of a volume it is, regardless of its age. */
+static unsigned
+completeness (const struct gen_record *record)
+{
+  if (record->history_count == 0)
+    return 0;
+  return record->data == DATA_SYNCING ? 1 : 2;
+}
+
+/* If neither copy can resync the other: is A a better choice than B?  False in
+ * both directions if nothing is known against either copy.
+ */
+static bool
+is_better (const struct gen_record *a, const struct gen_record *b)
+{
+  if (completeness (a) != completeness (b))
+    return completeness (a) > completeness (b);
+  if (gen_current (a).epoch != gen_current (b).epoch)
+    return gen_current (a).epoch > gen_current (b).epoch;
+  return recovered (a).data == DATA_CURRENT &&
+    recovered (b).data != DATA_CURRENT;
+}
+
 /* --- what a refusal means to the user of this node ---------------------- */
 
 static enum reason
 data_refusal (const struct gen_record *me, const struct gen_record *peer)
 {
-  if (me->data == DATA_BLANK && me->has_data && peer->has_data)
+  if (me->data == DATA_BLANK && me->has_data && peer->data == DATA_BLANK &&
+      peer->has_data)
     return REASON_BLANK_BOTH_HAVE_DATA;
   if (me->data == DATA_BLANK && me->has_data)
     return REASON_BLANK_HERE_HAS_DATA;
@@ -622,17 +685,7 @@ stale_refusal (const struct gen_record *me, const struct gen_record *peer)
     return REASON_DISCARDED_FOR_OLDER;
   if (is_older (me, peer))
     return REASON_OLDER_THAN_DISCARDED;
-  if (me->data == DATA_FAILED && peer->data == DATA_FAILED)
-    return REASON_NO_WHOLE_FAILED_BOTH;
-  if (me->data == DATA_FAILED)
-    return REASON_NO_WHOLE_FAILED_HERE;
-  if (peer->data == DATA_FAILED)
-    return REASON_NO_WHOLE_FAILED_THERE;
-  if (me->data == DATA_SYNCING && peer->data == DATA_SYNCING)
-    return REASON_NO_WHOLE_SYNCING_BOTH;
-  if (me->data == DATA_SYNCING)
-    return REASON_NO_WHOLE_SYNCING_HERE;
-  return REASON_NO_WHOLE_SYNCING_THERE;
+  return is_better (peer, me) ? REASON_NO_WHOLE_THERE : REASON_NO_WHOLE_HERE;
 }
 
 enum reason

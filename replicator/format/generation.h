@@ -65,7 +65,7 @@ struct generation {
   X (DATA_BLANK, "blank")     /* never part of a volume */               \
   X (DATA_CURRENT, "current") /* has all writes of its generation */     \
   X (DATA_SYNCING, "syncing") /* being overwritten by the peer's copy */ \
-  X (DATA_FAILED, "failed")   /* its store failed: needs a resync */
+  X (DATA_FAILED, "failed")   /* its store failed; see gen_is_intact */
 #define DATA_ENUM(name, text) name,
 enum data_state { DATA_STATES (DATA_ENUM) DATA_STATE_COUNT };
 
@@ -139,7 +139,8 @@ struct gen_record {
    */
   bool answered;
   bool outdated; /* the peer's copy replaces this one */
-  bool has_data; /* DATA_BLANK only: the data file is not empty */
+  /* DATA_BLANK: the data file is not empty.  DATA_FAILED: see gen_is_intact. */
+  bool has_data;
   /* True if acknowledged writes may exist only in the page cache
    * (durability=flush).  Not sent to the peer.
    */
@@ -297,5 +298,26 @@ bool gen_can_discard (const struct gen_record *me,
  */
 enum gen_verdict gen_decide (const struct gen_record *me,
                              const struct gen_record *peer);
+
+/* Is RECORD's copy failed, but as good as a current copy after a power cut?
+ *
+ * A failed write or fdatasync leaves old or new data in each sector that was
+ * being written, and changes no other sector.  So a copy that was current when
+ * it failed still has each write that was durable, and differs from the peer's
+ * only in dirty regions.  A failed copy is not intact if a resync was
+ * overwriting it, if its file was truncated or changed, or if an older release
+ * has recorded the failure.
+ */
+static inline bool
+gen_is_intact (const struct gen_record *record)
+{
+  return record->data == DATA_FAILED && record->has_data;
+}
+
+/* May the intact copy ME count as current again?  It may if PEER cannot resync
+ * it, and has no writes that ME has missed.  Can be true for both nodes.
+ */
+bool gen_can_recover (const struct gen_record *me,
+                      const struct gen_record *peer);
 
 #endif /* DUET_CORE_GENERATION_H */

@@ -317,34 +317,6 @@ ADVICE (REPLACED,
         "if this machine was cloned, stop the clone; if the peer is lost, run "
         "duetctl promote --force")
 
-/* Meaning: a resync was interrupted, and its source is empty, incomplete or
- * failed
- * What to do: put the source node's original disk back into service. If that
- * disk is lost, follow [No whole copy](#no-whole-copy) and keep this copy.
- * **Lost:** data that had not been sent
- */
-ADVICE (NO_WHOLE_SYNCING_HERE,
-        "this copy is not complete, and the peer's copy cannot complete it",
-        "see \"No whole copy\" in docs/recovery.md")
-
-/* Meaning: a resync from this node to the other node was interrupted, and this
- * node's copy is now empty, incomplete or failed
- * What to do: put the source node's original disk back into service. If that
- * disk is lost, follow [No whole copy](#no-whole-copy) and keep the peer's
- * copy. **Lost:** data that had not been sent
- */
-ADVICE (NO_WHOLE_SYNCING_THERE,
-        "the peer's copy is not complete, and this copy cannot complete it",
-        "see \"No whole copy\" in docs/recovery.md")
-
-/* Meaning: both nodes were the target of an unfinished resync
- * What to do: follow [No whole copy](#no-whole-copy). Keep the copy whose
- * resync had progressed further, or the newer one. **Lost:** data that had not
- * been sent
- */
-ADVICE (NO_WHOLE_SYNCING_BOTH, "neither copy is complete",
-        "see \"No whole copy\" in docs/recovery.md")
-
 /* --- State diverged */
 
 /* Meaning: this node serves, the other one does not
@@ -485,39 +457,38 @@ ADVICE (DATA_SHORTER, "another program has truncated the data file",
 
 /* Meaning: the node was restarted after a failure, or its disk has room again,
  * and the other node is down
- * What to do: start the other node
+ * What to do: start the other node. If that node is lost, see [No whole
+ * copy](#no-whole-copy)
  */
 ADVICE (FAILED_EARLIER,
         "the store of this node failed earlier, and its copy needs a resync",
         "start the peer")
 
-/* Meaning: this node's disk failed while this node had the only up-to-date
- * copy. Either this node was serving alone, or the peer restarted with
- * `durability=flush` and may have lost unflushed writes
- * What to do: see [No whole copy](#no-whole-copy). **Lost:** only what the disk
- * cannot read
+/* Meaning: the disk works again, and the peer has no better copy
+ * What to do: nothing
  */
-ADVICE (NO_WHOLE_FAILED_HERE,
-        "this copy is on a disk that has failed, and the peer's copy is "
-        "outdated",
-        "see \"No whole copy\" in docs/recovery.md")
+REASON (RECOVERED,
+        "this copy has all writes that were durable when its disk failed, and "
+        "is used again")
 
-/* Meaning: the other node was alone when its disk failed, so this copy is
- * outdated
- * What to do: see [No whole copy](#no-whole-copy). **Lost:** only what the
- * failed disk cannot read
+/* Meaning: each copy is empty, outdated or partly resynced, or has failed and
+ * may be damaged. No node serves
+ * What to do: see [No whole copy](#no-whole-copy). **Lost:** at most data in
+ * the ranges that the command lists, and what the disk itself has lost
  */
-ADVICE (NO_WHOLE_FAILED_THERE,
-        "this copy is outdated, and the peer's copy is on a disk that has "
-        "failed",
-        "see \"No whole copy\" in docs/recovery.md")
+ADVICE (NO_WHOLE_HERE,
+        "no copy is known to be whole, and the peer's copy is no better than "
+        "this one",
+        "run duetctl promote --force on this node; see \"No whole copy\" in "
+        "docs/recovery.md")
 
-/* Meaning: both disks returned errors, one after the other
- * What to do: see [No whole copy](#no-whole-copy), and keep the copy that
- * failed last. **Lost:** what that disk cannot read
+/* Meaning: as above, but the other copy is newer or more complete
+ * What to do: see [No whole copy](#no-whole-copy)
  */
-ADVICE (NO_WHOLE_FAILED_BOTH, "both copies are on disks that have failed",
-        "see \"No whole copy\" in docs/recovery.md")
+ADVICE (NO_WHOLE_THERE,
+        "no copy is known to be whole, and the peer's copy is the better one",
+        "run duetctl promote --force on the peer; see \"No whole copy\" in "
+        "docs/recovery.md")
 
 /* --- Rollback */
 
@@ -1383,7 +1354,8 @@ ADVICE (ETCD_DECIDES,
  * What to do: see [A disk has failed](#a-disk-has-failed)
  */
 ADVICE (STORE_FAILED_FORCE, "this node's store has failed",
-        "see \"A disk has failed\" in docs/recovery.md")
+        "repair its disk and restart this node; see \"A disk has failed\" in "
+        "docs/recovery.md")
 
 /* Command: promote
  * What to do: start the other node
@@ -1391,10 +1363,35 @@ ADVICE (STORE_FAILED_FORCE, "this node's store has failed",
 REASON (FORCE_BLANK, "this node is blank, so it has nothing to serve")
 
 /* Command: promote
- * What to do: start the other node; see [State: syncing](#state-syncing)
+ * What to do: start the other node. If its copy is lost, restore the volume
+ * from a backup
  */
-REASON (FORCE_INCOMPLETE,
-        "this copy is not complete, because its resync has not finished")
+REASON (FORCE_NEVER_FILLED,
+        "this copy never had the whole volume, because its first resync has "
+        "not finished")
+
+/* Command: promote
+ * What to do: see [No whole copy](#no-whole-copy)
+ */
+ADVICE (FORCE_INCOMPLETE,
+        "this copy is not complete, because its resync has not finished",
+        "start the peer; if the peer's copy is lost, add --yes")
+
+/* Command: promote
+ * What to do: see [No whole copy](#no-whole-copy)
+ */
+ADVICE (FORCE_FAILED_EARLIER,
+        "this copy has failed earlier, and the peer may have a better one",
+        "start the peer; if the peer's copy is lost, add --yes")
+
+/* Command: promote
+ * What to do: see [failover.md](failover.md#if-the-current-copy-is-lost).
+ * **Lost:** all writes since the other node continued alone
+ */
+ADVICE (FORCE_ETCD_AHEAD,
+        "this copy is chosen, but etcd records that the peer continued without "
+        "it",
+        "to give up the peer's newer writes, run duetctl witness recover")
 
 /* Command: promote
  * What to do: follow the message

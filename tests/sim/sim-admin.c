@@ -58,6 +58,8 @@ hear (struct sim *sim, const struct sim_event *event)
       (node->wanted.kind == ADMIN_SNAPSHOT ||
        node->wanted.kind == ADMIN_SWITCH))
     limit_ms = 8 * (CORE_STALL_FACTOR * sim->dead_ms + CORE_RETRY_MS);
+  node->wanted_in_doubt = core_record (node->core)->data == DATA_FAILED ||
+    core_record (node->core)->data == DATA_SYNCING;
   late.a = node->wanted_number;
   sim_after (sim, (limit_ms + limit_ms / 50 + SLACK_MS) * SIM_MS, late);
   node_step (sim, node, &wanted);
@@ -139,6 +141,13 @@ check_granted (struct sim *sim, const struct node *node)
 {
   const struct gen_record *record = core_record (node->core);
 
+  /* With etcd, the command only chooses a failed copy: etcd_check_record checks
+   * that etcd has approved the generation.
+   */
+  if (sim->model->arbiter == ARBITER_ETCD && node->wanted.kind == ADMIN_FORCE &&
+      node->wanted_in_doubt && !record->both &&
+      record->history[0].kind != GEN_FORCE)
+    return;
   if (sim->model->arbiter == ARBITER_ETCD &&
       (node->wanted.kind == ADMIN_FORCE || node->wanted.kind == ADMIN_DISCARD))
     sim_fail (sim, "%c does %s, past etcd", 'A' + node->index,
@@ -210,6 +219,29 @@ admin_resume (struct sim *sim)
     core_view (sim->nodes[n].core, &view);
     if (view.paused)
       admin_ask (sim, &sim->nodes[n], &wanted);
+  }
+}
+
+/* After failures that an older release has recorded, the operator follows the
+ * advice of the status.  No acknowledged write may be lost by that.
+ */
+void
+admin_choose_copy (struct sim *sim)
+{
+  struct core_command wanted = { .kind = ADMIN_FORCE };
+  struct core_view view;
+
+  for (int n = 0; n < SIM_NODES; n++)
+    if (!sim->nodes[n].alive || sim->nodes[n].wanting)
+      return;
+  for (int i = 0; i < SIM_NODES; i++) {
+    struct node *node = &sim->nodes[(sim->options.seed / 2 + (unsigned) i) % 2];
+
+    core_view (node->core, &view);
+    if (view.reason == REASON_NO_WHOLE_HERE) {
+      admin_ask (sim, node, &wanted);
+      return;
+    }
   }
 }
 

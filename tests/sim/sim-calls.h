@@ -119,6 +119,7 @@ void admin_ask (struct sim *sim, struct node *node,
                 const struct core_command *wanted);
 void admin_done (struct sim *sim, struct node *node,
                  const struct core_action *action);
+void admin_choose_copy (struct sim *sim);
 void admin_resolve (struct sim *sim);
 void admin_resume (struct sim *sim);
 void admin_check_verify (struct sim *sim, const struct node *node);

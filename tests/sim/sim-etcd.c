@@ -207,6 +207,9 @@ check_name (struct sim *sim, struct node *node)
   if (gen_id_equal (attempt->gen, node->etcd_name))
     return;
   node->etcd_name = attempt->gen;
+  /* An earlier process has made this attempt, and could not record its end. */
+  if (gen_id_equal (attempt->gen, node->disk.record.attempt.gen))
+    return;
   core_view (node->core, &view);
   if (alone && !view.linked && !node->tried &&
       sim->nodes[1 - node->index].disk.record.data == DATA_CURRENT)

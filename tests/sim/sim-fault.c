@@ -38,7 +38,7 @@ mend (struct sim *sim, struct node *node)
     return false;
   core_view (node->core, &view);
   if (view.state != STATE_FAILED || node_poll_room (sim, node) ||
-      view.reason == REASON_FAILED_EARLIER)
+      view.reason == REASON_FAILED_EARLIER || view.refused)
     return false;
   node_crash (sim, node, false);
   past_mend (sim, node);
@@ -60,7 +60,7 @@ repair_disk (struct sim *sim, const struct sim_event *event)
 
   sim->repairs--;
   disk->fail_read = disk->fail_write = disk->fail_space = false;
-  disk->fail_sync = disk->fail_meta = false;
+  disk->fail_sync = disk->fail_meta = disk->thin = false;
   disk->slow_us = 0;
 }
 
@@ -328,6 +328,63 @@ strike_disk (struct sim *sim, const struct fault *fault)
   repair_after (sim, fault->length_us, repair_disk, (uint32_t) fault->node, 0);
 }
 
+/* The disk of the node EVENT->a fails in the way EVENT->b. */
+static void
+break_disk (struct sim *sim, const struct sim_event *event)
+{
+  enum { WRITE = 1, SYNC = 2, META = 4, FULL = 8 };
+  static const unsigned ways[] = {
+    SYNC, SYNC | FULL,  SYNC | META,         SYNC | FULL | META,
+    META, WRITE | FULL, WRITE | SYNC | META, WRITE,
+  };
+  unsigned way = ways[event->b % (sizeof ways / sizeof ways[0])];
+  struct disk *disk = &sim->nodes[event->a].disk;
+
+  sim->repairs--;
+  if (sim->phase != PHASE_RUN)
+    return;
+  sim_trace (sim, "%c: its disk fails%s%s%s%s", 'A' + (int) event->a,
+             way & WRITE ? " writes" : "", way & SYNC ? " syncs" : "",
+             way & META ? " metadata" : "", way & FULL ? ", is full" : "");
+  disk->fail_write = (way & WRITE) != 0;
+  disk->fail_sync = (way & SYNC) != 0;
+  disk->fail_meta = (way & META) != 0;
+  disk->fail_space = disk->fail_write && (way & FULL) != 0;
+  disk->thin = disk->fail_sync && (way & FULL) != 0;
+}
+
+static void
+reset_host (struct sim *sim, const struct sim_event *event)
+{
+  sim->repairs--;
+  if (sim->phase == PHASE_RUN)
+    fault_reboot (sim, (int) event->a);
+}
+
+/* Both disks fail, as two thin pools with the same data do: at the same time,
+ * or one after the other.  Later they work again, and the administrator
+ * restarts the failed nodes or resets the hosts.
+ */
+static void
+strike_disks (struct sim *sim, const struct fault *fault)
+{
+  uint64_t later_us = sim_chance (sim, 2) ? 0
+    : sim_chance (sim, 2)                 ? sim_delay (sim, 2 * SIM_MS)
+                                          : sim_below (sim, 1500 * SIM_MS);
+  uint64_t end_us = later_us + 1 + fault->length_us;
+  bool same_way = sim_chance (sim, 2), reset = sim_chance (sim, 2);
+
+  sim->store_fault = true;
+  sim->busy_until = sim->now_us + later_us + 20 * SIM_MS;
+  for (uint32_t n = 0; n < SIM_NODES; n++) {
+    repair_after (sim, (int) n == fault->node ? 0 : later_us, break_disk, n,
+                  same_way ? fault->dice : (uint32_t) sim_random (sim));
+    repair_after (sim, end_us, repair_disk, n, 0);
+    repair_after (sim, end_us + 1 + sim_below (sim, 300 * SIM_MS),
+                  reset ? reset_host : restart_failed, n, 0);
+  }
+}
+
 /* Now and then for as long as a disk may hang.  What waits for an earlier
  * pause to end has been put off until then: this one does not end it.
  */
@@ -346,7 +403,10 @@ strike_pause (struct sim *sim, const struct fault *fault)
 static void
 strike_wanted (struct sim *sim, const struct fault *fault, enum core_admin kind)
 {
-  struct core_command wanted = { .kind = kind };
+  struct core_command wanted = {
+    .kind = kind,
+    .any_copy = sim->model->force && fault->dice % 2 == 0,
+  };
 
   admin_ask (sim, &sim->nodes[fault->node], &wanted);
 }
@@ -517,6 +577,7 @@ strike (struct sim *sim, const struct fault *fault)
     "etcd-down",
     "isolate",
     "one-way",
+    "disks",
   };
 
   sim_trace (sim, "fault: %s node %c client %d length %llu us",
@@ -551,6 +612,7 @@ strike (struct sim *sim, const struct fault *fault)
   case FAULT_ETCD_DOWN:
   case FAULT_ISOLATE:
   case FAULT_ONE_WAY: strike_etcd (sim, fault); break;
+  case FAULT_DISKS: strike_disks (sim, fault); break;
   case FAULT_IDLE: sim->idle_until = sim->now_us + 14000 * SIM_MS; break;
   case FAULT_SLOW:
   case FAULT_READ:
@@ -736,7 +798,7 @@ fault_heal (struct sim *sim)
     struct disk *disk = &node->disk;
 
     disk->fail_read = disk->fail_write = disk->fail_space = false;
-    disk->fail_sync = disk->fail_meta = false;
+    disk->fail_sync = disk->fail_meta = disk->thin = false;
     disk->slow_us = 0;
     disk->room = SIM_CELLS;
     node->etcd_cut_until = node->deaf_until = 0;

@@ -222,7 +222,8 @@ other_holds_all (const struct sim *sim, const struct node *node)
   const struct node *other = &sim->nodes[1 - node->index];
   const struct gen_record *mine = core_record (node->core), *its;
 
-  if (!other->alive || other->lacks)
+  if (!other->alive || other->lacks ||
+      (sim->both_fail && other->disk.sync_failed))
     return false;
   its = core_record (other->core);
   if (its->data != DATA_CURRENT)
@@ -261,6 +262,14 @@ flush_note_end (struct sim *sim, const struct node *node)
 {
   if (flush_mode (sim) && !other_holds_all (sim, node))
     note_loss (sim);
+}
+
+/* NODE's disk drops what was not synced, as in a power cut. */
+void
+flush_note_dropped (struct sim *sim, const struct node *node)
+{
+  if (sim->both_fail)
+    flush_note_end (sim, node);
 }
 
 /* Is anything not durable anywhere? */

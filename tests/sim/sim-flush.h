@@ -63,6 +63,7 @@ void flush_note_action (struct sim *sim, struct node *node,
 void flush_note_step (struct node *node);
 void flush_note_again (struct sim *sim);
 void flush_note_death (struct sim *sim);
+void flush_note_dropped (struct sim *sim, const struct node *node);
 void flush_note_end (struct sim *sim, const struct node *node);
 bool flush_all_durable (const struct sim *sim);
 void flush_check_history (struct sim *sim);

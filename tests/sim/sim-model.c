@@ -18,10 +18,10 @@ const struct model sim_models[MODE_COUNT] = {
   [MODE_STORE] = {
     .name = "store",
     .text = "as one, but without lost clients; and disks give errors, are"
-            " full, and fail to sync, one node at a time; both may be full",
+            " full, and fail to sync, one node at a time or both at once",
     .proxied_min = 1, .proxied_max = 1,
     .takeover = TAKEOVER_PROXY, .partition = true, .store = true,
-    .manual = true,
+    .disks = true, .manual = true,
   },
   [MODE_MANY] = {
     .name = "many",
@@ -53,7 +53,7 @@ const struct model sim_models[MODE_COUNT] = {
             " repeated; clocks drift by 2 %",
     .proxied_min = 1, .proxied_max = 2, .plain_max = 1,
     .takeover = TAKEOVER_PROXY, .arbiter = ARBITER_ETCD, .partition = true,
-    .manual = true,
+    .disks = true, .manual = true,
   },
   [MODE_FLUSH] = {
     .name = "flush",
@@ -70,7 +70,7 @@ const struct model sim_models[MODE_COUNT] = {
             " while the other one's disk fails",
     .proxied_min = 1, .proxied_max = 1,
     .takeover = TAKEOVER_PROXY, .durability = DURABILITY_FLUSH,
-    .partition = true, .store = true,
+    .partition = true, .store = true, .disks = true,
   },
   [MODE_FPLAIN] = {
     .name = "fplain",
@@ -104,6 +104,7 @@ const struct model sim_models[MODE_COUNT] = {
             " manager, and come back with old memories; everything of mode one",
     .proxied_min = 2, .proxied_max = 2,
     .takeover = TAKEOVER_PROXY, .partition = true, .hosts = true,
+    .disks = true,
   },
   [MODE_EHOSTS] = {
     .name = "ehosts",
@@ -111,7 +112,7 @@ const struct model sim_models[MODE_COUNT] = {
             " of mode etcd",
     .proxied_min = 2, .proxied_max = 3,
     .takeover = TAKEOVER_PROXY, .arbiter = ARBITER_ETCD, .partition = true,
-    .hosts = true,
+    .hosts = true, .disks = true,
   },
   [MODE_FHOSTS] = {
     .name = "fhosts",
@@ -120,6 +121,7 @@ const struct model sim_models[MODE_COUNT] = {
     .proxied_min = 2, .proxied_max = 2,
     .takeover = TAKEOVER_PROXY, .durability = DURABILITY_FLUSH,
     .partition = true, .hosts = true,
+    .disks = true,
   },
   [MODE_FEHOSTS] = {
     .name = "fehosts",
@@ -127,6 +129,7 @@ const struct model sim_models[MODE_COUNT] = {
     .proxied_min = 2, .proxied_max = 3,
     .takeover = TAKEOVER_PROXY, .arbiter = ARBITER_ETCD,
     .durability = DURABILITY_FLUSH, .partition = true, .hosts = true,
+    .disks = true,
   },
   [MODE_APART] = {
     .name = "apart",

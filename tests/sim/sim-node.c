@@ -143,8 +143,19 @@ node_poll_room (struct sim *sim, struct node *node)
   core_view (node->core, &view);
   if (view.reason != REASON_DATA_NO_SPACE)
     return false;
-  if (!node->disk.fail_space && node->pause_until <= sim->now_us)
-    node_step (sim, node, &room);
+  if (node->disk.fail_space || node->pause_until > sim->now_us)
+    return true;
+  /* As store_resume, which cannot see that a thin pool is still full. */
+  if (node->disk.sync_failed) {
+    if (!core_awaits_room (node->core) || node->syncing ||
+        node->syncs_unreported > 0)
+      return true;
+    disk_sync_fail (sim, node->index);
+    flush_note_dropped (sim, node);
+    disk_open (sim, node->index);
+    node->disk.sync_failed = false;
+  }
+  node_step (sim, node, &room);
   return true;
 }
 
@@ -162,6 +173,7 @@ sync_served (struct sim *sim, const struct sim_event *event)
 
   done.error = (int) (uint32_t) event->c;
   done.fatal = done.error != 0;
+  node->syncs_unreported -= done.fatal;
   if (done.type == EV_LOCAL_DONE) {
     done.took_us = sim->now_us - node->slots[done.slot].local_us;
     node->slots[done.slot].local = false;
@@ -184,12 +196,15 @@ sync_end (struct sim *sim, const struct sim_event *event)
 
   if (node->disk.fail_sync && !node->disk.sync_failed) {
     node->disk.sync_failed = true;
+    node->disk.sync_error = node->disk.thin ? ENOSPC : EIO;
     disk_sync_fail (sim, node->index);
+    flush_note_dropped (sim, node);
     sim_trace (sim, "%c: fdatasync fails", 'A' + node->index);
   }
   else if (!node->disk.sync_failed)
     disk_sync_end (sim, node->index, &node->snapshot);
-  served.c = node->disk.sync_failed ? EIO : 0;
+  served.c = node->disk.sync_failed ? (uint64_t) node->disk.sync_error : 0;
+  node->syncs_unreported += node->disk.sync_failed ? node->served_count : 0;
   for (i = 0; i < node->served_count; i++) {
     waiter = sim_alloc (sim, sizeof *waiter);
     *waiter = node->served[i];
@@ -586,7 +601,7 @@ forget (struct node *node)
   node->proxied = (struct gen_id){ 0, 0 };
   node->asked = node->tried = false;
   node->syncing = false;
-  node->waiting_count = node->served_count = 0;
+  node->waiting_count = node->served_count = node->syncs_unreported = 0;
   node->record_busy = node->map_busy = false;
   node->dialing = false;
   node->etcd_ticket = 0;

@@ -99,9 +99,20 @@ past_mend (struct sim *sim, struct node *node)
   uint32_t first, count;
 
   assert (!node->alive);
+  if (sim->old_release && node->disk.record.data == DATA_FAILED)
+    node->disk.record.has_data = false;
   if (node->disk.record.data != DATA_FAILED || !sim->store_fault ||
       sim_chance (sim, 2))
     return;
+  /* If both disks fail, the other copy has to stay the source.  It can still
+   * fail later, so the store must notice this loss.
+   */
+  if (sim->both_fail) {
+    if (peer->outdated || gen_decide (&node->disk.record, peer) != GEN_TARGET ||
+        !gen_knows (peer, gen_current (&node->disk.record)))
+      return;
+    node->disk.record.has_data = false;
+  }
   /* Nobody but a node that is alone takes an empty one for its peer. */
   if (peer->data == DATA_CURRENT && !peer->both && sim_chance (sim, 4)) {
     replace (sim, node);

@@ -368,6 +368,20 @@ plan_chains (struct sim *sim)
   }
 }
 
+/* In every third run, one or two faults become a failure of both disks.  It
+ * keeps their moment, so it also strikes during a resync or a switchover.
+ */
+static void
+plan_disks (struct sim *sim)
+{
+  if (!sim->model->disks || sim->fault_count == 0 || plan_random (sim, 3) != 0)
+    return;
+  sim->both_fail = true;
+  sim->old_release = plan_random (sim, 4) == 0;
+  for (int i = 0; i < 2; i++)
+    sim->faults[plan_random (sim, sim->fault_count)].kind = FAULT_DISKS;
+}
+
 /* Each run leaves out about half of the kinds (swarm testing, Groce et
  * al. 2012), so that those left meet each other more often; in a burst
  * they come close together.
@@ -375,7 +389,7 @@ plan_chains (struct sim *sim)
 static void
 plan_mix (struct sim *sim)
 {
-  unsigned kinds = sim->model->arbiter == ARBITER_ETCD ? FAULT_KINDS
+  unsigned kinds = sim->model->arbiter == ARBITER_ETCD ? FAULT_DISKS
                                                        : FAULT_ETCD_CUT;
   uint32_t i, total;
 
@@ -417,6 +431,7 @@ fault_plan (struct sim *sim)
       plan_grown (sim, &sim->faults[i + 1]);
   }
   plan_chains (sim);
+  plan_disks (sim);
   sim->fault_planned = sim->fault_count;
   if (sim->fault_count > sim->options.faults)
     sim->fault_count = sim->options.faults;

@@ -235,7 +235,7 @@ restore_node (struct sim *sim)
 /* --- clones ------------------------------------------------------------- */
 
 /* May a clone start?  The pair must be in sync, so that the clone does not get
- * the only complete copy.
+ * the only complete copy.  For the same reason, no disk of the run may fail.
  */
 static bool
 may_clone (struct sim *sim)
@@ -243,7 +243,7 @@ may_clone (struct sim *sim)
   const char *why;
 
   return run_allows_images (sim) && sim->options.seed % 4 == 0 &&
-    !sim->model->store && !sim->clone.made &&
+    !sim->model->store && !sim->both_fail && !sim->clone.made &&
     sim->op_count > sim->op_limit / 4 && sim->repairs == 0 &&
     check_converged (sim, &why);
 }

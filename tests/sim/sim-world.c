@@ -340,6 +340,8 @@ poll_heal (struct sim *sim, uint64_t elapsed_ms)
   }
   admin_resume (sim);
   fault_mend_late (sim);
+  if (sim->old_release)
+    admin_choose_copy (sim);
   if (sim->model->force)
     admin_resolve (sim);
   else if ((sim->may_split || sim->model->split) && check_diverged (sim)) {

@@ -112,7 +112,9 @@ struct disk {
   uint64_t bad[SIM_CELLS / 64]; /* cells that cannot be read */
   bool fail_read, fail_write, fail_space, fail_sync, fail_meta;
   bool shared;        /* with fail_space, the metadata finds no room either */
-  bool sync_failed;   /* once failed, for this process: for good */
+  bool thin;          /* fail_sync is a lack of room in a thin pool */
+  bool sync_failed;   /* stays set until a restart, or until there is room */
+  int sync_error;     /* of that fdatasync */
   uint64_t rollback;  /* noted; 0: none */
   uint64_t limit;     /* the same, of the volume's size */
   uint64_t overruled; /* id of the snapshot of an overruled state */
@@ -266,6 +268,7 @@ struct node {
   struct disk_snapshot snapshot;
   struct waiter waiting[SIM_WAITERS], served[SIM_WAITERS];
   uint32_t waiting_count, served_count;
+  uint32_t syncs_unreported; /* waiters that have yet to get their error */
 
   /* metadata writes under way */
   bool record_busy, map_busy, grow_busy;
@@ -299,6 +302,7 @@ struct node {
 
   /* the administrator's */
   bool wanting;
+  bool wanted_in_doubt; /* the copy was failed or syncing at the command */
   uint32_t wanted_number;
   struct core_command wanted;
   struct gen_id wanted_gen; /* when a snapshot was asked for */
@@ -500,6 +504,7 @@ struct model {
   bool split;     /* two nodes may acknowledge apart from each other */
   bool manual;    /* now and then with takeover=manual */
   bool force;     /* the operator promotes and gives up */
+  bool disks;     /* both disks may fail at the same time */
   bool hosts;     /* clients=one: one machine that moves between them */
 };
 
@@ -540,6 +545,7 @@ enum fault_kind {
   FAULT_ETCD_DOWN,
   FAULT_ISOLATE,
   FAULT_ONE_WAY,
+  FAULT_DISKS, /* both disks fail; plan_disks decides in which runs */
   FAULT_KINDS,
 };
 
@@ -650,6 +656,8 @@ struct sim {
   uint64_t busy_until; /* they do not wait for the next fault before */
   uint32_t repairs;    /* scheduled and not done yet */
   bool store_fault;    /* a store error has been injected */
+  bool both_fail;      /* the plan has FAULT_DISKS */
+  bool old_release;    /* then failures are recorded as by an older release */
   bool disk_hung;      /* a disk was so slow that its node may give up */
   bool may_split;      /* its client forgot what nobody can prove */
   int cut_for_good;    /* clients cannot reach this node in the end; -1 */

@@ -15,10 +15,12 @@
 
 #include "core/clients/flush.h"
 #include "core/internal.h"
+#include "core/pair/disk-failure.h"
 #include "core/pair/etcd.h"
 #include "core/pair/new-generation.h"
 #include "core/resync/verify.h"
 #include "core/state/admin-reply.h"
+#include "core/state/alone.h"
 #include "core/state/conns.h"
 #include "core/state/disk.h"
 #include "core/state/etcd-key.h"
@@ -227,18 +229,64 @@ etcd_refusal (const struct core *core)
   return core_uses_etcd (core) ? REASON_ETCD_DECIDES : REASON_NONE;
 }
 
+/* Does this copy need a resync before it may serve? */
+static bool
+is_in_doubt (const struct core *core)
+{
+  return core->record.data == DATA_FAILED || core->record.data == DATA_SYNCING;
+}
+
+/* The region map of a target does not show what the resync has yet to send. */
+bool
+core_is_in_doubt (const struct core *core, uint64_t region)
+{
+  return core->record.data == DATA_SYNCING ||
+    (core->record.data == DATA_FAILED &&
+     (bitmaps_map (core->bitmaps)[region / 8] >> region % 8 & 1) != 0);
+}
+
+/* Has the command's attempt to reach the peer failed, or was its link refused?
+ */
+static bool
+has_asked_peer (const struct core *core)
+{
+  return core->phase == LINK_NONE && core->admin.attempt != 0 &&
+    (core->reconnect.failed >= core->admin.attempt ||
+     (core->reconnect.number >= core->admin.attempt &&
+      !core->reconnect.running && core->peer.refused != REASON_NONE));
+}
+
+/* Returns why this copy may be the wrong choice, or NONE.  A copy in doubt is
+ * the right one only if the peer has shown that it has no better copy.
+ */
+static enum reason
+choice_refusal (const struct core *core)
+{
+  enum reason shown = core->peer.refused;
+
+  if (shown == REASON_NO_WHOLE_THERE)
+    return shown;
+  if (!is_in_doubt (core) || shown == REASON_NO_WHOLE_HERE ||
+      shown == REASON_DISCARDED_BOTH || core->config.alone)
+    return REASON_NONE;
+  return core->record.data == DATA_FAILED ? REASON_FORCE_FAILED_EARLIER
+                                          : REASON_FORCE_INCOMPLETE;
+}
+
 /* Returns why "promote --force" is refused, or NONE. */
 static enum reason
 force_refusal (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
-  if (core->disk.failed || record->data == DATA_FAILED)
+  if (core->disk.failed)
     return REASON_STORE_FAILED_FORCE;
+  if (core_uses_etcd (core) && !is_in_doubt (core))
+    return etcd_refusal (core);
   if (record->data == DATA_BLANK)
     return REASON_FORCE_BLANK;
-  if (record->data == DATA_SYNCING)
-    return REASON_FORCE_INCOMPLETE;
+  if (record->history_count == 0)
+    return REASON_FORCE_NEVER_FILLED;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC)
     return REASON_FORCE_IN_SYNC;
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_SOURCE)
@@ -249,9 +297,12 @@ force_refusal (const struct core *core)
       core->reconnect.found_newer >= core->admin.attempt)
     return core->peer.refused != REASON_NONE ? core->peer.refused
                                              : REASON_FORCE_PAUSED;
-  if (!record->both && record->answered && !record->outdated)
+  if (!is_in_doubt (core) && !record->both && record->answered &&
+      !record->outdated)
     return REASON_FORCE_SERVES;
-  return REASON_NONE;
+  return has_asked_peer (core) && !core->admin.command.any_copy
+    ? choice_refusal (core)
+    : REASON_NONE;
 }
 
 /* Have all generation changes and operations on the files finished? */
@@ -270,10 +321,46 @@ may_force (const struct core *core)
 {
   if (core->phase == LINK_DECIDED)
     return core->peering.relation == REL_DIVERGED;
-  return core->phase == LINK_NONE && flush_is_synced (core) &&
-    core->admin.attempt != 0 &&
-    (core->reconnect.failed >= core->admin.attempt ||
-     core->peer.refused != REASON_NONE);
+  return flush_is_synced (core) && has_asked_peer (core);
+}
+
+/* A copy in doubt may differ from the peer's anywhere.  So all bits of its
+ * region map must be durable before it counts as current.  With arbiter=etcd,
+ * the node then asks etcd for the generation, as if the peer had resigned.
+ */
+static void
+force (struct core *core)
+{
+  if (is_in_doubt (core)) {
+    bitmaps_compare_all (core->bitmaps);
+    if (bitmaps_pages_urgent (core->bitmaps))
+      return;
+    disk_failure_recover (core, true);
+    link_drop_now (core, REASON_LINK_CHANGING);
+  }
+  own (core)->asked = true;
+  peering_refused (core, REASON_NONE);
+  if (core_uses_etcd (core))
+    alone_peer_resigned (core);
+  else {
+    new_generation_begin (core, GEN_FORCE, 0, 0);
+    record_confirm (core);
+  }
+}
+
+static void
+finish_force (struct core *core)
+{
+  if (core->disk.failed)
+    admin_reply (core, EIO, REASON_STORE_FAILED);
+  else if (core->change.kind != GEN_NONE || !record_is_saved (core))
+    return;
+  else if (core_uses_etcd (core) && etcd_key_is_later (core))
+    admin_reply (core, EPERM, REASON_FORCE_ETCD_AHEAD);
+  else if (!core_uses_etcd (core) || !core->record.both)
+    admin_reply (core, 0, REASON_NONE);
+  else if (core->now_ms >= core->admin.deadline_ms)
+    admin_reply (core, ETIMEDOUT, REASON_ETCD_WAITS);
 }
 
 static void
@@ -282,15 +369,10 @@ advance_force (struct core *core)
   enum reason why;
 
   if (core->admin.asked) {
-    if (core->disk.failed)
-      admin_reply (core, EIO, REASON_STORE_FAILED);
-    else if (core->change.kind == GEN_NONE)
-      admin_reply (core, 0, REASON_NONE);
+    finish_force (core);
     return;
   }
-  why = etcd_refusal (core);
-  if (why == REASON_NONE)
-    why = force_refusal (core);
+  why = force_refusal (core);
   if (why != REASON_NONE) {
     admin_reply (core, EPERM, why);
     return;
@@ -298,11 +380,8 @@ advance_force (struct core *core)
   if (core->admin.attempt == 0 && core->phase == LINK_NONE && is_quiet (core) &&
       flush_is_synced (core))
     own (core)->attempt = reconnect_ask (core);
-  if (is_quiet (core) && may_force (core)) {
-    own (core)->asked = true;
-    new_generation_begin (core, GEN_FORCE, 0, 0);
-    record_confirm (core);
-  }
+  if (is_quiet (core) && may_force (core))
+    force (core);
   else if (core->now_ms >= core->admin.deadline_ms)
     admin_reply (core, ETIMEDOUT, REASON_LINK_CHANGING);
 }
@@ -453,10 +532,10 @@ advance_resigning (struct core *core, bool done)
   bool unlinked = core->phase == LINK_NONE || core->phase == LINK_DROPPING;
   bool resigned = core->pause.here || core->admin.marked;
 
-  if (done)
-    admin_reply (core, 0, REASON_NONE);
-  else if (core->disk.failed)
+  if (core->disk.failed)
     admin_reply (core, EIO, REASON_STORE_FAILED);
+  else if (done)
+    admin_reply (core, 0, REASON_NONE);
   else if (unlinked && !resigned)
     admin_reply (core, EPERM, REASON_SWITCH_LINK_LOST);
   else if (core->now_ms >= core->admin.deadline_ms) {

@@ -16,20 +16,29 @@
  * detect such a disk: the page cache accepts writes while an fdatasync hangs.
  *
  * A full disk fails a copy until there is room again.  Both disks are often
- * full at the same time, and two failed copies cannot resync each other.  So a
- * backup fails only for a data frame that it has not answered, and a primary
- * fails only when all its data frames are answered.  A solo node does not fail:
- * its clients get the error.
+ * full at the same time, and one copy should still serve reads.  So a backup
+ * fails only for a data frame that it has not answered, and a primary fails
+ * only when all its data frames are answered.  A solo node does not fail: its
+ * clients get the error.
+ *
+ * A failed fdatasync always fails the copy, so the last current copy can fail,
+ * too.  When its disk works again, an intact copy (gen_is_intact) recovers: the
+ * node continues as after a power cut.  A solo node does so at once.  Any other
+ * node may have allowed its peer to serve alone, so it waits for a handshake
+ * that shows no better copy (gen_can_recover).
  */
 #include <errno.h>
 
 #include "core/clients/client-requests.h"
+#include "core/commands/link-pause.h"
 #include "core/internal.h"
 #include "core/state/disk.h"
 #include "core/state/generation-change.h"
 #include "core/state/link.h"
 #include "core/state/peering.h"
 #include "core/state/record.h"
+#include "core/state/write-counter.h"
+#include "core/structures/bitmaps.h"
 #include "disk-failure.h"
 
 /* Marks this copy as failed.  It serves no client until it has been resynced.
@@ -44,6 +53,9 @@ disk_failure_begin (struct core *core, int error, enum reason reason)
    */
   if (core->peering.switching == SWITCH_GRANTING)
     peering_switch (core, SWITCH_NONE, 0);
+  /* The region map then shows which data is in doubt (core_is_in_doubt). */
+  if (core->record.data == DATA_SYNCING)
+    bitmaps_compare_all (core->bitmaps);
   record_fail (core);
   generation_change_abort (core);
   /* If the peer is up to date, proxies get ESHUTDOWN, which makes them fail
@@ -53,6 +65,47 @@ disk_failure_begin (struct core *core, int error, enum reason reason)
     client_requests_end_conns (core, false, ESHUTDOWN);
   client_requests_end_conns (core, true, error);
   disk_prepare_notice (core, reason);
+}
+
+/* Called when the data file has become shorter.  Any data may be lost. */
+void
+disk_failure_truncated (struct core *core)
+{
+  disk_failure_begin (core, EIO, REASON_DATA_SHORTER);
+  record_damage (core);
+  bitmaps_compare_all (core->bitmaps);
+}
+
+/* Makes this copy current again; see record_recover for CHOSEN.  A failed
+ * fdatasync can undo writes that the peer has, so the block map is not enough.
+ */
+void
+disk_failure_recover (struct core *core, bool chosen)
+{
+  record_recover (core, chosen);
+  bitmaps_compare_active (core->bitmaps);
+  write_counter_write_failed (core);
+  if (core->pause.here && !link_pause_is_safe (core))
+    link_pause_end (core);
+}
+
+/* Called when the store works again, at the start or when there is room.
+ *
+ * A copy that has served clients alone recovers, because the peer cannot
+ * replace it.  A copy that failed in its first resync has no generation in
+ * common with the peer, so only the state "syncing" shows that it is the
+ * target.
+ */
+void
+disk_failure_end (struct core *core)
+{
+  const struct gen_record *record = &core->record;
+
+  if (record->data == DATA_FAILED && record->history_count == 0)
+    record_continue_first_resync (core);
+  else if (gen_is_intact (record) && !record->both && !record->outdated &&
+           record->answered && record->idle == 0)
+    disk_failure_recover (core, false);
 }
 
 /* Does the peer wait for this node to store something? */

@@ -8,6 +8,9 @@
 #include "core.h"
 
 void disk_failure_begin (struct core *core, int error, enum reason reason);
+void disk_failure_truncated (struct core *core);
+void disk_failure_recover (struct core *core, bool chosen);
+void disk_failure_end (struct core *core);
 void disk_failure_advance_full (struct core *core);
 void disk_failure_advance_hung (struct core *core);
 

@@ -26,6 +26,7 @@
 #include "core/structures/bitmaps.h"
 #include "adoption.h"
 #include "data-receive.h"
+#include "disk-failure.h"
 #include "handshake.h"
 #include "liveness.h"
 #include "serve-alone.h"
@@ -186,6 +187,12 @@ decide (struct core *core)
   alone_reset (core);
   heartbeat_progress (core);
   heartbeat_await_answer (core);
+  /* The next handshake has the new records. */
+  if (gen_can_recover (&core->record, peer)) {
+    disk_failure_recover (core, false);
+    link_drop_now (core, REASON_RECOVERED);
+    return;
+  }
   if (verdict == GEN_SOURCE)
     record_reinstate (core);
   if (link_pause_handshake (core, verdict) ||

@@ -27,6 +27,19 @@ etcd_key_forget (struct core *core)
   own (core)->state = KEY_UNREAD;
 }
 
+/* The peer has created GEN for a switchover.  Is it certain that this node has
+ * never entered GEN, so that no write was acknowledged in it?  It is if this
+ * process has granted the switchover.  It is also if the peer's copy failed in
+ * GEN, and the handshake has made this copy the source.
+ */
+static bool
+is_unused_switch (const struct core *core, struct gen_id gen)
+{
+  return gen_id_equal (core->etcd_key.granted, gen_current (&core->record)) ||
+    (core->peering.relation == REL_SOURCE &&
+     gen_id_equal (gen, gen_current (&core->peer.hello.record)));
+}
+
 /* Classifies the generation in the etcd key relative to this node's own. */
 static enum key_state
 classify_key (const struct core *core, const struct arbiter_answer *answer)
@@ -50,7 +63,7 @@ classify_key (const struct core *core, const struct arbiter_answer *answer)
       value->kind <= GEN_SWITCH)
     return KEY_OWN_CHILD;
   if (child && value->maker == record->peer && value->kind == GEN_SWITCH &&
-      gen_id_equal (core->etcd_key.granted, gen_current (record)))
+      is_unused_switch (core, value->gen))
     return KEY_PEER_SWITCH;
   return KEY_AHEAD;
 }

@@ -14,6 +14,9 @@
  *                         |                     |
  *                         +--------fail---------+
  *
+ * If no resync is possible, a failed copy becomes current again by "recover".
+ * The operator can also choose a syncing copy for that.
+ *
  * A current copy serves no client while it is outdated (the peer's copy
  * replaces it).  If it is possibly outdated (the peer's copy may hold more), it
  * serves only after a handshake, or in a new generation (record_needs_peer).
@@ -294,6 +297,9 @@ revert_generation (struct core *core)
   record->holder_pending = now.holder_pending;
 }
 
+/* Marks this copy as failed.  It stays intact (gen_is_intact) if it was
+ * current, unless it may have missed flushed writes already.
+ */
 void
 record_fail (struct core *core)
 {
@@ -302,7 +308,52 @@ record_fail (struct core *core)
   revert_generation (core);
   if (record->data != DATA_CURRENT && record->data != DATA_SYNCING)
     return;
+  record->has_data = record->data == DATA_CURRENT &&
+    !(record->possibly_outdated && record->cache_id == 0);
   record->data = DATA_FAILED;
+  save (core, true);
+}
+
+/* Records that this failed copy has lost data that was durable. */
+void
+record_damage (struct core *core)
+{
+  if (!gen_is_intact (&core->record))
+    return;
+  writable (&core->record)->has_data = false;
+  save (core, true);
+}
+
+/* Makes a copy that failed in its first resync a target again. */
+void
+record_continue_first_resync (struct core *core)
+{
+  assert (core->record.data == DATA_FAILED && core->record.history_count == 0);
+  writable (&core->record)->data = DATA_SYNCING;
+  save (core, true);
+}
+
+/* Makes a failed or syncing copy current in its present generation.  The copy
+ * has lost its unflushed writes, as in a power cut, so proxies send them again.
+ * CHOSEN is true if the operator has chosen this copy, whatever the peer has.
+ */
+void
+record_recover (struct core *core, bool chosen)
+{
+  /* No boot has this id, and 0 would mean that flushed writes may be missing.
+   */
+  const uint64_t lost_cache_id = UINT64_MAX;
+  struct gen_record *record = writable (&core->record);
+
+  assert (chosen || gen_is_intact (record));
+  assert (record->data == DATA_FAILED || record->data == DATA_SYNCING);
+  record->data = DATA_CURRENT;
+  record->has_data = false;
+  record->outdated = record->outdated && !chosen;
+  record->possibly_outdated = record->cached && record->both && !chosen;
+  if (record->cached)
+    record->cache_id = lost_cache_id;
+  saving_of (core)->overwrites++;
   save (core, true);
 }
 

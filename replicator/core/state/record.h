@@ -43,6 +43,9 @@ void record_reinstate (struct core *core);
 void record_suspect (struct core *core);
 void record_overwrite (struct core *core);
 void record_fail (struct core *core);
+void record_damage (struct core *core);
+void record_continue_first_resync (struct core *core);
+void record_recover (struct core *core, bool chosen);
 
 /* The following functions create or confirm a generation, adopt one from the
  * peer, or track an attempt to create one in etcd.
