@@ -249,6 +249,24 @@ void engine_conn_describe (const struct engine_conn *conn, char *text);
 int engine_admin (struct engine *engine, const struct core_command *command,
                   char *error, size_t error_size);
 
+enum { ENGINE_DOUBT_RANGES = 256 };
+
+/* The parts of a copy that may have old or torn data (core_is_in_doubt).  If
+ * there are too many, the last range covers all remaining ones.
+ */
+struct engine_doubt {
+  uint32_t count;
+  struct {
+    uint64_t offset, length;
+  } ranges[ENGINE_DOUBT_RANGES];
+};
+
+/* Carries out "promote --force" like engine_admin; see core_command for
+ * ANY_COPY.  Sets DOUBT to the ranges that were in doubt before, and logs them.
+ */
+int engine_promote (struct engine *engine, bool any_copy,
+                    struct engine_doubt *doubt, char *error, size_t error_size);
+
 struct engine_snapshot_request {
   enum wire_snapshot op;
   /* The name of the snapshot.  With WIRE_SNAPSHOT_ROLLBACK, "" ends the

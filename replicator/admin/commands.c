@@ -123,14 +123,28 @@ carry_out (struct engine *engine, const struct core_command *wanted)
 static json_t *
 on_promote (struct engine *engine, json_t *request)
 {
+  struct engine_status status;
+  struct engine_doubt doubt;
+  char reason[REASON];
   const char *command;
-  int force;
+  int force, any_copy = 0;
 
-  if (json_unpack (request, "{s:s, s:b !}", "command", &command, "force",
-                   &force) == -1 ||
+  if (json_unpack (request, "{s:s, s:b, s?b !}", "command", &command, "force",
+                   &force, "any_copy", &any_copy) == -1 ||
       !force)
     return commands_refusal ("promote takes \"force\", which must be true");
-  return carry_out (engine, &(struct core_command){ .kind = ADMIN_FORCE });
+  if (engine_promote (engine, any_copy, &doubt, reason, sizeof reason) == -1)
+    return commands_refusal (reason);
+
+  json_t *ranges = json_array ();
+  for (uint32_t i = 0; i < doubt.count; i++)
+    json_array_append_new (ranges,
+                           json_pack ("[o, o]",
+                                      number_json (doubt.ranges[i].offset),
+                                      number_json (doubt.ranges[i].length)));
+  engine_status (engine, &status);
+  return json_pack ("{s:o, s:o}", "status", status_json (&status), "in_doubt",
+                    ranges);
 }
 
 static json_t *

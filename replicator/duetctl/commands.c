@@ -160,7 +160,7 @@ const struct duetctl_command duetctl_commands[] = {
     "stop json", run_verify_stop },
 
   { "promote", "[VOLUME]", "make a node serve without its peer: --force",
-    GROUP_RECOVERY, SCOPE_NODE, "force json", run_promote },
+    GROUP_RECOVERY, SCOPE_NODE, "force yes json", run_promote },
   { "discard", "[VOLUME]", "discard this copy after both have diverged",
     GROUP_RECOVERY, SCOPE_NODE, "yes json", run_discard },
   { "discard", "--all", "discard all diverged copies of this host", GROUP_NONE,
@@ -247,6 +247,8 @@ const struct command_option command_options[] = {
     "refuse if there is a client on either host" },
   { OPTION_HOSTS, NULL, "hosts", "", "show the disk space of both hosts" },
   { OPTION_NEW_KEYS, NULL, "new-keys", "", "replace the pre-shared keys" },
+  { OPTION_YES, "promote", "yes", "",
+    "also if the peer's copy is better, or may be" },
   { OPTION_YES, NULL, "yes", "", "do not ask for confirmation" },
   { OPTION_FOREGROUND, NULL, "foreground", "",
     "attach it by this process, which keeps it connected" },

@@ -5,6 +5,7 @@
  * turn, in the order of their arrival.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "internal.h"
@@ -64,5 +65,48 @@ engine_admin (struct engine *engine, const struct core_command *command,
   engine_begin_turn (engine);
   r = engine_run_command (engine, command, error, error_size);
   engine_end_turn (engine);
+  return r;
+}
+
+static void
+find_doubt_locked (const struct engine *engine, struct engine_doubt *doubt)
+{
+  const struct gen_record *record = core_record (engine->core);
+  uint64_t step = record->region_size, end = 0;
+
+  doubt->count = 0;
+  for (uint64_t offset = 0; offset < record->size; offset += step) {
+    if (!core_is_in_doubt (engine->core, offset / step))
+      continue;
+    if (doubt->count == 0 ||
+        (offset > end && doubt->count < ENGINE_DOUBT_RANGES))
+      doubt->ranges[doubt->count++].offset = offset;
+    end = record->size - offset < step ? record->size : offset + step;
+    doubt->ranges[doubt->count - 1].length = end -
+      doubt->ranges[doubt->count - 1].offset;
+  }
+}
+
+int
+engine_promote (struct engine *engine, bool any_copy,
+                struct engine_doubt *doubt, char *error, size_t error_size)
+{
+  const struct core_command command = { .kind = ADMIN_FORCE,
+                                        .any_copy = any_copy };
+  int r, saved;
+
+  engine_begin_turn (engine);
+  pthread_mutex_lock (&engine->lock);
+  find_doubt_locked (engine, doubt);
+  pthread_mutex_unlock (&engine->lock);
+  r = engine_run_command (engine, &command, error, error_size);
+  saved = errno;
+  for (uint32_t i = 0; r == 0 && i < doubt->count; i++)
+    engine_log (engine,
+                "%" PRIu64 " bytes at %" PRIu64 " are in doubt after promote "
+                "--force: they may have old data",
+                doubt->ranges[i].length, doubt->ranges[i].offset);
+  engine_end_turn (engine);
+  errno = saved;
   return r;
 }

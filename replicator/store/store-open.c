@@ -292,6 +292,20 @@ refuse_data (const struct store *store, enum identity_result found,
     text, store->meta_path);
 }
 
+/* Would the data pass the check for a current copy?  A failed copy may be
+ * opened with some changes, but then it is not intact.
+ */
+static bool
+is_unchanged (struct store *store, const struct gen_record *record)
+{
+  struct gen_record current = *record;
+  char text[256];
+
+  current.data = DATA_CURRENT;
+  return identity_check (store, &current, text, sizeof text) ==
+    IDENTITY_MATCHES;
+}
+
 /* Checks that the data belongs to the metadata, or that the user allows it.
  * Also checks whether another program has changed it.
  */
@@ -315,6 +329,11 @@ check_identity (struct store *store, const struct store_config *config,
                 ? "may have changed"
                 : "has changed",
               store->path, found == IDENTITY_EDITED ? text : why);
+  if (gen_is_intact (record) &&
+      (change == DETECTED_CHANGE || !is_unchanged (store, record))) {
+    record->has_data = false;
+    change = DETECTED_CHANGE;
+  }
   if (found == IDENTITY_MATCHES && change == DETECTED_NOTHING) {
     identity_adopt (store, true);
     return 0;

@@ -46,6 +46,15 @@ engine_admin (struct engine *engine, const struct core_command *wanted,
   return wanted->end_plain ? 0 : -1;
 }
 
+int
+engine_promote (struct engine *engine, bool any_copy,
+                struct engine_doubt *doubt, char *error, size_t error_size)
+{
+  *doubt = (struct engine_doubt){ .count = 1, .ranges = { { 0, 4096 } } };
+  return engine_admin (engine, &(struct core_command){ .end_plain = any_copy },
+                       error, error_size);
+}
+
 /* ----------------------------------------------------------- one client */
 
 static void

@@ -63,6 +63,16 @@ engine_admin (struct engine *engine, const struct core_command *wanted,
   return -1;
 }
 
+int
+engine_promote (struct engine *engine, bool any_copy,
+                struct engine_doubt *doubt, char *reason, size_t reason_size)
+{
+  doubt->count = 0;
+  return engine_admin (
+    engine, &(struct core_command){ .kind = ADMIN_FORCE, .any_copy = any_copy },
+    reason, reason_size);
+}
+
 /* A primary with a backup and some history. */
 static void
 set_fake (void)

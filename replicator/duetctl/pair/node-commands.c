@@ -49,6 +49,22 @@ run_status (const struct command_line *line)
 
 /* ---------------------------------------------------- promote, discard */
 
+/* Prints the RANGES in which a promoted copy may have old data. */
+static void
+show_doubt (const json_t *ranges)
+{
+  const json_t *range;
+  size_t i;
+
+  if (json_array_size (ranges) > 0)
+    printf ("These ranges are in doubt.  They may have old data, so check the "
+            "file system:\n");
+  json_array_foreach (ranges, i, range)
+    printf ("  %" JSON_INTEGER_FORMAT " bytes at %" JSON_INTEGER_FORMAT "\n",
+            json_integer_value (json_array_get (range, 1)),
+            json_integer_value (json_array_get (range, 0)));
+}
+
 /* Sends REQUEST and prints the new state of the node. */
 static int
 send_command (const struct command_line *line, json_t *request)
@@ -61,9 +77,11 @@ send_command (const struct command_line *line, json_t *request)
     return status;
   if (is_given (line, OPTION_JSON))
     duetctl_show_json (answer);
-  else
+  else {
     printf ("this node is %s now: %s\n", format_get_text (node, "state"),
             format_get_text (node, "reason"));
+    show_doubt (json_object_get (answer, "in_doubt"));
+  }
   json_decref (answer);
   return status;
 }
@@ -88,8 +106,11 @@ run_promote (const struct command_line *line)
               "If both nodes are healthy, use duetctl switchover.");
     return EXIT_USAGE;
   }
+  /* Nodes of older releases refuse the key "any_copy". */
   return send_command (
-    line, json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
+    line,
+    json_pack ("{s:s, s:b, s:o*}", "command", "promote", "force", 1, "any_copy",
+               is_given (line, OPTION_YES) ? json_true () : NULL));
 }
 
 static void

@@ -359,8 +359,10 @@ show_record (const json_t *record)
   if (json_is_true (json_object_get (record, "discard")))
     printf ("            outdated: discarded, or the peer continued alone\n");
   if (json_is_true (json_object_get (record, "has_data")))
-    printf ("            the data file was not empty, so it is not "
-            "overwritten\n");
+    printf ("            %s\n",
+            strcmp (format_get_text (record, "data"), "failed") == 0
+              ? "intact: it has all writes that were durable at the failure"
+              : "the data file was not empty, so it is not overwritten");
   printf ("primary     ");
   show_node (record, format_get_text (record, "primary"));
   printf ("\n");

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The disk of a node that serves alone fails, and the peer's copy is stale:
-# no copy is served, both nodes say why, and the steps that docs/recovery.md
-# gives for this bring the volume back with all that was answered.
+# The only current copy fails.  After a failed fdatasync, a restart is enough.
+# A damaged copy waits for duetctl promote --force, as in docs/recovery.md: the
+# command refuses the worse copy, and names the ranges in doubt.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/writer-functions.sh
 . tests/e2e/lib/volume-functions.sh
@@ -25,35 +25,69 @@ wait_state "$first" failed
 node_status "$first" .reason | grep -q 'repair its disk and restart' ||
   fail "$(node_status "$first" .reason)"
 
-# Mended and started again, neither may serve.  (nbdkit told to stop waits
-# for its clients, and the proxy is connected.)
+ctl_refused 'repair its disk' "$first" promote --force
+
+# has_reason NAME TEXT
+has_reason ()
+{
+  wait_for 30 "node_status $1 .reason | grep -q '$2'" ||
+    fail "$1: $(node_status "$1" .reason)"
+}
+
+has_acknowledged_writes ()
+{
+  nbdsh "$proxy_uri" '
+assert h.pread(4096, 0) == b"1" * 4096
+assert h.pread(65536, 4096) == b"2" * 65536'
+}
+
 mend_disk "$first"
 kill_node "$first"
 start_fragile_node "$first"
-start_node "$second"
-wait_for 20 "node_status $first .reason | grep -q \
-  'this copy is on a disk that has failed, and the peer'" ||
-  fail "$(node_status "$first" .reason)"
-wait_for 20 "node_status $second .reason | grep -q \
-  'this copy is outdated, and the peer'" ||
-  fail "$(node_status "$second" .reason)"
-[ "$(node_state "$first")" = failed ] || fail "$(node_state "$first")"
-! nbdsh "$(node_uri "$second")" pass 2> /dev/null ||
-  fail 'the stale copy was served'
+has_acknowledged_writes
 
-# The steps of docs/recovery.md, "No whole copy".
-stop_nbdkit proxy
-stop_node "$first"
-stop_node "$second"
-rm "$dir/$first.img.duet" "$dir/$second.img.duet"
-rm "$dir/$second.img"
-rm "$dir/proxy.state"
-start_node "$first"
-start_node "$second"
-start_proxy state="$dir/proxy.state"
-nbdsh "$proxy_uri" '
-assert h.pread(4096, 0) == b"1" * 4096
-assert h.pread(65536, 4096) == b"2" * 65536
-h.pwrite(b"4" * 4096, 0)'
+# The file loses its end, and gets its length back.
+truncate -s 8M "$dir/$first.img"
+wait_state "$first" failed
+wait_for 30 "$DUETCTL dump-meta '$dir/$first.img.duet' --json |
+  jq -e '.record | .data == \"failed\" and (.has_data | not)'" ||
+  fail 'the copy counts as intact'
+kill_node "$first"
+truncate -s "$SIZE" "$dir/$first.img"
+start_fragile_node "$first"
+ctl_refused 'the peer may have a better one' "$first" promote --force
+start_fragile_node "$second"
+has_reason "$first" 'run duetctl promote --force on this node'
+has_reason "$second" 'run duetctl promote --force on the peer'
+! nbdsh "$(node_uri "$second")" pass 2> /dev/null ||
+  fail 'the outdated copy was served'
+ctl_refused 'is the better one' "$second" promote --force
+ctl "$first" promote --force || fail "$(cat "$dir/says")"
+grep -qx "  $(stat -c %s "$dir/$first.img") bytes at 0" "$dir/says" ||
+  fail "$(cat "$dir/says")"
+has_acknowledged_writes
 wait_insync
 identical
+
+# In a new pair, the backup's disk fails, and then the primary is lost.
+kill_nbdkit proxy
+kill_node a
+kill_node b
+rm "$dir"/[ab].img* "$dir/proxy.state"
+start_fragile_node a
+start_fragile_node b
+start_proxy state="$dir/proxy.state"
+wait_insync
+nbdsh "$proxy_uri" 'h.pwrite(b"5" * 4096, 8 << 20)'
+wait_primary
+break_disk "$second" fdatasync
+nbdsh "$proxy_uri" 'h.pwrite(b"6" * 4096, 9 << 20)'
+wait_state "$first" solo
+kill_node "$first"
+kill_node "$second"
+start_node "$second"
+ctl_refused 'add --yes' "$second" promote --force
+ctl "$second" promote --force --yes --json || fail "$(cat "$dir/says")"
+[ "$(jq -c .in_doubt "$dir/says")" = "[[$((8 << 20)),$((4 << 20))]]" ] ||
+  fail "$(jq -c .in_doubt "$dir/says")"
+nbdsh "$(node_uri "$second")" 'assert h.pread(4096, 8 << 20) == b"5" * 4096'
