@@ -23,10 +23,11 @@ export LONG=${LONG:-}
 unset MAKEFLAGS MFLAGS MAKELEVEL
 # Seconds for each test.  This limit ends a test that hangs, not a slow one.
 TIMEOUT=${TIMEOUT:-$([ -n "$SAN$LONG" ] && echo 3600 || echo 900)}
-JOBS=${JOBS:-$(($(nproc) + 1))}
+# Most tests wait a lot.  free_port has ports for 16 tests.
+JOBS=${JOBS:-$(($(nproc) < 6 ? 3 * $(nproc) : 16))}
 logs=$BUILD/logs
-# libcheck gives each check 4 seconds, which are not meant for sanitizers.
-export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-5}
+# libcheck gives each check 4 seconds, which are too few on a busy machine.
+export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-25}
 
 # These take longest, the first most of all: they begin first, so that none is
 # left running alone.

@@ -34,8 +34,9 @@ tests: $(UNIT) $(SIM) $(STORY) $(EXPLORE) $(FUZZERS) $(TOOLS) $(PRELOAD) \
 # Only tests and benchmarks may include the headers in tests/.
 $(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: CPPFLAGS_ALL += -Itests
 
-# Optimizing a unit test takes longer than running it.
-$(call checkobj,$(UNIT_SRC)): CFLAGS_ALL += -O0
+# Optimizing a unit test takes longer than running it, except for large models.
+MODELS := %/check-speed.c %/check-snapshot.c %/check-snapshot-receive.c
+$(call checkobj,$(filter-out $(MODELS),$(UNIT_SRC))): CFLAGS_ALL += -O0
 
 $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
     $(BUILD)/libduet-check.a

@@ -224,16 +224,18 @@ main (void)
   tcase_set_timeout (tcase, 60);
   tcase_add_test (tcase, without_clients_the_link_is_full);
   tcase_add_loop_test (tcase, a_resync_ends_despite_busy_clients, 0, ALL);
-  tcase_add_loop_test (tcase, busy_clients_do_not_drag_out_the_end, 1, 4);
+  tcase_add_loop_test (tcase, busy_clients_do_not_drag_out_the_end, 1,
+                       short_or_long (2, 4));
   tcase_add_loop_test (tcase, clients_wait_three_times_as_long_at_most, 0, ALL);
-  tcase_add_loop_test (tcase, a_reconcile_lets_clients_pass, 1, 4);
+  tcase_add_loop_test (tcase, a_reconcile_lets_clients_pass, 1,
+                       short_or_long (2, 4));
   tcase_add_test (tcase, clients_do_not_wait_for_a_slow_link);
   tcase_add_test (tcase, the_users_limit_is_kept);
   tcase_add_test (tcase, the_hosts_rate_is_kept);
   tcase_add_loop_test (tcase, a_resync_waits_until_the_budget_expires, 0, 2);
   tcase_add_test (tcase, a_reconcile_ignores_the_budget);
-  tcase_add_loop_test (tcase, a_client_of_another_volume_finds_the_link_free, 0,
-                       6);
+  tcase_add_loop_test (tcase, a_client_of_another_volume_finds_the_link_free,
+                       short_or_long (2, 0), 6);
   suite_add_tcase (suite, tcase);
 
   return run_suite (suite);

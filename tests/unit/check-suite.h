@@ -18,6 +18,15 @@
     return;                                              \
   } while (0)
 
+/* Returns the number of repetitions for `make check` or `make check-long`. */
+static inline int
+short_or_long (int short_count, int long_count)
+{
+  const char *wanted = getenv ("LONG");
+
+  return wanted != NULL && wanted[0] != '\0' ? long_count : short_count;
+}
+
 /* Runs SUITE and frees it.  Returns the exit status. */
 static inline int
 run_suite (Suite *suite)

@@ -9,7 +9,7 @@
 # Nodes that take no orders from clients: they refuse after a loss.
 start_nodes takeover=manual
 start_proxy state="$dir/state"
-start_writer area=$((16 << 20))
+start_paced_writer area=$((16 << 20))
 wait_written 20
 kill_node a
 kill_node b

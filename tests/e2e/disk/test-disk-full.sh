@@ -11,7 +11,7 @@
 start_on_small_disks
 node_status a '.warnings[]' | grep -q "a/img is in memory" ||
   fail "no warning about the tmpfs: $(node_status a .warnings)"
-start_writer
+start_writer area=$((48 << 20))
 for role in second first; do
   wait_insync
   wait_primary

@@ -22,7 +22,7 @@ start_three_hosts primary=holder
 succeeds alpha witness add gamma --yes
 does alpha idle 'write -P 1 0 1M'
 succeeds alpha snapshot create monday idle
-start_writer "$(uri beta used)" connections=1 depth=2 max=8192
+start_paced_writer "$(uri beta used)" connections=1 depth=2 max=8192
 
 echo "The holder's host wins, although it has the backup"
 await beta used '.state == "primary"'

@@ -43,7 +43,7 @@ other_etcd ()
 
 on_machine gamma systemctl start etcd
 other_etcd put mine precious
-start_writer "$(uri alpha used)" connections=1 depth=2 max=8192
+start_paced_writer "$(uri alpha used)" connections=1 depth=2 max=8192
 
 echo 'Refused commands change nothing'
 cp "$etc/pair.conf" "$dir/pair.conf"

@@ -13,7 +13,7 @@ wait_state a solo
   fail 'a node with peer=none is reported as unhealthy'
 node_status a .reason | grep -q 'has no peer' || fail "$(node_status a)"
 start_proxy
-start_writer
+start_paced_writer
 wait_written 50
 
 # For a client of the proxy, the restart is only a short pause.

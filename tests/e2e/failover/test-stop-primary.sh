@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The primary is stopped for longer than dead=, the backup takes over, and
 # the old one wakes up with writes in its sockets: it acknowledges none of
-# them, is brought up to date, and all data is right.  Then the same the
-# other way round.
+# them, is brought up to date, and all data is right.  `make check-long`
+# repeats that the other way round.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/writer-functions.sh
 
@@ -43,7 +43,7 @@ except nbd.Error as error:
 
 start_pair
 start_writer
-for round in 1 2; do
+for round in $(seq "$(short_or_long 1 2)"); do
   wait_insync
   wait_written 100
   wait_primary

@@ -73,7 +73,8 @@ counts alpha vm
 holder_is alpha
 
 from=alpha to=beta
-for ((round = 1; round <= ${ROUNDS:-2}; round++)); do
+rounds=${ROUNDS:-$(short_or_long 1 2)}
+for ((round = 1; round <= rounds; round++)); do
   move "$from" "$to"
   counts "$to" vm
   holder_is "$to"

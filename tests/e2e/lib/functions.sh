@@ -405,9 +405,14 @@ start_proxy ()
 
 # ----------------------------------------------------------------- status
 
+# After only `make all`, tool-status is missing.
 ask_status ()
 {
-  "$DUETCTL" -s "$dir/$1.ctl" status --json
+  if [ -x "$BUILD/tests/tool-status" ]; then
+    "$BUILD/tests/tool-status" "$dir/$1.ctl"
+  else
+    "$DUETCTL" -s "$dir/$1.ctl" status --json
+  fi
 }
 
 # print_scalar JSON PATH: like jq -r, which takes 40 ms to start.  JSON must be

@@ -12,7 +12,7 @@ start_writer ()
 {
   local uri=$proxy_uri lighter=()
   case ${1:-} in *://*) uri=$1; shift ;; esac
-  [ -z "$SAN" ] || lighter=(area=12582912 connections=2 depth=4)
+  [[ -n ${LONG:-} && -z $SAN ]] || lighter=(area=12582912 connections=2 depth=4)
   "$BUILD/tests/tool-writer" run "$uri" "$writer_state" \
     patience=$((40 * patience)) "${lighter[@]}" "$@" \
     > "$dir/writer.log" 2>&1 &
@@ -27,7 +27,7 @@ start_writer ()
 # must interrupt a request needs start_writer.
 start_paced_writer ()
 {
-  start_writer "$@" rate="$(short_or_long 300 0)"
+  start_writer "$@" rate="$(short_or_long 150 0)"
 }
 
 # write_requests N: a writer sends N requests to the proxy, verifies, and ends.

@@ -28,7 +28,7 @@ is_insync a || fail "a is $(node_state a)"
 outlive_flood
 
 # In the peer's name.
-for round in 1 2 3; do
+for round in $(seq "$(short_or_long 1 3)"); do
   for node in a b; do
     peer=$(node_status "$(peer_of $node)" .node)
     "$BUILD/tests/tool-link" forge "${link_port[$node]}" "$peer" 30 \

@@ -79,7 +79,7 @@ start_secured a
 start_secured b
 start_proxy state="$dir/proxy.state"
 start_writer
-for round in 1 2; do
+for round in $(seq "$(short_or_long 1 2)"); do
   wait_insync
   wait_written 100
   wait_primary

@@ -42,13 +42,13 @@ mkfifo "$dir/ask" "$dir/done"
 mkdir -p "$BUILD/page"
 /usr/bin/python3 - "$browser" "http://127.0.0.1:${http_port[a]}/" \
   "http://127.0.0.1:${http_port[b]}/" "$dir/ask" "$dir/done" "$BUILD/page" \
-  "$patience" \
+  "$slack" "${LONG:-}" \
   > "$dir/browser.log" 2>&1 << 'END' &
 import sys
 sys.path.insert (0, 'tests/tools')
 from browser import Browser
 
-program, url, other, ask, done, pictures, patience = sys.argv[1:]
+program, url, other, ask, done, pictures, slack, long = sys.argv[1:]
 asking = open (ask, 'w')
 answers = open (done)
 
@@ -62,12 +62,12 @@ def text (selector):
     return f'document.querySelector ({selector!r}).textContent'
 
 
-with Browser (program, 60 * int (patience)) as page:
+with Browser (program, 60 * int (slack)) as page:
     def shows (selector, words):
         page.wait (f'{text (selector)}.includes ({words!r})')
 
     def picture (name, whole=False):
-        for dark in False, True:
+        for dark in [False, True] if long or whole else [False]:
             page.dark (dark)
             for phone in False, True:
                 page.size (390 if phone else 1280, 844 if phone else 800,
@@ -176,4 +176,5 @@ while read -r -u 3 what; do
   echo "$what" >&4
 done
 wait "$script" || fail "$(tail -n 20 "$dir/browser.log")"
-ls "$BUILD"/page/{backup,failover,resync,away}{,-phone}{,-dark}.png > /dev/null
+ls "$BUILD"/page/{backup{,-phone}-dark,{backup,failover,resync,away}{,-phone}}\
+.png > /dev/null

@@ -49,7 +49,7 @@ present ()
 # resyncs.
 check ()
 {
-  node_status "$1" > "$dir/status"
+  "$DUETCTL" -s "$dir/$1.ctl" status --json > "$dir/status"
   diff <(promised "${2:-no}" | sort) <(present "$dir/status" | sort) ||
     fail "the keys of $1 ($(jq -r .state "$dir/status")) are others"
 }

@@ -92,7 +92,7 @@ create_together ()
   fill "$(node_uri "$1")" "$3" 5 1
 }
 
-for release in 06d5ebd 226ef77; do
+for release in 06d5ebd $(short_or_long "" 226ef77); do
   build_older "$release" build/{nbdkit-duet-plugin.so,duetctl}
   DUETCTL=$older/duetctl use_older_release
 

@@ -14,10 +14,10 @@ require_command dpkg-buildpackage dh lintian socat systemd-analyze
 
 copy_sources
 in_copy make deb > "$dir/deb.out" 2>&1 || fail "$(tail -n 20 "$dir/deb.out")"
+lintian --fail-on error "$dir"/duet/build/deb/*.deb > "$dir/lintian.out" 2>&1 ||
+  fail "$(cat "$dir/lintian.out")"
+cat "$dir/lintian.out"
 for found in "$dir"/duet/build/deb/*.deb; do
-  lintian --fail-on error "$found" > "$dir/lintian.out" 2>&1 ||
-    fail "$(cat "$dir/lintian.out")"
-  cat "$dir/lintian.out"
   dpkg-deb -x "$found" "$dir/root"
 done
 units=$dir/root/usr/lib/systemd/system

@@ -76,7 +76,7 @@ try_proxy ()
     wait_for 20 "[ -e '$dir/reads' ]" || fail 'nothing is read'
     "$BUILD/duetproxy" --reload="${pid[proxy]}" || fail 'the reload failed'
   fi
-  for victim in a b a; do
+  for victim in a b $(short_or_long "" a); do
     rm -f "$dir/reads"
     wait_for 20 "[ -e '$dir/reads' ]" || fail "nothing is read with $victim"
     kill_node "$victim"

@@ -41,7 +41,7 @@ wait_insync
 start_proxy_to proxy "$(uri_of a windows)" "$(uri_of b windows)" -- \
   state="$dir/proxy.state"
 start_writer connections=4 depth=8
-for round in 1 2; do
+for round in $(seq "$(short_or_long 1 2)"); do
   wait_insync
   wait_written 50
   wait_primary

@@ -28,7 +28,7 @@ start_server_of "$dir/duetproxy" proxy -U "$dir/proxy.sock" \
   node="$(node_uri a)" node="$(node_uri b)" state="$dir/memory/state" \
   "$(http_of proxy)"
 start_writer connections=4 depth=8
-for round in 1 2 3; do
+for round in $(seq "$(short_or_long 1 3)"); do
   upgrade
   wait_written 100
 done

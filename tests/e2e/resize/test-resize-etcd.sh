@@ -22,7 +22,7 @@ note_fault end
 wait_answered "$pause"
 
 grown=0
-for victim in first second first second; do
+for victim in first second $(short_or_long "" "first second"); do
   note_fault begin
   grow_and_kill "$victim" $((1 << 20)) restart_node
   note_fault end

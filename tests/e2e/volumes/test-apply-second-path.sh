@@ -25,7 +25,8 @@ wait_paths ()
 
 start_hosts
 succeeds alpha create used 64M --peer-via=ssh
-start_writer "nbd+unix:///?socket=$(root_of alpha)/run/duetproxy/used.sock" \
+start_paced_writer \
+  "nbd+unix:///?socket=$(root_of alpha)/run/duetproxy/used.sock" \
   connections=1 depth=2 max=8192
 
 on_machine alpha sed -i -E 's/192.0.2.(.)/&,198.51.100.\1/' /etc/duet/pair.conf

@@ -82,7 +82,7 @@ for host in alpha beta; do
   on_machine $host sh -c 'cd /etc/duet; cat pair.conf >> idle.conf
     echo dead=6s >> idle.conf'
 done
-start_writer "$(uri alpha used)" connections=1 depth=2 max=8192
+start_paced_writer "$(uri alpha used)" connections=1 depth=2 max=8192
 
 echo 'Changes that are refused'
 cp "$etc/pair.conf" "$dir/pair.conf"

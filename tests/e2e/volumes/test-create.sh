@@ -42,8 +42,8 @@ create_from ()
   no_trace_of vm
 }
 
-for image in plain.img server-cloudimg-amd64.img old.vmdk stream.vmdk old.vdi \
-             old.vhdx azure.vhd; do
+for image in plain.img server-cloudimg-amd64.img azure.vhd \
+             $(short_or_long '' 'old.vmdk stream.vmdk old.vdi old.vhdx'); do
   create_from "$image"
 done
 

@@ -9,7 +9,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/hosts-functions.sh
 
-rounds=${ROUNDS:-8}
+rounds=${ROUNDS:-$(short_or_long 2 8)}
 seed=${SEED:-$RANDOM}
 echo "SEED=$seed"
 RANDOM=$seed

@@ -28,9 +28,9 @@ write ()
 }
 
 write 1 4k 20
-for depth in 1 2 4 5 8 16; do
-  write $depth 4k 600
-  write $depth 64k 100
+for depth in $(short_or_long "2 5 16" "1 2 4 5 8 16"); do
+  write "$depth" 4k 600
+  write "$depth" 64k 100
 done
 sends=$(count sends) frames=$(count frames_sent)
 write 32 4k 8000
@@ -38,4 +38,4 @@ sends=$(($(count sends) - sends)) frames=$(($(count frames_sent) - frames))
 echo "$frames frames in $sends system calls"
 [ "$frames" -ge 8000 ] || fail 'not all was sent'
 [ $((sends * 100)) -lt $((frames * 98)) ] || fail 'nothing was gathered'
-wait_for 20 identical || fail 'the copies differ'
+wait_for 20 'cmp "$dir/a.img" "$dir/b.img"' || fail 'the copies differ'

@@ -10,7 +10,7 @@
 start_lossy_node a
 start_lossy_node b
 start_proxy state="$dir/proxy.state"
-start_writer
+start_writer max="$(short_or_long 16384 65536)"
 for ((round = 1; round <= 4; round++)); do
   wait_insync 60
   wait_written $((50 + RANDOM % 300))
