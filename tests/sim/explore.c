@@ -20,8 +20,9 @@
  * which the simulator tries by chance.
  *
  * Without --all the short form runs, which is for `make check`: first
- * three environments that lie, each of which must be caught, then the
- * short scopes.  Times are those of the processor.  A scope that has more
+ * an environment that lies, which must be caught, then the short scopes.
+ * `make check-long` adds two more lies and the scope "one".
+ * Times are those of the processor.  A scope that has more
  * than 4 million states is cut off there and says so.
  */
 #include <getopt.h>
@@ -57,7 +58,7 @@ static const struct scope scopes[] = {
     { .fresh = true, .writes = 1, .reads = 1 } },
   { "one",
     "a pair in service, one fault of any kind but of the disk",
-    true,
+    false,
     { .writes = 1, .faults = 1, .kinds = CRASHES | LINK | CLIENT } },
   { "one-two",
     "the same with two writes",
@@ -141,7 +142,7 @@ static const struct bounds plant_bounds[PLANT_COUNT] = {
 enum { STATES_MAX = 4 * 1000 * 1000 };
 
 struct settings {
-  bool all;
+  bool all, longer;
   const char *scope, *plant, *replay;
   uint64_t states;
   double seconds;
@@ -221,8 +222,11 @@ run_scopes (const struct settings *settings)
   unsigned i;
 
   for (i = 0; i < SCOPES; i++) {
+    bool wanted = scopes[i].quick || settings->all ||
+      (settings->longer && strcmp (scopes[i].name, "one") == 0);
+
     if (settings->scope != NULL ? strcmp (settings->scope, scopes[i].name) != 0
-                                : !scopes[i].quick && !settings->all)
+                                : !wanted)
       continue;
     set_bounds (settings, &scopes[i]);
     sound &= run_scope (settings, &scopes[i]);
@@ -240,7 +244,8 @@ run_plants (const struct settings *settings)
   unsigned i;
 
   for (i = PLANT_NONE + 1; i < PLANT_COUNT; i++) {
-    if (plant_bounds[i].faults > 1 && !settings->all)
+    if (!settings->all &&
+        (settings->longer ? plant_bounds[i].faults > 1 : i != PLANT_MAP))
       continue;
     bounds = plant_bounds[i];
     search_run (settings->states, settings->seconds, &result);
@@ -310,7 +315,9 @@ usage (const char *program)
 int
 main (int argc, char **argv)
 {
+  const char *longer = getenv ("LONG");
   struct settings settings = {
+    .longer = longer != NULL && longer[0] != '\0',
     .states = STATES_MAX,
     .seconds = 1e9,
     .writes = -1,

@@ -18,7 +18,14 @@
 
 #include "sim.h"
 
-enum { SEEDS_PER_MODE = 100 };
+/* Without --seeds.  `make check-long` sets LONG. */
+static int
+seeds_per_mode (void)
+{
+  const char *wanted = getenv ("LONG");
+
+  return wanted != NULL && wanted[0] != '\0' ? 100 : 30;
+}
 
 struct settings {
   struct sim_options options;
@@ -132,7 +139,7 @@ help (FILE *to)
            " says)\n"
            "  --max-events N  a run that takes more does not end (2000000)\n"
            "exit status: 0 all well, 1 a violation, 2 wrong usage\n",
-           SEEDS_PER_MODE);
+           seeds_per_mode ());
   for (m = 0; m < MODE_COUNT; m++)
     fprintf (to, "mode %-6s %s\n", sim_models[m].name, sim_models[m].text);
 }
@@ -224,7 +231,7 @@ read_options (struct settings *settings, int argc, char **argv)
   if (settings->options.follow && settings->mode == -1)
     usage ();
   if (settings->seeds == 0)
-    settings->seeds = (seed ? 1 : SEEDS_PER_MODE) *
+    settings->seeds = (seed ? 1 : (uint64_t) seeds_per_mode ()) *
       (uint64_t) (settings->mode == -1 ? MODE_COUNT : 1);
 }
 

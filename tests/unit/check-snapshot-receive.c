@@ -529,7 +529,7 @@ int
 main (void)
 {
   const char *text = getenv ("SEEDS");
-  int seeds = text != NULL ? atoi (text) : 8;
+  int seeds = text != NULL ? atoi (text) : short_or_long (2, 8);
   Suite *suite = suite_create ("snapshot-receive");
   TCase *tests = tcase_create ("transfer");
 

@@ -743,7 +743,8 @@ snapshot_suite (void)
   tcase_add_test (tests, names_ids_and_count_are_checked);
   tcase_add_test (tests, a_snapshot_with_a_reader_is_not_deleted);
   tcase_add_test (tests, extents_show_the_state_at_creation);
-  tcase_add_loop_test (tests, random_operations_match_the_model, 0, 16);
+  tcase_add_loop_test (tests, random_operations_match_the_model, 0,
+                       short_or_long (4, 16));
   tcase_add_test (tests, writers_and_readers);
   tcase_add_loop_test (tests, deletions_during_writes_and_reads, 0, 4);
   tcase_add_loop_test (tests, a_deletion_needs_no_room, 0, 6);

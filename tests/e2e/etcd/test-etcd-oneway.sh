@@ -32,7 +32,7 @@ with_cut 'primary hears nobody but its clients' \
 flap ()
 {
   local round
-  for round in {1..12}; do
+  for round in $(seq "$(short_or_long 4 12)"); do
     case $((RANDOM % 4)) in
       0) cut a b ;;
       1) cut_way a b ;;

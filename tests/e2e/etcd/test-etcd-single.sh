@@ -17,7 +17,7 @@ start_pair_with_clients tls-psk="$dir/psk"
 diff <(sed -n 's/^ arbiter\.\([a-z_]*\).*/\1/p' docs/man/duetctl.pod | sort) \
      <(node_status a '.arbiter | keys[]') || fail 'other keys than the manual'
 
-for round in 1 2; do
+for round in $(seq "$(short_or_long 1 2)"); do
   wait_primary
   with_cut "kill -9 of the primary ($first)" "kill_node $first" \
     "restart_node $first"

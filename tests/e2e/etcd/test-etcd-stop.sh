@@ -11,7 +11,7 @@ make_network 1
 start_etcd
 start_pair_with_clients
 
-for round in 1 2; do
+for round in $(seq "$(short_or_long 1 2)"); do
   wait_primary
   with_cut "primary ($first) stopped and back" \
     "kill_node $first STOP; wait_state $second solo" "kill_node $first CONT"
@@ -24,7 +24,7 @@ stop_for ()
   sleep "$(($2 * patience))e-3"
   kill_node "$1" CONT
 }
-for ms in 200 300 380 400 420 450 480 550; do
+for ms in 300 420 $(short_or_long "" "200 380 400 450 480 550"); do
   wait_primary
   with_cut "primary stopped for $ms ms" "stop_for $first $ms"
 done

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/linear-functions.sh
 
-count=$([ -n "$SAN" ] && echo 1500 || echo 8000)
+count=$(short_or_long 1500 "$([ -n "$SAN" ] && echo 1500 || echo 8000)")
 start_node a
 start_node b
 wait_insync
