@@ -427,12 +427,28 @@ sub rename_volume {
 
 # ----------------------------------------------------------------- templates
 
+# Deletes the snapshot that an interrupted create_base has left on a disk.
+sub undo_create_base {
+    my ($name) = @_;
+    duetctl('snapshot', 'delete', BASE, $name)
+        if grep { $_->{name} eq BASE } snapshots_of($name);
+}
+
+# The rename is last, so that each template has its snapshot.
 sub create_base {
     my ($class, $storeid, $scfg, $volname) = @_;
-    my ($name, $vmid) = ($class->parse_volname($volname))[1, 2];
+    my ($name, $vmid, $is_base) = ($class->parse_volname($volname))[1, 2, 5];
+    die "$volname is a template already\n" if $is_base;
     my $base = $name =~ s/^vm-/base-/r;
-    $class->rename_volume($scfg, $storeid, $volname, $vmid, $base);
-    $class->volume_snapshot($scfg, $storeid, $base, BASE);
+    my $volume = $class->volume($volname);
+    check_pool($scfg, $volume);
+    undo_create_base($volume);
+    $class->volume_snapshot($scfg, $storeid, $volname, BASE);
+    eval { $class->rename_volume($scfg, $storeid, $volname, $vmid, $base) };
+    if (my $error = $@) {
+        eval { undo_create_base($volume); 1 } or warn $@;
+        die $error;
+    }
     return $base;
 }
 
@@ -680,6 +696,8 @@ sub activate_volume {
     # The guest may have moved during the checks.
     return 1 if !$will_write || !is_local_guest($vmid);
     duetctl('take', '--if-needed', $name);
+    eval { undo_create_base($name); 1 } or warn $@
+        if $status->{snapshots}->{count};
     report_solo(peer(), 1, $name) if $status->{state} eq 'solo';
     return 1;
 }

@@ -70,6 +70,8 @@ does beta volume_resize conf shop vm-100-disk-0 33554432 0
 does alpha volume_size_info conf shop vm-100-disk-0 5
 [ "$(jq -c '.[:2]' "$dir/returned")" = '[33554432,"raw"]' ] ||
   fail "$(cat "$dir/returned")"
+# An interrupted conversion has left its snapshot.
+on_machine alpha duetctl snapshot create template.base vm-100-disk-0
 returns '["base-100-disk-0"]' alpha create_base shop conf vm-100-disk-0
 
 # A linked clone has the template's content, and can be enlarged.
