@@ -64,8 +64,10 @@ def reinstall(world: World, is_killed: bool) -> None:
         faults.distrust(world, member)
         faults.wait_until_noticed(world)
         cluster.reinstall(member)
-        command.run(world, member.peer, "./" + SETUP, is_killed)
+        # Until the end, the new host cannot boot as a host with guests.
+        command.run(world, member.peer, "./" + SETUP, is_killed, may_cut=False)
         cluster.start_services(member)
+        command.maybe_cut_all(world)
     for guest in world.running():
         if world.chance(0.5):
             steps.migrate(world, guest)
@@ -136,7 +138,7 @@ def longer_lease(world: World, is_killed: bool) -> None:
     within lease=.  The default is too short for a busy machine."""
     at = any_host(world)
     with change(world, "a longer lease"):
-        at.run("echo lease=%d >> /etc/duet/pair.conf"
+        at.run("cd /etc/duet; echo lease=%d >> pair.conf; sync pair.conf"
                % (2000 * world.cluster.dead_seconds))
         command.run(world, at, "duetctl apply --yes", is_killed)
 

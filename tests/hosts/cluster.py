@@ -14,6 +14,7 @@ import time
 from typing import Any, Dict, Iterator, List, Optional, Set
 from urllib.parse import urlsplit
 
+import disks
 import host
 from rules import PATIENCE, Broken, Refused, wait_for
 from witness import Witness
@@ -38,6 +39,7 @@ class Member:
         self.machine = machine
         self.name = machine.name
         self.is_up = False
+        self.data_disk = disks.Disk(machine.folder, "disk")
         self.is_full = False
         self.has_duet = False
         self.polling = threading.Lock()     # held while pvestatd polls
@@ -117,11 +119,16 @@ class Member:
         return {one["name"] for one in found["snapshots"]
                 if one["here"] and one["state"] == "kept"}
 
-    def snapshot_hash(self, volume: str, name: str) -> str:
-        """Reads the snapshot from this host's node, not through the proxy."""
+    def snapshot_reader(self, volume: str, name: str) -> str:
+        """Returns a command that reads the snapshot from this host's node, not
+        through the proxy."""
         uri = urlsplit(self.status(volume)["nbd"][0])
-        return self.run("set -o pipefail; nbdcopy '%s://%s/snapshot/%s?%s' - "
-                        "| cksum" % (uri.scheme, uri.netloc, name, uri.query))
+        return "nbdcopy '%s://%s/snapshot/%s?%s' -" % (uri.scheme, uri.netloc,
+                                                       name, uri.query)
+
+    def snapshot_hash(self, volume: str, name: str) -> str:
+        return self.run("set -o pipefail; %s | cksum"
+                        % self.snapshot_reader(volume, name))
 
     def set_cable(self, device: str, state: str) -> None:
         host.shell('ip -n "$1" link set "$2" "$3"', self.machine.network,
@@ -325,8 +332,6 @@ class Cluster:
             one.freeze()
         for one in members:
             self.disconnect(one)
-            if not os.environ.get("REAL_CUTS"):
-                one.machine.sync_disks()
         host.cut_power(*(one.machine for one in members))
         for one in members:
             one.thaw()

@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: BSD-3-Clause
-"""Runs a command that changes the whole pair.  The command can be killed at a
-random moment, and is then repeated."""
+"""Runs a command that changes the whole pair.  The command can be killed or
+lose its power at a random moment, and is then repeated.  The power can also
+fail just after its success."""
 import os
 import re
 import signal
 import subprocess
 import time
+from typing import List
 
+import faults
 from cluster import Member
-from rules import PATIENCE, Broken
+from rules import PATIENCE, Broken, wait_for
 from world import World
 
 # The command prints such a line before each volume.
@@ -61,14 +64,13 @@ class Command:
         self.process.wait()
 
 
-def interrupt(world: World, command: Command, steps: int) -> None:
-    """Kills COMMAND, which prints STEPS lines of progress.  The moment may be
-    before the first volume, or after the last one."""
+def wait_for_moment(world: World, command: Command, steps: int) -> None:
+    """COMMAND prints STEPS lines of progress.  The random moment may be before
+    the first volume, or after the last one."""
     goal = 0 if world.chance(0.25) else world.random.randint(1, steps)
     # The preparation takes seconds, or much longer if it installs packages.
     delay = world.random.uniform(0, 1.5) if goal \
         else world.random.uniform(0, 5) ** 2
-    kills_service = world.chance(0.6)
     if world.must_interrupt:
         goal = min(goal, steps - 1)
     command.wait_for_progress(goal)
@@ -76,6 +78,11 @@ def interrupt(world: World, command: Command, steps: int) -> None:
     while command.runs() and time.monotonic() < end and \
             command.progress() == goal:
         time.sleep(0.03)
+
+
+def kill(world: World, command: Command, steps: int) -> None:
+    kills_service = world.chance(0.6)
+    wait_for_moment(world, command, steps)
     if not command.runs():
         command.finish()
         world.log("    ended before it could be killed")
@@ -96,10 +103,53 @@ def kill_service(world: World, at: Member) -> None:
     world.log("    duet-finish is killed too")
 
 
+def cut_power(world: World, members: List[Member]) -> None:
+    """Returns when MEMBERS have booted again."""
+    world.log("FAULT: power cut of " + " and ".join(map(str, members)))
+    world.is_healthy = False
+    # A node may be stopped or resyncing, and the witness may be half set up.
+    # So the cluster waits for the hosts, and recovers no guest.
+    for guest in world.guests:
+        guest.current_on.clear()
+    faults.switch_off(world, *members)
+    for member in world.random.sample(members, len(members)):
+        world.cluster.boot(member)
+
+
+def cut_during(world: World, command: Command, steps: int) -> None:
+    """After the boot, the pair must heal without a command."""
+    at = command.at
+    members = world.random.choice([[at], [at.peer], [at, at.peer]])
+    wait_for_moment(world, command, steps)
+    world.log("    the power fails in step %d of %d"
+              % (command.progress(), steps))
+    cut_power(world, members)
+    wait_for(lambda: "the command hangs: " + command.output()[-700:]
+             if command.runs() else "", 0.2)
+    wait_for(lambda: faults.task_problem(world), 1)
+    faults.restart_guests(world)
+
+
 def run(world: World, at: Member, line: str, is_killed: bool,
-        passes: int = 1) -> None:
+        passes: int = 1, may_cut: bool = True) -> None:
     """The command LINE goes through all volumes PASSES times."""
-    if is_killed:
-        interrupt(world, Command(world, at, line), passes * len(world.guests))
+    steps = passes * len(world.guests)
+    if is_killed and may_cut and world.chance(world.cut_chance):
+        cut_during(world, Command(world, at, line), steps)
+    elif is_killed:
+        kill(world, Command(world, at, line), steps)
     Command(world, at, line).finish()
     world.commands += 1
+    if may_cut:
+        maybe_cut_all(world)
+
+
+def maybe_cut_all(world: World) -> None:
+    """Call when a command has succeeded.  The caller checks its result."""
+    if world.chance(world.cut_chance):
+        machines = [one for one in world.cluster.third_machines if one.is_up]
+        for one in machines:
+            one.switch_off()
+            one.boot()
+        cut_power(world, world.cluster.members)
+        faults.restart_guests(world)

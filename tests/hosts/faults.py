@@ -3,6 +3,7 @@
 the functions that repair it."""
 import contextlib
 import filecmp
+import glob
 import os
 import time
 from functools import partial
@@ -178,6 +179,32 @@ def power_cut_of_all(world: World, _: Member) -> Repairs:
     return [partial(boot, world, one) for one in members]
 
 
+def boot_after_cut(world: World, members: List[Member]) -> None:
+    """MEMBERS have just lost their power."""
+    if len(members) == 1:
+        after_loss(world, members[0])
+    for member in world.random.sample(members, len(members)):
+        boot(world, member)
+
+
+def restart_guests(world: World) -> None:
+    """Both hosts have booted.  The guests start when the pair is in sync."""
+    wait_until_healed(world)
+    for guest in world.guests:
+        if guest.was_running:
+            guest.was_running = False
+            steps.start(world, guest)
+    world.wait_for_guests()
+
+
+def task_problem(world: World) -> str:
+    """After a boot, duet-finish must end all interrupted commands."""
+    world.check()
+    tasks = [path for one in world.cluster.members
+             for path in glob.glob(one.machine.folder + "/conf/*.*ing")]
+    return "commands are not finished: %s" % tasks if tasks else ""
+
+
 def isolate_with_witness(world: World, member: Member) -> None:
     """Each guest of MEMBER sends a write after the host has lost its network.
     If the other host may take over, that write must not be acknowledged."""
@@ -333,6 +360,35 @@ def hung_disk(world: World, member: Member) -> Repairs:
     return []
 
 
+def full_pools(world: World, _: Member) -> Repairs:
+    """The thin pools below both data disks get full.  They are enlarged, and
+    the hosts are reset.  The pair must be healthy."""
+    members = world.cluster.members
+    steps.create(world)         # its guest needs new blocks
+    world.wait_for_guests()
+    begin(world, "the thin pools of both hosts are full")
+    workloads = [one.workload for one in world.guests if one.workload]
+    for workload in workloads:
+        workload.may_fail = True
+    for member in members:
+        world.cluster.leave(member)
+        member.data_disk.fill_pool()
+    wake_guests(world)
+    wait_for(lambda: "" if not all(one.thread.is_alive() for one in workloads)
+             or all("failed" in one.run("duetctl list", check=False)
+                    for one in members)
+             else "the full pools cause no error", 1)
+    time.sleep(world.random.uniform(0, 2 * world.cluster.dead_seconds))
+    world.log("REPAIR: the pools are enlarged, and the hosts are reset")
+    for member in members:
+        member.data_disk.enlarge_pool()
+    switch_off(world, *members)
+    for member in world.random.sample(members, 2):
+        world.cluster.boot(member)
+    restart_guests(world)
+    return []
+
+
 # ------------------------------ faults of a healthy pair that has a witness
 
 
@@ -378,7 +434,6 @@ def witness_outage(world: World, _: Member) -> Repairs:
 
 
 WITNESS_FAULTS = [network_loss, witness_outage]
-ALL_FAULTS = FAULTS + WITNESS_FAULTS + [hung_disk]
 
 
 # ------------------------------------------------------- all faults are over

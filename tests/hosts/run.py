@@ -21,6 +21,7 @@ if os.environ.get("DUET_OWN_MOUNTS") != "1":
 sys.path.append(os.path.dirname(os.path.realpath(__file__)) + "/../proxmox")
 
 import changes                                                  # noqa: E402
+import cuts                                                     # noqa: E402
 import faults                                                   # noqa: E402
 import steps                                                    # noqa: E402
 import tour                                                     # noqa: E402
@@ -29,10 +30,15 @@ from rules import Broken, wait_for                              # noqa: E402
 from world import World                                         # noqa: E402
 
 Fault = Callable[[World, Member], faults.Repairs]
+# These faults need a healthy pair, and repair it themselves.
+SINGLE_FAULTS: List[Fault] = [faults.hung_disk, faults.full_pools,
+                              *[cuts.cut_in_step] * 6]
+ALL_FAULTS = faults.FAULTS + faults.WITNESS_FAULTS + SINGLE_FAULTS
+FILE_SYSTEMS = ["ext4", "xfs"]
 
 
 def parse_arguments() -> argparse.Namespace:
-    names = [one.__name__ for one in faults.ALL_FAULTS]
+    names = sorted({one.__name__ for one in ALL_FAULTS})
     known = sorted({one.__name__ for one in changes.CHANGES})
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("packages", help="folder with the output of `make deb`")
@@ -48,6 +54,15 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--tour", nargs="?", const="both", choices=tour.MODES,
                         help="instead of random rounds, make each change of "
                         "the pair: undisturbed, killed and repeated, or both")
+    parser.add_argument("--plan", nargs="+", metavar="FAULT",
+                        help="instead of random rounds, cause these faults, or "
+                        "power cuts such as rename:during:both (%s)" % ":".join(
+                            map("|".join, (cuts.STEPS, cuts.MOMENTS,
+                                           cuts.HOSTS))))
+    parser.add_argument("--cuts", type=float, default=0.4, metavar="CHANCE",
+                        help="of a power cut during a change, and after it")
+    parser.add_argument("--file-system", choices=FILE_SYSTEMS,
+                        help="of all disks; by default, odd seeds have xfs")
     parser.add_argument("--volumes", type=int, default=20,
                         help="for --tour; a quarter of them is in use")
     parser.add_argument("--without", nargs="+", default=[], metavar="STEP",
@@ -96,8 +111,7 @@ def check_no_crash(world: World) -> None:
 def play(world: World, arguments: argparse.Namespace) -> int:
     """Returns the number of rounds."""
     end = time.monotonic() + arguments.seconds
-    kinds = [one for one in faults.ALL_FAULTS
-             if one.__name__ in arguments.faults]
+    kinds = [one for one in ALL_FAULTS if one.__name__ in arguments.faults]
     seconds = [one for one in kinds if one in faults.FAULTS]
     wanted = [one for one in changes.CHANGES
               if one.__name__ in arguments.changes]
@@ -115,7 +129,7 @@ def play(world: World, arguments: argparse.Namespace) -> int:
             changes.random_change(world, change_deck.pop())
         if deck[-1] in faults.WITNESS_FAULTS:
             witness_round(world, deck.pop())
-        elif deck[-1] is faults.hung_disk:
+        elif deck[-1] in SINGLE_FAULTS:
             faults.wait_until_healed(world)
             deck.pop()(world, world.random.choice(world.cluster.members))
         else:
@@ -124,28 +138,57 @@ def play(world: World, arguments: argparse.Namespace) -> int:
         # Sometimes, the next fault interrupts the resync.
         if world.chance(0.8):
             faults.wait_until_healed(world)
+    verify_all(world)
+    return rounds
+
+
+def follow_plan(world: World, plan: List[str]) -> int:
+    """Each fault is repaired before the next one begins."""
+    known = {one.__name__: one for one in ALL_FAULTS}
+    for _ in range(2):
+        steps.create(world)
+    for item in plan:
+        faults.wait_until_healed(world)
+        if ":" in item:
+            cuts.cut_step(world, *item.split(":"))
+        elif known[item] in faults.WITNESS_FAULTS:
+            witness_round(world, known[item])
+        else:
+            world.wait_for_guests()
+            for repair in known[item](world, world.guests[0].owner):
+                repair()
+    verify_all(world)
+    return len(plan)
+
+
+def verify_all(world: World) -> None:
     faults.wait_until_healed(world)
     for guest in world.guests:
         if steps.is_off(world, guest):
             steps.start(world, guest)
     world.verify_guests()
     wait_for(lambda: faults.primary_problem(world), 1)
-    return rounds
 
 
 def main() -> int:
     arguments = parse_arguments()
     source = os.environ.get("PVE_SRC")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    print("seed %d, with %s" % (
-        arguments.seed, "Proxmox VE's code" if source else "the stand-in"),
-        flush=True)
-    cluster = Cluster(arguments.packages, source, arguments.dead, "ext4")
+    file_system = arguments.file_system or FILE_SYSTEMS[arguments.seed % 2]
+    print("seed %d, on %s, with %s" % (
+        arguments.seed, file_system,
+        "Proxmox VE's code" if source else "the stand-in"), flush=True)
+    cluster = Cluster(arguments.packages, source, arguments.dead, file_system)
     world = World(cluster, arguments.seed, arguments.without)
+    world.cut_chance = arguments.cuts
     try:
-        rounds = tour.play(world, arguments.volumes, arguments.tour,
-                           arguments.changes) \
-            if arguments.tour else play(world, arguments)
+        if arguments.tour:
+            rounds = tour.play(world, arguments.volumes, arguments.tour,
+                               arguments.changes)
+        elif arguments.plan:
+            rounds = follow_plan(world, arguments.plan)
+        else:
+            rounds = play(world, arguments)
         check_no_crash(world)
     except (Exception, KeyboardInterrupt) as error:
         if not isinstance(error, Broken):

@@ -148,11 +148,11 @@ def start(world: World, guest: Guest) -> None:
         guest.is_holder = True
 
 
-def stop(world: World, guest: Guest) -> None:
+def stop(world: World, guest: Guest, may_kill: bool = True) -> None:
     """QEMU is killed if a request may hang, and sometimes without a need."""
     at, workload = guest.owner, guest.workload
     assert workload
-    is_kill = world.chance(0.3) or not world.must_work(guest, at)
+    is_kill = (may_kill and world.chance(0.3)) or not world.must_work(guest, at)
     with world.attempt("%s %s" % ("kill" if is_kill else "stop", guest), at,
                        guest):
         if not is_kill:

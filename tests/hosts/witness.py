@@ -39,8 +39,6 @@ class Witness:
     def switch_off(self) -> None:
         """The hosts get no last packet from this machine."""
         self.drop_packets("add")
-        if not os.environ.get("REAL_CUTS"):
-            self.machine.sync_disks()
         host.cut_power(self.machine)
         self.is_up = False
 

@@ -26,6 +26,7 @@ class Workload:
         self.random = random.Random(seed)
         self.is_idle = is_idle          # the guest only reads
         self.may_be_full = may_be_full  # ENOSPC breaks no rule
+        self.may_fail = False           # an I/O error only ends the thread
         self.rounds = 0                 # counts successful calls of one_round
         self.writes = 0                 # counts acknowledged writes of data
         self.writes_first = False       # the next request is such a write
@@ -104,7 +105,8 @@ class Workload:
                     if not self.stopping.is_set():
                         self.one_round()
         except nbd.Error as error:
-            if os.path.exists(self.marker) and not self.stopping.is_set():
+            if os.path.exists(self.marker) and not self.stopping.is_set() \
+                    and not self.may_fail:
                 self.error = "I/O error: %s" % error
         except Broken as error:
             self.error = str(error)

@@ -72,6 +72,7 @@ class World:
         self.history: List[str] = []
         self.attempts = self.refusals = self.commands = self.kills = 0
         self.must_interrupt = False     # no command may end before its kill
+        self.cut_chance = 0.0   # of a power cut during or after such a command
         self.lost_witnesses: Set[str] = set()   # ids that cannot be removed
         self.overruled: Set[str] = set()    # snapshots of copies that diverged
 

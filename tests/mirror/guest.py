@@ -77,7 +77,7 @@ class Guest:
         self.burst = 0                  # large writes that are still to do
         self.has_lost_host = False
         self.error = None
-        self.busy = threading.Lock()
+        self.busy = threading.RLock()
         threading.Thread(target=self.run, daemon=True).start()
 
     def fingerprint(self):

@@ -3,7 +3,7 @@
 """A random test of a mirror on three whole hosts, with duet from $BUILD.
 Guests write and verify, and rounds follow each other.  After each fault or
 step, every state at the mirror must equal what the volumes contained at its
-time.  The test needs root."""
+time.  A power cut drops what was not synced.  The test needs root."""
 import argparse
 import calendar
 import contextlib
@@ -11,6 +11,7 @@ import os
 import random
 import shutil
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -24,12 +25,15 @@ from guest import Guest, read_disk
 
 OPTIONS = "--interval=1min --retain=minutely=3,hourly=2"
 SIZE_MAX = 24 * MIB
+FILE_SYSTEMS = ["ext4", "xfs"]
 
 
 class World:
-    def __init__(self, seed):
+    def __init__(self, seed, file_system, pause):
         self.random = random.Random(seed)
-        self.sites = Sites("dead=3000", "proxy-timeout=3000", disk_mib=512)
+        self.sites = Sites("dead=3000", "proxy-timeout=3000", disk_mib=512,
+                           file_system=file_system)
+        self.pause = pause              # scales all times without a step
         self.guests = []
         for names, size in ((["vm-100-disk-0", "vm-100-disk-1"], 4 * MIB),
                             (["large"], 16 * MIB)):
@@ -58,6 +62,32 @@ class World:
             if not self.is_calm:
                 with contextlib.suppress(AssertionError):   # a host is off
                     self.sync()
+
+    def wait(self, seconds):
+        time.sleep(seconds * self.pause)
+
+    @contextlib.contextmanager
+    def calm(self):
+        """No guest writes, and the test starts no round in the background."""
+        was_calm, self.is_calm = self.is_calm, True
+        with self.guests[0].stopped(), self.guests[1].stopped():
+            yield
+        self.is_calm = was_calm
+
+    def reset(self, machines):
+        """Cuts the power of MACHINES, and boots them in any order.  If they
+        include a host of the pair, the guests must be stopped."""
+        self.log("    power cut of " + " ".join(one.name for one in machines))
+        self.sites.cut_power(*machines)
+        for machine in self.random.sample(machines, len(machines)):
+            machine.power_on()
+        for machine in self.sites.pair:
+            for volume in self.volumes():
+                machine.run("duetctl wait insync %s --timeout=90" % volume)
+
+    def any_sites(self):
+        sites = self.sites
+        return self.random.choice([[sites.gamma], sites.pair, sites.all])
 
     def volumes(self):
         return [name for guest in self.guests for name in guest.names]
@@ -135,7 +165,7 @@ def burst(world):
     """The next round takes longer than the time between two checkpoints."""
     world.guests[-1].burst = world.random.randint(20, 120)
     wait_for("the burst ends", lambda: not world.guests[-1].burst)
-    time.sleep(8 * world.random.random())
+    world.wait(8 * world.random.random())
 
 
 def kill_round(world):
@@ -151,12 +181,12 @@ def kill_nodes(world):
 
 def cut_line(world):
     world.sites.set_line(False)
-    time.sleep(world.random.choice([2, 5, 25]))
+    world.wait(world.random.choice([2, 5, 25]))
     world.sites.set_line(True)
 
 
 def cut_mirror_power(world):
-    world.sites.gamma.cut_power()
+    world.sites.cut_power(world.sites.gamma)
     world.sites.gamma.power_on()
 
 
@@ -167,7 +197,7 @@ def cut_host_power(world):
     moved = [guest for guest in world.guests if guest.machine is lost]
     for guest in moved:
         guest.has_lost_host = True
-    lost.cut_power()
+    world.sites.cut_power(lost)
     for guest in moved:
         for name in guest.names:
             world.retry(other, "take --fence " + name)
@@ -245,52 +275,135 @@ def rename(world):
 
 
 def change_direction(world):
-    world.is_calm = True
+    was_calm, world.is_calm = world.is_calm, True
     world.starters = world.sites.add_mirror(len(world.starters) > 1, OPTIONS)
-    world.is_calm = False
+    world.is_calm = was_calm
+
+
+def run_round(world, command="sync"):
+    def succeeds():
+        done = world.sync(command)
+        assert done.returncode != 5, done.stdout
+        if done.returncode != 0:
+            world.log("    " + " ".join(done.stdout.split())[:300])
+        return done.returncode == 0
+
+    wait_for("a round succeeds", succeeds)
+
+
+def check_newest(world):
+    for guest, states in world.states().items():
+        assert states, "the mirror has no state of %s" % guest.names
+        name = max(states)
+        assert world.read_state(guest, name, states[name]) in (
+            guest.fingerprint(), None), "the newest state is old"
 
 
 def catch_up(world, command="sync"):
     """A round succeeds, and its state has the last write of each guest."""
-    with world.guests[0].stopped(), world.guests[1].stopped():
-        world.is_calm = True
-
-        def succeeds():
-            done = world.sync(command)
-            assert done.returncode != 5, done.stdout
-            if done.returncode != 0:
-                world.log("    " + " ".join(done.stdout.split())[:300])
-            return done.returncode == 0
-
-        wait_for("a round succeeds", succeeds)
-        for guest, states in world.states().items():
-            name = max(states)
-            assert world.read_state(guest, name, states[name]) in (
-                guest.fingerprint(), None), "the newest state is old"
-        world.is_calm = False
+    with world.calm():
+        run_round(world, command)
+        check_newest(world)
 
 
 def verify(world):
     catch_up(world, "verify")
 
 
+# --------------------------------------------- power cuts of whole sites
+
+@contextlib.contextmanager
+def running(machine, line):
+    """Yields the process of a command that may lose its power."""
+    process = subprocess.Popen(
+        machine.inside("bash", "-c", line), stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    yield process
+    process.wait(PATIENCE)
+
+
+def cut_in_round(world):
+    """The power fails when a random part of the changes has been sent."""
+    world.is_calm = True
+    world.guests[-1].burst = 24
+    wait_for("the burst ends", lambda: not world.guests[-1].burst)
+    with world.calm():
+        goal = world.sites.sent_bytes() + world.random.uniform(0.2, 5) * MIB
+        with running(world.random.choice(world.starters),
+                     "duetctl mirror sync offsite") as process:
+            wait_for("the round sends", lambda: process.poll() is not None
+                     or world.sites.sent_bytes() > goal)
+            world.reset(world.any_sites())
+    world.is_calm = False
+
+
+def cut_after_round(world):
+    """The state that a round has reported survives."""
+    with world.calm():
+        run_round(world)
+        world.reset(world.random.choice([[world.sites.gamma], world.sites.all]))
+        check_newest(world)
+
+
+def check_timers(world):
+    for machine in world.starters:
+        machine.run("systemctl is-system-running --wait; "
+                    "systemctl is-active duet-mirror@offsite.timer")
+
+
+def cut_after_command(world):
+    """The result of a command survives, and the rounds continue."""
+    step = world.random.choice([resize, roll_back, rename, change_direction])
+    world.log("    " + step.__name__)
+    with world.calm():
+        step(world)
+        world.reset(world.sites.all)
+        check_timers(world)
+        catch_up(world)
+
+
+def cut_in_add(world):
+    """After the boot, the rounds continue without a command, in the old or in
+    the new direction."""
+    def succeeds(machine):
+        return machine.run(
+            "systemctl is-active duet-mirror@offsite.timer && "
+            "duetctl mirror sync offsite", check=False,
+            timeout=PATIENCE).returncode == 0
+
+    with world.calm():
+        pulls = len(world.starters) > 1
+        with running(*world.sites.add_command(pulls, OPTIONS)) as process:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(world.random.uniform(0, 3) ** 2)
+            world.reset(world.any_sites())
+        wait_for("a round succeeds", lambda: any(map(succeeds,
+                                                     world.sites.all)))
+        check_newest(world)
+        world.starters = world.sites.add_mirror(pulls, OPTIONS)
+
+
 STEPS = (kill_round, kill_nodes, cut_line, cut_mirror_power, cut_host_power,
          switch_over, resize, resize, roll_back, roll_back, roll_back, rename,
-         change_direction, fill_mirror_disk, catch_up, verify)
+         change_direction, fill_mirror_disk, catch_up, verify,
+         cut_in_round, cut_after_round, cut_after_command, cut_in_add)
 
 
 def play(world, arguments):
     steps = [one for one in STEPS if one.__name__ in arguments.only]
     end = time.monotonic() + arguments.seconds
-    deck, count = [], 0
-    while time.monotonic() < end and count < arguments.steps:
+    plan = [next(one for one in STEPS if one.__name__ == name)
+            for name in arguments.plan]
+    deck, count = plan[::-1], 0
+    while deck if plan else time.monotonic() < end and count < arguments.steps:
         deck = deck or world.random.sample(steps, len(steps))
-        for step in [burst] * (world.random.random() < 0.3) + [deck.pop()]:
+        has_burst = not plan and world.random.random() < 0.3
+        for step in [burst] * has_burst + [deck.pop()]:
             world.log(step.__name__)
             step(world)
         world.heal()
         world.check()
-        time.sleep(3 * world.random.random())
+        world.wait(3 * world.random.random())
         count += 1
     verify(world)
     world.check()
@@ -314,10 +427,16 @@ def main():
     names = sorted({one.__name__ for one in STEPS})
     parser.add_argument("--only", nargs="+", choices=names, default=names,
                         metavar="STEP", help="only these of: %(choices)s")
+    parser.add_argument("--plan", nargs="+", choices=names, default=[],
+                        metavar="STEP", help="instead of random steps, these "
+                        "in this order, with short pauses")
+    parser.add_argument("--file-system", choices=FILE_SYSTEMS,
+                        help="of all disks; by default, odd seeds have xfs")
     arguments = parser.parse_args()
+    file_system = arguments.file_system or FILE_SYSTEMS[arguments.seed % 2]
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    print("seed %d" % arguments.seed, flush=True)
-    world = World(arguments.seed)
+    print("seed %d, on %s" % (arguments.seed, file_system), flush=True)
+    world = World(arguments.seed, file_system, 0.1 if arguments.plan else 1)
     try:
         count = play(world, arguments)
     except (Exception, KeyboardInterrupt):

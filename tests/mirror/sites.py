@@ -49,13 +49,14 @@ def connect(machine, volume, export=""):
 
 
 class Sites:
-    def __init__(self, *lines, disk_mib=1024, far_cpus=frozenset()):
+    def __init__(self, *lines, disk_mib=1024, file_system="ext4",
+                 far_cpus=frozenset()):
         """LINES are added to pair.conf.  If FAR_CPUS is given, gamma and the
         line run there, and all else runs on the other processors."""
         folder = tempfile.mkdtemp(prefix="duet-sites.")
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         self.switch = "sites%d" % os.getpid()
-        self.all = [host.Host(name, folder, disk_mib)
+        self.all = [host.Host(name, folder, disk_mib, file_system)
                     for name in ("alpha", "beta", "gamma")]
         self.alpha, self.beta, self.gamma = self.all
         self.pair = self.all[:2]
@@ -114,6 +115,11 @@ class Sites:
         host.shell('ip -n "$1" link set near $2', self.switch,
                    "master sw" if is_up else "nomaster")
 
+    def cut_power(self, *machines):
+        for machine in machines:
+            machine.set_link("down")
+        host.cut_power(*machines)
+
     def sent_bytes(self):
         """Returns what the pair has sent to gamma, with all headers."""
         device, = json.loads(host.shell('ip -n "$1" -s -j link show near',
@@ -123,12 +129,14 @@ class Sites:
     def create(self, name, size):
         self.alpha.run("duetctl create %s %s --peer-via=ssh" % (name, size))
 
+    def add_command(self, pulls, options):
+        """Returns the host and the command line that set up the mirror."""
+        sides = "--from=alpha --from=beta" if pulls else "--to=gamma"
+        return (self.gamma if pulls else self.alpha,
+                "duetctl mirror add offsite %s %s" % (sides, options))
+
     def add_mirror(self, pulls, options=""):
         """Returns the hosts on which a round can be started."""
-        if pulls:
-            self.gamma.run("duetctl mirror add offsite --from=alpha "
-                           "--from=beta " + options, timeout=PATIENCE)
-            return [self.gamma]
-        self.alpha.run("duetctl mirror add offsite --to=gamma " + options,
-                       timeout=PATIENCE)
-        return self.pair
+        machine, line = self.add_command(pulls, options)
+        machine.run(line, timeout=PATIENCE)
+        return [self.gamma] if pulls else self.pair

@@ -18,10 +18,11 @@ import struct
 import subprocess
 import sys
 import time
-from typing import Dict, List
+from typing import Callable, Dict, List
 
 SYSTEM_MIB = 8 << 10
 DATA_MIB = 64 << 10
+POOL_RESERVE = 256 << 10        # bytes that are left when a pool gets full
 PATIENCE = 120
 # ext4 and XFS share this ioctl.  With the flag, it writes neither data nor log.
 FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
@@ -105,6 +106,19 @@ class Disk:
             time.sleep(0.02)
         self.mount()
 
+    def fill_pool(self) -> None:
+        """As on a thin volume whose pool is full: the file system shows room,
+        but soon only blocks that are in use can be written."""
+        run("sync", "--file-system", self.path)
+        run("fstrim", self.path)
+        self.resize_pool(os.stat(self.image).st_blocks * 512 + POOL_RESERVE)
+
+    def enlarge_pool(self) -> None:
+        self.resize_pool(os.path.getsize(self.image))
+
+    def resize_pool(self, size: int) -> None:
+        run("mount", "-o", "remount,size=%d" % size, self.memory)
+
     def remove(self) -> None:
         """Also removes a disk that was created only in part."""
         if os.path.ismount(self.path):
@@ -134,9 +148,10 @@ def remove(folder: str) -> None:
         disk.remove()
 
 
-def cut(hosts: Dict[str, int]) -> None:
+def cut(hosts: Dict[str, int], reap: Callable[[], None] = lambda: None) -> None:
     """HOSTS has the folder and the first process of each running host.  The
-    processes die first, so that none of them sees an I/O error."""
+    processes die first, so that none of them sees an I/O error.  REAP must end
+    their parents, unless those end by themselves."""
     # The end of a mount namespace would sync the system disk.
     namespaces = [os.open("/proc/%d/ns/mnt" % pid, os.O_RDONLY)
                   for pid in hosts.values()]
@@ -146,6 +161,7 @@ def cut(hosts: Dict[str, int]) -> None:
     for process in processes:
         if not select.select([process], [], [], PATIENCE)[0]:
             raise OSError("the processes of a host do not end")
+    reap()
     disks = [disk for folder in hosts for disk in disks_of(folder)]
     for disk in disks:
         disk.shut_down()

@@ -129,6 +129,8 @@ class Host:
         if self.process and self.process.poll() is None:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(self.init_pid or self.process.pid), 9)
+            with open(self.cgroup + "/cgroup.freeze", "w") as file:
+                file.write("0")
             self.process.wait()
 
     def journal(self, *arguments: str) -> str:
@@ -160,10 +162,13 @@ class Host:
 def cut_power(*hosts: Host) -> None:
     """These hosts stop at the same moment, and their disks lose what was not
     synced.  Disconnect them first, or their peers get a last packet."""
-    disks.cut({one.folder: int(one.init_pid) for one in hosts})
-    for one in hosts:
-        assert one.process
-        one.process.wait()
+    def reap() -> None:
+        for one in hosts:
+            assert one.process
+            one.process.kill()      # it may be frozen
+            one.process.wait()
+
+    disks.cut({one.folder: int(one.init_pid) for one in hosts}, reap)
 
 
 def install(host: Host, source: str, plugin: str, packages: List[str]) -> None:

@@ -10,4 +10,6 @@ require_command vde_switch wirefilter /lib/systemd/systemd /usr/sbin/sshd
 [ -c /dev/net/tun ] || skip 'no /dev/net/tun here'
 findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
 
-BUILD=$BUILD tests/mirror/run.py --seed=1 --steps=8 --seconds=60
+export BUILD
+tests/mirror/run.py --seed=1 --plan cut_after_round
+[ -z "${LONG:-}" ] || tests/mirror/run.py --seed=2 --steps=8 --seconds=60

@@ -14,4 +14,5 @@ findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
 copy_sources
 in_copy make deb > "$dir/deb.out" 2>&1 || fail "$(tail -n 20 "$dir/deb.out")"
 PVE_SRC='' tests/hosts/run.py "$dir/duet/build/deb" --seed=1 --tour=killed \
-  --volumes=2 --changes add_witness --logs="$BUILD/hosts"
+  --volumes=2 --cuts=0 \
+  --changes add_witness --logs="$BUILD/hosts"

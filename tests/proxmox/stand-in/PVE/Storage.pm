@@ -105,6 +105,13 @@ sub vdisk_create_base {
         sub { $plugin->create_base($id, $storage, $name) });
 }
 
+sub rename_volume {
+    my ($id, $storage, $name) = split_volid(@_);
+    my (undef, undef, $vmid, $new) = @_;
+    return locked($id, $storage,
+        sub { $plugin->rename_volume($storage, $id, $name, $vmid, $new) });
+}
+
 sub vdisk_clone {
     my ($id, $storage, $name) = split_volid(@_);
     my (undef, undef, $vmid, $snapshot) = @_;
