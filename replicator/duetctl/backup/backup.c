@@ -415,16 +415,17 @@ make_backup (struct backup *backup)
   uint64_t from;
   int64_t size;
 
-  if (access (options->file, F_OK) == 0) {
-    complain ("%s already exists: choose another name, or remove it.",
-              options->file);
-    return false;
-  }
   if (!qcow2_await_unlock (backup->part)) {
     complain (
       "%s is in use: another duetctl backup is writing this file.  Wait until "
       "it has finished.",
       backup->part);
+    return false;
+  }
+  /* After the wait, because the other backup may have finished the file. */
+  if (access (options->file, F_OK) == 0) {
+    complain ("%s already exists: choose another name, or remove it.",
+              options->file);
     return false;
   }
   if (!nbd_reader_check_snapshot (options))

@@ -42,12 +42,23 @@ for again in $(seq "$(short_or_long 2 4)"); do
   wait_for 20 "[ \$(stat -c %s '$dir/two.qcow2.part') -gt 1000000 ]" ||
     fail 'the backup did not start'
   if [ "$again" = 1 ]; then
+    kill -STOP "$begun" # or it could finish meanwhile
     ! "${backup[@]}" day "$dir/two.qcow2" > "$dir/says" 2>&1 ||
       fail 'two backups write to the same file'
     grep -q 'part is in use: another duetctl' "$dir/says" ||
       fail "$(cat "$dir/says")"
+    # The file appears while a second run waits for the first one.
+    "${backup[@]}" day "$dir/two.qcow2" > "$dir/says" 2>&1 &
+    second=$!
+    tracked+=("$second")
+    wait_for 20 "ls -l /proc/$second/fd | grep part || ! is_alive $second"
+    echo finished > "$dir/two.qcow2"
+    kill -KILL "$begun"
+    ! wait "$second" || fail 'a finished backup was overwritten'
+    rm "$dir/two.qcow2"
+  else
+    kill -KILL "$begun"
   fi
-  kill -KILL "$begun"
 done
 "${backup[@]}" day "$dir/two.qcow2" > "$dir/says" 2>&1 ||
   fail "$(cat "$dir/says")"
