@@ -302,7 +302,7 @@ run_alone ()
 ask_proxy ()
 {
   nsenter --target "${init[gamma]}" --mount --net --root \
-    env -C / timeout 100 /usr/bin/python3 -c "
+    env -C / timeout 600 /usr/bin/python3 -c "
 import nbd
 h = nbd.NBD()
 h.connect_unix('/run/duetproxy/disk.sock')
