@@ -29,10 +29,11 @@ logs=$BUILD/logs
 # libcheck gives each check 4 seconds, which are too few on a busy machine.
 export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-25}
 
-# These take longest, the first most of all: they begin first, so that none is
-# left running alone.
-slow='explore resize-kill dead-client guide flush-power kill-primary kill-backup
-      hosts ha bench volumes packages kernel-short kill-both sim-mutants'
+# These patterns match the tests that take longest.  They begin first, so that
+# none is left running alone.
+slow='long-* packages dead-client memory-returned kernel-short older-* explore
+      daily sync-hangs guide hosts* volumes witness* mirror-* apply* proxmox*
+      page volume-* create pools'
 
 exit_skipped=77
 exit_timeout=124

@@ -67,8 +67,12 @@ $(BUILD)/sanitizer-first.so: $(call obj,$(SAN_FIRST_SRC))
 
 # Tests in a virtual machine.  `make check` runs only test-kernel-short.
 KERNEL := $(sort $(wildcard tests/e2e/kernel/test-kernel-*.sh))
+# Random runs on whole hosts, which only `make check-long` includes.  In `make
+# check`, test-hosts and the tests of witness and mirror cover their subjects.
+RANDOM_RUNS := $(if $(LONG),,%/test-hosts-tour.sh %/test-mirror-random.sh)
 # Sanitizers add nothing to the tests of mutants and kernel, so they skip them.
-E2E := $(filter-out $(if $(SAN),tests/e2e/tools/test-sim-mutants.sh) \
+E2E := $(filter-out $(RANDOM_RUNS) \
+  $(if $(SAN),tests/e2e/tools/test-sim-mutants.sh) \
   $(filter-out $(if $(SAN),,tests/e2e/kernel/test-kernel-short.sh),$(KERNEL)),\
   $(sort $(wildcard tests/e2e/*/test-*.sh $(if $(LONG),tests/e2e/*/long-*.sh))))
 # Single-threaded programs, which are not run under TSan.

@@ -34,6 +34,7 @@ while not os.path.exists("/tmp/upgraded"):
   for i in range(64):
     h.pwrite(b"load" * 1024, 1 << 20 | i << 12)
   assert h.pread(64 << 12, 1 << 20) == b"load" * 65536
+  time.sleep(0.2)
 ' > "$dir/load.out" 2>&1 &
   load=$!
   tracked+=("$load")

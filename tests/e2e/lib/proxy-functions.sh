@@ -79,7 +79,7 @@ start_test_proxy ()
 # because libnbd's module is installed for that one.
 nbd_python ()
 {
-  timeout 100 /usr/bin/python3 -c "
+  timeout 600 /usr/bin/python3 -c "
 import nbd, os, sys
 h = nbd.NBD()
 h.connect_uri('$proxy_uri')

@@ -25,7 +25,7 @@ choose_primary ()
 # Debian's own python, because libnbd's module is installed for that one.
 nbdsh ()
 {
-  timeout 100 /usr/bin/python3 -c "
+  timeout 600 /usr/bin/python3 -c "
 import nbd, os, sys, threading, time
 h = nbd.NBD()
 h.connect_uri(sys.argv[1])

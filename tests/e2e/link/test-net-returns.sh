@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # The resync of a returning backup over a slow network does not stall the
 # clients of the solo primary.  In the end, both copies are equal.
+#
+# Runs alone: it compares two rates of writes.
 # shellcheck source=tests/e2e/lib/net-functions.sh
 . "$(dirname "$0")/../lib/net-functions.sh"
 . tests/e2e/lib/volume-functions.sh

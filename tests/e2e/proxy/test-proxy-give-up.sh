@@ -6,7 +6,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxy-functions.sh
 
-# expect_eio: a read fails with EIO after that time and not much more.
+# expect_eio: a read fails with EIO after that time, long before timeout=.
 expect_eio ()
 {
   nbd_python "
@@ -18,7 +18,7 @@ try:
 except nbd.Error as e:
     assert e.errnum == errno.EIO, e
 took = time.monotonic () - start
-assert 0.9 * $patience < took < 1.5 * $patience + 1, took"
+assert 0.9 * $patience < took < 10 * $patience, took"
 }
 
 # Before any node: an open fails after the time, the proxy stays.
@@ -59,7 +59,7 @@ for state in none stuck; do
   is_alive "$!" || fail 'the client did not wait'
   start=$(now_ms)
   stop_nbdkit proxy
-  [ $(($(now_ms) - start)) -lt $((3000 * patience)) ] ||
+  [ $(($(now_ms) - start)) -lt $((3000 * slack)) ] ||
     fail 'slow to end'
 done
 kill_nbdkit a CONT

@@ -59,12 +59,12 @@ choose_primary a
 first=a second=b
 spoil 268431360
 resync a --full --yes --json || fail "$(cat "$dir/says")"
+kill_node a
+kill_node b
 # What both have as holes is settled as soon as the peer is back.
 jq -e '.status.state == "solo" and (.status.resync.active or
   .status.dirty_bytes > 200 * 1048576)' \
   "$dir/says" > /dev/null || fail "$(cat "$dir/says")"
-kill_node a
-kill_node b
 [ "$("$DUETCTL" dump-meta --json "$dir/a.img.duet" |
   jq '.map.regions_set == .map.regions')" = true ] ||
   fail "$("$DUETCTL" dump-meta "$dir/a.img.duet")"
