@@ -78,18 +78,22 @@ help:
 # ------------------------------------------------------------------ tests
 
 .PHONY: check test tidy check-kernel check-network check-releases check-boot \
-  check-proxmox
+  check-long check-proxmox
 
 ## make check          deps, all, then unit and end-to-end tests
 ##   SAN=address       the same under ASan, UBSan and LSan
 ##   SAN=thread        the same under TSan
 ##   E2E= , UNIT=      without end-to-end tests, without unit tests;
 ##                     the simulator, stories and fuzzers run always
-##   JOBS=3 KEEP=1     tests at a time; keep their folders
+##   JOBS=6 KEEP=1     tests at a time; keep their folders
 check: deps-check
 	@$(MAKE) deps-optional
 	@$(if $(PVE_SRC),$(MAKE) check-proxmox)
 	@$(MAKE) $(all_processors) check-built
+
+## make check-long     the same with all repetitions and the long tests
+check-long:
+	@$(MAKE) check LONG=yes
 
 ## make test T=pause   one test of any kind, by its name
 test: deps-check

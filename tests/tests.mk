@@ -89,11 +89,6 @@ deps-optional:
 	@$(if $(filter %/test-metrics.sh %/test-alerts.sh,$(E2E)),\
 	  tests/tools/promtool-fetch.sh build-deps/promtool || true)
 
-# LONG on make's command line reaches the tests through the environment.
-.PHONY: check-long
-check-long:
-	@$(MAKE) check LONG=yes
-
 .PHONY: check-built
 check-built: all tests
 	@BUILD=$(BUILD) SAN=$(SAN) CC='$(CC)' \
