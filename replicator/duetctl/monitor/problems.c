@@ -49,6 +49,7 @@ static const struct kind unverified = { "not verified", false };
 static const struct kind lost = { "snapshots lost", false };
 static const struct kind no_arbiter = { "etcd down", false };
 static const struct kind mirror_late = { "mirror is late", false };
+static const struct kind at_risk = { "states at risk", false };
 static const struct kind full = { "nearly full", false };
 static const struct kind misconfigured = { "configuration error", false };
 
@@ -306,6 +307,8 @@ check_mirrors (struct search *search)
     if (is_true (entry, "late"))
       add (search, &mirror_late, subject, "%s",
            format_get_text (entry, "text"));
+    if (is_true (entry, "warning"))
+      add (search, &at_risk, subject, "%s", format_get_text (entry, "text"));
   }
   json_decref (all);
 }
