@@ -203,7 +203,7 @@ handle_error (struct snapshots *snapshots, int error)
 {
   if (store_check (snapshots->store) == -1)
     return errno;
-  if (snapshots->when_full == SNAPSHOT_FULL_KEEP && fileio_is_full (error))
+  if (space_must_keep (snapshots) && fileio_is_full (error))
     return error;
   space_lose_all (snapshots, error);
   return 0;

@@ -276,6 +276,10 @@ struct space {
 };
 /* Both fields are INT64_MAX if the space is unknown. */
 struct space space_measure (const struct snapshots *snapshots);
+/* If the disk is full, must a write fail so that the snapshots stay?  False if
+ * all of them belong to a mirror, because a mirror must not stop a guest.
+ */
+bool space_must_keep (struct snapshots *snapshots);
 /* Marks all snapshots as lost, and frees their space. */
 void space_lose_all (struct snapshots *snapshots, int error);
 

@@ -4,6 +4,7 @@
  * snapshots when that disk is full or has failed.
  */
 #include <errno.h>
+#include <fnmatch.h>
 #include <sys/statvfs.h>
 
 #include "internal.h"
@@ -73,10 +74,35 @@ uses_space (struct snapshots *snapshots)
   return uses;
 }
 
+/* duetctl mirror calls its snapshots mirror.NAME.TIME. */
+static bool
+is_of_mirror (const char *name)
+{
+  return fnmatch ("mirror.*.*-*-*T*:*:*Z", name, 0) == 0;
+}
+
+bool
+space_must_keep (struct snapshots *snapshots)
+{
+  const struct chain *chain = &snapshots->chain;
+  bool of_mirror = false, of_user = false;
+
+  pthread_mutex_lock (&snapshots->lock);
+  for (uint32_t i = 0; i < chain->count; i++)
+    if (chain->entries[i].state == SNAPSHOT_DELETED)
+      continue;
+    else if (is_of_mirror (chain->entries[i].snapshot->label.name))
+      of_mirror = true;
+    else
+      of_user = true;
+  pthread_mutex_unlock (&snapshots->lock);
+  return snapshots->when_full == SNAPSHOT_FULL_KEEP && (of_user || !of_mirror);
+}
+
 bool
 snapshots_make_room (struct snapshots *snapshots)
 {
-  if (snapshots->when_full == SNAPSHOT_FULL_KEEP || !uses_space (snapshots))
+  if (space_must_keep (snapshots) || !uses_space (snapshots))
     return false;
   space_lose_all (snapshots, ENOSPC);
   return true;
