@@ -18,6 +18,7 @@ enum {
   /* A round that has not reported for this time has stopped. */
   RUNNING_S = 180,
   TEXT_MAX = 1024,
+  VOLUMES_MAX = 256, /* in one report */
 };
 
 /* One volume in a report, at the present time. */
@@ -109,6 +110,8 @@ describe (const struct view *view)
   }
   if (reason[0] != '\0')
     fprintf (out, "; %s", reason);
+  if (text_at (view->volume, "warning")[0] != '\0')
+    fprintf (out, "; %s", text_at (view->volume, "warning"));
   fclose (out);
   return text_json (text);
 }
@@ -116,16 +119,17 @@ describe (const struct view *view)
 static json_t *
 view_json (const char *mirror, const struct view *view)
 {
-  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:o}", "mirror",
-                    text_json (mirror), "volume",
-                    text_json (text_at (view->volume, "volume")), "time",
-                    view->has_state
-                      ? number_json (number_at (view->volume, "state"))
-                      : json_null (),
-                    "age_s", number_json (view->age_s), "interval_s",
-                    number_json (view->interval_s), "left_bytes",
-                    number_json (view->left_bytes), "late", view->is_late,
-                    "too_slow", view->is_slow, "text", describe (view));
+  return json_pack (
+    "{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}", "mirror",
+    text_json (mirror), "volume", text_json (text_at (view->volume, "volume")),
+    "time",
+    view->has_state ? number_json (number_at (view->volume, "state"))
+                    : json_null (),
+    "age_s", number_json (view->age_s), "interval_s",
+    number_json (view->interval_s), "left_bytes",
+    number_json (view->left_bytes), "late", view->is_late, "too_slow",
+    view->is_slow, "warning", text_at (view->volume, "warning")[0] != '\0',
+    "text", describe (view));
 }
 
 /* Lists the volume with this ID, or its copy NAME.  If NAME is NULL, lists all
@@ -146,9 +150,13 @@ list_matching (const char *id, const char *name)
     json_array_foreach (json_object_get (report, "volumes"), k, volume) {
       struct view view = view_of (report, volume);
 
-      if (name == NULL || strcmp (text_at (volume, "id"), id) == 0 ||
-          strcmp (text_at (volume, "copy"), name) == 0)
-        json_array_append_new (list, view_json (mirror, &view));
+      if (name != NULL && strcmp (text_at (volume, "id"), id) != 0 &&
+          strcmp (text_at (volume, "copy"), name) != 0)
+        continue;
+      json_array_append_new (list, view_json (mirror, &view));
+      /* A report that repeats a volume must not inflate the node's status. */
+      if (name != NULL || k == VOLUMES_MAX)
+        break;
     }
     json_decref (report);
   }

@@ -46,6 +46,7 @@ enum option_id {
   OPTION_INTERVAL,
   OPTION_RETAIN,
   OPTION_STATE,
+  OPTION_UNDO,
   OPTION_DATA,
   OPTION_IF_UNUSED,
   OPTION_ALL,
@@ -237,6 +238,7 @@ int run_mirror_add (const struct command_line *line);
 int run_mirror_remove (const struct command_line *line);
 int run_mirror_sync (const struct command_line *line);
 int run_mirror_verify (const struct command_line *line);
+int run_mirror_hold (const struct command_line *line);
 int run_mirror_promote (const struct command_line *line);
 int run_mirror_return (const struct command_line *line);
 

@@ -45,7 +45,9 @@ read_times (struct command_line *line, const char *text)
 static bool
 read_rate (struct command_line *line, const char *text)
 {
-  if (values_size (text, &line->rate) == NULL && line->rate > 0)
+  line->rate = 0;
+  if (strcmp (text, "none") == 0 ||
+      (values_size (text, &line->rate) == NULL && line->rate > 0))
     return true;
   complain ("--rate=%s: this is not a number of bytes, such as 500K or 20M.",
             text);

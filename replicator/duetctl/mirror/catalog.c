@@ -1,30 +1,24 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * catalog.c: keeps the catalog and the snapshots of the copies in step.  The
- * pair is not trusted: it can add states, but only retain.c removes them.
+ * catalog.c: follows the volumes of the pair, and adds states.  The pair is not
+ * trusted: it can add states, but only expire.c removes them.
  */
 #include <time.h>
-#include <unistd.h>
 
+#include "base/clock.h"
 #include "catalog.h"
-#include "copy.h"
-#include "duetctl/run.h"
-#include "node.h"
 #include "retain.h"
 
-enum { GROUP_MAX = CONF_VOLUME, GUEST_FILE = 2 * CONF_VOLUME };
-
-static json_t *
-entries_of (const struct mirror *mirror)
-{
-  return json_object_get (mirror->catalog, "volumes");
-}
+enum {
+  GROUP_MAX = CONF_VOLUME,
+  SLACK_S = 300,
+  MISSING_S = 24 * 3600, /* run time for which missing states are reported */
+};
 
 bool
 catalog_is_mirrored (const json_t *entry)
 {
-  return json_object_get (entry, "deleted") == NULL &&
-    json_object_get (entry, "promoted") == NULL;
+  return !mirror_has (entry, "deleted") && !mirror_has (entry, "promoted");
 }
 
 uint64_t
@@ -35,20 +29,113 @@ catalog_newest (const json_t *entry)
   return mirror_number_at (states, json_array_size (states) - 1);
 }
 
+uint64_t
+catalog_made (const json_t *entry)
+{
+  return mirror_has (entry, "made") ? number_at (entry, "made")
+                                    : catalog_newest (entry);
+}
+
+const char *
+catalog_local_name (const json_t *entry)
+{
+  const char *copy = text_at (entry, "copy");
+
+  return mirror_has (entry, "promoted") && !is_volume (copy)
+    ? text_at (entry, "promoted")
+    : copy;
+}
+
+uint64_t
+catalog_count (const struct mirror *mirror, const json_t *entry,
+               enum disk_file file)
+{
+  uint64_t count = 0;
+
+  mirror_foreach (state, json_object_get (entry, "states"))
+    count += disk_has (mirror, entry, (uint64_t) json_integer_value (state),
+                       file);
+  return count;
+}
+
+const json_t *
+catalog_settings (const struct mirror *mirror)
+{
+  return mirror->settings != NULL
+    ? mirror->settings
+    : json_object_get (mirror->catalog, "settings");
+}
+
+/* Returns the longest time between two rounds of a mirror that runs. */
+static uint64_t
+gap_s (const struct mirror *mirror)
+{
+  return 2 * number_at (catalog_settings (mirror), "interval_s") + SLACK_S;
+}
+
+/* The run time begins at 2^32 s, so that adopted states can be older. */
+uint64_t
+catalog_run_s (const struct mirror *mirror)
+{
+  return (UINT64_C (1) << 32) +
+    number_at (json_object_get (mirror->catalog, "clock"), "run_ms") / 1000;
+}
+
+/* The uptime may be that of another boot, and the date may be wrong.  So the
+ * smaller of their advances counts.
+ */
+static void
+advance_run_time (const struct mirror *mirror)
+{
+  json_t *clock = mirror_child (mirror->catalog, "clock", json_object ());
+  uint64_t up_ms = clock_ms (), last_ms = number_at (clock, "up_ms");
+  uint64_t now = (uint64_t) time (NULL), last = number_at (clock, "time");
+  uint64_t most_s = last != 0 && now >= last ? now - last + 1 : 0;
+
+  mirror_set_number (clock, "run_ms",
+                     number_at (clock, "run_ms") +
+                       least (up_ms >= last_ms ? up_ms - last_ms : up_ms,
+                              1000 * least (most_s, gap_s (mirror))));
+  mirror_set_number (clock, "up_ms", up_ms);
+  mirror_set_number (clock, "time", now);
+}
+
+json_t *
+catalog_warning (const struct mirror *mirror, const json_t *entry)
+{
+  uint64_t run_s = catalog_run_s (mirror);
+  uint64_t expires_s = number_at (entry, "expires_run_s");
+
+  if (expires_s != 0 && catalog_newest (entry) != 0 &&
+      !mirror_has (entry, "promoted"))
+    return json_sprintf (
+      "its last states expire within %d h.  To keep them, "
+      "run at the mirror: duetctl mirror hold %s --volumes=%s",
+      (int) ((expires_s - least (run_s, expires_s)) / 3600 + 1), mirror->name,
+      text_at (entry, "volume"));
+  if (number_at (entry, "damaged") > 0)
+    return json_string ("states are damaged: see duetctl mirror states");
+  if (run_s < number_at (entry, "missing_run_s") + MISSING_S)
+    return json_string ("states are missing on the data disk of the mirror");
+  if (catalog_newest (entry) > catalog_made (entry) + SLACK_S)
+    return json_string ("the clock of the mirror was set back: check it");
+  return NULL;
+}
+
 json_t *
 catalog_report (const struct mirror *mirror)
 {
   static const char *const keys[] = { "id",     "volume",     "copy",
                                       "added",  "error",      "took_s",
                                       "left_s", "left_bytes", NULL };
-  json_t *entry, *volumes = json_array ();
-  size_t i;
+  json_t *volumes = json_array ();
 
-  catalog_foreach (mirror, i, entry) {
-    json_t *volume = json_pack (
-      "{s:o, s:b, s:b}", "state", number_json (catalog_newest (entry)),
-      "deleted", json_object_get (entry, "deleted") != NULL, "promoted",
-      json_object_get (entry, "promoted") != NULL);
+  catalog_foreach (mirror, entry) {
+    json_t *volume = json_pack ("{s:o, s:o*, s:b, s:b}", "state",
+                                number_json (catalog_made (entry)), "warning",
+                                catalog_warning (mirror, entry), "deleted",
+                                mirror_has (entry, "deleted"), "promoted",
+                                mirror_has (entry, "promoted"));
 
     for (const char *const *key = keys; *key != NULL; key++)
       json_object_set (volume, *key, json_object_get (entry, *key));
@@ -63,38 +150,35 @@ catalog_report (const struct mirror *mirror)
 bool
 catalog_save (const struct mirror *mirror)
 {
-  json_t *report = catalog_report (mirror);
-  bool saved = mirror_save (mirror->name, MIRROR_CATALOG, mirror->catalog) &&
-    (mirror->settings == NULL ||
-     mirror_save (mirror->name, MIRRORS_REPORT, report));
+  json_auto_t *report = catalog_report (mirror);
 
-  json_decref (report);
-  return saved;
+  if (mirror->settings != NULL)
+    json_object_set (mirror->catalog, "settings", mirror->settings);
+  return disk_save_catalog (mirror) &&
+    (mirror->settings == NULL ||
+     mirror_save (mirror_path (mirror->name, MIRRORS_REPORT), report));
 }
 
 /* ---------------------------------------------------------------- volumes */
 
-/* Finds the object in LIST that has VALUE at KEY. */
-static json_t *
-find_with (const json_t *list, const char *key, const json_t *value)
+json_t *
+catalog_add_entry (const struct mirror *mirror, const char *copy)
 {
-  json_t *object;
-  size_t i;
+  json_t *entry = json_pack ("{s:s, s:s, s:s, s:I, s:[], s:[]}", "id", "",
+                             "group", "", "copy", copy, "added",
+                             (json_int_t) time (NULL), "states", "segments");
 
-  json_array_foreach (list, i, object)
-    if (json_equal (json_object_get (object, key), value))
-      return object;
-  return NULL;
+  json_array_append_new (catalog_entries (mirror), entry);
+  return entry;
 }
 
 static json_t *
-add_entry (struct mirror *mirror, const json_t *volume)
+add_entry (const struct mirror *mirror, const json_t *volume)
 {
-  uint64_t number = format_get_number (mirror->catalog, "number");
+  uint64_t number = number_at (mirror->catalog, "number");
   char copy[CONF_VOLUME];
-  json_t *entry;
 
-  if (json_array_size (entries_of (mirror)) >= MIRROR_VOLUMES_MAX) {
+  if (json_array_size (catalog_entries (mirror)) >= MIRROR_VOLUMES_MAX) {
     json_object_set_new (
       mirror->catalog, "error",
       json_sprintf ("a mirror has at most %d volumes: use --volumes",
@@ -103,192 +187,185 @@ add_entry (struct mirror *mirror, const json_t *volume)
   }
   do
     snprintf (copy, sizeof copy, "%s.%.48s.%" PRIu64, mirror->name,
-              format_get_text (volume, "volume"), ++number);
-  while (is_volume (copy));
+              text_at (volume, "volume"), ++number);
+  while (is_volume (copy) || mirror_exists (copy_image (copy)));
   mirror_set_number (mirror->catalog, "number", number);
-  entry = json_pack ("{s:O, s:s, s:I, s:[], s:[]}", "id",
-                     json_object_get (volume, "id"), "copy", copy, "added",
-                     (json_int_t) time (NULL), "states", "segments");
-  json_array_append_new (entries_of (mirror), entry);
-  return entry;
+  return catalog_add_entry (mirror, copy);
 }
 
 static bool
 is_valid (const json_t *volume)
 {
-  const char *name = format_get_text (volume, "volume");
+  const char *name = text_at (volume, "volume");
 
   return conf_is_volume (name) && strlen (name) < CONF_VOLUME &&
-    strlen (format_get_text (volume, "group")) < GROUP_MAX &&
-    strlen (format_get_text (volume, "id")) == ID_TEXT - 1 &&
-    strspn (format_get_text (volume, "id"), "0123456789abcdef") == ID_TEXT - 1;
+    strlen (text_at (volume, "group")) < GROUP_MAX &&
+    strlen (text_at (volume, "id")) == ID_TEXT - 1 &&
+    strspn (text_at (volume, "id"), "0123456789abcdef") == ID_TEXT - 1;
+}
+
+/* Finds the entry of VOLUME.  An entry without an id is found by its name. */
+static json_t *
+find_entry (const struct mirror *mirror, const json_t *volume)
+{
+  json_t *known = catalog_find (mirror, "id", text_at (volume, "id"));
+  json_t *found = NULL;
+
+  catalog_foreach (mirror, entry)
+    if (text_at (entry, "id")[0] == '\0' &&
+        strcmp (text_at (entry, "volume"), text_at (volume, "volume")) == 0 &&
+        catalog_newest (entry) >= catalog_newest (found))
+      found = entry;
+  return known != NULL ? known : found;
 }
 
 static void
-note_volume (struct mirror *mirror, const json_t *volume)
+note_volume (const struct mirror *mirror, const json_t *volume)
 {
   json_t *name = json_object_get (volume, "volume");
-  json_t *entry = find_with (entries_of (mirror), "id",
-                             json_object_get (volume, "id"));
+  json_t *entry = find_entry (mirror, volume);
 
   /* "mirror return" may have created this volume from a promoted one. */
   if (entry == NULL &&
-      find_with (entries_of (mirror), "promoted", name) == NULL)
+      catalog_find (mirror, "promoted", json_string_value (name)) == NULL)
     entry = add_entry (mirror, volume);
   if (entry == NULL)
     return;
+  /* A running transfer points to the id. */
+  if (text_at (entry, "id")[0] == '\0')
+    json_object_set (entry, "id", json_object_get (volume, "id"));
   json_object_set (entry, "volume", name);
-  json_object_set_new (entry, "group",
-                       json_string (format_get_text (volume, "group")));
+  json_object_set_new (entry, "group", json_string (text_at (volume, "group")));
   json_object_del (entry, "deleted");
+  json_object_del (entry, "deleted_run_s");
+  json_object_del (entry, "expires_run_s");
 }
 
 /* A volume whose node is stopped has no id in the list. */
 static bool
 is_listed (const json_t *entry, const json_t *volumes)
 {
-  const json_t *namesake = find_with (volumes, "volume",
-                                      json_object_get (entry, "volume"));
+  const json_t *namesake = mirror_find (volumes, "volume",
+                                        text_at (entry, "volume"));
 
-  return find_with (volumes, "id", json_object_get (entry, "id")) != NULL ||
+  return mirror_find (volumes, "id", text_at (entry, "id")) != NULL ||
     json_is_null (json_object_get (namesake, "id"));
 }
 
-void
-catalog_update (struct mirror *mirror, const json_t *volumes)
+bool
+catalog_check_pair (const struct mirror *mirror, const json_t *volumes)
 {
-  json_t *one;
-  size_t i;
+  bool has_states = false, is_known = false;
 
-  /* The user has deleted a promoted volume, so the mirror starts again. */
-  for (i = json_array_size (entries_of (mirror)); i-- > 0;) {
-    one = json_array_get (entries_of (mirror), i);
-    if (json_object_get (one, "promoted") != NULL &&
-        !is_volume (format_get_text (one, "promoted")) &&
-        !is_volume (format_get_text (one, "copy")))
-      json_array_remove (entries_of (mirror), i);
+  catalog_foreach (mirror, one) {
+    has_states |= catalog_is_mirrored (one) && catalog_newest (one) != 0;
+    is_known |= is_listed (one, volumes);
   }
-  json_array_foreach (volumes, i, one)
+  mirror_foreach (one, volumes)
+    is_known |= find_entry (mirror, one) != NULL;
+  if (has_states && !is_known)
+    complain ("%s: the mirror has the states of another pair.  Choose another "
+              "name.  To let these states expire instead, remove the mirror "
+              "without --data, and add it with --yes.",
+              mirror->name);
+  return !has_states || is_known;
+}
+
+void
+catalog_update (const struct mirror *mirror, const json_t *volumes)
+{
+  advance_run_time (mirror);
+  /* The user has deleted a promoted volume, so the mirror starts again. */
+  for (size_t i = json_array_size (catalog_entries (mirror)); i-- > 0;) {
+    json_t *one = json_array_get (catalog_entries (mirror), i);
+
+    if (mirror_has (one, "promoted") && !is_volume (catalog_local_name (one)) &&
+        !mirror_exists (copy_image (text_at (one, "promoted"))) &&
+        !mirror_exists (copy_image (text_at (one, "copy")))) {
+      disk_remove_entry (mirror, one);
+      json_array_remove (catalog_entries (mirror), i);
+    }
+  }
+  mirror_foreach (one, volumes)
     if (is_valid (one))
       note_volume (mirror, one);
   /* A reinstalled host has no volumes, although nobody has deleted them. */
-  catalog_foreach (mirror, i, one)
+  catalog_foreach (mirror, one)
     if (json_array_size (volumes) > 0 && catalog_is_mirrored (one) &&
         !is_listed (one, volumes))
       mirror_set_number (one, "deleted", (uint64_t) time (NULL));
 }
 
-void
-catalog_expire_deleted (struct mirror *mirror)
-{
-  uint64_t longest_s = retain_longest_s (
-    json_object_get (mirror->settings, "retain"));
-  char file[GUEST_FILE], path[PATH_MAX];
-
-  for (size_t i = json_array_size (entries_of (mirror)); i-- > 0;) {
-    const json_t *entry = json_array_get (entries_of (mirror), i);
-    uint64_t deleted = format_get_number (entry, "deleted");
-
-    if (deleted == 0 || json_object_get (entry, "promoted") != NULL ||
-        deleted + longest_s > (uint64_t) time (NULL) ||
-        !copy_delete (format_get_text (entry, "copy")))
-      continue;
-    snprintf (file, sizeof file, "guests/%s", format_get_text (entry, "copy"));
-    run_program ((const char *[]){
-      "rm", "-rf", mirror_path (mirror->name, file, path), NULL });
-    json_array_remove (entries_of (mirror), i);
-  }
-}
-
 /* ----------------------------------------------------------------- states */
 
-static const char *
-guest_file (const json_t *entry, uint64_t time, char file[GUEST_FILE])
+/* Returns the first name from TIME on that no volume of GROUP has used. */
+static uint64_t
+free_name (const json_t *group, uint64_t time)
 {
-  char text[MIRROR_TIME];
+  for (size_t i = 0; i < json_array_size (group);) {
+    const json_t *entry = json_array_get (group, i);
+    uint64_t free = retain_free_name (json_object_get (entry, "used"), time);
+    bool is_kept = mirror_has_time (json_object_get (entry, "states"), free);
 
-  snprintf (file, GUEST_FILE, "guests/%s/%s", format_get_text (entry, "copy"),
-            mirror_time_text (time, text));
-  return file;
+    mirror_foreach (segment, json_object_get (entry, "segments"))
+      is_kept |= mirror_has_time (segment, free);
+    i = free + is_kept == time ? i + 1 : 0;
+    time = free + is_kept;
+  }
+  return time;
 }
 
-json_t *
-catalog_guest (const struct mirror *mirror, const json_t *entry, uint64_t time)
+uint64_t
+catalog_name_state (const struct mirror *mirror, const json_t *group,
+                    uint64_t pair_time)
 {
-  char file[GUEST_FILE];
+  uint64_t now, name;
 
-  return mirror_load (mirror->name, guest_file (entry, time, file));
+  while (now = (uint64_t) time (NULL),
+         (name = free_name (group, now)) == now + 1)
+    duetctl_sleep_ms (50);
+  if (name != now && pair_time != 0 && pair_time <= UINT32_MAX &&
+      free_name (group, pair_time) == pair_time)
+    name = pair_time;
+  mirror_foreach (entry, group)
+    retain_use_name (mirror_child (entry, "used", json_array ()), name,
+                     gap_s (mirror));
+  return name;
 }
 
-/* A volume also keeps the states that the others of its group keep.  Otherwise
- * a disk that was added later would have its first state alone.
+/* Until all volumes have the snapshot, it counts as dropped.  Otherwise adopt.c
+ * would take a part of the group for a state after a crash.
  */
-static void
-thin_out (const struct mirror *mirror, json_t *group)
-{
-  json_t *entry, *kept = json_array ();
-  size_t i;
-
-  json_array_foreach (group, i, entry) {
-    retain_choose (json_object_get (mirror->settings, "retain"),
-                   json_object_get (entry, "states"), kept);
-  }
-  json_array_foreach (group, i, entry) {
-    retain_only (json_object_get (entry, "states"), kept);
-  }
-  json_decref (kept);
-}
-
 bool
 catalog_add_state (const struct mirror *mirror, json_t *group, uint64_t time,
                    const json_t *taken)
 {
-  char name[MIRROR_TIME], file[GUEST_FILE];
-  json_t *entry;
-  size_t i;
+  const char *name = mirror_time_text (time);
 
-  json_array_foreach (group, i, entry) {
+  mirror_foreach (entry, group)
+    json_array_insert_new (mirror_child (entry, "dropped", json_array ()), 0,
+                           number_json (time));
+  if (!disk_save_catalog (mirror))
+    return false;
+  mirror_foreach (entry, group) {
     const json_t *guest = json_object_get (
-      json_object_get (taken, format_get_text (entry, "id")), "guest");
+      json_object_get (taken, text_at (entry, "id")), "guest");
 
-    /* After a crash, old snapshots may use up the slots of the node. */
-    catalog_delete_unlisted (mirror, entry);
-    if (!mirror_snapshot (format_get_text (entry, "copy"), "create",
-                          mirror_time_text (time, name)) ||
+    if (!mirror_snapshot (text_at (entry, "copy"), "create", name) ||
         (json_is_object (guest) &&
-         !mirror_save (mirror->name, guest_file (entry, time, file), guest)))
+         !disk_write (mirror, entry, time, DISK_GUEST, guest)))
       return false;
   }
-  json_array_foreach (group, i, entry) {
+  mirror_foreach (entry, group) {
+    json_array_remove (json_object_get (entry, "dropped"), 0);
     json_array_append_new (json_object_get (entry, "states"),
                            number_json (time));
+    mirror_set_number (mirror_child (entry, "born", json_object ()), name,
+                       catalog_run_s (mirror));
+    if (json_object_del (entry, "compares") == 0)
+      json_array_append_new (mirror_child (entry, "compared", json_array ()),
+                             number_json (time));
+    json_object_del (entry, "writing");
   }
-  thin_out (mirror, group);
   return true;
-}
-
-/* A snapshot that is being read stays until a later round.  Snapshots with
- * other names belong to the user.
- */
-void
-catalog_delete_unlisted (const struct mirror *mirror, const json_t *entry)
-{
-  const char *copy = format_get_text (entry, "copy");
-  char file[GUEST_FILE], path[PATH_MAX];
-  json_t *snapshot, *snapshots;
-  size_t i;
-
-  complain_silence (true);
-  snapshots = mirror_snapshots (copy);
-  json_array_foreach (snapshots, i, snapshot) {
-    const char *name = format_get_text (snapshot, "name");
-    uint64_t time = mirror_time_of (name);
-
-    if (time == 0 || mirror_has_time (json_object_get (entry, "states"), time))
-      continue;
-    unlink (mirror_path (mirror->name, guest_file (entry, time, file), path));
-    mirror_snapshot (copy, "delete", name);
-  }
-  complain_silence (false);
-  json_decref (snapshots);
 }

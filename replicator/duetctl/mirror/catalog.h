@@ -4,54 +4,185 @@
  * catalog lists it.  The catalog is replaced atomically, so the volumes of a
  * group get a state together.  Its array "volumes" has an entry for each copy:
  *
- *   id, volume, group   the volume on the pair
- *   copy                the name of its copy
+ *   id, volume, group   the volume on the pair; the id is "" if it is unknown
+ *   copy, node          the name of its copy, and the id of that copy's node
  *   added, deleted      since when the pair has, or lacks, the volume
- *   states              the times of the complete states, oldest first
- *   segments            what the copy contains now (transfer.h)
+ *   states              the times of the complete states, in order of creation
+ *   dropped             the times of snapshots that are to be deleted
+ *   born                for each state, the run time (retain.h) at its creation
+ *   made                what the clock showed for the newest state
+ *   used                the names of earlier states (retain.h)
+ *   segments, writing   what the copy contains now (transfer.h)
+ *   compares, compared  the next state, and those that were compared in full
+ *   summing, damaged    the progress of sums.c; the number of damaged states
+ *   deleted_run_s, expires_run_s, missing_run_s   run times of these events
  *   error, took_s       the result of the last round
  *   left_bytes, left_s  what remains of the running round
  *   promoted, step      the name of the promoted volume; see promote.c
  *
- * The catalog also has the keys "format", "number", which is that of the newest
- * copy, and "error", which says why the last connection has failed.
+ * The catalog also has the keys "format", "settings", "clock" (the run time),
+ * "number" (of the newest copy), "unconfirmed" (see setup.c) and "error", which
+ * says why the last connection has failed.
  */
 #ifndef DUET_DUETCTL_CATALOG_H
 #define DUET_DUETCTL_CATALOG_H
 
-#include "mirror.h"
+#include "line.h"
 
-#define catalog_foreach(mirror, i, entry) \
-  json_array_foreach (json_object_get ((mirror)->catalog, "volumes"), i, entry)
+#define catalog_entries(mirror) json_object_get ((mirror)->catalog, "volumes")
+#define catalog_find(mirror, key, text) \
+  mirror_find (catalog_entries (mirror), key, text)
+#define catalog_foreach(mirror, entry) \
+  mirror_foreach (entry, catalog_entries (mirror))
+
+/* ------------------------------------------------------------------ disk.c */
+
+#define DISK_END ".mirror" /* of the folder's name */
+
+/* The files that belong to one state. */
+enum disk_file { DISK_GUEST, DISK_SUM, DISK_HELD, DISK_DAMAGED, DISK_FILES };
+
+/* Reads mirror->catalog, which stays NULL on the pair.  A catalog that is
+ * missing or damaged is replaced by an empty one, which adopt.c fills.
+ */
+bool disk_load_catalog (struct mirror *mirror);
+bool disk_save_catalog (const struct mirror *mirror);
+/* Records this machine's role and the promoted volumes on the system disk. */
+bool disk_save_role (const struct mirror *mirror);
+/* Moves the files of format 1 to the data disk, if that is possible now. */
+void disk_migrate (struct mirror *mirror);
+/* Returns an array with the names of the copies on the data disk. */
+json_t *disk_copies (const char *name);
+
+/* In these functions, ENTRY and TIME select a state. */
+bool disk_has (const struct mirror *mirror, const json_t *entry, uint64_t time,
+               enum disk_file file);
+/* Returns NULL without a message if the file cannot be read. */
+json_t *disk_read (const struct mirror *mirror, const json_t *entry,
+                   uint64_t time, enum disk_file file);
+/* If CONTENT is NULL, deletes the file. */
+bool disk_write (const struct mirror *mirror, const json_t *entry,
+                 uint64_t time, enum disk_file file, const json_t *content);
+/* Deletes the files of all states of ENTRY. */
+void disk_remove_entry (const struct mirror *mirror, const json_t *entry);
+
+/* Two files reserve room: one for the catalog and the expiry, and one for the
+ * administrator's commands.  A round sends data only if both exist.
+ */
+bool disk_reserve (const struct mirror *mirror);
+/* If the disk is full, deletes a reserve, and returns true. */
+bool disk_make_room (const struct mirror *mirror, bool is_command);
+
+/* --------------------------------------------------------------- catalog.c */
 
 /* Saves the catalog, and the report for this machine. */
 bool catalog_save (const struct mirror *mirror);
 /* Returns the report that conf/mirrors.c reads. */
 json_t *catalog_report (const struct mirror *mirror);
+/* Returns the settings, also after "mirror remove" or on a new machine. */
+const json_t *catalog_settings (const struct mirror *mirror);
+uint64_t catalog_run_s (const struct mirror *mirror);
 
-/* Adds new volumes, and follows renames and deletions.  VOLUMES is the answer
- * to "survey".
+/* VOLUMES is the answer to "survey".  Returns false after printing an error if
+ * the mirror has states, and none of them belongs to these volumes.
  */
-void catalog_update (struct mirror *mirror, const json_t *volumes);
-/* Deletes the copies of deleted volumes whose states have expired. */
-void catalog_expire_deleted (struct mirror *mirror);
+bool catalog_check_pair (const struct mirror *mirror, const json_t *volumes);
+/* Follows new, renamed and deleted volumes, and advances the run time. */
+void catalog_update (const struct mirror *mirror, const json_t *volumes);
+json_t *catalog_add_entry (const struct mirror *mirror, const char *copy);
 
 /* Does the pair have the volume of ENTRY, and is its copy not promoted? */
 bool catalog_is_mirrored (const json_t *entry);
-/* Returns 0 if ENTRY has no state. */
+/* Returns the name of the volume on this machine that has the states. */
+const char *catalog_local_name (const json_t *entry);
+/* Return the name of the newest state, or what the clock showed for it.  Return
+ * 0 if ENTRY has no state.
+ */
 uint64_t catalog_newest (const json_t *entry);
+uint64_t catalog_made (const json_t *entry);
+/* Counts the states that have FILE. */
+uint64_t catalog_count (const struct mirror *mirror, const json_t *entry,
+                        enum disk_file file);
+/* Returns what the administrator must know about ENTRY's states, or NULL. */
+json_t *catalog_warning (const struct mirror *mirror, const json_t *entry);
 
-/* Adds the state TIME to the array of entries GROUP, whose copies have this
- * content now.  TAKEN is the answer to "snapshot".  Returns false if a snapshot
- * cannot be created.  The caller saves the catalog, and then calls
- * catalog_delete_unlisted.
+/* Returns a name for the next state of the array of entries GROUP.  This is the
+ * present time, unless an earlier state had that name.  PAIR_TIME may be 0.
+ */
+uint64_t catalog_name_state (const struct mirror *mirror, const json_t *group,
+                             uint64_t pair_time);
+/* Adds the state TIME to GROUP, whose copies have this content now.  TAKEN is
+ * the answer to "snapshot".  The caller saves the catalog.
  */
 bool catalog_add_state (const struct mirror *mirror, json_t *group,
                         uint64_t time, const json_t *taken);
-void catalog_delete_unlisted (const struct mirror *mirror, const json_t *entry);
 
-/* Returns the guest configuration in a state, or NULL without a message. */
-json_t *catalog_guest (const struct mirror *mirror, const json_t *entry,
-                       uint64_t time);
+/* ----------------------------------------------------------------- adopt.c */
+
+/* Like mirror_lock, and adopts the copies on the data disk.  With WAIT, also
+ * calls adopt_states for each.  The caller saves the catalog.
+ */
+bool adopt_lock (struct mirror *mirror, bool wait);
+/* Updates the catalog, and does not keep the lock.  Unless ALWAYS is true,
+ * stops a round only to adopt a copy.
+ */
+bool adopt_for_reading (struct mirror *mirror, bool always);
+/* Starts the copy of ENTRY, and takes the states from its snapshots.  Clears
+ * the segments unless the copy is what they describe.
+ */
+bool adopt_states (const struct mirror *mirror, json_t *entry);
+
+/* ---------------------------------------------------------------- expire.c */
+
+/* Counts the states that would expire because of these new SETTINGS. */
+size_t expire_count (const struct mirror *mirror, const json_t *settings);
+/* Moves the expired states of GROUP to "dropped".  The caller saves the
+ * catalog, and then calls expire_delete_dropped.
+ */
+void expire_states (const struct mirror *mirror, const json_t *group);
+void expire_delete_dropped (const struct mirror *mirror, json_t *entry);
+/* Deletes the copies of deleted volumes whose time is over. */
+void expire_deleted (const struct mirror *mirror);
+
+/* ------------------------------------------------------------------ copy.c */
+
+#define copy_image(name) mirror_text (DATA_FOLDER "/%s.img", name)
+
+/* Starts the node of the copy NAME.  Configures it if this machine is new or
+ * has a new name.  If it has no data yet, creates it with this SIZE.
+ */
+bool copy_start (const char *name, uint64_t size);
+bool copy_delete (const char *name);
+
+/* Checks that this machine can have ordinary volumes.  If it has no pair.conf,
+ * writes one with a single node.
+ */
+bool copy_prepare_pair (void);
+/* Writes the configuration of a copy or of an ordinary volume, and restarts its
+ * node.  SIZE counts only if the volume has no data.
+ */
+bool copy_configure (const char *name, uint64_t size, bool is_copy);
+
+/* ------------------------------------------------------------------ sums.c */
+
+/* Works for about MIRROR_STEP_MS on the states of ENTRY that have no checksum.
+ * Returns true if there is more to do.  The caller saves the catalog.
+ */
+bool sums_step (const struct mirror *mirror, json_t *entry);
+
+/* Compares all states with their checksums, and marks the damaged ones.  Rounds
+ * continue meanwhile.  LINE is NULL, or a line whose other side waits.  Returns
+ * the exit status.
+ */
+int sums_verify (struct mirror *mirror, struct line *line);
+
+/* --------------------------------------------------------------- promote.c */
+
+/* Records that the pair has the content of ENTRY's promoted volume, in the
+ * volume with this ID.  The caller saves the catalog.
+ */
+void promote_note_return (json_t *entry, const char *id);
+/* Turns all such volumes into copies.  The caller holds the lock. */
+bool promote_finish_returns (struct mirror *mirror);
 
 #endif /* DUET_DUETCTL_CATALOG_H */

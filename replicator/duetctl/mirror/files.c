@@ -3,14 +3,15 @@
  * files.c: the folder of a mirror, its lock, and the values in its files.
  */
 #include <errno.h>
-#include <fcntl.h>
+#include <glob.h>
+#include <stdarg.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/fileio.h"
-#include "mirror.h"
+#include "catalog.h"
 
 #define TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
 
@@ -27,57 +28,73 @@ mirror_check_name (const char *name)
   return false;
 }
 
-const char *
-mirror_path (const char *name, const char *file, char path[PATH_MAX])
+char *
+mirror_format (char text[PATH_MAX], const char *format, ...)
 {
-  snprintf (path, PATH_MAX, MIRRORS_FOLDER "/%s/%s", name, file);
-  return path;
+  va_list arguments;
+
+  va_start (arguments, format);
+  vsnprintf (text, PATH_MAX, format, arguments);
+  va_end (arguments);
+  return text;
 }
 
 json_t *
-mirror_load (const char *name, const char *file)
+mirror_glob (const char *pattern)
 {
-  char path[PATH_MAX];
+  json_t *paths = json_array ();
+  glob_t found = { 0 };
 
-  return json_load_file (mirror_path (name, file, path), 0, NULL);
+  glob (pattern, GLOB_BRACE, NULL, &found);
+  for (size_t i = 0; i < found.gl_pathc; i++)
+    json_array_append_new (paths, json_string (found.gl_pathv[i]));
+  globfree (&found);
+  return paths;
 }
 
-/* Sets *CONTENT to NULL if FILE does not exist.  A damaged file is an error. */
-static bool
-load_optional (const char *name, const char *file, json_t **content)
+json_t *
+mirror_load (const char *path)
 {
-  char path[PATH_MAX];
-  json_error_t error;
+  return json_load_file (path, JSON_DECODE_ANY, NULL);
+}
 
-  json_decref (*content);
-  *content = json_load_file (mirror_path (name, file, path), 0, &error);
-  if (format_get_number (*content, "format") > MIRROR_FORMAT) {
-    complain ("%s is from a newer version of duet.  Install that version.",
-              path);
-    return false;
-  }
-  if (*content != NULL || (access (path, F_OK) == -1 && errno == ENOENT))
-    return true;
-  complain ("%s cannot be read: %s", path, error.text);
+bool
+mirror_exists (const char *path)
+{
+  return access (path, F_OK) == 0;
+}
+
+/* Damaged settings count as missing, so that they block no recovery. */
+static bool
+read_files (struct mirror *mirror)
+{
+  const char *path = mirror_path (mirror->name, MIRROR_SETTINGS);
+
+  json_decref (mirror->settings);
+  mirror->settings = mirror_load (path);
+  if (access (path, R_OK) == 0 || errno == ENOENT)
+    return disk_load_catalog (mirror);
+  complain ("%s cannot be read: %s", path, strerror (errno));
   return false;
+}
+
+bool
+mirror_read (struct mirror *mirror, const char *name)
+{
+  mirror->name = name;
+  return mirror_check_name (name) && read_files (mirror);
 }
 
 bool
 mirror_open (struct mirror *mirror, const char *name)
 {
-  char path[PATH_MAX];
-
-  *mirror = (struct mirror){ .name = name };
-  if (!mirror_check_name (name))
+  if (!mirror_read (mirror, name))
     return false;
-  if (access (mirror_path (name, "", path), F_OK) == -1)
-    complain ("%s: there is no such mirror on this machine.  See: duetctl "
-              "mirror list",
-              name);
-  else if (load_optional (name, MIRROR_SETTINGS, &mirror->settings) &&
-           load_optional (name, MIRROR_CATALOG, &mirror->catalog))
+  if (mirror->catalog != NULL || mirror_exists (mirror_path (name, "")))
     return true;
-  mirror_close (mirror);
+  complain ("%s: there is no such mirror on this machine.  See: duetctl "
+            "mirror list",
+            name);
   return false;
 }
 
@@ -86,13 +103,11 @@ mirror_open_catalog (struct mirror *mirror, const char *name)
 {
   if (!mirror_open (mirror, name))
     return false;
-  if (mirror->catalog != NULL)
-    return true;
-  complain ("%s: this machine belongs to the pair.  Run the command at the "
-            "mirror.",
-            name);
-  mirror_close (mirror);
-  return false;
+  if (mirror->catalog == NULL)
+    complain ("%s: this machine belongs to the pair.  Run the command at the "
+              "mirror.",
+              name);
+  return mirror->catalog != NULL;
 }
 
 void
@@ -100,36 +115,29 @@ mirror_close (struct mirror *mirror)
 {
   json_decref (mirror->settings);
   json_decref (mirror->catalog);
-  mirror->settings = mirror->catalog = NULL;
+  mirror_unlock (mirror);
 }
 
 /* Creates the folders that lead to PATH.  Nodes must be able to enter them,
  * because they read the report.
  */
 static bool
-make_folders (char *path)
+make_folders (const char *path)
 {
   bool made = true;
 
-  for (char *slash = path + strlen (MIRRORS_FOLDER); made && slash != NULL;
-       slash = strchr (slash + 1, '/')) {
-    *slash = '\0';
-    made = mkdir (path, 0755) == 0
-      ? chmod (path, 0755) == 0 && fileio_sync_folder (path) == 0
-      : errno == EEXIST;
-    *slash = '/';
+  for (const char *slash = path; made && (slash = strchr (slash + 1, '/'));) {
+    const char *folder = mirror_text ("%.*s", (int) (slash - path), path);
+
+    made = mirror_exists (folder) || fileio_make_folder (folder, 0755) == 0;
   }
   return made;
 }
 
 bool
-mirror_save_text (const char *name, const char *file, const char *text,
-                  mode_t mode)
+mirror_save_text (const char *path, const char *text, mode_t mode)
 {
-  char path[PATH_MAX];
-
-  mirror_path (name, file, path);
-  if (make_folders (path) &&
+  if ((text == NULL || make_folders (path)) &&
       fileio_replace (path, text, mode, FILEIO_OWN_GROUP) == 0)
     return true;
   complain ("%s: %s", path, fileio_error (errno, path));
@@ -137,76 +145,85 @@ mirror_save_text (const char *name, const char *file, const char *text,
 }
 
 bool
-mirror_save (const char *name, const char *file, const json_t *content)
+mirror_save (const char *path, const json_t *content)
 {
-  char *text = json_dumps (content, JSON_COMPACT);
+  char *text = json_dumps (content, JSON_COMPACT | JSON_ENCODE_ANY);
   bool saved;
 
-  if (text == NULL)
+  if (text == NULL && content != NULL)
     abort ();
-  saved = mirror_save_text (name, file, text,
-                            strcmp (file, MIRRORS_REPORT) == 0 ? 0644 : 0600);
+  saved = mirror_save_text (path, text,
+                            strstr (path, "/" MIRRORS_REPORT) ? 0644 : 0600);
   free (text);
   return saved;
 }
 
+bool
+mirror_remove (const char *path)
+{
+  return run_program ((const char *[]){ "rm", "-rf", path, NULL }) == 0 &&
+    mirror_save (path, NULL);
+}
+
 /* ------------------------------------------------------------------- lock */
 
-static int
+/* Locks FILE, and returns it.  Its fclose releases the lock. */
+static FILE *
 lock_file (const char *name, const char *file, int operation)
 {
-  char path[PATH_MAX];
-  int fd = open (mirror_path (name, file, path), O_RDWR | O_CREAT | O_CLOEXEC,
-                 0600);
+  const char *path = mirror_path (name, file);
+  mode_t mask = umask (077);
+  FILE *lock = make_folders (path) ? fopen (path, "ae") : NULL;
 
-  if (fd != -1 && flock (fd, operation) == 0)
-    return fd;
+  umask (mask);
+  if (lock != NULL && flock (fileno (lock), operation) == 0)
+    return lock;
   int error = errno;
 
   if (error != EWOULDBLOCK)
     complain ("%s: %s", path, strerror (error));
-  if (fd != -1)
-    close (fd);
+  if (lock != NULL)
+    fclose (lock);
   errno = error;
-  return -1;
+  return NULL;
 }
 
-int
+bool
 mirror_lock (struct mirror *mirror, bool wait)
 {
-  int lock = lock_file (mirror->name, "lock", LOCK_EX | LOCK_NB);
-
-  if (lock == -1 && errno == EWOULDBLOCK && wait) {
-    int wanted = lock_file (mirror->name, "wanted", LOCK_SH);
+  mirror->lock = lock_file (mirror->name, "lock", LOCK_EX | LOCK_NB);
+  if (mirror->lock == NULL && errno == EWOULDBLOCK && wait) {
+    FILE *wanted = lock_file (mirror->name, "wanted", LOCK_SH);
 
     if (progress_on_terminal ())
       printf ("%s: waiting for the running round to stop\n", mirror->name);
-    lock = lock_file (mirror->name, "lock", LOCK_EX);
-    if (wanted != -1)
-      close (wanted);
+    mirror->lock = lock_file (mirror->name, "lock", LOCK_EX);
+    if (wanted != NULL)
+      fclose (wanted);
   }
-  if (lock == -1 ||
-      load_optional (mirror->name, MIRROR_CATALOG, &mirror->catalog))
-    return lock;
-  close (lock);
-  errno = EINVAL;
-  return -1;
+  return mirror->lock != NULL && read_files (mirror);
+}
+
+void
+mirror_unlock (struct mirror *mirror)
+{
+  if (mirror->lock != NULL)
+    fclose (mirror->lock);
+  mirror->lock = NULL;
 }
 
 bool
 mirror_is_wanted (const struct mirror *mirror)
 {
-  int fd = lock_file (mirror->name, "wanted", LOCK_EX | LOCK_NB);
+  FILE *wanted = lock_file (mirror->name, "wanted", LOCK_EX | LOCK_NB);
 
-  if (fd != -1)
-    close (fd);
-  return fd == -1;
+  return wanted == NULL || fclose (wanted) != 0;
 }
 
 /* ----------------------------------------------------------------- values */
 
 const char *
-mirror_time_text (uint64_t time, char text[MIRROR_TIME])
+mirror_format_time (uint64_t time, char text[MIRROR_TIME])
 {
   struct tm utc;
 
@@ -227,34 +244,46 @@ mirror_time_of (const char *text)
     : 0;
 }
 
-static bool
-has_value (const json_t *list, json_t *value)
-{
-  size_t i = 0;
-
-  while (i < json_array_size (list) &&
-         !json_equal (json_array_get (list, i), value))
-    i++;
-  json_decref (value);
-  return i < json_array_size (list);
-}
-
 bool
 mirror_has_text (const json_t *list, const char *text)
 {
-  return has_value (list, json_string (text));
+  mirror_foreach (one, list)
+    if (json_is_string (one) && strcmp (json_string_value (one), text) == 0)
+      return true;
+  return false;
 }
 
 bool
 mirror_has_time (const json_t *list, uint64_t time)
 {
-  return has_value (list, number_json (time));
+  mirror_foreach (one, list)
+    if ((uint64_t) json_integer_value (one) == time)
+      return true;
+  return false;
 }
 
 uint64_t
 mirror_number_at (const json_t *list, size_t i)
 {
   return (uint64_t) json_integer_value (json_array_get (list, i));
+}
+
+json_t *
+mirror_find (const json_t *list, const char *key, const char *text)
+{
+  mirror_foreach (object, list)
+    if (text[0] != '\0' && strcmp (text_at (object, key), text) == 0)
+      return object;
+  return NULL;
+}
+
+json_t *
+mirror_child (json_t *object, const char *key, json_t *fresh)
+{
+  if (json_object_get (object, key) == NULL)
+    json_object_set (object, key, fresh);
+  json_decref (fresh);
+  return json_object_get (object, key);
 }
 
 json_t *
@@ -268,10 +297,4 @@ mirror_split (const char *list)
                            text_json (textfile_trim (strsep (&rest, ","))));
   free (copy);
   return words;
-}
-
-void
-mirror_set_number (json_t *object, const char *key, uint64_t value)
-{
-  json_object_set_new (object, key, number_json (value));
 }

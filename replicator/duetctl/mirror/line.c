@@ -21,12 +21,12 @@
 
 #include "base/clock.h"
 #include "base/fileio.h"
-#include "duetctl/run.h"
 #include "format/little-endian.h"
 #include "line.h"
 
 enum {
   HEARTBEAT_MS = 2000,
+  GUARD_MS = 1000,
   SILENCE_MS = 20000,
   LOGIN_MS = 120000, /* the user may have to type a password */
   /* Limit for one message.  The pair keeps old data while it waits. */
@@ -47,6 +47,9 @@ struct line {
   bool is_lost;
   uint64_t silent_ms; /* when the other side counts as dead */
   uint64_t rate, due_us;
+  bool (*must_end) (void *opaque);
+  void *opaque;
+  uint64_t guard_ms;       /* when "must_end" is called next */
   pthread_mutex_t sending; /* held for a whole message */
   pthread_t heart;
   int stop[2]; /* a pipe that ends the thread */
@@ -171,6 +174,24 @@ line_set_rate (struct line *line, uint64_t rate)
   line->rate = rate;
 }
 
+void
+line_set_guard (struct line *line, bool (*must_end) (void *opaque),
+                void *opaque)
+{
+  line->must_end = must_end;
+  line->opaque = opaque;
+}
+
+static bool
+may_continue (struct line *line)
+{
+  if (line->must_end != NULL && clock_ms () >= line->guard_ms) {
+    line->guard_ms = clock_ms () + GUARD_MS;
+    line->is_lost |= line->must_end (line->opaque);
+  }
+  return !line->is_lost;
+}
+
 bool
 line_is_lost (const struct line *line)
 {
@@ -233,7 +254,7 @@ await (struct line *line, bool writes, uint64_t until_ms)
     return lose (line, "it does not answer.");
   if (clock_ms () >= until_ms)
     return lose (line, "it makes no progress.");
-  poll (polled, writes ? 2 : 1, HEARTBEAT_MS);
+  poll (polled, writes ? 2 : 1, GUARD_MS);
   return true;
 }
 
@@ -243,7 +264,8 @@ read_all (struct line *line, void *buffer, size_t length, uint64_t until_ms)
   for (size_t done = 0; done < length;) {
     ssize_t count = read_some (line, (uint8_t *) buffer + done, length - done);
 
-    if (count == -1 || (count == 0 && !await (line, false, until_ms)))
+    if (count == -1 || !may_continue (line) ||
+        (count == 0 && !await (line, false, until_ms)))
       return false;
     done += (size_t) count;
   }
@@ -290,6 +312,8 @@ write_all (struct line *line, const void *buffer, size_t length,
       return lose (line, "it has closed the connection.");
     if (count == -1 &&
         (!skip_heartbeats (line) || !await (line, true, until_ms)))
+      return false;
+    if (!may_continue (line))
       return false;
     if (count > 0 && line->rate != 0)
       pace (line, (size_t) count);
@@ -372,16 +396,14 @@ json_t *
 line_receive (struct line *line, struct line_payload *payload)
 {
   size_t length = 0;
-  json_t *message = read_message (line, &length), *error;
+  json_auto_t *message = read_message (line, &length);
+  json_auto_t *error = text_json (text_at (message, "error"));
 
   if (payload != NULL)
     *payload = (struct line_payload){ line->payload, length };
-  if (json_object_get (message, "error") == NULL)
-    return message;
-  error = text_json (format_get_text (message, "error"));
+  if (!mirror_has (message, "error"))
+    return json_incref (message);
   complain ("%s", json_string_value (error));
-  json_decref (error);
-  json_decref (message);
   return NULL;
 }
 

@@ -28,6 +28,11 @@ void line_close (struct line *line);
 
 /* Limits the bytes per second that this side sends.  0 means no limit. */
 void line_set_rate (struct line *line, uint64_t rate);
+/* While the line sends or waits, MUST_END is called every second.  If it prints
+ * an error and returns true, the line is lost.  MUST_END may be NULL.
+ */
+void line_set_guard (struct line *line, bool (*must_end) (void *opaque),
+                     void *opaque);
 bool line_is_lost (const struct line *line);
 /* Ends the line, because the other side has broken the protocol. */
 bool line_refuse (struct line *line, const char *what);
@@ -41,5 +46,24 @@ bool line_send (struct line *line, json_t *message,
 json_t *line_receive (struct line *line, struct line_payload *payload);
 /* Sends REQUEST, frees it, and returns the answer. */
 json_t *line_call (struct line *line, json_t *request);
+
+/* ---------------------------------------------------------------- access.c */
+
+/* Returns the private key of the mirror NAME, and sets *PUBLIC_KEY.  Creates
+ * the key if there is none.
+ */
+json_t *access_key (const char *name, json_t **public_key);
+/* Lets PUBLIC_KEY log in to this machine.  NULL removes the mirror's key. */
+bool access_authorize (const char *name, const char *public_key);
+/* Returns an array with the ssh host keys of this machine. */
+json_t *access_host_keys (void);
+/* Saves the private KEY, and an array with the host keys of each host. */
+bool access_save (const char *name, const json_t *key, const json_t *host_keys);
+/* Removes the key from this machine, whichever side it is. */
+bool access_remove (const char *name);
+
+bool access_check_host (const char *host);
+/* Connects to host number I of the mirror's settings. */
+struct line *access_connect (const struct mirror *mirror, size_t i);
 
 #endif /* DUET_DUETCTL_LINE_H */

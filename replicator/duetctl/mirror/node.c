@@ -2,24 +2,68 @@
 /*
  * node.c: requests to the node of a volume, which is given by its name.
  */
-#include "duetctl/volume/volumes.h"
-#include "node.h"
+#include "duetctl/status/clients.h"
+#include "mirror.h"
 
-enum { ARGUMENTS_MAX = 8 };
+void
+mirror_free_conf (struct volume_conf **conf)
+{
+  conf_free (*conf);
+}
 
 int
 mirror_this_node (const char *volume)
 {
-  struct volume_conf *conf = volume_read_conf (volume);
-  char host[CONF_HOST];
-  int me = conf != NULL ? conf_this_node (conf, host) : -1;
+  conf_auto_t *conf = volume_read_conf (volume);
 
-  conf_free (conf);
-  return me;
+  return conf != NULL ? conf_this_node (conf, (char[CONF_HOST]){ "" }) : -1;
 }
 
-json_t *
-mirror_ask (const char *volume, json_t *request)
+bool
+mirror_has_peer (const char *volume)
+{
+  conf_auto_t *conf = volume_read_conf (volume);
+
+  return volume_other_node (conf) != NULL;
+}
+
+bool
+mirror_check_idle (const char *volume, const char *via)
+{
+  conf_auto_t *conf = volume_read_conf (volume);
+
+  return clients_check_none (&(struct client_query){
+    volume, conf, via != NULL ? volume_other_node (conf) : NULL, via });
+}
+
+struct nbd_handle *
+mirror_connect (const char *volume, const char *export)
+{
+  struct nbd_reader_backup_options nodes = { .name = NULL };
+  struct nbd_handle *nbd = NULL;
+  int me = mirror_this_node (volume);
+
+  if (me != -1 && nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK)
+    nbd = nbd_reader_connect (nodes.from[me]);
+  nbd_reader_free_nodes (&nodes);
+  if (nbd == NULL ||
+      (nbd_set_export_name (nbd, export) == 0 && nbd_opt_go (nbd) == 0))
+    return nbd;
+  nbd_close (nbd);
+  return NULL;
+}
+
+void
+mirror_disconnect (struct nbd_handle *nbd)
+{
+  if (nbd != NULL)
+    nbd_shutdown (nbd, 0);
+  nbd_close (nbd);
+}
+
+/* Sends REQUEST, and frees it.  Returns the answer. */
+static json_t *
+ask_node (const char *volume, json_t *request)
 {
   char name[CONF_VOLUME], *socket = find_node (volume, name);
   json_t *answer = NULL;
@@ -36,40 +80,48 @@ mirror_ask (const char *volume, json_t *request)
 json_t *
 mirror_status (const char *volume)
 {
-  return mirror_ask (volume, json_pack ("{s:s}", "command", "status"));
+  return ask_node (volume, json_pack ("{s:s}", "command", "status"));
 }
 
 json_t *
 mirror_snapshots (const char *volume)
 {
-  json_t *answer = mirror_ask (volume,
-                               json_pack ("{s:s}", "command", "snapshots"));
-  json_t *list = json_incref (json_object_get (answer, "snapshots"));
+  json_auto_t *answer = ask_node (volume,
+                                  json_pack ("{s:s}", "command", "snapshots"));
 
-  json_decref (answer);
-  return list;
+  return json_incref (json_object_get (answer, "snapshots"));
 }
 
 bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
-  json_t *answer = mirror_ask (volume,
-                               json_pack ("{s:s, s:s, s:s}", "command",
-                                          "snapshot", "do", what, "name",
-                                          name));
+  json_auto_t *answer = ask_node (volume,
+                                  json_pack ("{s:s, s:s, s:s}", "command",
+                                             "snapshot", "do", what, "name",
+                                             name));
 
-  json_decref (answer);
   return answer != NULL;
 }
 
 bool
-mirror_duetctl (const char *const *words)
+mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
-  const char *all[ARGUMENTS_MAX + 2] = { "/proc/self/exe" };
+  json_auto_t *answer = ask_node (
+    volume,
+    json_pack ("{s:s, s:s, s:s, s:o}", "command", "snapshot", "do", "rollback",
+               "name", name, "size", number_json (size)));
 
-  for (size_t i = 0; i < ARGUMENTS_MAX && words[i] != NULL; i++)
-    all[i + 1] = words[i];
-  return run_limited (all, RUN_ERRORS, 0) == EXIT_OK;
+  return answer != NULL;
+}
+
+bool
+mirror_is_unchanged (const char *volume, const char *snapshot)
+{
+  json_auto_t *changes = ask_node (
+    volume, json_pack ("{s:s, s:s}", "command", "changes", "from", snapshot));
+
+  return changes != NULL &&
+    json_array_size (json_object_get (changes, "ranges")) == 0;
 }
 
 void

@@ -6,40 +6,27 @@
  */
 #include <time.h>
 
-#include "duetctl/volume/volumes.h"
-#include "node.h"
 #include "source.h"
 
 /* A round opens its snapshots within this time. */
 enum { ABANDONED_S = 60 };
 
-const char *
-own_name (const struct mirror *mirror, uint64_t time, char name[OWN_NAME])
-{
-  char text[MIRROR_TIME];
-
-  snprintf (name, OWN_NAME, "mirror.%.24s.%.24s", mirror->name,
-            mirror_time_text (time, text));
-  return name;
-}
-
 /* Returns 0 if SNAPSHOT does not belong to MIRROR. */
 static uint64_t
 time_of (const struct mirror *mirror, const json_t *snapshot)
 {
-  const char *name = format_get_text (snapshot, "name");
+  const char *name = text_at (snapshot, "name");
   const char *dot = strrchr (name, '.');
   uint64_t time = dot != NULL ? mirror_time_of (dot + 1) : 0;
-  char own[OWN_NAME];
 
-  return strcmp (name, own_name (mirror, time, own)) == 0 ? time : 0;
+  return strcmp (name, own_name (mirror, time)) == 0 ? time : 0;
 }
 
 static bool
 has_state (const json_t *snapshot, const char *state)
 {
-  return strcmp (format_get_text (snapshot, "state"), state) == 0 ||
-    strcmp (format_get_text (snapshot, "peer"), state) == 0;
+  return strcmp (text_at (snapshot, "state"), state) == 0 ||
+    strcmp (text_at (snapshot, "peer"), state) == 0;
 }
 
 /* Like own_tidy, but skips snapshots that were made after UNTIL_MS.  Returns
@@ -49,15 +36,14 @@ static bool
 tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
       uint64_t until_ms)
 {
-  json_t *snapshot, *snapshots = mirror_snapshots (volume);
+  json_auto_t *snapshots = mirror_snapshots (volume);
   bool done = snapshots != NULL;
-  size_t i;
 
-  json_array_foreach (snapshots, i, snapshot) {
-    const char *id = format_get_text (snapshot, "id");
+  mirror_foreach (snapshot, snapshots) {
+    const char *id = text_at (snapshot, "id");
     uint64_t time = time_of (mirror, snapshot);
 
-    if (time == 0 || format_get_number (snapshot, "time_ms") > until_ms)
+    if (time == 0 || number_at (snapshot, "time_ms") > until_ms)
       continue;
     if (keep != NULL && !mirror_has_time (keep, time))
       done &= mirror_snapshot (volume, "delete", id);
@@ -65,7 +51,6 @@ tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
       done &= mirror_snapshot (
         volume, has_state (snapshot, "lost") ? "delete" : "release", id);
   }
-  json_decref (snapshots);
   return done;
 }
 
@@ -104,9 +89,7 @@ own_release_abandoned (const struct mirror *mirror)
 bool
 own_delete_all (const struct mirror *mirror)
 {
-  json_t *none = json_array ();
-  bool done = tidy_all (mirror, none, UINT64_MAX);
+  json_auto_t *none = json_array ();
 
-  json_decref (none);
-  return done;
+  return tidy_all (mirror, none, UINT64_MAX);
 }

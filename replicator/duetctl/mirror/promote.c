@@ -7,19 +7,15 @@
  *   to go back:  copy, rename-back
  */
 #include <time.h>
-#include <unistd.h>
 
 #include "catalog.h"
-#include "copy.h"
-#include "node.h"
-#include "promote.h"
 
 #define RECOVERED "recovered"
 
 static bool
 is_at_step (const json_t *entry, const char *step)
 {
-  return strcmp (format_get_text (entry, "step"), step) == 0;
+  return strcmp (text_at (entry, "step"), step) == 0;
 }
 
 /* STEP is NULL after the last step. */
@@ -30,13 +26,14 @@ set_step (const struct mirror *mirror, json_t *entry, const char *step)
     json_object_set_new (entry, "step", json_string (step));
   else
     json_object_del (entry, "step");
-  return catalog_save (mirror);
+  return catalog_save (mirror) && disk_save_role (mirror);
 }
 
 static bool
 rename_to (const char *old, const char *new)
 {
-  return mirror_duetctl ((const char *[]){ "rename", old, new, NULL });
+  return (!is_volume (old) && is_volume (new)) ||
+    mirror_duetctl ("rename", old, new);
 }
 
 /* Writes the guest's configuration as /etc/pve has it.  It is not installed,
@@ -45,57 +42,36 @@ rename_to (const char *old, const char *new)
 static bool
 save_guest (const struct mirror *mirror, const json_t *entry, uint64_t time)
 {
-  json_t *guest = catalog_guest (mirror, entry, time);
-  char file[PATH_MAX];
-  bool saved;
+  json_auto_t *guest = disk_read (mirror, entry, time, DISK_GUEST);
+  const char *file = mirror_text (RECOVERED "/%s/%" PRIu64 ".conf",
+                                  is_true (guest, "container") ? "lxc"
+                                                               : "qemu-server",
+                                  number_at (guest, "number"));
 
-  snprintf (file, sizeof file, RECOVERED "/%s/%" PRIu64 ".conf",
-            is_true (guest, "container") ? "lxc" : "qemu-server",
-            format_get_number (guest, "number"));
-  saved = guest == NULL ||
-    mirror_save_text (mirror->name, file, format_get_text (guest, "text"),
+  return guest == NULL ||
+    mirror_save_text (mirror_path (mirror->name, file), text_at (guest, "text"),
                       0600);
-  json_decref (guest);
-  return saved;
 }
 
-/* A rollback also creates a snapshot of the unfinished round, which is useless.
+/* A rollback that has begun already creates no snapshot of the present content.
+ * That is only the rest of a round, and its snapshot would need room.
  */
-static bool
-roll_back (const char *copy, const char *state)
-{
-  static const char safety[] = "before-rollback-";
-  json_t *snapshot, *snapshots;
-  size_t i;
-
-  if ((is_volume (copy) && !copy_start (copy, 0)) ||
-      !mirror_duetctl (
-        (const char *[]){ "snapshot", "rollback", state, copy, NULL }))
-    return false;
-  snapshots = mirror_snapshots (copy);
-  json_array_foreach (snapshots, i, snapshot)
-    if (strncmp (format_get_text (snapshot, "name"), safety, strlen (safety)) ==
-        0)
-      mirror_snapshot (copy, "delete", format_get_text (snapshot, "id"));
-  json_decref (snapshots);
-  return true;
-}
-
 static bool
 run_steps (const struct mirror *mirror, json_t *entry)
 {
-  const char *copy = format_get_text (entry, "copy");
-  const char *name = format_get_text (entry, "promoted");
-  uint64_t time = format_get_number (entry, "step_state");
-  char state[MIRROR_TIME];
+  const char *copy = text_at (entry, "copy");
+  const char *name = text_at (entry, "promoted");
+  uint64_t time = number_at (entry, "step_state");
+  const char *state = mirror_time_text (time);
 
-  mirror_time_text (time, state);
   if ((is_at_step (entry, "rollback") &&
-       !(save_guest (mirror, entry, time) && roll_back (copy, state) &&
+       !(save_guest (mirror, entry, time) && copy_start (copy, 0) &&
+         mirror_set_rollback (copy, state, 0) &&
+         mirror_duetctl ("snapshot", "rollback", state, copy) &&
          set_step (mirror, entry, "rename"))) ||
       (is_at_step (entry, "rename") &&
        !(rename_to (copy, name) && set_step (mirror, entry, "ordinary"))) ||
-      !copy_make_ordinary (name)) {
+      !copy_configure (name, 0, false)) {
     complain (
       "%s is not promoted yet.  Fix the error, and run the same command "
       "again.",
@@ -103,48 +79,74 @@ run_steps (const struct mirror *mirror, json_t *entry)
     return false;
   }
   mirror_restore_template (name);
+  if (!set_step (mirror, entry, NULL))
+    return false;
   printf ("%s: promoted, with the state %s\n", name, state);
+  return true;
+}
+
+static bool
+end_promotion (const struct mirror *mirror, json_t *entry)
+{
+  json_object_del (entry, "promoted");
+  json_object_del (entry, "step_state");
+  json_object_del (entry, "took_s");
   return set_step (mirror, entry, NULL);
+}
+
+static bool
+finish_return (const struct mirror *mirror, json_t *entry)
+{
+  const char *name = text_at (entry, "promoted");
+
+  return (!is_at_step (entry, "copy") ||
+          (copy_configure (name, 0, true) &&
+           set_step (mirror, entry, "rename-back"))) &&
+    rename_to (name, text_at (entry, "copy")) && end_promotion (mirror, entry);
 }
 
 /* ------------------------------------------------------------- the choice */
 
-/* Returns the newest state of ENTRY up to UNTIL, or 0. */
+/* Returns the latest state of ENTRY up to UNTIL, or 0.  The newest state is the
+ * last one, because an earlier one may have a wrong date.
+ */
 static uint64_t
 state_until (const json_t *entry, uint64_t until)
 {
-  const json_t *state;
   uint64_t found = 0;
-  size_t i;
 
-  json_array_foreach (json_object_get (entry, "states"), i, state)
-    if ((uint64_t) json_integer_value (state) <= until)
-      found = (uint64_t) json_integer_value (state);
-  return found;
+  mirror_foreach (state, json_object_get (entry, "states")) {
+    uint64_t time = (uint64_t) json_integer_value (state);
+
+    found = time <= until && time > found ? time : found;
+  }
+  return until == UINT64_MAX ? catalog_newest (entry) : found;
 }
 
 /* Did the pair have the volume of ENTRY at the time UNTIL? */
 static bool
 has_existed (const json_t *entry, uint64_t until)
 {
-  uint64_t deleted = format_get_number (entry, "deleted");
+  uint64_t deleted = number_at (entry, "deleted");
 
   return state_until (entry, until) != 0 && (deleted == 0 || deleted > until);
 }
 
 /* Finds the volume NAME, or the copy NAME.  Of several volumes that have had
- * this name, returns the one with the newest state up to UNTIL.
+ * this name, prefers the one that existed at UNTIL, and then the newest.
  */
 static json_t *
 find_named (const struct mirror *mirror, const char *name, uint64_t until)
 {
-  json_t *entry, *found = NULL;
-  size_t i;
+  json_t *found = NULL;
 
-  catalog_foreach (mirror, i, entry)
-    if ((strcmp (format_get_text (entry, "volume"), name) == 0 ||
-         strcmp (format_get_text (entry, "copy"), name) == 0) &&
-        state_until (entry, until) > state_until (found, until))
+  catalog_foreach (mirror, entry)
+    if ((strcmp (text_at (entry, "volume"), name) == 0 ||
+         strcmp (text_at (entry, "copy"), name) == 0) &&
+        state_until (entry, until) != 0 &&
+        (has_existed (entry, until) != has_existed (found, until)
+           ? has_existed (entry, until)
+           : state_until (entry, until) > state_until (found, until)))
       found = entry;
   if (found == NULL)
     complain ("%s: the mirror has no such state of this volume.  See: duetctl "
@@ -158,83 +160,152 @@ static json_t *
 choose_entries (const struct mirror *mirror, const char *volumes,
                 uint64_t until)
 {
-  json_t *one, *chosen = json_array ();
-  json_t *names = volumes != NULL ? mirror_split (volumes) : NULL;
+  json_auto_t *chosen = json_array ();
+  json_auto_t *names = volumes != NULL ? mirror_split (volumes) : NULL;
   bool found = true;
-  size_t i;
 
-  json_array_foreach (names, i, one) {
-    found &= json_array_append (
-               chosen, find_named (mirror, json_string_value (one), until)) ==
-      0;
-  }
-  catalog_foreach (mirror, i, one)
+  mirror_foreach (one, names)
+    found &= !json_array_append (
+      chosen, find_named (mirror, json_string_value (one), until));
+  catalog_foreach (mirror, one)
     if (names == NULL && has_existed (one, until))
       json_array_append (chosen, one);
-  json_decref (names);
   if (found && json_array_size (chosen) == 0)
     complain (
       "%s: the mirror has no such state.  See: duetctl mirror states %s",
       mirror->name, mirror->name);
-  else if (found)
-    return chosen;
-  json_decref (chosen);
-  return NULL;
+  return found && json_array_size (chosen) > 0 ? json_incref (chosen) : NULL;
 }
 
-/* Records the promotions, unless a name is taken.  From then on, rounds leave
- * these copies alone.
+/* Checks that the name of ENTRY is free, and that its state TIME is whole.
+ * NAMES is an array with the names of the entries before it.
  */
+static bool
+check_promotion (const struct mirror *mirror, const struct command_line *line,
+                 const json_t *entry, uint64_t time, json_t *names)
+{
+  const char *name = text_at (entry, "volume");
+  bool is_taken = is_volume (name) || mirror_has_text (names, name);
+  bool is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED);
+  json_auto_t *warning = catalog_warning (mirror, entry);
+  const char *state = mirror_time_text (time);
+
+  json_array_append_new (names, json_string (name));
+  if (is_given (line, OPTION_DRY_RUN))
+    printf ("%s: would get the state %s\n", name, state);
+  if (is_taken)
+    complain ("%s: there is another volume of this name.  Rename it, or "
+              "select other volumes with --volumes.",
+              name);
+  if (is_damaged)
+    complain ("%s: the state %s is damaged.%s", name, state,
+              is_given (line, OPTION_FORCE)
+                ? ""
+                : "  Select another with --state, or use --force.");
+  else if (warning != NULL)
+    complain ("%s: %s.", name, json_string_value (warning));
+  return !is_taken && (!is_damaged || is_given (line, OPTION_FORCE));
+}
+
+/* Records the promotions.  From then on, rounds leave these copies alone. */
 static bool
 begin_promotions (const struct mirror *mirror, json_t *chosen, uint64_t until)
 {
-  json_t *entry, *names = json_array ();
-  bool is_free = true;
-  size_t i;
+  bool is_full = disk_make_room (mirror, true);
 
-  json_array_foreach (chosen, i, entry) {
-    const char *name = format_get_text (entry, "volume");
-
-    if (json_object_get (entry, "promoted") != NULL)
-      continue;
-    if (is_volume (name) || mirror_has_text (names, name)) {
-      complain ("%s: there is another volume of this name.  Rename it, or "
-                "select other volumes with --volumes.",
-                name);
-      is_free = false;
+  /* The rest of a first round is no state, so it gives way. */
+  catalog_foreach (mirror, entry)
+    if (catalog_newest (entry) == 0 && is_true (entry, "writing") && is_full &&
+        adopt_states (mirror, entry) && catalog_newest (entry) == 0)
+      copy_delete (text_at (entry, "copy"));
+  mirror_foreach (entry, chosen)
+    if (!mirror_has (entry, "promoted")) {
+      json_object_set (entry, "promoted", json_object_get (entry, "volume"));
+      json_object_set_new (entry, "step", json_string ("rollback"));
+      mirror_set_number (entry, "step_state", state_until (entry, until));
+      json_array_clear (json_object_get (entry, "segments"));
     }
-    json_array_append_new (names, json_string (name));
-    json_object_set_new (entry, "promoted", json_string (name));
-    json_object_set_new (entry, "step", json_string ("rollback"));
-    mirror_set_number (entry, "step_state", state_until (entry, until));
-    json_array_clear (json_object_get (entry, "segments"));
-  }
-  json_decref (names);
-  return is_free && copy_prepare_pair () && catalog_save (mirror);
+  return copy_prepare_pair () && catalog_save (mirror);
 }
 
 static bool
-promote_locked (struct mirror *mirror, const char *volumes, uint64_t until)
+promote_chosen (struct mirror *mirror, const struct command_line *line,
+                json_t *chosen, uint64_t until)
 {
-  json_t *entry,
-    *chosen = promote_finish_returns (mirror)
-    ? choose_entries (mirror, volumes, until)
-    : NULL;
-  bool has_begun = chosen != NULL && begin_promotions (mirror, chosen, until);
-  bool done = has_begun;
-  char path[PATH_MAX];
-  size_t i;
+  json_auto_t *names = json_array ();
+  const char *path = mirror_path (mirror->name, RECOVERED);
+  bool done = true;
 
-  json_array_foreach (has_begun ? chosen : NULL, i, entry)
-    if (json_object_get (entry, "step") != NULL)
+  mirror_foreach (entry, chosen)
+    if (!mirror_has (entry, "promoted"))
+      done &= check_promotion (mirror, line, entry, state_until (entry, until),
+                               names);
+    else if (!mirror_has (entry, "step"))
+      printf ("%s: promoted already.  For another state, first use --undo.\n",
+              text_at (entry, "promoted"));
+  if (!done || is_given (line, OPTION_DRY_RUN))
+    return done;
+  if (!begin_promotions (mirror, chosen, until))
+    return false;
+  /* On a new machine, a promoted volume has no configuration yet. */
+  mirror_foreach (entry, chosen)
+    if (mirror_has (entry, "step") || !is_volume (text_at (entry, "promoted")))
       done &= run_steps (mirror, entry);
-    else
-      printf ("%s: promoted already.  For another state: duetctl snapshot "
-              "rollback\n",
-              format_get_text (entry, "promoted"));
-  if (done && access (mirror_path (mirror->name, RECOVERED, path), F_OK) == 0)
+  if (done && mirror_exists (path))
     printf ("The configurations of the guests are in %s.\n", path);
-  json_decref (chosen);
+  return done;
+}
+
+static bool
+hold_chosen (struct mirror *mirror, const struct command_line *line,
+             json_t *chosen, uint64_t until)
+{
+  bool holds = !is_given (line, OPTION_UNDO);
+
+  mirror_foreach (entry, chosen) {
+    uint64_t time = state_until (entry, until);
+
+    if (!disk_write (mirror, entry, time, DISK_HELD,
+                     holds ? json_true () : NULL))
+      return false;
+    json_object_del (entry, "expires_run_s");
+    printf ("%s: the state %s %s\n", text_at (entry, "volume"),
+            mirror_time_text (time), holds ? "is held" : "can expire again");
+  }
+  return catalog_save (mirror);
+}
+
+/* The next round compares all data, and overwrites what was written here. */
+static bool
+undo_promotion (const struct mirror *mirror, json_t *entry)
+{
+  const char *name = text_at (entry, "promoted");
+  const char *copy = text_at (entry, "copy");
+
+  if (is_at_step (entry, "rollback"))
+    return mirror_set_rollback (copy, "", 0) && end_promotion (mirror, entry);
+  if (mirror_has_peer (name)) {
+    complain ("%s has a second node now, so it stays promoted.", name);
+    return false;
+  }
+  return (!is_volume (name) || mirror_check_idle (name, NULL)) &&
+    (!is_at_step (entry, "rename") || rename_to (copy, name)) &&
+    set_step (mirror, entry, "copy") && finish_return (mirror, entry);
+}
+
+static bool
+undo_chosen (const struct mirror *mirror, const json_t *chosen)
+{
+  bool done = true;
+
+  disk_make_room (mirror, true);
+  mirror_foreach (entry, chosen)
+    if (!mirror_has (entry, "promoted"))
+      continue;
+    else if (undo_promotion (mirror, entry))
+      printf ("%s: a part of the mirror again\n", text_at (entry, "volume"));
+    else
+      done = false;
   return done;
 }
 
@@ -257,27 +328,50 @@ read_time (const char *text)
   return 0;
 }
 
-int
-run_mirror_promote (const struct command_line *line)
+static int
+promote_or_hold (const struct command_line *line, bool holds)
 {
-  uint64_t until = is_given (line, OPTION_STATE)
-    ? read_time (line->options[OPTION_STATE])
-    : UINT64_MAX;
-  struct mirror mirror;
-  bool done;
-  int lock;
+  const char *state = line->options[OPTION_STATE];
+  const char *volumes = line->options[OPTION_VOLUMES];
+  uint64_t until = state != NULL ? read_time (state) : UINT64_MAX;
+  bool undoes = !holds && is_given (line, OPTION_UNDO);
+  mirror_auto_t mirror = { .name = NULL };
+  json_auto_t *chosen = NULL;
 
   if (until == 0)
     return EXIT_USAGE;
-  if (!mirror_open_catalog (&mirror, line->words[0]))
+  if (!mirror_open_catalog (&mirror, line->words[0]) ||
+      !(is_given (line, OPTION_DRY_RUN)
+          ? adopt_for_reading (&mirror, false)
+          : adopt_lock (&mirror, true) && promote_finish_returns (&mirror)))
     return EXIT_REFUSED;
-  lock = mirror_lock (&mirror, true);
-  done = lock != -1 &&
-    promote_locked (&mirror, line->options[OPTION_VOLUMES], until);
-  if (lock != -1)
-    close (lock);
-  mirror_close (&mirror);
-  return done ? EXIT_OK : EXIT_REFUSED;
+  chosen = undoes && volumes == NULL ? json_incref (catalog_entries (&mirror))
+                                     : choose_entries (&mirror, volumes, until);
+  return chosen != NULL &&
+      (undoes    ? undo_chosen (&mirror, chosen)
+         : holds ? hold_chosen (&mirror, line, chosen, until)
+                 : promote_chosen (&mirror, line, chosen, until))
+    ? EXIT_OK
+    : EXIT_REFUSED;
+}
+
+int
+run_mirror_promote (const struct command_line *line)
+{
+  if (is_given (line, OPTION_UNDO) && is_given (line, OPTION_DRY_RUN)) {
+    complain ("give either --undo or --dry-run.");
+    return EXIT_USAGE;
+  }
+  if (is_given (line, OPTION_UNDO) && !is_given (line, OPTION_YES) &&
+      !duetctl_confirm ("All writes to the promoted volumes are discarded."))
+    return EXIT_REFUSED;
+  return promote_or_hold (line, false);
+}
+
+int
+run_mirror_hold (const struct command_line *line)
+{
+  return promote_or_hold (line, true);
 }
 
 /* ----------------------------------------------------------- the way back */
@@ -291,29 +385,12 @@ promote_note_return (json_t *entry, const char *id)
   json_object_del (entry, "deleted");
 }
 
-static bool
-finish_return (const struct mirror *mirror, json_t *entry)
-{
-  const char *name = format_get_text (entry, "promoted");
-
-  if ((is_at_step (entry, "copy") &&
-       !(copy_make_copy (name) && set_step (mirror, entry, "rename-back"))) ||
-      !rename_to (name, format_get_text (entry, "copy")))
-    return false;
-  json_object_del (entry, "promoted");
-  json_object_del (entry, "step_state");
-  json_object_del (entry, "took_s");
-  return set_step (mirror, entry, NULL);
-}
-
 bool
 promote_finish_returns (struct mirror *mirror)
 {
   bool done = true;
-  json_t *entry;
-  size_t i;
 
-  catalog_foreach (mirror, i, entry)
+  catalog_foreach (mirror, entry)
     if (is_at_step (entry, "copy") || is_at_step (entry, "rename-back"))
       done &= finish_return (mirror, entry);
   return done;

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * retain.c: hourly=24 keeps the first state of each of the last 24 hours that
- * have a state.  The times come from the clock of the mirror.  So the pair
- * cannot push out a kept state by sending many new ones, and a pause of the
- * mirror deletes nothing.
+ * have a state.  So the pair cannot push out a kept state by sending many new
+ * ones, and a pause of the mirror deletes nothing.  Each such state also stays
+ * for 24 hours of run time, so a wrong date cannot push it out either.
  */
 #include "retain.h"
 
-enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S };
+enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, SPANS_MAX = 64 };
 
 static const struct period {
   const char *name;
@@ -39,58 +39,62 @@ add_rule (json_t *rules, const char *text)
 json_t *
 retain_parse (const char *text)
 {
-  json_t *word, *words = mirror_split (text), *rules = json_object ();
+  json_auto_t *words = mirror_split (text);
+  json_auto_t *rules = json_object ();
   uint64_t total = 0;
-  size_t i;
 
-  json_array_foreach (words, i, word) {
+  mirror_foreach (word, words) {
     uint64_t count = add_rule (rules, json_string_value (word));
 
     total += count != 0 ? count : MIRROR_STATES_MAX + 1;
   }
-  json_decref (words);
   if (total <= MIRROR_STATES_MAX)
-    return rules;
+    return json_incref (rules);
   complain ("--retain=%s: give counts for minutely, hourly, daily, weekly or "
             "monthly,\nsuch as hourly=24,daily=14.  Their sum can be at most "
             "%d.",
             text, MIRROR_STATES_MAX);
-  json_decref (rules);
   return NULL;
 }
 
-static uint64_t
-period_of (const json_t *states, size_t i, const struct period *period)
+/* Is the later STATE in the period that FIRST has begun?  If the clock was set
+ * back between them, equal dates prove nothing.
+ */
+static bool
+is_covered (const struct retain_state *state, const struct retain_state *first,
+            uint64_t period_s)
 {
-  return mirror_number_at (states, i) / period->seconds;
+  return state->time / period_s == first->time / period_s &&
+    first->time + state->run_s <= state->time + first->run_s + period_s / 4;
 }
 
 void
-retain_choose (const json_t *rules, const json_t *states, json_t *kept)
+retain_choose (const json_t *rules, struct retain_state *states, size_t count,
+               uint64_t run_s)
 {
-  size_t count = json_array_size (states);
+  size_t *firsts = calloc (count + 1, sizeof *firsts);
 
-  if (count > 0)
-    json_array_append (kept, json_array_get (states, count - 1));
+  if (firsts == NULL)
+    abort ();
   for (const struct period *period = periods; period < periods + PERIODS;
        period++) {
-    uint64_t left = format_get_number (rules, period->name);
+    uint64_t wanted = number_at (rules, period->name);
+    size_t found = 0, k;
 
-    for (size_t i = count; i-- > 0 && left > 0;)
-      if (i == 0 ||
-          period_of (states, i - 1, period) != period_of (states, i, period)) {
-        json_array_append (kept, json_array_get (states, i));
-        left--;
-      }
+    for (size_t i = 0; i < count && wanted > 0; i++) {
+      for (k = 0; k < found; k++)
+        if (is_covered (&states[i], &states[firsts[k]], period->seconds))
+          break;
+      if (k == found)
+        firsts[found++] = i;
+    }
+    for (k = 0; k < found; k++)
+      states[firsts[k]].stays |= k + wanted >= found ||
+        run_s < states[firsts[k]].run_s + wanted * period->seconds;
   }
-}
-
-void
-retain_only (json_t *states, const json_t *kept)
-{
-  for (size_t i = json_array_size (states); i-- > 0;)
-    if (!mirror_has_time (kept, mirror_number_at (states, i)))
-      json_array_remove (states, i);
+  if (count > 0)
+    states[count - 1].stays = true;
+  free (firsts);
 }
 
 uint64_t
@@ -99,10 +103,34 @@ retain_longest_s (const json_t *rules)
   uint64_t longest = 0;
 
   for (size_t i = 0; i < PERIODS; i++) {
-    uint64_t seconds = format_get_number (rules, periods[i].name) *
-      periods[i].seconds;
+    uint64_t seconds = number_at (rules, periods[i].name) * periods[i].seconds;
 
     longest = seconds > longest ? seconds : longest;
   }
   return longest;
+}
+
+uint64_t
+retain_free_name (const json_t *used, uint64_t time)
+{
+  mirror_foreach (span, used)
+    if (mirror_number_at (span, 0) <= time &&
+        time <= mirror_number_at (span, 1))
+      return retain_free_name (used, mirror_number_at (span, 1) + 1);
+  return time;
+}
+
+void
+retain_use_name (json_t *used, uint64_t time, uint64_t gap_s)
+{
+  mirror_foreach (span, used)
+    if (mirror_number_at (span, 1) < time &&
+        time <= mirror_number_at (span, 1) + gap_s) {
+      json_array_set_new (span, 1, number_json (time));
+      return;
+    }
+  if (json_array_size (used) == SPANS_MAX)
+    json_array_remove (used, 0);
+  json_array_append_new (
+    used, json_pack ("[o, o]", number_json (time), number_json (time)));
 }

@@ -7,6 +7,7 @@
  *   each copy is made equal to its snapshot, with checkpoints
  *   each copy gets a snapshot, and the catalog lists the state
  *   the source releases its snapshot, and deletes the older ones
+ *   the state gets its checksum, and older states expire
  *
  * The jobs take turns, and other groups start again when they are due.  So the
  * first transfer of a large volume does not delay all others for days.
@@ -15,16 +16,15 @@
 
 #include "base/clock.h"
 #include "catalog.h"
-#include "copy.h"
 #include "round.h"
 #include "transfer.h"
 
 struct job {
   struct job *next;
-  json_t *name;    /* of the group */
-  json_t *entries; /* its volumes in the catalog */
-  json_t *taken;   /* the answer to "snapshot" */
-  uint64_t time, began_ms;
+  json_t *name;                  /* of the group */
+  json_t *entries;               /* its volumes in the catalog */
+  json_t *taken;                 /* the answer to "snapshot" */
+  uint64_t time, made, began_ms; /* "made" is what the clock showed */
   bool is_first; /* the first job of this group on this connection */
   size_t index;  /* of the volume that is being transferred */
   bool verifies;
@@ -36,14 +36,15 @@ struct work {
   struct mirror *mirror;
   struct line *line;
   struct job *jobs;
-  json_t *tried;   /* for each group, the time of its last job */
-  bool has_failed; /* the catalog cannot be saved */
+  json_t *tried;      /* for each group, the time of its last job */
+  uint64_t pair_time; /* from the last survey */
+  bool has_failed;    /* the catalog cannot be saved */
 };
 
 bool
 round_is_due (const struct mirror *mirror, uint64_t newest)
 {
-  uint64_t interval_s = format_get_number (mirror->settings, "interval_s");
+  uint64_t interval_s = number_at (mirror->settings, "interval_s");
 
   return interval_s == 0 ||
     newest / interval_s != (uint64_t) time (NULL) / interval_s;
@@ -62,43 +63,26 @@ save (struct work *work)
 static json_t *
 request_for (const struct job *job, const char *what)
 {
-  json_t *entry, *segment, *keep = json_object ();
-  size_t i, k;
+  json_t *keep = json_object ();
 
-  json_array_foreach (job->entries, i, entry) {
+  mirror_foreach (entry, job->entries) {
     json_t *times = json_array ();
 
-    json_array_foreach (json_object_get (entry, "segments"), k, segment) {
+    mirror_foreach (segment, json_object_get (entry, "segments"))
       json_array_append (times, json_array_get (segment, 1));
-    }
-    json_object_set_new (keep, format_get_text (entry, "id"), times);
+    json_object_set_new (keep, text_at (entry, "id"), times);
   }
   return json_pack ("{s:s, s:o, s:o}", "do", what, "time",
                     number_json (job->time), "keep", keep);
 }
 
-/* Is job->time the name of an earlier state or snapshot? */
-static bool
-is_time_used (const struct job *job)
-{
-  json_t *entry, *segment;
-  bool used = false;
-  size_t i, k;
-
-  json_array_foreach (job->entries, i, entry) {
-    used |= mirror_has_time (json_object_get (entry, "states"), job->time);
-    json_array_foreach (json_object_get (entry, "segments"), k, segment) {
-      used |= mirror_has_time (segment, job->time);
-    }
-  }
-  return used;
-}
-
 static bool
 take_snapshots (struct work *work, struct job *job)
 {
-  while (job->time = (uint64_t) time (NULL), is_time_used (job))
-    duetctl_sleep_ms (50);
+  if (!disk_reserve (work->mirror))
+    return false;
+  job->time = catalog_name_state (work->mirror, job->entries, work->pair_time);
+  job->made = (uint64_t) time (NULL);
   job->began_ms = clock_ms ();
   job->taken = line_call (work->line, request_for (job, "snapshot"));
   return job->taken != NULL;
@@ -115,27 +99,27 @@ end_transfer (struct job *job)
 static bool
 begin_transfer (struct work *work, struct job *job, json_t *entry)
 {
-  const char *id = format_get_text (entry, "id");
+  const char *id = text_at (entry, "id");
+  uint64_t size = number_at (json_object_get (job->taken, id), "size");
 
-  /* A copy that the user has deleted has no content and no states. */
-  if (!is_volume (format_get_text (entry, "copy")) &&
-      json_array_size (json_object_get (entry, "segments")) > 0) {
-    json_array_clear (json_object_get (entry, "segments"));
-    json_array_clear (json_object_get (entry, "states"));
-    if (!save (work))
-      return false;
-  }
+  if (!copy_start (text_at (entry, "copy"), size) ||
+      !adopt_states (work->mirror, entry))
+    return false;
+  if (json_array_size (json_object_get (entry, "segments")) == 0 ||
+      job->verifies)
+    json_object_set_new (entry, "compares", json_true ());
+  json_object_set_new (entry, "writing", json_true ());
   job->transfer = (struct transfer){
     .line = work->line,
     .id = id,
-    .volume = format_get_text (entry, "copy"),
+    .volume = text_at (entry, "copy"),
     .time = job->time,
-    .size = format_get_number (json_object_get (job->taken, id), "size"),
+    .size = size,
     .segments = job->verifies
       ? json_array ()
       : json_incref (json_object_get (entry, "segments")),
   };
-  return copy_start (job->transfer.volume, job->transfer.size);
+  return save (work);
 }
 
 static enum transfer_result
@@ -163,16 +147,14 @@ step_volume (struct work *work, struct job *job)
 static bool
 commit (struct work *work, struct job *job)
 {
-  json_t *entry;
-  size_t i;
-
   if (!catalog_add_state (work->mirror, job->entries, job->time, job->taken))
     return false;
-  json_array_foreach (job->entries, i, entry) {
+  mirror_foreach (entry, job->entries) {
     /* The first transfer and a comparison say nothing about the interval. */
-    bool counts = json_object_get (entry, "took_s") != NULL &&
+    bool counts = mirror_has (entry, "took_s") &&
       work->round->mode != ROUND_VERIFY;
 
+    mirror_set_number (entry, "made", job->made);
     mirror_set_number (entry, "took_s",
                        counts ? (clock_ms () - job->began_ms) / 1000 : 0);
   }
@@ -195,16 +177,28 @@ step_job (struct work *work, struct job *job, bool *has_state)
   return result == TRANSFER_CONTINUES;
 }
 
+/* Rounds that fail also do this, because a full disk needs the room. */
+static void
+thin_out (struct work *work, const json_t *group)
+{
+  mirror_foreach (entry, group)
+    if (catalog_newest (entry) != 0 && !mirror_is_wanted (work->mirror))
+      sums_step (work->mirror, entry);
+  expire_states (work->mirror, group);
+  if (save (work))
+    mirror_foreach (entry, group)
+      expire_delete_dropped (work->mirror, entry);
+}
+
 /* Records the result of the job at *AT, and frees the job. */
 static void
 end_job (struct work *work, struct job **at, bool has_state)
 {
-  json_t *entry, *error = complain_take ();
+  json_auto_t *error = complain_take ();
   struct job *job = *at;
-  size_t i;
 
   end_transfer (job);
-  json_array_foreach (job->entries, i, entry) {
+  mirror_foreach (entry, job->entries) {
     json_object_del (entry, "left_bytes");
     if (has_state)
       json_object_del (entry, "error");
@@ -215,15 +209,12 @@ end_job (struct work *work, struct job **at, bool has_state)
    */
   if (save (work)) {
     json_decref (line_call (work->line, request_for (job, "tidy")));
-    json_array_foreach (job->entries, i, entry)
-      if (has_state)
-        catalog_delete_unlisted (work->mirror, entry);
+    thin_out (work, job->entries);
   }
   /* The next job repeats a "tidy" that has failed. */
   if (!work->has_failed && (has_state || !line_is_lost (work->line)))
     json_decref (complain_take ());
   *at = job->next;
-  json_decref (error);
   json_decref (job->name);
   json_decref (job->entries);
   json_decref (job->taken);
@@ -236,35 +227,25 @@ static bool
 has_job (const struct work *work, const json_t *entry)
 {
   for (const struct job *job = work->jobs; job != NULL; job = job->next)
-    for (size_t i = 0; i < json_array_size (job->entries); i++)
-      if (json_array_get (job->entries, i) == entry ||
+    mirror_foreach (one, job->entries)
+      if (one == entry ||
           json_equal (job->name, json_object_get (entry, "group")))
         return true;
   return false;
 }
 
 static bool
-has_first_job (const struct work *work)
-{
-  const struct job *job = work->jobs;
-
-  while (job != NULL && !job->is_first)
-    job = job->next;
-  return job != NULL;
-}
-
-static bool
 is_due (const struct work *work, const json_t *entry)
 {
-  const char *group = format_get_text (entry, "group");
-  uint64_t tried = format_get_number (work->tried, group);
+  const char *group = text_at (entry, "group");
+  uint64_t tried = number_at (work->tried, group);
 
   if (!catalog_is_mirrored (entry) || has_job (work, entry))
     return false;
   if (tried != 0)
     return round_is_due (work->mirror, tried);
   return work->round->mode == ROUND_SCHEDULED
-    ? round_is_due (work->mirror, catalog_newest (entry))
+    ? round_is_due (work->mirror, catalog_made (entry))
     : !mirror_has_text (work->round->done, group);
 }
 
@@ -272,16 +253,13 @@ static void
 add_job (struct work *work, json_t *name)
 {
   struct job *job = calloc (1, sizeof *job), **last = &work->jobs;
-  json_t *entry;
-  size_t i;
 
   if (job == NULL)
     abort ();
   job->name = json_incref (name);
   job->entries = json_array ();
-  job->is_first = json_object_get (work->tried, json_string_value (name)) ==
-    NULL;
-  catalog_foreach (work->mirror, i, entry)
+  job->is_first = !mirror_has (work->tried, json_string_value (name));
+  catalog_foreach (work->mirror, entry)
     if (catalog_is_mirrored (entry) && !has_job (work, entry) &&
         json_equal (json_object_get (entry, "group"), name))
       json_array_append (job->entries, entry);
@@ -295,16 +273,23 @@ add_job (struct work *work, json_t *name)
 static bool
 survey (struct work *work)
 {
-  json_t *answer = line_call (work->line,
-                              json_pack ("{s:s, s:o}", "do", "survey", "report",
-                                         catalog_report (work->mirror)));
+  json_auto_t *answer = line_call (work->line,
+                                   json_pack ("{s:s, s:o}", "do", "survey",
+                                              "report",
+                                              catalog_report (work->mirror)));
+  json_t *volumes = json_object_get (answer, "volumes");
+  json_t *catalog = work->mirror->catalog;
+  bool is_ours = answer != NULL &&
+    (!is_true (catalog, "unconfirmed") ||
+     catalog_check_pair (work->mirror, volumes));
 
-  if (answer == NULL)
-    return false;
-  json_object_del (work->mirror->catalog, "error");
-  catalog_update (work->mirror, json_object_get (answer, "volumes"));
-  json_decref (answer);
-  return save (work);
+  if (is_ours) {
+    json_object_del (catalog, "unconfirmed");
+    json_object_del (catalog, "error");
+    catalog_update (work->mirror, volumes);
+    work->pair_time = number_at (answer, "time");
+  }
+  return is_ours && save (work);
 }
 
 static bool
@@ -317,10 +302,7 @@ can_continue (const struct work *work)
 static void
 add_due_jobs (struct work *work)
 {
-  json_t *entry;
-  size_t i;
-
-  catalog_foreach (work->mirror, i, entry)
+  catalog_foreach (work->mirror, entry)
     if (work->round->mode != ROUND_SURVEY && is_due (work, entry))
       add_job (work, json_object_get (entry, "group"));
 }
@@ -330,11 +312,15 @@ add_due_jobs (struct work *work)
 static bool
 checkpoint (struct work *work)
 {
+  bool has_first_job = false;
+
   if (!save (work) || !survey (work))
     return false;
   if (work->round->on_checkpoint != NULL)
     work->round->on_checkpoint (work->round->opaque);
-  if (has_first_job (work))
+  for (const struct job *job = work->jobs; job != NULL; job = job->next)
+    has_first_job |= job->is_first;
+  if (has_first_job)
     add_due_jobs (work);
   return true;
 }
@@ -360,13 +346,15 @@ run_jobs (struct work *work)
 }
 
 void
-round_run (struct round *round, struct line *line)
+round_run (struct round *round, struct line *line, bool is_new)
 {
   struct work work = { round, round->mirror, line, .tried = json_object () };
+  uint64_t interval_s = number_at (round->mirror->settings, "interval_s");
   bool is_listed;
 
   complain_collect (true);
-  is_listed = survey (&work);
+  is_listed = (!is_new || sync_receive_hello (line) != ROUND_MODES) &&
+    survey (&work);
   if (is_listed) {
     add_due_jobs (&work);
     is_listed = run_jobs (&work);
@@ -375,9 +363,17 @@ round_run (struct round *round, struct line *line)
     json_object_set_new (work.mirror->catalog, "error", complain_take ());
   while (work.jobs != NULL)
     end_job (&work, &work.jobs, false);
+  /* Missing checksums get at most one interval of each round. */
+  uint64_t until_ms = clock_ms () + 1000 * interval_s;
+
+  catalog_foreach (work.mirror, entry)
+    while (is_listed && round->mode != ROUND_SURVEY &&
+           !mirror_has (entry, "promoted") && can_continue (&work) &&
+           clock_ms () < until_ms && sums_step (work.mirror, entry))
+      is_listed = checkpoint (&work);
   complain_collect (false);
   if (is_listed)
-    catalog_expire_deleted (work.mirror);
+    expire_deleted (work.mirror);
   json_decref (work.tried);
   save (&work);
 }
@@ -386,21 +382,20 @@ json_t *
 round_result (const struct round *round)
 {
   const struct mirror *mirror = round->mirror;
-  json_t *entry, *errors = json_array ();
+  json_t *errors = json_array ();
   json_t *general = json_object_get (mirror->catalog, "error");
-  size_t i;
 
-  catalog_foreach (mirror, i, entry) {
+  catalog_foreach (mirror, entry) {
     json_t *error = json_object_get (entry, "error");
 
     if (round->mode == ROUND_SURVEY || !catalog_is_mirrored (entry) ||
-        mirror_has_text (round->done, format_get_text (entry, "group")) ||
+        mirror_has_text (round->done, text_at (entry, "group")) ||
         (round->mode == ROUND_SCHEDULED &&
-         !round_is_due (mirror, catalog_newest (entry))))
+         !round_is_due (mirror, catalog_made (entry))))
       continue;
     json_array_append_new (
       errors,
-      json_sprintf ("%s: no new state: %s", format_get_text (entry, "volume"),
+      json_sprintf ("%s: no new state: %s", text_at (entry, "volume"),
                     error != NULL       ? json_string_value (error)
                       : general != NULL ? json_string_value (general)
                                         : "another command has stopped the "

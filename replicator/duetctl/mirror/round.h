@@ -28,9 +28,21 @@ struct round {
 
 /* Is a volume due whose newest state has this time? */
 bool round_is_due (const struct mirror *mirror, uint64_t newest);
-/* Does what the host at LINE can do.  The catalog records all errors. */
-void round_run (struct round *round, struct line *line);
+/* Does what the host at LINE can do.  The catalog records all errors.  If
+ * IS_NEW is true, the handshake comes first.
+ */
+void round_run (struct round *round, struct line *line, bool is_new);
 /* Returns the request "end", which has the result of the round. */
 json_t *round_result (const struct round *round);
+
+/* ------------------------------------------------------------------ sync.c */
+
+/* Returns the exit status. */
+int sync_mirror (struct mirror *mirror, enum round_mode mode);
+
+/* The source sends the first message, with the version of the protocol. */
+bool sync_send_hello (struct line *line, enum round_mode mode);
+/* Returns ROUND_MODES after printing an error. */
+enum round_mode sync_receive_hello (struct line *line);
 
 #endif /* DUET_DUETCTL_ROUND_H */

@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "format/little-endian.h"
 #include "format/zeros.h"
-#include "node.h"
 #include "source.h"
 
 void
@@ -23,29 +22,24 @@ sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset, const uint8_t *bytes,
   put_u64 (entry + 16, hash.high64);
 }
 
-/* Each attempt to reach a host without power would take seconds. */
-static void
-omit_peer (struct sending *sending)
-{
-  int me = mirror_this_node (sending->volume);
-
-  if (me != -1 && sending->nodes.from_count == CONF_NODES)
-    sending->nodes.from[1 - me] = sending->nodes.from[me];
-}
-
 struct sending *
 sending_open (const char *volume, const char *snapshot, const json_t *status)
 {
   struct sending *sending = calloc (1, sizeof *sending);
+  conf_auto_t *conf = volume_read_conf (volume);
+  int me = mirror_this_node (volume);
 
   if (sending == NULL)
     abort ();
-  snprintf (sending->id, ID_TEXT, "%s", format_get_text (status, "volume"));
+  pools_data_folder (conf, pools_of_volume (conf), sending->folder);
+  snprintf (sending->id, ID_TEXT, "%s", text_at (status, "volume"));
   snprintf (sending->volume, CONF_VOLUME, "%s", volume);
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
   nbd_reader_find_nodes (&sending->nodes, NULL, volume);
-  if (!is_true (json_object_get (status, "peer"), "connected"))
-    omit_peer (sending);
+  /* Each attempt to reach a host without power would take seconds. */
+  if (!is_true (json_object_get (status, "peer"), "connected") && me != -1 &&
+      sending->nodes.from_count == CONF_NODES)
+    sending->nodes.from[1 - me] = sending->nodes.from[me];
   sending->source.nodes = &sending->nodes;
   snapshot_source_name (&sending->source, snapshot, NULL);
   if (snapshot_source_open (&sending->source)) {
@@ -75,8 +69,8 @@ sending_plan (struct sending *sending, const json_t *request, const char *since)
 
   free (sending->plan.list);
   sending->plan = (struct plan){
-    .begin = format_get_number (request, "offset"),
-    .size = least (format_get_number (request, "end"), sending->size),
+    .begin = number_at (request, "offset"),
+    .size = least (number_at (request, "end"), sending->size),
   };
   sending->cursor = 0;
   snapshot_source_name (&changes, sending->snapshot, since);
@@ -254,8 +248,8 @@ sending_read (struct sending *sending, struct line *line, const json_t *request,
   stream->sending = sending;
   stream->line = line;
   stream->hashes = hashes;
-  stream->at = format_get_number (request, "offset");
-  stream->end = least (format_get_number (request, "end"), sending->plan.size);
+  stream->at = number_at (request, "offset");
+  stream->end = least (number_at (request, "end"), sending->plan.size);
   stream->ranges = json_array ();
   stream->length = 0;
   while (sent && stream->at < stream->end && clock_ms () < until_ms)

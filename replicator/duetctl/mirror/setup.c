@@ -5,29 +5,53 @@
  *
  * The settings have the keys "interval_s", "rate", "retain", "volumes" (null
  * for all), "ids" (see source.c) and, on the side that connects, "hosts".
+ *
+ * "add" sends each machine an order with these keys:
+ *
+ *   is_mirror, yes   its role; the option --yes
+ *   changes          the settings that the command line gives
+ *   settings         all settings, for a machine that has none yet
+ *   pair             all volumes of the pair, which identify it
+ *   key, host_keys   for the side that connects; the other gets "public_key"
+ *
+ * The answer is an array with the machine's host keys, followed by an object
+ * with its "settings" and "pair".  Format 1 lacks "changes", "yes", "pair" and
+ * that object.  Then the first survey checks the pair ("unconfirmed").
  */
-#include <unistd.h>
-
-#include "access.h"
 #include "catalog.h"
-#include "copy.h"
 #include "duetctl/reach.h"
-#include "duetctl/volume/volumes.h"
+#include "duetctl/volume/delete.h"
 #include "retain.h"
+#include "round.h"
 #include "source.h"
-#include "sync.h"
 
-enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600, UNIT = 64 };
+enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
 
 static bool
-run_systemctl (const char *verb, const char *option, const char *name,
-               const char *kind)
+run_systemctl (const char *verb, const char *option, const char *name)
 {
-  char unit[UNIT];
+  const char *unit = mirror_text ("duet-mirror@%s.service", name);
 
-  snprintf (unit, sizeof unit, "duet-mirror@%s.%s", name, kind);
-  return run_program ((const char *[]){ "systemctl", verb, "--quiet", option,
-                                        unit, NULL }) == 0;
+  return run_program (
+           (const char *[]){ "systemctl", verb, option, unit, NULL }) == 0;
+}
+
+static bool
+set_timer (const char *name, bool on)
+{
+  const char *unit = mirror_text ("duet-mirror@%s.timer", name);
+
+  return units_set_enabled ((const char *[]){ unit, NULL }, on) &&
+    (on ? units_start_if_inactive (unit) : units_stop_if_active (unit));
+}
+
+/* "add" and "remove" also work with a new data disk. */
+static bool
+lock_any_disk (struct mirror *mirror)
+{
+  disk_make_room (mirror, true);
+  return mirror->lacks_disk ? mirror_lock (mirror, true)
+                            : adopt_lock (mirror, true);
 }
 
 static const char *
@@ -57,14 +81,15 @@ find_peer (struct volume_conf **conf)
 
 /* -------------------------------------------------------------------- add */
 
+/* Returns the settings that the command line gives. */
 static json_t *
-read_settings (const struct command_line *line)
+read_changes (const struct command_line *line)
 {
   const char *interval = line->options[OPTION_INTERVAL];
   const char *retain = line->options[OPTION_RETAIN];
   const char *volumes = line->options[OPTION_VOLUMES];
-  uint64_t ms = 5 * 60 * 1000;
-  json_t *rules;
+  json_t *rules = NULL;
+  uint64_t ms;
 
   if (interval != NULL &&
       (values_time (interval, 1000, &ms) != NULL || ms % 60000 != 0 ||
@@ -75,79 +100,119 @@ read_settings (const struct command_line *line)
       interval);
     return NULL;
   }
-  rules = retain_parse (retain != NULL ? retain : "hourly=24,daily=14");
-  if (rules == NULL)
+  if (retain != NULL && (rules = retain_parse (retain)) == NULL)
     return NULL;
-  return json_pack ("{s:o, s:o, s:o, s:o?, s:[]}", "interval_s",
-                    number_json (ms / 1000), "rate", number_json (line->rate),
+  return json_pack ("{s:o*, s:o*, s:o*, s:o*}", "interval_s",
+                    interval != NULL ? number_json (ms / 1000) : NULL, "rate",
+                    is_given (line, OPTION_RATE) ? number_json (line->rate)
+                                                 : NULL,
                     "retain", rules, "volumes",
-                    volumes != NULL ? mirror_split (volumes) : NULL, "ids");
+                    volumes == NULL        ? NULL
+                      : volumes[0] == '\0' ? json_null ()
+                                           : mirror_split (volumes));
 }
 
-/* Checks that this machine can take the role that ORDER gives it.  A volume
- * that an existing mirror names may have been renamed or deleted.
- */
-static bool
-check_order (const char *name, const json_t *order)
+/* Copies the settings that all machines share from FROM, which may be NULL. */
+static void
+update_settings (json_t *settings, const json_t *from)
 {
-  json_t *old = mirror_load (name, MIRROR_SETTINGS), *volume;
-  json_t *settings = json_object_get (order, "settings");
-  char path[PATH_MAX];
-  bool has_catalog = access (mirror_path (name, MIRROR_CATALOG, path), F_OK) ==
-    0;
-  bool is_mirror = is_true (order, "is_mirror");
-  bool fits = has_catalog == is_mirror || (!has_catalog && old == NULL);
-  size_t i;
+  static const char *const keys[] = { "interval_s", "rate", "retain",
+                                      "volumes" };
 
-  if (!fits)
+  for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+    json_object_set (settings, keys[i], json_object_get (from, keys[i]));
+}
+
+/* A volume that an existing mirror names may have been renamed or deleted. */
+static bool
+check_on_pair (const struct mirror *mirror, json_t *settings)
+{
+  json_t *volumes = json_object_get (settings, "volumes");
+
+  if (json_equal (json_object_get (mirror->settings, "volumes"), volumes))
+    json_object_set (settings, "ids",
+                     json_object_get (mirror->settings, "ids"));
+  else
+    mirror_foreach (volume, volumes)
+      if (!is_volume (json_string_value (volume))) {
+        volume_report_missing (json_string_value (volume));
+        return false;
+      }
+  return true;
+}
+
+static bool
+check_at_mirror (const struct mirror *mirror, const json_t *order)
+{
+  const json_t *pair = json_object_get (order, "pair");
+  bool is_released = mirror->settings == NULL && is_true (order, "yes");
+  size_t count = expire_count (mirror, json_object_get (order, "settings"));
+
+  if (pair != NULL && !is_released && !catalog_check_pair (mirror, pair))
+    return false;
+  json_object_set_new (mirror->catalog, "unconfirmed",
+                       json_boolean (pair == NULL && !is_released));
+  if (count == 0 || is_true (order, "yes"))
+    return true;
+  complain ("%s: with these settings, %zu of the kept states expire.  If you "
+            "want that, add --yes.",
+            mirror->name, count);
+  return false;
+}
+
+/* Completes the settings in ORDER, and checks that this machine can take it. */
+static bool
+check_order (const struct mirror *mirror, const json_t *order)
+{
+  json_t *settings = json_object_get (order, "settings");
+
+  if (mirror_has (order, "changes"))
+    update_settings (settings, catalog_settings (mirror));
+  update_settings (settings, json_object_get (order, "changes"));
+  if (is_true (order, "is_mirror")
+        ? mirror->catalog == NULL && mirror->settings != NULL
+        : mirror->catalog != NULL) {
     complain ("%s: this machine is the other side of a mirror of this name.  "
               "Choose another name.",
-              name);
-  else if (!is_mirror &&
-           json_equal (json_object_get (old, "volumes"),
-                       json_object_get (settings, "volumes")))
-    json_object_set (settings, "ids", json_object_get (old, "ids"));
-  else if (!is_mirror)
-    json_array_foreach (json_object_get (settings, "volumes"), i, volume)
-      if (fits && !is_volume (json_string_value (volume))) {
-        volume_report_missing (json_string_value (volume));
-        fits = false;
-      }
-  json_decref (old);
-  return fits;
+              mirror->name);
+    return false;
+  }
+  return is_true (order, "is_mirror") ? check_at_mirror (mirror, order)
+                                      : check_on_pair (mirror, settings);
 }
 
 static bool
-create_catalog (const char *name)
-{
-  json_t *empty = json_pack ("{s:i, s:[]}", "format", MIRROR_FORMAT, "volumes");
-  char path[PATH_MAX];
-  bool exists = access (mirror_path (name, MIRROR_CATALOG, path), F_OK) == 0 ||
-    mirror_save (name, MIRROR_CATALOG, empty);
-
-  json_decref (empty);
-  return exists;
-}
-
-/* Sets up this machine.  ORDER has "settings" and "is_mirror".  The side that
- * connects also gets "key" and "host_keys", and the other side "public_key".
- */
-static bool
-install (const char *name, const json_t *order)
+save_order (struct mirror *mirror, const json_t *order)
 {
   const json_t *key = json_object_get (order, "key");
 
-  return check_order (name, order) &&
-    (!is_true (order, "is_mirror") || create_catalog (name)) &&
+  json_decref (mirror->settings);
+  mirror->settings = json_incref (json_object_get (order, "settings"));
+  if (is_true (order, "is_mirror") && mirror->catalog == NULL)
+    mirror->catalog = json_pack ("{s:[]}", "volumes");
+  return (mirror->catalog == NULL ||
+          (catalog_save (mirror) && disk_save_role (mirror))) &&
     (key == NULL ||
-     access_save (name, key, json_object_get (order, "host_keys"))) &&
+     access_save (mirror->name, key, json_object_get (order, "host_keys"))) &&
     access_authorize (
-           name, json_string_value (json_object_get (order, "public_key"))) &&
-    mirror_save (name, MIRROR_SETTINGS, json_object_get (order, "settings")) &&
-    run_systemctl ("enable", "--now", name, "timer");
+           mirror->name,
+           json_string_value (json_object_get (order, "public_key"))) &&
+    set_timer (mirror->name, true) &&
+    mirror_save (mirror_path (mirror->name, MIRROR_SETTINGS), mirror->settings);
 }
 
-/* Returns the host keys of HOST. */
+/* Sets up this machine.  Unless SAVES is true, only checks ORDER. */
+static bool
+install (const char *name, const json_t *order, bool saves)
+{
+  mirror_auto_t mirror = { .name = NULL };
+
+  return mirror_read (&mirror, name) &&
+    (mirror.catalog == NULL || lock_any_disk (&mirror)) &&
+    check_order (&mirror, order) && (!saves || save_order (&mirror, order));
+}
+
+/* Returns the answer of HOST. */
 static json_t *
 install_at (const char *name, const char *via, const struct conf_node *host,
             const json_t *order)
@@ -156,9 +221,9 @@ install_at (const char *name, const char *via, const struct conf_node *host,
   json_t *keys = run_on_peer_with_input (via, host, words, order);
 
   if (keys == NULL)
-    complain ("%s: not set up on %s.  Check that \"%s %s duetctl --version\" "
-              "works as root, and prints this version.  Then run the same "
-              "command again.",
+    complain ("%s: not set up on %s.  If no reason is shown, check that \"%s "
+              "%s duetctl --version\" works as root, and prints this version.  "
+              "Then run the same command again.",
               name, host->name, via, reach_address (host));
   return keys;
 }
@@ -166,15 +231,36 @@ install_at (const char *name, const char *via, const struct conf_node *host,
 static int
 add_second (const char *name)
 {
-  json_t *order = json_loadf (stdin, 0, NULL), *keys = access_host_keys ();
+  json_auto_t *order = json_loadf (stdin, 0, NULL);
+  json_auto_t *keys = access_host_keys ();
   bool installed = json_is_object (json_object_get (order, "settings")) &&
-    install (name, order);
+    install (name, order, true);
 
+  json_array_append_new (
+    keys,
+    json_pack ("{s:O?, s:o*}", "settings", json_object_get (order, "settings"),
+               "pair",
+               is_true (order, "is_mirror")
+                 ? NULL
+                 : source_list_pair (&(struct mirror){ .name = name })));
   if (installed)
     duetctl_show_json (keys);
-  json_decref (keys);
-  json_decref (order);
   return installed ? EXIT_OK : EXIT_REFUSED;
+}
+
+/* Adds to ORDER what another machine knows.  The mirror's settings win. */
+static void
+note_answer (json_t *order, const json_t *keys)
+{
+  const json_t *answer = json_array_get (keys, json_array_size (keys) - 1);
+  json_t *pair = json_object_get (answer, "pair");
+
+  update_settings (
+    json_object_get (order,
+                     is_true (order, "is_mirror") ? "settings" : "changes"),
+    json_object_get (answer, "settings"));
+  if (pair != NULL)
+    json_array_extend (mirror_child (order, "pair", json_array ()), pair);
 }
 
 /* Sets up the HOSTS to which this machine connects, and then this machine.
@@ -183,50 +269,43 @@ add_second (const char *name)
 static bool
 install_all (const char *name, json_t *hosts, json_t *order)
 {
-  json_t *settings = json_object_get (order, "settings"), *public_key, *host;
+  json_t *settings = json_object_get (order, "settings"), *public_key;
   json_t *host_keys = json_array (), *key = access_key (name, &public_key);
-  json_t *theirs = json_pack (
-    "{s:o, s:b, s:o?}", "settings", json_deep_copy (settings), "is_mirror",
-    !is_true (order, "is_mirror"), "public_key", public_key);
+  json_auto_t *theirs = json_deep_copy (order);
   bool done = json_object_set_new (order, "key", key) == 0;
-  size_t i;
 
-  json_array_foreach (hosts, i, host) {
+  json_object_set_new (theirs, "is_mirror",
+                       json_boolean (!is_true (order, "is_mirror")));
+  json_object_set_new (theirs, "public_key", public_key);
+  mirror_foreach (host, hosts) {
     const struct conf_node node = { json_string_value (host),
                                     json_string_value (host), 0 };
 
     done = done &&
       json_array_append_new (host_keys,
                              install_at (name, "ssh", &node, theirs)) == 0;
+    note_answer (order, json_array_get (host_keys, host_i));
   }
-  json_decref (theirs);
   json_object_set_new (order, "host_keys", host_keys);
   json_object_set (settings, "hosts", hosts);
-  return done && install (name, order);
+  return done && install (name, order, true);
 }
 
-/* Both hosts of the pair connect to the mirror, so that either one can fail. */
-static bool
-install_at_peer (const struct command_line *line, const json_t *order)
-{
-  struct volume_conf *conf;
-  const struct conf_node *peer = find_peer (&conf);
-  json_t *keys = peer != NULL
-    ? install_at (line->words[0], peer_via (line), peer, order)
-    : json_array ();
-
-  conf_free (conf);
-  json_decref (keys);
-  return keys != NULL;
-}
-
+/* Returns the hosts to which this machine connects, and sets *IS_MIRROR. */
 static json_t *
-read_hosts (const struct command_line *line)
+read_hosts (const struct command_line *line, bool *is_mirror)
 {
   bool sends = is_given (line, OPTION_TO);
-  json_t *hosts = json_array ();
   bool valid = sends != (line->from_count > 0);
+  mirror_auto_t old = { .name = NULL };
+  json_auto_t *hosts = json_array ();
 
+  *is_mirror = !sends;
+  if (!sends && !valid && mirror_read (&old, line->words[0]) &&
+      mirror_has (catalog_settings (&old), "hosts")) {
+    *is_mirror = old.catalog != NULL;
+    return json_incref (json_object_get (catalog_settings (&old), "hosts"));
+  }
   if (!valid)
     complain ("give --to=MIRROR on a host of the pair, or --from=HOST for each "
               "host of the pair at the mirror.");
@@ -236,25 +315,21 @@ read_hosts (const struct command_line *line)
     valid = access_check_host (host);
     json_array_append_new (hosts, json_string (host));
   }
-  if (valid)
-    return hosts;
-  json_decref (hosts);
-  return NULL;
+  return valid ? json_incref (hosts) : NULL;
 }
 
 /* Tests the new key, and starts the first round. */
 static int
 start_mirror (const char *name)
 {
-  struct mirror mirror;
+  mirror_auto_t mirror = { .name = NULL };
   int status;
 
   if (!mirror_open (&mirror, name))
     return EXIT_REFUSED;
   status = sync_mirror (&mirror, ROUND_SURVEY);
-  mirror_close (&mirror);
-  if (status == EXIT_OK &&
-      run_systemctl ("start", "--no-block", name, "service"))
+  mirror_unlock (&mirror);
+  if (status == EXIT_OK && run_systemctl ("start", "--no-block", name))
     printf ("%s: the mirror is set up.  To follow it: duetctl mirror list\n",
             name);
   return status;
@@ -264,47 +339,38 @@ int
 run_mirror_add (const struct command_line *line)
 {
   const char *name = line->words[0];
-  bool sends = is_given (line, OPTION_TO), at_peer = true;
-  json_t *hosts, *order;
-  int status = EXIT_REFUSED;
+  json_auto_t *hosts = NULL, *order = NULL, *answer = NULL;
+  conf_auto_t *conf = NULL;
+  const struct conf_node *peer;
+  bool is_mirror;
+  int status;
 
   if (!mirror_check_name (name))
     return EXIT_USAGE;
   if (is_given (line, OPTION_SECOND))
     return add_second (name);
-  hosts = read_hosts (line);
-  order = hosts != NULL ? json_pack ("{s:o, s:b}", "settings",
-                                     read_settings (line), "is_mirror", !sends)
-                        : NULL;
+  hosts = read_hosts (line, &is_mirror);
+  order = json_pack (
+    "{s:o, s:{s:i, s:i, s:o, s:n, s:[]}, s:b, s:b}", "changes",
+    hosts != NULL ? read_changes (line) : NULL, "settings", "interval_s", 300,
+    "rate", 0, "retain", retain_parse ("hourly=24,daily=14"), "volumes", "ids",
+    "is_mirror", is_mirror, "yes", is_given (line, OPTION_YES));
   if (order == NULL)
-    status = EXIT_USAGE;
-  else if (check_order (name, order) && install_all (name, hosts, order)) {
-    at_peer = !sends || install_at_peer (line, order);
-    status = start_mirror (name);
-  }
-  json_decref (hosts);
-  json_decref (order);
-  return status == EXIT_OK && !at_peer ? EXIT_UNREACHABLE : status;
+    return EXIT_USAGE;
+  if (!is_mirror)
+    json_object_set_new (order, "pair",
+                         source_list_pair (&(struct mirror){ .name = name }));
+  if (!install (name, order, false) || !install_all (name, hosts, order))
+    return EXIT_REFUSED;
+  /* Both hosts of the pair connect to the mirror, so that either can fail. */
+  peer = is_mirror ? NULL : find_peer (&conf);
+  answer = peer != NULL ? install_at (name, peer_via (line), peer, order)
+                        : json_true ();
+  status = start_mirror (name);
+  return status == EXIT_OK && answer == NULL ? EXIT_UNREACHABLE : status;
 }
 
 /* ----------------------------------------------------------------- remove */
-
-/* Ends all rounds of this machine.  A round that the other side has started
- * ends at its next survey.
- */
-static bool
-stop_here (const char *name)
-{
-  char path[PATH_MAX];
-
-  if (!run_systemctl ("disable", "--now", name, "timer") ||
-      !run_systemctl ("stop", "--quiet", name, "service") ||
-      !access_remove (name))
-    return false;
-  unlink (mirror_path (name, MIRROR_SETTINGS, path));
-  unlink (mirror_path (name, MIRRORS_REPORT, path));
-  return true;
-}
 
 static bool
 remove_at (const char *name, const char *via, const struct conf_node *host)
@@ -319,24 +385,14 @@ remove_at (const char *name, const char *via, const struct conf_node *host)
 }
 
 static bool
-remove_folder (const char *name)
-{
-  char path[PATH_MAX];
-
-  return run_program ((const char *[]){
-           "rm", "-rf", mirror_path (name, "", path), NULL }) == 0;
-}
-
-static bool
 remove_on_pair (const struct mirror *mirror, const struct command_line *line)
 {
-  struct volume_conf *conf;
+  conf_auto_t *conf = NULL;
   const struct conf_node *peer = find_peer (&conf);
   bool at_peer = peer == NULL || is_given (line, OPTION_SECOND) ||
     remove_at (mirror->name, peer_via (line), peer);
   bool is_clean;
 
-  conf_free (conf);
   complain_silence (true);
   is_clean = own_delete_all (mirror);
   complain_silence (false);
@@ -344,7 +400,8 @@ remove_on_pair (const struct mirror *mirror, const struct command_line *line)
   if (!is_clean)
     duetctl_sleep_ms (2 * MIRROR_STEP_MS);
   if (is_clean || own_delete_all (mirror))
-    return remove_folder (mirror->name) && at_peer;
+    return mirror_remove (mirror_text (MIRRORS_FOLDER "/%s", mirror->name)) &&
+      at_peer;
   complain ("%s: the mirror is stopped, but some of its snapshots remain.  Fix "
             "the error, and run the same command again.",
             mirror->name);
@@ -354,38 +411,40 @@ remove_on_pair (const struct mirror *mirror, const struct command_line *line)
 static bool
 remove_at_mirror (struct mirror *mirror, bool with_data)
 {
-  int lock = mirror_lock (mirror, true);
-  bool done = lock != -1, deleted = done;
-  char path[PATH_MAX];
-  json_t *one;
-  size_t i;
+  json_auto_t *hosts = json_incref (
+    json_object_get (mirror->settings, "hosts"));
+  bool done = lock_any_disk (mirror), deleted = done;
 
   /* The last round may have written the report again. */
-  unlink (mirror_path (mirror->name, MIRRORS_REPORT, path));
-  json_array_foreach (json_object_get (mirror->settings, "hosts"), i, one) {
+  mirror_save (mirror_path (mirror->name, MIRRORS_REPORT), NULL);
+  mirror_foreach (one, hosts) {
     const struct conf_node node = { json_string_value (one),
                                     json_string_value (one), 0 };
 
     done &= remove_at (mirror->name, "ssh", &node);
   }
-  catalog_foreach (mirror, i, one) {
-    deleted = deleted && with_data &&
-      copy_delete (format_get_text (one, "copy"));
-  }
+  catalog_foreach (mirror, one)
+    deleted = deleted && with_data && copy_delete (text_at (one, "copy"));
   if (with_data)
-    done &= deleted && remove_folder (mirror->name);
-  if (lock != -1)
-    close (lock);
+    done &= deleted &&
+      mirror_remove (mirror_text (DATA_FOLDER "/%s" DISK_END, mirror->name)) &&
+      mirror_remove (mirror_text (MIRRORS_FOLDER "/%s", mirror->name));
   return done;
 }
 
-static int
-remove_opened (struct mirror *mirror, const struct command_line *line)
+int
+run_mirror_remove (const struct command_line *line)
 {
+  const char *name = line->words[0];
+  mirror_auto_t mirror = { .name = NULL };
   bool with_data = is_given (line, OPTION_DATA);
-  bool is_mirror = mirror->catalog != NULL;
 
-  if (with_data && !is_mirror) {
+  if (is_given (line, OPTION_SECOND) && mirror_check_name (name) &&
+      !mirror_exists (mirror_path (name, "")))
+    return EXIT_OK;
+  if (!mirror_open (&mirror, name))
+    return EXIT_REFUSED;
+  if (with_data && mirror.catalog == NULL) {
     complain ("--data: the pair cannot delete the states.  Run the command at "
               "the mirror.");
     return EXIT_USAGE;
@@ -393,32 +452,18 @@ remove_opened (struct mirror *mirror, const struct command_line *line)
   if (with_data && !is_given (line, OPTION_YES) &&
       !duetctl_confirm ("Delete all states of this mirror?"))
     return EXIT_REFUSED;
-  if (!stop_here (mirror->name) ||
-      !(is_mirror ? remove_at_mirror (mirror, with_data)
-                  : remove_on_pair (mirror, line)))
+  /* A round that the other side has started ends at its next survey. */
+  if (!set_timer (name, false) || !run_systemctl ("stop", "--quiet", name) ||
+      !access_remove (name) ||
+      !mirror_save (mirror_path (name, MIRROR_SETTINGS), NULL) ||
+      !mirror_save (mirror_path (name, MIRRORS_REPORT), NULL) ||
+      !(mirror.catalog != NULL ? remove_at_mirror (&mirror, with_data)
+                               : remove_on_pair (&mirror, line)))
     return EXIT_REFUSED;
   if (!is_given (line, OPTION_SECOND))
-    printf ("%s: removed%s\n", mirror->name,
+    printf ("%s: removed%s\n", name,
             with_data ? ""
                       : ".  The states stay until you run the command with "
                         "--data at the mirror.");
   return EXIT_OK;
-}
-
-int
-run_mirror_remove (const struct command_line *line)
-{
-  const char *name = line->words[0];
-  struct mirror mirror;
-  char path[PATH_MAX];
-  int status;
-
-  if (is_given (line, OPTION_SECOND) && mirror_check_name (name) &&
-      access (mirror_path (name, "", path), F_OK) == -1)
-    return EXIT_OK;
-  if (!mirror_open (&mirror, name))
-    return EXIT_REFUSED;
-  status = remove_opened (&mirror, line);
-  mirror_close (&mirror);
-  return status;
 }

@@ -4,89 +4,74 @@
  */
 #include "base/clock.h"
 #include "catalog.h"
-#include "duetctl/volume/volumes.h"
-#include "node.h"
 
 /* Returns the width of the column for KEY, which has this HEADING. */
 static int
 width_of (const json_t *list, const char *key, const char *heading)
 {
-  size_t width = strlen (heading), i;
-  const json_t *row;
+  size_t width = strlen (heading);
 
-  json_array_foreach (list, i, row)
-    if (strlen (format_get_text (row, key)) > width)
-      width = strlen (format_get_text (row, key));
+  mirror_foreach (row, list)
+    if (strlen (text_at (row, key)) > width)
+      width = strlen (text_at (row, key));
   return (int) width;
-}
-
-static void
-show_ages (const json_t *list)
-{
-  int mirror = width_of (list, "mirror", "MIRROR");
-  int volume = width_of (list, "volume", "VOLUME");
-  const json_t *row;
-  size_t i;
-
-  if (json_array_size (list) > 0)
-    printf ("%-*s  %-*s  NEWEST STATE\n", mirror, "MIRROR", volume, "VOLUME");
-  json_array_foreach (list, i, row) {
-    printf ("%-*s  %-*s  %s\n", mirror, format_get_text (row, "mirror"), volume,
-            format_get_text (row, "volume"), format_get_text (row, "text"));
-  }
 }
 
 void
 mirror_show_ages (void)
 {
-  json_t *list = mirrors_list ();
+  json_auto_t *list = mirrors_list ();
+  int mirror = width_of (list, "mirror", "MIRROR");
+  int volume = width_of (list, "volume", "VOLUME");
 
-  show_ages (list);
-  json_decref (list);
+  if (json_array_size (list) > 0)
+    printf ("%-*s  %-*s  NEWEST STATE\n", mirror, "MIRROR", volume, "VOLUME");
+  mirror_foreach (row, list)
+    printf ("%-*s  %-*s  %s\n", mirror, text_at (row, "mirror"), volume,
+            text_at (row, "volume"), text_at (row, "text"));
 }
 
 int
 run_mirror_list (const struct command_line *line)
 {
-  json_t *list = mirrors_list ();
+  json_auto_t *list = mirrors_list ();
 
   if (is_given (line, OPTION_JSON))
     duetctl_show_json (list);
   else if (json_array_size (list) == 0)
-    printf ("No volume has a mirror: duetctl mirror add --help\n");
+    printf ("No volume has a mirror: duetctl mirror add --help\n"
+            "For the disk of an earlier mirror: duetctl mirror states NAME\n");
   else
-    show_ages (list);
-  json_decref (list);
+    mirror_show_ages ();
   return EXIT_OK;
 }
 
 /* ----------------------------------------------------------------- states */
 
-/* Adds the states of ENTRY that its node can serve. */
+/* Adds the states of ENTRY that its node has. */
 static bool
-add_states (json_t *list, const json_t *entry)
+add_states (const struct mirror *mirror, json_t *list, const json_t *entry)
 {
-  const char *local = format_get_text (
-    entry, is_volume (format_get_text (entry, "copy")) ? "copy" : "promoted");
-  json_t *snapshot, *snapshots = mirror_snapshots (local);
-  size_t i;
+  const char *local = catalog_local_name (entry);
+  json_auto_t *snapshots = mirror_snapshots (local);
 
-  json_array_foreach (snapshots, i, snapshot) {
-    const char *name = format_get_text (snapshot, "name");
+  mirror_foreach (snapshot, snapshots) {
+    const char *name = text_at (snapshot, "name");
+    uint64_t time = mirror_time_of (name);
 
-    if (mirror_has_time (json_object_get (entry, "states"),
-                         mirror_time_of (name)) &&
-        strcmp (format_get_text (snapshot, "state"), "kept") == 0)
+    if (mirror_has_time (json_object_get (entry, "states"), time))
       json_array_append_new (
         list,
-        json_pack ("{s:O, s:s, s:O, s:s, s:o}", "volume",
+        json_pack ("{s:O, s:s, s:O, s:b, s:b, s:s, s:o}", "volume",
                    json_object_get (entry, "volume"), "state", name,
                    "size_bytes", json_object_get (snapshot, "size_bytes"),
+                   "held", disk_has (mirror, entry, time, DISK_HELD), "damaged",
+                   disk_has (mirror, entry, time, DISK_DAMAGED) ||
+                     strcmp (text_at (snapshot, "state"), "kept") != 0,
                    "copy", local, "uri",
                    json_sprintf ("nbd+unix:///snapshot/%s?socket=" PROXY_SOCKET,
                                  name, local)));
   }
-  json_decref (snapshots);
   return snapshots != NULL;
 }
 
@@ -95,45 +80,41 @@ show_states (const json_t *list)
 {
   int width = width_of (list, "volume", "VOLUME");
   char size[SIZE_TEXT];
-  const json_t *row;
-  size_t i;
 
-  printf ("%-*s  %-20s  %10s  URI\n", width, "VOLUME", "STATE", "SIZE");
-  json_array_foreach (list, i, row) {
-    printf ("%-*s  %-20s  %10s  %s\n", width, format_get_text (row, "volume"),
-            format_get_text (row, "state"),
-            format_size (format_get_number (row, "size_bytes"), size),
-            format_get_text (row, "uri"));
-  }
+  printf ("%-*s  %-20s  %10s  NOTE     URI\n", width, "VOLUME", "STATE",
+          "SIZE");
+  mirror_foreach (row, list)
+    printf ("%-*s  %-20s  %10s  %-7s  %s\n", width, text_at (row, "volume"),
+            text_at (row, "state"),
+            format_size (number_at (row, "size_bytes"), size),
+            is_true (row, "damaged")  ? "damaged"
+              : is_true (row, "held") ? "held"
+                                      : "-",
+            text_at (row, "uri"));
 }
 
 int
 run_mirror_states (const struct command_line *line)
 {
   const char *volumes = line->options[OPTION_VOLUMES];
-  json_t *entry, *names, *list;
-  struct mirror mirror;
-  bool done = true;
-  size_t i;
+  json_auto_t *names = volumes != NULL ? mirror_split (volumes) : NULL;
+  json_auto_t *list = json_array ();
+  mirror_auto_t mirror = { .name = NULL };
+  bool done;
 
   if (!mirror_open_catalog (&mirror, line->words[0]))
     return EXIT_REFUSED;
-  names = volumes != NULL ? mirror_split (volumes) : NULL;
-  list = json_array ();
-  catalog_foreach (&mirror, i, entry)
+  done = adopt_for_reading (&mirror, false);
+  catalog_foreach (&mirror, entry)
     if (catalog_newest (entry) != 0 &&
-        (names == NULL ||
-         mirror_has_text (names, format_get_text (entry, "volume"))))
-      done &= add_states (list, entry);
+        (names == NULL || mirror_has_text (names, text_at (entry, "volume"))))
+      done &= add_states (&mirror, list, entry);
   if (is_given (line, OPTION_JSON))
     duetctl_show_json (list);
   else if (json_array_size (list) > 0)
     show_states (list);
   else
     printf ("There is no such state yet: duetctl mirror list\n");
-  json_decref (names);
-  json_decref (list);
-  mirror_close (&mirror);
   return done ? EXIT_OK : EXIT_REFUSED;
 }
 

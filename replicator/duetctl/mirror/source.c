@@ -3,12 +3,10 @@
  * source.c: answers the requests of the receiving side.  README.md lists them.
  * No request can write to a volume, or name a snapshot of a user.
  */
-#include <glob.h>
-#include <unistd.h>
+#include <sys/statvfs.h>
+#include <time.h>
 
 #include "duetctl/backup/snapshot-group.h"
-#include "duetctl/volume/volumes.h"
-#include "node.h"
 #include "source.h"
 
 enum { REPORT_MAX = 256 * 1024, GUEST_MAX = 256 * 1024 };
@@ -30,19 +28,15 @@ guest_of (const char *name)
 json_t *
 source_volume (const char *name, const char *group)
 {
-  json_t *status, *volume;
+  conf_auto_t *conf = volume_read_conf (name);
+  json_auto_t *status = volume_ask_status (name, conf);
 
-  complain_silence (true);
-  status = mirror_status (name);
-  complain_silence (false);
-  volume = json_pack ("{s:s, s:O?, s:o}", "volume", name, "id",
-                      json_object_get (status, "volume"), "group",
-                      group != NULL ? json_string (group)
-                        : guest_of (name) != 0
-                        ? json_sprintf ("guest %u", guest_of (name))
-                        : json_sprintf ("volume %s", name));
-  json_decref (status);
-  return volume;
+  return json_pack ("{s:s, s:O?, s:o}", "volume", name, "id",
+                    json_object_get (status, "volume"), "group",
+                    group != NULL ? json_string (group)
+                      : guest_of (name) != 0
+                      ? json_sprintf ("guest %u", guest_of (name))
+                      : json_sprintf ("volume %s", name));
 }
 
 /* With --volumes, the ids of the volumes are remembered, so that the mirror
@@ -54,14 +48,14 @@ is_chosen (struct mirror *mirror, const json_t *volume)
   json_t *ids = json_object_get (mirror->settings, "ids");
   json_t *id = json_object_get (volume, "id");
 
-  if (mirror_has_text (ids, format_get_text (volume, "id")))
+  if (mirror_has_text (ids, text_at (volume, "id")))
     return true;
   if (!mirror_has_text (json_object_get (mirror->settings, "volumes"),
-                        format_get_text (volume, "volume")))
+                        text_at (volume, "volume")))
     return false;
   if (json_is_string (id)) {
     json_array_append (ids, id);
-    mirror_save (mirror->name, MIRROR_SETTINGS, mirror->settings);
+    mirror_save (mirror_path (mirror->name, MIRROR_SETTINGS), mirror->settings);
   }
   return true;
 }
@@ -70,11 +64,12 @@ json_t *
 source_list_pair (struct mirror *mirror)
 {
   bool all = !json_is_array (json_object_get (mirror->settings, "volumes"));
-  char host[CONF_HOST], path[PATH_MAX];
+  char host[CONF_HOST];
   struct volumes volumes;
   json_t *list;
 
-  if (access (mirror_path (mirror->name, MIRROR_SETTINGS, path), F_OK) == -1) {
+  if (mirror->settings != NULL &&
+      !mirror_exists (mirror_path (mirror->name, MIRROR_SETTINGS))) {
     complain ("the pair has removed this mirror.");
     return NULL;
   }
@@ -83,7 +78,7 @@ source_list_pair (struct mirror *mirror)
   list = json_array ();
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume_conf *conf = volumes.list[i].conf;
-    json_t *volume;
+    json_auto_t *volume = NULL;
 
     if (conf != NULL &&
         (conf_this_node (conf, host) == -1 ||
@@ -92,7 +87,6 @@ source_list_pair (struct mirror *mirror)
     volume = source_volume (volumes.list[i].name, all ? NULL : "all");
     if (all || is_chosen (mirror, volume))
       json_array_append (list, volume);
-    json_decref (volume);
   }
   volumes_free (&volumes);
   return list;
@@ -102,21 +96,18 @@ source_list_pair (struct mirror *mirror)
 static json_t *
 guest_json (const char *volume)
 {
-  char pattern[PATH_MAX];
+  json_auto_t *paths = mirror_glob (mirror_text (
+    "/etc/pve/nodes/*/{qemu-server,lxc}/%u.conf", guest_of (volume)));
+  const char *path = json_string_value (json_array_get (paths, 0));
   struct textfile file = { .text = NULL };
-  glob_t found = { 0 };
   json_t *guest = NULL;
 
-  snprintf (pattern, sizeof pattern,
-            "/etc/pve/nodes/*/{qemu-server,lxc}/%u.conf", guest_of (volume));
-  if (guest_of (volume) != 0 && glob (pattern, GLOB_BRACE, NULL, &found) == 0 &&
-      textfile_read (found.gl_pathv[0], &file) == NULL &&
-      file.length <= GUEST_MAX)
+  if (guest_of (volume) != 0 && path != NULL &&
+      textfile_read (path, &file) == NULL && file.length <= GUEST_MAX)
     guest = json_pack ("{s:i, s:b, s:o}", "number", (int) guest_of (volume),
-                       "container", strstr (found.gl_pathv[0], "/lxc/") != NULL,
-                       "text", text_json (file.text));
+                       "container", strstr (path, "/lxc/") != NULL, "text",
+                       text_json (file.text));
   textfile_free (&file);
-  globfree (&found);
   return guest;
 }
 
@@ -125,13 +116,10 @@ guest_json (const char *volume)
 static const char *
 name_of (const struct source *source, const char *id)
 {
-  const json_t *volume;
-  size_t i;
+  json_t *volume = mirror_find (source->volumes, "id", id);
 
-  json_array_foreach (source->volumes, i, volume)
-    if (json_is_string (json_object_get (volume, "id")) &&
-        strcmp (format_get_text (volume, "id"), id) == 0)
-      return format_get_text (volume, "volume");
+  if (volume != NULL)
+    return text_at (volume, "volume");
   complain ("the volume was deleted, or its node was stopped, during the "
             "round.");
   return NULL;
@@ -166,7 +154,7 @@ save_report (const struct source *source, const json_t *request)
 
   if (json_is_object (report) &&
       json_dumpb (report, NULL, 0, JSON_COMPACT) <= REPORT_MAX)
-    mirror_save (source->mirror->name, MIRRORS_REPORT, report);
+    mirror_save (mirror_path (source->mirror->name, MIRRORS_REPORT), report);
 }
 
 static json_t *
@@ -177,7 +165,8 @@ answer_survey (struct source *source, const json_t *request)
   if (source->volumes == NULL)
     return NULL;
   save_report (source, request);
-  return json_pack ("{s:O}", "volumes", source->volumes);
+  return json_pack ("{s:O, s:I}", "volumes", source->volumes, "time",
+                    (json_int_t) time (NULL));
 }
 
 /* A snapshot that cannot be released or deleted does not stop the rounds.  For
@@ -206,19 +195,18 @@ static json_t *
 check_volume (const struct source *source, const char *id)
 {
   const char *volume = name_of (source, id);
-  json_t *status = volume != NULL ? mirror_status (volume) : NULL;
+  json_auto_t *status = volume != NULL ? mirror_status (volume) : NULL;
 
   if (status == NULL)
     return NULL;
-  if (strcmp (format_get_text (status, "volume"), id) != 0)
+  if (strcmp (text_at (status, "volume"), id) != 0)
     complain ("%s was replaced by another volume.", volume);
   else if (json_is_string (json_object_get (
              json_object_get (status, "snapshots"), "rollback")))
     complain ("%s: a rollback is not finished: see duetctl status %s.", volume,
               volume);
   else
-    return status;
-  json_decref (status);
+    return json_incref (status);
   return NULL;
 }
 
@@ -226,7 +214,8 @@ check_volume (const struct source *source, const char *id)
 static bool
 create_snapshots (const struct source *source, json_t *keep, const char *name)
 {
-  json_t *times, *result = NULL;
+  json_auto_t *result = NULL;
+  json_t *times;
   char *names = NULL;
   size_t length, count = 0;
   FILE *out = open_memstream (&names, &length);
@@ -236,17 +225,15 @@ create_snapshots (const struct source *source, json_t *keep, const char *name)
   if (out == NULL)
     abort ();
   json_object_foreach (keep, id, times) {
-    json_t *node = check_volume (source, id);
+    json_auto_t *node = check_volume (source, id);
 
     if (node != NULL)
       fprintf (out, "%s%s", count++ > 0 ? "," : "", name_of (source, id));
-    json_decref (node);
   }
   fclose (out);
   if (count > 0 && count == json_object_size (keep))
     result = snapshot_group_create (names, name, &status);
   free (names);
-  json_decref (result);
   return result != NULL;
 }
 
@@ -255,12 +242,11 @@ static json_t *
 open_snapshot (struct source *source, const char *id, const char *name)
 {
   /* A rollback may have begun just before the snapshot. */
-  json_t *status = check_volume (source, id);
+  json_auto_t *status = check_volume (source, id);
   struct sending *sending = status != NULL
     ? sending_open (name_of (source, id), name, status)
     : NULL;
 
-  json_decref (status);
   if (sending == NULL)
     return NULL;
   *find_sending (source, id) = sending;
@@ -272,34 +258,27 @@ static json_t *
 answer_snapshot (struct source *source, const json_t *request)
 {
   json_t *keep = json_object_get (request, "keep"), *times;
-  json_t *answer = answer_tidy (source, request);
-  uint64_t time = format_get_number (request, "time");
-  char name[OWN_NAME], text[MIRROR_TIME];
-  const char *id;
+  json_auto_t *answer = answer_tidy (source, request);
+  uint64_t time = number_at (request, "time");
+  const char *id, *name = own_name (source->mirror, time);
   /* own.c must recognize the name. */
   bool done = answer != NULL && time != 0 &&
-    mirror_time_of (mirror_time_text (time, text)) == time &&
-    create_snapshots (source, keep, own_name (source->mirror, time, name));
+    mirror_time_of (mirror_time_text (time)) == time &&
+    create_snapshots (source, keep, name);
 
-  json_object_foreach (keep, id, times) {
+  json_object_foreach (keep, id, times)
     done = done &&
       json_object_set_new (answer, id, open_snapshot (source, id, name)) == 0;
-  }
-  if (done)
-    return answer;
-  json_decref (answer);
-  return NULL;
+  return done ? json_incref (answer) : NULL;
 }
 
 static json_t *
 answer_request (struct source *source, const json_t *request,
                 struct line_payload payload)
 {
-  const char *what = format_get_text (request, "do");
-  struct sending *sending = *find_sending (source,
-                                           format_get_text (request, "id"));
-  uint64_t since = format_get_number (request, "since");
-  char name[OWN_NAME];
+  const char *what = text_at (request, "do");
+  struct sending *sending = *find_sending (source, text_at (request, "id"));
+  uint64_t since = number_at (request, "since");
 
   if (strcmp (what, "survey") == 0)
     return answer_survey (source, request);
@@ -309,12 +288,38 @@ answer_request (struct source *source, const json_t *request,
     return answer_tidy (source, request);
   if (strcmp (what, "plan") == 0 && sending != NULL)
     return sending_plan (sending, request,
-                         since != 0 ? own_name (source->mirror, since, name)
-                                    : NULL);
+                         since != 0 ? own_name (source->mirror, since) : NULL);
   if (strcmp (what, "read") == 0 && sending != NULL)
     return sending_read (sending, source->line, request, payload);
   complain ("this request is not allowed.");
   return NULL;
+}
+
+/* A round gives way if a disk is 90 % full, and if the round's snapshots take
+ * more of that disk than is still free.
+ */
+static bool
+fills_host (void *opaque)
+{
+  const struct source *source = opaque;
+  struct statvfs disk;
+  uint64_t bytes = 0;
+
+  for (struct sending *one = source->sendings; one != NULL; one = one->next) {
+    if (statvfs (one->folder, &disk) == -1 ||
+        disk.f_bavail >= disk.f_blocks / 10)
+      continue;
+    json_auto_t *all = mirror_snapshots (one->volume);
+
+    bytes += number_at (mirror_find (all, "name", one->snapshot), "disk_bytes");
+    if (bytes > (uint64_t) disk.f_bavail * disk.f_frsize) {
+      complain ("the round has stopped, because its snapshots would fill %s.  "
+                "Make room there, or use a faster line.",
+                one->folder);
+      return true;
+    }
+  }
+  return false;
 }
 
 json_t *
@@ -323,18 +328,20 @@ source_serve (struct source *source)
   struct line_payload payload;
   json_t *request, *answer;
 
+  line_set_guard (source->line, fills_host, source);
   while ((request = line_receive (source->line, &payload)) != NULL &&
-         strcmp (format_get_text (request, "do"), "end") != 0) {
+         strcmp (text_at (request, "do"), "end") != 0) {
     complain_collect (true);
     answer = answer_request (source, request, payload);
     if (answer == NULL)
       answer = json_pack ("{s:o}", "error", complain_take ());
     complain_collect (false);
     if (line_is_lost (source->line))
-      complain ("%s", format_get_text (answer, "error"));
+      complain ("%s", text_at (answer, "error"));
     line_send (source->line, answer, NULL);
     json_decref (request);
   }
+  line_set_guard (source->line, NULL, NULL);
   save_report (source, request);
   return request;
 }

@@ -8,7 +8,7 @@
 #include "duetctl/backup/snapshot-source.h"
 #include "line.h"
 
-/* --------------------------------------------------------------- source.c */
+/* ---------------------------------------------------------------- source.c */
 
 struct source {
   struct mirror *mirror;
@@ -32,15 +32,17 @@ void source_end (struct source *source);
  * of Proxmox VE form a group.
  */
 json_t *source_volume (const char *name, const char *group);
-/* Lists the volumes that a mirror covers, on the pair. */
+/* Lists the volumes that a mirror covers, on the pair.  If MIRROR has no
+ * settings, lists all.
+ */
 json_t *source_list_pair (struct mirror *mirror);
 
-/* ------------------------------------------------------------------ own.c */
+/* ------------------------------------------------------------------- own.c */
 
 /* The snapshots that a mirror creates at the source. */
 enum { OWN_NAME = 64 };
-const char *own_name (const struct mirror *mirror, uint64_t time,
-                      char name[OWN_NAME]);
+#define own_name(mirror, time) \
+  mirror_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and
  * deletes the others.  If KEEP is NULL, releases all.
  */
@@ -50,7 +52,7 @@ void own_tidy (const struct mirror *mirror, const char *volume,
 void own_release_abandoned (const struct mirror *mirror);
 bool own_delete_all (const struct mirror *mirror);
 
-/* -------------------------------------------------------------- sending.c */
+/* --------------------------------------------------------------- sending.c */
 
 /* A piece that the receiver has: its offset, and its XXH3 with 128 bits. */
 enum { PIECE = 64 * 1024, PIECE_HASH = 24, ZEROS_MAX = 1 << 30 };
@@ -63,6 +65,7 @@ void sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset,
 struct sending {
   struct sending *next;
   char id[ID_TEXT], volume[CONF_VOLUME], snapshot[OWN_NAME];
+  char folder[POOL_PATH]; /* of the volume's pool */
   struct nbd_reader_backup_options nodes;
   /* This connection also keeps own_release_abandoned away. */
   struct snapshot_source source;

@@ -3,17 +3,13 @@
  * sync.c: duetctl mirror sync and verify.  Either side can open the connection.
  * In both cases, the mirror sends the requests, and the pair answers them.
  */
-#include <errno.h>
 #include <sched.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
-#include "access.h"
 #include "base/clock.h"
 #include "catalog.h"
-#include "promote.h"
+#include "round.h"
 #include "source.h"
-#include "sync.h"
 
 enum {
   PROTOCOL = 1,
@@ -42,14 +38,13 @@ sync_send_hello (struct line *line, enum round_mode mode)
 enum round_mode
 sync_receive_hello (struct line *line)
 {
-  json_t *hello = line_receive (line, NULL);
-  uint64_t mode = format_get_number (hello, "mode");
-  bool is_known = format_get_number (hello, "duet-mirror") == PROTOCOL &&
+  json_auto_t *hello = line_receive (line, NULL);
+  uint64_t mode = number_at (hello, "mode");
+  bool is_known = number_at (hello, "duet-mirror") == PROTOCOL &&
     mode < ROUND_MODES;
 
   if (hello != NULL && !is_known)
     line_refuse (line, "an unknown handshake");
-  json_decref (hello);
   return is_known ? (enum round_mode) mode : ROUND_MODES;
 }
 
@@ -57,22 +52,21 @@ sync_receive_hello (struct line *line)
 static int
 show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
 {
-  uint64_t different = format_get_number (result, "different_bytes");
-  const json_t *error, *errors = json_object_get (result, "errors");
+  uint64_t different = number_at (result, "different_bytes");
+  const json_t *errors = json_object_get (result, "errors");
   int status = result == NULL      ? EXIT_UNREACHABLE
+    : is_true (result, "damaged")  ? EXIT_DIFFERENT
     : json_array_size (errors) > 0 ? EXIT_REFUSED
     : different > 0                ? EXIT_DIFFERENT
                                    : EXIT_OK;
   char size[SIZE_TEXT];
-  size_t i;
 
   progress_clear_line ();
-  json_array_foreach (errors, i, error) {
-    json_t *text = text_json (json_is_string (error) ? json_string_value (error)
-                                                     : "");
+  mirror_foreach (error, errors) {
+    json_auto_t *text = text_json (
+      json_is_string (error) ? json_string_value (error) : "");
 
     complain ("%s: %s", mirror->name, json_string_value (text));
-    json_decref (text);
   }
   if (different > 0)
     complain ("%s: %s differed from the pair.  The new state is repaired, but "
@@ -89,15 +83,13 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
 static bool
 is_any_due (const struct mirror *mirror)
 {
-  json_t *volume, *report = mirror_load (mirror->name, MIRRORS_REPORT);
-  bool due = round_is_due (mirror, format_get_number (report, "time"));
-  size_t i;
+  json_auto_t *report = mirror_load (
+    mirror_path (mirror->name, MIRRORS_REPORT));
+  bool due = round_is_due (mirror, number_at (report, "time"));
 
-  json_array_foreach (json_object_get (report, "volumes"), i, volume) {
+  mirror_foreach (volume, json_object_get (report, "volumes"))
     due |= !is_true (volume, "deleted") && !is_true (volume, "promoted") &&
-      round_is_due (mirror, format_get_number (volume, "state"));
-  }
-  json_decref (report);
+      round_is_due (mirror, number_at (volume, "state"));
   return due;
 }
 
@@ -110,7 +102,7 @@ serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
   struct source source = { mirror, line, source_list_pair, NULL, NULL };
   json_t *result;
 
-  line_set_rate (line, format_get_number (mirror->settings, "rate"));
+  line_set_rate (line, number_at (mirror->settings, "rate"));
   sync_send_hello (line, mode);
   result = source_serve (&source);
   source_end (&source);
@@ -118,22 +110,25 @@ serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
   return result;
 }
 
-/* Lets the status show that the mirror cannot be reached. */
-static void
-report_no_connection (const struct mirror *mirror)
-{
-  json_t *report = mirror_load (mirror->name, MIRRORS_REPORT);
-
-  if (json_object_set_new (report, "error",
-                           json_sprintf ("no connection to the mirror: "
-                                         "journalctl -u duet-mirror@%s shows "
-                                         "why",
-                                         mirror->name)) == 0)
-    mirror_save (mirror->name, MIRRORS_REPORT, report);
-  json_decref (report);
-}
-
 /* ------------------------------------------------------------- the mirror */
+
+/* A round stops at its next checkpoint if another command waits for the lock.
+ * A pair that delays the checkpoint loses the line.
+ */
+static bool
+delays_command (void *mirror)
+{
+  static uint64_t since_ms;
+
+  if (!mirror_is_wanted (mirror))
+    since_ms = 0;
+  else if (since_ms == 0)
+    since_ms = clock_ms ();
+  if (since_ms == 0 || clock_ms () < since_ms + MIRROR_STEP_MS)
+    return false;
+  complain ("another command has stopped the round.");
+  return true;
+}
 
 /* Sends the last request to the host at LINE, and closes LINE. */
 static void
@@ -141,28 +136,6 @@ end_line (struct line *line, json_t *result)
 {
   line_send (line, result, NULL);
   line_close (line);
-}
-
-/* Runs the round with host number I. */
-static void
-fetch_from (struct round *round, size_t i)
-{
-  struct line *line = access_connect (round->mirror, i);
-  enum round_mode mode;
-  json_t *error;
-
-  complain_collect (true);
-  mode = sync_receive_hello (line);
-  error = complain_take ();
-  complain_collect (false);
-  if (mode != ROUND_MODES)
-    round_run (round, line);
-  else {
-    json_object_set (round->mirror->catalog, "error", error);
-    catalog_save (round->mirror);
-  }
-  json_decref (error);
-  end_line (line, round_result (round));
 }
 
 /* Returns the request "end" with only the report. */
@@ -175,7 +148,7 @@ report_only (const struct mirror *mirror)
 
 /* A round in which the mirror connects to the hosts. */
 struct fetch {
-  const struct mirror *mirror;
+  struct mirror *mirror;
   size_t host;        /* the one that runs the round */
   uint64_t report_ms; /* when the others get the next report */
 };
@@ -190,9 +163,10 @@ report_to_others (struct fetch *fetch, size_t end)
 
   complain_silence (true);
   for (size_t i = 0; i < end; i++)
-    if (i != fetch->host) {
+    if (i != fetch->host && !mirror_is_wanted (fetch->mirror)) {
       struct line *line = access_connect (fetch->mirror, i);
 
+      line_set_guard (line, delays_command, fetch->mirror);
       is_away |= sync_receive_hello (line) == ROUND_MODES;
       end_line (line, report_only (fetch->mirror));
     }
@@ -220,9 +194,15 @@ fetch_all (struct round round)
 
   round.on_checkpoint = report_if_due;
   round.opaque = &fetch;
-  for (; fetch.host < count_hosts (round.mirror); fetch.host++) {
+  for (; fetch.host < count_hosts (round.mirror) &&
+       !mirror_is_wanted (round.mirror);
+       fetch.host++) {
     count = json_array_size (round.done);
-    fetch_from (&round, fetch.host);
+    struct line *line = access_connect (round.mirror, fetch.host);
+
+    line_set_guard (line, delays_command, round.mirror);
+    round_run (&round, line, true);
+    end_line (line, round_result (&round));
     if (json_array_size (round.done) > count)
       newest = fetch.host;
   }
@@ -236,28 +216,27 @@ fetch_all (struct round round)
 static json_t *
 run_round (struct mirror *mirror, enum round_mode mode, struct line *line)
 {
-  int lock = mirror_lock (mirror, mode != ROUND_SCHEDULED);
-  struct round round = { .mirror = mirror, .mode = mode };
-  json_t *entry, *result;
-  size_t i;
+  json_auto_t *done = json_array (), *error = NULL;
+  struct round round = { .mirror = mirror, .mode = mode, .done = done };
+  bool is_locked;
 
-  if (lock == -1 && errno == EWOULDBLOCK)
-    return report_only (mirror);
-  if (lock == -1)
-    return json_pack ("{s:s, s:[s]}", "do", "end", "errors",
-                      "the files of the mirror cannot be opened.");
+  complain_collect (true);
+  is_locked = adopt_lock (mirror, mode != ROUND_SCHEDULED);
+  error = complain_take ();
+  complain_collect (false);
+  if (!is_locked)
+    return json_string_length (error) == 0
+      ? report_only (mirror)
+      : json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
   /* A round that was killed has left its progress. */
-  catalog_foreach (mirror, i, entry) {
+  catalog_foreach (mirror, entry)
     json_object_del (entry, "left_bytes");
-  }
   promote_finish_returns (mirror);
-  round.done = json_array ();
-  if (line != NULL)
-    round_run (&round, line);
-  result = line != NULL ? round_result (&round) : fetch_all (round);
-  json_decref (round.done);
-  close (lock);
-  return result;
+  if (line == NULL)
+    return fetch_all (round);
+  line_set_guard (line, delays_command, mirror);
+  round_run (&round, line, false);
+  return round_result (&round);
 }
 
 /* --------------------------------------------------------------- commands */
@@ -265,14 +244,42 @@ run_round (struct mirror *mirror, enum round_mode mode, struct line *line)
 int
 sync_mirror (struct mirror *mirror, enum round_mode mode)
 {
+  const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
+  json_auto_t *report = NULL;
   json_t *result;
 
   if (mirror->catalog != NULL)
     return show_result (mirror, mode, run_round (mirror, mode, NULL));
   result = serve_mirror (mirror, access_connect (mirror, 0), mode);
-  if (result == NULL)
-    report_no_connection (mirror);
+  /* The status must show that the mirror cannot be reached. */
+  if (result == NULL && (report = mirror_load (path)) != NULL) {
+    json_object_set_new (
+      report, "error",
+      json_sprintf ("no connection to the mirror: journalctl -u "
+                    "duet-mirror@%s shows why",
+                    mirror->name));
+    mirror_save (path, report);
+  }
   return show_result (mirror, mode, result);
+}
+
+/* Runs the round for a pair that has connected, and returns its result. */
+static json_t *
+serve_pair (struct mirror *mirror, enum round_mode mode, struct line *line)
+{
+  json_t *result;
+  json_auto_t *error = NULL;
+  int status;
+
+  complain_collect (true);
+  status = mode == ROUND_VERIFY ? sums_verify (mirror, line) : EXIT_OK;
+  error = complain_take ();
+  result = run_round (mirror, mode, line);
+  if (status != EXIT_OK)
+    json_array_append (json_object_get (result, "errors"), error);
+  json_object_set_new (result, "damaged",
+                       json_boolean (status == EXIT_DIFFERENT));
+  return result;
 }
 
 /* Answers the side that has connected. */
@@ -285,7 +292,7 @@ accept_round (struct mirror *mirror)
   if (mirror->catalog == NULL)
     json_decref (serve_mirror (mirror, line, ROUND_SCHEDULED));
   else if ((mode = sync_receive_hello (line)) != ROUND_MODES)
-    end_line (line, run_round (mirror, mode, line));
+    end_line (line, serve_pair (mirror, mode, line));
   else
     line_close (line);
   return EXIT_OK;
@@ -296,7 +303,7 @@ sync_opened (struct mirror *mirror, const struct command_line *line,
              enum round_mode mode)
 {
   if (mirror->settings == NULL) {
-    complain ("%s: this mirror was removed.  See: duetctl mirror add --help",
+    complain ("%s is not set up here.  See: duetctl mirror add --help",
               mirror->name);
     return EXIT_REFUSED;
   }
@@ -314,28 +321,25 @@ sync_opened (struct mirror *mirror, const struct command_line *line,
   return EXIT_REFUSED;
 }
 
-/* With SCHED_BATCH, a process that wakes up does not preempt another one. */
-static void
-lower_priority (void)
-{
-  if (getpriority (PRIO_PROCESS, 0) < NICENESS)
-    setpriority (PRIO_PROCESS, 0, NICENESS);
-  if (sched_getscheduler (0) == SCHED_OTHER)
-    sched_setscheduler (0, SCHED_BATCH, &(struct sched_param){ 0 });
-}
-
 static int
 sync_named (const struct command_line *line, enum round_mode mode)
 {
-  struct mirror mirror;
-  int status;
+  mirror_auto_t mirror = { .name = NULL };
 
   if (!mirror_open (&mirror, line->words[0]))
     return EXIT_REFUSED;
-  lower_priority ();
-  status = sync_opened (&mirror, line, mode);
-  mirror_close (&mirror);
-  return status;
+  if (getpriority (PRIO_PROCESS, 0) < NICENESS)
+    setpriority (PRIO_PROCESS, 0, NICENESS);
+  /* With SCHED_BATCH, a process that wakes up does not preempt another one. */
+  if (sched_getscheduler (0) == SCHED_OTHER)
+    sched_setscheduler (0, SCHED_BATCH, &(struct sched_param){ 0 });
+  if (mode != ROUND_VERIFY || mirror.catalog == NULL)
+    return sync_opened (&mirror, line, mode);
+  int checked = sums_verify (&mirror, NULL);
+  int compared = count_hosts (&mirror) > 0 ? sync_mirror (&mirror, mode)
+                                           : EXIT_OK;
+
+  return checked != EXIT_OK ? checked : compared;
 }
 
 int
@@ -349,4 +353,23 @@ int
 run_mirror_verify (const struct command_line *line)
 {
   return sync_named (line, ROUND_VERIFY);
+}
+
+int
+mirror_verify_all (void)
+{
+  json_auto_t *paths = mirror_glob (DATA_FOLDER "/*" DISK_END);
+  int status = EXIT_OK;
+
+  mirror_foreach (path, paths) {
+    char *name = mirror_text ("%s", basename (json_string_value (path)));
+    mirror_auto_t mirror = { .name = NULL };
+
+    *strrchr (name, '.') = '\0';
+    int one = mirror_open_catalog (&mirror, name) ? sums_verify (&mirror, NULL)
+                                                  : EXIT_REFUSED;
+
+    status = status != EXIT_OK ? status : one;
+  }
+  return status;
 }

@@ -4,12 +4,12 @@
  * message is compared with the checksum that the source has computed.  Several
  * messages are written as one batch, and are read back from the volume.
  */
+#include <errno.h>
 #include <xxhash.h>
 
 #include "base/clock.h"
 #include "exportname.h"
 #include "format/zeros.h"
-#include "node.h"
 #include "source.h"
 #include "transfer.h"
 
@@ -25,54 +25,6 @@ complain_of_volume (const struct transfer *transfer, int error)
 }
 
 /* ------------------------------------------------------------- the volume */
-
-/* Begins a rollback to the snapshot NAME, or ends it if NAME is "".  This is
- * also the request that reduces the size of a volume.
- */
-static bool
-set_rollback (const struct transfer *transfer, const char *name, uint64_t size)
-{
-  json_t *answer = mirror_ask (transfer->volume,
-                               json_pack ("{s:s, s:s, s:s, s:o}", "command",
-                                          "snapshot", "do", "rollback", "name",
-                                          name, "size", number_json (size)));
-
-  json_decref (answer);
-  return answer != NULL;
-}
-
-static bool
-grow (const struct transfer *transfer)
-{
-  char name[CONF_VOLUME], *socket = find_node (transfer->volume, name);
-  int status = EXIT_REFUSED;
-
-  if (socket != NULL)
-    json_decref (resize_volume (socket, transfer->size, &status));
-  free (socket);
-  return status == EXIT_OK;
-}
-
-/* Connects to the node on this machine. */
-static bool
-connect_volume (struct transfer *transfer)
-{
-  struct nbd_reader_backup_options nodes = { .name = NULL };
-  char export[EXPORTNAME_MAX] = "";
-  int me = mirror_this_node (transfer->volume);
-
-  if (transfer->rollback != NULL)
-    snprintf (export, sizeof export, EXPORTNAME_ROLLBACK "%s",
-              transfer->rollback);
-  if (me != -1 &&
-      nbd_reader_find_nodes (&nodes, NULL, transfer->volume) == EXIT_OK)
-    transfer->nbd = nbd_reader_connect (nodes.from[me]);
-  nbd_reader_free_nodes (&nodes);
-  return (transfer->nbd != NULL &&
-          nbd_set_export_name (transfer->nbd, export) == 0 &&
-          nbd_opt_go (transfer->nbd) == 0) ||
-    complain_of_volume (transfer, 0);
-}
 
 /* Lists the data of the volume between two offsets in transfer->data. */
 static bool
@@ -104,25 +56,29 @@ zero_rest (struct transfer *transfer, uint64_t old_size)
 static bool
 open_volume (struct transfer *transfer)
 {
-  json_t *status = mirror_status (transfer->volume);
-  uint64_t size = format_get_number (status, "size_bytes");
+  json_auto_t *status = mirror_status (transfer->volume);
+  uint64_t size = number_at (status, "size_bytes");
+  const char *export = transfer->rollback != NULL
+    ? mirror_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
+    : "";
 
-  json_decref (status);
   transfer->shrinks = size > transfer->size;
-  return status != NULL && (size >= transfer->size || grow (transfer)) &&
+  return status != NULL &&
+    (size >= transfer->size ||
+     mirror_duetctl ("resize", mirror_text ("%" PRIu64, transfer->size),
+                     transfer->volume)) &&
     (transfer->rollback == NULL ||
-     set_rollback (transfer, transfer->rollback,
-                   transfer->shrinks ? size : transfer->size)) &&
-    connect_volume (transfer) &&
+     mirror_set_rollback (transfer->volume, transfer->rollback,
+                          transfer->shrinks ? size : transfer->size)) &&
+    ((transfer->nbd = mirror_connect (transfer->volume, export)) != NULL ||
+     complain_of_volume (transfer, ENOTCONN)) &&
     (!transfer->shrinks || zero_rest (transfer, size));
 }
 
 void
 transfer_end (struct transfer *transfer)
 {
-  if (transfer->nbd != NULL)
-    nbd_shutdown (transfer->nbd, 0);
-  nbd_close (transfer->nbd);
+  mirror_disconnect (transfer->nbd);
   free (transfer->data.list);
   transfer->nbd = NULL;
   transfer->data.list = NULL;
@@ -141,10 +97,8 @@ static bool
 is_valid (const struct transfer *transfer, const json_t *ranges, size_t length)
 {
   uint64_t at = transfer->offset, data = 0;
-  const json_t *range;
-  size_t i;
 
-  json_array_foreach (ranges, i, range) {
+  mirror_foreach (range, ranges) {
     uint64_t offset = mirror_number_at (range, 0),
              bytes = mirror_number_at (range, 1);
 
@@ -176,12 +130,11 @@ run_ranges (struct transfer *transfer, const json_t *ranges,
   nbd_completion_callback done = { .callback = note_error,
                                    .user_data = &error };
   struct nbd_handle *nbd = transfer->nbd;
-  const json_t *range;
   int64_t r = 0;
-  size_t i, at = 0;
+  size_t at = 0;
 
   error = 0;
-  json_array_foreach (ranges, i, range) {
+  mirror_foreach (range, ranges) {
     uint64_t offset = mirror_number_at (range, 0),
              length = mirror_number_at (range, 1);
     bool zero = json_is_true (json_array_get (range, 2));
@@ -233,7 +186,7 @@ add_message (struct transfer *transfer, struct batch *batch,
   if (!is_valid (transfer, ranges, payload.length))
     return line_refuse (transfer->line, "data that was not requested");
   if (strcmp (id_text (XXH3_64bits (payload.bytes, payload.length), sum),
-              format_get_text (message, "sum")) != 0)
+              text_at (message, "sum")) != 0)
     return complain_of_memory (transfer, ranges);
   if ((json_array_size (batch->ranges) >= RANGES_MAX ||
        batch->length + payload.length > sizeof batch->data) &&
@@ -313,14 +266,14 @@ read_next (struct transfer *transfer)
   batch.ranges = json_array ();
   batch.length = 0;
   while ((message = line_receive (transfer->line, &payload)) != NULL &&
-         json_object_get (message, "ranges") != NULL) {
+         mirror_has (message, "ranges")) {
     applied = applied && add_message (transfer, &batch, message, payload);
     json_decref (message);
   }
   applied = applied && write_batch (transfer, &batch);
   json_decref (batch.ranges);
-  next = format_get_number (message, "next");
-  transfer->progress.left_bytes = format_get_number (message, "left");
+  next = number_at (message, "next");
+  transfer->progress.left_bytes = number_at (message, "left");
   json_decref (message);
   if (message == NULL || !applied)
     return false;
@@ -336,13 +289,13 @@ read_next (struct transfer *transfer)
 static bool
 begin_segment (struct transfer *transfer)
 {
-  const json_t *segment;
-  json_t *request, *answer;
-  size_t i = 0;
+  const json_t *segment = NULL;
+  json_auto_t *answer = NULL;
+  json_t *request;
 
-  while ((segment = json_array_get (transfer->segments, i++)) != NULL &&
-         mirror_number_at (segment, 0) <= transfer->offset)
-    ;
+  mirror_foreach (one, transfer->segments)
+    if (segment == NULL && mirror_number_at (one, 0) > transfer->offset)
+      segment = one;
   transfer->end = segment != NULL
     ? least (mirror_number_at (segment, 0), transfer->size)
     : transfer->size;
@@ -350,11 +303,9 @@ begin_segment (struct transfer *transfer)
   mirror_set_number (request, "since", mirror_number_at (segment, 1));
   answer = line_call (transfer->line, request);
   transfer->compares = is_true (answer, "compare");
-  transfer->progress = (struct mirror_progress){
-    clock_ms (), format_get_number (answer, "bytes"),
-    format_get_number (answer, "bytes")
-  };
-  json_decref (answer);
+  transfer->progress = (struct mirror_progress){ clock_ms (),
+                                                 number_at (answer, "bytes"),
+                                                 number_at (answer, "bytes") };
   return answer != NULL &&
     (!transfer->compares ||
      find_data (transfer, transfer->offset, transfer->end));
@@ -382,7 +333,7 @@ finish (struct transfer *transfer)
 {
   transfer_end (transfer);
   if ((transfer->shrinks || transfer->rollback != NULL) &&
-      !set_rollback (transfer, "", transfer->size))
+      !mirror_set_rollback (transfer->volume, "", transfer->size))
     return false;
   set_segment (transfer, INT64_MAX);
   transfer->progress.left_bytes = 0;

@@ -11,7 +11,6 @@
 #ifndef DUET_DUETCTL_TRANSFER_H
 #define DUET_DUETCTL_TRANSFER_H
 
-#include "duetctl/nbd-reader.h"
 #include "line.h"
 
 struct transfer {

@@ -10,6 +10,7 @@
 
 #include "base/json-values.h"
 #include "duetctl/commands.h"
+#include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
 #include "format/reasons.h"
 #include "duetctl/volume/volumes.h"
@@ -349,6 +350,13 @@ verify_one (const struct target *target)
 int
 run_verify_all (const struct command_line *line)
 {
+  int status, of_mirrors;
+
   run_catch_signals ();
-  return for_each_volume (&(struct target){ .line = line }, verify_one);
+  status = for_each_volume (&(struct target){ .line = line }, verify_one);
+  of_mirrors = mirror_verify_all ();
+  /* duetctl monitor finds damaged states in the mirror's report. */
+  if (of_mirrors == EXIT_DIFFERENT && is_given (line, OPTION_SCHEDULED))
+    of_mirrors = EXIT_OK;
+  return status != EXIT_OK ? status : of_mirrors;
 }

@@ -85,3 +85,41 @@ pair_is_clean ()
       fail "$name still has files of the mirror"
   done
 }
+
+# new_state PATTERN: writes PATTERN to vm1, and gives the mirror a state of it.
+new_state ()
+{
+  io alpha vm1 "write -P $1 0 1M"
+  succeeds alpha mirror sync offsite
+}
+
+# state_has VOLUME STATE PATTERN
+state_has ()
+{
+  io gamma "$(states "$1" uri | grep -F "$2")" "read -P $3 0 1M"
+}
+
+# edit_catalog FILTER: changes the catalog at the mirror with jq.
+edit_catalog ()
+{
+  local catalog
+  catalog=$(root_of gamma)/var/lib/duet/offsite.mirror/catalog.json
+  jq "$1" "$catalog" > "$dir/catalog"
+  cat "$dir/catalog" > "$catalog"
+}
+
+# stop_copies: stops all nodes and proxies at the mirror.
+stop_copies ()
+{
+  on_machine gamma systemctl stop 'duetproxy@*' 'duet@*'
+}
+
+# reinstall_mirror NAME: only the data disk stays, and the machine gets NAME.
+reinstall_mirror ()
+{
+  stop_copies
+  on_machine gamma bash -c 'rm -rf /etc/duet/* /var/lib/duet-mirror \
+      /etc/systemd/system/*.wants/duet*@*
+    sed -i /duet-mirror/d .ssh/authorized_keys
+    hostname "$1"' - "$1"
+}

@@ -40,5 +40,6 @@ run_blocks "$dir/blocks"
 io beta vm1 'read -P 1 0 1M'
 io beta vm1 'read -P 2 1M 1M'
 pair_is_clean vm1 vm-100-disk-0
-! find "$(root_of gamma)"/var/lib/duet{,-mirror} -mindepth 1 | grep . ||
+! find "$(root_of gamma)"/var/lib/duet{,-mirror} -mindepth 1 |
+  grep -v lost+found ||
   fail 'gamma still has files of the mirror'

@@ -21,7 +21,7 @@ succeeds "${add[@]}" --rate=512K
 on_machine gamma systemd-run --quiet duetctl mirror sync offsite
 wait_for 30 'duetctl_at beta mirror list; grep -q "MiB left" "$dir/says"' ||
   fail "no progress: $(cat "$dir/says")"
-succeeds "${add[@]}"
+succeeds gamma mirror add offsite --rate=none
 succeeds gamma mirror sync offsite
 good=$(states data state)
 [ "$(states log state)" = "$good" ] || fail 'the group has two times'

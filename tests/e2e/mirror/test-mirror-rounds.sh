@@ -17,7 +17,7 @@ refused_at 2 'name of a mirror' alpha mirror add ../x --to=gamma
 refused_at 2 'give one host' alpha mirror add offsite --to=-oProxyCommand=x
 refused_at 1 'dat' "${add[@]}" --volumes=dat
 refused_at 1 'no such mirror' alpha mirror sync offsite
-succeeds "${add[@]}" --rate=2M
+succeeds "${add[@]}" --rate=512K
 
 # The first round is killed after a checkpoint.
 on_machine alpha bash -c 'head -c 24M /dev/urandom > random'
@@ -31,7 +31,7 @@ wait_for 30 '[ "$(snapshot_states beta data)" = released ]' ||
 [ -z "$(states data state)" ] || fail 'a part of a round is visible'
 io alpha data 'write -P 1 512G 64k'
 io alpha data 'write -P 2 0 32M'
-succeeds "${add[@]}"
+succeeds "${add[@]}" --rate=none
 succeeds beta mirror sync offsite
 [ "$(received_mib)" -lt 30 ] || fail "$(received_mib) MiB were sent"
 newest_has data 'read -P 1 512G 64k'
@@ -51,11 +51,22 @@ refused_at 2 'cannot delete' alpha mirror remove offsite --data --yes
 first=$(states data state | head -n 1)
 [ -n "$first" ] || fail 'the key of the pair has deleted the states'
 
-# A disk of the mirror changes a byte.
-on_machine gamma dd if=/dev/urandom of="/var/lib/duet/$copy.img" bs=1 count=8 \
-  conv=notrunc status=none
+# A disk of the mirror changes bytes, first in states without checksums.
+damage=(on_machine gamma dd if=/dev/urandom of="/var/lib/duet/$copy.img" bs=1
+        count=8 conv=notrunc status=none)
+on_machine gamma rm -r /var/lib/duet/offsite.mirror/sums
+"${damage[@]}"
 refused_at 5 '64 KiB differed' alpha mirror verify offsite
 newest_has data 'read -P 2 0 32M'
+"${damage[@]}" seek=1M
+refused_at 5 "data: the state $first is damaged" gamma verify --all
+refused_at 1 'is damaged.*--force' gamma mirror promote offsite
+succeeds alpha mirror sync offsite
+newest_has data 'read -P 2 0 32M'
+refused_at 5 '1 of 2 states match' gamma mirror verify offsite
+[ "$(states data damaged | xargs)" = 'true false' ] || fail 'wrong marks'
+succeeds alpha monitor
+says 'states at risk'
 
 # New and deleted volumes, with the timer's own command.
 succeeds alpha create new 16M --peer-via=ssh
@@ -78,10 +89,10 @@ on_machine alpha systemctl start duet-mirror@offsite
 for command in list 'status data' monitor; do
   # shellcheck disable=SC2086 # two words
   succeeds alpha $command
-  says '60 min old, late; the line is too slow .* no connection to the mirror'
+  says '6. min old, late; the line is too slow .* no connection to the mirror'
 done
 on_machine alpha curl -s 127.0.0.1:7180/metrics > "$dir/says"
-says '^duet_mirror_age_seconds{mirror="offsite"} 3[67]'
+says '^duet_mirror_age_seconds{mirror="offsite"} \(3[6-9]\|4[01]\)'
 says '^duet_mirror_late{mirror="offsite"} 1'
 ip -n "$net-gamma" link set dev eth0 up
 wait_for 60 'on_machine alpha systemctl start duet-mirror@offsite

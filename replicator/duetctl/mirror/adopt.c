@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * adopt.c: makes the catalog match the data disk.  Either of them may be new,
+ * damaged or restored from a backup.  The copies and their snapshots decide,
+ * and nothing is deleted here.
+ */
+#include "catalog.h"
+
+/* Takes the states of ENTRY from the SNAPSHOTS of its copy. */
+static void
+adopt_snapshots (const struct mirror *mirror, json_t *entry,
+                 const json_t *snapshots)
+{
+  json_t *states = json_array ();
+  json_t *listed = json_object_get (entry, "states");
+  size_t missing = json_array_size (listed);
+
+  mirror_foreach (one, snapshots) {
+    uint64_t time = mirror_time_of (text_at (one, "name"));
+
+    if (time == 0 || mirror_has_time (json_object_get (entry, "dropped"), time))
+      continue;
+    json_array_append_new (states, number_json (time));
+    missing -= mirror_has_time (listed, time);
+    if (strcmp (text_at (one, "state"), "kept") != 0 &&
+        !disk_has (mirror, entry, time, DISK_DAMAGED))
+      disk_write (mirror, entry, time, DISK_DAMAGED, json_true ());
+  }
+  if (!json_equal (states, listed)) {
+    json_array_clear (json_object_get (entry, "segments"));
+    json_object_del (entry, "made");
+  }
+  if (missing > 0)
+    mirror_set_number (entry, "missing_run_s", catalog_run_s (mirror));
+  json_object_set_new (entry, "states", states);
+}
+
+bool
+adopt_states (const struct mirror *mirror, json_t *entry)
+{
+  const char *copy = text_at (entry, "copy");
+  json_auto_t *status = copy_start (copy, 0) ? mirror_status (copy) : NULL;
+  json_auto_t *snapshots = status != NULL ? mirror_snapshots (copy) : NULL;
+  json_t *node = json_object_get (status, "node");
+  json_t *known = json_object_get (entry, "node");
+  uint64_t damaged = number_at (entry, "damaged");
+
+  if (snapshots == NULL)
+    return false;
+  adopt_snapshots (mirror, entry, snapshots);
+  mirror_set_number (entry, "damaged",
+                     catalog_count (mirror, entry, DISK_DAMAGED));
+  /* Without segments, the next transfer compares all data. */
+  if (number_at (entry, "damaged") > damaged ||
+      (known != NULL && !json_equal (known, node)) ||
+      (!is_true (entry, "writing") && catalog_newest (entry) != 0 &&
+       !mirror_is_unchanged (copy, mirror_time_text (catalog_newest (entry)))))
+    json_array_clear (json_object_get (entry, "segments"));
+  json_object_set (entry, "node", node);
+  return true;
+}
+
+/* Adds an entry for COPY, which is called MIRROR.VOLUME.NUMBER.  If no checksum
+ * names the volume's id, the next survey finds the volume by its name.
+ */
+static void
+adopt_copy (const struct mirror *mirror, const char *copy)
+{
+  const char *name = copy + strlen (mirror->name) + 1;
+  json_t *entry = catalog_add_entry (mirror, copy);
+  json_auto_t *origin = json_pack ("{s:s%}", "volume", name,
+                                   (size_t) (strrchr (copy, '.') - name));
+
+  adopt_states (mirror, entry);
+  mirror_foreach (state, json_object_get (entry, "states")) {
+    json_auto_t *sum = disk_read (
+      mirror, entry, (uint64_t) json_integer_value (state), DISK_SUM);
+
+    json_object_update (origin, json_object_get (sum, "origin"));
+  }
+  if (catalog_find (mirror, "id", text_at (origin, "id")) != NULL)
+    json_object_del (origin, "id");
+  json_object_update (entry, origin);
+}
+
+/* Adopts the copies that the catalog or this machine lacks, or ALL.  Without
+ * the lock, only counts them.
+ */
+static size_t
+adopt_copies (const struct mirror *mirror, bool all)
+{
+  json_auto_t *copies = disk_copies (mirror->name);
+  size_t count = 0;
+
+  mirror_foreach (one, copies) {
+    const char *copy = json_string_value (one);
+    json_t *entry = catalog_find (mirror, "copy", copy);
+
+    if (entry != NULL &&
+        (mirror_has (entry, "promoted") ||
+         (!all && mirror_this_node (copy) != -1)))
+      continue;
+    count++;
+    if (mirror->lock != NULL && entry == NULL)
+      adopt_copy (mirror, copy);
+    else if (mirror->lock != NULL)
+      adopt_states (mirror, entry);
+  }
+  return count;
+}
+
+bool
+adopt_lock (struct mirror *mirror, bool wait)
+{
+  if (!mirror_lock (mirror, wait))
+    return false;
+  if (mirror->lacks_disk || mirror->catalog == NULL) {
+    complain (DATA_FOLDER " at the mirror has no states.  Mount its disk.  If "
+                          "the disk is new, run duetctl mirror add %s again.",
+              mirror->name);
+    return false;
+  }
+  disk_migrate (mirror);
+  adopt_copies (mirror, wait);
+  return true;
+}
+
+bool
+adopt_for_reading (struct mirror *mirror, bool always)
+{
+  bool done = (!always && !mirror->lacks_disk &&
+               adopt_copies (mirror, false) == 0) ||
+    (adopt_lock (mirror, true) && catalog_save (mirror));
+
+  mirror_unlock (mirror);
+  return done;
+}

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * expire.c: applies retain.c to the catalog.  Apart from "mirror remove
+ * --data", only this file deletes states.
+ */
+#include "catalog.h"
+#include "retain.h"
+
+enum { NOTICE_S = 3 * 24 * 3600 };
+
+static const json_t *
+rules_of (const struct mirror *mirror)
+{
+  return json_object_get (catalog_settings (mirror), "retain");
+}
+
+/* Returns the run time at which the state TIME was created.  For an adopted
+ * state, records an estimate.
+ */
+static uint64_t
+born_s (const struct mirror *mirror, json_t *entry, uint64_t time)
+{
+  json_t *born = mirror_child (entry, "born", json_object ());
+  uint64_t newest = catalog_newest (entry), run_s = catalog_run_s (mirror);
+  const char *name = mirror_time_text (time);
+
+  if (!mirror_has (born, name))
+    mirror_set_number (born, name,
+                       run_s - least (newest - least (time, newest), run_s));
+  return number_at (born, name);
+}
+
+/* Appends the states of ENTRY that RULES keep at RUN_S to the array KEPT. */
+static void
+choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
+        uint64_t run_s, json_t *kept)
+{
+  const json_t *times = json_object_get (entry, "states");
+  size_t count = json_array_size (times);
+  struct retain_state *states = calloc (count + 1, sizeof *states);
+
+  if (states == NULL)
+    abort ();
+  for (size_t i = 0; i < count; i++) {
+    uint64_t time = mirror_number_at (times, i);
+
+    states[i] = (struct retain_state){
+      time, born_s (mirror, entry, time),
+      rules == NULL || disk_has (mirror, entry, time, DISK_HELD)
+    };
+  }
+  retain_choose (rules, states, count, run_s);
+  for (size_t i = 0; i < count; i++)
+    if (states[i].stays)
+      json_array_append (kept, json_array_get (times, i));
+  free (states);
+}
+
+size_t
+expire_count (const struct mirror *mirror, const json_t *settings)
+{
+  const json_t *rules = json_object_get (settings, "retain");
+  const json_t *volumes = json_object_get (settings, "volumes");
+  bool selects = json_is_array (volumes) &&
+    !json_equal (volumes,
+                 json_object_get (catalog_settings (mirror), "volumes"));
+  size_t count = 0;
+
+  catalog_foreach (mirror, entry) {
+    bool is_mirrored = catalog_is_mirrored (entry);
+    json_auto_t *before = json_array (), *after = json_array ();
+
+    choose (mirror, entry, is_mirrored ? rules_of (mirror) : NULL, INT64_MAX,
+            before);
+    if (!is_mirrored &&
+        retain_longest_s (rules) >= retain_longest_s (rules_of (mirror)))
+      continue;
+    if (!mirror_has (entry, "deleted") &&
+        (!selects || mirror_has_text (volumes, text_at (entry, "volume"))))
+      choose (mirror, entry, rules, INT64_MAX, after);
+    for (size_t k = 0; k < json_array_size (before); k++)
+      count += !mirror_has_time (after, mirror_number_at (before, k)) &&
+        !disk_has (mirror, entry, mirror_number_at (before, k), DISK_HELD);
+  }
+  return count;
+}
+
+/* A volume also keeps the states that the others of its group keep.  Otherwise
+ * a disk that was added later would have its first state alone.
+ */
+void
+expire_states (const struct mirror *mirror, const json_t *group)
+{
+  json_auto_t *kept = json_array ();
+
+  mirror_foreach (entry, group) {
+    choose (mirror, entry, rules_of (mirror), catalog_run_s (mirror), kept);
+    /* sums.c still needs these. */
+    for (size_t i = 0; i < 2; i++)
+      json_array_append (
+        kept, json_array_get (json_object_get (entry, "summing"), i));
+    json_array_extend (kept, json_object_get (entry, "compared"));
+  }
+  mirror_foreach (entry, group) {
+    json_t *states = json_object_get (entry, "states");
+
+    for (size_t k = json_array_size (states); k-- > 0;)
+      if (!mirror_has_time (kept, mirror_number_at (states, k))) {
+        json_array_append (mirror_child (entry, "dropped", json_array ()),
+                           json_array_get (states, k));
+        json_array_remove (states, k);
+      }
+  }
+}
+
+/* A snapshot that is being read stays until a later round. */
+void
+expire_delete_dropped (const struct mirror *mirror, json_t *entry)
+{
+  json_t *dropped = json_object_get (entry, "dropped");
+  json_auto_t *snapshots = NULL;
+  const char *copy = text_at (entry, "copy");
+
+  complain_silence (true);
+  if (json_array_size (dropped) > 0)
+    snapshots = mirror_snapshots (copy);
+  for (size_t i = json_array_size (dropped); snapshots != NULL && i-- > 0;) {
+    uint64_t time = mirror_number_at (dropped, i);
+    const char *name = mirror_time_text (time);
+
+    if (mirror_find (snapshots, "name", name) == NULL ||
+        mirror_snapshot (copy, "delete", name)) {
+      for (enum disk_file file = 0; file < DISK_FILES; file++)
+        disk_write (mirror, entry, time, file, NULL);
+      json_object_del (json_object_get (entry, "born"), name);
+      json_array_remove (dropped, i);
+    }
+  }
+  complain_silence (false);
+}
+
+/* Is the time of a deleted volume over?  The key "expires_run_s" announces the
+ * end, so the mail always precedes the deletion by the full notice.
+ */
+static bool
+has_expired (const struct mirror *mirror, json_t *entry)
+{
+  uint64_t longest_s = retain_longest_s (rules_of (mirror));
+  uint64_t notice_s = least (NOTICE_S, longest_s / 2);
+  uint64_t run_s = catalog_run_s (mirror);
+
+  mirror_child (entry, "deleted_run_s", number_json (run_s));
+  if (longest_s == 0 || catalog_count (mirror, entry, DISK_HELD) > 0 ||
+      run_s + notice_s < number_at (entry, "deleted_run_s") + longest_s) {
+    json_object_del (entry, "expires_run_s");
+    return false;
+  }
+  mirror_child (entry, "expires_run_s", number_json (run_s + notice_s));
+  return run_s >= number_at (entry, "expires_run_s");
+}
+
+void
+expire_deleted (const struct mirror *mirror)
+{
+  json_t *entries = catalog_entries (mirror);
+
+  for (size_t i = json_array_size (entries); i-- > 0;) {
+    json_t *entry = json_array_get (entries, i);
+
+    if (mirror_has (entry, "deleted") && !mirror_has (entry, "promoted") &&
+        has_expired (mirror, entry) && copy_delete (text_at (entry, "copy"))) {
+      disk_remove_entry (mirror, entry);
+      json_array_remove (entries, i);
+    }
+  }
+}

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * sums.c: the checksum of a state is the sum of the hashes of its pieces, each
+ * seeded with its offset.  So it follows from the checksum of an older state,
+ * the "base", and from the pieces that have changed.  A round therefore reads
+ * only its changes, and verify reads the shared data only once.
+ */
+#include <errno.h>
+#include <xxhash.h>
+
+#include "base/clock.h"
+#include "catalog.h"
+#include "format/zeros.h"
+#include "source.h"
+
+#define WINDOW (UINT64_C (4) << 30) /* bytes that one plan covers */
+
+struct sum {
+  uint64_t time, base;    /* a base of 0 means that all data is read */
+  uint64_t offset, value; /* the progress */
+};
+
+enum sum_result { SUM_FAILED, SUM_UNREADABLE, SUM_CONTINUES, SUM_DONE };
+
+/* Adds the hash of a piece, multiplied by SIGN.  Zeros count as 0. */
+static bool
+add_piece (struct sum *sum, struct nbd_handle *nbd, uint64_t length, int sign)
+{
+  static uint8_t piece[PIECE];
+
+  if (nbd_pread (nbd, piece, length, sum->offset, 0) == -1)
+    return false;
+  if (!is_zeros (piece, length))
+    sum->value += (uint64_t) sign *
+      XXH3_64bits_withSeed (piece, length, sum->offset);
+  return true;
+}
+
+/* OLD is the base, or NULL. */
+static enum sum_result
+add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
+            uint64_t until_ms)
+{
+  uint64_t size = (uint64_t) nbd_get_size (new);
+  struct plan plan = { .begin = sum->offset,
+                       .size = least (size, sum->offset + WINDOW) };
+  bool read = nbd_reader_make_plan (&plan, new,
+                                    old != NULL ? PLAN_CHANGED : PLAN_DATA);
+  size_t i = 0;
+
+  while (read && i < plan.count && clock_ms () < until_ms)
+    if (plan.list[i].offset + plan.list[i].length <= sum->offset)
+      i++;
+    else {
+      if (sum->offset < plan.list[i].offset)
+        sum->offset = plan.list[i].offset / PIECE * PIECE;
+      uint64_t length = least (PIECE, size - sum->offset);
+
+      read = add_piece (sum, new, length, 1) &&
+        (old == NULL || add_piece (sum, old, length, -1));
+      sum->offset += length;
+    }
+  free (plan.list);
+  if (!read)
+    return nbd_get_errno () == EIO ? SUM_UNREADABLE : SUM_FAILED;
+  if (i == plan.count)
+    sum->offset = plan.size;
+  return sum->offset == size ? SUM_DONE : SUM_CONTINUES;
+}
+
+static enum sum_result
+advance (struct sum *sum, const char *volume)
+{
+  const char *base = sum->base != 0
+    ? mirror_text ("/%s", mirror_time_text (sum->base))
+    : "";
+  struct nbd_handle *new = mirror_connect (
+    volume, mirror_text ("snapshot/%s%s", mirror_time_text (sum->time), base));
+  struct nbd_handle *old = sum->base != 0
+    ? mirror_connect (volume, mirror_text ("snapshot%s", base))
+    : NULL;
+  enum sum_result result = SUM_FAILED;
+
+  if (new != NULL &&
+      (sum->base == 0 ||
+       (old != NULL && nbd_get_size (old) == nbd_get_size (new)))) {
+    uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
+
+    do
+      result = add_window (sum, new, old, until_ms);
+    while (result == SUM_CONTINUES && clock_ms () < until_ms);
+  }
+  mirror_disconnect (new);
+  mirror_disconnect (old);
+  if (result >= SUM_CONTINUES || sum->base == 0)
+    return result;
+  /* The base may have expired, be unreadable, or have another size. */
+  *sum = (struct sum){ .time = sum->time };
+  return SUM_CONTINUES;
+}
+
+/* Returns false if the state TIME has no readable checksum. */
+static bool
+load_sum (const struct mirror *mirror, const json_t *entry, uint64_t time,
+          uint64_t *value)
+{
+  json_auto_t *file = disk_read (mirror, entry, time, DISK_SUM);
+
+  *value = strtoull (text_at (file, "sum"), NULL, 16);
+  return strlen (text_at (file, "sum")) == ID_TEXT - 1;
+}
+
+/* ------------------------------------------------------------- new states */
+
+/* The file also names the volume, so that adopt.c can rebuild the catalog. */
+static bool
+save_sum (const struct mirror *mirror, const json_t *entry,
+          const struct sum *sum)
+{
+  json_auto_t *file = json_pack (
+    "{s:o, s:{s:s, s:s, s:s}}", "sum", id_json (sum->value), "origin", "id",
+    text_at (entry, "id"), "volume", text_at (entry, "volume"), "group",
+    text_at (entry, "group"));
+
+  return disk_write (mirror, entry, sum->time, DISK_SUM, file);
+}
+
+/* Begins the oldest missing checksum.  A comparison with the pair may have
+ * replaced damaged pieces, so the checksum after it has no base.
+ */
+static struct sum
+next_sum (const struct mirror *mirror, const json_t *entry)
+{
+  const json_t *states = json_object_get (entry, "states");
+  struct sum sum = { .time = 0 };
+
+  for (size_t i = 0; i < json_array_size (states) && sum.time == 0; i++) {
+    uint64_t time = mirror_number_at (states, i);
+
+    if (disk_has (mirror, entry, time, DISK_DAMAGED))
+      sum.base = 0;
+    else if (disk_has (mirror, entry, time, DISK_SUM))
+      sum.base = time;
+    else
+      sum.time = time;
+  }
+  if (mirror_has_time (json_object_get (entry, "compared"), sum.time) ||
+      !load_sum (mirror, entry, sum.base, &sum.value))
+    sum = (struct sum){ .time = sum.time };
+  return sum;
+}
+
+bool
+sums_step (const struct mirror *mirror, json_t *entry)
+{
+  const json_t *saved = json_object_get (entry, "summing");
+  struct sum sum = { mirror_number_at (saved, 0), mirror_number_at (saved, 1),
+                     mirror_number_at (saved, 2), mirror_number_at (saved, 3) };
+  enum sum_result result;
+
+  json_object_del (entry, "summing");
+  if (!mirror_has_time (json_object_get (entry, "states"), sum.time))
+    sum = next_sum (mirror, entry);
+  if (sum.time == 0) {
+    json_object_del (entry, "compared");
+    return false;
+  }
+  result = advance (&sum, text_at (entry, "copy"));
+  if (result == SUM_CONTINUES)
+    json_object_set_new (
+      entry, "summing",
+      json_pack ("[I, I, I, I]", (json_int_t) sum.time, (json_int_t) sum.base,
+                 (json_int_t) sum.offset, (json_int_t) sum.value));
+  if (result == SUM_UNREADABLE)
+    return disk_write (mirror, entry, sum.time, DISK_DAMAGED, json_true ());
+  if (result != SUM_DONE || !save_sum (mirror, entry, &sum))
+    return result == SUM_CONTINUES;
+  if (sum.time == catalog_newest (entry))
+    json_object_del (entry, "compared");
+  return sum.time != catalog_newest (entry);
+}
+
+/* ----------------------------------------------------------------- verify */
+
+struct check {
+  const struct mirror *mirror;
+  struct line *line;
+  struct sum last; /* of the previous state, as it was read */
+  unsigned good, damaged, unchecked;
+  bool has_changed; /* a state has got or lost its mark */
+};
+
+static void
+check_state (struct check *check, const json_t *entry, uint64_t time)
+{
+  const struct mirror *mirror = check->mirror;
+  struct sum sum = { time, check->last.time, 0, check->last.value };
+  bool was_damaged = disk_has (mirror, entry, time, DISK_DAMAGED), is_damaged;
+  enum sum_result result = SUM_FAILED;
+  uint64_t expected;
+
+  if (load_sum (mirror, entry, time, &expected))
+    while ((result = advance (&sum, catalog_local_name (entry))) ==
+             SUM_CONTINUES &&
+           !run_was_interrupted ())
+      if (check->line != NULL) /* a request restarts the other side's limit */
+        json_decref (
+          line_call (check->line, json_pack ("{s:s}", "do", "tidy")));
+  if (result == SUM_DONE)
+    check->last = sum;
+  is_damaged = result == SUM_DONE ? sum.value != expected
+                                  : result == SUM_UNREADABLE || was_damaged;
+  if (is_damaged != was_damaged)
+    check->has_changed |= disk_write (mirror, entry, time, DISK_DAMAGED,
+                                      is_damaged ? json_true () : NULL);
+  check->damaged += is_damaged;
+  check->good += !is_damaged && result == SUM_DONE;
+  if (is_damaged)
+    complain ("%s: the state %s is damaged.  Check the disks of the mirror.",
+              text_at (entry, "volume"), mirror_time_text (time));
+  /* A state without this file is new, or has just expired. */
+  else if (result != SUM_DONE && disk_has (mirror, entry, time, DISK_SUM)) {
+    complain ("%s: the state %s cannot be checked: see duetctl status %s.",
+              text_at (entry, "volume"), mirror_time_text (time),
+              catalog_local_name (entry));
+    check->unchecked++;
+  }
+}
+
+int
+sums_verify (struct mirror *mirror, struct line *line)
+{
+  struct check check = { .mirror = mirror, .line = line };
+  size_t count = 0;
+
+  if (!adopt_for_reading (mirror, true))
+    return EXIT_REFUSED;
+  catalog_foreach (mirror, entry) {
+    const json_t *states = json_object_get (entry, "states");
+
+    check.last = (struct sum){ .time = 0 };
+    for (size_t k = 0; k < json_array_size (states) && !run_was_interrupted ();
+         k++, count++)
+      check_state (&check, entry, mirror_number_at (states, k));
+  }
+  if (check.has_changed)
+    adopt_for_reading (mirror, true);
+  if (line == NULL)
+    printf ("%s: %u of %zu states match their checksums\n", mirror->name,
+            check.good, count);
+  return check.damaged > 0 ? EXIT_DIFFERENT
+    : check.unchecked > 0  ? EXIT_REFUSED
+                           : EXIT_OK;
+}
