@@ -186,6 +186,25 @@ check_void (struct sim *sim, int node, const struct gen_record *record)
                 (unsigned long long) sim->gens[i].gen.id & 0xffff);
 }
 
+/* With clients=one, reads leave a generation idle.  So if NODE's copy has
+ * failed in generations without a write, the peer's older copy replaces it.
+ * These generations are no split brain, and must never acknowledge a write.
+ */
+static void
+note_dropped (struct sim *sim, int node, const struct gen_record *record)
+{
+  uint32_t count = gen_fork (record, record_of (&sim->nodes[1 - node]));
+
+  if (!sim->model->hosts || sim->nodes[node].disk.record.data != DATA_FAILED)
+    return;
+  for (uint32_t i = 0; i < count; i++) {
+    struct seen_gen *seen = find_gen (sim, record->history[i].gen);
+
+    if (seen != NULL && !seen->written)
+      seen->dropped = true;
+  }
+}
+
 /* NODE has declared itself the target of a resync, maybe on a link that is
  * gone when what the other node made of it is written down.
  */
@@ -295,6 +314,8 @@ check_record (struct sim *sim, int node, const struct gen_record *record)
 
   if (record->data == DATA_SYNCING && !sim->nodes[node].given_up)
     check_void (sim, node, record);
+  if (record->data == DATA_SYNCING || record->outdated)
+    note_dropped (sim, node, record);
   if (record->data == DATA_FAILED && !sim->store_fault && !sim->disk_hung)
     sim_fail (sim, "%c gives up a copy whose disk works", 'A' + node);
   if (record->history_count == 0 ||
@@ -335,11 +356,11 @@ check_accepted (struct sim *sim, int node, struct gen_id gen)
               (unsigned long long) gen.epoch,
               (unsigned long long) gen.id & 0xffff);
   seen->acked_by = node;
-  if (sim->model->split || sim->may_split)
+  if (sim->model->split || sim->may_split || seen->dropped)
     return;
   for (i = 0; i < sim->gen_count; i++)
-    if (sim->gens[i].acked_by >= 0 && !descends (seen, &sim->gens[i]) &&
-        !descends (&sim->gens[i], seen))
+    if (sim->gens[i].acked_by >= 0 && !sim->gens[i].dropped &&
+        !descends (seen, &sim->gens[i]) && !descends (&sim->gens[i], seen))
       sim_fail (sim,
                 "I2: split brain: %c acknowledges in %llu.%llx, %c did"
                 " in %llu.%llx",
@@ -354,7 +375,11 @@ check_accepted (struct sim *sim, int node, struct gen_id gen)
 void
 check_write_accepted (struct sim *sim, struct gen_id gen)
 {
-  find_gen (sim, gen)->written = true;
+  struct seen_gen *seen = find_gen (sim, gen);
+
+  if (seen->dropped && !sim->may_split)
+    sim_fail (sim, "I1: a write is acknowledged in a dropped generation");
+  seen->written = true;
 }
 
 /* Has a node alone answered, or may yet answer, and no client knows of

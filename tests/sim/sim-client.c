@@ -443,8 +443,11 @@ answered_again (struct sim *sim, struct client *client,
     sim_fail (sim, "client %d: op %u, sent again, has error %d", client->index,
               message->op + 1, message->error);
   /* The proxy fails the next flush: nothing is promised any more. */
-  if (message->error != 0)
-    sim->flush.broken = true;
+  if (message->error != 0) {
+    sim->flush.broken_last = ++sim->order;
+    if (sim->flush.broken == 0)
+      sim->flush.broken = sim->order;
+  }
   proxy_record_generation (sim, client);
   unflushed_answered (client->keeper.unflushed, client->keeper.again[i].number);
   client->keeper.again[i] = client->keeper.again[--client->keeper.again_count];

@@ -9,6 +9,9 @@
  *   - its proxy has not completed a flush after it,
  *   - the reader is another program, or the proxy was restarted,
  *   - and the nodes have lost their caches, or older writes were sent again.
+ *
+ * An unflushed write is also lost if the only disk refuses it when it is sent
+ * again.  The proxy then fails the next flush.
  */
 #include "sim.h"
 
@@ -57,6 +60,8 @@ must_see (const struct sim *sim, const struct op *read, const struct op *write,
   const struct flush_run *run = &sim->flush;
 
   if (!succeeded (write) || write->answered > read->invoked)
+    return false;
+  if (write->invoked < run->broken_last && flushed > run->broken)
     return false;
   if (flushed < read->invoked ||
       (same_proxy (read, write) && read->pid == write->pid))

@@ -704,6 +704,7 @@ struct sim {
   uint8_t differs[SIM_CELLS];
   struct seen_gen {
     bool written; /* a client has got the answer to a write */
+    bool dropped; /* clients=one: see note_dropped */
     struct gen_id gen;
     uint32_t kind; /* enum gen_kind */
     struct seen_gen *parent;
