@@ -139,7 +139,7 @@ fail_conn (struct conn *conn, int error)
   /* If the node's machine is dead, report ROUTE_LOST_TIMEOUT.  That event makes
    * the proxy try another node first when it reconnects.
    */
-  enum route_event_type type = error == ESHUTDOWN ? ROUTE_LOST_SHUTDOWN
+  enum route_event_type type = error == ESHUTDOWN ? ROUTE_DRAIN
     : conn->is_dead                               ? ROUTE_LOST_TIMEOUT
                                                   : ROUTE_LOST_EOF;
   const char *why = error == ESHUTDOWN ? "the node stopped serving"
@@ -173,11 +173,6 @@ finish (struct conn *conn, struct sending *sending)
 {
   int error = sending->error;
 
-  /* The node is shutting down.  The request will be sent again. */
-  if (error == ESHUTDOWN) {
-    fail_conn (conn, error);
-    return;
-  }
   TAILQ_REMOVE (&conn->sendings, sending, next);
   conn->load--;
   conn->bytes -= payload_bytes (sending);
@@ -187,7 +182,11 @@ finish (struct conn *conn, struct sending *sending)
     buffer_chunk_unref (sending->chunk);
     sending->chunk = NULL;
   }
-  sending->answered (sending, error);
+  /* The node has ended the session.  The next session repeats the request. */
+  if (error == ESHUTDOWN)
+    fail_conn (conn, error);
+  else
+    sending->answered (sending, error);
 }
 
 /* Stores part of a read reply: copies LENGTH bytes to OFFSET in the read's
@@ -420,6 +419,18 @@ advance (struct conn *conn, size_t count)
   assert (conn->written == 0);
 }
 
+/* A node may close a connection right after its last answers.  They are read
+ * first, so that the next session repeats no finished write.
+ */
+static void
+fail_sending (struct conn *conn, int error)
+{
+  if (conn->snapshot == NULL)
+    receive (conn);
+  if (conn->channel.fd != -1)
+    fail_conn (conn, error);
+}
+
 static void
 write_requests (struct conn *conn)
 {
@@ -435,7 +446,7 @@ write_requests (struct conn *conn)
       return;
     }
     if (count == -1) {
-      fail_conn (conn, errno);
+      fail_sending (conn, errno);
       return;
     }
     advance (conn, (size_t) count);

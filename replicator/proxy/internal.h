@@ -193,6 +193,7 @@ struct proxy {
 
   bool live; /* "session" is open, and gets the requests */
   struct session session;
+  uint64_t lost_session; /* the newest session whose loss was logged */
   struct conn *conns[PROXY_CONNECTIONS_MAX];
   uint32_t conn_count;
   uint32_t conn_max; /* limit for conn_count */
@@ -372,11 +373,15 @@ void session_abandon_locked (struct proxy *proxy);
  */
 void session_tick (struct proxy *proxy);
 
-/* Abandons the live session, with WHY as the reason.  Does nothing unless
- * NUMBER is the number of the live session.
+/* Abandons the live session, with WHY as the reason.  With ROUTE_DRAIN, the
+ * session first gets the answers to its writes.  Does nothing unless NUMBER is
+ * the number of the live session.
  */
 void session_lost_locked (struct proxy *proxy, uint64_t number,
                           enum route_event_type type, const char *why);
+
+/* Has the live session a write that is neither answered nor refused? */
+bool session_is_writing (const struct proxy *proxy);
 
 /* Returns a connection for one more request, or NULL if the request must wait.
  */

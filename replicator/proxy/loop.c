@@ -14,6 +14,7 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/timerfd.h>
@@ -67,6 +68,9 @@ proxy_event_locked (struct proxy *proxy, enum route_event_type type,
     .attempt = attempt,
     .sent_ms = oldest_sent_ms (proxy),
     .fresh = proxy_is_fresh (proxy),
+    .writing = session_is_writing (proxy),
+    .has_backup = type == ROUTE_ACCEPTED &&
+      strcmp (proxy->accepted->info.description.state, "primary") == 0,
   };
   struct route_step step;
   struct node_task task;
@@ -197,6 +201,8 @@ end_round (struct proxy *proxy)
     requests_end (proxy);
     snapshots_end (proxy);
   }
+  if (route_is_draining (&proxy->route) && !session_is_writing (proxy))
+    proxy_event_locked (proxy, ROUTE_TICK, 0);
   do {
     users_step (proxy);
     claim_step (proxy);

@@ -2,9 +2,9 @@
 /*
  * node-paths.c: moves the live session to another path to the same node.
  *
- * To move, the proxy ends the session as if its connections were closed.  The
- * route then asks the same node first (route.h), and the resolver offers the
- * paths that work first.
+ * To move, the proxy ends the session.  If the session's path works, the writes
+ * in flight are answered first.  The route then asks the same node first
+ * (route.h), and the resolver offers the paths that work first.
  */
 #include "internal.h"
 #include "base/clock.h"
@@ -26,12 +26,12 @@ live_session (struct node *node)
 }
 
 static void
-end_session (struct node *node, const char *why)
+end_session (struct node *node, enum route_event_type type, const char *why)
 {
   uint64_t number = live_session (node);
 
   proxy_lock (node->proxy);
-  session_lost_locked (node->proxy, number, ROUTE_LOST_EOF, why);
+  session_lost_locked (node->proxy, number, type, why);
   proxy_unlock (node->proxy);
 }
 
@@ -45,7 +45,8 @@ node_paths_answered (struct node *node, const struct node_task *task, int path)
     node->path = path;
   else if (path != node->path) {
     paths_failed (resolver_paths (node->resolver), node->path, clock_ms ());
-    end_session (node, "its path does not answer; using another path");
+    end_session (node, ROUTE_LOST_EOF,
+                 "its path does not answer; using another path");
   }
 }
 
@@ -85,6 +86,6 @@ node_paths_check (struct node *node)
   for (int i = 0; i < node->path; i++)
     test_path (node, paths, i);
   if (paths_better (paths, node->path, clock_ms ()) != 0)
-    end_session (node, "returning to a preferred path");
+    end_session (node, ROUTE_DRAIN, "returning to a preferred path");
   return 0;
 }

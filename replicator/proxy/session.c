@@ -139,10 +139,24 @@ session_lost_locked (struct proxy *proxy, uint64_t number,
 {
   if (!proxy->live || proxy->session.number != number)
     return;
-  proxy_log_locked (proxy, PROXY_NOTICE, "session %llu with %s lost: %s",
-                    (unsigned long long) number,
-                    proxy->nodes[proxy->session.node].uri, why);
+  if (proxy->lost_session != number)
+    proxy_log_locked (proxy, PROXY_NOTICE, "session %llu with %s lost: %s",
+                      (unsigned long long) number,
+                      proxy->nodes[proxy->session.node].uri, why);
+  proxy->lost_session = number;
   proxy_event_locked (proxy, type, 0);
+}
+
+bool
+session_is_writing (const struct proxy *proxy)
+{
+  const struct sending *sending;
+
+  for (uint32_t i = 0; i < proxy->conn_count; i++)
+    TAILQ_FOREACH (sending, &proxy->conns[i]->sendings, next)
+      if (upstream_is_write (sending->call.kind))
+        return true;
+  return false;
 }
 
 /* Will more connections be ready soon?  After a failed attempt, they are not
@@ -188,6 +202,8 @@ session_pick_conn (struct proxy *proxy)
   struct conn *best = NULL, *conn;
   uint32_t i;
 
+  if (route_is_draining (&proxy->route))
+    return NULL;
   for (i = 0; i < proxy->conn_count; i++) {
     conn = proxy->conns[i];
     if (conn->retiring)

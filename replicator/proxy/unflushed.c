@@ -89,13 +89,6 @@ unflushed_end (struct proxy *proxy)
 
 /* -------------------------------------------------------- a write begins */
 
-static bool
-is_write (enum upstream_kind kind)
-{
-  return kind == UPSTREAM_PWRITE || kind == UPSTREAM_TRIM ||
-    kind == UPSTREAM_ZERO;
-}
-
 static struct unflushed_data *
 copy (const struct upstream_call *call)
 {
@@ -121,7 +114,8 @@ unflushed_enter (struct proxy *proxy, struct proxy_request *request)
 
   if (request->may_enter)
     return true;
-  if (request->copy == NULL && proxy->needs_flush && is_write (call->kind) &&
+  if (request->copy == NULL && proxy->needs_flush &&
+      upstream_is_write (call->kind) &&
       (call->kind != UPSTREAM_PWRITE ||
        call->length <= proxy->info.payload_max_bytes))
     request->copy = copy (call);
@@ -166,7 +160,7 @@ unflushed_answer (struct proxy *proxy, struct proxy_request *request)
       drop (proxy, request->flush_up_to);
     return;
   }
-  if (!is_write (kind) || !request->last || request->torn)
+  if (!upstream_is_write (kind) || !request->last || request->torn)
     return;
   request->has_no_copy = node->cached && request->copy == NULL;
   if (!node->cached || request->copy == NULL)
@@ -271,6 +265,7 @@ unflushed_step (struct proxy *proxy)
   uint64_t now_ms = proxy->now_us / 1000, number;
 
   while (proxy->live && proxy->conn_count > 0 &&
+         !route_is_draining (&proxy->route) &&
          proxy->resends_inflight < PROXY_RESEND_MAX &&
          unflushed_next (proxy->unflushed, &number))
     send_again (proxy, number);

@@ -147,6 +147,13 @@ enum upstream_kind {
 };
 enum { UPSTREAM_KINDS = UPSTREAM_EXTENTS + 1 };
 
+static inline bool
+upstream_is_write (enum upstream_kind kind)
+{
+  return kind == UPSTREAM_PWRITE || kind == UPSTREAM_TRIM ||
+    kind == UPSTREAM_ZERO;
+}
+
 struct upstream_call {
   enum upstream_kind kind;
   uint32_t flags; /* NBD_CMD_FLAG_* */

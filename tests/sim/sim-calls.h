@@ -43,6 +43,11 @@ void proxy_record_generation (struct sim *sim, struct client *client);
 void proxy_reopen (struct sim *sim, struct client *client);
 void proxy_forget (struct client *client);
 
+/* sim-once.c */
+enum { ONCE_TIMEOUT_MS = 400 }; /* of the proxies in these runs */
+bool once_applies (const struct sim *sim);
+void once_plan (struct sim *sim);
+void once_check_write (struct sim *sim, const struct node *node, struct op *op);
 /* sim-follow.c */
 void follow_configure (const struct sim *sim, const struct node *node,
                        struct core_config *config);

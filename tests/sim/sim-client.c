@@ -121,7 +121,7 @@ abandon (struct sim *sim, struct client *client)
   client->live = false;
   for (i = 0; i < client->nbd_count; i++)
     nbd_hang_up (sim, client->nbd[i]);
-  client->nbd_count = 0;
+  client->nbd_count = client->writes = 0;
   inflight_lost (client->table);
   if (client->keeper.unflushed != NULL)
     unflushed_lost (client->keeper.unflushed);
@@ -204,13 +204,20 @@ lost (struct sim *sim, struct client *client, enum route_event_type type)
     feed (sim, client, type, 0);
 }
 
+static void
+send_request (struct sim *sim, struct client *client, struct nbd *nbd,
+              uint32_t op)
+{
+  client->writes += op_writes (&sim->ops[op]);
+  nbd_request (sim, nbd->client_open ? nbd : client->nbd[0], op);
+}
+
 /* What is kept and was answered by another process comes first.  True when
  * all of it was answered.
  */
 static bool
 send_again (struct sim *sim, struct client *client)
 {
-  struct nbd *nbd;
   uint64_t number;
   uint32_t op;
 
@@ -227,8 +234,7 @@ send_again (struct sim *sim, struct client *client)
     if (sim->model->hosts)
       hosts_sent (sim, client, &sim->ops[op]);
     /* A node does what came on one connection in any order, too. */
-    nbd = client->nbd[number % client->nbd_count];
-    nbd_request (sim, nbd->client_open ? nbd : client->nbd[0], op);
+    send_request (sim, client, client->nbd[number % client->nbd_count], op);
   }
   return unflushed_all_sent (client->keeper.unflushed);
 }
@@ -237,9 +243,8 @@ static void
 proxy_pump (struct sim *sim, struct client *client)
 {
   uint32_t slot = UINT32_MAX;
-  struct nbd *nbd;
 
-  if (!client->live)
+  if (!client->live || route_is_draining (&client->route))
     return;
   if (sim->model->hosts && !hosts_may_send (client))
     return;
@@ -248,9 +253,6 @@ proxy_pump (struct sim *sim, struct client *client)
   while (inflight_next (client->table, &slot)) {
     if (client->answered[slot])
       continue;
-    nbd = client->nbd[slot % client->nbd_count];
-    if (!nbd->client_open)
-      nbd = client->nbd[0];
     client->tags[slot] = inflight_sent (client->table, slot,
                                         sim->now_us / SIM_MS);
     load_sent (sim, client->ops[slot]);
@@ -258,7 +260,8 @@ proxy_pump (struct sim *sim, struct client *client)
       hosts_sent (sim, client, &sim->ops[client->ops[slot]]);
     if (client->keeper.unflushed != NULL)
       client->keeper.mark[slot] = unflushed_newest (client->keeper.unflushed);
-    nbd_request (sim, nbd, client->ops[slot]);
+    send_request (sim, client, client->nbd[slot % client->nbd_count],
+                  client->ops[slot]);
   }
   if (sim->options.check_every != 0 &&
       sim->steps % sim->options.check_every == 0)
@@ -352,6 +355,8 @@ feed (struct sim *sim, struct client *client, enum route_event_type type,
     .sent_ms = oldest_sent_ms (client),
     .fresh = client->live &&
       last_served_differs (&client->last_served, client->served),
+    .writing = client->writes > 0,
+    .has_backup = type == ROUTE_ACCEPTED && client->accepted->has_backup,
   };
   struct route_step step = route_step (&client->route, &event);
 
@@ -607,6 +612,19 @@ opened (struct sim *sim, struct client *client, struct nbd *nbd,
     hosts_step (sim, client);
 }
 
+static void
+replied (struct sim *sim, struct client *client, struct nbd *nbd,
+         const struct message *message)
+{
+  client->writes -= op_writes (&sim->ops[message->op]);
+  if (message->error == ESHUTDOWN)
+    lost (sim, client, ROUTE_DRAIN);
+  else if (!answered_again (sim, client, message))
+    answered (sim, client, nbd, message);
+  if (route_is_draining (&client->route) && client->writes == 0)
+    feed (sim, client, ROUTE_TICK, 0);
+}
+
 static bool
 in_session (const struct client *client, const struct nbd *nbd)
 {
@@ -641,10 +659,8 @@ proxy_message (struct sim *sim, struct nbd *nbd, struct message *message)
   }
   else if (message->type == MSG_EOF)
     lost (sim, client, ROUTE_LOST_EOF);
-  else if (message->error == ESHUTDOWN)
-    lost (sim, client, ROUTE_LOST_SHUTDOWN);
-  else if (!answered_again (sim, client, message))
-    answered (sim, client, nbd, message);
+  else
+    replied (sim, client, nbd, message);
 }
 
 void
@@ -707,7 +723,7 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
   client->asking = client->accepted = NULL;
   client->saving = false;
   client->late = client->late_tail = NULL;
-  client->nbd_count = 0;
+  client->nbd_count = client->writes = 0;
   client->want = 1 + (uint32_t) sim_below (sim, SIM_SESSION_CONNS);
   client->table = inflight_new (SIM_OUTSTANDING);
   assert (client->table != NULL);
@@ -720,7 +736,8 @@ proxy_start (struct sim *sim, struct client *client, bool amnesia)
     client->keeper.unflushed = unflushed_new (writes, bytes);
     assert (client->keeper.unflushed != NULL);
   }
-  config.timeout_ms = 300 + sim_below (sim, 3000);
+  config.timeout_ms = once_applies (sim) ? ONCE_TIMEOUT_MS
+                                         : 300 + sim_below (sim, 3000);
   config.seed = sim_random (sim);
   route_init (&client->route, &config);
   if (sim->model->hosts)

@@ -432,6 +432,8 @@ fault_plan (struct sim *sim)
   }
   plan_chains (sim);
   plan_disks (sim);
+  if (once_applies (sim))
+    once_plan (sim);
   sim->fault_planned = sim->fault_count;
   if (sim->fault_count > sim->options.faults)
     sim->fault_count = sim->options.faults;

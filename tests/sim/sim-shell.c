@@ -108,9 +108,11 @@ act_local (struct sim *sim, struct node *node, const struct core_action *action)
 {
   uint32_t number = action->slot;
   struct slot *slot = &node->slots[number];
-  const struct op *op = &sim->ops[slot->op];
+  struct op *op = &sim->ops[slot->op];
   struct sim_event event = node_event (node, local_part);
 
+  if (op_writes (op))
+    once_check_write (sim, node, op);
   slot->local = true;
   slot->local_us = sim->now_us;
   slot->durable = action->durable;
@@ -616,7 +618,8 @@ act_conn (struct sim *sim, struct node *node, const struct core_action *action)
   assert (nbd != NULL);
   if (action->type == ACT_CONN_ENDED) {
     nbd->ended = true;
-    if (sim_chance (sim, 2))
+    /* The real servers keep a connection until they have refused a request. */
+    if (!once_applies (sim) && sim_chance (sim, 2))
       nbd_server_hangs_up (sim, nbd);
     return;
   }

@@ -23,6 +23,7 @@
  *   sim-hosts.c   clients=one: a machine that moves between hosts
  *   sim-load.c    what clients read and write, and what they were told
  *   sim-admin.c   the administrator
+ *   sim-once.c    a switchover applies no write twice
  *   sim-resize.c  the volume grows
  *   sim-snapshot.c  snapshots
  *   sim-check.c, sim-check-sync.c   invariants looked at while it runs
@@ -349,6 +350,7 @@ struct nbd {
   bool server_eof;   /* the client hung up */
   bool server_muted; /* nothing more gets in here */
   bool ended;        /* ACT_CONN_ENDED */
+  bool has_backup;   /* the node had one when it answered */
   bool client_open, client_gone;
   bool cut;            /* by the network, and the client knows */
   struct gen_id gen;   /* as told at the open */
@@ -374,10 +376,11 @@ struct op {
   uint32_t invoked, answered; /* order numbers, 0: never; invoked: sent for
                                  the first time */
   uint32_t sends;
-  int error;     /* of the answer */
-  bool stale;    /* what a read has found does not count */
-  uint64_t turn; /* with clients=one */
-  uint64_t pid;  /* the same: the program that has sent it */
+  uint32_t applied; /* how often a serving node has begun this write */
+  int error;        /* of the answer */
+  bool stale;       /* what a read has found does not count */
+  uint64_t turn;    /* with clients=one */
+  uint64_t pid;     /* the same: the program that has sent it */
   bool aside;    /* sent by a proxy on its own behalf, or by a backup program */
   uint32_t over; /* order number; without an answer, it has not
                                    happened since; 0: it may yet */
@@ -447,7 +450,8 @@ struct client {
   struct inflight *table; /* slots are those of ops */
   uint64_t tags[SIM_OUTSTANDING];
   bool answered[SIM_OUTSTANDING]; /* not passed on yet */
-  struct keeper keeper;           /* with durability=flush */
+  uint32_t writes;      /* of the live session: neither answered nor refused */
+  struct keeper keeper; /* with durability=flush */
   enum route_ask ask;
   uint64_t attempt;
   struct nbd *asking, *accepted;

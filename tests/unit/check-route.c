@@ -21,6 +21,8 @@
 #define PING ROUTE_ASK_PING
 
 enum { SAY = 1, ABANDON = 2, ADOPT = 4 };
+/* These flags of a row belong to the event. */
+enum { WRITING = 8, HAS_BACKUP = 16 };
 
 struct row {
   enum route_event_type type;
@@ -64,7 +66,16 @@ tell (const struct row *rows, size_t count, uint32_t nodes)
   size_t i;
 
   for (i = 0; i < count; i++) {
-    step = feed (&route, rows[i].type, rows[i].now_ms, rows[i].sent_ms);
+    struct route_event event = {
+      .type = rows[i].type,
+      .now_ms = rows[i].now_ms,
+      .attempt = route.attempt,
+      .sent_ms = rows[i].sent_ms,
+      .writing = (rows[i].flags & WRITING) != 0,
+      .has_backup = (rows[i].flags & HAS_BACKUP) != 0,
+    };
+
+    step = route_step (&route, &event);
     ck_assert_msg (step.ask == rows[i].ask, "row %zu: ask %d", i, step.ask);
     if (step.ask != ROUTE_ASK_NONE)
       ck_assert_msg (step.node == rows[i].node, "row %zu: node %u", i,
@@ -321,6 +332,47 @@ START_TEST (caution)
 }
 END_TEST
 
+/* An ended session is left after its last write, or else at the time limit. */
+START_TEST (drained_session)
+{
+  static const struct row rows[] = {
+    { ROUTE_START, 0, IDLE, OPEN, 0, 0 },
+    { ROUTE_ACCEPTED, 0, IDLE, NONE, 0, ADOPT },
+    { ROUTE_DRAIN, 10, 5, NONE, 0, WRITING },
+    { ROUTE_TICK, 11, 5, OPEN, 0, ABANDON },
+    { ROUTE_ACCEPTED, 12, IDLE, NONE, 0, ADOPT },
+    { ROUTE_DRAIN, 20, 15, NONE, 0, WRITING },
+    { ROUTE_TICK, 265, 15, OPEN, 1, WRITING },
+    { ROUTE_REFUSED, 266, 15, NONE, 0, WRITING },
+    { ROUTE_DRAIN, 267, 15, NONE, 0, WRITING },
+    { ROUTE_TICK, 1020, 15, OPEN, 1, WRITING | ABANDON },
+  };
+
+  tell (rows, COUNT (rows), 2);
+}
+END_TEST
+
+/* After a switchover, the old primary may still answer a write.  A takeover is
+ * followed at once.
+ */
+START_TEST (probe_overtakes_write)
+{
+  static const struct row rows[] = {
+    { ROUTE_START, 0, IDLE, OPEN, 0, 0 },
+    { ROUTE_ACCEPTED, 0, IDLE, NONE, 0, ADOPT },
+    { ROUTE_TICK, 250, 0, OPEN, 1, WRITING },
+    { ROUTE_ACCEPTED, 251, 0, NONE, 0, WRITING | HAS_BACKUP },
+    { ROUTE_TICK, 260, IDLE, OPEN, 0, ABANDON },
+    { ROUTE_REFUSED, 261, IDLE, OPEN, 1, 0 },
+    { ROUTE_ACCEPTED, 262, IDLE, NONE, 0, HAS_BACKUP | ADOPT },
+    { ROUTE_TICK, 550, 300, OPEN, 0, WRITING },
+    { ROUTE_ACCEPTED, 551, 300, NONE, 0, WRITING | ABANDON | ADOPT },
+  };
+
+  tell (rows, COUNT (rows), 2);
+}
+END_TEST
+
 /* We gave it up: begin with the other one. */
 START_TEST (given_up)
 {
@@ -429,7 +481,7 @@ check_step (const struct route *before, const struct route *after,
              event->now_ms >= before->ask_until_ms);
   }
   /* While there is something to do, there is a time to do it. */
-  if (!after->live)
+  if (!after->live || route_is_draining (after))
     HOLDS (route_deadline (after, event->sent_ms) != ROUTE_NEVER);
 }
 
@@ -487,7 +539,9 @@ START_TEST (a_long_random_sequence)
     before = route;
     step = route_step (&route, &event);
     check_step (&before, &route, &event, &step);
-    event.type = (enum route_event_type) (ROUTE_TICK + rand () % 8);
+    event.type = (enum route_event_type) (ROUTE_TICK + rand () % 9);
+    event.writing = rand () % 2 == 0;
+    event.has_backup = rand () % 2 == 0;
     event.now_ms += (uint64_t) (rand () % 700);
     event.attempt = route.attempt - (uint64_t) (rand () % 8 == 0);
     event.sent_ms = rand () % 3 == 0
@@ -519,6 +573,8 @@ main (void)
   tcase_add_test (tcase, lost_while_probing);
   tcase_add_test (tcase, no_first_answer);
   tcase_add_test (tcase, caution);
+  tcase_add_test (tcase, drained_session);
+  tcase_add_test (tcase, probe_overtakes_write);
   tcase_add_test (tcase, given_up);
   tcase_add_test (tcase, single_node);
   tcase_add_test (tcase, late_answers);

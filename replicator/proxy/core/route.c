@@ -186,6 +186,7 @@ on_lost (struct route *route, enum route_event_type type, uint64_t now_ms,
 {
   step->abandon = true;
   route->live = false;
+  route->drain_until_ms = ROUTE_NEVER;
   reset_rounds (route, now_ms);
   if (type == ROUTE_LOST_TIMEOUT)
     route->node = (route->node + 1) % route->config.nodes;
@@ -197,11 +198,29 @@ on_lost (struct route *route, enum route_event_type type, uint64_t now_ms,
 }
 
 static void
+begin_drain (struct route *route, uint64_t now_ms)
+{
+  if (route->live && !route_is_draining (route))
+    route->drain_until_ms = now_ms + route->config.timeout_ms;
+}
+
+/* Has a probe found the new primary of a switchover, while the old one may
+ * still answer writes?
+ */
+static bool
+overtakes_writes (const struct route *route, const struct route_event *event)
+{
+  return route->live && event->writing && event->has_backup &&
+    route->last[route->node] != ROUTE_WAS_UNREACHABLE;
+}
+
+static void
 on_accepted (struct route *route, uint64_t now_ms, struct route_step *step)
 {
   step->abandon = route->live;
   step->adopt = true;
   route->live = true;
+  route->drain_until_ms = ROUTE_NEVER;
   route->probe_backoff = 0;
   route->node = route->ask_node;
   route->ask = ROUTE_ASK_NONE;
@@ -229,7 +248,13 @@ on_event (struct route *route, const struct route_event *event,
       on_answer (route, ROUTE_WAS_UNREACHABLE);
     break;
   case ROUTE_ACCEPTED:
-    if (is_answer && route->ask == ROUTE_ASK_OPEN)
+    if (!is_answer || route->ask != ROUTE_ASK_OPEN)
+      break;
+    if (overtakes_writes (route, event)) {
+      begin_drain (route, event->now_ms);
+      on_answer (route, ROUTE_WAS_REFUSED);
+    }
+    else
       on_accepted (route, event->now_ms, step);
     break;
   case ROUTE_REFUSED:
@@ -244,6 +269,7 @@ on_event (struct route *route, const struct route_event *event,
     if (is_answer)
       on_answer (route, ROUTE_WAS_UNREACHABLE);
     break;
+  case ROUTE_DRAIN: begin_drain (route, event->now_ms); break;
   case ROUTE_LOST_EOF:
   case ROUTE_LOST_SHUTDOWN:
   case ROUTE_LOST_TIMEOUT:
@@ -251,6 +277,17 @@ on_event (struct route *route, const struct route_event *event,
       on_lost (route, event->type, event->now_ms, step);
     break;
   }
+}
+
+/* Leaves a session that is drained, or whose node does not answer in time. */
+static void
+advance_drain (struct route *route, const struct route_event *event,
+               struct route_step *step)
+{
+  if (!event->writing)
+    on_lost (route, ROUTE_LOST_SHUTDOWN, event->now_ms, step);
+  else if (event->now_ms >= route->drain_until_ms)
+    on_lost (route, ROUTE_LOST_TIMEOUT, event->now_ms, step);
 }
 
 /* Stops probing the other nodes, because the live session answers in time.  If
@@ -332,7 +369,7 @@ route_init (struct route *route, const struct route_config *config)
   memset (route, 0, sizeof *route);
   route->config = *config;
   route->random = config->seed != 0 ? config->seed : 1;
-  route->round_at_ms = ROUTE_NEVER;
+  route->round_at_ms = route->drain_until_ms = ROUTE_NEVER;
 }
 
 struct route_step
@@ -344,6 +381,8 @@ route_step (struct route *route, const struct route_event *event)
   if (route->live && !event->fresh)
     route->answer_backoff = 0;
   on_event (route, event, &step);
+  if (route_is_draining (route))
+    advance_drain (route, event, &step);
   /* Skip advance() if a new session was just adopted.  event->sent_ms still
    * refers to the old session, so the new one would wrongly appear stalled.
    */
@@ -353,8 +392,14 @@ route_step (struct route *route, const struct route_event *event)
   return step;
 }
 
-uint64_t
-route_deadline (const struct route *route, uint64_t sent_ms)
+bool
+route_is_draining (const struct route *route)
+{
+  return route->drain_until_ms != ROUTE_NEVER;
+}
+
+static uint64_t
+ask_deadline (const struct route *route, uint64_t sent_ms)
 {
   uint64_t due_ms;
 
@@ -368,10 +413,19 @@ route_deadline (const struct route *route, uint64_t sent_ms)
   return due_ms > route->round_at_ms ? due_ms : route->round_at_ms;
 }
 
+uint64_t
+route_deadline (const struct route *route, uint64_t sent_ms)
+{
+  uint64_t due_ms = ask_deadline (route, sent_ms);
+
+  return due_ms < route->drain_until_ms ? due_ms : route->drain_until_ms;
+}
+
 void
 route_check (const struct route *route)
 {
   assert (route->node < route->config.nodes);
+  assert (route->live || !route_is_draining (route));
   assert (route->round_count <= route->config.nodes);
   assert (route->round_next <= route->round_count);
   if (route->ask != ROUTE_ASK_NONE)

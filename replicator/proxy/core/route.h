@@ -29,6 +29,14 @@
  * newer generation than the probe has named, and the other node could take over
  * without this generation.
  *
+ * In a switchover, the old primary finishes the writes that it has begun, and
+ * refuses the others.  A refusal, or the new primary's acceptance of a probe,
+ * can overtake the answer to a finished write.  If the proxy left the session
+ * then, it would send that write again, over the data of other clients.  So the
+ * session is drained first: the proxy sends nothing more, and waits until each
+ * write is answered or refused, at most for the time limit.  A node that has
+ * taken over alone is used at once, because the old primary may be dead.
+ *
  * This module makes no system calls.  Random numbers come from the seed.  The
  * simulator runs the same code.
  */
@@ -78,6 +86,7 @@ enum route_event_type {
   ROUTE_REFUSED,       /* result of OPEN: the node does not serve */
   ROUTE_REACHED,       /* result of PING: the node was reached */
   ROUTE_UNREACHABLE,   /* result of OPEN or PING: no answer */
+  ROUTE_DRAIN,         /* leave the live session after its last write */
   ROUTE_LOST_EOF,      /* the connections of the live session have ended */
   ROUTE_LOST_SHUTDOWN, /* the node has ended the live session */
   ROUTE_LOST_TIMEOUT,  /* the proxy has ended the live session */
@@ -94,6 +103,10 @@ struct route_event {
    * answer (last-served.h), so its handshakes still name the previous one.
    */
   bool fresh;
+  /* The live session has a write that is neither answered nor refused. */
+  bool writing;
+  /* For ROUTE_ACCEPTED: the node is a primary with a backup. */
+  bool has_backup;
 };
 
 enum route_ask { ROUTE_ASK_NONE, ROUTE_ASK_OPEN, ROUTE_ASK_PING };
@@ -128,6 +141,8 @@ struct route {
   struct route_config config;
   /* A node has accepted a session, and requests are sent to it. */
   bool live;
+  /* While the live session is drained: when the proxy stops waiting. */
+  uint64_t drain_until_ms;
   /* The node that serves this proxy, or else the one to try first. */
   uint32_t node;
   enum route_ask ask; /* the attempt in progress */
@@ -161,6 +176,11 @@ void route_init (struct route *route, const struct route_config *config);
 
 struct route_step route_step (struct route *route,
                               const struct route_event *event);
+
+/* Is the live session being drained?  No request may be sent then, and
+ * ROUTE_TICK is due as soon as no write is left.
+ */
+bool route_is_draining (const struct route *route);
 
 /* Returns the time at which ROUTE_TICK is due, or ROUTE_NEVER if no timer is
  * needed.  SENT_MS has the same meaning as in struct route_event.
