@@ -92,7 +92,7 @@ enum {
   X (WIRE_HANDOVER, "handover", false)                                         \
   /* primary: its operator wants a switchover, so send a SWITCH_REQUEST */     \
   X (WIRE_SWITCH_OFFER, "switch-offer", false)                                 \
-  /* primary: its operator wants the backup to resign */                       \
+  /* primary: the backup shall resign.  backup: its operator wants that */     \
   X (WIRE_RESIGN, "yield", false)                                              \
   /* backup: it has resigned (recorded), so the primary may serve alone; */    \
   /* arg = 1: its operator has paused the link */                              \
@@ -255,15 +255,16 @@ enum wire_ability {
   WIRE_CAN_HOLES = 32,   /* holes-request, holes */
   WIRE_CAN_READ = 64,    /* read-request, read-reply, WIRE_UNREADABLE */
   WIRE_CAN_HOLD = 128,   /* clients=one: holder, held */
-  WIRE_CAN_DIFFERENCE = 256, /* difference-request, difference */
-  WIRE_CAN_GROUP = 512,      /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
-  WIRE_CAN_FOLLOW = 1024,    /* primary=holder: WIRE_SWITCH_FOLLOW */
+  WIRE_CAN_DIFFERENCE = 256,    /* difference-request, difference */
+  WIRE_CAN_GROUP = 512,         /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
+  WIRE_CAN_FOLLOW = 1024,       /* primary=holder: WIRE_SWITCH_FOLLOW */
+  WIRE_CAN_OFFER_RESIGN = 2048, /* WIRE_RESIGN from the backup */
 };
 
 #define WIRE_ABILITIES                                               \
   ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES | \
                WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE | \
-               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW))
+               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {

@@ -1524,6 +1524,13 @@ REASON (ETCD_ASKING, "etcd is being asked")
  */
 REASON (RESIGN_TIMEOUT, "the peer did not resign as backup in time")
 
+/* Command: pause
+ * What to do: the link is not paused. Check the other node's status and disk
+ */
+ADVICE (RESIGN_UNCONFIRMED,
+        "the primary did not confirm in time that its disk works",
+        "see the status of the peer")
+
 /* Command: pause, resync --full
  * What to do: check the status. If the command was `pause`, the pause was
  * cancelled

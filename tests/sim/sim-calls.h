@@ -48,6 +48,10 @@ enum { ONCE_TIMEOUT_MS = 400 }; /* of the proxies in these runs */
 bool once_applies (const struct sim *sim);
 void once_plan (struct sim *sim);
 void once_check_write (struct sim *sim, const struct node *node, struct op *op);
+/* sim-hang.c */
+bool hang_applies (const struct sim *sim);
+void hang_plan (struct sim *sim);
+void hang_strike (struct sim *sim, int node);
 /* sim-follow.c */
 void follow_configure (const struct sim *sim, const struct node *node,
                        struct core_config *config);

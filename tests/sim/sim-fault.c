@@ -615,6 +615,11 @@ strike (struct sim *sim, const struct fault *fault)
   case FAULT_DISKS: strike_disks (sim, fault); break;
   case FAULT_IDLE: sim->idle_until = sim->now_us + 14000 * SIM_MS; break;
   case FAULT_SLOW:
+    if (hang_applies (sim))
+      hang_strike (sim, fault->node);
+    else
+      strike_disk (sim, fault);
+    break;
   case FAULT_READ:
   case FAULT_WRITE:
   case FAULT_SPACE:
@@ -709,6 +714,8 @@ may_strike (struct sim *sim, const struct fault *fault)
 
   if (takes_the_whole_copy (sim, fault))
     return false;
+  if (fault->kind == FAULT_SLOW && hang_applies (sim))
+    return check_converged (sim, &why);
   if (fault->kind == FAULT_SLOW && !sim->model->partition)
     return !greeting (sim);
   if (!wants_whole_pair (fault))

@@ -160,6 +160,7 @@ new_op (struct sim *sim, struct client *client)
       op->first = op->count = 0;
   }
   op->aside |= client->host.is_backup;
+  op->began_us = sim->now_us;
   op->client = client->index;
   op->client_life = client->life;
   if (op->kind == OP_READ || op->kind == OP_FLUSH)

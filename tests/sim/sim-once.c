@@ -22,14 +22,14 @@ enum {
 bool
 once_applies (const struct sim *sim)
 {
-  return sim->options.script == NULL && sim->options.seed % 32 == 7 &&
+  return sim->options.script == NULL && sim->options.seed % 32 == 9 &&
     !flush_mode (sim) && !sim->model->hosts;
 }
 
 static bool
 is_cut_off (const struct sim *sim, int client)
 {
-  return client == 0 && sim->options.seed % 64 == 7;
+  return client == 0 && sim->options.seed % 64 == 9;
 }
 
 /* Turns the planned faults into pairs: a client's packets are held back from

@@ -431,9 +431,12 @@ fault_plan (struct sim *sim)
       plan_grown (sim, &sim->faults[i + 1]);
   }
   plan_chains (sim);
-  plan_disks (sim);
   if (once_applies (sim))
     once_plan (sim);
+  else if (hang_applies (sim))
+    hang_plan (sim);
+  else
+    plan_disks (sim);
   sim->fault_planned = sim->fault_count;
   if (sim->fault_count > sim->options.faults)
     sim->fault_count = sim->options.faults;

@@ -24,6 +24,7 @@
  *   sim-load.c    what clients read and write, and what they were told
  *   sim-admin.c   the administrator
  *   sim-once.c    a switchover applies no write twice
+ *   sim-hang.c    the volume is served while one disk hangs
  *   sim-resize.c  the volume grows
  *   sim-snapshot.c  snapshots
  *   sim-check.c, sim-check-sync.c   invariants looked at while it runs
@@ -375,6 +376,7 @@ struct op {
   uint32_t first, count;      /* cells */
   uint32_t invoked, answered; /* order numbers, 0: never; invoked: sent for
                                  the first time */
+  uint64_t began_us;
   uint32_t sends;
   uint32_t applied; /* how often a serving node has begun this write */
   int error;        /* of the answer */

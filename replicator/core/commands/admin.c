@@ -496,10 +496,7 @@ ask_to_resign (struct core *core)
   if (why != REASON_NONE)
     return why;
   own (core)->asked = true;
-  if (core_is_primary (core))
-    link_pause_ask_backup (core);
-  else
-    link_pause_resign (core);
+  link_pause_ask (core);
   return REASON_NONE;
 }
 
@@ -542,7 +539,8 @@ advance_resigning (struct core *core, bool done)
     if (core->pause.here && admin_pauses (core))
       link_pause_end (core);
     admin_reply (core, ETIMEDOUT,
-                 resigned ? REASON_ALONE_TIMEOUT : REASON_RESIGN_TIMEOUT);
+                 resigned ? REASON_ALONE_TIMEOUT
+                          : link_pause_timeout_reason (core));
   }
 }
 

@@ -8,10 +8,15 @@
  * take over any more, so the primary goes solo.  If the link were dropped
  * first, two clients could make both nodes solo.
  *
+ * Afterwards, the primary has the only copy.  So the primary first checks its
+ * disk with an fdatasync, and only then asks the backup to resign.  If the disk
+ * hangs, the backup stays a member and takes over (disk-failure.c).  A backup
+ * whose own operator pauses the link asks the primary for these steps.
+ *
  * The backup goes through these phases:
  *
- *   RESIGN_WANTED    its operator or the primary asked it to resign; it waits
- *                    until no other change is in progress
+ *   RESIGN_WANTED    the primary asked it to resign; it waits until no other
+ *                    change is in progress
  *   RESIGN_SAVING    it is making the "outdated" flag durable
  *   RESIGN_REPORTED  it has told the primary, which then drops the link and
  *                    goes on alone
@@ -31,10 +36,13 @@
  */
 #include "core/internal.h"
 #include "core/state/alone.h"
+#include "core/state/disk.h"
 #include "core/state/heartbeat.h"
 #include "core/state/lease.h"
 #include "core/state/link.h"
+#include "core/state/peering.h"
 #include "core/state/reconnect.h"
+#include "core/state/role.h"
 #include "core/state/record.h"
 #include "link-pause.h"
 
@@ -46,33 +54,74 @@ own (struct core *core)
 
 /* --------------------------------------------------------------- resigning */
 
-/* Called on the primary.  Asks the backup to resign. */
-void
-link_pause_ask_backup (struct core *core)
+static void
+check_disk (struct core *core)
 {
-  own (core)->resign_asked = true;
-  link_send (core, WIRE_RESIGN);
+  if (core->pause.resign_asked)
+    return;
+  own (core)->resign_asked = own (core)->checks_disk = true;
+  own (core)->check_end_ms = core->now_ms + 2 * core->config.dead_ms;
+  disk_want_sync (core);
 }
 
-/* Makes this backup begin to resign, that is, to give up its right to take
- * over. The administrator of either node can request this.
- */
-void
-link_pause_resign (struct core *core)
+/* A check that ends too late is dropped, because its command has failed. */
+static void
+ask_backup_after_check (struct core *core)
+{
+  if (!core->pause.checks_disk || !disk_is_synced (core))
+    return;
+  own (core)->checks_disk = false;
+  if (core->disk.failed || core->disk.late ||
+      core->now_ms >= core->pause.check_end_ms)
+    own (core)->resign_asked = false;
+  else
+    link_send (core, WIRE_RESIGN);
+}
+
+static void
+resign (struct core *core)
 {
   if (core->pause.resigning == RESIGN_NONE)
     own (core)->resigning = RESIGN_WANTED;
 }
 
+/* Begins the steps in which the backup resigns, that is, gives up its right to
+ * take over.  The administrator of either node can request this.
+ */
+void
+link_pause_ask (struct core *core)
+{
+  if (core_is_primary (core))
+    check_disk (core);
+  else if (peering_can (core, WIRE_CAN_OFFER_RESIGN))
+    link_send (core, WIRE_RESIGN);
+  else
+    resign (core);
+}
+
+/* The backup's request can cross a switchover.  Its command then times out. */
 void
 link_pause_on_resign (struct core *core)
 {
-  if (core->peering.relation != REL_SYNC || core_is_primary (core) ||
-      core->record.primary == 0) {
+  bool is_offer = core_is_primary (core);
+
+  if (core->peering.relation != REL_SYNC || core->record.primary == 0 ||
+      (is_offer && !peering_can (core, WIRE_CAN_OFFER_RESIGN)))
     link_error (core, REASON_BAD_RESIGN_REQUEST);
-    return;
-  }
-  link_pause_resign (core);
+  else if (!is_offer)
+    resign (core);
+  else if (!role_is_changing (core) && !core->disk.failed)
+    check_disk (core);
+}
+
+/* Returns why the backup has not resigned in time. */
+enum reason
+link_pause_timeout_reason (const struct core *core)
+{
+  if (core->disk.late)
+    return REASON_DISK_LATE_HERE;
+  return core_is_primary (core) ? REASON_RESIGN_TIMEOUT
+                                : REASON_RESIGN_UNCONFIRMED;
 }
 
 static bool
@@ -90,6 +139,7 @@ may_resign (const struct core *core)
 void
 link_pause_advance (struct core *core, bool pauses)
 {
+  ask_backup_after_check (core);
   if (core->pause.resigning == RESIGN_WANTED && may_resign (core)) {
     record_outdate (core);
     own (core)->resigning = RESIGN_SAVING;
@@ -125,7 +175,7 @@ void
 link_pause_link_lost (struct core *core)
 {
   own (core)->resigning = RESIGN_NONE;
-  own (core)->resign_asked = false;
+  own (core)->resign_asked = own (core)->checks_disk = false;
 }
 
 /* ------------------------------------------------------------ paused links */

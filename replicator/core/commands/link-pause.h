@@ -21,11 +21,13 @@ struct pause {
   bool there; /* the peer's operator, as far as known */
   /* On the present link: */
   enum resign_phase resigning; /* the progress of this backup */
-  bool resign_asked;           /* this primary has asked the backup to resign */
+  bool resign_asked;           /* this primary wants the backup to resign */
+  bool checks_disk;            /* but first waits for an fdatasync, */
+  uint64_t check_end_ms;       /* at most until this time */
 };
 
-void link_pause_ask_backup (struct core *core);
-void link_pause_resign (struct core *core);
+void link_pause_ask (struct core *core);
+enum reason link_pause_timeout_reason (const struct core *core);
 void link_pause_on_resign (struct core *core);
 void link_pause_advance (struct core *core, bool pauses);
 bool link_pause_on_resigned (struct core *core, uint64_t paused);
