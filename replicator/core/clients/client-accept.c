@@ -113,12 +113,12 @@ open_by_new_generation (struct core *core, struct conn *conn, bool own)
       return ANSWER (OPEN_WAIT, REASON_OPEN_FLUSHING);
     if (conn->attempt == 0)
       conn->attempt = reconnect_ask (core);
-    if (core->reconnect.found_newer >= conn->attempt)
+    if (reconnect_found_newer (core, conn->attempt))
       return ANSWER (OPEN_NO,
                      core->peer.refused != REASON_NONE
                        ? core->peer.refused
                        : REASON_PAUSED_PEER_NEWER);
-    if (core->reconnect.failed < conn->attempt)
+    if (!reconnect_has_failed (core, conn->attempt))
       return ANSWER (OPEN_WAIT, REASON_OPEN_CONNECTING);
   }
   else if (core->resync.phase == SYNC_JOIN)

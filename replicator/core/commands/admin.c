@@ -251,9 +251,9 @@ static bool
 has_asked_peer (const struct core *core)
 {
   return core->phase == LINK_NONE && core->admin.attempt != 0 &&
-    (core->reconnect.failed >= core->admin.attempt ||
-     (core->reconnect.number >= core->admin.attempt &&
-      !core->reconnect.running && core->peer.refused != REASON_NONE));
+    (reconnect_has_failed (core, core->admin.attempt) ||
+     (reconnect_has_ended (core, core->admin.attempt) &&
+      core->peer.refused != REASON_NONE));
 }
 
 /* Returns why this copy may be the wrong choice, or NONE.  A copy in doubt is
@@ -294,7 +294,7 @@ force_refusal (const struct core *core)
   if (core->phase == LINK_DECIDED && core->peering.relation == REL_TARGET)
     return REASON_FORCE_PEER_NEWER;
   if (core->admin.attempt != 0 &&
-      core->reconnect.found_newer >= core->admin.attempt)
+      reconnect_found_newer (core, core->admin.attempt))
     return core->peer.refused != REASON_NONE ? core->peer.refused
                                              : REASON_FORCE_PAUSED;
   if (!is_in_doubt (core) && !record->both && record->answered &&

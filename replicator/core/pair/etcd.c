@@ -470,7 +470,7 @@ probe_peer (struct core *core)
   if (agreed (core))
     own (core)->attempt = 0;
   else if (core->pause.there)
-    own (core)->attempt = core->reconnect.number + 1;
+    own (core)->attempt = reconnect_next (core);
   else
     own (core)->attempt = reconnect_ask (core);
 }
@@ -480,8 +480,7 @@ may_begin_attempt (const struct core *core)
 {
   if (core->phase != LINK_NONE)
     return core->phase == LINK_DECIDED;
-  if (!agreed (core) &&
-      (core->reconnect.failed < core->etcd.attempt || core->reconnect.reached))
+  if (!agreed (core) && !reconnect_has_failed (core, core->etcd.attempt))
     return false;
   return role_is_drained (core) && flush_is_synced (core) && !disk_hangs (core);
 }
@@ -502,7 +501,7 @@ follow_wanted (struct core *core)
     return;
   send_request (core, ACT_KEY_READ, SWAP_NONE);
   /* The peer's switchover can only be adopted while there is no link. */
-  if (core->reconnect.failed >= etcd->attempt &&
+  if (reconnect_has_failed (core, etcd->attempt) &&
       core->etcd_key.state != KEY_PEER_SWITCH)
     probe_peer (core);
 }

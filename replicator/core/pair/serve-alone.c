@@ -17,6 +17,7 @@
 #include "core/clients/flush.h"
 #include "core/internal.h"
 #include "core/state/alone.h"
+#include "core/state/reconnect.h"
 #include "core/state/record.h"
 #include "core/state/role.h"
 #include "core/state/write-counter.h"
@@ -47,7 +48,7 @@ serve_alone_advance (struct core *core)
     record_confirm (core);
   }
   else if (core->alone.for_plain &&
-           core->reconnect.failed >= core->alone.attempt)
+           reconnect_has_failed (core, core->alone.attempt))
     new_generation_begin (core, GEN_SOLO, 0, 0);
 }
 

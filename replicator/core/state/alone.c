@@ -140,6 +140,6 @@ alone_link_lost (struct core *core)
 void
 alone_link_down (struct core *core)
 {
-  if (core->alone.for_plain && !core->alone.consent && core->reconnect.reached)
-    own (core)->attempt = reconnect_ask (core);
+  if (core->alone.for_plain && !core->alone.consent)
+    own (core)->attempt = reconnect_ask_unless_failed (core);
 }

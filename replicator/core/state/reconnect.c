@@ -76,6 +76,46 @@ reconnect_ask (struct core *core)
   return reconnect->wanted;
 }
 
+/* Like reconnect_ask, but the last attempt counts if it has failed. */
+uint64_t
+reconnect_ask_unless_failed (struct core *core)
+{
+  return core->reconnect.reached ? reconnect_ask (core)
+                                 : core->reconnect.failed;
+}
+
+/* Returns the number of the next attempt, without requesting it. */
+uint64_t
+reconnect_next (const struct core *core)
+{
+  return core->reconnect.number + 1;
+}
+
+/* ------------------------------------------------------------- verdicts */
+
+/* Is the peer out of reach, so that this node may go on alone?  ATTEMPT or a
+ * later one must have failed, and no link may have come up since.
+ */
+bool
+reconnect_has_failed (const struct core *core, uint64_t attempt)
+{
+  return core->reconnect.failed >= attempt && !core->reconnect.reached;
+}
+
+/* Has ATTEMPT or a later one found a peer whose copy may be newer? */
+bool
+reconnect_found_newer (const struct core *core, uint64_t attempt)
+{
+  return core->reconnect.found_newer >= attempt;
+}
+
+/* Has ATTEMPT ended, with any result? */
+bool
+reconnect_has_ended (const struct core *core, uint64_t attempt)
+{
+  return core->reconnect.number >= attempt && !core->reconnect.running;
+}
+
 /* -------------------------------------------------------------- results */
 
 void

@@ -3,8 +3,8 @@
  * reconnect.h: attempts to connect to the peer.
  *
  * Attempts are numbered.  If a client or a command needs a new attempt, it gets
- * a number from reconnect_ask, and waits until "failed" or "found_newer"
- * reaches that number.
+ * a number from reconnect_ask, and waits for a verdict on that number.  Only
+ * reconnect.c decides whether an attempt has failed.
  */
 #ifndef DUET_CORE_RECONNECT_H
 #define DUET_CORE_RECONNECT_H
@@ -28,6 +28,12 @@ struct reconnect {
 };
 
 uint64_t reconnect_ask (struct core *core);
+uint64_t reconnect_ask_unless_failed (struct core *core);
+uint64_t reconnect_next (const struct core *core);
+
+bool reconnect_has_failed (const struct core *core, uint64_t attempt);
+bool reconnect_found_newer (const struct core *core, uint64_t attempt);
+bool reconnect_has_ended (const struct core *core, uint64_t attempt);
 
 void reconnect_succeeded (struct core *core);
 void reconnect_failed (struct core *core);
