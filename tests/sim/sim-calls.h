@@ -51,6 +51,7 @@ void once_check_write (struct sim *sim, const struct node *node, struct op *op);
 /* sim-hang.c */
 bool hang_applies (const struct sim *sim);
 void hang_plan (struct sim *sim);
+bool hang_may_strike (struct sim *sim);
 void hang_strike (struct sim *sim, int node);
 /* sim-follow.c */
 void follow_configure (const struct sim *sim, const struct node *node,

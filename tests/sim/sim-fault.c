@@ -715,7 +715,7 @@ may_strike (struct sim *sim, const struct fault *fault)
   if (takes_the_whole_copy (sim, fault))
     return false;
   if (fault->kind == FAULT_SLOW && hang_applies (sim))
-    return check_converged (sim, &why);
+    return hang_may_strike (sim);
   if (fault->kind == FAULT_SLOW && !sim->model->partition)
     return !greeting (sim);
   if (!wants_whole_pair (fault))

@@ -76,6 +76,18 @@ watch (struct sim *sim, const struct sim_event *event)
   fault_reboot (sim, node->index);
 }
 
+/* A proxy that was never answered cannot make a backup take over. */
+bool
+hang_may_strike (struct sim *sim)
+{
+  const char *why;
+
+  for (int c = 0; c < sim->client_count; c++)
+    if (sim->clients[c].proxied && sim->clients[c].saved.epoch == 0)
+      return false;
+  return check_converged (sim, &why);
+}
+
 void
 hang_strike (struct sim *sim, int node)
 {

@@ -337,11 +337,11 @@ do_lose_block (struct sim *sim, const struct step_arguments *arguments)
                BLOCK_CELLS, true);
 }
 
-/* One that knows nothing of blocks that cannot be read. */
+/* One that knows nothing of unreadable blocks, and resigns without asking. */
 static void
 do_downgrade (struct sim *sim, const struct step_arguments *arguments)
 {
-  sim->nodes[arguments->node].unable = WIRE_CAN_READ;
+  sim->nodes[arguments->node].unable = WIRE_CAN_READ | WIRE_CAN_OFFER_RESIGN;
 }
 
 static void

@@ -36,8 +36,8 @@ struct disk {
 
 /* Requests an fdatasync of the data file. */
 void disk_want_sync (struct core *core);
-/* Have all requested fdatasyncs completed? */
 void disk_repeat_sync (struct core *core, uint64_t began_ms);
+/* Have all requested fdatasyncs completed? */
 bool disk_is_synced (const struct core *core);
 void disk_sync_done (struct core *core, uint64_t version);
 void disk_save_map (struct core *core);
