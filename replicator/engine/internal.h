@@ -233,6 +233,7 @@ struct engine_missed {
   uint64_t id;
   uint64_t sent_ms;  /* when the change was last sent to the peer; 0: never */
   uint32_t pause_ms; /* until the next attempt */
+  bool is_confirmed;
 };
 
 /* The peer's request for a difference. */
@@ -286,6 +287,7 @@ struct engine_snapshots {
    */
   struct engine_missed missed[SNAPSHOTS_MISSED];
   uint32_t missed_count;
+  bool forgets_confirmed; /* this copy was discarded, see snapshot-missed.c */
   uint64_t disk_bytes, free_bytes; /* space used by snapshots; free space */
   bool nearly_full;
   /* snapshots_rollback and snapshots_limit, as last reported to the core. */
@@ -801,11 +803,12 @@ bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
 void engine_send_missed (struct engine *engine, bool send);
 /* Is there such a command that was never sent again?  LOCK is held. */
 bool engine_has_unsent_missed_locked (const struct engine *engine);
-/* Copies IDS from the store to the engine.  IDS lists the snapshots for which
- * the peer missed a "delete" or "release" command.  LOCK is held.
- */
-void engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
+/* Copies the result of snapshots_missed to the engine.  LOCK is held. */
+void engine_note_missed_locked (struct engine *engine,
+                                const struct snapshot_missed *list,
                                 uint32_t count);
+/* Sets forgets_confirmed if this copy is discarded.  LOCK is held. */
+void engine_note_discard_locked (struct engine *engine);
 
 /* peer.c */
 extern const struct link_callbacks engine_link_callbacks;

@@ -6,13 +6,19 @@
  * ranges.
  *
  * The store remembers these commands.  The peer's list of snapshots shows which
- * commands the peer has carried out, and those are forgotten.  The core sends
+ * commands the peer has carried out, and those are confirmed.  The core sends
  * the others again, one at a time.  The peer's list is used only if it arrived
  * on the present link, and only while no snapshot command is in progress: the
  * peer may have created a snapshot that it has not listed yet.
+ *
+ * A command that the peer has missed stays valid if this copy is discarded,
+ * because it was acknowledged, and a snapshot is the same on both nodes.
+ *
+ * A confirmed command is sent again if the peer lists the snapshot again: the
+ * peer was then restored from a backup.  But if this copy is discarded for the
+ * restored one, the operator wants the old state.  The confirmed commands are
+ * then forgotten.
  */
-#include <string.h>
-
 #include "base/clock.h"
 #include "internal.h"
 
@@ -73,6 +79,34 @@ offer_locked (struct engine *engine, uint32_t i, enum wire_snapshot what)
   engine_step_locked (engine, &event);
 }
 
+/* Reads the store's list again after it has changed. */
+static void
+reload (struct engine *engine)
+{
+  struct snapshot_missed list[SNAPSHOTS_MISSED];
+
+  pthread_mutex_lock (&engine->snapshots.polling);
+  uint32_t count = snapshots_missed (engine->snapshots.store, list);
+
+  pthread_mutex_lock (&engine->lock);
+  engine_note_missed_locked (engine, list, count);
+  pthread_mutex_unlock (&engine->lock);
+  pthread_mutex_unlock (&engine->snapshots.polling);
+}
+
+void
+engine_note_discard_locked (struct engine *engine)
+{
+  struct engine_snapshots *all = &engine->snapshots;
+  bool has_confirmed = false;
+
+  for (uint32_t i = 0; i < all->missed_count; i++)
+    has_confirmed |= all->missed[i].is_confirmed;
+  all->forgets_confirmed = has_confirmed &&
+    (all->forgets_confirmed || core_must_forget_missed (engine->core));
+}
+
+/* If the store fails, its entries stay, and the next poll tries again. */
 void
 engine_send_missed (struct engine *engine, bool send)
 {
@@ -81,39 +115,40 @@ engine_send_missed (struct engine *engine, bool send)
   uint32_t count = 0;
 
   pthread_mutex_lock (&engine->lock);
-  bool discarded = core_must_forget_missed (engine->core);
+  engine_note_discard_locked (engine);
+  bool forgets = all->forgets_confirmed;
   bool known = all->peer_list_known && core_may_send_missed (engine->core);
 
-  for (uint32_t i = 0; i < all->missed_count; i++)
-    if (discarded || (known && !is_due_locked (all, all->missed[i].id)))
-      done[count++] = all->missed[i].id;
-    else if (known && send)
-      offer_locked (engine, i,
-                    missed_operation_locked (all, all->missed[i].id));
+  for (uint32_t i = 0; i < all->missed_count && known && !forgets; i++) {
+    struct engine_missed *missed = &all->missed[i];
+
+    if (is_due_locked (all, missed->id)) {
+      if (send)
+        offer_locked (engine, i, missed_operation_locked (all, missed->id));
+      continue;
+    }
+    missed->sent_ms = 0;
+    if (!missed->is_confirmed)
+      done[count++] = missed->id;
+  }
   engine_unlock_and_send (engine);
-  if (count == 0)
-    return;
-  snapshots_forget_missed (engine->snapshots.store, done, count);
-  count = snapshots_missed (engine->snapshots.store, done);
-  pthread_mutex_lock (&engine->lock);
-  engine_note_missed_locked (engine, done, count);
-  pthread_mutex_unlock (&engine->lock);
+  if (forgets
+        ? snapshots_forget_confirmed (all->store) == 0
+        : count > 0 && snapshots_confirm_missed (all->store, done, count) == 0)
+    reload (engine);
 }
 
 void
-engine_note_missed_locked (struct engine *engine, const uint64_t *ids,
-                           uint32_t count)
+engine_note_missed_locked (struct engine *engine,
+                           const struct snapshot_missed *list, uint32_t count)
 {
   struct engine_snapshots *all = &engine->snapshots;
-  struct engine_missed before[SNAPSHOTS_MISSED];
-  uint32_t before_count = all->missed_count;
 
-  memcpy (before, all->missed, before_count * sizeof before[0]);
+  /* An entry keeps its position.  If not, it is only sent again earlier. */
   for (uint32_t i = 0; i < count; i++) {
-    all->missed[i] = (struct engine_missed){ .id = ids[i] };
-    for (uint32_t j = 0; j < before_count; j++)
-      if (before[j].id == ids[i])
-        all->missed[i] = before[j];
+    if (i >= all->missed_count || all->missed[i].id != list[i].id)
+      all->missed[i] = (struct engine_missed){ .id = list[i].id };
+    all->missed[i].is_confirmed = list[i].is_confirmed;
   }
   all->missed_count = count;
 }

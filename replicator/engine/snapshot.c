@@ -106,6 +106,8 @@ engine_receive_snapshots_locked (struct engine *engine,
       engine_note_label_locked (engine, &info.label);
     return;
   }
+  /* A short resync could end before the job sees that the copy is outdated. */
+  engine_note_discard_locked (engine);
   if (engine->snapshots.missed_count > 0)
     jobs_add (engine->jobs, run_send_missed, job_new (0));
   if (frame->type == WIRE_SNAPSHOT_DONE)
@@ -190,8 +192,8 @@ engine_poll_snapshots (struct engine *engine, bool send)
   struct core_event changed = { .type = EV_SNAPSHOTS };
   struct engine_snapshot_list *now = calloc (1, sizeof *now);
   struct engine_snapshot_list *local = &engine->snapshots.local;
-  uint64_t disk_bytes, free_bytes, missed[SNAPSHOTS_MISSED];
-  uint64_t rollback, limit;
+  struct snapshot_missed missed[SNAPSHOTS_MISSED];
+  uint64_t disk_bytes, free_bytes, rollback, limit;
   uint32_t missed_count;
   bool nearly_full;
 
@@ -340,7 +342,7 @@ engine_start_snapshots (struct engine *engine)
 
   if (why[0] != '\0')
     engine_log (engine, "%s", why);
-  uint64_t missed[SNAPSHOTS_MISSED];
+  struct snapshot_missed missed[SNAPSHOTS_MISSED];
   uint32_t missed_count = snapshots_missed (engine->snapshots.store, missed);
 
   engine_note_missed_locked (engine, missed, missed_count);

@@ -15,6 +15,7 @@
  *    32  u32      CRC32C of the slot and its extension, with this field 0
  *    40  u64      the snapshot of a rollback that is not finished, or 0
  *    48  u32      count of deletions and releases that the peer may have missed
+ *    52  u32      count of those that the peer has confirmed
  *    56  u64      size of the volume, if its copies are larger, else 0
  *    64  for each of the first 256 snapshots, oldest first:
  *         0  u64  id
@@ -26,6 +27,9 @@
  *   24640 for each deletion or release that the peer may have missed:
  *         0  u64  id of the snapshot
  *         8  u32  when the snapshot was created, in seconds since 1970
+ *         and then for each confirmed one, which older releases ignore:
+ *         0  u64  id of the snapshot
+ *         8  u32  until when the entry is worth keeping, in the same unit
  *
  * With deleted snapshots, the chain can have more than 256 entries.  The others
  * are then in the slot's extension.  Both extensions follow the second slot.
@@ -198,12 +202,15 @@ decode (struct snapshots *snapshots, const uint8_t *slot)
   for (uint32_t i = 0; i < get_u32 (slot + 12); i++)
     if (decode_entry (snapshots, slot + entry_at (i)) == -1)
       return -1;
-  if (get_u32 (slot + 48) <= SNAPSHOTS_MISSED)
-    chain->missed_count = get_u32 (slot + 48);
+  uint64_t pending = get_u32 (slot + 48), count = pending + get_u32 (slot + 52);
+
+  if (count <= SNAPSHOTS_MISSED)
+    chain->missed_count = (uint32_t) count;
   for (uint32_t i = 0; i < chain->missed_count; i++) {
     const uint8_t *from = slot + MISSED_AT + (size_t) i * MISSED;
 
-    chain->missed[i] = (struct missed){ get_u64 (from), get_u32 (from + 8) };
+    chain->missed[i] = (struct missed){ get_u64 (from), get_u32 (from + 8),
+                                        i >= pending };
   }
   return 0;
 }
@@ -254,6 +261,25 @@ index_forget (struct snapshots *snapshots)
 
 /* -------------------------------------------------------------- writing */
 
+/* Stores the pending or the confirmed entries from position FIRST on.  Returns
+ * their number.
+ */
+static uint32_t
+encode_missed (const struct chain *chain, bool confirmed, uint32_t first,
+               uint8_t *slot)
+{
+  uint32_t count = 0;
+
+  for (uint32_t i = 0; i < chain->missed_count; i++)
+    if (chain->missed[i].is_confirmed == confirmed) {
+      uint8_t *to = slot + MISSED_AT + (size_t) (first + count++) * MISSED;
+
+      put_u64 (to, chain->missed[i].id);
+      put_u32 (to + 8, chain->missed[i].time_s);
+    }
+  return count;
+}
+
 static void
 encode (const struct snapshots *snapshots, uint8_t *slot)
 {
@@ -266,7 +292,6 @@ encode (const struct snapshots *snapshots, uint8_t *slot)
   put_u64 (slot + 16, snapshots->sequence + 1);
   put_u64 (slot + 24, snapshots->node);
   put_u64 (slot + 40, chain->rollback);
-  put_u32 (slot + 48, chain->missed_count);
   put_u64 (slot + 56, chain->limit);
   for (uint32_t i = 0; i < chain->count; i++) {
     const struct entry *entry = &chain->entries[i];
@@ -279,12 +304,10 @@ encode (const struct snapshots *snapshots, uint8_t *slot)
     put_u32 (to + 28, (uint32_t) entry->error);
     memcpy (to + 32, entry->snapshot->label.name, SNAPSHOT_NAME);
   }
-  for (uint32_t i = 0; i < chain->missed_count; i++) {
-    uint8_t *to = slot + MISSED_AT + (size_t) i * MISSED;
+  uint32_t pending = encode_missed (chain, false, 0, slot);
 
-    put_u64 (to, chain->missed[i].id);
-    put_u32 (to + 8, chain->missed[i].made_s);
-  }
+  put_u32 (slot + 48, pending);
+  put_u32 (slot + 52, encode_missed (chain, true, pending, slot));
   put_u32 (slot + CRC_AT, wire_crc32c (slot, extended ? EXTENDED : SLOT));
 }
 

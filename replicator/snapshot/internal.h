@@ -65,10 +65,14 @@ struct entry {
   int error; /* errno that caused the loss; 0: not lost */
 };
 
-/* The peer may not have deleted or released this snapshot yet. */
+/* A deletion or release, see missed.c. */
 struct missed {
   uint64_t id;
-  uint32_t made_s;
+  /* When the snapshot was created.  For a confirmed entry: until when the entry
+   * is worth keeping.
+   */
+  uint32_t time_s;
+  bool is_confirmed;
 };
 
 /* All that the index file records. */

@@ -29,9 +29,7 @@ enum {
   SNAPSHOT_PIECE = 64 * 1024,
   SNAPSHOT_NAME = 64, /* longest name, with its zero byte */
   SNAPSHOTS_MAX = 256,
-  /* Maximum number of snapshot deletions and releases that are remembered until
-   * the peer carries them out.
-   */
+  /* Maximum number of snapshot deletions and releases that are remembered. */
   SNAPSHOTS_MISSED = 336,
   /* Bytes of a request for a difference, and the least room for its answer. */
   SNAPSHOT_REQUEST = 48,
@@ -126,14 +124,19 @@ int snapshots_block_readers (struct snapshots *snapshots, uint64_t id,
                              enum snapshot_state state);
 void snapshots_unblock_readers (struct snapshots *snapshots, uint64_t id);
 
-/* Fills IDS with the snapshots whose deletion or release the peer may have
- * missed, and returns their number.  IDS has room for SNAPSHOTS_MISSED.  An id
- * stays in this list, even after a restart, until snapshots_forget_missed
- * removes it.
+/* A snapshot that this node has deleted or released. */
+struct snapshot_missed {
+  uint64_t id;
+  bool is_confirmed; /* the peer has done the same, or never had the snapshot */
+};
+/* Fills LIST, which has room for SNAPSHOTS_MISSED entries, and returns their
+ * number.  The list survives a restart.  New entries displace confirmed ones.
  */
-uint32_t snapshots_missed (struct snapshots *snapshots, uint64_t *ids);
-void snapshots_forget_missed (struct snapshots *snapshots, const uint64_t *ids,
+uint32_t snapshots_missed (struct snapshots *snapshots,
+                           struct snapshot_missed *list);
+int snapshots_confirm_missed (struct snapshots *snapshots, const uint64_t *ids,
                               uint32_t count);
+int snapshots_forget_confirmed (struct snapshots *snapshots);
 /* Records that the peer must still delete a snapshot that this node does not
  * have.  The snapshot's id then appears in snapshots_missed.
  */

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/resource.h>
+#include <time.h>
 
 #include "check-store.h"
 #include "check-suite.h"
@@ -658,15 +659,21 @@ START_TEST (size_after_a_rollback_is_remembered)
 END_TEST
 
 static bool
+is_listed (uint64_t id, bool confirmed)
+{
+  struct snapshot_missed list[SNAPSHOTS_MISSED];
+  uint32_t count = snapshots_missed (snapshots, list);
+
+  while (count-- > 0)
+    if (list[count].id == id)
+      return list[count].is_confirmed == confirmed;
+  return false;
+}
+
+static bool
 is_missed (uint64_t id)
 {
-  uint64_t ids[SNAPSHOTS_MISSED];
-  uint32_t count = snapshots_missed (snapshots, ids);
-
-  while (count > 0)
-    if (ids[--count] == id)
-      return true;
-  return false;
+  return is_listed (id, false);
 }
 
 /* Deletions and releases are remembered until the peer has confirmed them.
@@ -686,9 +693,35 @@ START_TEST (deletions_are_remembered)
   reclaim_all ();
   reopen_all ();
   ck_assert (is_missed (1) && is_missed (2) && !is_missed (3) && is_missed (9));
-  snapshots_forget_missed (snapshots, &confirmed, 1);
+  ck_assert_int_eq (snapshots_confirm_missed (snapshots, &confirmed, 1), 0);
   reopen_all ();
-  ck_assert (!is_missed (1) && is_missed (2) && is_missed (9));
+  ck_assert (is_listed (1, true) && is_missed (2) && is_missed (9));
+  ck_assert_int_eq (snapshots_forget_confirmed (snapshots), 0);
+  reopen_all ();
+  ck_assert (!is_listed (1, true) && is_missed (2) && is_missed (9));
+}
+END_TEST
+
+/* The rounds of a mirror displace neither a pending deletion, nor the confirmed
+ * deletion of a snapshot that has existed for a day.
+ */
+START_TEST (short_lived_snapshots_are_forgotten_first)
+{
+  const uint64_t now_ms = (uint64_t) time (NULL) * 1000;
+
+  open_all (SIZE);
+  for (uint64_t id = 1; id <= SNAPSHOTS_MISSED + 5; id++) {
+    const struct snapshot_label label = {
+      .id = id, .made_ms = now_ms - (id == 2 ? 86400000 : 60000)
+    };
+
+    ck_assert_int_eq (snapshots_delete_at_peer (snapshots, &label), 0);
+    ck_assert (is_missed (id));
+    if (id > 1)
+      ck_assert_int_eq (snapshots_confirm_missed (snapshots, &id, 1), 0);
+  }
+  reopen_all ();
+  ck_assert (is_missed (1) && is_listed (2, true));
 }
 END_TEST
 
@@ -697,7 +730,8 @@ END_TEST
  */
 START_TEST (a_full_deletion_list_drops_the_newest)
 {
-  uint64_t ids[SNAPSHOTS_MISSED], id;
+  struct snapshot_missed list[SNAPSHOTS_MISSED];
+  uint64_t id;
 
   open_all (SIZE);
   for (id = 1; id <= SNAPSHOTS_MISSED + 50; id++) {
@@ -706,7 +740,7 @@ START_TEST (a_full_deletion_list_drops_the_newest)
     ck_assert_int_eq (snapshots_delete_at_peer (snapshots, &label), 0);
   }
   reopen_all ();
-  ck_assert_uint_eq (snapshots_missed (snapshots, ids), SNAPSHOTS_MISSED);
+  ck_assert_uint_eq (snapshots_missed (snapshots, list), SNAPSHOTS_MISSED);
   for (id = 1; id <= SNAPSHOTS_MAX; id++)
     ck_assert (is_missed (id));
 }
@@ -758,6 +792,7 @@ snapshot_suite (void)
   tcase_add_test (tests, rollback_is_remembered);
   tcase_add_test (tests, size_after_a_rollback_is_remembered);
   tcase_add_test (tests, deletions_are_remembered);
+  tcase_add_test (tests, short_lived_snapshots_are_forgotten_first);
   tcase_add_test (tests, a_full_deletion_list_drops_the_newest);
   tcase_add_test (tests, a_blocked_snapshot_refuses_readers);
   suite_add_tcase (suite, tests);

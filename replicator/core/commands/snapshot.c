@@ -907,9 +907,8 @@ snapshot_deadline (const struct core *core)
 /* ----------------------------------------------- what the peer has missed */
 
 /* May this node resend the snapshot commands that the peer missed?  It may do
- * so only if its own copy is up to date.  If the operator discarded this copy,
- * the commands could delete snapshots from the copy that the operator chose to
- * keep.
+ * so only if its own copy is up to date.  Until then, the operator may need the
+ * peer's snapshots to decide which copy to keep.
  */
 bool
 core_may_send_missed (const struct core *core)
@@ -938,9 +937,10 @@ core_difference_link (const struct core *core)
     : 0;
 }
 
-/* Must this node forget the snapshot commands that the peer missed?  It must if
- * its copy was discarded.  A backup that resigned for a pause is outdated too,
- * but the peer's history continues from its copy, so its commands stay valid.
+/* Must this node forget the snapshot commands that the peer has confirmed?  It
+ * must if its copy was discarded, perhaps for a restored one.  A backup that
+ * resigned for a pause is outdated too, but the peer's history continues from
+ * its copy, so its commands stay valid.
  */
 bool
 core_must_forget_missed (const struct core *core)

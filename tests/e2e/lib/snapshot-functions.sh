@@ -101,3 +101,33 @@ free_kib ()
 {
   df -k --output=avail "$dir/$1" | tail -n 1
 }
+
+# remembers NODE: does NODE's index list a deletion that the peer has missed?
+remembers ()
+{
+  /usr/bin/python3 - "$dir/$1.img.snapshots/index" << 'END'
+import struct, sys
+data = open(sys.argv[1], 'rb').read()
+slots = [data[at:at + 28672] for at in (0, 28672)]
+newest = max(slots, key=lambda slot: struct.unpack_from('<Q', slot, 16))
+sys.exit(struct.unpack_from('<I', newest, 48)[0] == 0)
+END
+}
+
+# create_many NODE PREFIX FIRST LAST: creates the snapshots PREFIX + number.
+# This is much cheaper than a duetctl for each.
+create_many ()
+{
+  /usr/bin/python3 - "$dir/$1.ctl" "${@:2}" << 'END' ||
+import json, socket, sys
+path, prefix, first, last = sys.argv[1:]
+for number in range(int(first), int(last) + 1):
+    with socket.socket(socket.AF_UNIX) as node:
+        node.connect(path)
+        node.sendall(json.dumps({'command': 'snapshot', 'do': 'create',
+                                 'name': f'{prefix}{number}'}).encode() + b'\n')
+        answer = json.loads(node.makefile().readline())
+        assert 'error' not in answer, answer
+END
+    fail "the snapshots $2$3 to $2$4 were not created"
+}

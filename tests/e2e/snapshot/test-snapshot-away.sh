@@ -7,6 +7,7 @@
 # until one of the two snapshots is deleted.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
+. tests/e2e/lib/snapshot-functions.sh
 
 require_command nbdcopy qemu-img
 SIZE=8M
@@ -43,18 +44,6 @@ backup_has ()
   qemu-img convert -O raw "$dir/backup.qcow2" "$dir/backup.raw"
   [ "$(head -c 1 "$dir/backup.raw")" = "$2" ] ||
     fail "the backup of $1 has $(head -c 1 "$dir/backup.raw"), not $2"
-}
-
-# remembers NODE: does NODE's index list a deletion that the peer has missed?
-remembers ()
-{
-  /usr/bin/python3 - "$dir/$1.img.snapshots/index" << 'END'
-import struct, sys
-data = open(sys.argv[1], 'rb').read()
-slots = [data[at:at + 28672] for at in (0, 28672)]
-newest = max(slots, key=lambda slot: struct.unpack_from('<Q', slot, 16))
-sys.exit(struct.unpack_from('<I', newest, 48)[0] == 0)
-END
 }
 
 forgets ()
@@ -211,8 +200,11 @@ wait_insync
 lists a 'friday kept kept' 'sunday released released'
 forgets b
 
-# The deletions of a discarded copy do not reach the copy that is kept.
+# The node that has missed some commands is promoted, and the other copy is
+# discarded.  The deleted snapshots do not return, even if a name is used again.
 make a monday
+make a tuesday
+make a thursday
 kill_node b
 wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"
 write a 5
@@ -221,10 +213,15 @@ start_node b
 wait_for 10 'ctl b promote --force' || fail "$(cat "$dir/says")"
 write b 6
 ctl b snapshot delete monday || fail "$(cat "$dir/says")"
+ctl b snapshot delete tuesday || fail "$(cat "$dir/says")"
+make b tuesday
+ctl b snapshot release thursday || fail "$(cat "$dir/says")"
 remembers b || fail 'b has not recorded the deletion that a has missed'
 start_node a
 wait_state a diverged
 wait_for 10 'ctl b discard --yes' || fail "$(cat "$dir/says")"
 wait_insync
 forgets b
-lists a 'friday kept kept' 'monday kept kept' 'sunday released released'
+lists a 'friday kept kept' 'sunday released released' \
+  'thursday released released' 'tuesday kept kept'
+backup_has tuesday 6
