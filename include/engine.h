@@ -170,7 +170,8 @@ int engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
                   uint64_t offset);
 /* Both functions make the range read as zeros.  If PUNCH is true, the space may
  * be freed, as by a trim.  If FAST is true and zeroing would be as slow as a
- * write, engine_zero fails with EOPNOTSUPP.
+ * write, engine_zero fails with EOPNOTSUPP.  One exception: a large trim may
+ * leave data that a snapshot needs, the same on both nodes.
  */
 int engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset);
 int engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,

@@ -201,33 +201,60 @@ engine_write (struct engine_conn *conn, const void *buffer, uint64_t length,
                                run_request (conn, &event, (void *) buffer));
 }
 
-/* Carries out a trim or zero request.  If snapshots need much of the old data,
- * the request is divided into steps, and only one such request runs at a time.
- * So other writes wait for one step at most, on both nodes, and the space of
- * each step is freed before the next one is copied.
+/* Checks that the connection is still served, with a read of length 0.  That is
+ * enough for extents and read-ahead, which are only hints about the local file,
+ * and for a trim that leaves all data.
  */
 static int
-run_zeroing (struct engine_conn *conn, const struct core_event *whole)
+check_served (struct engine_conn *conn)
 {
-  struct engine_snapshots *all = &conn->engine->snapshots;
-  uint64_t offset = whole->request.offset, left = whole->request.length;
-  uint64_t size = engine_size (conn->engine);
-  struct core_event event = *whole;
-  int r = 0;
+  struct core_event event = { .request = { .kind = REQ_READ } };
 
-  if (conn->snapshot != 0 || offset > size || left > size - offset ||
-      snapshots_zero_step (all->store, offset, left) == left)
-    return run_request (conn, &event, NULL);
-  pthread_mutex_lock (&all->zeroing);
-  for (uint64_t step; r == 0 && left > 0; offset += step, left -= step) {
-    step = snapshots_zero_step (all->store, offset, left);
-    event = *whole;
-    event.request.offset = offset;
-    event.request.length = step;
-    r = run_request (conn, &event, NULL);
-  }
-  pthread_mutex_unlock (&all->zeroing);
-  return r;
+  return run_request (conn, &event, NULL);
+}
+
+struct zeroing {
+  struct engine_conn *conn;
+  const struct core_event *whole;
+  bool has_run;
+};
+
+static int
+run_zeroing_step (void *opaque, uint64_t offset, uint64_t length)
+{
+  struct zeroing *zeroing = opaque;
+  struct core_event event = *zeroing->whole;
+
+  event.request.offset = offset;
+  event.request.length = length;
+  zeroing->has_run = true;
+  return run_request (zeroing->conn, &event, NULL);
+}
+
+/* Carries out a trim or zero request.  The snapshots may divide it into steps.
+ */
+static int
+run_zeroing (struct engine_conn *conn, const struct core_event *whole,
+             bool fast)
+{
+  struct engine *engine = conn->engine;
+  uint64_t offset = whole->request.offset, length = whole->request.length;
+  uint64_t size = engine_size (engine);
+  struct zeroing zeroing = { conn, whole, false };
+  const struct snapshot_discard request = {
+    .range = { offset, length },
+    .may_leave_data = whole->request.kind == REQ_TRIM,
+    .must_be_fast = fast,
+    .peer_saves_more = engine_peer_saves_more (engine),
+    .run = run_zeroing_step,
+    .opaque = &zeroing,
+  };
+
+  if (conn->snapshot != 0 || offset > size || length > size - offset)
+    return run_zeroing_step (&zeroing, offset, length);
+  if (snapshots_discard (engine->snapshots.store, &request) == -1)
+    return -1;
+  return zeroing.has_run ? 0 : check_served (conn);
 }
 
 int
@@ -239,7 +266,7 @@ engine_trim (struct engine_conn *conn, uint64_t length, uint64_t offset)
   };
 
   return engine_count_request (conn->engine, ENGINE_TRIM, began_us, length,
-                               run_zeroing (conn, &event));
+                               run_zeroing (conn, &event, false));
 }
 
 int
@@ -259,18 +286,7 @@ engine_zero (struct engine_conn *conn, uint64_t length, uint64_t offset,
     return -1;
   }
   return engine_count_request (conn->engine, ENGINE_ZERO, began_us, length,
-                               run_zeroing (conn, &event));
-}
-
-/* Checks that the connection is still served, with a read of length 0.  That is
- * enough for extents and read-ahead, which are only hints about the local file.
- */
-static int
-check_served (struct engine_conn *conn)
-{
-  struct core_event event = { .request = { .kind = REQ_READ } };
-
-  return run_request (conn, &event, NULL);
+                               run_zeroing (conn, &event, fast));
 }
 
 int

@@ -181,7 +181,6 @@ engine_new (const struct engine_config *config, char *error, size_t error_size)
   pthread_cond_init (&engine->applied, NULL);
   pthread_mutex_init (&engine->repair.lock, NULL);
   pthread_mutex_init (&engine->snapshots.polling, NULL);
-  pthread_mutex_init (&engine->snapshots.zeroing, NULL);
   pthread_cond_init (&engine->snapshots.transfer.wake, NULL);
   pthread_cond_init (&engine->command.wake, NULL);
   if (getrandom (&engine->random, sizeof engine->random, 0) !=
@@ -351,7 +350,6 @@ engine_free (struct engine *engine)
     sem_destroy (&engine->conns[i].wake);
   pthread_cond_destroy (&engine->applied);
   pthread_mutex_destroy (&engine->snapshots.polling);
-  pthread_mutex_destroy (&engine->snapshots.zeroing);
   pthread_cond_destroy (&engine->snapshots.transfer.wake);
   pthread_mutex_destroy (&engine->repair.lock);
   pthread_cond_destroy (&engine->command.wake);

@@ -270,8 +270,6 @@ struct engine_snapshots {
   struct engine_transfer transfer;
   struct engine_fetch fetch;
   atomic_uint reclaims; /* requests to free space that are not finished */
-  /* Held by a request that zeroes so much data that it works in steps. */
-  pthread_mutex_t zeroing;
   /* A thread takes this mutex before it reads the list of snapshots from the
    * store, and releases it after it has passed the result to the core.  So an
    * older result cannot replace a newer one.  Taken before engine->lock.
@@ -794,6 +792,8 @@ uint64_t engine_rollback_id_locked (const struct engine *engine,
  * peer to confirm the deletion.  LOCK is held.
  */
 bool engine_is_deleted_locked (const struct engine *engine, uint64_t id);
+/* Returns true if this node does not have the peer's newest snapshot. */
+bool engine_peer_saves_more (struct engine *engine);
 
 /* snapshot-missed.c */
 /* Goes through the snapshot commands that the peer missed, and forgets those

@@ -37,6 +37,25 @@ engine_is_deleted_locked (const struct engine *engine, uint64_t id)
   return false;
 }
 
+bool
+engine_peer_saves_more (struct engine *engine)
+{
+  const struct engine_snapshots *all = &engine->snapshots;
+  bool saves = false;
+
+  pthread_mutex_lock (&engine->lock);
+  if (all->peer_list_known && all->peer.count > 0) {
+    const struct snapshot_info *peer = &all->peer.list[all->peer.count - 1];
+    const struct snapshot_info *local = engine_listed_snapshot (&all->local,
+                                                                peer->label.id);
+
+    saves = peer->state != SNAPSHOT_LOST &&
+      (local == NULL || local->state == SNAPSHOT_LOST);
+  }
+  pthread_mutex_unlock (&engine->lock);
+  return saves;
+}
+
 /* Finds the snapshot in LIST that has ID or NAME.  Pass 0 or "" for the unused
  * one.
  */

@@ -12,6 +12,10 @@
  * Zeros that are written over a piece of zeros change nothing.  Such a piece is
  * not copied, and holes are skipped without reading them.  The rule depends
  * only on the content, so both nodes record the same changes.
+ *
+ * A large discard does not read its pieces if the file system can share their
+ * blocks with the snapshot's file, or if no snapshot needs their content.  Each
+ * piece with allocated space then counts as changed.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -22,10 +26,13 @@
 #include "internal.h"
 #include "store/store.h"
 
+enum { LARGE_DISCARD = 16 }; /* pieces */
+
 /* A write that waits for a copy.  The waiting thread owns the struct. */
 struct copy_waiter {
   struct piece_range left;
   bool zeros;
+  struct piece_range whole; /* the pieces that a large discard covers fully */
   struct copy_waiter *later;
   bool done;
   int error;
@@ -36,6 +43,7 @@ struct batch {
   struct snapshot *target;
   bool content;
   uint32_t reads_left;
+  uint64_t share_unit; /* in pieces; 0: the file system does not share */
   struct piece_set added;
   /* The volume is known to have a hole in these pieces. */
   struct piece_range hole;
@@ -52,6 +60,18 @@ pieces_of (const struct snapshot_write *write)
   return (struct piece_range){
     first, write->length > 0 ? pieces_in (write->offset + write->length) : first
   };
+}
+
+static struct piece_range
+whole_pieces_of (const struct snapshot_write *write)
+{
+  struct piece_range whole = {
+    pieces_in (write->offset), (write->offset + write->length) / SNAPSHOT_PIECE
+  };
+
+  return write->zeros && whole.first + LARGE_DISCARD <= whole.end
+    ? whole
+    : (struct piece_range){ 0, 0 };
 }
 
 bool
@@ -84,11 +104,9 @@ next_data_piece (const struct snapshots *snapshots, uint64_t piece)
                                               : pieces_in (data);
 }
 
-/* Moves left->first to the next piece that may need a copy.  Returns false if
- * there is none.
- */
-static bool
-skip_safe (struct snapshots *snapshots, struct piece_range *left, bool zeros)
+bool
+copy_on_write_next (struct snapshots *snapshots, struct piece_range *left,
+                    bool zeros)
 {
   struct piece_range missing;
 
@@ -108,23 +126,7 @@ snapshots_would_copy (struct snapshots *snapshots,
   struct piece_range left = pieces_of (write);
 
   return snapshots_any (snapshots) &&
-    skip_safe (snapshots, &left, write->zeros);
-}
-
-uint64_t
-snapshots_zero_step (struct snapshots *snapshots, uint64_t offset,
-                     uint64_t length)
-{
-  const struct snapshot_write write = { offset, length, true };
-  struct piece_range left = pieces_of (&write);
-  uint32_t count = batch_pieces (snapshots);
-
-  if (!snapshots_any (snapshots) || left.end - left.first <= count)
-    return length;
-  for (; skip_safe (snapshots, &left, true); left.first++)
-    if (count-- == 0)
-      return left.first * SNAPSHOT_PIECE - offset;
-  return length;
+    copy_on_write_next (snapshots, &left, write->zeros);
 }
 
 /* ------------------------------------------------------------- one batch */
@@ -163,6 +165,55 @@ add_piece (struct batch *batch, uint64_t piece, bool zeros)
                          batch->content ? batch->buffer : NULL);
 }
 
+/* Returns the end of the pieces from waiter->left.first on that have data, need
+ * a copy, and fit into the batch.
+ */
+static uint64_t
+run_end (const struct batch *batch, const struct copy_waiter *waiter)
+{
+  uint64_t end = waiter->left.first;
+  struct piece_range left = {
+    end,
+    least (least (waiter->whole.end, piece_set_next (&batch->added, end)),
+           end + PIECE_FILE_BATCH - batch->added.count)
+  };
+
+  while (copy_on_write_next (batch->snapshots, &left, true) &&
+         left.first == end)
+    left.first = ++end;
+  return end;
+}
+
+/* Adds the next pieces of a large discard without reading them.  Returns their
+ * number, which may be 0, or -1 with errno set.
+ */
+static int64_t
+add_unread (struct batch *batch, const struct copy_waiter *waiter)
+{
+  struct store *store = batch->snapshots->store;
+  uint64_t first = waiter->left.first, count;
+  uint64_t unit = batch->content ? batch->share_unit
+                                 : store_knows_holes (store);
+
+  if (unit == 0 || first % unit != 0 || first < waiter->whole.first ||
+      first >= waiter->whole.end)
+    return 0;
+  count = (run_end (batch, waiter) - first) / unit * unit;
+  for (uint64_t i = 0; i < count && !batch->content; i++)
+    if (piece_file_put (batch->target->file, first + i, NULL) == -1)
+      return -1;
+  if (batch->content && count > 0) {
+    int r = piece_file_share (batch->target->file, store, first, first + count);
+
+    if (r == 0)
+      batch->share_unit = 0;
+    if (r != 1)
+      return r;
+  }
+  piece_set_add_range (&batch->added, first, first + count);
+  return (int64_t) count;
+}
+
 /* A client's write may wait for the next step of a long discard.  So the disk
  * reads the pieces of that step, from FIRST on, before it begins.
  */
@@ -173,7 +224,8 @@ read_next_step_ahead (struct snapshots *snapshots, uint64_t first)
   struct piece_range left = { first, size / SNAPSHOT_PIECE };
   uint32_t count = batch_pieces (snapshots);
 
-  for (; count > 0 && skip_safe (snapshots, &left, true); count--, left.first++)
+  for (; count > 0 && copy_on_write_next (snapshots, &left, true);
+       count--, left.first++)
     store_cache (snapshots->store, left.first * SNAPSHOT_PIECE, SNAPSHOT_PIECE);
 }
 
@@ -183,12 +235,17 @@ read_next_step_ahead (struct snapshots *snapshots, uint64_t first)
 static int
 add_waiter (struct batch *batch, struct copy_waiter *waiter)
 {
-  for (; skip_safe (batch->snapshots, &waiter->left, waiter->zeros);
-       waiter->left.first++) {
+  while (copy_on_write_next (batch->snapshots, &waiter->left, waiter->zeros)) {
     if (batch->reads_left == 0 || batch->added.count == PIECE_FILE_BATCH)
       return 0;
-    if (add_piece (batch, waiter->left.first, waiter->zeros) == -1)
+    int64_t count = add_unread (batch, waiter);
+
+    if (count == 0)
+      count = add_piece (batch, waiter->left.first, waiter->zeros) == 0 ? 1
+                                                                        : -1;
+    if (count == -1)
       return -1;
+    waiter->left.first += (uint64_t) count;
   }
   if (waiter->zeros && batch->reads_left == 0)
     read_next_step_ahead (batch->snapshots, waiter->left.end);
@@ -278,6 +335,7 @@ copy_batch_locked (struct snapshots *snapshots)
       .target = chain_hold (chain->entries[head].snapshot),
       .content = chain_wants_content (chain, head),
       .reads_left = batch_pieces (snapshots),
+      .share_unit = pieces_in (store_share_unit (snapshots->store)),
       .buffer = snapshots->copy_buffer,
     };
 
@@ -346,9 +404,10 @@ snapshots_before_writes (struct snapshots *snapshots,
     return -1;
   for (uint32_t i = 0; i < count; i++) {
     struct copy_waiter waiter = { .left = pieces_of (&writes[i]),
-                                  .zeros = writes[i].zeros };
+                                  .zeros = writes[i].zeros,
+                                  .whole = whole_pieces_of (&writes[i]) };
 
-    if (skip_safe (snapshots, &waiter.left, waiter.zeros))
+    if (copy_on_write_next (snapshots, &waiter.left, waiter.zeros))
       waiters[waiting++] = waiter;
   }
   r = waiting > 0 ? wait_for_copies (snapshots, waiters, waiting) : 0;

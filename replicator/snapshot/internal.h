@@ -85,6 +85,15 @@ struct chain {
   struct missed missed[SNAPSHOTS_MISSED];
 };
 
+/* What discard.c knows about its recent steps. */
+struct discard_pace {
+  bool is_running;
+  uint32_t pieces;              /* size of the next step */
+  uint64_t fastest_us, last_us; /* durations */
+  uint64_t ended_us;
+  uint64_t rested_us; /* when trims have their whole time for copying again */
+};
+
 struct copy_waiter;
 
 struct snapshots {
@@ -125,6 +134,9 @@ struct snapshots {
   const struct snapshot *copy_target; /* gets the batch in progress, or NULL */
   struct copy_waiter *first_waiter, **last_waiter;
   uint8_t copy_buffer[SNAPSHOT_PIECE]; /* for the batch in progress */
+  /* The state of discard.c. */
+  pthread_cond_t stepped;
+  struct discard_pace pace;
 
   atomic_bool any;           /* see snapshots_any */
   _Atomic uint64_t progress; /* see snapshots_progress */
@@ -316,6 +328,11 @@ int changes_visit (struct snapshots *snapshots, const struct changes *changes);
 /* Finds the first run in PIECES whose old content a write has to copy. */
 bool copy_on_write_find (struct snapshots *snapshots, struct piece_range pieces,
                          struct piece_range *missing);
+/* Moves left->first to the next piece that may need a copy.  With ZEROS, holes
+ * are skipped.  Returns false if there is no such piece.
+ */
+bool copy_on_write_next (struct snapshots *snapshots, struct piece_range *left,
+                         bool zeros);
 
 /* commands.c */
 /* Creates the file of snapshot ID, for snapshots_barrier.  The caller holds

@@ -156,6 +156,7 @@ snapshots_open (struct store *store, const struct snapshots_config *config,
   pthread_mutex_init (&snapshots->index_lock, NULL);
   pthread_mutex_init (&snapshots->lock, NULL);
   pthread_cond_init (&snapshots->copied, NULL);
+  pthread_cond_init (&snapshots->stepped, NULL);
   if (index_open (snapshots) == 0)
     open_files (snapshots, why, why_size);
   else if (errno != ENOENT && errno != ENOTDIR)
@@ -183,6 +184,7 @@ snapshots_close (struct snapshots *snapshots)
     chain_put (snapshots->chain.entries[i].snapshot);
   if (snapshots->index != -1)
     close (snapshots->index);
+  pthread_cond_destroy (&snapshots->stepped);
   pthread_cond_destroy (&snapshots->copied);
   pthread_mutex_destroy (&snapshots->lock);
   pthread_mutex_destroy (&snapshots->index_lock);

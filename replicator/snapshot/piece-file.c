@@ -22,6 +22,11 @@
  * clears all that follows the last valid record.  Otherwise, old records could
  * look valid after a later crash.  The same is done after a batch has failed
  * for lack of room, so nothing relies on a failed fdatasync.
+ *
+ * Pieces whose blocks are shared with the volume are not read, so their records
+ * have the content_crc 0.  Such a batch must not stay the newest one, because
+ * it would fail the check.  When it is durable, its last record is written as a
+ * batch of its own, with the right content_crc.  That record is the "seal".
  */
 #include "piece-file.h"
 
@@ -39,6 +44,7 @@
 #include "base/fileio.h"
 #include "snapshot.h"
 #include "store/allocation.h"
+#include "store/store.h"
 #include "wire.h"
 
 enum {
@@ -72,6 +78,7 @@ struct piece_file {
   bool has_leftovers; /* records of a failed batch may follow the last one */
   struct record *records; /* the current batch */
   uint32_t batched, room;
+  bool needs_seal; /* the current batch has shared pieces */
 };
 
 const uint8_t piece_file_zeros[SNAPSHOT_PIECE];
@@ -156,6 +163,7 @@ end_batch (struct piece_file *file)
   free (file->records);
   file->records = NULL;
   file->batched = file->room = 0;
+  file->needs_seal = false;
 }
 
 static void
@@ -351,6 +359,21 @@ punch (const struct piece_file *file, uint64_t offset, uint64_t length)
   return r;
 }
 
+/* Records that a write or a sync of the journal has failed.  Returns -1. */
+static int
+note_failure (struct piece_file *file)
+{
+  int error = errno;
+
+  if (!fileio_is_full (error))
+    file->error = error;
+  /* After a failed fdatasync, the cache may differ from the disk. */
+  file->has_leftovers = true;
+  fileio_drop_cache (file->fd, 0, file->content_at);
+  errno = error;
+  return -1;
+}
+
 /* Returns true if the range of the volume certainly has zeros in the file. */
 static bool
 is_clear (const struct piece_file *file, uint64_t offset, uint64_t length)
@@ -376,18 +399,34 @@ put_zeros (const struct piece_file *file, uint64_t offset, uint64_t length)
   return fileio_write_zeros (file->fd, length, file->content_at + offset);
 }
 
+/* Checks that COUNT pieces can be added.  The records of a failed batch are
+ * cleared before any content changes, because a seal among them would make that
+ * content valid without a check.
+ */
+static int
+prepare_to_add (struct piece_file *file, uint64_t count)
+{
+  assert (file->batched + count <= PIECE_FILE_BATCH);
+  assert (file->count + file->batched + count <= file->pieces);
+  if (file->error != 0) {
+    errno = file->error;
+    return -1;
+  }
+  if (file->has_leftovers && clear_leftovers (file, true) == -1)
+    return note_failure (file);
+  file->has_leftovers = false;
+  return 0;
+}
+
 int
 piece_file_put (struct piece_file *file, uint64_t piece, const uint8_t *content)
 {
   struct record record = { .piece = piece, .batch = file->batch + 1 };
   uint64_t offset = piece * SNAPSHOT_PIECE, length;
 
-  assert (piece < file->pieces && file->batched < PIECE_FILE_BATCH);
-  assert (file->count + file->batched < file->pieces);
-  if (file->error != 0) {
-    errno = file->error;
+  assert (piece < file->pieces);
+  if (prepare_to_add (file, 1) == -1)
     return -1;
-  }
   length = piece_bytes (file, piece);
   record.kind = content == NULL  ? KIND_NOTHING
     : is_zeros (content, length) ? KIND_ZEROS
@@ -401,26 +440,65 @@ piece_file_put (struct piece_file *file, uint64_t piece, const uint8_t *content)
   return record.kind == KIND_ZEROS ? put_zeros (file, offset, length) : 0;
 }
 
+int
+piece_file_share (struct piece_file *file, struct store *store, uint64_t first,
+                  uint64_t end)
+{
+  struct record record = { first, file->batch + 1, KIND_CONTENT, 0 };
+  uint64_t offset = first * SNAPSHOT_PIECE;
+
+  if (prepare_to_add (file, end - first) == -1)
+    return -1;
+  if (end * SNAPSHOT_PIECE > file->size ||
+      store_share (store, offset, (end - first) * SNAPSHOT_PIECE, file->fd,
+                   file->content_at + offset) == -1)
+    return 0;
+  file->needs_seal = true;
+  for (; record.piece < end; record.piece++)
+    if (add_record (file, &record) == -1)
+      return -1;
+  return 1;
+}
+
 uint32_t
 piece_file_batched (const struct piece_file *file)
 {
   return file->batched;
 }
 
+/* Makes the records of the batch from FIRST up to END durable, and all content.
+ */
 static int
-write_journal (struct piece_file *file)
+save_records (struct piece_file *file, uint32_t first, uint32_t end)
 {
-  size_t length = (size_t) file->batched * RECORD;
-  uint8_t *journal = malloc (length);
+  size_t length = (size_t) (end - first) * RECORD;
+  uint8_t *journal = malloc (length + 1);
   int r;
 
   if (journal == NULL)
     return -1;
-  for (uint32_t i = 0; i < file->batched; i++)
-    encode (file, &file->records[i], journal + (size_t) i * RECORD);
-  r = fileio_write (file->fd, journal, length, file->count * RECORD);
+  for (uint32_t i = first; i < end; i++)
+    encode (file, &file->records[i], journal + (size_t) (i - first) * RECORD);
+  r = fileio_write (file->fd, journal, length, (file->count + first) * RECORD);
   free (journal);
-  return r;
+  return r == 0 ? fileio_sync (file->fd) : -1;
+}
+
+static int
+seal (struct piece_file *file)
+{
+  struct record *last = &file->records[file->batched - 1];
+  uint64_t length = piece_bytes (file, last->piece);
+  uint8_t buffer[SNAPSHOT_PIECE];
+
+  if (last->kind == KIND_CONTENT) {
+    if (piece_file_read (file, buffer, length, last->piece * SNAPSHOT_PIECE) ==
+        -1)
+      return -1;
+    last->content_crc = wire_crc32c (buffer, length);
+  }
+  last->batch++;
+  return save_records (file, file->batched - 1, file->batched);
 }
 
 int
@@ -428,23 +506,19 @@ piece_file_commit (struct piece_file *file)
 {
   if (file->batched == 0)
     return 0;
-  if ((!file->has_leftovers || clear_leftovers (file, true) == 0) &&
-      write_journal (file) == 0 && fileio_sync (file->fd) == 0) {
-    file->has_leftovers = false;
-    file->batch++;
-    measure (file);
-    return 0;
+  if (save_records (file, 0, file->batched - file->needs_seal) == -1) {
+    piece_file_abort (file);
+    return note_failure (file);
   }
-  if (!fileio_is_full (errno))
-    file->error = errno;
-  piece_file_abort (file);
-  /* After a failed fdatasync, the cache may differ from the disk. */
-  file->has_leftovers = true;
-  int error = errno;
-
-  fileio_drop_cache (file->fd, 0, file->content_at);
-  errno = error;
-  return -1;
+  /* The seal may be on the disk after a failure, so the content must stay. */
+  if (file->needs_seal && seal (file) == -1) {
+    note_failure (file);
+    end_batch (file);
+    return -1;
+  }
+  file->batch = file->records[file->batched - 1].batch;
+  measure (file);
+  return 0;
 }
 
 void

@@ -12,6 +12,7 @@
 #include "base/piece-set.h"
 
 struct piece_file;
+struct store;
 
 enum { PIECE_FILE_BATCH = 4096 }; /* most pieces that a new batch may have */
 
@@ -53,6 +54,12 @@ uint64_t piece_file_disk_bytes (const struct piece_file *file);
  */
 int piece_file_put (struct piece_file *file, uint64_t piece,
                     const uint8_t *content);
+/* Like piece_file_put for the pieces from FIRST up to END, but shares their
+ * blocks with the data file of STORE.  Returns 1, or 0 if the file system has
+ * refused and nothing was added, or -1 with errno set.
+ */
+int piece_file_share (struct piece_file *file, struct store *store,
+                      uint64_t first, uint64_t end);
 /* Returns the number of pieces in the current batch. */
 uint32_t piece_file_batched (const struct piece_file *file);
 /* Makes the batch durable.  If this fails, the batch is dropped.  Further

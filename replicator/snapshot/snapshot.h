@@ -228,11 +228,24 @@ bool snapshots_any (const struct snapshots *snapshots);
 /* Returns true if WRITE may have to copy old content first. */
 bool snapshots_would_copy (struct snapshots *snapshots,
                            const struct snapshot_write *write);
-/* Returns how many bytes at the start of a range can be zeroed with one batch
- * of copies.
+
+/* A client's trim or zero request. */
+struct snapshot_discard {
+  struct snapshot_range range; /* within the volume */
+  bool may_leave_data;         /* it is a trim */
+  bool must_be_fast; /* fail with EOPNOTSUPP instead of copying much */
+  /* The peer may have to save pieces that this node has saved already. */
+  bool peer_saves_more;
+  /* Zeroes a part of the range on both nodes. */
+  int (*run) (void *opaque, uint64_t offset, uint64_t length);
+  void *opaque;
+};
+/* Carries out REQUEST, in steps if snapshots need much of the old data.  A trim
+ * ends after a few seconds, even if "run" was not called for all of the range.
  */
-uint64_t snapshots_zero_step (struct snapshots *snapshots, uint64_t offset,
-                              uint64_t length);
+int snapshots_discard (struct snapshots *snapshots,
+                       const struct snapshot_discard *request);
+
 /* Returns a number that increases whenever the disk has finished a part of a
  * command, or of the copying for a write.
  */

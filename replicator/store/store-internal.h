@@ -72,6 +72,7 @@ struct store {
   const char *in_memory; /* the path of the file that is in memory, or NULL */
   uint64_t file_size;    /* size of the data file or device */
   uint64_t align;        /* alignment for fallocate on a device */
+  uint64_t block_size;   /* of the data file; on ZFS, its record size */
   struct metafile *meta;
   struct commit *commit;
   struct allocation *allocation; /* on ZFS; elsewhere NULL */
@@ -95,6 +96,7 @@ struct store {
    */
   atomic_bool unsupported[WAY_COUNT];
   atomic_bool no_nowait;
+  atomic_bool no_sharing;
 };
 
 /* From store.c, for unreadable.c: */

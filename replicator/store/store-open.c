@@ -478,6 +478,10 @@ open_volume (struct store *store, const struct store_config *config,
   else if (metafile_is_memory (store->meta))
     store->in_memory = store->meta_path;
   store->size = record->size;
+  struct stat st;
+
+  if (!store->is_device && fstat (store->fd, &st) == 0)
+    store->block_size = (uint64_t) st.st_blksize;
   if (!store->is_device && allocation_seek_is_slow (store->fd)) {
     store->allocation = allocation_new ();
     if (store->allocation == NULL)

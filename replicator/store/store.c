@@ -504,6 +504,32 @@ store_zero (struct store *store, uint64_t offset, uint64_t length, bool punch,
   return r == 0 ? unreadable_was_written (store, offset, length) : -1;
 }
 
+/* --- shared blocks ----------------------------------------------------- */
+
+uint64_t
+store_share_unit (const struct store *store)
+{
+  return store->no_sharing ? 0 : store->block_size;
+}
+
+int
+store_share (struct store *store, uint64_t offset, uint64_t length, int fd,
+             uint64_t at)
+{
+  struct file_clone_range range = { store->fd, offset, length, at };
+
+  check_range (store, offset, length);
+  if (unreadable_is_invalid (store, offset, length)) {
+    errno = EIO;
+    return -1;
+  }
+  if (ioctl (fd, FICLONERANGE, &range) == 0)
+    return store_check (store);
+  if (is_unsupported (errno) || errno == EXDEV)
+    store->no_sharing = true;
+  return -1;
+}
+
 /* --- growth ------------------------------------------------------------ */
 
 /* Overwrites the new part of a device with zeros, because it may have old data.
@@ -598,6 +624,12 @@ store_next_data (const struct store *store, uint64_t offset)
       seek (store, offset, store->size, SEEK_DATA, &data) == 0
     ? data
     : offset;
+}
+
+bool
+store_knows_holes (const struct store *store)
+{
+  return !store->is_device;
 }
 
 void

@@ -107,6 +107,16 @@ void store_set_guard (struct store *store, const struct store_guard *guard);
 int store_check (const struct store *store);
 /* Returns the next offset, from OFFSET on, that may have data. */
 uint64_t store_next_data (const struct store *store, uint64_t offset);
+/* Returns false if all of the volume counts as data, as on a block device. */
+bool store_knows_holes (const struct store *store);
+/* Gives the file FD the content of a range, at its offset AT, without a copy:
+ * both files share the blocks (a reflink).  After a failure, any part of the
+ * range may be shared.  Offsets and length are multiples of store_share_unit,
+ * which is 0 if sharing is known to be impossible.
+ */
+int store_share (struct store *store, uint64_t offset, uint64_t length, int fd,
+                 uint64_t at);
+uint64_t store_share_unit (const struct store *store);
 
 /* -1 with errno: it cannot be read, or an fdatasync has failed, after which
  * the page cache may lack what was written.

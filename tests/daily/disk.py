@@ -19,6 +19,12 @@ def enter_mount_namespace() -> bool:
         ['mount', '--make-rprivate', '/'], check=False).returncode == 0
 
 
+def may_share(folder: str) -> bool:
+    """Returns true if the file system of FOLDER may have reflinks."""
+    kind = subprocess.check_output(['stat', '-f', '-c', '%T', folder])
+    return kind.strip() not in (b'ext2/ext3', b'tmpfs')
+
+
 class Disk:
     """A folder.  Only a disk IN_MEMORY, which is a tmpfs, can be filled."""
 

@@ -6,13 +6,17 @@ nodes were in sync during the whole interval, the list contains only pieces that
 were written, and both nodes have the same list.  Otherwise a resync may have
 added pieces, but only in regions that have had data.  If a node has received a
 snapshot, both nodes have the same lists before and after that snapshot.
+
+A node that need not read the pieces of a large discard also lists pieces of
+zeros that have space on its disk.
 """
 
 import dataclasses
 
-from image import PIECE, Image
+from image import PIECE, Image, pieces_of
 
 REGION_PIECES = 4 * 1024 * 1024 // PIECE
+LARGE_DISCARD = 16 * PIECE
 
 
 @dataclasses.dataclass
@@ -38,8 +42,10 @@ class Snapshot:
 
 
 class Model:
-    def __init__(self, size: int) -> None:
+    def __init__(self, size: int, may_share: bool) -> None:
         self.volume = Image(size)
+        self.may_share = may_share  # the file system may have reflinks
+        self.used_pieces: set[int] = set()
         self.snapshots: list[Snapshot] = []  # oldest first
         self.used_regions: set[int] = set()
 
@@ -69,11 +75,22 @@ class Model:
 
     def write(self, offset: int, data: bytes) -> None:
         pieces = self.volume.write(offset, data)
+        self.used_pieces |= pieces
         self.used_regions.update(piece // REGION_PIECES for piece in pieces)
         self._present().written |= pieces
 
-    def zero(self, offset: int, length: int) -> None:
-        self._present().written |= self.volume.zero(offset, length)
+    def zero(self, offset: int, length: int, left: set[int]) -> None:
+        """LEFT has the pieces whose data a trim has left."""
+        within = pieces_of(offset, length)
+        present = self._present()
+        if length >= LARGE_DISCARD and (self.may_share or not self.readable()):
+            emptied = {piece for piece in self.used_pieces
+                       if piece in within and piece not in self.volume.pieces}
+            present.written |= emptied
+            present.equal &= not emptied
+        remaining = {piece: self.volume.pieces[piece] for piece in left}
+        present.written |= self.volume.zero(offset, length) - left
+        self.volume.pieces.update(remaining)
 
     def roll_back(self, target: Snapshot) -> None:
         undone = self.since(target, None)

@@ -8,6 +8,8 @@ import time
 from typing import Any, NamedTuple
 
 import content
+from disk import may_share
+from image import PIECE, pieces_of
 from model import Model, Snapshot
 from pair import NODES, Failure, Pair, Result, peer_of
 
@@ -24,7 +26,7 @@ class World:
     def __init__(self, pair: Pair, profile: Profile, size: int) -> None:
         self.pair = pair
         self.profile = profile
-        self.model = Model(size)
+        self.model = Model(size, may_share(pair.path('')))
         self.random = random.Random()  # seeded again for each step
         self.counts: collections.Counter[str] = collections.Counter()
         self.in_sync = False  # must the nodes be in sync now?
@@ -86,7 +88,21 @@ class World:
         send = self.client().aio_trim if trim else self.client().aio_zero
         self.finish([send(length, offset) for offset, length in ranges])
         for offset, length in ranges:
-            self.model.zero(offset, length)
+            may_leave = trim and length > 2 * MIB and self.model.snapshots
+            self.model.zero(offset, length, self._pieces_with_data(
+                offset, length) if may_leave else set())
+
+    def _pieces_with_data(self, offset: int, length: int) -> set[int]:
+        """Returns the pieces that a trim has left.  The next comparison of the
+        volume checks their content on both nodes."""
+        def has_data(piece: int) -> bool:
+            begin = max(piece * PIECE, offset)
+            count = min((piece + 1) * PIECE, offset + length) - begin
+            return bool(self.client().pread(count, begin) != bytes(count))
+
+        within = pieces_of(offset, length)
+        return {piece for piece in self.model.volume.pieces
+                if piece in within and has_data(piece)}
 
     # ------------------------------------------------------------- the nodes
 

@@ -485,12 +485,6 @@ START_TEST (discarded_holes_are_no_changes)
   fill (7 * PIECE, 100 * PIECE, 1);
   fill (far, 1, 1);
   ck_assert_int_eq (make (1), 0);
-  uint64_t step = snapshots_zero_step (snapshots, 0, size);
-
-  ck_assert (step > 7 * PIECE);
-  ck_assert_uint_eq (
-    snapshots_zero_step (snapshots, 107 * PIECE, size - 107 * PIECE),
-    size - 107 * PIECE);
   ck_assert_int_eq (store_zero (store, 0, size, true, false), 0);
   ck_assert_int_eq (snapshots_changes (snapshots,
                                        (struct snapshot_interval){ 1, 0 },

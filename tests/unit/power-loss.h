@@ -8,7 +8,9 @@
 #ifndef DUET_POWER_LOSS_H
 #define DUET_POWER_LOSS_H
 
+#include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -31,6 +33,8 @@ struct power_change {
 static struct {
   uint64_t calls_left; /* 0: the power stays on */
   uint64_t random;
+  /* A bit for each of the next syncs: it fails because the disk is full. */
+  unsigned failing_syncs;
   struct power_change *newest;
 } power;
 
@@ -87,9 +91,12 @@ int
 fdatasync (int fd)
 {
   struct stat st;
+  bool fails = power.failing_syncs % 2 == 1;
 
   power_count_call ();
-  if (fstat (fd, &st) == -1)
+  power.failing_syncs /= 2;
+  errno = ENOSPC;
+  if (fails || fstat (fd, &st) == -1)
     return -1;
   for (struct power_change *change = power.newest; change != NULL;
        change = change->earlier)

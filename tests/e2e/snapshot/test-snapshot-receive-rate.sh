@@ -21,7 +21,10 @@ written ()
   awk '$1 == "wchar:" { print int ($2 / 1048576) }' "/proc/${pid[b]}/io"
 }
 
-start_nodes "$rate"
+# At first the transfer is so slow that it outlasts the checks of the status.
+start_node a resync-rate=256K
+start_node b "$rate"
+wait_insync
 start_proxy state="$dir/proxy.state"
 contains "$proxy_uri" 0 .
 wait_insync
@@ -29,9 +32,8 @@ kill_node b
 fill "$proxy_uri" a 0 24
 snapshot a create monday
 # The volume is empty again, so its resync has nothing to send.
-nbdsh "$proxy_uri" 'h.trim(24 << 20, 0)'
+nbdsh "$proxy_uri" 'h.zero(24 << 20, 0)'
 
-began=$(now_ms)
 start_node b "$rate"
 wait_for 30 '[ "$(node_status b .snapshots.receiving)" = monday ]'
 for name in a b; do
@@ -42,10 +44,17 @@ done
 ! nbdsh "$(node_uri b)/snapshot/monday" pass 2> /dev/null ||
   fail 'b serves an incomplete snapshot'
 
+restart_a ()
+{
+  kill_node a
+  contains "$proxy_uri" 0 .
+  start_node a "$rate"
+}
+
+began=$(now_ms)
+restart_a
 wait_for 60 '[ "$(received)" -ge 10 ]'
-kill_node a
-contains "$proxy_uri" 0 .
-start_node a "$rate"
+restart_a
 wait_for 60 '[ "$(received)" -ge 20 ]'
 took=$(($(now_ms) - began))
 [ "$took" -ge 3000 ] || fail "20 MiB at 4 MiB/s took only $took ms"

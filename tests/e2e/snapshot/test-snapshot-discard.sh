@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+# A volume with a snapshot is discarded.  Node a is on XFS and shares the blocks
+# with the snapshot, while node b copies them to a slow disk.  A trim leaves the
+# same data on both nodes, and zeroing leaves none.  The snapshot stays whole,
+# also after a power cut.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/volume-functions.sh
+. tests/e2e/lib/snapshot-functions.sh
+
+require_command mkfs.xfs xfs_io
+SIZE=32M
+mount_disk b 80M
+mkdir "$dir/a"
+truncate -s 300M "$dir/xfs"
+mkfs.xfs -q -m reflink=1 "$dir/xfs"
+mount -o loop "$dir/xfs" "$dir/a" 2> /dev/null || skip 'cannot mount XFS'
+at_exit "umount -l '$dir/a'"
+
+# Prints how many MiB the process of node a has written to files and sockets.
+written ()
+{
+  awk '$1 == "wchar:" { print int ($2 / 1048576) }' "/proc/${pid[a]}/io"
+}
+
+start_node a file="$dir/a/img" dead=30s
+preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so"
+         SLOW_SYNC_FILE="$dir/delay")
+start_node b file="$dir/b/img" dead=30s
+wait_insync
+choose_primary a
+start_proxy
+fill "$proxy_uri" a 0 32
+snapshot a create monday
+before=$(written)
+
+# The time of a trim is over after two steps, which have 2 and 4 MiB.
+echo 700 > "$dir/delay"
+nbdsh "$proxy_uri" 'h.trim(32 << 20, 0)'
+rm "$dir/delay"
+contains "$proxy_uri" 0 ..
+contains "$proxy_uri" 16 "$(repeat 16 a)"
+cmp "$dir/a/img" "$dir/b/img"
+
+# The first request allows holes, like a trim.
+nbdsh "$proxy_uri" '
+h.zero(24 << 20, 0)
+h.zero(8 << 20, 24 << 20, nbd.CMD_FLAG_NO_HOLE)'
+contains "$proxy_uri" 0 "$(repeat 32 .)"
+cmp "$dir/a/img" "$dir/b/img"
+[ $(($(written) - before)) -le 8 ] ||
+  fail "a has written $(($(written) - before)) MiB instead of sharing blocks"
+snapshot_contains b monday 0 "$(repeat 32 a)"
+
+# Without its peer, node a cannot fetch the snapshot again.
+kill_node b
+xfs_io -x -c shutdown "$dir/a"
+kill_node a
+umount "$dir/a"
+mount -o loop "$dir/xfs" "$dir/a"
+start_node a file="$dir/a/img"
+snapshot_contains a monday 0 "$(repeat 32 a)"
+cmp "$dir/a/img" "$dir/b/img"
