@@ -150,7 +150,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument('--steps', type=int, required=True,
                         help='of each round; 0: each kind once')
     parser.add_argument('--seconds', type=int, default=0,
-                        help='of the run; 0: two rounds')
+                        help='of the run; 0: one round, or two with LONG')
     return parser.parse_args()
 
 
@@ -162,8 +162,9 @@ def main() -> None:
     deadline = time.monotonic() + (options.seconds or float('inf'))
     counts: collections.Counter[str] = collections.Counter()
     seed = options.seed
+    rounds = 2 if os.environ.get('LONG') else 1
     while (time.monotonic() < deadline if options.seconds
-           else seed < options.seed + 2):
+           else seed < options.seed + rounds):
         world = set_up(options, seed, may_mount)
         try:
             run_round(world, seed, options.steps, deadline)

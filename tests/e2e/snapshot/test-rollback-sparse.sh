@@ -5,6 +5,7 @@
 # the rollback is refused.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
+. tests/e2e/lib/snapshot-functions.sh
 
 require_command qemu-img qemu-nbd
 SIZE=1T
@@ -80,9 +81,7 @@ grep -q 'comparing the whole volume' "$dir/says" || fail "$(cat "$dir/says")"
 is_old a
 
 change a
-for ((i = $(node_status a .snapshots.count); i < 256; i++)); do
-  ctl a snapshot create "number$i" || fail "$(cat "$dir/says")"
-done
+create_many a number "$(node_status a .snapshots.count)" 255
 ! rollback a || fail 'rolled back without a snapshot to undo it'
 grep -q 'delete some' "$dir/says" && grep -q 'is unchanged' "$dir/says" ||
   fail "$(cat "$dir/says")"

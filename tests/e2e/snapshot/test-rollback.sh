@@ -84,10 +84,10 @@ is_now "$dir/new.raw"
 
 # Interrupt a rollback while the peer is down.  Clients are refused until the
 # same command is run again, even after both nodes have crashed and restarted.
-stop_node a
-start_node a --filter=delay delay-write=2
-wait_insync
 nbdsh "$(node_uri a)" 'h.pwrite(os.urandom(12582912), 4194304)'
+stop_node a
+start_node a --filter=delay delay-write=600
+wait_insync
 nbdcopy "$(node_uri a)" "$dir/newest.raw"
 kill_node b
 wait_for 10 'ctl a promote --force' || fail "$(cat "$dir/says")"

@@ -60,9 +60,7 @@ has_changes a wednesday 0+7
 
 # The slot is free when the command returns, even if the space is not yet.
 empty_disk a
-for hour in {3..256}; do
-  snapshot a create "hour$hour"
-done
+create_many a hour 3 256
 ctl_refused 'maximum number' a snapshot create more
 fill "$volume" f 0 8
 for victim in hour256 wednesday; do

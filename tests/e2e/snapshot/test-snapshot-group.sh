@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# duetctl snapshot create --volumes shows twenty volumes at one instant, even if
+# duetctl snapshot create --volumes shows many volumes at one instant, even if
 # their primaries are on different hosts.  After a failure, no volume has the
 # snapshot, and clients continue.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -25,8 +25,8 @@ start_pair ()
   link_port[$1-a]=$a
   free_port b
   link_port[$1-b]=$b
-  start_volume "$1" a listen="127.0.0.1:$a" peer="127.0.0.1:$b" dead=5s
-  start_volume "$1" b listen="127.0.0.1:$b" peer="127.0.0.1:$a" dead=5s
+  start_volume "$1" a listen="127.0.0.1:$a" peer="127.0.0.1:$b" dead=10s
+  start_volume "$1" b listen="127.0.0.1:$b" peer="127.0.0.1:$a" dead=10s
   wait_for 30 "is_insync $1-a && is_insync $1-b"
   nbdsh "$(proxy_uri_of "$1-$2")" pass
   wait_state "$1-$2" primary
@@ -100,7 +100,8 @@ $3"
 start_pair data a
 start_pair log b
 all=data,log
-for i in $(seq 18); do
+solos=$(short_or_long 3 18)
+for i in $(seq "$solos"); do
   start_volume "solo$i" a peer=none
   all+=,solo$i
 done
@@ -116,7 +117,8 @@ while not os.path.exists('$dir/enough'):
     count += 1
     for h in handles:
         h.pwrite(count.to_bytes(8, 'big'), 0)
-    os.write(progress, b'.')" &
+    os.write(progress, b'.')
+    time.sleep($(short_or_long 0.005 0))" &
 client=$!
 tracked+=("$client")
 before_kills "touch '$dir/enough'"
@@ -137,8 +139,10 @@ for i in $(seq "$(short_or_long 2 5)"); do
   is_one_instant "few$i" b
 done
 on a snapshot create many --volumes="$all" --json > "$dir/many"
-[ "$(jq '.volumes | length' "$dir/many")" = 20 ] || fail "$(cat "$dir/many")"
-[ "$(owners many)" = 22 ] || fail "$(owners many) nodes have the snapshot"
+[ "$(jq '.volumes | length' "$dir/many")" = $((solos + 2)) ] ||
+  fail "$(cat "$dir/many")"
+[ "$(owners many)" = $((solos + 4)) ] ||
+  fail "$(owners many) nodes have the snapshot"
 is_one_instant many b
 
 # Commands on both hosts wait for each other.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A volume of 4 TiB has little data and 200 snapshots.  Listing the changes, a
+# A volume of 4 TiB has little data and many snapshots.  Listing the changes, a
 # rollback and a discard of the whole volume handle only the data: they finish,
 # they save no holes, and both nodes stay in sync.
 . "$(dirname "$0")/../lib/functions.sh"
@@ -36,19 +36,18 @@ volume=$(node_uri a)
 fill "$volume" a 0 2
 fill "$volume" a "$last" 2
 generation=$(node_status a .generation)
-for hour in {1..200}; do
-  snapshot a create "hour$hour"
-  case $hour in
-    50) fill "$volume" b 1 2 ;;
-    150) fill "$volume" c $((last + 1)) 1 ;;
-  esac
-done
+each=$(short_or_long 2 50)
+create_many a early 1 "$each"
+fill "$volume" b 1 2
+create_many a middle 1 $((2 * each))
+fill "$volume" c $((last + 1)) 1
+create_many a late 1 "$each"
 for name in a b; do
-  has_changes "$name" hour1 "1+2 $((last + 1))+1"
-  has_changes "$name" 'hour51 hour150' ''
+  has_changes "$name" early1 "1+2 $((last + 1))+1"
+  has_changes "$name" "middle1 middle$((2 * each))" ''
 done
 
-snapshot a rollback hour1 --from="$volume"
+snapshot a rollback early1 --from="$volume"
 contains "$volume" 0 aa.
 contains "$volume" "$last" aa
 stayed_in_sync 'the rollback'
@@ -61,14 +60,14 @@ contains "$volume" "$last" ..
 for name in a b; do
   has_changes "$name" used "0+2 $last+2"
   snapshot_contains "$name" used 0 aa.
-  snapshot_contains "$name" hour100 0 abb
-  snapshot_contains "$name" hour200 "$last" ac
+  snapshot_contains "$name" middle2 0 abb
+  snapshot_contains "$name" "late$each" "$last" ac
   # The snapshots have saved 9 MiB of data.
   used=$(du -sm "$dir/$name.img.snapshots" | cut -f 1)
   [ "$used" -le 20 ] || fail "the snapshots of $name use $used MiB"
 done
 
-snapshot a rollback hour200 --from="$volume"
+snapshot a rollback "late$each" --from="$volume"
 contains "$volume" 0 abb
 contains "$volume" "$last" ac
 stayed_in_sync 'the rollback of the discard'
@@ -81,4 +80,4 @@ start_node b
 wait_insync 60
 snapshot b create empty
 snapshot_contains b empty "$last" ..
-snapshot_contains b hour200 "$last" ac
+snapshot_contains b "late$each" "$last" ac

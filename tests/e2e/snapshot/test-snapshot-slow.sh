@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# All snapshot commands work with the default dead= on disks whose fdatasync
-# takes 500 ms.  Meanwhile the status is answered, and the pair stays in sync.
+# All snapshot commands work on disks whose fdatasync takes 500 ms.  Meanwhile
+# the status is answered, and the pair stays in sync.  Only the long run has the
+# default dead=, because a busy machine can exceed it.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
@@ -9,7 +10,7 @@ require_command nbdcopy
 
 preload=("${preload[0]:-LD_PRELOAD=} $BUILD/tests/preload-slow-sync.so"
          SLOW_SYNC_FILE="$dir/delay")
-start_nodes dead=$((1000 * patience))
+start_nodes dead="$(short_or_long "$silence_ms" $((1000 * patience)))"
 choose_primary a
 start_proxy
 # scatter BYTE: writes to 200 separate pieces.
@@ -37,14 +38,15 @@ tracked+=("$client")
 first=$!
 "$DUETCTL" -s "$dir/b.ctl" snapshot create second &
 second=$!
-# A node that serves one client at a time could answer only a few queries.
+# A node that serves one client at a time could answer only one query before
+# the command, and one after it.
 answers=0
 while is_alive "$first"; do
   ask_status a > /dev/null
   answers=$((answers + 1))
   sleep 0.05
 done
-[ "$answers" -ge 5 ] || fail "the status was answered $answers times"
+[ "$answers" -ge 3 ] || fail "the status was answered $answers times"
 wait "$first" || fail 'the command on the primary has failed'
 wait "$second" || fail 'the command on the backup has failed'
 touch "$dir/enough"

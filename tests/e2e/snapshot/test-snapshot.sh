@@ -10,6 +10,8 @@
 require_command nbdcopy qemu-img
 SIZE=16M
 blocks=1024
+rounds=$(short_or_long 2 9)
+kill_every=$(short_or_long 1 3)
 
 # Writes one block at a time.  Each block is filled with the write's number.
 write_numbers ()
@@ -18,7 +20,8 @@ write_numbers ()
 i = 0
 while not os.path.exists('$dir/enough'):
     i += 1
-    h.pwrite(i.to_bytes(8, 'little') * 512, i * 37 % $blocks * 4096)"
+    h.pwrite(i.to_bytes(8, 'little') * 512, i * 37 % $blocks * 4096)
+    time.sleep($(short_or_long 0.002 0))"
 }
 
 # one_moment FILE: FILE must have all writes up to some number, and none after.
@@ -50,17 +53,21 @@ start_proxy state="$dir/proxy.state"
 write_numbers &
 writer=$!
 tracked+=("$writer")
-for round in {1..9}; do
+names=()
+for round in $(seq "$rounds"); do
   wait_insync
   wait_for 30 "make_one s$round || grep -q already '$dir/says'" ||
     fail "$(cat "$dir/says")"
-  [ $((round % 3)) = 0 ] || continue
+  names+=("s$round")
+  [ $((round % kill_every)) = 0 ] || continue
   wait_primary
-  victim=$([ "$round" = 6 ] && echo "$first" || echo "$second")
+  victim=$second
+  [ "$round" != $((2 * kill_every)) ] || victim=$first
   kill_node "$victim"
   wait_for 30 "ctl $(peer_of "$victim") snapshot create alone$round" ||
     fail "$(cat "$dir/says")"
   grep -q 'was created' "$dir/says"
+  names+=("alone$round")
   start_node "$victim"
 done
 is_alive "$writer" || fail 'the client got an error'
@@ -74,7 +81,7 @@ wait_insync
 wait_for 30 '"$DUETCTL" -s "$dir/a.ctl" snapshot list --json |
              jq -e "all (.snapshots[]; .here and .peer != null)" > /dev/null' ||
   fail "$("$DUETCTL" -s "$dir/a.ctl" snapshot list)"
-for name in s{1..9} alone{3,6,9}; do
+for name in "${names[@]}"; do
   for node in a b; do
     nbdcopy "$(node_uri $node)/snapshot/$name" "$dir/$name.$node"
   done
@@ -86,9 +93,9 @@ done
 wait_primary
 ! nbdinfo "$(node_uri "$second")" > "$dir/says" 2>&1 ||
   fail 'the backup serves the volume'
-qemu-img convert -O qcow2 "$(node_uri "$second")/snapshot/s9" "$dir/s9.qcow2"
-qemu-img compare "$dir/s9.qcow2" "$dir/s9.$second"
-! nbdsh "$(node_uri "$second")/snapshot/s9" \
+qemu-img convert -O qcow2 "$(node_uri "$second")/snapshot/s2" "$dir/s2.qcow2"
+qemu-img compare "$dir/s2.qcow2" "$dir/s2.$second"
+! nbdsh "$(node_uri "$second")/snapshot/s2" \
   'h.set_strict_mode(0); h.pwrite(b"x", 0)' 2> "$dir/says" ||
   fail 'a snapshot was written'
 grep -q 'not permitted' "$dir/says" || fail "$(cat "$dir/says")"
