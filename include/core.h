@@ -724,8 +724,8 @@ bool core_is_in_doubt (const struct core *core, uint64_t region);
 
 /* Would EV_SNAPSHOT_MISSED have an effect now? */
 bool core_may_send_missed (const struct core *core);
-/* Was this copy discarded?  The snapshot commands that the peer missed must
- * then never be sent.
+/* Was this copy discarded?  The snapshot commands that the peer has confirmed
+ * must then never be sent again.
  */
 bool core_must_forget_missed (const struct core *core);
 /* Returns the link over which locally unreadable blocks can be fetched from the
