@@ -81,6 +81,8 @@ int delete_carry_out (const char *name, json_t *task, bool peer_is_away);
  * ON_PEER is true.
  */
 int delete_resume (const char *name, bool on_peer);
+/* Like delete_resume on both nodes, but takes the lock of NAME. */
+int delete_finish (const char *name);
 
 struct creation;
 

@@ -68,7 +68,6 @@ void task_finish_later (void);
  * PEER_LOST.
  */
 int create_finish (const char *name);
-int delete_finish (const char *name);
 int rename_finish (const char *name);
 int rename_volume (const struct volume_request *request);
 /* Undoes an incomplete rename from or to NAME: on this node, and on the other

@@ -86,7 +86,7 @@ try_apply ()
 {
   local mode=flush root
   root=$(root_of alpha)
-  ! pair_has =flush || mode='write'
+  ! pair_has durability=flush || mode='write'
   { grep -v ^durability= "$root/etc/duet/pair.conf"; echo durability=$mode; } \
     > "$root/run/wanted.conf"
   cut_during "$@" apply --from=/run/wanted.conf --yes
