@@ -99,15 +99,6 @@ state_has ()
   io gamma "$(states "$1" uri | grep -F "$2")" "read -P $3 0 1M"
 }
 
-# edit_catalog FILTER: changes the catalog at the mirror with jq.
-edit_catalog ()
-{
-  local catalog
-  catalog=$(root_of gamma)/var/lib/duet/offsite.mirror/catalog.json
-  jq "$1" "$catalog" > "$dir/catalog"
-  cat "$dir/catalog" > "$catalog"
-}
-
 # stop_copies: stops all nodes and proxies at the mirror.
 stop_copies ()
 {

@@ -19,7 +19,11 @@ set_clock ()
 # run_for DAYS: the mirror has run for this time, and runs one more round.
 run_for ()
 {
-  edit_catalog ".clock.run_ms += $1 * 86400000"
+  local catalog ms
+  catalog=$(root_of gamma)/var/lib/duet/offsite.mirror/catalog.json
+  ms=$(jq ".clock.run_ms + $1 * 86400000" "$catalog")
+  # jq would round the large numbers of the catalog.
+  sed -i "s/\"run_ms\":[0-9]*/\"run_ms\":$ms/" "$catalog"
   succeeds alpha mirror sync offsite
 }
 
