@@ -7,10 +7,10 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/fileio.h"
+#include "base/free-space.h"
 #include "store-internal.h"
 #include "store.h"
 
@@ -35,32 +35,32 @@ open_folder (const struct store *store, int flags)
 /* XFS reports a project quota only for a folder.  A file that is mounted by
  * itself is in another file system than its folder.
  */
-static int
-ask_file_system (const struct store *store, dev_t device, struct statvfs *fs)
+static bool
+measure (const struct store *store, dev_t device, struct free_space *space)
 {
   int folder = open_folder (store, O_PATH | O_DIRECTORY);
   struct stat st;
   bool same = folder != -1 && fstat (folder, &st) == 0 && st.st_dev == device;
-  int r = fstatvfs (same ? folder : store->fd, fs);
+  bool known = free_space_of_file (same ? folder : store->fd, space);
 
   if (folder != -1)
     close (folder);
-  return r;
+  return known;
 }
 
 struct store_space
 store_space (const struct store *store)
 {
   struct store_space space = { 0 };
-  struct statvfs fs;
+  struct free_space disk;
   struct stat st;
 
   if (store->is_device || fstat (store->fd, &st) == -1 ||
-      ask_file_system (store, st.st_dev, &fs) == -1 || fs.f_blocks == 0)
+      !measure (store, st.st_dev, &disk))
     return space;
   space.used_bytes = (uint64_t) st.st_blocks * 512;
-  space.free_bytes = (uint64_t) fs.f_bavail * fs.f_frsize;
-  space.size_bytes = (uint64_t) fs.f_blocks * fs.f_frsize;
+  space.free_bytes = disk.free_bytes;
+  space.size_bytes = disk.total_bytes;
   return space;
 }
 

@@ -12,14 +12,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "base/free-space.h"
 #include "base/json-values.h"
 #include "base/textfile.h"
 #include "conf/mirrors.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/run.h"
+#include "duetctl/thin-status.h"
 #include "monitor.h"
 
 enum {
@@ -250,33 +251,56 @@ check_node (struct search *search, const struct volume *volume,
 
 /* ------------------------------------------------------------------- pools */
 
-/* Checks the file system of FILE, unless FILE is a block device.  Changes FILE.
- */
+static void
+add_full (struct search *search, const char *subject,
+          const struct free_space *space)
+{
+  char left[SIZE_TEXT];
+
+  format_size (space->free_bytes, left);
+  switch (space->fullest) {
+  case FREE_SPACE_FILE_SYSTEM:
+    add (search, &full, subject,
+         "%u %% of the file system are used, and %s are free.  Delete "
+         "snapshots or volumes, or enlarge it",
+         space->used_percent, left);
+    break;
+  case FREE_SPACE_THIN_DATA:
+    add (search, &full, subject,
+         "%u %% of the thin pool %s are used, and %s are free.  Enlarge the "
+         "thin pool with lvextend, or delete snapshots or volumes and run "
+         "fstrim",
+         space->used_percent, space->thin_pool, left);
+    break;
+  case FREE_SPACE_THIN_METADATA:
+    add (search, &full, subject,
+         "%u %% of the metadata of the thin pool %s are used.  Enlarge the "
+         "metadata with lvextend --poolmetadatasize",
+         space->used_percent, space->thin_pool);
+    break;
+  }
+}
+
+/* Checks the space for FILE, which may be a block device.  Changes FILE. */
 static void
 check_pool (struct search *search, char *file)
 {
   unsigned limit = search->settings->full_percent;
-  char left[SIZE_TEXT];
-  const char *folder;
+  struct free_space space;
+  const char *subject;
   struct stat found;
-  struct statvfs disk;
-  uint64_t used, percent;
 
-  if (file == NULL || (stat (file, &found) == 0 && S_ISBLK (found.st_mode)))
+  if (file == NULL)
     return;
-  folder = dirname (file);
-  if (statvfs (folder, &disk) == -1 || disk.f_blocks <= disk.f_bfree)
+  subject = stat (file, &found) == 0 && S_ISBLK (found.st_mode)
+    ? file
+    : dirname (file);
+  if (!free_space_of_path (subject, &space) || space.used_percent == 0)
     return;
-  /* As in df(1), space that is reserved for root does not count. */
-  used = disk.f_blocks - disk.f_bfree;
-  percent = used * 100 / (used + disk.f_bavail);
-  if (alert_is_found (find_alert (search, &full, folder)))
+  if (alert_is_found (find_alert (search, &full, subject)))
     limit -= FULL_MARGIN_PERCENT;
-  if (percent >= limit)
-    add (search, &full, folder,
-         "%" PRIu64 " %% of the file system are used, and %s are free.  Delete "
-         "snapshots or volumes, or enlarge it",
-         percent, format_size ((uint64_t) disk.f_bavail * disk.f_frsize, left));
+  if (space.used_percent >= limit)
+    add_full (search, subject, &space);
 }
 
 static void
@@ -339,6 +363,7 @@ problems_find (const struct settings *settings, const json_t *alerts)
   struct volumes volumes;
   char error[CONF_ERROR];
 
+  thin_status_renew ();
   if (settings->error[0] != '\0')
     add (&search, &misconfigured, "monitor.rc", "%s", settings->error);
   if (volumes_read (&volumes, error))

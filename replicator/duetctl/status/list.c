@@ -7,13 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
+#include "base/free-space.h"
 #include "conf/exposure.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/volume/task.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
+#include "duetctl/thin-status.h"
 #include "resyncs.h"
 
 static const char exposure_warning[] =
@@ -237,15 +238,16 @@ list_volumes (const char *peer_via, bool json)
 static json_t *
 this_host (const char *name)
 {
-  struct statvfs found;
+  struct free_space space;
 
-  if (statvfs (DATA_FOLDER, &found) == -1 && statvfs ("/var/lib", &found) == -1)
+  thin_status_renew ();
+  if (!free_space_of_path (DATA_FOLDER, &space) &&
+      !free_space_of_path ("/var/lib", &space))
     return json_pack ("{s:s, s:n, s:n}", "host", name, "free_bytes",
                       "total_bytes");
   return json_pack ("{s:s, s:I, s:I}", "host", name, "free_bytes",
-                    (json_int_t) (found.f_bavail * found.f_frsize),
-                    "total_bytes",
-                    (json_int_t) (found.f_blocks * found.f_frsize));
+                    (json_int_t) space.free_bytes, "total_bytes",
+                    (json_int_t) space.total_bytes);
 }
 
 /* Asks PEER for its disk space.  The sizes are null if it cannot be reached or

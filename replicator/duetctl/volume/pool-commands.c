@@ -7,10 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 
+#include "base/free-space.h"
 #include "base/textfile.h"
 #include "duetctl/commands.h"
+#include "duetctl/thin-status.h"
 #include "pool.h"
 #include "volumes.h"
 
@@ -22,20 +23,20 @@ measure (const struct volume_conf *pair, const char *pool, const char *host)
 {
   bool mounted = pool_is_mounted (pair, pool), known;
   char folder[POOL_PATH];
-  struct statvfs disk;
+  struct free_space space;
 
   if (pools_mount_point (pair, pool, folder))
-    known = mounted && statvfs (folder, &disk) == 0;
+    known = mounted && free_space_of_path (folder, &space);
   else
     /* The default folder does not exist before the first volume. */
-    known = statvfs (pools_data_folder (pair, pool, folder), &disk) == 0 ||
-      statvfs ("/var/lib", &disk) == 0;
+    known = free_space_of_path (pools_data_folder (pair, pool, folder),
+                                &space) ||
+      free_space_of_path ("/var/lib", &space);
   return json_pack (
     "{s:s, s:s, s:b, s:o?, s:o?}", "host", host, "folder", folder, "mounted",
     mounted, "free_bytes",
-    known ? json_integer ((json_int_t) (disk.f_bavail * disk.f_frsize)) : NULL,
-    "total_bytes",
-    known ? json_integer ((json_int_t) (disk.f_blocks * disk.f_frsize)) : NULL);
+    known ? json_integer ((json_int_t) space.free_bytes) : NULL, "total_bytes",
+    known ? json_integer ((json_int_t) space.total_bytes) : NULL);
 }
 
 /* Returns the state of POOL from LIST, which the other HOST has sent.  If LIST
@@ -125,6 +126,7 @@ run_pool_list (const struct command_line *line)
 
   if (pair == NULL)
     return EXIT_REFUSED;
+  thin_status_renew ();
   list = describe_all (pair, line->options[OPTION_PEER_VIA]);
   if (is_given (line, OPTION_JSON))
     duetctl_show_json (list);
