@@ -4,9 +4,13 @@
  * snapshots when that disk is full or has failed.
  */
 #include <errno.h>
+<<<<<<< Updated upstream
 #include <fnmatch.h>
 #include <sys/statvfs.h>
+=======
+>>>>>>> Stashed changes
 
+#include "base/free-space.h"
 #include "internal.h"
 
 enum { NEARLY_FULL_PART = 20 };
@@ -14,15 +18,16 @@ enum { NEARLY_FULL_PART = 20 };
 struct space
 space_measure (const struct snapshots *snapshots)
 {
-  struct statvfs disk;
+  struct free_space disk;
 
-  if (statvfs (snapshots->folder, &disk) == -1 || disk.f_blocks == 0)
+  if (!free_space_of_path (snapshots->folder, &disk))
     return (struct space){ INT64_MAX, INT64_MAX };
-  uint64_t margin = least (disk.f_blocks / NEARLY_FULL_PART, disk.f_bavail);
+  uint64_t margin = least (disk.total_bytes / NEARLY_FULL_PART,
+                           disk.free_bytes);
 
   return (struct space){
-    .free_bytes = (uint64_t) disk.f_bavail * disk.f_frsize,
-    .spare_bytes = (disk.f_bavail - margin) * disk.f_frsize,
+    .free_bytes = disk.free_bytes,
+    .spare_bytes = disk.free_bytes - margin,
   };
 }
 
