@@ -4,11 +4,7 @@
  * snapshots when that disk is full or has failed.
  */
 #include <errno.h>
-<<<<<<< Updated upstream
 #include <fnmatch.h>
-#include <sys/statvfs.h>
-=======
->>>>>>> Stashed changes
 
 #include "base/free-space.h"
 #include "internal.h"
