@@ -223,6 +223,28 @@ START_TEST (a_change_after_a_crash_is_noticed)
 }
 END_TEST
 
+/* A failed copy stays intact across starts, until another program changes it.
+ */
+START_TEST (a_changed_failed_copy_is_not_intact)
+{
+  make_volume ();
+  record.data = DATA_FAILED;
+  record.has_data = true;
+  ck_assert_int_eq (store_save_record (store, &record), 0);
+  stop ();
+  must_open (0);
+  ck_assert (gen_is_intact (&record));
+  stop ();
+  change_byte (PARTITION + 1024 + 0x34);
+  for (int start = 0; start < 2; start++) {
+    must_open (0);
+    ck_assert_uint_eq (record.data, DATA_FAILED);
+    ck_assert (!gen_is_intact (&record));
+    stop ();
+  }
+}
+END_TEST
+
 /* A resync undoes an external change.  Then the same change is made again. */
 START_TEST (the_same_change_is_noticed_again)
 {
@@ -371,6 +393,7 @@ main (void)
   tcase_add_test (tcase, a_changed_mtime_is_detected);
   tcase_add_test (tcase, own_writes_before_a_crash_are_not_reported);
   tcase_add_test (tcase, a_change_after_a_crash_is_noticed);
+  tcase_add_test (tcase, a_changed_failed_copy_is_not_intact);
   tcase_add_test (tcase, the_same_change_is_noticed_again);
   tcase_add_loop_test (tcase, power_cut, 0, 2);
   tcase_add_test (tcase, an_old_fingerprint_is_ignored);
