@@ -3,7 +3,6 @@
  * problems.c: finds the current problems of this host's volumes and pools.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
@@ -14,13 +13,21 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+<<<<<<< Updated upstream
 #include "base/free-space.h"
+=======
+#include "base/fileio.h"
+>>>>>>> Stashed changes
 #include "base/json-values.h"
 #include "base/textfile.h"
 #include "conf/mirrors.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/run.h"
+<<<<<<< Updated upstream
 #include "duetctl/thin-status.h"
+=======
+#include "duetctl/volume/task.h"
+>>>>>>> Stashed changes
 #include "monitor.h"
 
 enum {
@@ -142,17 +149,13 @@ void
 problems_record_verify (const struct volume *volume, bool failed)
 {
   char path[PATH_MAX];
-  int fd;
 
-  unlink (failure_path (volume, path));
+  failure_path (volume, path);
   if (!failed)
-    return;
-  mkdir (MONITOR_FOLDER, 0700);
-  fd = open (path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  if (fd == -1)
+    fileio_remove (path);
+  else if (fileio_make_folder (MONITOR_FOLDER, 0700) == -1 ||
+           fileio_replace (path, "", 0600, FILEIO_OWN_GROUP) == -1)
     complain ("%s: %s", path, strerror (errno));
-  else
-    close (fd);
 }
 
 /* ----------------------------------------------------------------- volumes */
@@ -346,6 +349,10 @@ check_volumes (struct search *search, const struct volumes *volumes)
   for (size_t i = 0; i < volumes->count; i++) {
     const struct volume *volume = &volumes->list[i];
 
+    /* The nodes are in sync, but a guest cannot start on the other host. */
+    if (task_exists (volume->name, TASK_RENAME))
+      add (search, &degraded, volume->name, "%s: duetctl finish %s",
+           task_describe (TASK_RENAME), volume->name);
     if (volume->conf == NULL)
       add (search, &misconfigured, volume->name, "%s", volume->error);
     else if (conf_this_node (volume->conf, host) != -1) {

@@ -53,3 +53,9 @@ left=$(find {"$(root_of alpha)","$(root_of beta)"}/{srv/slow,etc/systemd} \
 [ -z "$left" ] || fail "files are back: $left"
 ! on_machine beta systemctl is-enabled duet@clone || fail 'clone is enabled'
 ! on_machine beta systemctl is-active duet@clone || fail 'clone runs'
+
+# If a rename cannot be undone, the mail reports that.
+on_machine alpha touch /etc/duet/clone.renaming
+on_machine alpha systemctl stop duet@clone
+duetctl_at alpha monitor || true
+grep -q 'rename is not yet undone' "$dir/says" || fail "$(cat "$dir/says")"
