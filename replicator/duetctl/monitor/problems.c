@@ -13,21 +13,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-<<<<<<< Updated upstream
 #include "base/free-space.h"
-=======
 #include "base/fileio.h"
->>>>>>> Stashed changes
 #include "base/json-values.h"
 #include "base/textfile.h"
 #include "conf/mirrors.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/run.h"
-<<<<<<< Updated upstream
 #include "duetctl/thin-status.h"
-=======
 #include "duetctl/volume/task.h"
->>>>>>> Stashed changes
 #include "monitor.h"
 
 enum {
