@@ -114,8 +114,6 @@ class Host:
     def cut_power(self) -> None:
         """The cluster fences the host and knows that it is off."""
         self.set_link("down")
-        if not os.environ.get("REAL_CUTS"):
-            self.sync_disks()
         cut_power(self)
         self.set_ha_state("unknown")
 

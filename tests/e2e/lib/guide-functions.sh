@@ -149,13 +149,6 @@ shut_down ()
 cut_power ()
 {
   local name machines=()
-  # The commands in these tests do not sync all their changes yet.
-  case ${REAL_CUTS:-${0##*/}} in
-    test-witness*.sh | test-ha.sh | test-guide.sh | test-kernel-guide.sh | \
-      test-recovery-page.sh | test-holder-hosts.sh | test-proxmox-fenced.sh | \
-      test-proxmox-new-disk.sh | test-proxmox-witness.sh | test-apply.sh | \
-      test-pools.sh | test-volume*.sh | test-mirror-docs.sh) sync_disks "$@" ;;
-  esac
   for name; do
     ip -n "$net-$name" link set dev eth0 down
     machines+=("$hosts_dir/$name" "${init[$name]}")
@@ -259,6 +252,8 @@ run_block ()
     *)
       for name in $2; do
         on_machine "$name" bash -e -c "$(cat "$1")" || return
+        # On a real machine, the kernel writes these changes within a minute.
+        ! grep -qE '^(install|systemctl enable) ' "$1" || sync_disks "$name"
       done
       ;;
   esac

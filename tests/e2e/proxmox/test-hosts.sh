@@ -20,7 +20,7 @@ run ()
   PVE_SRC='' tests/hosts/run.py "$dir/duet/build/deb" --logs="$BUILD/hosts" "$@"
 }
 
-run --seed=2 --plan template:after:both create:during:both
+run --seed=2 --plan power_cut template:after:both create:during:both
 [ -z "${LONG:-}" ] ||
   run --seed=5 --rounds=3 --changes --faults shutdown reboot power_cut \
     power_cut_of_all isolation cut_link pull_cable full_disk full_disks

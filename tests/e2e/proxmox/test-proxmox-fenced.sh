@@ -19,6 +19,7 @@ for name in $healed $diverged; do
 done
 for host in alpha beta; do
   echo overruled=keep >> "$(root_of $host)/etc/duet/$diverged.conf"
+  sync_disks $host
 done
 for restarts in 4 0; do
   on_machine alpha duet-proxmox setup --yes > "$dir/says" 2>&1 ||

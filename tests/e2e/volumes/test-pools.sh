@@ -73,6 +73,7 @@ cat >> "$(root_of beta)/etc/fstab" << END
 END
 printf '%s\n' '[Service]' Type=oneshot 'ExecStart=sleep 2' \
   > "$(root_of beta)/etc/systemd/system/unlock.service"
+sync_disks beta
 cut_power beta
 give_power beta
 succeeds beta wait insync vm2 --timeout=60

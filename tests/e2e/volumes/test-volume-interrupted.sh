@@ -19,6 +19,7 @@ truncate -s 8M "$dir/disk.raw"
 head -c 3000000 /dev/urandom | dd of="$dir/disk.raw" conv=notrunc status=none
 for name in alpha beta; do
   cp "$dir/disk.raw" "$(root_of $name)/root/"
+  sync_disks $name
 done
 
 other_of () { case $1 in alpha) echo beta ;; beta) echo alpha ;; esac; }
