@@ -45,10 +45,14 @@ create ()
 
 install_duet ()
 {
-  local conf=$upper/etc/duet
+  local conf=$upper/etc/duet build=${BUILD:-build} files
+  # make takes long to start, so the hosts of a test share its result.
+  files=$here/../installed-${build//\//-}
   # Other tests use the programs meanwhile, so make must not build them again.
-  env -u MAKEFLAGS -u MAKELEVEL make -s -C "$(dirname "$0")/../.." \
-    -o installed install BUILD="${BUILD:-build}" DESTDIR="$upper" prefix=/usr
+  [ -d "$files" ] ||
+    env -u MAKEFLAGS -u MAKELEVEL make -s -C "$(dirname "$0")/../.." \
+      -o installed install BUILD="$build" DESTDIR="$files" prefix=/usr
+  cp -a "$files/." "$upper"
   [ ! -d "$here/conf" ] || conf=$here/conf
   mkdir -p "$conf"
   printf '%s\n' 'node=alpha 192.0.2.1' 'node=beta 192.0.2.2' insecure=yes "$@" \
