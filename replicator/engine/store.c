@@ -27,6 +27,17 @@ struct holes_job {
   uint8_t bits[BITMAPS_PAGE_BYTES];
 };
 
+/* Reports the result of a write of the metadata.  If a rollback of the file
+ * system has caused an error, the core learns that cause first.
+ */
+static void
+report_persisted (struct engine *engine, struct core_event *event)
+{
+  if (event->error == ESTALE && !store_is_whole (engine->store))
+    engine_step (engine, &(struct core_event){ .type = EV_STORE_SHORT });
+  engine_step (engine, event);
+}
+
 static void
 run_persist_sb (void *opaque, void *data)
 {
@@ -39,7 +50,7 @@ run_persist_sb (void *opaque, void *data)
     event.error = store_save_record (engine->store, &job->record) == -1 ? errno
                                                                         : 0;
   while (engine_wait_for_metadata_room (engine, event.error));
-  engine_step (engine, &event);
+  report_persisted (engine, &event);
 }
 
 static void
@@ -55,7 +66,7 @@ run_persist_map (void *opaque, void *data)
       ? errno
       : 0;
   while (engine_wait_for_metadata_room (engine, event.error));
-  engine_step (engine, &event);
+  report_persisted (engine, &event);
 }
 
 static void

@@ -12,6 +12,8 @@
 #include <string.h>
 #include <sys/vfs.h>
 
+enum { ZFS_MAGIC = 0x2fc12fc1 }; /* not in linux/magic.h */
+
 /* Is PATH equal to ROOT, or below it? */
 static bool
 is_below (const char *path, const char *root)
@@ -57,6 +59,14 @@ filesystem_is_nfs (int fd)
   struct statfs fs;
 
   return fstatfs (fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC;
+}
+
+bool
+filesystem_is_zfs (int fd)
+{
+  struct statfs fs;
+
+  return fstatfs (fd, &fs) == 0 && fs.f_type == ZFS_MAGIC;
 }
 
 bool

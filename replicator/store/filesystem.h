@@ -22,6 +22,8 @@ bool filesystem_is_memory (int fd);
  */
 bool filesystem_is_nfs (int fd);
 
+bool filesystem_is_zfs (int fd);
+
 /* Can the file share its blocks with a reflink copy or a snapshot? */
 bool filesystem_shares_blocks (int fd);
 

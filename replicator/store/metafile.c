@@ -34,6 +34,7 @@
 #include "core/structures/bitmaps.h"
 #include "filesystem.h"
 #include "reserve.h"
+#include "rollback-detector.h"
 #include "format/zeros.h"
 
 struct metafile {
@@ -57,6 +58,7 @@ struct metafile {
   struct meta_unreadable unreadable;
   uint8_t buffer[META_PAGE]; /* the slot or page that is being written */
   struct meta_count count;   /* as it was read with the region map */
+  struct rollback_detector rollback;
 };
 
 _Static_assert((int) META_SLOT <= (int) META_PAGE, "the buffer holds either");
@@ -110,6 +112,9 @@ read_slots (struct metafile *meta, char *error, size_t error_size)
   meta_get_disk (slots + meta->slot * META_SLOT, &meta->disk);
   meta_get_unreadable (slots + meta->slot * META_SLOT, &meta->unreadable);
   meta->newest = meta->record;
+  rollback_detector_note (&meta->rollback, ROLLBACK_SUPERBLOCK,
+                          slots + meta->slot * META_SLOT, META_SLOT,
+                          (uint64_t) meta->slot * META_SLOT);
   fingerprint_file_read (meta->fingerprints, meta->sequence);
   return 0;
 }
@@ -185,6 +190,7 @@ metafile_open (const char *path, bool create, char *error, size_t error_size)
     return NULL;
   }
   meta->fd = fd;
+  rollback_detector_start (&meta->rollback, fd);
   if (create)
     write_in_place (fd);
   pthread_mutex_init (&meta->lock, NULL);
@@ -353,8 +359,12 @@ metafile_load_map (struct metafile *meta, uint8_t **map, uint64_t *map_bytes,
     bool was_read = fileio_read (meta->fd, page, META_PAGE, page_offset (i)) ==
       0;
 
-    if (i == 0 && was_read)
+    if (i == 0 && was_read) {
+      rollback_detector_note (&meta->rollback, ROLLBACK_WRITE_COUNTER, page,
+                              META_PAGE, page_offset (0));
+      /* This changes the page. */
       meta_decode_count (page, &meta->count);
+    }
     if (!was_read || !meta_decode_page (i, page, bits) ||
         is_zeros (page, META_PAGE)) {
       memset (bits, 0xff, BITMAPS_PAGE_BYTES);
@@ -382,8 +392,10 @@ metafile_forget_count (struct metafile *meta)
 
 /* Returns the error that was seen first, or 0.  The lock is held. */
 static int
-failed (const struct metafile *meta)
+failed (struct metafile *meta)
 {
+  if (meta->error == 0 && rollback_detector_check (&meta->rollback, meta->fd))
+    meta->error = ESTALE;
   if (meta->error == 0)
     return 0;
   errno = meta->error;
@@ -419,6 +431,8 @@ save_record_locked (struct metafile *meta, const struct gen_record *record)
   if (reserve_write (meta->fd, meta->buffer, META_SLOT,
                      (uint64_t) slot * META_SLOT) == -1)
     return -1;
+  rollback_detector_note (&meta->rollback, ROLLBACK_SUPERBLOCK, meta->buffer,
+                          META_SLOT, (uint64_t) slot * META_SLOT);
   fingerprint_file_on_superblock (meta->fingerprints, meta->sequence + 1);
   if (sync_locked (meta) == -1)
     return -1;
@@ -457,6 +471,17 @@ metafile_is_writable (struct metafile *meta)
   bool writable = meta->error == 0;
   pthread_mutex_unlock (&meta->lock);
   return writable;
+}
+
+bool
+metafile_was_rolled_back (struct metafile *meta)
+{
+  if (!meta->rollback.enabled)
+    return false;
+  pthread_mutex_lock (&meta->lock);
+  bool rolled_back = failed (meta) == -1 && errno == ESTALE;
+  pthread_mutex_unlock (&meta->lock);
+  return rolled_back;
 }
 
 void
@@ -540,8 +565,14 @@ save_pages_locked (struct metafile *meta, uint32_t first, uint32_t count,
                       meta->buffer);
     if (first + i == 0)
       meta_encode_count (counts, meta->buffer);
-    if (reserve_write (meta->fd, meta->buffer, META_PAGE,
-                       page_offset (first + i)) == -1)
+    int r = reserve_write (meta->fd, meta->buffer, META_PAGE,
+                           page_offset (first + i));
+
+    if (first + i == 0)
+      rollback_detector_note (&meta->rollback, ROLLBACK_WRITE_COUNTER,
+                              meta->buffer, r == 0 ? META_PAGE : 0,
+                              page_offset (0));
+    if (r == -1)
       return -1;
   }
   return sync_locked (meta);

@@ -118,6 +118,11 @@ int metafile_save_pages (struct metafile *meta, uint32_t first, uint32_t count,
 
 /* Returns false after a failed fdatasync: then each save fails. */
 bool metafile_is_writable (struct metafile *meta);
+/* Returns true if the file system was rolled back while the file was open.
+ * Each save then fails with ESTALE, so that the next start finds the old
+ * metadata that belongs to the old data.
+ */
+bool metafile_was_rolled_back (struct metafile *meta);
 /* See reserve.c. */
 void metafile_fill_reserve (struct metafile *meta);
 
