@@ -4,7 +4,8 @@
 # kernel-build.sh CACHE BUILD [SUITE]: make BUILD/guest, what tests/kernel-*.sh
 # boot in a virtual machine, from Debian's packages and from what BUILD holds.
 # With SUITE, as trixie, it is BUILD/guest-SUITE, with the kernel of that
-# release of Debian.
+# release of Debian.  With GUEST_DISKS=yes, it is BUILD/guest-disks, which also
+# has OpenZFS (zfs-build.sh) and LVM.
 #
 #   BUILD/guest/vmlinux     Debian's kernel for virtual machines, unpacked
 #                           where we can: it starts seconds earlier then
@@ -23,7 +24,8 @@ export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin
 
 [ $# -ge 2 ] || { echo "usage: $0 CACHE BUILD [SUITE]" >&2; exit 2; }
 suite=${3:-}
-folder=guest${suite:+-$suite}
+disks=${GUEST_DISKS:-}
+folder=guest${suite:+-$suite}${disks:+-disks}
 mkdir -p "$1${suite:+-$suite}" "$2/$folder"
 cache=$(cd "$1${suite:+-$suite}" && pwd)
 build=$(cd "$2" && pwd)
@@ -46,6 +48,9 @@ modules='virtio_pci virtio_blk virtio_net virtio-rng nbd xfs loop fuse
          crc32c_generic crc32c-intel'
 first_modules='virtio_pci virtio_blk ext4'
 libs=usr/lib/x86_64-linux-gnu
+zfs=${cache%/*}/zfs
+# The folders with unpacked packages.
+unpacked=("$cache/packages" ${disks:+"$zfs/packages"})
 
 die ()
 {
@@ -98,12 +103,14 @@ fetch ()
 # find_program NAME: its file, in the packages or here.
 find_program ()
 {
-  local place
-  for place in "$cache"/packages/{usr/,}{{s,}bin,lib/drbd}; do
-    if [ -x "$place/$1" ]; then
-      echo "$place/$1"
-      return
-    fi
+  local top place
+  for top in "${unpacked[@]}"; do
+    for place in "$top"/{usr/,}{{s,}bin,lib/drbd}; do
+      if [ -x "$place/$1" ]; then
+        echo "$place/$1"
+        return
+      fi
+    done
   done
   command -v "$1" || die "no $1 here"
 }
@@ -111,10 +118,13 @@ find_program ()
 # add FILE FOLDER: a program or a plugin, and the libraries it needs.
 add ()
 {
-  local file
+  local file top path=
+  for top in "${unpacked[@]}"; do
+    path+=${path:+:}$top/$libs:$top/${libs#usr/}
+  done
   # Or it would be written into busybox, where that has an applet of the name.
   cp -L --remove-destination "$1" "$root/$2/"
-  LD_LIBRARY_PATH="$cache/packages/$libs:$cache/packages/${libs#usr/}" \
+  LD_LIBRARY_PATH=$path \
     ldd "$1" | sed -n 's/^[^/]*\(\/[^ ]*\) (0x[0-9a-f]*)$/\1/p' |
     while read -r file; do
       case $file in
@@ -158,6 +168,25 @@ busybox_in ()
   chmod 755 "$1/init"
 }
 
+add_zfs_and_lvm ()
+{
+  local name
+  for name in zpool zfs lvm pdata_tools dmsetup setpriv; do
+    add "$(find_program $name)" usr/bin
+  done
+  for name in {pv,vg,lv}create vgchange lvextend lvs; do
+    ln -s lvm "$root/usr/bin/$name"
+  done
+  ln -s pdata_tools "$root/usr/bin/thin_check"
+  # A node refuses to create its files below /run.
+  rm "$root/var"
+  mkdir "$root/var"
+  ln -s /run/fstab "$root/etc/fstab"
+  ln -s /run/lvm.conf.d "$root/etc/lvm"
+  cp "$zfs"/modules/*.ko "$root/usr/lib/modules/"
+  add_modules "$root" dm-thin-pool zlib_deflate zlib_inflate
+}
+
 make_root ()
 {
   local root=$new/root name mib
@@ -182,6 +211,7 @@ make_root ()
   add "$name/nbdkit-file-plugin.so" duet
   # shellcheck disable=SC2086  # a list, split on purpose
   add_modules "$root" $modules
+  [ -z "$disks" ] || add_zfs_and_lvm
   mib=$(($(du -sm "$root" | cut -f 1) * 11 / 10 + 96))
   mke2fs -q -t ext4 -E root_owner=0:0,lazy_itable_init=0 -d "$root" \
     "$new/root.img" "${mib}M"
@@ -243,7 +273,18 @@ if [ "$(cat "$cache/complete" 2> /dev/null)" != "$kernel $packages" ]; then
   [ "$rc" -eq 0 ] || die "packages of the guest cannot be had: $cache/log"
 fi
 
+# Debian 13 has them in /usr/lib, and packed.
+[ -e "$cache/kernel/lib" ] || ln -s usr/lib "$cache/kernel/lib"
+version=$(basename "$cache"/kernel/lib/modules/*)
+if [ -n "$disks" ]; then
+  # Other guests can be built meanwhile.
+  flock -u 9
+  "$here/zfs-build.sh" "$zfs" "$version" || die "no OpenZFS: $zfs/log"
+  flock 9
+fi
+
 for file in "$0" "$here/kernel-init.sh" "$cache/complete" "$build"/*.so \
+            ${disks:+"$zfs/complete"} \
             "$build"/{nbdkit,duetctl,duetproxy,tests/tool-pause}; do
   if [ "$file" -nt "$guest/complete" ]; then
     stale=$file
@@ -252,9 +293,6 @@ done
 [ -n "${stale:-}" ] || exit 0
 
 busybox=$(find_program busybox)
-# Debian 13 has them in /usr/lib, and packed.
-[ -e "$cache/kernel/lib" ] || ln -s usr/lib "$cache/kernel/lib"
-version=$(basename "$cache"/kernel/lib/modules/*)
 if [ ! -e "$cache/kernel/lib/modules/$version/modules.dep" ]; then
   find "$cache/kernel/lib/modules/" -name '*.ko.xz' -exec xz -d {} +
   "$busybox" depmod -b "$cache/kernel" "$version"

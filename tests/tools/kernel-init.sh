@@ -115,6 +115,12 @@ start_server_of ()
   wait_until 20 "[ -s /run/$name.pid ]"
 }
 
+# For start_server_of, in the background: nbdkit as the user 1000.
+unprivileged ()
+{
+  exec /usr/bin/setpriv --reuid=1000 --regid=1000 --clear-groups nbdkit "$@"
+}
+
 # Its program lies where it can be replaced.
 place_proxy ()
 {

@@ -15,7 +15,7 @@
 . tests/e2e/lib/volume-functions.sh
 
 if [ -z "${GUEST:-}" ]; then
-  GUEST=$BUILD/guest${KERNEL_SUITE:+-$KERNEL_SUITE}
+  GUEST=$BUILD/guest${KERNEL_SUITE:+-$KERNEL_SUITE}${GUEST_DISKS:+-disks}
   [ -n "$SAN" ] ||
     tests/tools/kernel-build.sh build-deps/kernel "$BUILD" \
       ${KERNEL_SUITE:+"$KERNEL_SUITE"} || true

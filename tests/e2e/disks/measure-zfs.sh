@@ -1,0 +1,126 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# measure-zfs.sh snapshots [BUILD...]: the rate of writes on real ZFS without
+# and with a snapshot, and the transaction groups that they cause.  The nodes of
+# each build folder run in turn in the same guest, ROUNDS (3) times.
+#
+# measure-zfs.sh blocks: the bytes that ZFS writes to its disk per byte of the
+# client, for several values of recordsize and volblocksize.
+#
+# The guest is emulated, so compare rates only within one run.
+. "$(dirname "$0")/../lib/functions.sh"
+. tests/e2e/lib/disks-functions.sh
+
+writes=${WRITES:-256} # a power of two, from 16 to 256
+
+# Prints the rate of writes of 4 KiB, with a flush after each eighth.  As on
+# a large disk, each write has its own record and its own piece of a snapshot.
+small_writes ()
+{
+  client "
+began = time.monotonic()
+for n in range($writes):
+    h.pwrite(os.urandom(4 * KIB), n * 97 % $writes * $1 * KIB)
+    if n % 8 == 7:
+        h.flush()
+print(round($writes / (time.monotonic() - began), 2))"
+}
+
+# measure_rate LABEL
+measure_rate ()
+{
+  local before rate
+  in_guest 'zpool sync'
+  read_txg
+  before=$txg
+  rate=$(small_writes 64)
+  read_txg
+  echo "$1: $rate writes/s, $((txg - before)) transaction groups"
+}
+
+measure_snapshots ()
+{
+  local builds=("${@:-$BUILD}") number round
+  mkdir "$dir/plugins"
+  for number in "${!builds[@]}"; do
+    install -D -t "$dir/plugins/$number" \
+      "${builds[number]}/nbdkit-duet-plugin.so"
+  done
+  tar -cf "$dir/plugins.tar" -C "$dir" plugins
+  boot_disks -drive "file=$dir/plugins.tar,format=raw,if=virtio"
+  in_guest 'tar -xf /dev/vdc -C /run'
+  make_rpool
+  make_file_systems 'zfs create' 200M
+  for ((round = 0; round < ${ROUNDS:-3}; round++)); do
+    for number in "${!builds[@]}"; do
+      programs=/run/plugins/$number
+      start_node a durability=flush
+      start_node b durability=flush
+      wait_insync
+      start_patient_proxy
+      client "fill($((writes / 16)))"
+      measure_rate "${builds[number]}, no snapshot"
+      wait_primary
+      node_command "$first" snapshot create monday
+      measure_rate "${builds[number]}, with a snapshot"
+      stop_nbdkit proxy
+      stop_node a
+      stop_node b
+      in_guest 'rm -r /var/lib/duet/* /var/lib/beta/*'
+    done
+  done
+}
+
+# disk_bytes COMMAND...: sets $bytes to what the disk gets during COMMAND and
+# the next sync of the pool.
+disk_bytes ()
+{
+  local sectors='zpool sync; awk "{ print \$7 }" /sys/block/vdb/stat' before
+  in_guest "$sectors"
+  before=$said
+  "$@" > /dev/null
+  in_guest "$sectors"
+  bytes=$(((said - before) * 512))
+}
+
+# measure_amplification LABEL FILE: for a node without a peer.
+measure_amplification ()
+{
+  local large
+  in_guest "start_nbdkit a -i 0.0.0.0 -p 10811 /duet/nbdkit-duet-plugin.so \
+    file=$2 meta=/var/lib/duet/meta size=32M durability=flush dead=60s"
+  disk_bytes client "fill($((writes / 8)))"
+  large=$bytes
+  disk_bytes small_writes 128
+  printf '%s: writes of 1 MiB %.1f, of 4 KiB %.1f\n' "$1" \
+    "$(jq -n "$large / $writes / 131072")" "$(jq -n "$bytes / $writes / 4096")"
+  stop_node a
+  in_guest 'rm -r /var/lib/duet/*'
+}
+
+measure_blocks ()
+{
+  local size
+  client_uri=$(node_uri a)
+  boot_disks
+  make_rpool
+  make_file_systems 'zfs create' 200M
+  for size in 4K 16K 64K 128K; do
+    in_guest "zfs set recordsize=$size rpool/duet"
+    measure_amplification "recordsize=$size" /var/lib/duet/vm.img
+  done
+  for size in 16K 64K; do
+    in_guest "zfs create -s -V 32M -o volblocksize=$size rpool/volume"
+    in_guest 'wait_until 10 "[ -b /dev/zd0 ]"'
+    measure_amplification "volblocksize=$size" /dev/zd0
+    in_guest 'zfs destroy rpool/volume'
+  done
+}
+
+case ${1:-} in
+  snapshots) measure_snapshots "${@:2}" ;;
+  blocks) measure_blocks ;;
+  *) fail 'usage: measure-zfs.sh snapshots [BUILD...] | blocks' ;;
+esac
+stop_guest
