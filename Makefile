@@ -25,6 +25,7 @@ include nbdkit-plugin/plugins.mk
 include docs/docs.mk
 include bench/bench.mk
 include tests/tests.mk
+include tests/e2e/disks/disks.mk
 include replicator/packaging/deps.mk
 include replicator/packaging/install.mk
 include replicator/packaging/deb.mk
@@ -109,6 +110,12 @@ check-kernel: deps-kernel
 	@$(if $(filter %/test-kernel-libvirt.sh,$(KERNEL)),\
 	  $(MAKE) deps-libvirt || true)
 	@$(MAKE) $(all_processors) check-kernel-built
+
+## make check-disks    real ZFS and thin pools of LVM, in a virtual machine
+##   DISKS=tests/e2e/disks/zfs-space.sh   run only those
+.PHONY: check-disks
+check-disks: deps-kernel
+	@$(MAKE) $(all_processors) check-disks-built
 
 ## make check-network  a pair on links with low speed, latency or loss
 check-network: deps

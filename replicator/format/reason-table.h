@@ -446,14 +446,14 @@ ADVICE (DATA_NO_QUOTA, "the quota for the data file is used up",
 ADVICE (DISK_HANGS, "the disk did not answer for ten times dead=",
         "repair its disk and restart this node")
 
-/* Meaning: another program truncated the file while the node ran
- * What to do: if the other node is `solo`, stop this node, delete its data file
- * and metadata, and start it. The other node sends it the whole volume. If this
- * node was serving alone, see [No whole copy](#no-whole-copy)
+/* Meaning: the data changed while the node ran
+ * What to do: after `zfs rollback`, run `duetctl restart`. Otherwise, if the
+ * other node is `solo`, stop this node, delete its data file and metadata, and
+ * start it. If it was serving alone, see [No whole copy](#no-whole-copy)
  */
 ADVICE (DATA_SHORTER, "another program has truncated the data file",
         "restore it, or, if the peer is solo, delete it and the metadata; then "
-        "restart this node")
+        "restart this node.  If ZFS was rolled back, only restart this node")
 
 /* Meaning: the node was restarted after a failure, or its disk has room again,
  * and the other node is down

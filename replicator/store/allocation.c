@@ -8,15 +8,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/piece-set.h"
+#include "filesystem.h"
 
 enum {
   PIECE = 64 * 1024,
-  ZFS_MAGIC = 0x2fc12fc1,
   IDLE_US = 1000 * 1000,
   /* A scan doubles its smallest extent after each such time. */
   DOUBLING_US = 150 * 1000,
@@ -32,9 +31,7 @@ struct allocation {
 bool
 allocation_seek_is_slow (int fd)
 {
-  struct statfs fs;
-
-  return fstatfs (fd, &fs) == 0 && fs.f_type == ZFS_MAGIC;
+  return filesystem_is_zfs (fd);
 }
 
 struct allocation *

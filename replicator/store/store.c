@@ -313,6 +313,8 @@ store_is_whole (const struct store *store)
 {
   struct stat st;
 
+  if (metafile_was_rolled_back (store->meta))
+    return false;
   return store->is_device || fstat (store->fd, &st) == -1 ||
     (uint64_t) st.st_size >= store->size;
 }

@@ -190,7 +190,7 @@ bool store_write_errors_are_fatal (const struct store *store);
 
 /* Does the data file still have the volume's size?  Only duet may change it.
  * If the file was shortened, a write behind its end would fill the gap with
- * zeros.
+ * zeros.  Also returns false after a `zfs rollback` below the node.
  */
 bool store_is_whole (const struct store *store);
 
