@@ -86,8 +86,10 @@ run_one ()
   local wall user system TIMEFORMAT='%1R %1U %1S'
   name=$(basename "$test" .sh)
   log=$logs/$name.log
-  { time timeout -k 20 "$TIMEOUT" "$test" > "$log" 2>&1 < /dev/null; } \
-    2> "$logs/$name.time" || status=$?
+  # Linux shares the processors evenly among sessions.  So a test with many busy
+  # threads cannot starve another test, or a backup that runs at nice 19.
+  { time setsid -w timeout -k 20 "$TIMEOUT" "$test" > "$log" 2>&1 < /dev/null
+  } 2> "$logs/$name.time" || status=$?
   # In tenths.  The processor time leaves out the services of test hosts.
   read -r wall user system < <(tail -n 1 "$logs/$name.time" | tr -d .,)
   seconds="$((10#$wall / 10)) s, processor $(((10#$user + 10#$system) / 10)) s"
