@@ -89,7 +89,8 @@ measure_amplification ()
 {
   local large
   in_guest "start_nbdkit a -i 0.0.0.0 -p 10811 /duet/nbdkit-duet-plugin.so \
-    file=$2 meta=/var/lib/duet/meta size=32M durability=flush dead=60s"
+    file=$2 meta=/var/lib/duet/meta size=32M durability=flush dead=60s \
+    peer=none"
   disk_bytes client "fill($((writes / 8)))"
   large=$bytes
   disk_bytes small_writes 128

@@ -95,8 +95,9 @@ in_guest '{ cat /tmp/vm.conf; echo file=/dev/mapper/raw; } > /tmp/raw.conf'
 for ((id = 1; id < 40; id++)); do
   try_guest 60 "dmsetup message pool 0 create_thin $id" || break
 done
-try_guest 60 'duetctl monitor' || true
-[[ $said = *'/dev/mapper/raw'*'% of the metadata of the thin pool pool '* ]] ||
-  fail "$said"
+# On a busy machine, duetctl may continue before dmsetup has answered.
+report='/dev/mapper/raw: .* of the metadata of the thin pool pool '
+wait_for 30 "try_guest 60 \"duetctl monitor | grep '$report'\"" ||
+  fail 'the monitor does not report the metadata'
 stop_pair
 cut_power
