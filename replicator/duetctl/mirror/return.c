@@ -143,6 +143,8 @@ receive_volume (struct transfer *transfer, const char *via)
   }
   printf ("%s: returned; %s were written\n", name,
           format_size (transfer->written_bytes, size));
+  if (is_new)
+    printf ("%s: its pool and settings are the defaults of pair.conf\n", name);
   if (is_new ||
       (transfer->written_bytes == 0 && !transfer->shrinks && !resumes))
     mirror_snapshot (name, "delete", old);

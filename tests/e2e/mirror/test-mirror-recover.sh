@@ -61,6 +61,7 @@ wait_for 20 "[ -S $(root_of gamma)/run/guest ]"
 succeeds beta mirror return offsite --from=gamma --yes
 says 'data2: returned; 3 MiB were written'
 says 'data2: still in use'
+says 'log: its pool and settings are the defaults'
 
 # The old content stays if the volume only shrinks, and if an interrupted
 # command has written all differences.
