@@ -285,6 +285,13 @@ class Cluster:
             "node_status": states, "service_status": {},
             "timestamp": int(time.time())}))
 
+    def expire_locks(self) -> None:
+        """The cluster file system frees the locks of a dead host after two
+        minutes.  Call while no step or command runs."""
+        for path in glob.glob(self.folder + "/priv/lock/*/"):
+            with contextlib.suppress(FileNotFoundError):
+                os.rmdir(path)
+
     def config_of(self, member: Member, vmid: int) -> str:
         return "%s/nodes/%s/qemu-server/%d.conf" % (self.folder, member, vmid)
 

@@ -126,6 +126,7 @@ def cut_during(world: World, command: Command, steps: int) -> None:
     cut_power(world, members)
     wait_for(lambda: "the command hangs: " + command.output()[-700:]
              if command.runs() else "", 0.2)
+    world.cluster.expire_locks()
     wait_for(lambda: faults.task_problem(world), 1)
     faults.restart_guests(world)
 

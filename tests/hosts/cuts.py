@@ -299,6 +299,7 @@ def cut_step(world: World, name: str, moment: str, hosts: str) -> None:
         raise Broken("refused without a cause: %s" % call.error)
     faults.switch_off(world, *members)
     call.finish()
+    world.cluster.expire_locks()
     faults.boot_after_cut(world, members)
 
     is_done = wait_for_result(world, step, call.has_succeeded)
