@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/fileio.h"
 #include "internal.h"
 #include "store/store.h"
 
@@ -118,7 +117,7 @@ undo_append (struct snapshots *snapshots)
   int error = errno;
 
   if (index_ensure (snapshots) == -1 &&
-      (snapshots->when_full != SNAPSHOT_FULL_KEEP || !fileio_is_full (errno))) {
+      snapshots->when_full != SNAPSHOT_FULL_KEEP) {
     piece_file_truncate (snapshots->prepared->file, true);
     space_lose_all (snapshots, error);
     drop_prepared (snapshots);

@@ -22,7 +22,6 @@
 #include <string.h>
 
 #include "format/zeros.h"
-#include "base/fileio.h"
 #include "internal.h"
 #include "store/store.h"
 
@@ -42,6 +41,7 @@ struct batch {
   struct snapshots *snapshots;
   struct snapshot *target;
   bool content;
+  bool is_unreadable; /* the volume's old content cannot be read */
   uint32_t reads_left;
   uint64_t share_unit; /* in pieces; 0: the file system does not share */
   struct piece_set added;
@@ -156,7 +156,9 @@ add_piece (struct batch *batch, uint64_t piece, bool zeros)
 {
   if (piece_set_has (&batch->added, piece))
     return 0;
-  if ((batch->content || zeros) && read_volume (batch, piece) == -1)
+  batch->is_unreadable = (batch->content || zeros) &&
+    read_volume (batch, piece) == -1;
+  if (batch->is_unreadable)
     return -1;
   if (zeros && is_zeros (batch->buffer, SNAPSHOT_PIECE))
     return 0;
@@ -254,13 +256,17 @@ add_waiter (struct batch *batch, struct copy_waiter *waiter)
 
 /* Decides what ERROR means.  Returns the errno for the waiting writes, or 0 if
  * the snapshots were given up so that the writes can continue.
+ *
+ * A full thin pool may also cause EIO or EROFS, so each failed write counts as a
+ * full disk.  But content that IS_UNREADABLE will not return, and only a write
+ * repairs it.
  */
 static int
-handle_error (struct snapshots *snapshots, int error)
+handle_error (struct snapshots *snapshots, int error, bool is_unreadable)
 {
   if (store_check (snapshots->store) == -1)
     return errno;
-  if (space_must_keep (snapshots) && fileio_is_full (error))
+  if (space_must_keep (snapshots) && !is_unreadable)
     return error;
   space_lose_all (snapshots, error);
   return 0;
@@ -309,7 +315,7 @@ run_batch (struct batch *batch, bool *unfinished, int *error)
   piece_set_clear (&batch->added);
   *unfinished = r == 0 && *error == 0;
   if (*error != 0)
-    *error = handle_error (snapshots, *error);
+    *error = handle_error (snapshots, *error, batch->is_unreadable);
   snapshots->progress++;
   return served;
 }
@@ -388,7 +394,7 @@ repair_index (struct snapshots *snapshots)
   pthread_mutex_unlock (&snapshots->lock);
   return !is_unsure || index_ensure (snapshots) == 0
     ? 0
-    : result_of (handle_error (snapshots, errno));
+    : result_of (handle_error (snapshots, errno, false));
 }
 
 int

@@ -8,8 +8,8 @@
  * a snapshot is read from its own file, from those of all newer ones, and from
  * the volume.  docs/disk-format.md describes the files.
  *
- * If the disk of the snapshots has an error, all snapshots are lost, and writes
- * continue.  For a full disk, enum snapshot_when_full decides.
+ * If the old content cannot be read, all snapshots are lost, and writes
+ * continue.  If it cannot be stored, enum snapshot_when_full decides.
  *
  * The functions return 0, or -1 with errno set.  They may block.  Any thread
  * may call them, unless their comment says otherwise.

@@ -24,13 +24,15 @@ enum {
 static char snapshots_folder[PATH_BYTES + 16];
 static struct snapshots *snapshots;
 static char why[MESSAGE_BYTES];
+static enum snapshot_when_full when_full;
 
 static void
 open_all (uint64_t size)
 {
   must_open (size);
   const struct snapshots_config config = { .beside = file,
-                                           .node = record.node };
+                                           .node = record.node,
+                                           .when_full = when_full };
 
   snapshots = snapshots_open (store, &config, why, sizeof why);
   ck_assert_ptr_nonnull (snapshots);
@@ -612,6 +614,31 @@ START_TEST (no_room)
 }
 END_TEST
 
+/* With when-full=keep-snapshots, the write fails, whatever the error is. */
+START_TEST (failed_copy_keeps_snapshot)
+{
+  const struct snapshot_write write = { .offset = SIZE - 10, .length = 10 };
+  struct rlimit limit, lower;
+
+  when_full = SNAPSHOT_FULL_KEEP;
+  open_all (SIZE);
+  fill (0, SIZE, 1);
+  ck_assert_int_eq (make (1), 0);
+  signal (SIGXFSZ, SIG_IGN);
+  ck_assert_int_eq (getrlimit (RLIMIT_FSIZE, &limit), 0);
+  lower = limit;
+  lower.rlim_cur = SIZE;
+  ck_assert_int_eq (setrlimit (RLIMIT_FSIZE, &lower), 0);
+  ck_assert_int_eq (snapshots_before_writes (snapshots, &write, 1), -1);
+  ck_assert_int_eq (errno, EFBIG);
+  ck_assert_int_eq (setrlimit (RLIMIT_FSIZE, &limit), 0);
+  fill (SIZE - 10, 10, 3);
+  reopen_all ();
+  assert_snapshot (1, SIZE - 10, 10, 1);
+  when_full = SNAPSHOT_FULL_DROP;
+}
+END_TEST
+
 /* A rollback is recorded durably, even on a node that has no snapshots. */
 START_TEST (rollback_is_remembered)
 {
@@ -783,6 +810,7 @@ snapshot_suite (void)
   tcase_add_test (tests, a_missing_file);
   tcase_add_test (tests, snapshots_of_another_copy_are_ignored);
   tcase_add_test (tests, no_room);
+  tcase_add_test (tests, failed_copy_keeps_snapshot);
   tcase_add_test (tests, rollback_is_remembered);
   tcase_add_test (tests, size_after_a_rollback_is_remembered);
   tcase_add_test (tests, deletions_are_remembered);
