@@ -16,7 +16,7 @@ DEPS_DEB := $(DEPS) debhelper
 DEPS_CHECK := $(DEPS_DEB) check lintian python3-libnbd iproute2 socat \
   btrfs-progs etcd-server etcd-client nftables curl python3-prometheus-client \
   vde2 libjson-perl strace systemd dbus openssh-server fuse3 ca-certificates \
-  xfsprogs procps openssl
+  xfsprogs procps openssl faketime
 # For `make tidy`, CC=clang and `make fuzz`.
 DEPS_DEV := $(DEPS_CHECK) clang clang-format llvm libclang-rt-dev
 # For `make tidy`.
