@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "free-port.h"
 
 enum {
   PATIENCE_MS = 20000, /* a state that takes longer never comes */
@@ -57,16 +58,6 @@ listen_anywhere (uint16_t *port)
   ck_assert_int_eq (getsockname (fd, (struct sockaddr *) &address, &length), 0);
   *port = ntohs (address.sin_port);
   return fd;
-}
-
-static inline uint16_t
-free_port (void)
-{
-  uint16_t port;
-  int fd = listen_anywhere (&port);
-
-  close (fd);
-  return port;
 }
 
 /* ----------------------------------------------------------- a real one */

@@ -20,6 +20,7 @@
 
 #include "admin/http.h"
 #include "check-suite.h"
+#include "free-port.h"
 
 enum { LIFE_MS = 700, ANSWER = 65536, PATIENCE_S = 20 };
 
@@ -66,21 +67,6 @@ tick (void *opaque)
 {
   (void) opaque;
   atomic_fetch_add (&ticks, 1);
-}
-
-/* A port that nobody listens on. */
-static int
-free_port (void)
-{
-  struct sockaddr_in address = { .sin_family = AF_INET };
-  socklen_t length = sizeof address;
-  int fd = socket (AF_INET, SOCK_STREAM, 0);
-
-  address.sin_addr.s_addr = htonl (INADDR_LOOPBACK);
-  ck_assert_int_eq (bind (fd, (struct sockaddr *) &address, length), 0);
-  ck_assert_int_eq (getsockname (fd, (struct sockaddr *) &address, &length), 0);
-  close (fd);
-  return ntohs (address.sin_port);
 }
 
 static void

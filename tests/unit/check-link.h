@@ -23,6 +23,7 @@
 
 #include "base/clock.h"
 #include "link/link.h"
+#include "free-port.h"
 
 enum {
   PATIENCE_MS = 20000, /* a state that takes longer never comes */
@@ -108,16 +109,6 @@ raw_listen (void)
     bind (fd, (const struct sockaddr *) &address, sizeof address), 0);
   ck_assert_int_eq (listen (fd, 16), 0);
   return fd;
-}
-
-static inline uint16_t
-free_port (void)
-{
-  int fd = raw_listen ();
-  uint16_t port = bound_port (fd);
-
-  close (fd);
-  return port;
 }
 
 static inline void

@@ -130,11 +130,12 @@ identical
   fail 'a change after a crash is not noticed'
 
 # Only the modification time shows that the image may have changed.  The node
-# logs this and compares its copy with the peer's.
+# logs this and compares its copy with the peer's.  The change is in a hole,
+# because the node may have a sample of any other block.
 first=$(primary)
 backup=$(peer_of "$first")
 stop_node "$backup"
-printf 'outside' | dd of="$dir/$backup.img" bs=1 seek=50000000 conv=notrunc \
+printf 'outside' | dd of="$dir/$backup.img" bs=1 seek=60000000 conv=notrunc \
   status=none
 start_node "$backup"
 wait_insync
