@@ -257,9 +257,9 @@ add_waiter (struct batch *batch, struct copy_waiter *waiter)
 /* Decides what ERROR means.  Returns the errno for the waiting writes, or 0 if
  * the snapshots were given up so that the writes can continue.
  *
- * A full thin pool may also cause EIO or EROFS, so each failed write counts as a
- * full disk.  But content that IS_UNREADABLE will not return, and only a write
- * repairs it.
+ * A full thin pool may also cause EIO or EROFS, so each failed write counts as
+ * a full disk.  But content that IS_UNREADABLE will not return, and only a
+ * write repairs it.
  */
 static int
 handle_error (struct snapshots *snapshots, int error, bool is_unreadable)

@@ -59,10 +59,12 @@ show_doubt (const json_t *ranges)
   if (json_array_size (ranges) > 0)
     printf ("These ranges are in doubt.  They may have old data, so check the "
             "file system:\n");
-  json_array_foreach (ranges, i, range)
-    printf ("  %" JSON_INTEGER_FORMAT " bytes at %" JSON_INTEGER_FORMAT "\n",
-            json_integer_value (json_array_get (range, 1)),
-            json_integer_value (json_array_get (range, 0)));
+  json_array_foreach (ranges, i, range) {
+    long long offset = json_integer_value (json_array_get (range, 0));
+    long long length = json_integer_value (json_array_get (range, 1));
+
+    printf ("  %lld bytes at %lld\n", length, offset);
+  }
 }
 
 /* Sends REQUEST and prints the new state of the node. */

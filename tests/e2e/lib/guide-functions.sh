@@ -68,8 +68,8 @@ prepare_machines ()
 {
   local name
   require_root
-  require_command ip nft nsenter unshare /lib/systemd/systemd /usr/sbin/sshd ssh \
-    "mkfs.${file_system:-ext4}"
+  require_command ip nft nsenter unshare /lib/systemd/systemd /usr/sbin/sshd \
+    ssh "mkfs.${file_system:-ext4}"
   [ -e /dev/loop-control ] || skip 'no loop devices here'
   findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
   if [ ${#hosts[@]} -eq 0 ]; then
