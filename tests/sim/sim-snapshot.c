@@ -341,6 +341,7 @@ request_rollback (struct sim *sim, uint64_t id)
     wanted.size = id != 0 && sim->model->plain_max == 0
       ? BITMAPS_BLOCK * (1 + id % 7)
       : INT64_MAX;
+    sim->rollback_asked_us = sim->now_us;
     admin_ask (sim, node, &wanted);
     return;
   }
@@ -454,6 +455,9 @@ snapshot_granted (struct sim *sim, const struct node *node)
     if (both_members && peer->disk.limit != node->disk.limit)
       sim_fail (sim, "%c has not noted the size after a rollback",
                 'B' - node->index);
+    /* A frozen node may answer after its peer has got a later command. */
+    if (node->wanted_us < sim->rollback_asked_us)
+      return;
     sim->rollback = is_authoritative ? node->wanted.id : 0;
     sim->rollback_gen = gen;
     return;

@@ -671,6 +671,7 @@ struct sim {
   bool snapshots;             /* this run has some */
   uint64_t rollback;          /* that somebody was told is noted; 0: none */
   struct gen_id rollback_gen; /* in which it was */
+  uint64_t rollback_asked_us; /* newest command to begin or end one */
   struct cut cuts[SIM_CUTS];
   uint32_t cut_count;
   struct image images[SIM_NODES];
