@@ -26,7 +26,7 @@ start_on_thin_disk ()
 remove_node ()
 {
   kill_node "$1"
-  umount "$dir/$1"
+  unmount_image "$dir/$1.pool/image" "$dir/$1"
 }
 
 # fill_both_pools MKFS DURABILITY FIRST-MIB: the last write is 8 MiB from there.

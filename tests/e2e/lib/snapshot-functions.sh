@@ -97,6 +97,17 @@ mount_disk ()
   at_exit "umount -l '$dir/$1'"
 }
 
+# unmount_image IMAGE FOLDER: the next mount of IMAGE has an empty cache.  The
+# mount namespaces of other tests may have copied the mount.  The removal of the
+# folder ends those copies.
+unmount_image ()
+{
+  umount "$2"
+  rmdir "$2"
+  mkdir "$2"
+  wait_for 20 "[ -z \"\$(losetup -j '$1')\" ]" || fail "$1 is still in use"
+}
+
 free_kib ()
 {
   df -k --output=avail "$dir/$1" | tail -n 1

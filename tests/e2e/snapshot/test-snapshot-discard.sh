@@ -56,7 +56,7 @@ snapshot_contains b monday 0 "$(repeat 32 a)"
 kill_node b
 xfs_io -x -c shutdown "$dir/a"
 kill_node a
-umount "$dir/a"
+unmount_image "$dir/xfs" "$dir/a"
 mount -o loop "$dir/xfs" "$dir/a"
 start_node a file="$dir/a/img"
 snapshot_contains a monday 0 "$(repeat 32 a)"
