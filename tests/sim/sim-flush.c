@@ -228,6 +228,10 @@ other_holds_all (const struct sim *sim, const struct node *node)
   its = core_record (other->core);
   if (its->data != DATA_CURRENT)
     return false;
+  /* The other copy is current only for an older generation. */
+  if (sim->both_fail && gen_is_intact (mine) && !mine->both &&
+      !gen_knows (its, gen_current (mine)))
+    return false;
   if (mine->data != DATA_CURRENT || node->lacks)
     return true;
   return gen_id_equal (gen_current (mine), gen_current (its))
