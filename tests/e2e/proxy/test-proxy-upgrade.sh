@@ -43,6 +43,10 @@ start_node a
 start_node b
 wait_written 100
 wait_insync
+# A new session records the generation of the resync.  If the proxy learned of
+# it later, its answers would wait for the state file.
+upgrade
+wait_written 100
 
 # The upgrade is refused if the state file cannot be written, or if the new
 # program does not work.
