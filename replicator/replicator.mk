@@ -69,6 +69,12 @@ $(BUILD)/libduet-check.a: $(call checkobj,$(CHECKING)) \
 	$(call say,AR)
 	$(Q)$(AR) qcs $@ $^
 
+# For the tests that call functions of duetctl.
+$(BUILD)/libduetctl.a: $(call obj,$(filter-out %/duetctl.c,$(DUETCTL_SRC)))
+	@rm -f $@
+	$(call say,AR)
+	$(Q)$(AR) qcs $@ $^
+
 $(BUILD)/duetctl: $(call obj,$(DUETCTL_SRC)) $(BUILD)/obj/version.o \
     $(BUILD)/libduet.a
 	$(call say,LD)

@@ -38,11 +38,16 @@ $(BUILD)/obj/tests/%.o $(BUILD)/obj-check/tests/%.o: CPPFLAGS_ALL += -Itests
 MODELS := %/check-speed.c %/check-snapshot.c %/check-snapshot-receive.c
 $(call checkobj,$(filter-out $(MODELS),$(UNIT_SRC))): CFLAGS_ALL += -O0
 
+# The prerequisites of a program, whose archives may be in any order.
+inputs = -Wl,--start-group $^ -Wl,--end-group
+
+$(BUILD)/tests/check-retain $(BUILD)/tests/fuzz-duetctl: $(BUILD)/libduetctl.a
+
 $(UNIT): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/unit/%.o \
     $(BUILD)/libduet-check.a
 	@mkdir -p $(@D)
 	$(call say,LD)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $^ $(LIBS_CHECK) \
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(inputs) $(LIBS_CHECK) \
 	  $(LIBS_NBD) $(LIBS_CORE)
 
 $(BUILD)/tests/check-linear $(BUILD)/tests/check-linear-random: \

@@ -6,9 +6,8 @@
 #ifndef DUET_DUETCTL_COMMANDS_H
 #define DUET_DUETCTL_COMMANDS_H
 
-#include <stdint.h>
-
 #include "duetctl.h"
+#include "host/nbd-reader.h"
 
 enum option_id {
   OPTION_NONE, /* end of a list */
@@ -151,6 +150,10 @@ is_given (const struct command_line *line, enum option_id option)
 bool commands_is_of (const struct duetctl_command *command, const char *name);
 bool commands_takes_option (const struct duetctl_command *command,
                             const char *name);
+
+/* Collects the options of a backup or rollback. */
+struct nbd_reader_backup_options
+backup_options (const struct command_line *line);
 
 /* Can `duetctl wait` wait for WORD? */
 bool node_commands_is_wait_condition (const char *word);

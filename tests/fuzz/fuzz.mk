@@ -15,7 +15,7 @@ $(FUZZERS): $(BUILD)/tests/%: $(BUILD)/obj-check/tests/fuzz/%.o \
     $(BUILD)/libduet-check.a
 	@mkdir -p $(@D)
 	$(call say,LD)
-	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LDFLAGS_FUZZ) -o $@ $^ \
+	$(Q)$(CC) $(CFLAGS_ALL) $(LDFLAGS_ALL) $(LDFLAGS_FUZZ) -o $@ $(inputs) \
 	  $(LIBS_NBD) $(LIBS_CORE)
 
 .PHONY: fuzzers

@@ -4,36 +4,9 @@
  */
 #include "check-suite.h"
 #include "splitmix.h"
-
-/* duetctl is not in the library. */
-/* clang-format off */
-#include "duetctl/complain.c"
-#include "duetctl/format.c"
-#include "duetctl/mirror/files.c"
 #include "duetctl/mirror/retain.c"
-/* clang-format on */
 
 enum { START_S = 20000 * DAY_S };
-
-bool
-progress_on_terminal (void)
-{
-  return false;
-}
-
-bool
-disk_load_catalog (struct mirror *mirror)
-{
-  ck_abort_msg ("%s: retention reads no file", mirror->name);
-  return false;
-}
-
-int
-run_program (const char *const *words)
-{
-  ck_abort_msg ("%s: retention runs no program", words[0]);
-  return RUN_FAILED;
-}
 
 /* A mirror that runs all the time, so its run time is the real time. */
 struct history {

@@ -22,7 +22,7 @@
 #include "apply.h"
 #include "duetctl/commands.h"
 #include "duetctl/volume/create.h"
-#include "duetctl/volume/task.h"
+#include "duetctl/host/task.h"
 #include "duetctl/witness/instance.h"
 
 /* Takes PAIR, which may be NULL, and reads its keys.  Returns false after

@@ -177,18 +177,12 @@ int step_answer (void);
 
 enum { KEY_NAME = 32 };
 
-/* Returns the text of the file PATH, or NULL if it cannot be read. */
-json_t *shared_files_text (const char *path);
 /* Is this line the path of a key file that is the same on both hosts? */
 bool shared_files_is_key (const struct conf_line *line);
 /* Reads pair.conf, and the shared keys of the pair and of its volumes.  Returns
  * an object for apply->files, or NULL after printing an error.
  */
 json_t *shared_files_read (const struct volume_conf *pair);
-/* Gives the file PATH the content TEXT, durably.  A file that has this content
- * keeps its timestamp.  Returns false after printing an error.
- */
-bool shared_files_write (const char *path, const char *text);
 /* Makes the stored versions of FILES durable, because a user may have just
  * edited them.  Returns false after printing an error.
  */

@@ -8,7 +8,7 @@
 #include "apply.h"
 #include "conf/inherit.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/reach.h"
+#include "duetctl/run/reach.h"
 
 static json_t *
 volumes_of (const json_t *survey)

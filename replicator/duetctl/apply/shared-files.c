@@ -18,19 +18,6 @@
 #include "duetctl/duetctl.h"
 #include "duetctl/volume/volumes.h"
 
-json_t *
-shared_files_text (const char *path)
-{
-  struct textfile file;
-  json_t *text;
-
-  if (textfile_read (path, &file) != NULL)
-    return NULL;
-  text = json_string (file.text);
-  textfile_free (&file);
-  return text;
-}
-
 bool
 shared_files_is_key (const struct conf_line *line)
 {
@@ -94,23 +81,6 @@ shared_files_read (const struct volume_conf *pair)
     return files;
   json_decref (files);
   return NULL;
-}
-
-bool
-shared_files_write (const char *path, const char *text)
-{
-  json_t *old = shared_files_text (path);
-  bool same = old != NULL && strcmp (json_string_value (old), text) == 0;
-  struct stat folder;
-
-  json_decref (old);
-  /* With the group of the configuration, nodes and proxies can read it. */
-  if (same ? fileio_commit (path) == 0
-           : stat (conf_folder (), &folder) == 0 &&
-          fileio_replace (path, text, 0640, folder.st_gid) == 0)
-    return true;
-  complain ("%s: %s", path, fileio_error (errno, path));
-  return false;
 }
 
 bool

@@ -18,7 +18,7 @@
 #include "duetctl/duetctl.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/volume/delete.h"
-#include "duetctl/volume/task.h"
+#include "duetctl/host/task.h"
 
 enum { ETCD_ATTEMPTS = 10 };
 

@@ -26,7 +26,7 @@
 #include "duetctl/commands.h"
 #include "format/zeros.h"
 #include "qcow2.h"
-#include "duetctl/nbd-reader.h"
+#include "duetctl/host/nbd-reader.h"
 #include "snapshot-source.h"
 #include "base/fileio.h"
 
@@ -454,10 +454,25 @@ make_backup (struct backup *backup)
     finish (backup, from > 0);
 }
 
+struct nbd_reader_backup_options
+backup_options (const struct command_line *line)
+{
+  struct nbd_reader_backup_options options = {
+    .name = line->words[0],
+    .file = line->words[1],
+    .since = line->options[OPTION_SINCE],
+    .from_count = line->from_count,
+    .rate = line->rate,
+  };
+
+  memcpy (options.from, line->from, sizeof options.from);
+  return options;
+}
+
 int
 run_backup (const struct command_line *line)
 {
-  struct nbd_reader_backup_options options = nbd_reader_backup_options (line);
+  struct nbd_reader_backup_options options = backup_options (line);
   struct backup backup = { .options = &options, .source.nodes = &options };
   char copied[SIZE_TEXT], size[SIZE_TEXT], took[SIZE_TEXT];
   uint64_t began_us = clock_us ();

@@ -16,7 +16,7 @@
 
 #include "base/clock.h"
 #include "qcow2.h"
-#include "duetctl/nbd-reader.h"
+#include "duetctl/host/nbd-reader.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
 

@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "duetctl/nbd-reader.h"
+#include "duetctl/host/nbd-reader.h"
 #include "format/zeros.h"
 #include "restore.h"
 

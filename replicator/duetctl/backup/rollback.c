@@ -18,7 +18,7 @@
 
 #include "base/clock.h"
 #include "duetctl/commands.h"
-#include "duetctl/nbd-reader.h"
+#include "duetctl/host/nbd-reader.h"
 #include "exportname.h"
 #include "restore.h"
 
@@ -451,7 +451,7 @@ run_rollback_stop (const struct command_line *line)
 int
 run_rollback (const struct command_line *line)
 {
-  struct nbd_reader_backup_options options = nbd_reader_backup_options (line);
+  struct nbd_reader_backup_options options = backup_options (line);
   struct rollback rollback = { .socket = line->socket,
                                .options = &options,
                                .force = is_given (line, OPTION_FORCE) };

@@ -6,7 +6,7 @@
 #ifndef DUET_DUETCTL_SNAPSHOT_SOURCE_H
 #define DUET_DUETCTL_SNAPSHOT_SOURCE_H
 
-#include "duetctl/nbd-reader.h"
+#include "duetctl/host/nbd-reader.h"
 
 enum { SNAPSHOT_SOURCE_IDENTITY = 1024, SNAPSHOT_SOURCE_EXPORT = 256 };
 

@@ -15,7 +15,7 @@
 #include "conf/mirrors.h"
 #include "conf/pools.h"
 #include "duetctl/commands.h"
-#include "duetctl/nbd-reader.h"
+#include "duetctl/host/nbd-reader.h"
 #include "duetctl/volume/volumes.h"
 
 enum {

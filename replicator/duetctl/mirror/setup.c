@@ -19,7 +19,7 @@
  * that object.  Then the first survey checks the pair ("unconfirmed").
  */
 #include "catalog.h"
-#include "duetctl/reach.h"
+#include "duetctl/run/reach.h"
 #include "duetctl/volume/delete.h"
 #include "retain.h"
 #include "round.h"

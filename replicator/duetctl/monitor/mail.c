@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "duetctl/duetctl.h"
-#include "duetctl/run.h"
 #include "monitor.h"
 
 enum { SENDMAIL_MS = 60000, SUBJECT_MAX = 256 };

@@ -19,9 +19,8 @@
 #include "base/textfile.h"
 #include "conf/mirrors.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/run.h"
-#include "duetctl/thin-status.h"
-#include "duetctl/volume/task.h"
+#include "duetctl/host/thin-status.h"
+#include "duetctl/host/task.h"
 #include "monitor.h"
 
 enum {

@@ -18,14 +18,6 @@
 
 enum { WAIT_POLL_MS = 100 };
 
-void
-duetctl_show_json (const json_t *answer)
-{
-  json_dumpf (answer, stdout,
-              JSON_INDENT (2) | JSON_ENCODE_ANY | JSON_PRESERVE_ORDER);
-  printf ("\n");
-}
-
 int
 run_status (const struct command_line *line)
 {
@@ -134,17 +126,6 @@ show_loss (const json_t *status)
           format_size (format_get_number (diverged, "dirty_bytes"), size));
 }
 
-bool
-duetctl_confirm (const char *question)
-{
-  char line[16];
-
-  printf ("%s  Type yes: ", question);
-  fflush (stdout);
-  return fgets (line, sizeof line, stdin) != NULL &&
-    strcmp (line, "yes\n") == 0;
-}
-
 int
 run_discard (const struct command_line *line)
 {
@@ -241,15 +222,6 @@ run_verify_stop (const struct command_line *line)
 
 /* ----------------------------------------------------------------- wait */
 
-void
-duetctl_sleep_ms (uint64_t ms)
-{
-  struct timespec pause = { .tv_sec = (time_t) (ms / 1000),
-                            .tv_nsec = (long) (ms % 1000) * 1000000 };
-
-  nanosleep (&pause, NULL);
-}
-
 /* The words for `duetctl wait`: all states of a node, and two more conditions.
  */
 #define STATE_WORD(name, word) word,
@@ -282,21 +254,6 @@ report_unknown_state (const char *word)
   for (size_t i = 0; i < COUNT; i++)
     fprintf (stderr, " %s", wait_conditions[i]);
   fprintf (stderr, "\n");
-}
-
-bool
-node_commands_status_is (const json_t *status, const char *word)
-{
-  const char *state = format_get_text (status, "state");
-  const json_t *peer = json_object_get (status, "peer");
-  bool member = strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0;
-
-  if (strcmp (word, "serving") == 0)
-    return json_is_true (json_object_get (status, "serving"));
-  if (strcmp (word, "insync") == 0)
-    return member && json_is_true (json_object_get (peer, "connected")) &&
-      !json_is_object (json_object_get (status, "resync"));
-  return strcmp (state, word) == 0;
 }
 
 /* Is every snapshot that still exists on both nodes?  Nodes of older releases

@@ -13,7 +13,7 @@
 #include "duetctl/commands.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/running-nodes.h"
+#include "duetctl/host/running-nodes.h"
 
 enum {
   POLL_MS = 100,

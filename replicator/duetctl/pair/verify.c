@@ -8,7 +8,6 @@
 
 #include "duetctl/commands.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/run.h"
 
 enum { PROGRESS_MS = 200 };
 

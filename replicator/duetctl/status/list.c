@@ -11,37 +11,15 @@
 #include "base/free-space.h"
 #include "conf/exposure.h"
 #include "duetctl/mirror/mirror.h"
-#include "duetctl/volume/task.h"
+#include "duetctl/host/task.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/thin-status.h"
+#include "duetctl/host/thin-status.h"
 #include "resyncs.h"
 
 static const char exposure_warning[] =
   "the NBD port needs no key, so " EXPOSURE_RISK
   ": set nbd-tls-psk= in VOLUME.conf, see duet-start(1)";
-
-bool
-list_read_volumes (struct volumes *volumes)
-{
-  char error[CONF_ERROR];
-  bool read = volumes_read (volumes, error);
-
-  if (!read)
-    complain ("%s", error);
-  return read;
-}
-
-bool
-has_several_volumes (void)
-{
-  struct volumes volumes;
-  char error[CONF_ERROR];
-  bool several = volumes_read (&volumes, error) && volumes.count > 1;
-
-  volumes_free (&volumes);
-  return several;
-}
 
 static const char *
 bytes_text (const json_t *volume, const char *key, char buffer[SIZE_TEXT])

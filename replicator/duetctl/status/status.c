@@ -156,19 +156,6 @@ show_version (FILE *out, const json_t *status)
   fprintf (out, "\n");
 }
 
-void
-status_show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
-{
-  enum { WIDTH = 20 };
-  double part = total > 0 ? (double) done / (double) total : 1;
-  int i;
-
-  fprintf (out, "%-11s [", name);
-  for (i = 0; i < WIDTH; i++)
-    fputc (i < (int) (part * WIDTH) ? '#' : '.', out);
-  fprintf (out, "] %d %%, ", (int) (part * 100));
-}
-
 /* Shows the state of the etcd arbiter, if the volume uses one. */
 static void
 show_arbiter (FILE *out, const json_t *status)

@@ -18,12 +18,9 @@
 #include "delete.h"
 #include "duetctl/commands.h"
 #include "kernel/attachment.h"
-#include "kernel/detach.h"
-#include "duetctl/run.h"
 #include "volumes.h"
 #include "duetctl/duetctl.h"
 
-#define DEVICES       "/sys/block"
 /* A file in this folder tells the unit which /dev/nbdN the user has chosen. */
 #define DEVICE_FOLDER "/run/duet-attach"
 
@@ -32,8 +29,7 @@ enum {
   UNIT_NAME = CONF_VOLUME + 32,
   /* After this time, tell the user what the command waits for. */
   REPORT_MS = 3000,
-  LINK_MS = 10000,               /* how long to wait for udev's symlink */
-  DEFAULT_IO_TIMEOUT_MS = 30000, /* the kernel's default */
+  LINK_MS = 10000, /* how long to wait for udev's symlink */
 };
 
 /* Returns the number in /dev/nbdN or nbdN, or DEVICE_NONE after printing an
@@ -51,28 +47,6 @@ read_device (const char *text)
   complain ("%s: this is not an NBD device of the kernel, such as /dev/nbd0.",
             text);
   return DEVICE_NONE;
-}
-
-/* Returns false after printing an error. */
-static bool
-open_driver (struct driver *driver)
-{
-  static const char *const load[] = { "modprobe", "nbd", NULL };
-  int status;
-
-  if (geteuid () != 0) {
-    complain ("only root can attach and detach devices.");
-    return false;
-  }
-  status = driver_open (driver);
-  if (status == ENOENT && run_program (load) == 0)
-    status = driver_open (driver);
-  if (status == ENOENT)
-    complain ("this kernel has no module nbd, or does not load it.");
-  else if (status != 0)
-    complain ("the kernel's NBD driver does not answer: %s.",
-              strerror (status));
-  return status == 0;
 }
 
 /* ---------------------------------------------------------- in this process */
@@ -104,7 +78,7 @@ keep_attached (const char *volume, int index)
   };
   bool attached;
 
-  if (!open_driver (&driver))
+  if (!nbd_device_open_driver (&driver))
     return EXIT_REFUSED;
   snprintf (proxy, sizeof proxy, "/run/duetproxy/%s.sock", volume);
   prepare_process ();
@@ -244,73 +218,26 @@ run_attach (const struct command_line *line)
 
 /* ------------------------------------------------------------------- detach */
 
-/* Disconnects the device.  Returns the exit status. */
-static int
-disconnect (struct driver *driver, const char *volume, int index, bool force)
-{
-  char name[ATTACHMENT_NAME];
-  int status;
-
-  attachment_name (volume, name);
-  status = force ? driver_disconnect (driver, (uint32_t) index)
-                 : detach_unused (driver, DEVICES, index, name);
-  if (status == EBUSY)
-    complain ("%s is in use, and stays attached.  Unmount it, and stop the "
-              "programs and loop\ndevices that have it open.  These commands "
-              "show them:\n"
-              "  lsblk /dev/nbd%d; fuser -v /dev/nbd%d /dev/nbd%dp*; losetup",
-              volume, index, index, index);
-  else if (status != 0)
-    complain ("%s: the kernel does not detach /dev/nbd%d: %s", volume, index,
-              strerror (status));
-  /* Another volume may have taken the device already. */
-  else if (!device_is_connected (DEVICES, index))
-    device_set_timeout (DEVICES, index, DEFAULT_IO_TIMEOUT_MS);
-  return status == 0 ? EXIT_OK : EXIT_REFUSED;
-}
-
 int
 run_detach (const struct command_line *line)
 {
   const char *volume = line->words[0];
-  char name[ATTACHMENT_NAME], unit[UNIT_NAME];
+  char unit[UNIT_NAME];
   const char *stop[] = { "systemctl", "stop", "--no-block",
                          unit_of (volume, unit), NULL };
-  struct driver driver;
-  int index, status = EXIT_OK;
+  int status = nbd_device_detach (volume, is_given (line, OPTION_FORCE));
 
-  attachment_name (volume, name);
-  index = device_find (DEVICES, name);
-  if (index == DEVICE_NONE &&
+  if (status == EXIT_NO_VOLUME &&
       (!units_has_systemd () || !units_is_active (unit))) {
     complain ("%s is not attached.", volume);
     return EXIT_REFUSED;
   }
-  if (index != DEVICE_NONE) {
-    if (!open_driver (&driver))
-      return EXIT_REFUSED;
-    status = disconnect (&driver, volume, index, is_given (line, OPTION_FORCE));
-    driver_close (&driver);
-  }
+  if (status == EXIT_REFUSED)
+    return status;
   /* The unit exits by itself unless it is still waiting for a node, so stop it
    * for that case.  Do not block: the unit itself may be running this command.
    */
-  if (status == EXIT_OK && units_has_systemd ())
+  if (units_has_systemd ())
     run_program (stop);
-  return status;
-}
-
-void
-attach_force_detach (const char *volume)
-{
-  char name[ATTACHMENT_NAME];
-  struct driver driver;
-  int index;
-
-  attachment_name (volume, name);
-  index = device_find (DEVICES, name);
-  if (index == DEVICE_NONE || !open_driver (&driver))
-    return;
-  disconnect (&driver, volume, index, true);
-  driver_close (&driver);
+  return EXIT_OK;
 }

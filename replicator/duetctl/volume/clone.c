@@ -12,8 +12,7 @@
 
 #include "format/zeros.h"
 #include "image.h"
-#include "duetctl/nbd-reader.h"
-#include "duetctl/run.h"
+#include "duetctl/host/nbd-reader.h"
 #include "duetctl/duetctl.h"
 #include "exportname.h"
 #include "base/fileio.h"

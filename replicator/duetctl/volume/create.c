@@ -15,7 +15,7 @@
  * only does the missing steps.  If the other node cannot be reached, the volume
  * has one copy, and the task file stays until the other node has its copy.
  */
-#include <errno.h>
+#include <libnbd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,16 +25,16 @@
 #include "base/fileio.h"
 #include "create.h"
 #include "delete.h"
-#include "pool.h"
-#include "duetctl/reach.h"
-#include "duetctl/run.h"
-#include "task.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/run/reach.h"
+#include "duetctl/host/task.h"
 #include "duetctl/duetctl.h"
 #include "base/values.h"
 
 enum {
   POLL_MS = 100,
   CONNECT_MS = 10000, /* how long to wait for the nodes to connect */
+  SERVE_MS = 60000,   /* how long to wait until the volume serves */
   UNDO_MS = 10000,    /* with --timeout: limit for the deletion on the peer */
 };
 
@@ -96,7 +96,74 @@ open_image (struct creation *creation)
   return false;
 }
 
-/* --------------------------------------------------------- without the peer */
+/* ---------------------------------------------------------- the first start */
+
+/* Connects to the volume once through this machine's proxy.  That selects the
+ * first primary, which snapshots and resizes need.  With clients=any, the proxy
+ * also needs this connection before it can fail over (docs/architecture.md,
+ * "Who may serve").
+ */
+static void
+use_once (const char *name)
+{
+  uint64_t until_ms = clock_ms () + SERVE_MS;
+  struct nbd_handle *nbd = nbd_create ();
+  char *path;
+
+  if (nbd == NULL || asprintf (&path, PROXY_SOCKET, name) == -1) {
+    nbd_close (nbd);
+    return;
+  }
+  if (nbd_aio_connect_unix (nbd, path) == 0)
+    while (nbd_aio_is_connecting (nbd) > 0 && clock_ms () < until_ms &&
+           !run_timed_out () && nbd_poll (nbd, POLL_MS) != -1)
+      ;
+  if (nbd_aio_is_ready (nbd) > 0)
+    nbd_shutdown (nbd, 0);
+  else
+    complain ("%s: cannot connect: journalctl -u duetproxy@%s shows why.", path,
+              name);
+  nbd_close (nbd);
+  free (path);
+}
+
+/* Waits until both nodes are connected, or until the only node serves.  Returns
+ * the exit status.
+ */
+static int
+await_peer (const struct creation *creation)
+{
+  const char *name = creation->request->name;
+  uint64_t until_ms = clock_ms () + SERVE_MS;
+  json_t *status = NULL;
+  bool ready = false;
+  bool own_limit = creation->request->timeout_ms != 0;
+
+  while (!ready && !run_was_interrupted () &&
+         (own_limit || clock_ms () < until_ms)) {
+    json_decref (status);
+    status = volume_ask_status (name, NULL);
+    ready = status != NULL &&
+      (node_commands_status_is (status, "insync") ||
+       node_commands_status_is (status, "solo"));
+    if (!ready)
+      duetctl_sleep_ms (POLL_MS);
+  }
+  if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
+    use_once (name);
+    json_decref (status);
+    status = volume_ask_status (name, NULL);
+  }
+  if (ready && !creation->alone)
+    printf ("%s: %s: %s\n", name, format_get_text (status, "state"),
+            format_get_text (status, "reason"));
+  else if (!ready)
+    complain ("%s: its node was started and does not serve: %s.", name,
+              format_get_text (status, "reason"));
+  json_decref (status);
+  return ready ? EXIT_OK : EXIT_TIMEOUT;
+}
+
 /* Starts the node without a peer, so that it serves at once.  After that,
  * writes the configuration with both nodes.
  */
@@ -108,7 +175,7 @@ start_alone (struct creation *creation)
 
   creation->alone = true;
   if (new_conf_rewrite (creation) && units_start (name) == EXIT_OK)
-    status = units_wait_for_peer (creation);
+    status = await_peer (creation);
   creation->alone = false;
   if (status != EXIT_OK)
     return status;
@@ -358,7 +425,7 @@ create_from_scratch (struct creation *creation)
   if (status != EXIT_OK)
     return status;
   if (is_on_peer (creation) || creation->pair->node_count < CONF_NODES) {
-    status = units_wait_for_peer (creation);
+    status = await_peer (creation);
     if (status != EXIT_OK && request->timeout_ms != 0)
       abort_creation (creation);
     else if (status != EXIT_OK)
@@ -423,7 +490,7 @@ resume_creation (struct creation *creation, const struct volume_conf *conf)
   if (status == PEER_LOST)
     return defer_peer (creation);
   if (status == EXIT_OK)
-    status = units_wait_for_peer (creation);
+    status = await_peer (creation);
   if (status == EXIT_OK)
     task_end (name, TASK_CREATE);
   return status;

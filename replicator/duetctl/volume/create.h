@@ -5,7 +5,6 @@
  *   create.c    the steps on both hosts
  *   new-conf.c  its configuration, and the choice of its ports
  *   existing.c  files of an earlier volume in the same place
- *   units.c     starts its systemd units, and waits until it serves
  */
 #ifndef DUET_DUETCTL_CREATE_H
 #define DUET_DUETCTL_CREATE_H
@@ -41,10 +40,6 @@ uint64_t create_get_size (const struct creation *creation);
 
 /* --------------------------------------------------------- configuration */
 
-/* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
- * false after printing an error.
- */
-bool new_conf_check_pair (const struct volume_conf *pair);
 /* Writes the volume's configuration.  Its ports are those of pair.conf plus an
  * offset (creation->number).  Unless an offset was requested, the lowest offset
  * that gives free ports is used.  Returns the exit status.
@@ -109,14 +104,5 @@ bool existing_is_unfinished (const struct creation *creation,
 bool existing_is_repeated (const struct creation *creation,
                            const struct existing *before,
                            const struct existing *now);
-
-/* -------------------------------------------------------------------- units */
-
-/* Waits until both nodes are connected, or until the only node serves.  Returns
- * the exit status.
- */
-int units_wait_for_peer (const struct creation *creation);
-/* Is the node of the volume NAME connected to its peer? */
-bool units_is_connected (const char *name);
 
 #endif /* DUET_DUETCTL_CREATE_H */

@@ -10,8 +10,7 @@
 
 #include "create.h"
 #include "delete.h"
-#include "duetctl/run.h"
-#include "task.h"
+#include "duetctl/host/task.h"
 #include "duetctl/duetctl.h"
 
 enum { IDS_TEXT = 256 };

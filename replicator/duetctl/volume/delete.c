@@ -19,9 +19,8 @@
 #include "duetctl/status/clients.h"
 #include "create.h"
 #include "delete.h"
-#include "pool.h"
-#include "duetctl/run.h"
-#include "task.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/task.h"
 #include "volumes.h"
 #include "duetctl/duetctl.h"
 

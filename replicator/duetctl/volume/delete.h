@@ -10,39 +10,6 @@
 
 #include "volumes.h"
 
-/* Start and stop the units of the volume on this node: the node, the proxy, and
- * the socket of the proxy.  units_start returns the exit status.  If the node
- * may still run, units_stop prints an error and returns false.
- */
-int units_start (const char *name);
-bool units_stop (const char *name);
-/* Enables or disables up to four UNITS durably.  The list ends with NULL.  No
- * other code may run "systemctl enable" or "disable".  Returns false after
- * printing an error.
- */
-bool units_set_enabled (const char *const *units, bool enabled);
-bool units_has_systemd (void);
-bool units_is_enabled (const char *unit);
-bool units_are_enabled (const char *name);
-/* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or
- * "duetproxy".  Returns false after printing an error.
- */
-bool units_run_job (const char *verb, const char *program, const char *name);
-/* Starts the volume's proxy and its socket.  If a client made the socket start
- * the proxy, that job could wait for the client's own unit.  Returns false
- * after printing an error.
- */
-bool units_start_proxy (const char *name);
-/* Stops the volume's proxy, except during a shutdown.  The next client starts
- * it again.  Returns false after printing an error.
- */
-bool units_stop_proxy (const char *name);
-bool units_is_active (const char *unit);
-/* Both return false after printing an error. */
-bool units_start_if_inactive (const char *unit);
-bool units_stop_if_active (const char *unit);
-/* Returns the process id of the volume's PROGRAM, or 0 if it does not run. */
-long units_main_pid (const char *program, const char *name);
 /* Deletes the state file of volume NAME in PROXY_FOLDER, and the files that the
  * proxy has created beside it.  Returns false after printing an error.
  */

@@ -12,7 +12,7 @@
 
 #include "format/meta.h"
 #include "create.h"
-#include "task.h"
+#include "duetctl/host/task.h"
 #include "duetctl/duetctl.h"
 #include "base/fileio.h"
 #include "store/metafile.h"

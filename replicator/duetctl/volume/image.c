@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "image.h"
-#include "duetctl/run.h"
 #include "volumes.h"
 #include "duetctl/duetctl.h"
 #include "store/contents.h"

@@ -20,7 +20,6 @@
 #include "base/clock.h"
 #include "delete.h"
 #include "duetctl/commands.h"
-#include "duetctl/run.h"
 
 #define FOLDERS "/run/duet-files"
 /* A name with these characters is also valid in a unit name and in a URI. */

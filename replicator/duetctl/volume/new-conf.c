@@ -1,76 +1,21 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * new-conf.c: writes the configuration of a new volume.  It has the size and
- * the ports, and inherits the rest (conf/inherit.h).  The volume's "number" is
- * a port offset: it is added to each port in pair.conf.
- *
- * A number is taken if any of the resulting ports is in use.  The port may be
- * configured for another volume on this machine, or a program may have it open.
- * It may also belong to a volume whose deletion is still pending on the other
- * node.
+ * the ports, and inherits the rest (conf/inherit.h).
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "conf/inherit.h"
 #include "create.h"
-#include "task.h"
 #include "volumes.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/apply/apply.h"
-
-struct volume_conf *
-new_conf_read_pair (void)
-{
-  char error[CONF_ERROR];
-  char *path = conf_path (PAIR_NAME);
-  struct volume_conf *pair = NULL;
-
-  if (path != NULL && access (path, F_OK) == -1)
-    complain ("%s: %s\n"
-              "It describes the two nodes once for all volumes, on both:\n"
-              "  node=alpha 192.0.2.1\n"
-              "  node=beta 192.0.2.2\n"
-              "  tls-psk=/etc/duet/pair.psk\n"
-              "  nbd-tls-psk=/etc/duet/pair.nbd.psk\n"
-              "  primary=holder\n"
-              "and other settings that all volumes share: duet-start(1).\n"
-              "Create each key with psktool -u duet -p FILE, and copy it to "
-              "both nodes.",
-              path, strerror (errno));
-  else if (path != NULL) {
-    pair = conf_read (path, error);
-    if (pair == NULL)
-      complain ("%s", error);
-  }
-  free (path);
-  return pair;
-}
-
-bool
-new_conf_check_pair (const struct volume_conf *pair)
-{
-  for (size_t i = 0; i < pair->count; i++) {
-    const struct conf_line *line = &pair->lines[i];
-
-    if (!inherit_is_for_one_volume (line->key))
-      continue;
-    complain (
-      "%s:%u: %s= is for one volume, and this file is for all volumes: remove "
-      "the line.",
-      pair->path, line->line, line->key);
-    return false;
-  }
-  return true;
-}
 
 /* Prints KEY=VALUE, with quotes if the value needs them. */
 static void
@@ -240,105 +185,4 @@ new_conf_rewrite (struct creation *creation)
   if (folder != -1)
     close (folder);
   return written;
-}
-
-/* -------------------------------------------------------------------- ports */
-
-static const char *const keys[] = { "link-port", "nbd-port", "http",
-                                    "proxy-http" };
-
-enum { KEYS = sizeof keys / sizeof keys[0] };
-
-/* Returns the port in a value such as "127.0.0.1:7180", or 0 if there is none.
- */
-static unsigned
-port_in (const char *value)
-{
-  const char *colon = value != NULL ? strrchr (value, ':') : NULL;
-
-  if (value == NULL)
-    return 0;
-  return (unsigned) strtoul (colon != NULL ? colon + 1 : value, NULL, 10);
-}
-
-static unsigned
-port_of_conf (const struct volume_conf *conf, const char *key)
-{
-  if (strcmp (key, "link-port") == 0)
-    return conf->link_port;
-  if (strcmp (key, "nbd-port") == 0)
-    return conf->nbd_port;
-  return port_in (conf_value (conf, key));
-}
-
-unsigned
-new_conf_port_of_number (const struct volume_conf *pair, const char *key,
-                         long number)
-{
-  unsigned base = port_of_conf (pair, key);
-
-  return base != 0 ? base + (unsigned) number : 0;
-}
-
-static bool
-is_in_conf (const struct volumes *volumes, const char *name, unsigned port)
-{
-  for (size_t i = 0; i < volumes->count; i++) {
-    const struct volume *volume = &volumes->list[i];
-
-    if (volume->conf == NULL || strcmp (volume->name, name) == 0)
-      continue;
-    for (size_t k = 0; k < KEYS; k++)
-      if (port_of_conf (volume->conf, keys[k]) == port)
-        return true;
-  }
-  return false;
-}
-
-static bool
-is_listened_on (unsigned port)
-{
-  struct sockaddr_in6 address = { .sin6_family = AF_INET6,
-                                  .sin6_addr = in6addr_any,
-                                  .sin6_port = htons ((uint16_t) port) };
-  struct sockaddr_in address4 = { .sin_family = AF_INET,
-                                  .sin_port = htons ((uint16_t) port) };
-  bool taken = false;
-
-  for (int i = 0; i < 2 && !taken; i++) {
-    int fd = socket (i == 0 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC,
-                     0);
-
-    if (fd == -1)
-      continue;
-    /* With SO_REUSEADDR, connections in TIME_WAIT do not make the port look
-     * busy.
-     */
-    setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof (int));
-    if (i == 1)
-      setsockopt (fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 1 }, sizeof (int));
-    taken = bind (fd,
-                  i == 0 ? (const struct sockaddr *) &address4
-                         : (const struct sockaddr *) &address,
-                  i == 0 ? sizeof address4 : sizeof address) == -1 ||
-      listen (fd, 1) == -1;
-    close (fd);
-  }
-  return taken;
-}
-
-unsigned
-new_conf_port_taken (const struct volumes *volumes, const char *name,
-                     const struct volume_conf *pair, long number)
-{
-  for (size_t k = 0; k < KEYS; k++) {
-    unsigned port = new_conf_port_of_number (pair, keys[k], number);
-
-    if (port == 0)
-      continue;
-    if (port > UINT16_MAX || is_in_conf (volumes, name, port) ||
-        task_has_port (port) || is_listened_on (port))
-      return port;
-  }
-  return 0;
 }

@@ -11,8 +11,8 @@
 #include "base/free-space.h"
 #include "base/textfile.h"
 #include "duetctl/commands.h"
-#include "duetctl/thin-status.h"
-#include "pool.h"
+#include "duetctl/host/thin-status.h"
+#include "duetctl/host/pool.h"
 #include "volumes.h"
 
 /* -------------------------------------------------------------------- list */

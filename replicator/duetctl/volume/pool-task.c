@@ -13,8 +13,8 @@
 
 #include "base/fileio.h"
 #include "duetctl/duetctl.h"
-#include "pool.h"
-#include "task.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/task.h"
 #include "volumes.h"
 
 /* The lock of the pair itself can be held for hours. */

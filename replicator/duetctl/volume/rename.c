@@ -16,9 +16,8 @@
 
 #include "duetctl/status/clients.h"
 #include "delete.h"
-#include "pool.h"
-#include "duetctl/run.h"
-#include "task.h"
+#include "duetctl/host/pool.h"
+#include "duetctl/host/task.h"
 #include "duetctl/duetctl.h"
 #include "base/fileio.h"
 #include "base/json-values.h"

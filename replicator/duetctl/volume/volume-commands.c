@@ -87,12 +87,6 @@ run_rename (const struct command_line *line)
 }
 
 int
-run_finish (const struct command_line *line)
-{
-  return task_finish_volumes (line->volume);
-}
-
-int
 run_list (const struct command_line *line)
 {
   const char *peer_via = line->options[OPTION_PEER_VIA];

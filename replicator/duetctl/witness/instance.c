@@ -11,8 +11,7 @@
 
 #include "base/fileio.h"
 #include "duetctl/duetctl.h"
-#include "duetctl/run.h"
-#include "duetctl/volume/task.h"
+#include "duetctl/host/task.h"
 #include "duetctl/volume/volumes.h"
 #include "instance.h"
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "duetctl/host/task.h"
 #include "duetctl/commands.h"
 #include "duetctl/volume/create.h"
 #include "instance.h"

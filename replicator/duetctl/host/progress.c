@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "duetctl.h"
+#include "host.h"
 
 enum {
   FOLLOW_MS = 300,
@@ -25,12 +25,6 @@ on_interrupt (int signal)
 {
   (void) signal;
   interrupted = 1;
-}
-
-bool
-progress_on_terminal (void)
-{
-  return isatty (STDOUT_FILENO) != 0;
 }
 
 void
@@ -51,15 +45,6 @@ progress_check_interrupt (const char *message)
   complain ("%s", message);
   signal (SIGINT, SIG_DFL);
   raise (SIGINT);
-}
-
-void
-progress_clear_line (void)
-{
-  if (progress_on_terminal ()) {
-    printf ("\r\033[K");
-    fflush (stdout);
-  }
 }
 
 void

@@ -1,10 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * pool.h: the pools of this host (conf/pools.h).
- *
- *   pool.c           prepares a pool's folder and a node's unit
- *   pool-commands.c  duetctl pool
- *   pool-task.c      adds or removes a pool on both hosts
  */
 #ifndef DUET_DUETCTL_POOL_H
 #define DUET_DUETCTL_POOL_H
@@ -30,17 +26,5 @@ bool pool_prepare_folder (const struct volume_conf *conf, const char *pool);
 bool pool_prepare_unit (const char *volume);
 /* Undoes pool_prepare_unit.  Call this after the unit was disabled. */
 void pool_remove_from_unit (const char *volume);
-
-/* Runs the pool command WORDS on the other host, unless PEER_VIA is NULL.  Then
- * stores TEXT as pair.conf of this host.  Returns false after printing an
- * error.
- */
-bool pool_change (const struct volume_conf *pair, const char *pool,
-                  const char *peer_via, const char *const *words,
-                  const char *text);
-/* Resumes the task (task.h) of pool_change.  Returns the exit status, or
- * PEER_LOST.
- */
-int pool_finish (const char *name);
 
 #endif /* DUET_DUETCTL_POOL_H */

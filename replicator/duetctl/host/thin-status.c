@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "base/free-space.h"
-#include "run.h"
+#include "duetctl/run/run.h"
 
 #define NEW_STATUS FREE_SPACE_THIN_STATUS ".new"
 #define ERRORS     FREE_SPACE_THIN_STATUS ".errors"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "duetctl.h"
+#include "output.h"
 #include "base/json-values.h"
 #include "base/values.h"
 
@@ -132,4 +132,19 @@ format_has_reason (const json_t *status, enum reason reason)
 
   return strncmp (format_get_text (status, "reason"), start, strlen (start)) ==
     0;
+}
+
+bool
+node_commands_status_is (const json_t *status, const char *word)
+{
+  const char *state = format_get_text (status, "state");
+  const json_t *peer = json_object_get (status, "peer");
+  bool member = strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0;
+
+  if (strcmp (word, "serving") == 0)
+    return json_is_true (json_object_get (status, "serving"));
+  if (strcmp (word, "insync") == 0)
+    return member && json_is_true (json_object_get (peer, "connected")) &&
+      !json_is_object (json_object_get (status, "resync"));
+  return strcmp (state, word) == 0;
 }

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "commands.h"
 #include "conf/conf.h"
 #include "conf/node-uri.h"
 #include "conf/server-command.h"
@@ -374,21 +373,6 @@ add_reported (struct nbd_reader_backup_options *options, const char *socket)
               socket);
   json_decref (answer);
   return status;
-}
-
-struct nbd_reader_backup_options
-nbd_reader_backup_options (const struct command_line *line)
-{
-  struct nbd_reader_backup_options options = {
-    .name = line->words[0],
-    .file = line->words[1],
-    .since = line->options[OPTION_SINCE],
-    .from_count = line->from_count,
-    .rate = line->rate,
-  };
-
-  memcpy (options.from, line->from, sizeof options.from);
-  return options;
 }
 
 int

@@ -1,33 +1,25 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * units.c: starts and stops the systemd units of a volume on this machine, and
- * waits until its node serves.
+ * units.c: starts and stops the systemd units of a volume on this machine.
  */
 #include <assert.h>
 #include <glob.h>
-#include <libnbd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/fileio.h"
 #include "conf/volumes.h"
-#include "create.h"
-#include "delete.h"
 #include "pool.h"
-#include "duetctl/run.h"
-#include "duetctl/duetctl.h"
+#include "host.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
 
 enum {
-  POLL_MS = 100,
   UNITS_MAX = 4, /* units in one call of systemctl */
   UNIT_NAME = CONF_VOLUME + 32,
-  CONNECT_MS = 60000,       /* how long to wait for the nodes to connect */
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
 
@@ -287,69 +279,6 @@ units_start (const char *name)
   return status;
 }
 
-/* Connects to the volume once through this machine's proxy.  That selects the
- * first primary, which snapshots and resizes need.  With clients=any, the proxy
- * also needs this connection before it can fail over (docs/architecture.md,
- * "Who may serve").
- */
-static void
-use_once (const char *name)
-{
-  uint64_t until_ms = clock_ms () + CONNECT_MS;
-  struct nbd_handle *nbd = nbd_create ();
-  char *path;
-
-  if (nbd == NULL || asprintf (&path, PROXY_SOCKET, name) == -1) {
-    nbd_close (nbd);
-    return;
-  }
-  if (nbd_aio_connect_unix (nbd, path) == 0)
-    while (nbd_aio_is_connecting (nbd) > 0 && clock_ms () < until_ms &&
-           !run_timed_out () && nbd_poll (nbd, POLL_MS) != -1)
-      ;
-  if (nbd_aio_is_ready (nbd) > 0)
-    nbd_shutdown (nbd, 0);
-  else
-    complain ("%s: cannot connect: journalctl -u duetproxy@%s shows why.", path,
-              name);
-  nbd_close (nbd);
-  free (path);
-}
-
-int
-units_wait_for_peer (const struct creation *creation)
-{
-  const char *name = creation->request->name;
-  uint64_t until_ms = clock_ms () + CONNECT_MS;
-  json_t *status = NULL;
-  bool ready = false;
-  bool own_limit = creation->request->timeout_ms != 0;
-
-  while (!ready && !run_was_interrupted () &&
-         (own_limit || clock_ms () < until_ms)) {
-    json_decref (status);
-    status = volume_ask_status (name, NULL);
-    ready = status != NULL &&
-      (node_commands_status_is (status, "insync") ||
-       node_commands_status_is (status, "solo"));
-    if (!ready)
-      duetctl_sleep_ms (POLL_MS);
-  }
-  if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
-    use_once (name);
-    json_decref (status);
-    status = volume_ask_status (name, NULL);
-  }
-  if (ready && !creation->alone)
-    printf ("%s: %s: %s\n", name, format_get_text (status, "state"),
-            format_get_text (status, "reason"));
-  else if (!ready)
-    complain ("%s: its node was started and does not serve: %s.", name,
-              format_get_text (status, "reason"));
-  json_decref (status);
-  return ready ? EXIT_OK : EXIT_TIMEOUT;
-}
-
 bool
 units_is_connected (const char *name)
 {
@@ -368,7 +297,8 @@ units_stop (const char *name)
   char *units[4] = { NULL }, *socket;
   int status = -1;
 
-  attach_force_detach (name);
+  /* Without the proxy, programs that use the device would wait forever. */
+  nbd_device_detach (name, true);
   if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
       asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
       asprintf (&units[2], "duet@%s.service", name) != -1 &&

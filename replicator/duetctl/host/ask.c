@@ -9,7 +9,7 @@
 
 #include "format/reasons.h"
 #include "net/control-query.h"
-#include "duetctl.h"
+#include "host.h"
 
 enum { ANSWER_S = 10 }; /* how long to wait for a silent node */
 

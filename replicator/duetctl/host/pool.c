@@ -18,10 +18,8 @@
 
 #include "base/fileio.h"
 #include "base/textfile.h"
-#include "delete.h"
-#include "duetctl/duetctl.h"
+#include "host.h"
 #include "pool.h"
-#include "volumes.h"
 
 #define DROP_IN_FOLDER "/etc/systemd/system/duet@%s.service.d"
 #define DROP_IN        DROP_IN_FOLDER "/pool.conf"

@@ -10,8 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "duetctl/volume/volumes.h"
-#include "duetctl.h"
+#include "host.h"
 #include "running-nodes.h"
 
 enum { NODES_MAX = 64 /* limit on the volumes listed in an error message */ };

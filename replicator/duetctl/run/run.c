@@ -27,7 +27,7 @@
 #include "base/fileio.h"
 #include "reach.h"
 #include "run.h"
-#include "duetctl.h"
+#include "duetctl/output/output.h"
 
 enum { POLL_MS = 10 };
 
@@ -84,6 +84,15 @@ run_release_signals (void)
 {
   interrupted = 0;
   handle_signals (SIG_DFL);
+}
+
+void
+duetctl_sleep_ms (uint64_t ms)
+{
+  struct timespec pause = { .tv_sec = (time_t) (ms / 1000),
+                            .tv_nsec = (long) (ms % 1000) * 1000000 };
+
+  nanosleep (&pause, NULL);
 }
 
 /* -------------------------------------------------------------------- run */

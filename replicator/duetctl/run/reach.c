@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "duetctl.h"
+#include "duetctl/output/output.h"
 #include "net/paths.h"
 #include "reach.h"
 

@@ -57,6 +57,7 @@ bool run_timed_out (void);
 bool run_was_interrupted (void);
 /* From now on, SIGINT, SIGTERM and SIGHUP end duetctl at once. */
 void run_release_signals (void);
+void duetctl_sleep_ms (uint64_t ms);
 
 /* ----------------------------------------------------------- the other node */
 

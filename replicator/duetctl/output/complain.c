@@ -10,7 +10,7 @@
 #include <sys/un.h>
 
 #include "base/json-values.h"
-#include "duetctl.h"
+#include "output.h"
 
 enum { COMPLAIN_TEXT = 600 };
 

@@ -64,4 +64,13 @@ bool task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind);
  */
 int task_lock (const char *volume, bool first);
 
+/* "duetctl finish" calls this first. */
+void task_begin_finishing (void);
+/* Returns true if the current command is "duetctl finish". */
+bool task_is_finishing (void);
+/* Starts `duetctl finish` in the background.  It runs until the other node is
+ * back.
+ */
+void task_finish_later (void);
+
 #endif /* DUET_DUETCTL_TASK_H */

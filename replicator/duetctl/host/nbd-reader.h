@@ -11,7 +11,18 @@
 
 #include <libnbd.h>
 
-#include "duetctl.h"
+#include "host.h"
+
+enum { BACKUP_NODES = 8 };
+
+struct nbd_reader_backup_options {
+  const char *name, *file;
+  const char *since;              /* an older snapshot, or NULL */
+  const char *from[BACKUP_NODES]; /* URIs of the nodes */
+  unsigned from_count;
+  char *found[BACKUP_NODES]; /* the URIs that nbd_reader_find_nodes has added */
+  uint64_t rate;             /* bytes per second; 0: no limit */
+};
 
 static inline uint64_t
 least (uint64_t a, uint64_t b)
@@ -65,13 +76,6 @@ bool nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
                            enum plan_kind kind);
 /* Removes everything before FROM from the plan. */
 void nbd_reader_clip_plan (struct plan *plan, uint64_t from);
-
-/* nbd_reader_backup_options collects the options of a backup or rollback from
- * the command line.  Call nbd_reader_find_nodes next.
- */
-struct command_line;
-struct nbd_reader_backup_options
-nbd_reader_backup_options (const struct command_line *line);
 
 /* Without --from, fills options->from with the URIs of the nodes.  They come
  * from the configuration of VOLUME, or from the status of the node on SOCKET.

@@ -6,9 +6,8 @@
 #include <strings.h>
 #include <sys/un.h>
 
-#include "duetctl/duetctl.h"
+#include "host.h"
 #include "exportname.h"
-#include "volumes.h"
 
 /* The path of the proxy's socket is the first one to become too long. */
 enum {

@@ -13,12 +13,8 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "delete.h"
-#include "pool.h"
-#include "duetctl/apply/apply.h"
-#include "duetctl/run.h"
 #include "task.h"
-#include "duetctl/duetctl.h"
+#include "host.h"
 #include "base/fileio.h"
 
 enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
@@ -26,19 +22,14 @@ enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
 /* duet-finish.service has a condition for each ending. */
 static const struct {
   const char *ending, *description;
-  int (*resume) (const char *name); /* returns the exit status, or PEER_LOST */
 } kinds[TASK_KINDS] = {
-  [TASK_RENAME] = { ".renaming", "an incomplete rename is not yet undone",
-                    rename_finish },
-  [TASK_POOL] = { ".pooling", "the pools may differ between the nodes",
-                  pool_finish },
-  [TASK_DELETE] = { ".deleting", "not yet deleted on both nodes",
-                    delete_finish },
-  [TASK_CREATE] = { ".creating", "not yet created on both nodes",
-                    create_finish },
-  [TASK_APPLY] = { ".applying", "not yet applied on both nodes", apply_finish },
-  [TASK_WITNESS] = { ".installing", "a new witness is not yet used or removed",
-                     apply_finish_witness },
+  [TASK_RENAME] = { ".renaming", "an incomplete rename is not yet undone" },
+  [TASK_POOL] = { ".pooling", "the pools may differ between the nodes" },
+  [TASK_DELETE] = { ".deleting", "not yet deleted on both nodes" },
+  [TASK_CREATE] = { ".creating", "not yet created on both nodes" },
+  [TASK_APPLY] = { ".applying", "not yet applied on both nodes" },
+  [TASK_WITNESS] = { ".installing",
+                     "a new witness is not yet used or removed" },
 };
 
 const char *
@@ -190,6 +181,12 @@ enum { START_MS = 10000 };
 
 static bool finishing;
 
+void
+task_begin_finishing (void)
+{
+  finishing = true;
+}
+
 bool
 task_is_finishing (void)
 {
@@ -205,43 +202,4 @@ task_finish_later (void)
   run_set_timeout (0);
   if (!finishing)
     run_limited (words, RUN_SILENT, START_MS);
-}
-
-/* Works on the tasks of KIND, for VOLUME or for all names if it is NULL. */
-static int
-finish_kind (enum task_kind kind, const char *volume)
-{
-  DIR *folder = opendir (conf_folder ());
-  char name[CONF_VOLUME];
-  enum task_kind found;
-  int status = EXIT_OK;
-
-  while (folder != NULL && task_next (folder, name, &found)) {
-    if (found != kind || (volume != NULL && strcmp (volume, name) != 0))
-      continue;
-    int one = kinds[kind].resume (name);
-
-    if (one == PEER_LOST || (one == EXIT_OK && task_exists (name, kind)))
-      one = EXIT_UNREACHABLE;
-    if (one != EXIT_OK)
-      status = one;
-  }
-  if (folder != NULL)
-    closedir (folder);
-  return status;
-}
-
-int
-task_finish_volumes (const char *volume)
-{
-  int status = EXIT_OK;
-
-  finishing = true;
-  for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
-    int one = finish_kind (kind, volume);
-
-    if (one != EXIT_OK)
-      status = one;
-  }
-  return status;
 }

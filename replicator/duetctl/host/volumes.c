@@ -10,8 +10,7 @@
 #include <unistd.h>
 
 #include "base/suggest.h"
-#include "duetctl/duetctl.h"
-#include "volumes.h"
+#include "host.h"
 
 bool
 check_access (void)
@@ -164,4 +163,26 @@ volume_is_on_peer (const char *via, const struct conf_node *peer,
     has = has || strcmp (format_get_text (volume, "volume"), name) == 0;
   json_decref (list);
   return has;
+}
+
+bool
+list_read_volumes (struct volumes *volumes)
+{
+  char error[CONF_ERROR];
+  bool read = volumes_read (volumes, error);
+
+  if (!read)
+    complain ("%s", error);
+  return read;
+}
+
+bool
+has_several_volumes (void)
+{
+  struct volumes volumes;
+  char error[CONF_ERROR];
+  bool several = volumes_read (&volumes, error) && volumes.count > 1;
+
+  volumes_free (&volumes);
+  return several;
 }

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * conf-files.c: reads and writes the files in the folder of the configuration.
+ */
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/fileio.h"
+#include "conf/inherit.h"
+#include "host.h"
+
+struct volume_conf *
+new_conf_read_pair (void)
+{
+  char error[CONF_ERROR];
+  char *path = conf_path (PAIR_NAME);
+  struct volume_conf *pair = NULL;
+
+  if (path != NULL && access (path, F_OK) == -1)
+    complain ("%s: %s\n"
+              "It describes the two nodes once for all volumes, on both:\n"
+              "  node=alpha 192.0.2.1\n"
+              "  node=beta 192.0.2.2\n"
+              "  tls-psk=/etc/duet/pair.psk\n"
+              "  nbd-tls-psk=/etc/duet/pair.nbd.psk\n"
+              "  primary=holder\n"
+              "and other settings that all volumes share: duet-start(1).\n"
+              "Create each key with psktool -u duet -p FILE, and copy it to "
+              "both nodes.",
+              path, strerror (errno));
+  else if (path != NULL) {
+    pair = conf_read (path, error);
+    if (pair == NULL)
+      complain ("%s", error);
+  }
+  free (path);
+  return pair;
+}
+
+bool
+new_conf_check_pair (const struct volume_conf *pair)
+{
+  for (size_t i = 0; i < pair->count; i++) {
+    const struct conf_line *line = &pair->lines[i];
+
+    if (!inherit_is_for_one_volume (line->key))
+      continue;
+    complain (
+      "%s:%u: %s= is for one volume, and this file is for all volumes: remove "
+      "the line.",
+      pair->path, line->line, line->key);
+    return false;
+  }
+  return true;
+}
+
+json_t *
+shared_files_text (const char *path)
+{
+  struct textfile file;
+  json_t *text;
+
+  if (textfile_read (path, &file) != NULL)
+    return NULL;
+  text = json_string (file.text);
+  textfile_free (&file);
+  return text;
+}
+
+bool
+shared_files_write (const char *path, const char *text)
+{
+  json_t *old = shared_files_text (path);
+  bool same = old != NULL && strcmp (json_string_value (old), text) == 0;
+  struct stat folder;
+
+  json_decref (old);
+  /* With the group of the configuration, nodes and proxies can read it. */
+  if (same ? fileio_commit (path) == 0
+           : stat (conf_folder (), &folder) == 0 &&
+          fileio_replace (path, text, 0640, folder.st_gid) == 0)
+    return true;
+  complain ("%s: %s", path, fileio_error (errno, path));
+  return false;
+}

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * host.h: this host: its volumes, files and units, and its nodes.
+ */
+#ifndef DUET_DUETCTL_HOST_H
+#define DUET_DUETCTL_HOST_H
+
+#include "conf/volumes.h"
+#include "duetctl/output/output.h"
+#include "duetctl/run/run.h"
+
+/* The socket for the clients of a volume, as a format for printf. */
+#define PROXY_SOCKET "/run/duetproxy/%s.sock"
+
+/* ---------------------------------------------------------------- volumes.c */
+
+/* If this machine has exactly one volume, returns its name, else NULL.  The
+ * caller frees the result.
+ */
+char *volume_only_name (void);
+/* Does a volume of this name have a configuration file here? */
+bool is_volume (const char *name);
+/* Can this user read the folder of the volumes?  Returns false after printing
+ * an error.
+ */
+bool check_access (void);
+/* Reports that WORD is not a volume, and suggests a similar name. */
+void volume_report_missing (const char *word);
+
+/* Does this machine have more than one volume? */
+bool has_several_volumes (void);
+/* Finds the volumes of this machine.  Returns false after printing an error. */
+bool list_read_volumes (struct volumes *volumes);
+/* Returns the content of NAME.conf, or NULL if it is missing or invalid. */
+struct volume_conf *volume_read_conf (const char *name);
+/* Returns the status of the volume's node on this machine, or NULL if the node
+ * does not answer.  CONF may be NULL.
+ */
+json_t *volume_ask_status (const char *name, const struct volume_conf *conf);
+/* Returns the peer of this machine in CONF, or NULL if there is none.  CONF may
+ * be NULL.
+ */
+const struct conf_node *volume_other_node (const struct volume_conf *conf);
+/* Does PEER have the volume NAME?  Asks for its list of volumes, because the
+ * exit status of an older duetctl does not reveal this.  If no list arrives,
+ * returns FALLBACK.
+ */
+bool volume_is_on_peer (const char *via, const struct conf_node *peer,
+                        const char *name, bool fallback);
+
+/* ------------------------------------------------------------------ names.c */
+
+/* Can a volume get this name?  Returns false after printing an error. */
+bool names_check_new (const char *name);
+/* Do A and B name the same host?  Their domains are ignored. */
+bool names_is_host (const char *a, const char *b);
+/* Is HOST the HOLDER that a node reports?  Nodes shorten long names. */
+bool names_is_holder (const char *host, const char *holder);
+
+/* ------------------------------------------------------------- conf-files.c */
+
+/* Returns the content of pair.conf, or NULL after printing an error. */
+struct volume_conf *new_conf_read_pair (void);
+/* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
+ * false after printing an error.
+ */
+bool new_conf_check_pair (const struct volume_conf *pair);
+/* Returns the text of the file PATH, or NULL if it cannot be read. */
+json_t *shared_files_text (const char *path);
+/* Gives the file PATH the content TEXT, durably.  A file that has this content
+ * keeps its timestamp.  Returns false after printing an error.
+ */
+bool shared_files_write (const char *path, const char *text);
+
+/* ------------------------------------------------------------------ ports.c */
+
+enum { NUMBER_MAX = 999 };
+
+/* Checks the ports that the volume NAME would get with the port offset NUMBER.
+ * Returns one that another volume or a program uses on this node, or 0 if all
+ * are free.  PAIR is the content of pair.conf.
+ */
+unsigned new_conf_port_taken (const struct volumes *volumes, const char *name,
+                              const struct volume_conf *pair, long number);
+/* Looks up a base port in PAIR, and returns that port plus NUMBER.  KEY selects
+ * the port: "link-port", "nbd-port", "http" or "proxy-http".  Returns 0 if KEY
+ * is not set.
+ */
+unsigned new_conf_port_of_number (const struct volume_conf *pair,
+                                  const char *key, long number);
+
+/* ------------------------------------------------------------------ units.c */
+
+/* Start and stop the units of the volume on this node: the node, the proxy, and
+ * the socket of the proxy.  units_start returns the exit status.  If the node
+ * may still run, units_stop prints an error and returns false.
+ */
+int units_start (const char *name);
+bool units_stop (const char *name);
+/* Enables or disables up to four UNITS durably.  The list ends with NULL.  No
+ * other code may run "systemctl enable" or "disable".  Returns false after
+ * printing an error.
+ */
+bool units_set_enabled (const char *const *units, bool enabled);
+bool units_has_systemd (void);
+bool units_is_enabled (const char *unit);
+bool units_are_enabled (const char *name);
+/* Runs "systemctl VERB" for the volume's PROGRAM, which is "duet" or
+ * "duetproxy".  Returns false after printing an error.
+ */
+bool units_run_job (const char *verb, const char *program, const char *name);
+/* Starts the volume's proxy and its socket.  If a client made the socket start
+ * the proxy, that job could wait for the client's own unit.  Returns false
+ * after printing an error.
+ */
+bool units_start_proxy (const char *name);
+/* Stops the volume's proxy, except during a shutdown.  The next client starts
+ * it again.  Returns false after printing an error.
+ */
+bool units_stop_proxy (const char *name);
+bool units_is_active (const char *unit);
+/* Both return false after printing an error. */
+bool units_start_if_inactive (const char *unit);
+bool units_stop_if_active (const char *unit);
+/* Returns the process id of the volume's PROGRAM, or 0 if it does not run. */
+long units_main_pid (const char *program, const char *name);
+/* Is the node of the volume NAME connected to its peer? */
+bool units_is_connected (const char *name);
+
+/* ------------------------------------------------------------- nbd-device.c */
+
+#define DEVICES "/sys/block"
+
+struct driver;
+
+/* Returns false after printing an error. */
+bool nbd_device_open_driver (struct driver *driver);
+/* Removes the device of VOLUME; with FORCE, even if it is in use.  Returns the
+ * exit status.  If there is no device, returns EXIT_NO_VOLUME silently.
+ */
+int nbd_device_detach (const char *volume, bool force);
+
+/* -------------------------------------------------------------- find-node.c */
+
+/* Returns the control socket of VOLUME's node on this machine.  If VOLUME is
+ * NULL, finds the only node that runs here, and sets NAME.  The caller frees
+ * the result.  Returns NULL after printing an error.
+ */
+char *find_node (const char *volume, char name[CONF_VOLUME]);
+/* Like find_node, but also returns the socket of a node that is configured on
+ * this machine and does not run yet.
+ */
+char *find_future_node (const char *volume, char name[CONF_VOLUME]);
+
+/* -------------------------------------------------------------------- ask.c */
+
+/* Sends REQUEST to the node that listens on PATH, and frees REQUEST.  Returns
+ * the answer, or NULL after printing an error.  A query has a time limit.  A
+ * request that changes something has none, because the node could still carry
+ * it out after the limit.
+ */
+json_t *ask (const char *path, json_t *request);
+/* Like ask, but prints no message. */
+json_t *ask_quietly (const char *path, json_t *request);
+/* Call this after a node has refused a command.  If another node serves, tells
+ * the user which one.
+ */
+void ask_report_primary (const char *path);
+/* Like ask, but a refusal is an error, too.  Sets *STATUS to the exit status.
+ */
+json_t *ask_and_check (const char *path, json_t *request, int *status);
+/* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
+json_t *ask_check_answer (json_t *answer, int *status);
+/* Returns the node's status, however long the node takes.  Use this to follow a
+ * command that the node has begun.  Sets *STATUS to the exit status.
+ */
+json_t *ask_progress (const char *path, int *status);
+
+/* --------------------------------------------------------------- progress.c */
+
+/* State of the progress line, which is shown only on a terminal.  The speed is
+ * measured from "since_ms", when "from_bytes" were done.
+ */
+struct progress {
+  uint64_t since_ms, from_bytes, speed;
+};
+void progress_show_waiting (struct progress *progress, const json_t *status);
+/* Shows the progress until both copies are in sync, or until the link is lost.
+ */
+void progress_follow_resync (const char *path);
+
+/* After progress_watch_interrupt, ctrl-C does not end the process at once.  The
+ * next progress_check_interrupt prints MESSAGE and then ends the process.
+ */
+void progress_watch_interrupt (void);
+void progress_check_interrupt (const char *message);
+
+#endif /* DUET_DUETCTL_HOST_H */

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * ports.c: the ports of a volume.  Its "number" is added to each port in
+ * pair.conf.
+ *
+ * A port is taken if another volume of this host has it, or if a program has it
+ * open.  It may also belong to a volume whose deletion is still pending on the
+ * other node.
+ */
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "host.h"
+#include "task.h"
+
+static const char *const keys[] = { "link-port", "nbd-port", "http",
+                                    "proxy-http" };
+
+enum { KEYS = sizeof keys / sizeof keys[0] };
+
+/* Returns the port in a value such as "127.0.0.1:7180", or 0 if there is none.
+ */
+static unsigned
+port_in (const char *value)
+{
+  const char *colon = value != NULL ? strrchr (value, ':') : NULL;
+
+  if (value == NULL)
+    return 0;
+  return (unsigned) strtoul (colon != NULL ? colon + 1 : value, NULL, 10);
+}
+
+static unsigned
+port_of_conf (const struct volume_conf *conf, const char *key)
+{
+  if (strcmp (key, "link-port") == 0)
+    return conf->link_port;
+  if (strcmp (key, "nbd-port") == 0)
+    return conf->nbd_port;
+  return port_in (conf_value (conf, key));
+}
+
+unsigned
+new_conf_port_of_number (const struct volume_conf *pair, const char *key,
+                         long number)
+{
+  unsigned base = port_of_conf (pair, key);
+
+  return base != 0 ? base + (unsigned) number : 0;
+}
+
+static bool
+is_in_conf (const struct volumes *volumes, const char *name, unsigned port)
+{
+  for (size_t i = 0; i < volumes->count; i++) {
+    const struct volume *volume = &volumes->list[i];
+
+    if (volume->conf == NULL || strcmp (volume->name, name) == 0)
+      continue;
+    for (size_t k = 0; k < KEYS; k++)
+      if (port_of_conf (volume->conf, keys[k]) == port)
+        return true;
+  }
+  return false;
+}
+
+static bool
+is_listened_on (unsigned port)
+{
+  struct sockaddr_in6 address = { .sin6_family = AF_INET6,
+                                  .sin6_addr = in6addr_any,
+                                  .sin6_port = htons ((uint16_t) port) };
+  struct sockaddr_in address4 = { .sin_family = AF_INET,
+                                  .sin_port = htons ((uint16_t) port) };
+  bool taken = false;
+
+  for (int i = 0; i < 2 && !taken; i++) {
+    int fd = socket (i == 0 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC,
+                     0);
+
+    if (fd == -1)
+      continue;
+    /* With SO_REUSEADDR, connections in TIME_WAIT do not make the port look
+     * busy.
+     */
+    setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof (int));
+    if (i == 1)
+      setsockopt (fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 1 }, sizeof (int));
+    taken = bind (fd,
+                  i == 0 ? (const struct sockaddr *) &address4
+                         : (const struct sockaddr *) &address,
+                  i == 0 ? sizeof address4 : sizeof address) == -1 ||
+      listen (fd, 1) == -1;
+    close (fd);
+  }
+  return taken;
+}
+
+unsigned
+new_conf_port_taken (const struct volumes *volumes, const char *name,
+                     const struct volume_conf *pair, long number)
+{
+  for (size_t k = 0; k < KEYS; k++) {
+    unsigned port = new_conf_port_of_number (pair, keys[k], number);
+
+    if (port == 0)
+      continue;
+    if (port > UINT16_MAX || is_in_conf (volumes, name, port) ||
+        task_has_port (port) || is_listened_on (port))
+      return port;
+  }
+  return 0;
+}

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * output.h: what the user gets from duetctl: the exit status, error messages
+ * (complain.c), values as text (format.c), and questions (terminal.c).
+ */
+#ifndef DUET_DUETCTL_OUTPUT_H
+#define DUET_DUETCTL_OUTPUT_H
+
+#include <stdint.h>
+
+#include "base/json-values.h"
+#include "format/reasons.h"
+
+/* Exit status; see duetctl(1). */
+enum {
+  EXIT_OK,
+  EXIT_REFUSED,
+  EXIT_USAGE,
+  EXIT_UNREACHABLE,
+  EXIT_TIMEOUT,
+  EXIT_DIFFERENT,
+  EXIT_TAKEN,
+  EXIT_NO_VOLUME
+};
+
+enum { SIZE_TEXT = 32, HOLDER_TEXT = 128 };
+
+/* Prints a message to the user on stderr. */
+void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
+
+/* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
+void complain_about (const char *volume);
+/* While ON is true, no message is printed. */
+void complain_silence (bool on);
+/* While ON is true, messages are collected instead of printed.  complain_take
+ * returns those since its last call, as a JSON string of one line.
+ */
+void complain_collect (bool on);
+json_t *complain_take (void);
+/* Explains why a connection to PATH has failed with the errno FAILED. */
+void complain_connect (const char *path, int failed);
+
+/* Returns the number at KEY, or 0 if KEY is missing.  Nodes of other versions
+ * do not send all keys.
+ */
+uint64_t format_get_number (const json_t *object, const char *key);
+/* Returns the number of connections of clients in a node's status.  Does not
+ * count proxies that have no client.
+ */
+uint64_t format_get_connections (const json_t *status);
+
+/* Returns the string at KEY, or "-" if KEY is missing. */
+const char *format_get_text (const json_t *object, const char *key);
+/* Does a node's STATUS show this REASON? */
+bool format_has_reason (const json_t *status, enum reason reason);
+/* Prints the strings of an array on one line. */
+void format_names (FILE *out, const json_t *names);
+/* Returns the name of the node with this ID.  Returns the ID if the name is
+ * unknown.
+ */
+const char *format_node_name (const json_t *status, const char *id);
+/* Reads the progress of the resync, in bytes, from the STATUS of either node.
+ * Returns false if no resync runs, or if its progress is unknown.
+ */
+bool format_get_resync (const json_t *status, uint64_t *done, uint64_t *total);
+/* These functions format a value in BUFFER and return it: a size in binary
+ * units, a duration such as "1.5 ms", or a remaining time such as "1:05:00".
+ */
+const char *format_size (uint64_t bytes, char buffer[SIZE_TEXT]);
+const char *format_duration (uint64_t us, char buffer[SIZE_TEXT]);
+const char *format_clock (uint64_t seconds, char buffer[SIZE_TEXT]);
+/* Formats a Unix time as local "YYYY-MM-DD HH:MM". */
+const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
+/* Describes which host may write to a volume with clients=one, and since when.
+ * Also names the fenced host, if there is one.
+ */
+const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
+
+/* Does STATUS fulfil the condition WORD of `duetctl wait`? */
+bool node_commands_status_is (const json_t *status, const char *word);
+
+/* Prints an answer as --json does. */
+void duetctl_show_json (const json_t *answer);
+/* Asks the user to confirm by typing "yes". */
+bool duetctl_confirm (const char *question);
+bool progress_on_terminal (void);
+void progress_clear_line (void);
+/* Shows the progress in percent, rounded down, so that 100 % means complete. */
+void status_show_bar (FILE *out, const char *name, uint64_t done,
+                      uint64_t total);
+
+#endif /* DUET_DUETCTL_OUTPUT_H */
