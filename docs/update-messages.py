@@ -5,9 +5,9 @@
 Usage: update-messages.py REASON_TABLE DOCUMENT
 
 In DOCUMENT, a marker above each table names a section of REASON_TABLE.  The
-head of the table stays, and each entry of the section becomes a row.  The first
-column has the message.  The other columns come from the comment above the
-entry: a line that begins with "Meaning:" fills the column "meaning".
+head of the table stays, and each comment of the section becomes a row, with the
+messages of the entries below it.  A message without a comment explains itself,
+and is not listed.
 
 In these comments, a link to "#heading" leads to DOCUMENT if DOCUMENT has the
 heading, and otherwise to recovery.md.
@@ -21,11 +21,13 @@ LITERAL = r'"(?:[^"\\]|\\.)*"'
 STRING = rf'{LITERAL}(?:\s*{LITERAL})*'
 SECTION = re.compile(r'^/\* --- (.+) \*/$', re.M)
 ENTRY = re.compile(
-    r'(?:/\* (?P<comment>(?:(?!\*/).)*)\*/\n)?(?:REASON|ADVICE) '
-    rf'\(\s*(?P<name>\w+),\s*(?P<strings>{STRING}(?:,\s*{STRING})?)\)', re.S)
+    rf'(?:REASON|ADVICE) \(\s*(\w+),\s*({STRING}(?:,\s*{STRING})?)\)')
+ROW = re.compile(
+    r'/\* (?P<comment>(?:(?!\*/).)*)\*/'
+    rf'(?P<entries>(?:\n{ENTRY.pattern})+)', re.S)
 TABLE = re.compile(
-    r'(?P<head><!-- From reason-table.h, by make docs: (?P<section>.+) -->\n'
-    r'\| (?P<columns>.+) \|\n[-|]+\n)(?:\|.*\n)*')
+    r'(?P<head><!-- From reason-table.h: (?P<section>.+) -->\n'
+    r'\|.+\n[-|]+\n)(?:\|.*\n)*')
 
 
 class Mismatch(Exception):
@@ -38,18 +40,19 @@ def unquote(string: str) -> str:
     return re.sub(r'\\(["\\])', r'\1', text)
 
 
-def format_row(entry: re.Match[str], columns: list[str]) -> str:
-    message = ': '.join(map(unquote, re.findall(STRING, entry['strings'])))
-    comment = (entry['comment'] or '').replace('\n * ', '\n')
-    labels = [column.capitalize() + ':' for column in columns[1:]]
-    pattern = '\n'.join(re.escape(label) + ' (.+)' for label in labels)
-    fields = re.fullmatch(pattern, comment, re.S)
-    if fields is None:
-        needed = f'a comment with {labels}' if labels else 'no comment'
-        raise Mismatch(f'{entry["name"]} does not fit the columns of its '
-                       f'table; it must have {needed}')
-    cells = [f'`{message}`', *(' '.join(f.split()) for f in fields.groups())]
-    return f'| {" | ".join(cells)} |\n'
+def format_row(row: re.Match[str]) -> str:
+    messages = [': '.join(map(unquote, re.findall(STRING, strings)))
+                for _, strings in ENTRY.findall(row['entries'])]
+    cell = '<br>'.join(f'`{message}`' for message in messages)
+    comment = ' '.join(row['comment'].replace('\n * ', ' ').split())
+    return f'| {cell} | {comment} |\n'
+
+
+def format_section(section: str) -> str:
+    if rest := ENTRY.sub('', ROW.sub('', section)).strip():
+        raise Mismatch(f'cannot read "{rest.splitlines()[0]}"; write it like '
+                       'the other entries')
+    return ''.join(map(format_row, ROW.finditer(section)))
 
 
 def resolve_links(rows: str, document: str) -> str:
@@ -63,23 +66,17 @@ def resolve_links(rows: str, document: str) -> str:
 def fill_tables(source: str, document: str) -> str:
     preamble, *parts = SECTION.split(source)
     names = parts[::2]
-    sections = dict(zip(names, parts[1::2]))
+    rows = dict(zip(names, map(format_section, parts[1::2])))
     marked = [table['section'] for table in TABLE.finditer(document)]
     for name in names + marked:
-        if names.count(name) != 1 or marked.count(name) != 1:
+        if names.count(name) != 1 or marked.count(name) != bool(rows[name]):
             raise Mismatch(f'"{name}" must name exactly one section, and '
-                           'exactly one table of the document')
+                           'one table of the document if it has comments')
     if entry := ENTRY.search(preamble):
-        raise Mismatch(f'{entry["name"]} is in no section; move it into one')
+        raise Mismatch(f'{entry[1]} is in no section; move it into one')
 
     def fill(table: re.Match[str]) -> str:
-        section = sections[table['section']]
-        if rest := ENTRY.sub('', section).strip():
-            raise Mismatch(f'cannot read "{rest.splitlines()[0]}"; write it '
-                           'like the other entries')
-        rows = ''.join(format_row(entry, table['columns'].split(' | '))
-                       for entry in ENTRY.finditer(section))
-        return table['head'] + resolve_links(rows, document)
+        return table['head'] + resolve_links(rows[table['section']], document)
 
     return TABLE.sub(fill, document)
 

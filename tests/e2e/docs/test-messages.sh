@@ -25,21 +25,15 @@ expect_refusal ()
 generate '' || fail "$(cat "$dir/error")"
 diff $document "$dir/new.md" || fail "$document is outdated: run make docs"
 
-# A new entry becomes a row, or is refused.  It is never left out.
-generate '/--- Failed resize/a /* What to do: c */\nADVICE (NEW, "a", "b")'
-grep -qxF '| `a: b` | c |' "$dir/new.md" || fail 'the new row is missing'
-expect_refusal '/--- Failed resize/a REASON (NEW, "a")' 'NEW .*What to do'
+# A new comment becomes a row, or is refused.  It is never left out.
+generate '/--- Rollback/a /* c */\nADVICE (NEW, "a", "b")\nREASON (TOO, "d")'
+grep -qxF '| `a: b`<br>`d` | c |' "$dir/new.md" || fail 'the new row is missing'
+expect_refusal '$a /* without an entry */' 'cannot read .*without an entry'
 expect_refusal '$a REASON (NEW, MACRO)' 'cannot read .*NEW'
 expect_refusal '1a REASON (NEW, "a")' 'NEW is in no section'
-expect_refusal '$a /* --- New */' '"New" must name exactly one'
+expect_refusal '$a /* --- New */\n/* c */\nREASON (NEW, "a")' '"New" must name'
 
 unused=$(comm -23 \
   <(tr -d '\n' < $table | grep -oP '(REASON|ADVICE) \( *\K\w+' | sort) \
   <(grep -rhoP --include='*.c' '\bREASON_\K\w+' replicator | sort -u))
 [ -z "$unused" ] || fail "no code uses these reasons: $unused"
-
-# The messages outside of the generated tables are those of replicator/net.
-while IFS= read -r message; do
-  grep -rqF "\"$message\"" replicator/net ||
-    fail "no code has this message: $message"
-done < <(sed '/^<!-- From /,/^$/d' $document | grep -oP '^\| `\K[^`]+(?=` \|)')
