@@ -117,6 +117,20 @@ is_crash ()
   [[ $1 = 13[24569] ]]
 }
 
+# Puts a tmpfs on $dir.  It stays until the logs in it have been read.
+dir_is_tmpfs=
+mount_dir ()
+{
+  mount -t tmpfs none "$dir"
+  dir_is_tmpfs=yes
+}
+
+unmount_dir ()
+(
+  cd "$dir" && umount -l "$dir" || exit
+  [ -z "${KEEP:-}" ] || cp -a . "$dir"
+)
+
 # The test's log.  A test can fail where its output is redirected.
 exec {test_log}>&2
 
@@ -150,6 +164,7 @@ on_exit ()
     fi
   fi
   [ "$status" -eq 0 ] || [ "$status" -eq 77 ] || show_logs
+  [ -z "$dir_is_tmpfs" ] || unmount_dir
   if [ -n "${KEEP:-}" ]; then
     echo "kept: $dir"
   else

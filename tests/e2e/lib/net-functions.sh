@@ -15,8 +15,7 @@ ip link set lo up
 . "$(dirname "$0")/../lib/functions.sh"
 
 # Use a tmpfs, so that a busy disk does not distort the network timing.
-mount -t tmpfs none "$dir"
-at_exit 'umount -l "$dir"'
+mount_dir
 
 # own_names LINE...: replaces /etc/hosts, for this test only.
 own_names ()
