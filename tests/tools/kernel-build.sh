@@ -207,6 +207,8 @@ make_root ()
               duetproxy tests/tool-pause; do
     add "$build/$name" duet
   done
+  # duetctl loads it at its first use.
+  add "/$libs/libnbd.so.0" "$libs"
   name=$("$build/nbdkit" --dump-config | sed -n 's/^plugindir=//p')
   add "$name/nbdkit-file-plugin.so" duet
   # shellcheck disable=SC2086  # a list, split on purpose
