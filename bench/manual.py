@@ -219,13 +219,14 @@ def versus_drbd(results: Results) -> str:
 def summary_of_hosts(results: Results) -> str:
     one, many = (drbd.relative(results['drbd'], job, 'proxy')
                  for job in ('depth-1', 'depth-32'))
-    reads, commits = (
+    reads, commits, writes = (
         hosts.relative(results['hosts']['flush_ms'][SSD_MS], job, 'flush')
-        for job in ('read-1m', 'commit'))
+        for job in ('read-1m', 'commit', 'write-1'))
     return paragraph(
         f'On two hosts with SSDs and 1 Gbit/s, a guest gets **{number(reads)} '
-        f'times** the large reads of a local disk, and **{number(commits)} '
-        'times** its commits (`durability=flush`). In emulated machines, one '
+        f'times** the large reads of a local disk, **{number(commits)} times** '
+        f'its commits, and only **{number(writes)} times** its small writes '
+        '(4 KiB at depth 1, `durability=flush`). In emulated machines, one '
         f'writer gets **{number(one)} times** the rate of DRBD, and 32 writers '
         f'get **{number(many)} times**.')
 
