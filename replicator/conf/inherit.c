@@ -81,7 +81,9 @@ inherit_is_for_one_volume (const char *key)
 static bool
 is_inherited (const char *key)
 {
-  return !inherit_is_for_new_volumes (key) && !inherit_is_for_one_volume (key);
+  /* Only duetctl reads peer-via=, so a change restarts no node. */
+  return !inherit_is_for_new_volumes (key) &&
+    !inherit_is_for_one_volume (key) && strcmp (key, "peer-via") != 0;
 }
 
 bool

@@ -171,6 +171,7 @@ static const struct conf_option file_options[] = {
   { "nbd-tls-psk", TYPE_PATH, .example = "/etc/duet/disk.nbd.psk" },
   { "nbd-tls-certificates", TYPE_PATH, .example = "/etc/duet/pki" },
   { "same-host", TYPE_WORD, .words = { "port", "socket" } },
+  { "peer-via", TYPE_TEXT, .example = "ssh" },
   { "nbdkit", TYPE_LIST, .example = "--threads=32" },
 };
 

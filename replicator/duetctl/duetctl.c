@@ -362,6 +362,16 @@ show_help_on (int count, char **words)
   return EXIT_OK;
 }
 
+static const char *
+find_peer_via (const struct command_line *line)
+{
+  const char *via = line->options[OPTION_PEER_VIA];
+
+  if (via == NULL && line->socket == NULL && !is_given (line, OPTION_SECOND))
+    via = remote_default_via ();
+  return via != NULL && strcmp (via, "none") != 0 ? via : NULL;
+}
+
 static int
 run_command (struct command_line *line, int count, char **words)
 {
@@ -383,6 +393,7 @@ run_command (struct command_line *line, int count, char **words)
     return status;
   if (!check_options (line))
     return help_wrong_usage (line->command);
+  line->peer_via = find_peer_via (line);
   if (line->command->scope == SCOPE_ANY)
     return line->command->run (line);
   if (line->command->scope == SCOPE_VOLUMES)

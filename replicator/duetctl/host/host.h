@@ -7,7 +7,7 @@
 
 #include "conf/volumes.h"
 #include "duetctl/output/output.h"
-#include "duetctl/run/run.h"
+#include "duetctl/run/remote.h"
 
 /* The socket for the clients of a volume, as a format for printf. */
 #define PROXY_SOCKET "/run/duetproxy/%s.sock"

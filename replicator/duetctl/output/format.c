@@ -2,7 +2,7 @@
 /*
  * format.c: converts the numbers in an answer to text for people.
  */
-#include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -10,6 +10,19 @@
 #include "output.h"
 #include "base/json-values.h"
 #include "base/values.h"
+
+char *
+format_text (const char *format, ...)
+{
+  va_list arguments;
+  char *text;
+
+  va_start (arguments, format);
+  if (vasprintf (&text, format, arguments) == -1)
+    abort ();
+  va_end (arguments);
+  return text;
+}
 
 uint64_t
 format_get_number (const json_t *object, const char *key)
@@ -70,6 +83,16 @@ const char *
 format_size (uint64_t bytes, char buffer[SIZE_TEXT])
 {
   return values_human_size (bytes, false, buffer);
+}
+
+const char *
+format_rate (uint64_t rate, char buffer[RATE_TEXT])
+{
+  char size[SIZE_TEXT];
+
+  snprintf (buffer, RATE_TEXT, "%s/s (%.1f Mbit/s)", format_size (rate, size),
+            (double) rate * 8 / 1e6);
+  return buffer;
 }
 
 const char *

@@ -23,7 +23,20 @@ enum {
   EXIT_NO_VOLUME
 };
 
-enum { SIZE_TEXT = 32, HOLDER_TEXT = 128 };
+enum { SIZE_TEXT = 32, RATE_TEXT = 80, HOLDER_TEXT = 128 };
+
+static inline void
+cleanup_free (void *pointer)
+{
+  free (*(void **) pointer);
+}
+
+/* Frees the memory at the end of the variable's scope. */
+#define CLEANUP_FREE __attribute__ ((cleanup (cleanup_free)))
+
+/* Returns the formatted text, which the caller frees.  Never fails. */
+char *format_text (const char *format, ...)
+  __attribute__ ((format (printf, 1, 2), returns_nonnull));
 
 /* Prints a message to the user on stderr. */
 void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
@@ -69,6 +82,8 @@ bool format_get_resync (const json_t *status, uint64_t *done, uint64_t *total);
 const char *format_size (uint64_t bytes, char buffer[SIZE_TEXT]);
 const char *format_duration (uint64_t us, char buffer[SIZE_TEXT]);
 const char *format_clock (uint64_t seconds, char buffer[SIZE_TEXT]);
+/* Formats bytes per second as "1.2 MiB/s (10.0 Mbit/s)". */
+const char *format_rate (uint64_t rate, char buffer[RATE_TEXT]);
 /* Formats a Unix time as local "YYYY-MM-DD HH:MM". */
 const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Describes which host may write to a volume with clients=one, and since when.

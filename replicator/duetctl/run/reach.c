@@ -4,7 +4,7 @@
  */
 #include <errno.h>
 #include <netdb.h>
-#include <stdio.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -20,33 +20,49 @@ enum {
   SSH_S = 2,
   SSH_PORT = 22,
   /* One command may call ssh many times.  It must not wait for a dead path each
-   * time, and sshd logs each test.
+   * time.
    */
   REMEMBER_MS = 10000,
 };
 
-/* Does the host with ADDRESS accept or refuse a connection to PORT? */
-static bool
-answers (const char *address, unsigned port, time_t limit_s)
+enum answer { SILENT, CLOSED, OPEN };
+
+/* Tests PORT without completing the TCP handshake, so the server never gets the
+ * connection.  OpenSSH 9.8 blocks hosts that connect and do not log in.
+ */
+static enum answer
+probe (const char *address, unsigned port, time_t limit_s)
 {
   struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
   struct timeval limit = { .tv_sec = limit_s };
-  bool reached = false;
-  char service[16];
+  struct linger reset = { .l_onoff = 1 };
+  CLEANUP_FREE char *service = format_text ("%u", port);
+  enum answer answer = SILENT;
   int fd;
 
-  snprintf (service, sizeof service, "%u", port);
   if (getaddrinfo (address, service, &hints, &found) != 0)
-    return false;
+    return SILENT;
   fd = socket (found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd != -1) {
+    /* SO_SNDTIMEO also limits how long connect may take. */
     setsockopt (fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-    reached = connect (fd, found->ai_addr, found->ai_addrlen) == 0 ||
-      errno == ECONNREFUSED;
+    /* Linux then delays the last ACK, and close sends a reset instead. */
+    setsockopt (fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){ 1 }, sizeof (int));
+    setsockopt (fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    if (connect (fd, found->ai_addr, found->ai_addrlen) == 0)
+      answer = OPEN;
+    else if (errno == ECONNREFUSED)
+      answer = CLOSED;
     close (fd);
   }
   freeaddrinfo (found);
-  return reached;
+  return answer;
+}
+
+bool
+reach_is_open (const char *address, unsigned port)
+{
+  return probe (address, port, SSH_S) == OPEN;
 }
 
 bool
@@ -56,7 +72,7 @@ reach_check_port (const struct conf_node *node, unsigned port)
 
   paths_split (node->address, &list);
   for (size_t i = 0; i < list.count; i++)
-    if (!answers (list.items[i], port, PORT_S)) {
+    if (probe (list.items[i], port, PORT_S) == SILENT) {
       complain ("%s cannot be reached at %s, port %u.  Check the network and "
                 "the firewall.",
                 node->name, list.items[i], port);
@@ -80,7 +96,7 @@ reach_address (const struct conf_node *node)
     paths_split (node->address, &list);
     found = NULL;
     for (size_t i = 0; i < list.count && found == NULL; i++)
-      if (answers (list.items[i], SSH_PORT, SSH_S))
+      if (probe (list.items[i], SSH_PORT, SSH_S) != SILENT)
         found = list.items[i];
     until_ms = clock_ms () + REMEMBER_MS;
   }

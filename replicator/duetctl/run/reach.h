@@ -7,6 +7,9 @@
 
 #include "conf/conf.h"
 
+/* Does a server listen on PORT?  The server does not notice the test. */
+bool reach_is_open (const char *address, unsigned port);
+
 /* Does NODE's host accept or refuse a connection to PORT on each path?  Prints
  * an error otherwise.
  */

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * run.c: runs other programs, on this node and by ssh on the other one.
+ * run.c: runs other programs on this host.
  *
  * Child processes are killed when duetctl exits.  Otherwise, a qemu-img or ssh
- * could disturb the command when the user repeats it.  Each ssh has a time
- * limit, so that a host without power does not block this one.
+ * could disturb the command when the user repeats it.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -17,19 +15,15 @@
 #include <sys/mman.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <wordexp.h>
 
 #include "base/clock.h"
 #include "base/fileio.h"
-#include "reach.h"
 #include "run.h"
 #include "duetctl/output/output.h"
 
-enum { POLL_MS = 10 };
+enum { POLL_MS = 10, OUTPUT_MAX = 64 * 1024 * 1024 };
 
 static volatile sig_atomic_t interrupted;
 static uint64_t deadline_ms; /* 0: none */
@@ -103,7 +97,6 @@ struct program {
   int output;        /* descriptor for standard output; -1: inherited */
   const int *errors; /* descriptor for standard error, or NULL */
   bool no_output, no_errors;
-  bool prints_text;  /* for run_and_parse: the output is not JSON */
   uint64_t limit_ms; /* time limit for the program; 0: none */
 };
 
@@ -246,43 +239,44 @@ run_with_input (const char *const *words, int input, uint64_t limit_ms)
     .words = words, .input = &input, .output = -1, .limit_ms = limit_ms });
 }
 
-static json_t *
-read_text (int fd)
-{
-  char text[65536];
-  ssize_t length = read (fd, text, sizeof text);
-
-  return length >= 0 && (size_t) length < sizeof text
-    ? json_stringn (text, (size_t) length)
-    : NULL;
-}
-
-/* Runs a program, and parses its output.  The output goes to a file: a pipe
- * could become full, because it is read only after the program's end.
+/* The output goes to a file in memory.  A pipe could become full, because it is
+ * read only after the program's end.  /tmp can be full, too.
  */
-static json_t *
-run_and_parse (struct program program)
+char *
+run_capture (const char *const *words, const char *input, bool is_quiet,
+             uint64_t limit_ms)
 {
-  int output = open ("/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-  json_t *answer = NULL;
+  int in = memfd_create ("input", MFD_CLOEXEC);
+  struct program program = { .words = words,
+                             .input = &in,
+                             .output = memfd_create ("output", MFD_CLOEXEC),
+                             .no_errors = is_quiet,
+                             .limit_ms = limit_ms };
+  char *text = NULL;
 
-  if (output == -1) {
-    complain ("/tmp: %s", strerror (errno));
-    return NULL;
+  if (in == -1 || program.output == -1 ||
+      fileio_write (in, input, strlen (input), 0) != 0)
+    complain ("%s cannot be started: %s", words[0], strerror (errno));
+  else if (run (&program) == 0) {
+    size_t length = (size_t) lseek (program.output, 0, SEEK_END);
+
+    text = length <= OUTPUT_MAX ? calloc (1, length + 1) : NULL;
+    if (text == NULL)
+      complain ("%s has printed too much: %zu bytes.", words[0], length);
+    else
+      fileio_read_up_to (program.output, text, length, 0);
   }
-  program.output = output;
-  if (run (&program) == 0 && lseek (output, 0, SEEK_SET) == 0)
-    answer = program.prints_text ? read_text (output)
-                                 : json_loadfd (output, JSON_DECODE_ANY, NULL);
-  close (output);
-  return answer;
+  close (in);
+  close (program.output);
+  return text;
 }
 
 json_t *
 run_for_json_limited (const char *const *words, uint64_t limit_ms)
 {
-  return run_and_parse (
-    (struct program){ .words = words, .limit_ms = limit_ms });
+  CLEANUP_FREE char *text = run_capture (words, "", false, limit_ms);
+
+  return text != NULL ? json_loads (text, JSON_DECODE_ANY, NULL) : NULL;
 }
 
 json_t *
@@ -294,193 +288,7 @@ run_for_json (const char *const *words)
 json_t *
 run_for_text (const char *const *words, const char *input, uint64_t limit_ms)
 {
-  int fd = memfd_create ("input", MFD_CLOEXEC);
-  json_t *text = NULL;
+  CLEANUP_FREE char *text = run_capture (words, input, false, limit_ms);
 
-  if (fd == -1 || fileio_write (fd, input, strlen (input), 0) != 0)
-    complain ("the input of %s cannot be stored: %s", words[0],
-              strerror (errno));
-  else
-    text = run_and_parse ((struct program){ .words = words,
-                                            .input = &fd,
-                                            .prints_text = true,
-                                            .limit_ms = limit_ms });
-  if (fd != -1)
-    close (fd);
-  return text;
-}
-
-/* ----------------------------------------------------------- the other node */
-
-enum {
-  REACH_MS = 10000, /* time limit for the ssh login */
-  /* Limit for the login if the user may have to type a password. */
-  PASSWORD_MS = 60000,
-  /* Time limit for a remote command.  It must exceed the 90 seconds that
-   * systemd gives a node to start.
-   */
-  COMMAND_MS = 150000,
-  BANNER_S = 2,
-  WORDS_MAX = 64,
-  NOT_FOUND = 127, /* exit status of a shell if the program does not exist */
-};
-
-/* ---------------------------------------------------------------- command */
-
-/* Fills ALL with the arguments: PEER_VIA with its options, the address,
- * "duetctl" and WORDS.  Returns false after printing an error.
- */
-static bool
-join_words (const char *peer_via, const struct conf_node *node,
-            const char *const *words, wordexp_t *via, const char **all)
-{
-  size_t count = 0;
-
-  if (wordexp (peer_via, via, WRDE_NOCMD) != 0 || via->we_wordc == 0 ||
-      via->we_wordc > WORDS_MAX / 2) {
-    complain (
-      "--peer-via=%s: this is not a command.  Give ssh with its options: "
-      "--peer-via='ssh -i KEY'.",
-      peer_via);
-    return false;
-  }
-  for (size_t i = 0; i < via->we_wordc; i++)
-    all[count++] = via->we_wordv[i];
-  all[count++] = reach_address (node);
-  all[count++] = "duetctl";
-  while (*words != NULL && count < WORDS_MAX - 1)
-    all[count++] = *words++;
-  all[count] = NULL;
-  return true;
-}
-
-static int
-run_there (const char *peer_via, const struct conf_node *node,
-           const char *const *words, enum run_output output, uint64_t limit_ms)
-{
-  const char *all[WORDS_MAX];
-  wordexp_t via;
-  int status;
-
-  if (!join_words (peer_via, node, words, &via, all))
-    return RUN_FAILED;
-  status = run_limited (all, output, limit_ms);
-  wordfree (&via);
-  return status == RUN_TIMEOUT ? PEER_LOST : status;
-}
-
-int
-run_on_peer (const char *peer_via, const struct conf_node *node,
-             const char *const *words)
-{
-  return run_there (peer_via, node, words, RUN_ALL, COMMAND_MS);
-}
-
-int
-run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
-                     const char *const *words)
-{
-  return run_there (peer_via, node, words, RUN_SILENT, COMMAND_MS);
-}
-
-static json_t *
-ask_there (const char *peer_via, const struct conf_node *node,
-           const char *const *words, struct program program)
-{
-  const char *all[WORDS_MAX];
-  wordexp_t via;
-  json_t *answer;
-
-  if (!join_words (peer_via, node, words, &via, all))
-    return NULL;
-  program.words = all;
-  answer = run_and_parse (program);
-  wordfree (&via);
-  return answer;
-}
-
-json_t *
-run_on_peer_for_json (const char *peer_via, const struct conf_node *node,
-                      const char *const *words)
-{
-  return ask_there (peer_via, node, words,
-                    (struct program){ .limit_ms = REACH_MS });
-}
-
-json_t *
-run_on_peer_for_json_quietly (const char *peer_via,
-                              const struct conf_node *node,
-                              const char *const *words)
-{
-  return ask_there (
-    peer_via, node, words,
-    (struct program){ .no_errors = true, .limit_ms = REACH_MS });
-}
-
-json_t *
-run_on_peer_with_input (const char *peer_via, const struct conf_node *node,
-                        const char *const *words, const json_t *input)
-{
-  int fd = memfd_create ("input", MFD_CLOEXEC);
-  json_t *answer = NULL;
-
-  if (fd == -1 || json_dumpfd (input, fd, JSON_COMPACT) == -1 ||
-      lseek (fd, 0, SEEK_SET) == -1)
-    complain ("the request to %s cannot be stored: %s", node->name,
-              strerror (errno));
-  else
-    answer = ask_there (
-      peer_via, node, words,
-      (struct program){ .input = &fd, .limit_ms = COMMAND_MS });
-  if (fd != -1)
-    close (fd);
-  return answer;
-}
-
-/* --------------------------------------------------------------- reach */
-
-/* Does an ssh server answer at its usual port? */
-static bool
-has_ssh (const char *address)
-{
-  struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found = NULL;
-  struct timeval limit = { .tv_sec = BANNER_S };
-  char banner[4] = "";
-  int fd = -1;
-
-  if (getaddrinfo (address, "ssh", &hints, &found) != 0)
-    return false;
-  fd = socket (found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd != -1) {
-    /* SO_SNDTIMEO also limits how long connect may take. */
-    setsockopt (fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-    setsockopt (fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-    if (connect (fd, found->ai_addr, found->ai_addrlen) == 0)
-      recv (fd, banner, sizeof banner, MSG_WAITALL);
-    close (fd);
-  }
-  freeaddrinfo (found);
-  return memcmp (banner, "SSH-", sizeof banner) == 0;
-}
-
-enum peer_answer
-run_reach_peer (const char *peer_via, const struct conf_node *node)
-{
-  const char *words[] = { "--version", NULL };
-  int status = run_there (peer_via, node, words, RUN_ERRORS,
-                          isatty (STDIN_FILENO) != 0 ? PASSWORD_MS : REACH_MS);
-
-  if (status == 0)
-    return PEER_READY;
-  if (status == NOT_FOUND)
-    complain ("duetctl is not installed on %s.", node->name);
-  else if (status != PEER_LOST)
-    complain ("%s: duetctl could not be run there by %s.", node->name,
-              peer_via);
-  else if (!run_timed_out () && has_ssh (reach_address (node)))
-    complain ("%s is running, but %s %s refuses the login from this machine.",
-              node->name, peer_via, reach_address (node));
-  else
-    return PEER_AWAY;
-  return PEER_REFUSES;
+  return text != NULL ? text_json (text) : NULL;
 }

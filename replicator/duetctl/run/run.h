@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * run.h: runs other programs on this machine and runs duetctl on the other
- * node.
+ * run.h: runs other programs on this host.
  */
 #ifndef DUET_DUETCTL_RUN_H
 #define DUET_DUETCTL_RUN_H
@@ -10,8 +9,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
-
-#include "conf/conf.h"
 
 enum {
   RUN_FAILED = 254,  /* the program did not start, or a signal has ended it */
@@ -39,9 +36,12 @@ pid_t run_start (const char *const *words, int socket, int errors);
 /* Run a program and parse its output as JSON.  Return NULL after an error. */
 json_t *run_for_json (const char *const *words);
 json_t *run_for_json_limited (const char *const *words, uint64_t limit_ms);
-/* Runs a program with the standard input INPUT.  Returns its output as a JSON
- * string, or NULL after an error.
+/* Runs a program with the standard input INPUT.  Returns its output, which the
+ * caller frees, or NULL after an error.  IS_QUIET discards its error messages.
  */
+char *run_capture (const char *const *words, const char *input, bool is_quiet,
+                   uint64_t limit_ms);
+/* Like run_capture, but returns a JSON string. */
 json_t *run_for_text (const char *const *words, const char *input,
                       uint64_t limit_ms);
 
@@ -58,40 +58,5 @@ bool run_was_interrupted (void);
 /* From now on, SIGINT, SIGTERM and SIGHUP end duetctl at once. */
 void run_release_signals (void);
 void duetctl_sleep_ms (uint64_t ms);
-
-/* ----------------------------------------------------------- the other node */
-
-enum peer_answer {
-  PEER_READY,
-  PEER_AWAY,    /* the host has no power or no network */
-  PEER_REFUSES, /* ssh or duetctl has failed; a message was printed */
-};
-
-/* Can duetctl run on NODE?  PEER_VIA is the program that connects, like ssh. */
-enum peer_answer run_reach_peer (const char *peer_via,
-                                 const struct conf_node *node);
-
-enum { PEER_LOST = 255 }; /* exit status of ssh if the connection fails */
-
-/* Runs duetctl with WORDS on NODE.  Returns its exit status, or PEER_LOST. */
-int run_on_peer (const char *peer_via, const struct conf_node *node,
-                 const char *const *words);
-/* Like run_on_peer, but discards the output. */
-int run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
-                         const char *const *words);
-/* Like run_on_peer, but returns the output as JSON, or NULL after an error. */
-json_t *run_on_peer_for_json (const char *peer_via,
-                              const struct conf_node *node,
-                              const char *const *words);
-/* Like run_on_peer_for_json, but discards error messages. */
-json_t *run_on_peer_for_json_quietly (const char *peer_via,
-                                      const struct conf_node *node,
-                                      const char *const *words);
-/* Like run_on_peer_for_json, with the time limit of run_on_peer.  INPUT is sent
- * as standard input, so it may contain secrets.
- */
-json_t *run_on_peer_with_input (const char *peer_via,
-                                const struct conf_node *node,
-                                const char *const *words, const json_t *input);
 
 #endif /* DUET_DUETCTL_RUN_H */

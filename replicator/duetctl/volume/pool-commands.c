@@ -127,7 +127,7 @@ run_pool_list (const struct command_line *line)
   if (pair == NULL)
     return EXIT_REFUSED;
   thin_status_renew ();
-  list = describe_all (pair, line->options[OPTION_PEER_VIA]);
+  list = describe_all (pair, line->peer_via);
   if (is_given (line, OPTION_JSON))
     duetctl_show_json (list);
   else
@@ -182,7 +182,7 @@ change_both (const struct command_line *line, const struct volume_conf *pair,
              const char *const *words, const char *text)
 {
   const struct conf_node *peer = volume_other_node (pair);
-  const char *peer_via = line->options[OPTION_PEER_VIA];
+  const char *peer_via = line->peer_via;
 
   if (!pool_change (pair, line->words[0], peer_via, words, text))
     return EXIT_REFUSED;

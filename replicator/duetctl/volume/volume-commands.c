@@ -16,7 +16,7 @@ volume_request (const struct command_line *line)
     .from = line->options[OPTION_FROM],
     .format = line->options[OPTION_FORMAT],
     .pool = line->options[OPTION_POOL],
-    .peer_via = line->options[OPTION_PEER_VIA],
+    .peer_via = line->peer_via,
     .ids = line->options[OPTION_IDS],
     .number = -1,
     .timeout_ms = line->timeout_ms,
@@ -89,9 +89,11 @@ run_rename (const struct command_line *line)
 int
 run_list (const struct command_line *line)
 {
-  const char *peer_via = line->options[OPTION_PEER_VIA];
+  /* Programs poll the list, so it waits for the other host only on request. */
+  const char *peer_via = is_given (line, OPTION_PEER_VIA) ? line->peer_via
+                                                          : NULL;
   bool json = is_given (line, OPTION_JSON);
 
-  return is_given (line, OPTION_HOSTS) ? list_hosts (peer_via, json)
+  return is_given (line, OPTION_HOSTS) ? list_hosts (line->peer_via, json)
                                        : list_volumes (peer_via, json);
 }

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * remote.c: builds and runs all command lines of ssh.  Each call has a time
+ * limit, so that a host without power does not block this one.
+ */
+#include <unistd.h>
+#include <wordexp.h>
+
+#include "conf/volumes.h"
+#include "duetctl/output/output.h"
+#include "reach.h"
+#include "remote.h"
+
+/* This variable keeps the two hosts from calling each other in turn. */
+#define CALLED "DUET_CALLED_BY_PEER"
+/* A script prints this first.  Earlier text is from the login. */
+#define BEGIN  "duet-output-begins"
+
+enum {
+  REACH_MS = 10000, /* time limit for the ssh login */
+  /* Limit for the login if the user may have to type a password. */
+  PASSWORD_MS = 60000,
+  /* Time limit for a remote command.  It must exceed the 90 seconds that
+   * systemd gives a node to start.
+   */
+  COMMAND_MS = 150000,
+  NOT_FOUND = 127, /* exit status of a shell if the program does not exist */
+};
+
+const char *
+remote_default_via (void)
+{
+  static struct volume_conf *pair;
+  CLEANUP_FREE char *path = conf_path (PAIR_NAME);
+  char error[CONF_ERROR];
+
+  if (pair == NULL && path != NULL && getenv (CALLED) == NULL)
+    pair = conf_read (path, error);
+  return pair != NULL ? conf_value (pair, "peer-via") : NULL;
+}
+
+/* ------------------------------------------------------- the command line */
+
+/* Prints each of WORDS after a blank, so that it passes unchanged through as
+ * many SHELLS.  WORDS may be NULL.
+ */
+static void
+print_words (FILE *out, const char *const *words, int shells)
+{
+  for (; words != NULL && *words != NULL; words++) {
+    fputs (**words != '\0' ? " " : shells == 1 ? " ''" : " \"''\"", out);
+    for (const char *at = *words; *at != '\0'; at++)
+      if (*at == '\n')
+        fputs (shells == 1 ? "'\n'" : "\"'\n'\"", out);
+      else if (strchr (" \t'\"\\|&;()<>!{}*[]?^$`~#", *at) != NULL)
+        fprintf (out, "%s%c", shells == 1 ? "\\" : "\\\\\\", *at);
+      else
+        fputc (*at, out);
+  }
+}
+
+static bool
+is_ssh (const char *via)
+{
+  return strcmp (via, "ssh") == 0 || strncmp (via, "ssh ", 4) == 0;
+}
+
+/* Returns the command "VIA OPTIONS HOST PROGRAM WORDS", which is valid until the
+ * next call.  Returns NULL after printing an error.
+ */
+static const char *const *
+build (const char *via, const char *const *options, const char *host,
+       const char *program, const char *const *words)
+{
+  static wordexp_t command;
+  CLEANUP_FREE char *text = NULL;
+  size_t size;
+  FILE *out = open_memstream (&text, &size);
+
+  if (out == NULL)
+    abort ();
+  fputs (via, out);
+  print_words (out, options, 1);
+  /* For ssh, the first value of an option counts. */
+  if (is_ssh (via))
+    fputs (" -T -oConnectTimeout=10 -oServerAliveInterval=10 --", out);
+  print_words (out, (const char *[]){ host, NULL }, 1);
+  fprintf (out, " %s", program);
+  print_words (out, words, 2);
+  fclose (out);
+  wordfree (&command);
+  if (via[strspn (via, " \t")] != '\0' &&
+      wordexp (text, &command, WRDE_NOCMD) == 0)
+    return (const char *const *) command.we_wordv;
+  complain ("peer-via=%s: this is not a command.  Give ssh with its options: "
+            "peer-via='ssh -i KEY'.",
+            via);
+  return NULL;
+}
+
+static const char *const *
+build_for_peer (const char *via, const struct conf_node *node,
+                const char *const *words)
+{
+  return build (via, NULL, reach_address (node),
+                remote_default_via () != NULL ? "env " CALLED "=1 duetctl"
+                                              : "duetctl",
+                words);
+}
+
+/* ---------------------------------------------------------- the other node */
+
+static int
+run_there (const char *peer_via, const struct conf_node *node,
+           const char *const *words, enum run_output output, uint64_t limit_ms)
+{
+  const char *const *command = build_for_peer (peer_via, node, words);
+  int status = command != NULL ? run_limited (command, output, limit_ms)
+                               : RUN_FAILED;
+
+  return status == RUN_TIMEOUT ? PEER_LOST : status;
+}
+
+int
+run_on_peer (const char *peer_via, const struct conf_node *node,
+             const char *const *words)
+{
+  return run_there (peer_via, node, words, RUN_ALL, COMMAND_MS);
+}
+
+int
+run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
+                     const char *const *words)
+{
+  return run_there (peer_via, node, words, RUN_SILENT, COMMAND_MS);
+}
+
+int
+remote_forward (const char *peer_via, const struct conf_node *node,
+                const char *const *words)
+{
+  return run_there (peer_via, node, words, RUN_ALL, 0);
+}
+
+/* Returns the last JSON object, array or "false" in TEXT, or NULL.  Login
+ * scripts can print anything before it.
+ */
+static json_t *
+find_answer (const char *text)
+{
+  json_t *answer = NULL, *next;
+  json_error_t end;
+
+  while (text != NULL && (text = strpbrk (text, "{[f")) != NULL) {
+    next = json_loads (text, JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, &end);
+    text += next != NULL ? end.position : 1;
+    if (next != NULL) {
+      json_decref (answer);
+      answer = next;
+    }
+  }
+  return answer;
+}
+
+static json_t *
+ask_there (const char *peer_via, const struct conf_node *node,
+           const char *const *words, const char *input, bool is_quiet)
+{
+  const char *const *command = build_for_peer (peer_via, node, words);
+  uint64_t limit_ms = input[0] != '\0' ? COMMAND_MS : REACH_MS;
+  CLEANUP_FREE char *text = command != NULL
+    ? run_capture (command, input, is_quiet, limit_ms)
+    : NULL;
+
+  return find_answer (text);
+}
+
+json_t *
+run_on_peer_for_json (const char *peer_via, const struct conf_node *node,
+                      const char *const *words)
+{
+  return ask_there (peer_via, node, words, "", false);
+}
+
+json_t *
+run_on_peer_for_json_quietly (const char *peer_via,
+                              const struct conf_node *node,
+                              const char *const *words)
+{
+  return ask_there (peer_via, node, words, "", true);
+}
+
+json_t *
+run_on_peer_with_input (const char *peer_via, const struct conf_node *node,
+                        const char *const *words, const json_t *input)
+{
+  CLEANUP_FREE char *text = json_dumps (input, JSON_COMPACT);
+
+  if (text != NULL)
+    return ask_there (peer_via, node, words, text, false);
+  complain ("the request to %s cannot be encoded.", node->name);
+  return NULL;
+}
+
+/* Is the port of NODE's ssh server open?  It also is if the server has blocked
+ * this host.
+ */
+static bool
+has_ssh (const char *peer_via, const struct conf_node *node)
+{
+  char address[CONF_HOST];
+  unsigned port = remote_resolve (is_ssh (peer_via) ? peer_via : "ssh",
+                                  reach_address (node), address);
+
+  return port != 0 && reach_is_open (address, port);
+}
+
+enum peer_answer
+run_reach_peer (const char *peer_via, const struct conf_node *node)
+{
+  const char *words[] = { "--version", NULL };
+  int status = run_there (peer_via, node, words, RUN_ERRORS,
+                          isatty (STDIN_FILENO) != 0 ? PASSWORD_MS : REACH_MS);
+
+  if (status == 0)
+    return PEER_READY;
+  if (status == NOT_FOUND)
+    complain ("duetctl is not installed on %s.", node->name);
+  else if (status != PEER_LOST)
+    complain ("%s: duetctl could not be run there by %s.", node->name,
+              peer_via);
+  else if (!run_timed_out () && has_ssh (peer_via, node))
+    complain ("%s is running, but %s %s refuses the login from this machine.\n"
+              "There, journalctl -u ssh shows why.",
+              node->name, peer_via, reach_address (node));
+  else
+    return PEER_AWAY;
+  return PEER_REFUSES;
+}
+
+/* ------------------------------------------------------------- other hosts */
+
+pid_t
+remote_start (const char *const *options, const char *host,
+              const char *const *words, int socket, int errors)
+{
+  const char *const *command = build ("ssh", options, host, "duetctl", words);
+
+  return command != NULL ? run_start (command, socket, errors) : -1;
+}
+
+json_t *
+remote_script (const char *peer_via, const char *host, const char *script,
+               const char *const *words, uint64_t limit_ms)
+{
+  const char *const *command = build (peer_via, NULL, host, "bash -s --",
+                                      words);
+  CLEANUP_FREE char *input = format_text ("printf " BEGIN "; %s", script);
+  CLEANUP_FREE char *text = command != NULL
+    ? run_capture (command, input, false, limit_ms)
+    : NULL;
+  const char *begin = text != NULL ? strstr (text, BEGIN) : NULL;
+
+  return begin != NULL ? text_json (begin + strlen (BEGIN)) : NULL;
+}
+
+unsigned
+remote_resolve (const char *peer_via, const char *host, char address[CONF_HOST])
+{
+  const char *options[] = { "-G", NULL };
+  const char *const *command = build (peer_via, options, host, "", NULL);
+  CLEANUP_FREE char *text = command != NULL
+    ? run_capture (command, "", false, REACH_MS)
+    : NULL;
+  unsigned port = 0;
+
+  address[0] = '\0';
+  for (char *rest = text, *line; (line = strsep (&rest, "\n")) != NULL;) {
+    sscanf (line, "hostname %255s", address);
+    sscanf (line, "port %u", &port);
+  }
+  return port;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * remote.h: runs duetctl or a script on another host.
+ *
+ * PEER_VIA is the program that connects, with its options, such as "ssh".  Each
+ * word arrives as it is, whatever characters it has.
+ */
+#ifndef DUET_DUETCTL_REMOTE_H
+#define DUET_DUETCTL_REMOTE_H
+
+#include "conf/conf.h"
+#include "run.h"
+
+/* Returns peer-via= of pair.conf.  Returns NULL if it is not set, or if the other
+ * host has started this duetctl.
+ */
+const char *remote_default_via (void);
+
+enum peer_answer {
+  PEER_READY,
+  PEER_AWAY,    /* the host has no power or no network */
+  PEER_REFUSES, /* ssh or duetctl has failed; a message was printed */
+};
+
+/* Can duetctl run on NODE?  PEER_VIA is the program that connects, like ssh. */
+enum peer_answer run_reach_peer (const char *peer_via,
+                                 const struct conf_node *node);
+
+enum { PEER_LOST = 255 }; /* exit status of ssh if the connection fails */
+
+/* Runs duetctl with WORDS on NODE.  Returns its exit status, or PEER_LOST. */
+int run_on_peer (const char *peer_via, const struct conf_node *node,
+                 const char *const *words);
+/* Like run_on_peer, but discards the output. */
+int run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
+                         const char *const *words);
+/* Like run_on_peer, but returns the output as JSON, or NULL after an error. */
+json_t *run_on_peer_for_json (const char *peer_via,
+                              const struct conf_node *node,
+                              const char *const *words);
+/* Like run_on_peer_for_json, but discards error messages. */
+json_t *run_on_peer_for_json_quietly (const char *peer_via,
+                                      const struct conf_node *node,
+                                      const char *const *words);
+/* Like run_on_peer_for_json, with the time limit of run_on_peer.  INPUT is sent
+ * as standard input, so it may contain secrets.
+ */
+json_t *run_on_peer_with_input (const char *peer_via,
+                                const struct conf_node *node,
+                                const char *const *words, const json_t *input);
+/* Like run_on_peer, with the user's standard input and without a time limit. */
+int remote_forward (const char *peer_via, const struct conf_node *node,
+                    const char *const *words);
+
+/* Like run_start, for duetctl at the ssh destination HOST.  OPTIONS are for ssh,
+ * and may be NULL.  The output can begin with the text of a login script.
+ */
+pid_t remote_start (const char *const *options, const char *host,
+                    const char *const *words, int socket, int errors);
+/* Runs the bash SCRIPT with the arguments WORDS at HOST.  Returns its output as
+ * a JSON string, or NULL after an error.
+ */
+json_t *remote_script (const char *peer_via, const char *host,
+                       const char *script, const char *const *words,
+                       uint64_t limit_ms);
+/* Finds the ADDRESS that ssh uses for HOST.  Returns the port, or 0 after an
+ * error.
+ */
+unsigned remote_resolve (const char *peer_via, const char *host,
+                         char address[CONF_HOST]);
+
+#endif /* DUET_DUETCTL_REMOTE_H */
