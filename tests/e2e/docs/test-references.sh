@@ -21,9 +21,9 @@ wrong=$(tests/tools/references.py README.md docs/*.md docs/man/*.pod \
 [ -z "$wrong" ] || fail "$wrong"
 
 names=$(sed -n '/^## Tests of each failure/,/^## Two/p' docs/testing.md |
-          grep -oP '\b(test-|check-|story \K)[a-z0-9-]+')
+          grep -oP '\b(test|check)-[a-z0-9-]+')
 for name in $names; do
   compgen -G "tests/e2e/*/$name.sh" > /dev/null ||
-    [ -e "tests/unit/$name.c" ] || [ -e "tests/sim/stories/$name.txt" ] ||
+    [ -e "tests/unit/$name.c" ] ||
     fail "there is no test $name"
 done
