@@ -355,12 +355,17 @@ enum {
   ENGINE_CLIENTS = 8,
 };
 
+#define ENGINE_PATH_DOWN \
+  "the path to %s is down: check its cable, switch and firewall, and that the peer has this address"
+
 struct engine_status {
   struct core_view view;
   char reason[ENGINE_REASON]; /* why the node is in this state */
   bool healthy; /* true if the node needs no attention, see docs/metrics.md */
   /* Problems that do not stop the node. */
   char warnings[ENGINE_WARNINGS][ENGINE_REASON];
+  /* If set, the warning is a problem of this kind: see conf/problems.h. */
+  const char *warning_kinds[ENGINE_WARNINGS];
   uint32_t warning_count;
   /* Names of the connected clients, without duplicates. */
   char clients[ENGINE_CLIENTS][ENGINE_CLIENT];

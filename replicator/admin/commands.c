@@ -21,7 +21,8 @@ enum { REASON = 512 };
 json_t *
 commands_refusal (const char *reason)
 {
-  return json_pack ("{s:o}", "error", text_json (reason));
+  return json_pack ("{s:o, s:s*}", "error", text_json (reason), "error_id",
+                    reason_name (reason_of_text (reason)));
 }
 
 static json_t *

@@ -15,8 +15,8 @@
 #include "metrics.h"
 #include "node-http.h"
 #include "page.h"
+#include "status.h"
 #include "version.h"
-#include "conf/mirrors.h"
 #include "conf/volumes.h"
 #include "base/json-values.h"
 
@@ -206,18 +206,20 @@ put_mirror_values (struct metrics *m, const json_t *mirrors, const char *key,
 }
 
 static void
-put_mirrors (struct metrics *m, const struct engine_status *status)
+put_problems (struct metrics *m, const struct engine_status *status)
 {
-  json_t *mirrors = mirrors_of_volume (status->view.record.volume,
-                                       status->names.volume);
+  json_t *json = status_json (status);
+  const json_t *mirrors = json_object_get (json, "mirrors");
 
+  metrics_gauge (m, "duet_problems", "Problems that duetctl status lists.",
+                 json_array_size (json_object_get (json, "problems")));
   put_mirror_values (m, mirrors, "age_s", "duet_mirror_age_seconds",
                      "Age of the newest state at the mirror.");
   put_mirror_values (m, mirrors, "late", "duet_mirror_late",
                      "1 when the mirror is older than its interval allows.");
   put_mirror_values (m, mirrors, "left_bytes", "duet_mirror_left_bytes",
                      "Bytes that the running round still has to process.");
-  json_decref (mirrors);
+  json_decref (json);
 }
 
 static void
@@ -318,7 +320,7 @@ on_metrics (struct node_http *node, const struct http_request *request,
     put_paths (m, &status);
     put_holder (m, &status.view.record.holder);
     put_copies (m, &status);
-    put_mirrors (m, &status);
+    put_problems (m, &status);
     put_requests (m, &status, histograms);
     put_disk_and_link (m, &status, histograms);
     metrics_counter (m, "duet_events_total",

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "conf/mirrors.h"
+#include "conf/problems.h"
 #include "engine.h"
 #include "core/structures/bitmaps.h"
 #include "status.h"
@@ -373,8 +374,8 @@ snapshots_json (const struct engine_status *status)
                     status->view.rollback != 0 ? status->rollback : NULL);
 }
 
-json_t *
-status_json (const struct engine_status *status)
+static json_t *
+values_json (const struct engine_status *status)
 {
   const struct core_view *view = &status->view;
   const struct gen_record *record = &view->record;
@@ -418,4 +419,21 @@ status_json (const struct engine_status *status)
     (int) gen_written_alone (record), "overrules", (int) record->overrules,
     "snapshots", snapshots_json (status), "mirrors",
     mirrors_of_volume (record->volume, status->names.volume));
+}
+
+json_t *
+status_json (const struct engine_status *status)
+{
+  json_t *json = values_json (status), *known = json_array ();
+
+  for (uint32_t i = 0; i < status->warning_count; i++)
+    if (status->warning_kinds[i] != NULL)
+      problems_add (known, status->warning_kinds[i], "", "%s",
+                    status->warnings[i]);
+  /* problems_of_status adds those that follow from the other keys. */
+  json_object_set_new (json, "problems", known);
+  json_object_set_new (json, "problems", problems_of_status (json));
+  json_object_set_new (json, "reason_id",
+                       json_pack ("s?", reason_name (status->view.reason)));
+  return json;
 }

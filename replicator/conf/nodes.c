@@ -5,15 +5,19 @@
  */
 #include <arpa/inet.h>
 #include <ctype.h>
+#include <ifaddrs.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "conf.h"
 #include "base/textfile.h"
 #include "net/paths.h"
+#include "nodes.h"
 
 /* Is this the name or address of a host?  It may have letters, digits and the
  * characters in MORE.
@@ -231,4 +235,58 @@ conf_this_node (const struct volume_conf *conf, char host[CONF_HOST])
     }
   }
   return near == 1 ? found : -1;
+}
+
+/* ---------------------------------------------------------- a renamed host */
+
+bool
+nodes_is_enabled (const char *volume)
+{
+  char path[sizeof NODES_UNIT_LINK ("") + CONF_VOLUME];
+  struct stat link;
+
+  snprintf (path, sizeof path, NODES_UNIT_LINK ("%s"), volume);
+  return lstat (path, &link) == 0;
+}
+
+static bool
+has_local_address (const struct conf_node *node)
+{
+  char address[NI_MAXHOST];
+  struct ifaddrs *all;
+  bool has = false;
+
+  if (getifaddrs (&all) == -1)
+    return false;
+  for (struct ifaddrs *one = all; one != NULL && !has; one = one->ifa_next)
+    has = one->ifa_addr != NULL &&
+      getnameinfo (one->ifa_addr, sizeof (struct sockaddr_in6), address,
+                   sizeof address, NULL, 0, NI_NUMERICHOST) == 0 &&
+      count_address (node, address) > 0;
+  freeifaddrs (all);
+  return has;
+}
+
+const char *
+nodes_explain_unlisted (const struct volume_conf *conf, char text[CONF_ERROR])
+{
+  const struct volume_conf *file = conf->pair != NULL ? conf->pair : conf;
+  const struct conf_node *first = &file->nodes[0];
+  const struct conf_node *last = &file->nodes[file->node_count - 1];
+  const struct conf_node *mine = has_local_address (first) ? first : last;
+  char host[CONF_HOST];
+
+  conf_this_node (conf, host);
+  if (first == last || has_local_address (first) != has_local_address (last))
+    snprintf (text, CONF_ERROR,
+              "%s:%u: this machine is %s, but its node is named %s: change "
+              "the line to \"node=%s %s\" on both hosts, and start the nodes",
+              file->path, mine->line, host, mine->name, host, mine->address);
+  else
+    snprintf (text, CONF_ERROR,
+              "%s: this machine is %s, the nodes are %s and %s: write the name "
+              "that hostname(1) prints into node= in line %u or %u",
+              file->path, host, first->name, last->name, first->line,
+              last->line);
+  return text;
 }

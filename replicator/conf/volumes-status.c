@@ -14,7 +14,10 @@
 #include "base/clock.h"
 #include "base/json-values.h"
 #include "base/values.h"
+#include "format/reasons.h"
 #include "net/control-query.h"
+#include "nodes.h"
+#include "problems.h"
 #include "volumes.h"
 
 enum { BUSY_MS = 20 }; /* pause before a busy node is asked again */
@@ -93,40 +96,46 @@ server_of (const struct query *query, const json_t *status)
   return NULL;
 }
 
-/* Returns a description of what is wrong with the volume, or NULL if nothing
- * is.  The result may point into BUFFER.
- */
-static const char *
-problem_of (const struct query *query, const json_t *status,
-            char buffer[CONF_ERROR])
+/* Returns the problems of a volume without the status of a node. */
+static json_t *
+problems_without_node (const struct query *query)
 {
   const struct volume *volume = query->volume;
+  json_t *problems = json_array ();
+  char text[CONF_ERROR];
 
   if (volume->conf == NULL)
-    return volume->error;
-  if (query->me == -1)
-    return NULL;
-  if (status == NULL) {
-    const char *unit = "systemctl status duet@";
-
-    if (query->failed == 0 || is_busy (query))
-      snprintf (buffer, CONF_ERROR, "does not answer: %s%s", unit,
-                volume->name);
-    else if (query->failed == ENOENT || query->failed == ECONNREFUSED)
-      snprintf (buffer, CONF_ERROR, "does not run: %s%s", unit, volume->name);
-    else
-      snprintf (buffer, CONF_ERROR, "%s: %s", query->control,
-                strerror (query->failed));
-    return buffer;
+    problems_add (problems, PROBLEM_CONF, "", "%s", volume->error);
+  else if (query->me == -1) {
+    if (nodes_is_enabled (volume->name))
+      problems_add (problems, PROBLEM_CONF, "", "%s",
+                    nodes_explain_unlisted (volume->conf, text));
   }
-  /* A node without its peer is healthy, but the next failure would stop the
-   * volume.  So this counts as a problem if the volume has two nodes.
-   */
-  if (is_true (status, "healthy") &&
-      (strcmp (text_at (status, "state"), "solo") != 0 ||
-       volume->conf->node_count == 1))
-    return NULL;
-  return text_at (status, "reason");
+  else if (query->failed == 0 || is_busy (query))
+    problems_add (problems, PROBLEM_DOWN, "",
+                  "does not answer: systemctl status duet@%s", volume->name);
+  else if (query->failed == ENOENT || query->failed == ECONNREFUSED)
+    problems_add (problems, PROBLEM_DOWN, "",
+                  "does not run: systemctl status duet@%s", volume->name);
+  else
+    problems_add (problems, PROBLEM_DOWN, "", "%s: %s", query->control,
+                  strerror (query->failed));
+  return problems;
+}
+
+/* Returns why the volume lacks a healthy node or a second copy, or NULL. */
+static const char *
+main_problem (const struct volume *volume, const json_t *status,
+              const json_t *problems)
+{
+  if (status == NULL)
+    return json_string_value (
+      json_object_get (json_array_get (problems, 0), "text"));
+  return !is_true (status, "healthy") ||
+      (strcmp (text_at (status, "state"), "solo") == 0 &&
+       volume->conf->node_count == CONF_NODES)
+    ? text_at (status, "reason")
+    : NULL;
 }
 
 /* STATUS is the node's answer, or NULL if there is none. */
@@ -135,18 +144,20 @@ volume_json (const struct query *query, const json_t *status)
 {
   const struct volume *volume = query->volume;
   const char *state = NULL, *http = NULL;
-  char buffer[CONF_ERROR];
-  const char *problem = problem_of (query, status, buffer);
+  json_t *problems = status != NULL ? problems_of_status (status)
+                                    : problems_without_node (query);
+  const char *problem = main_problem (volume, status, problems);
+  enum reason reason = reason_of_text (text_at (status, "reason"));
 
   if (volume->conf != NULL) {
-    state = query->me == -1 ? "client" : NULL;
+    state = query->me == -1 && problem == NULL ? "client" : NULL;
     http = query->me == -1 ? NULL : conf_value (volume->conf, "http");
   }
   if (status != NULL)
     state = text_at (status, "state");
   return json_pack (
     "{s:s, s:s?, s:o?, s:o, s:s?, s:O?, s:b, s:s?, s:s?, s:s?, s:O?, s:O?,"
-    " s:O?, s:s, s:O?}",
+    " s:O?, s:s, s:O?, s:o, s:b, s:O?, s:O?, s:b}",
     "volume", volume->name, "state", state, "size_bytes",
     status != NULL ? json_incref (json_object_get (status, "size_bytes"))
                    : size_json (volume),
@@ -156,7 +167,11 @@ volume_json (const struct query *query, const json_t *status)
     "written_alone", json_object_get (status, "written_alone"), "snapshots",
     json_object_get (status, "snapshots"), "resync",
     json_object_get (status, "resync"), "pool", pools_of_volume (volume->conf),
-    "mirrors", json_object_get (status, "mirrors"));
+    "mirrors", json_object_get (status, "mirrors"), "problems", problems,
+    "peer_is_blank", reason == REASON_BLANK_THERE_NOT_CHOSEN, "peer",
+    json_object_get (status, "peer"), "compared",
+    json_object_get (status, "compared"), "serving",
+    is_true (status, "serving"));
 }
 
 /* --------------------------------------------------------------- asking */
@@ -182,7 +197,8 @@ receive (struct query *query)
 
   if (status == NULL && errno == EAGAIN)
     return;
-  query->entry = volume_json (query, status);
+  query->entry = volume_json (
+    query, text_at (status, "state")[0] != '\0' ? status : NULL);
   json_decref (status);
   control_query_end (&query->exchange);
 }

@@ -4,11 +4,13 @@
  * state.  The engine adds details such as sizes and addresses to the core's
  * reason.
  */
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "internal.h"
 #include "exportname.h"
+#include "base/problem-kinds.h"
 #include "base/values.h"
 
 /* -------------------------------------------------------------- reason */
@@ -218,6 +220,19 @@ fill_resize (struct engine_status *status)
               values_human_size (resize->disk_bytes, true, size));
 }
 
+/* KIND is NULL for a warning that must not cause a mail. */
+static void __attribute__ ((format (printf, 3, 4)))
+warn (struct engine_status *status, const char *kind, const char *format, ...)
+{
+  va_list arguments;
+
+  status->warning_kinds[status->warning_count] = kind;
+  va_start (arguments, format);
+  vsnprintf (status->warnings[status->warning_count++], ENGINE_REASON, format,
+             arguments);
+  va_end (arguments);
+}
+
 static bool
 was_recent (uint64_t ms)
 {
@@ -235,8 +250,7 @@ warn_of_refused_locked (const struct engine *engine,
 {
   if (status->view.linked && engine->refused[0] != '\0' &&
       was_recent (engine->refused_ms))
-    snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
-              engine->refused);
+    warn (status, NULL, "%s", engine->refused);
 }
 
 static void
@@ -244,24 +258,17 @@ warn_of_changes_locked (const struct engine *engine,
                         struct engine_status *status)
 {
   if (engine->changed)
-    snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
-              "%s: " ENGINE_CHANGED, store_changed_why (engine->store));
-}
-
-static void
-warn (struct engine_status *status, enum reason reason)
-{
-  snprintf (status->warnings[status->warning_count++], ENGINE_REASON, "%s",
-            reason_text (reason));
+    warn (status, PROBLEM_CHANGED, "%s: " ENGINE_CHANGED,
+          store_changed_why (engine->store));
 }
 
 static void
 warn_of_clients (const struct engine *engine, struct engine_status *status)
 {
   if (was_recent (atomic_load (&engine->fd_limit_ms)))
-    warn (status, REASON_CLIENTS_NO_FILES);
+    warn (status, PROBLEM_CLIENTS, "%s", reason_text (REASON_CLIENTS_NO_FILES));
   if (was_recent (atomic_load (&engine->conn_limit_ms)))
-    warn (status, REASON_CLIENTS_AT_LIMIT);
+    warn (status, PROBLEM_CLIENTS, "%s", reason_text (REASON_CLIENTS_AT_LIMIT));
 }
 
 /* The warning names only the first unreadable range.  status->unreadable lists
@@ -274,8 +281,8 @@ warn_of_unreadable (struct engine_status *status)
   char size[VALUES_TEXT];
 
   if (unreadable->bytes > 0)
-    snprintf (
-      status->warnings[status->warning_count++], ENGINE_REASON,
+    warn (
+      status, PROBLEM_UNREADABLE,
       "%s of this copy cannot be read, the first %llu bytes at %llu: duetctl "
       "verify repairs what the other copy has; restore the rest from a backup",
       values_human_size (unreadable->bytes, true, size),
@@ -290,8 +297,7 @@ warn_of_arbiter_locked (const struct engine *engine,
   status->arbiter_writable = status->view.arbiter_reached &&
     engine->arbiter_refusal[0] == '\0';
   if (engine->arbiter_refusal[0] != '\0')
-    snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
-              ENGINE_READ_ONLY_ETCD, engine->arbiter_refusal);
+    warn (status, PROBLEM_ETCD, ENGINE_READ_ONLY_ETCD, engine->arbiter_refusal);
 }
 
 /* Without a link, status->reason reports the problem instead of a warning. */
@@ -309,10 +315,8 @@ fill_paths (struct engine *engine, struct engine_status *status)
     path->state = paths.states[i];
     path->current = paths.current == (int) i;
     if (status->view.linked && path->state == PATHS_DOWN)
-      snprintf (status->warnings[status->warning_count++], ENGINE_REASON,
-                "the path to %s is down: check its cable, switch and firewall, "
-                "and that the peer has this address",
-                engine->peer_addresses.items[i]);
+      warn (status, PROBLEM_PATH, ENGINE_PATH_DOWN,
+            engine->peer_addresses.items[i]);
   }
 }
 
@@ -324,15 +328,15 @@ fill_warnings (const struct engine *engine, struct engine_status *status)
   warn_of_clients (engine, status);
   warn_of_unreadable (status);
   if (path != NULL)
-    snprintf (
-      status->warnings[status->warning_count++], ENGINE_REASON,
+    warn (
+      status, NULL,
       "%s is in memory, and lost when this machine is restarted: put file= and "
       "meta= on a disk",
       path);
   if (status->view.cloned)
-    warn (status, REASON_CLIENT_CLONED);
+    warn (status, PROBLEM_CLIENTS, "%s", reason_text (REASON_CLIENT_CLONED));
   if (engine->config.core.clients == CLIENTS_ONE && !status->view.exclusive)
-    warn (status, REASON_CLIENTS_NOT_ONE);
+    warn (status, NULL, "%s", reason_text (REASON_CLIENTS_NOT_ONE));
 }
 
 /* Has CONN's client missed that the node ended the connection?  A proxy with

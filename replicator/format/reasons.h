@@ -18,5 +18,11 @@ enum reason {
 
 /* NULL for REASON_NONE. */
 const char *reason_text (enum reason reason);
+/* Returns the identifier for programs, such as "NO_PRIMARY".  Unlike the
+ * sentence, it is the same in all releases.  NULL for REASON_NONE.
+ */
+const char *reason_name (enum reason reason);
+/* Returns the reason with whose sentence TEXT begins, or REASON_NONE. */
+enum reason reason_of_text (const char *text);
 
 #endif /* DUET_CORE_REASONS_H */

@@ -184,6 +184,9 @@ START_TEST (status_has_the_keys_and_values)
     "\"rollback\": null}, \"mirrors\": []}",
     0, NULL);
   ck_assert_ptr_nonnull (expected);
+  /* check-problems.c tests the content. */
+  ck_assert_int_eq (json_object_del (answer, "problems"), 0);
+  ck_assert_int_eq (json_object_del (answer, "reason_id"), 0);
   ck_assert_int_eq (json_equal (answer, expected), 1);
   json_decref (expected);
   json_decref (answer);

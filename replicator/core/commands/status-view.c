@@ -264,8 +264,6 @@ core_view (const struct core *core, struct core_view *view)
     .peer_version = core->phase == LINK_DECIDED ? core->peering.version : 0,
     .record = core->record,
     .dirty_bytes = bitmaps_dirty_bytes (core->bitmaps),
-    .missing_max_bytes = core->this_link.missing_max_bytes,
-    .missing_bytes = core->this_link.missing_bytes,
     .resync_total_bytes = core->resync.total_bytes,
     .resync_started_ms = core->resync.started_ms,
     .requests = core->requests.used,
@@ -293,6 +291,11 @@ core_view (const struct core *core, struct core_view *view)
   if (view->diverged)
     view->fork = gen_fork (&core->record, &core->peer.hello.record);
   view->state = status_view_state (core, &view->reason);
+  /* The link keeps these figures after the resync has finished. */
+  if (view->state == STATE_SYNCING) {
+    view->missing_max_bytes = core->this_link.missing_max_bytes;
+    view->missing_bytes = core->this_link.missing_bytes;
+  }
   if (view->serving && core->rollback != 0)
     view->reason = rollback_reason (core);
   late_reason (core, view->state, &view->reason);

@@ -61,8 +61,11 @@ hold_ms (const json_t *alert, int64_t delay_ms)
 }
 
 static void
-on_found (json_t *alerts, const char *key, json_t *problem, int64_t now_ms)
+on_found (json_t *alerts, json_t *problem, int64_t now_ms)
 {
+  json_auto_t *name = json_sprintf ("%s: %s", text_at (problem, "kind"),
+                                    text_at (problem, "subject"));
+  const char *key = json_string_value (name);
   json_t *alert = json_object_get (alerts, key);
 
   if (!json_is_object (alert)) {
@@ -75,6 +78,7 @@ on_found (json_t *alerts, const char *key, json_t *problem, int64_t now_ms)
     set (alert, "since_ms", now_ms);
   }
   set (alert, "seen_ms", now_ms);
+  json_object_set_new (alert, "found", json_true ());
   json_object_update (alert, problem);
 }
 
@@ -85,16 +89,18 @@ alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
   const char *key;
   json_t *problem, *alert;
   void *next;
+  size_t i;
 
-  json_object_foreach (problems, key, problem) {
-    on_found (alerts, key, problem, now_ms);
+  json_object_foreach (alerts, key, alert) {
+    json_object_set_new (alert, "found", json_false ());
+  }
+  json_array_foreach (problems, i, problem) {
+    on_found (alerts, problem, now_ms);
   }
   json_object_foreach_safe (alerts, next, key, alert) {
     int64_t absent_ms = now_ms - get (alert, "seen_ms");
-    bool found = json_object_get (problems, key) != NULL;
 
-    json_object_set_new (alert, "found", json_boolean (found));
-    if (found)
+    if (is_true (alert, "found"))
       continue;
     if (absent_ms >=
         (is_reported (alert) ? hold_ms (alert, delay_ms) : delay_ms))
@@ -104,16 +110,24 @@ alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
   }
 }
 
-bool
-alert_is_found (const json_t *alert)
+json_t *
+alerts_problems (json_t *alerts)
 {
-  return is_true (alert, "found");
+  json_t *alert, *problems = json_array ();
+  const char *key, *colon;
+
+  /* The alerts of older releases have their subject only in the name. */
+  json_object_foreach (alerts, key, alert)
+    if (is_true (alert, "found") && (colon = strstr (key, ": ")) != NULL)
+      problems_add (problems, text_at (alert, "kind"), colon + 2, "%s",
+                    text_at (alert, "text"));
+  return problems;
 }
 
 bool
 alert_is_open (const json_t *alert)
 {
-  return alert_is_found (alert) ||
+  return is_true (alert, "found") ||
     (is_true (alert, "listed") && get (alert, "phase") != PHASE_GONE);
 }
 
@@ -123,11 +137,19 @@ alert_is_resolved (const json_t *alert)
   return is_true (alert, "listed") && get (alert, "phase") == PHASE_GONE;
 }
 
+/* These problems cannot end by themselves. */
+static bool
+is_urgent (const json_t *alert)
+{
+  return strcmp (text_at (alert, "kind"), PROBLEM_DIVERGED) == 0 ||
+    strcmp (text_at (alert, "kind"), PROBLEM_DIFFERENT) == 0;
+}
+
 static bool
 is_due (const json_t *alert, int64_t now_ms, int64_t delay_ms)
 {
-  return get (alert, "phase") == PHASE_NEW && alert_is_found (alert) &&
-    (is_true (alert, "urgent") || now_ms - get (alert, "since_ms") >= delay_ms);
+  return get (alert, "phase") == PHASE_NEW && is_true (alert, "found") &&
+    (is_urgent (alert) || now_ms - get (alert, "since_ms") >= delay_ms);
 }
 
 /* After an outage, the volumes get in sync one by one.  Only the last of them

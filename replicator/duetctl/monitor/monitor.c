@@ -108,16 +108,39 @@ report (const struct settings *settings, json_t *state, int64_t now_ms)
   return sent ? EXIT_OK : EXIT_UNREACHABLE;
 }
 
-static void
-show_problems (json_t *problems)
+static json_t *
+find_problems (const struct settings *settings, json_t *alerts)
 {
-  const char *key;
-  json_t *problem;
+  json_auto_t *previous = alerts_problems (alerts), *list = NULL;
+  struct volumes volumes;
+  char error[CONF_ERROR];
+  json_t *problems;
 
-  json_object_foreach (problems, key, problem) {
-    printf ("%s: %s\n", key, format_get_text (problem, "text"));
+  /* Nothing can be checked, so no problem is resolved. */
+  if (!volumes_read (&volumes, error)) {
+    problems_add (previous, PROBLEM_CONF, conf_folder (), "%s", error);
+    return json_incref (previous);
   }
-  if (json_object_size (problems) == 0)
+  list = volumes_json (&volumes, -1);
+  if (list == NULL)
+    abort ();
+  problems = problems_of_host (settings, &volumes, list, previous);
+  volumes_free (&volumes);
+  return problems;
+}
+
+static void
+show_problems (const json_t *problems)
+{
+  const json_t *problem;
+  size_t i;
+
+  json_array_foreach (problems, i, problem) {
+    printf ("%s: %s: %s\n", format_get_text (problem, "kind"),
+            format_get_text (problem, "subject"),
+            format_get_text (problem, "text"));
+  }
+  if (json_array_size (problems) == 0)
     printf ("This host has no problems.\n");
 }
 
@@ -127,7 +150,7 @@ check_host (const struct settings *settings)
   int64_t now_ms = (int64_t) clock_ms ();
   json_t *state = load_state (now_ms);
   json_t *alerts = json_object_get (state, "alerts");
-  json_t *problems = problems_find (settings, alerts);
+  json_t *problems = find_problems (settings, alerts);
   int status;
 
   show_problems (problems);

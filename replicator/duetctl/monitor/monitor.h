@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "conf/problems.h"
 #include "conf/volumes.h"
 
 /* This folder is outside the pools, which may be full or unmounted. */
@@ -35,16 +36,13 @@ struct settings {
 /* A setting that is missing or wrong gets its default. */
 void settings_read (struct settings *settings);
 
-/* Returns an object with a member for each current problem.  The member's name
- * is "KIND: VOLUME" or "KIND: FOLDER".  Its value has these keys:
- *
- *   kind     a few words, which all problems of this kind have in common
- *   text     what is wrong, and what to do
- *   urgent   true if the problem cannot end by itself
- *
- * ALERTS are those of the previous run.
+/* Returns a list of all problems of this host.  Each has a subject.  LIST is the
+ * result of volumes_json for VOLUMES; the function updates its "problems".  For
+ * the mail, PREVIOUS is the result of the previous run.  Otherwise it is NULL.
  */
-json_t *problems_find (const struct settings *settings, const json_t *alerts);
+json_t *problems_of_host (const struct settings *settings,
+                          const struct volumes *volumes, json_t *list,
+                          const json_t *previous);
 /* Is the node of VOLUME stopped, and its unit disabled? */
 bool problems_is_disabled (const struct volume *volume);
 /* Returns the Unix time at which the node with STATUS has compared the copies.
@@ -55,14 +53,14 @@ uint64_t problems_compared_s (const struct volume *volume,
 /* Records whether the monthly verify has FAILED to compare VOLUME. */
 void problems_record_verify (const struct volume *volume, bool failed);
 
-/* An alert is a problem together with its history.  It has the same name and
- * keys.  All times are those of clock_ms.
+/* An alert is a problem together with its history.  Its name in ALERTS is
+ * "KIND: SUBJECT".  All times are those of clock_ms.
  */
 void alerts_update (json_t *alerts, json_t *problems, int64_t now_ms,
                     int64_t delay_ms);
 bool alerts_need_mail (json_t *alerts, int64_t now_ms, int64_t delay_ms);
-/* Has the last update found the problem of ALERT?  ALERT may be NULL. */
-bool alert_is_found (const json_t *alert);
+/* Returns a new list with the problems of the last update. */
+json_t *alerts_problems (json_t *alerts);
 /* Does the next mail list ALERT as a problem, or as resolved? */
 bool alert_is_open (const json_t *alert);
 bool alert_is_resolved (const json_t *alert);

@@ -13,7 +13,7 @@
 
 #include "clients.h"
 #include "base/clock.h"
-#include "duetctl/commands.h"
+#include "duetctl/host/host.h"
 
 enum {
   LINE = 512,
@@ -101,9 +101,8 @@ other_host (const struct client_query *query)
   return host;
 }
 
-/* Returns an array with an object for each host, this host first. */
-static json_t *
-find_clients (const struct client_query *query)
+json_t *
+clients_find (const struct client_query *query)
 {
   json_t *hosts = json_pack ("[o]", this_host (query));
 
@@ -172,7 +171,7 @@ show_hosts (FILE *out, const json_t *hosts)
 void
 clients_show (const struct client_query *query)
 {
-  json_t *hosts = find_clients (query);
+  json_t *hosts = clients_find (query);
 
   printf ("Clients of %s%s:\n", query->volume,
           has_clients (hosts) ? ", which is in use" : "");
@@ -196,14 +195,14 @@ bool
 clients_check_none (const struct client_query *query)
 {
   uint64_t until_ms = clock_ms () + LEAVE_MS;
-  json_t *hosts = find_clients (query);
+  json_t *hosts = clients_find (query);
   bool none = false;
 
   /* A client that has just disconnected is still counted briefly. */
   while (has_clients (hosts) && clock_ms () < until_ms) {
     json_decref (hosts);
     duetctl_sleep_ms (POLL_MS);
-    hosts = find_clients (query);
+    hosts = clients_find (query);
   }
   if (has_clients (hosts)) {
     complain ("%s is in use.  Disconnect its clients first:", query->volume);
@@ -218,30 +217,4 @@ clients_check_none (const struct client_query *query)
     none = true;
   json_decref (hosts);
   return none;
-}
-
-int
-run_clients (const struct command_line *line)
-{
-  struct client_query query = { .volume = line->words[0],
-                                .peer_via = line->options[OPTION_PEER_VIA] };
-  struct volume_conf *conf;
-
-  /* The first host also needs an answer if the volume is missing here. */
-  if (!is_volume (query.volume) && !is_given (line, OPTION_SECOND)) {
-    volume_report_missing (query.volume);
-    return EXIT_NO_VOLUME;
-  }
-  query.conf = conf = volume_read_conf (query.volume);
-  query.peer = volume_other_node (conf);
-  if (is_given (line, OPTION_JSON)) {
-    json_t *hosts = find_clients (&query);
-
-    duetctl_show_json (hosts);
-    json_decref (hosts);
-  }
-  else
-    clients_show (&query);
-  conf_free (conf);
-  return EXIT_OK;
 }

@@ -17,6 +17,8 @@ struct client_query {
 
 /* Returns the number of connections to the volume's proxy on this host. */
 json_int_t clients_count_here (const char *volume);
+/* Returns an array with an object for each host, this host first. */
+json_t *clients_find (const struct client_query *query);
 /* Prints the clients of each host. */
 void clients_show (const struct client_query *query);
 /* Checks that the volume has no client.  If the other host was not queried, or

@@ -11,7 +11,7 @@
 #include "base/free-space.h"
 #include "conf/exposure.h"
 #include "duetctl/mirror/mirror.h"
-#include "duetctl/host/task.h"
+#include "duetctl/monitor/monitor.h"
 #include "duetctl/volume/volumes.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/host/thin-status.h"
@@ -39,6 +39,16 @@ widen (int *width, const char *value)
   *width = length > *width ? length : *width;
 }
 
+/* The column has only the kind of a lesser problem.  Its text follows below. */
+static const char *
+problem_text (const json_t *volume)
+{
+  if (json_is_string (json_object_get (volume, "problem")))
+    return format_get_text (volume, "problem");
+  return format_get_text (
+    json_array_get (json_object_get (volume, "problems"), 0), "kind");
+}
+
 static void
 show_volumes (json_t *list)
 {
@@ -64,7 +74,7 @@ show_volumes (json_t *list)
             bytes_text (volume, "used_bytes", used), server_width,
             format_get_text (volume, "served_by"), holder_width,
             format_holder (json_object_get (volume, "holder"), holder),
-            format_get_text (volume, "problem"));
+            problem_text (volume));
   }
 }
 
@@ -92,25 +102,18 @@ is_exposed (const struct volume *volume)
   return volume->conf != NULL && exposure_of_conf (volume->conf);
 }
 
-/* Returns an array with a text for each problem of VOLUME's snapshots. */
-static json_t *
-snapshot_warnings (const json_t *volume)
+/* Does the column PROBLEM of a volume in LIST have the text of PROBLEM? */
+static bool
+is_in_table (const json_t *list, const json_t *problem)
 {
-  const json_t *snapshots = json_object_get (volume, "snapshots");
-  json_t *warnings = json_array ();
+  const json_t *volume;
+  size_t i;
 
-  if (format_get_number (snapshots, "one_copy") > 0)
-    json_array_append_new (
-      warnings,
-      json_sprintf ("snapshots with one copy: %s",
-                    format_get_text (snapshots, "one_copy_names")));
-  if (format_get_number (snapshots, "lost") > 0)
-    json_array_append_new (warnings,
-                           json_sprintf ("lost snapshots: %" PRIu64
-                                         "; see: duetctl snapshot list %s",
-                                         format_get_number (snapshots, "lost"),
-                                         format_get_text (volume, "volume")));
-  return warnings;
+  json_array_foreach (list, i, volume)
+    if (json_equal (json_object_get (volume, "problem"),
+                    json_object_get (problem, "text")))
+      return true;
+  return false;
 }
 
 /* Adds the key "warnings" to each object in LIST, which is in the order of
@@ -123,8 +126,12 @@ add_warnings (json_t *list, const struct volumes *volumes)
   size_t i;
 
   json_array_foreach (list, i, volume) {
-    json_t *warnings = snapshot_warnings (volume);
+    json_t *problem, *warnings = json_array ();
+    size_t k;
 
+    json_array_foreach (json_object_get (volume, "problems"), k, problem)
+      if (!is_in_table (list, problem))
+        json_array_append (warnings, json_object_get (problem, "text"));
     if (is_exposed (&volumes->list[i]))
       json_array_append_new (warnings, json_string (exposure_warning));
     json_object_set_new (volume, "warnings", warnings);
@@ -132,20 +139,15 @@ add_warnings (json_t *list, const struct volumes *volumes)
 }
 
 static void
-show_snapshot_warnings (const json_t *list)
+show_problems (const json_t *list, const json_t *problems)
 {
-  const json_t *volume, *warning;
-  size_t i, j;
+  const json_t *problem;
+  size_t i;
 
-  json_array_foreach (list, i, volume) {
-    json_t *warnings = snapshot_warnings (volume);
-
-    json_array_foreach (warnings, j, warning) {
-      printf ("warning: %s: %s\n", format_get_text (volume, "volume"),
-              json_string_value (warning));
-    }
-    json_decref (warnings);
-  }
+  json_array_foreach (problems, i, problem)
+    if (!is_in_table (list, problem))
+      printf ("warning: %s: %s\n", format_get_text (problem, "subject"),
+              format_get_text (problem, "text"));
 }
 
 /* Prints one warning for all volumes that it applies to. */
@@ -161,24 +163,11 @@ show_exposure_warning (const struct volumes *volumes)
     printf (": %s\n", exposure_warning);
 }
 
-/* Lists the commands that at least one node has yet to finish. */
-static void
-show_tasks (void)
-{
-  DIR *folder = opendir (conf_folder ());
-  char volume[CONF_VOLUME];
-  enum task_kind kind;
-
-  while (folder != NULL && task_next (folder, volume, &kind))
-    printf ("%s: %s: duetctl finish %s\n", volume, task_describe (kind),
-            volume);
-  if (folder != NULL)
-    closedir (folder);
-}
-
 int
 list_volumes (const char *peer_via, bool json)
 {
+  json_auto_t *problems = NULL;
+  struct settings settings;
   struct volumes volumes;
   json_t *list;
 
@@ -186,8 +175,10 @@ list_volumes (const char *peer_via, bool json)
     return EXIT_REFUSED;
   list = volumes_json (&volumes, -1);
   if (list == NULL)
-    complain ("out of memory");
-  else if (json) {
+    abort ();
+  settings_read (&settings);
+  problems = problems_of_host (&settings, &volumes, list, NULL);
+  if (json) {
     add_hosts (list, peer_via);
     add_warnings (list, &volumes);
     duetctl_show_json (list);
@@ -199,8 +190,7 @@ list_volumes (const char *peer_via, bool json)
   if (!json) {
     resyncs_show (list);
     mirror_show_ages ();
-    show_tasks ();
-    show_snapshot_warnings (list);
+    show_problems (list, problems);
     show_exposure_warning (&volumes);
   }
   json_decref (list);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/json-values.h"
+#include "conf/problems.h"
 #include "duetctl/duetctl.h"
 
 enum { WATCH_MS = 500 };
@@ -332,6 +333,19 @@ show_costs (FILE *out, const json_t *status)
            format_size (format_get_number (status, "rss_bytes"), buffer));
 }
 
+/* The other lines of the status have the details. */
+static void
+show_problems (FILE *out, const json_t *status)
+{
+  json_auto_t *problems = problems_of_status (status);
+  const json_t *problem;
+  size_t i;
+
+  json_array_foreach (problems, i, problem) {
+    fprintf (out, "problem     %s\n", text_at (problem, "kind"));
+  }
+}
+
 static void
 show_warnings (FILE *out, const json_t *warnings)
 {
@@ -363,6 +377,7 @@ status_show (FILE *out, const json_t *status)
            format_get_text (status, "state"),
            serving ? "serving" : "not serving");
   fprintf (out, "reason      %s\n", format_get_text (status, "reason"));
+  show_problems (out, status);
   show_warnings (out, json_object_get (status, "warnings"));
   if (format_get_number (generation, "epoch") == 0)
     fprintf (out, "generation  none yet\n");

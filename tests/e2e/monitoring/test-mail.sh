@@ -10,7 +10,7 @@ require_root
 require_command unshare
 SIZE=16M
 pool=$dir/$'pool "$(reboot)" %s ä'
-mkdir "$dir"/{bin,conf,run,lib} "$pool"
+mkdir "$dir"/{bin,conf,run,lib,pool} "$pool"
 mount -t tmpfs -o size=20M none "$pool" 2> /dev/null || skip 'no mount here'
 at_exit 'umount "$pool"'
 mount -t tmpfs -o size=64K none "$dir/lib"
@@ -108,6 +108,8 @@ peer_returns ()
 {
   start_node b takeover=any
   wait_insync
+  ctl b status
+  ! grep -E 'behind|^resync.*%|^problem' "$dir/says" || fail 'the resync stays'
 }
 
 over='all problems are resolved'
@@ -238,6 +240,14 @@ after 5 'diverged (1)'
 stop_node b
 stop_node a
 after 1
+after 5 'diverged (1), node down (1)'
+
+echo 'a file that cannot be read resolves nothing'
+mv "$dir/conf/one.conf" "$dir"
+ln -s missing "$dir/conf/one.conf"
+after 1
+after 5 'diverged (1), node down (1), configuration error (1)'
+mv "$dir/one.conf" "$dir/conf"
 after 5 'diverged (1), node down (1)'
 
 echo 'an arbiter that does not answer'

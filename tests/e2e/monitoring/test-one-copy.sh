@@ -33,6 +33,8 @@ for node in a b; do
   [ "$(node_status $node .snapshots.one_copy_names)" = monday ] ||
     fail "$(node_status $node .snapshots)"
   [ "$(metric $node duet_snapshots_one_copy)" = 1 ] || fail "metric of $node"
+  grep -q '^problem .*with one copy' "$dir/says" || fail "$(cat "$dir/says")"
+  [ "$(metric $node duet_problems)" = 1 ] || fail "problems of $node"
   ctl $node wait insync --timeout=10 || fail "$(cat "$dir/says")"
   status=0
   ctl $node wait insync --snapshots --timeout=0.1 || status=$?

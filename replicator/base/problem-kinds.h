@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * problem-kinds.h: the kinds of problems.  The names appear in JSON and in the
+ * subjects of mails, so they must not change.  duetctl(1) explains them.
+ */
+#ifndef DUET_PROBLEM_KINDS_H
+#define DUET_PROBLEM_KINDS_H
+
+#define PROBLEM_AT_RISK    "states at risk"
+#define PROBLEM_CHANGED    "changed outside"
+#define PROBLEM_CLIENTS    "clients refused"
+#define PROBLEM_CONF       "configuration error"
+#define PROBLEM_DEGRADED   "degraded"
+#define PROBLEM_DIFFERENT  "copies differ"
+#define PROBLEM_DIVERGED   "diverged"
+#define PROBLEM_DOWN       "node down"
+#define PROBLEM_ETCD       "etcd down"
+#define PROBLEM_FULL       "nearly full"
+#define PROBLEM_LATE       "mirror is late"
+#define PROBLEM_LOST       "snapshots lost"
+#define PROBLEM_ONE_COPY   "snapshots with one copy"
+#define PROBLEM_PATH       "path down"
+#define PROBLEM_UNFINISHED "not finished"
+#define PROBLEM_UNREADABLE "unreadable"
+#define PROBLEM_UNVERIFIED "not verified"
+
+#endif /* DUET_PROBLEM_KINDS_H */

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * problems.c: finds the problems in the status of a node.  The input is JSON,
+ * because after an upgrade duetctl must also judge nodes of an older release.
+ */
+#include <stdarg.h>
+
+#include "base/json-values.h"
+#include "base/values.h"
+#include "engine.h"
+#include "format/reasons.h"
+#include "problems.h"
+
+enum { TEXT_MAX = 900 }; /* a line of a mail has at most 998 bytes */
+
+/* ------------------------------------------------------------------- lists */
+
+/* Paths and messages can contain any bytes. */
+static const char *
+make_line (char *text)
+{
+  textfile_make_printable (text);
+  for (char *at = text; (at = strchr (at, '\n')) != NULL;)
+    *at = ' ';
+  return text;
+}
+
+const json_t *
+problems_find (const json_t *problems, const char *kind, const char *subject)
+{
+  char line[TEXT_MAX];
+  const json_t *problem;
+  size_t i;
+
+  snprintf (line, sizeof line, "%s", subject != NULL ? subject : "");
+  make_line (line);
+  json_array_foreach (problems, i, problem)
+    if (strcmp (text_at (problem, "kind"), kind) == 0 &&
+        (subject == NULL || strcmp (text_at (problem, "subject"), line) == 0))
+      return problem;
+  return NULL;
+}
+
+void
+problems_add (json_t *problems, const char *kind, const char *subject,
+              const char *format, ...)
+{
+  char line[TEXT_MAX], text[TEXT_MAX];
+  va_list arguments;
+
+  if (problems_find (problems, kind, subject) != NULL)
+    return;
+  snprintf (line, sizeof line, "%s", subject);
+  va_start (arguments, format);
+  vsnprintf (text, sizeof text, format, arguments);
+  va_end (arguments);
+  json_array_append_new (problems,
+                         json_pack ("{s:s, s:s, s:s}", "kind", kind, "subject",
+                                    make_line (line), "text",
+                                    make_line (text)));
+}
+
+/* ------------------------------------------------------------------ status */
+
+static bool
+is_degraded (const json_t *status)
+{
+  switch (reason_of_text (text_at (status, "reason"))) {
+  /* Both copies are current.  A node is briefly unhealthy in these states while
+   * the roles change.  If a disk or the peer hangs, the reason changes.
+   */
+  case REASON_CREATING:
+  case REASON_JOINING_HERE:
+  case REASON_JOINING_THERE:
+  case REASON_SYNC_PRIMARY:
+  case REASON_SYNC_BACKUP:
+  case REASON_SYNC_SWITCHING:
+  case REASON_SYNC_DIFFERENT:
+    return json_is_string (
+      json_object_get (json_object_get (status, "snapshots"), "rollback"));
+  case REASON_SOLO_NO_PEER: return !is_true (status, "healthy");
+  /* A solo node is healthy, but the next failure would stop the volume. */
+  default:
+    return !is_true (status, "healthy") ||
+      strcmp (text_at (status, "state"), "solo") == 0;
+  }
+}
+
+static void
+check_copies (json_t *problems, const json_t *status)
+{
+  uint64_t different = number_at (json_object_get (status, "compared"),
+                                  "different_bytes");
+  uint64_t unreadable = number_at (json_object_get (status, "unreadable"),
+                                   "bytes");
+  const char *reason = text_at (status, "reason");
+  char size[VALUES_TEXT];
+
+  if (json_is_object (json_object_get (status, "diverged")))
+    problems_add (problems, PROBLEM_DIVERGED, "", "%s", reason);
+  else if (is_degraded (status))
+    problems_add (problems, PROBLEM_DEGRADED, "", "%s", reason);
+  if (different > 0)
+    problems_add (problems, PROBLEM_DIFFERENT, "",
+                  "%s differ between the copies; see \"verify\" in duetctl(1)",
+                  values_human_size (different, true, size));
+  if (unreadable > 0)
+    problems_add (
+      problems, PROBLEM_UNREADABLE, "",
+      "%s of this copy cannot be read; see \"verify\" in duetctl(1)",
+      values_human_size (unreadable, true, size));
+}
+
+static void
+check_snapshots (json_t *problems, const char *name, const json_t *snapshots)
+{
+  if (number_at (snapshots, "one_copy") > 0)
+    problems_add (problems, PROBLEM_ONE_COPY, "", "snapshots with one copy: %s",
+                  text_at (snapshots, "one_copy_names"));
+  if (number_at (snapshots, "lost") > 0)
+    problems_add (problems, PROBLEM_LOST, "",
+                  "lost snapshots: %" PRIu64 "; see: duetctl snapshot list %s",
+                  number_at (snapshots, "lost"), name);
+}
+
+/* Without a link, all paths are down, and the volume is degraded. */
+static void
+check_paths (json_t *problems, const json_t *peer)
+{
+  const json_t *path;
+  size_t i;
+
+  if (!is_true (peer, "connected"))
+    return;
+  json_array_foreach (json_object_get (peer, "paths"), i, path)
+    if (json_is_false (json_object_get (path, "up")))
+      problems_add (problems, PROBLEM_PATH, "", ENGINE_PATH_DOWN,
+                    text_at (path, "address"));
+}
+
+static void
+check_arbiter (json_t *problems, const json_t *arbiter)
+{
+  const char *why = json_string_value (json_object_get (arbiter, "reason"));
+
+  if (why == NULL && is_true (arbiter, "reached") &&
+      json_is_false (json_object_get (arbiter, "writable")))
+    why = "it refuses writes";
+  if (why != NULL)
+    problems_add (problems, PROBLEM_ETCD, "",
+                  "without etcd, the volume stops if a node or the link fails "
+                  "(%s); see: duetctl witness",
+                  why);
+}
+
+void
+problems_add_mirrors (json_t *problems, const json_t *mirrors)
+{
+  char subject[TEXT_MAX];
+  const json_t *row;
+  size_t i;
+
+  json_array_foreach (mirrors, i, row) {
+    const char *mirror = text_at (row, "mirror"), *text = text_at (row, "text");
+
+    snprintf (subject, sizeof subject, "%s at %s", text_at (row, "volume"),
+              mirror);
+    if (is_true (row, "late"))
+      problems_add (problems, PROBLEM_LATE, subject, "mirror %s: %s", mirror,
+                    text);
+    if (is_true (row, "warning"))
+      problems_add (problems, PROBLEM_AT_RISK, subject, "mirror %s: %s", mirror,
+                    text);
+  }
+}
+
+json_t *
+problems_of_status (const json_t *status)
+{
+  const char *name = text_at (status, "volume_name");
+  json_t *problems = json_array ();
+
+  /* The engine reports some problems that no other key shows. */
+  json_array_extend (problems, json_object_get (status, "problems"));
+  check_copies (problems, status);
+  check_snapshots (problems, name, json_object_get (status, "snapshots"));
+  check_paths (problems, json_object_get (status, "peer"));
+  check_arbiter (problems, json_object_get (status, "arbiter"));
+  problems_add_mirrors (problems, json_object_get (status, "mirrors"));
+  return problems;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * problems.h: decides what counts as a problem of a volume.  The status, the
+ * page, the metrics, "duetctl list" and the mail all show these problems.
+ *
+ * A list of problems is an array of objects with these keys:
+ *
+ *   kind     one of the names in problem-kinds.h
+ *   subject  "VOLUME at MIRROR", or a path; "": the volume that has the list
+ *   text     what is wrong, and what to do
+ *
+ * Subject and text are one line of UTF-8 each.
+ */
+#ifndef DUET_PROBLEMS_H
+#define DUET_PROBLEMS_H
+
+#include <jansson.h>
+
+#include "base/problem-kinds.h"
+
+/* Adds a problem, unless PROBLEMS has one of this KIND and SUBJECT. */
+void problems_add (json_t *problems, const char *kind, const char *subject,
+                   const char *format, ...)
+  __attribute__ ((format (printf, 4, 5)));
+/* Returns the first problem of KIND, or NULL.  A SUBJECT of NULL matches all.
+ */
+const json_t *problems_find (const json_t *problems, const char *kind,
+                             const char *subject);
+
+/* Adds the problems in MIRRORS, a list as in mirrors.h. */
+void problems_add_mirrors (json_t *problems, const json_t *mirrors);
+/* Returns a new list with the problems of the node with STATUS.  The node may
+ * run any release.
+ */
+json_t *problems_of_status (const json_t *status);
+
+#endif /* DUET_PROBLEMS_H */

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * clients-command.c: the command "duetctl clients".
+ */
+#include "clients.h"
+#include "duetctl/commands.h"
+
+int
+run_clients (const struct command_line *line)
+{
+  struct client_query query = { .volume = line->words[0],
+                                .peer_via = line->options[OPTION_PEER_VIA] };
+  struct volume_conf *conf;
+
+  /* The first host also needs an answer if the volume is missing here. */
+  if (!is_volume (query.volume) && !is_given (line, OPTION_SECOND)) {
+    volume_report_missing (query.volume);
+    return EXIT_NO_VOLUME;
+  }
+  query.conf = conf = volume_read_conf (query.volume);
+  query.peer = volume_other_node (conf);
+  if (is_given (line, OPTION_JSON)) {
+    json_t *hosts = clients_find (&query);
+
+    duetctl_show_json (hosts);
+    json_decref (hosts);
+  }
+  else
+    clients_show (&query);
+  conf_free (conf);
+  return EXIT_OK;
+}
