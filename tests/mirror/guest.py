@@ -15,7 +15,6 @@ from sites import MIB, connect
 
 BLOCK = 4096
 ZEROS = bytes(BLOCK)
-SNAPSHOT_SECONDS = 60           # from the time of a state to its snapshot
 
 
 class Disk:
@@ -67,7 +66,7 @@ class Change:
 
 class Guest:
     def __init__(self, names, size, machine, seed):
-        self.first_names = list(names)  # the copies are named after them
+        self.all_names = list(names)    # with those before a rename
         self.names = list(names)
         self.disks = [Disk(size) for _ in names]
         self.machine = machine
@@ -78,17 +77,19 @@ class Guest:
         self.has_lost_host = False
         self.error = None
         self.busy = threading.RLock()
+
+    def start(self):
         threading.Thread(target=self.run, daemon=True).start()
 
     def fingerprint(self):
         return tuple(disk.fingerprint() for disk in self.disks)
 
-    def had(self, fingerprint, at):
-        """Did the disks have this content at the time AT of a state?"""
+    def had(self, fingerprint, since, until):
+        """Did the disks have this content between these times?"""
         history = list(self.history)
         ends = [change.ended for change in history[1:]] + [float("inf")]
-        return any(change.fingerprint == fingerprint and end >= at
-                   and change.began <= at + SNAPSHOT_SECONDS
+        return any(change.fingerprint == fingerprint and end >= since
+                   and change.began <= until
                    for change, end in zip(history, ends))
 
     @contextlib.contextmanager
@@ -131,17 +132,20 @@ class Guest:
     def run(self):
         try:
             while True:
-                time.sleep(0.002 if self.burst else 0.1)
+                time.sleep(0.002 if self.burst else 0.25)
                 with self.busy:
                     self.one_request()
         except (nbd.Error, AssertionError) as error:
             self.error = "guest of %s: %s" % (self.names, error)
 
+    def disconnect(self):
+        for handle in self.handles.values():
+            with contextlib.suppress(nbd.Error):
+                handle.shutdown()
+        self.handles.clear()
+
     @contextlib.contextmanager
     def stopped(self):
         with self.busy:
-            for handle in self.handles.values():
-                with contextlib.suppress(nbd.Error):
-                    handle.shutdown()
-            self.handles.clear()
+            self.disconnect()
             yield

@@ -3,6 +3,8 @@
 line with 20 Mbit/s and a round trip of 30 ms.  Importing this module restarts
 the program in a mount namespace of its own."""
 import atexit
+import contextlib
+import glob
 import json
 import os
 import shutil
@@ -24,20 +26,26 @@ import host                                                     # noqa: E402
 LINE_BITS = 20 * 10 ** 6        # per second
 DELAY_MS = 15                   # in each direction
 MIB = 1 << 20
-PATIENCE = 180
+PATIENCE = 300
 
 
-def wait_for(what, condition):
+def wait_for(what, condition, pause=0.2):
     end = time.monotonic() + PATIENCE
-    while not condition():
+    while not (result := condition()):
         assert time.monotonic() < end, "not within %d s: %s" % (PATIENCE, what)
-        time.sleep(0.2)
+        time.sleep(pause)
+    return result
+
+
+def duetctl(machine, command, **options):
+    return machine.run("duetctl " + command, timeout=PATIENCE,
+                       stdin=subprocess.DEVNULL, **options)
 
 
 def ask(machine, command):
     """Returns the JSON output of a duetctl command."""
-    return json.loads(machine.run("duetctl %s --json" % command,
-                                  stderr=subprocess.DEVNULL).stdout)
+    return json.loads(duetctl(machine, command + " --json",
+                              stderr=subprocess.DEVNULL).stdout)
 
 
 def connect(machine, volume, export=""):
@@ -48,18 +56,50 @@ def connect(machine, volume, export=""):
     return disk
 
 
+def kill(machine, program):
+    """Kills the processes of this test host that run PROGRAM."""
+    for path in glob.glob(machine.path("/proc/[0-9]*/comm")):
+        with contextlib.suppress(OSError), open(path) as file:
+            if file.read().strip() == program:
+                machine.run("kill -KILL " + path.split("/")[-2], check=False)
+
+
+def erase_disk(machine):
+    """The host must be off."""
+    host.shell('find "$1/disk/" -mindepth 1 -delete', machine.folder)
+
+
+def set_clock(machine, seconds):
+    """duetctl sees a clock that is wrong by SECONDS: in a shell, behind ssh and
+    in the mirror's unit.  /usr/sbin precedes /usr/bin in the search path."""
+    library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    machine.run("""set -e
+        install /dev/stdin /usr/sbin/duetctl.new
+        sync /usr/sbin/duetctl.new
+        mv /usr/sbin/duetctl{.new,}
+        sync /usr/sbin
+        unit=systemd/system/duet-mirror@.service
+        [ ! -e /run/$unit ] || exit 0
+        sed s,/usr/bin/,/usr/sbin/, /usr/lib/$unit > /run/$unit
+        systemctl daemon-reload""", input='#!/bin/sh\n%s exec %s "$@"\n' % (
+        "FAKETIME=%+d FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1 "
+        "LD_PRELOAD=%s" % (seconds, library) if seconds else "",
+        "/usr/bin/duetctl"))
+
+
 class Sites:
     def __init__(self, *lines, disk_mib=1024, file_system="ext4",
                  far_cpus=frozenset()):
         """LINES are added to pair.conf.  If FAR_CPUS is given, gamma and the
         line run there, and all else runs on the other processors."""
-        folder = tempfile.mkdtemp(prefix="duet-sites.")
+        folder = self.folder = tempfile.mkdtemp(prefix="duet-sites.")
         atexit.register(shutil.rmtree, folder, ignore_errors=True)
         self.switch = "sites%d" % os.getpid()
         self.all = [host.Host(name, folder, disk_mib, file_system)
                     for name in ("alpha", "beta", "gamma")]
         self.alpha, self.beta, self.gamma = self.all
         self.pair = self.all[:2]
+        self.delta = None
         cpus = os.sched_getaffinity(0)
         os.sched_setaffinity(0, far_cpus or cpus)
         self.lay_cables(folder)
@@ -71,6 +111,30 @@ class Sites:
         os.sched_setaffinity(0, cpus - far_cpus or cpus)
         for machine in self.pair:
             machine.boot()
+
+    def reinstall_mirror(self):
+        """Only the data disk stays.  gamma must be off."""
+        host.shell("""cd "$1/system"
+            rm -rf upper work home conf ../upper ../work ../home
+            mkdir conf""", self.gamma.folder)
+        for step in "create", "trust", "install":
+            self.gamma.prepare(step)
+        os.remove(self.gamma.folder + "/conf/pair.conf")
+
+    def boot_delta(self):
+        """delta stands for another pair.  Its volumes have one node."""
+        if not self.delta:
+            self.delta = host.Host("delta", self.folder, 128)
+            self.delta.prepare("trust")
+            self.delta.prepare("install")
+            host.shell("""sed -i '/beta/d; s/alpha .*/delta 192.0.2.4/' "$3"
+                ip -n "$2" link add eth0 type veth peer name delta netns "$1"
+                ip -n "$1" link set delta master sw up
+                ip -n "$2" addr add 192.0.2.4/24 dev eth0""", self.switch,
+                       self.delta.network,
+                       self.delta.folder + "/conf/pair.conf")
+        self.delta.power_on()
+        return self.delta
 
     def start(self, *words):
         """Starts a program that exits when its standard input is closed."""
