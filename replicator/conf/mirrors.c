@@ -1,24 +1,41 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * mirrors.c: reads the reports of the mirrors.  duetctl/mirror/catalog.c writes
- * them.  A report may come from another site, so any key may be missing, and
- * its text is not trusted.
+ * mirrors.c: compares the report of each mirror with the volumes that it should
+ * have.  duetctl/mirror/catalog.c writes the reports.  A report may come from
+ * another site, so any key may be missing, and its text is not trusted.  Its
+ * times are those of the mirror's clock; the pair adds its own as "received".
  */
+#include <errno.h>
 #include <glob.h>
 #include <libgen.h>
+#include <limits.h>
+#include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
-#include "base/json-values.h"
+#include "base/json-lists.h"
 #include "base/values.h"
 #include "mirrors.h"
+#include "volumes.h"
 
 enum {
-  /* A mirror is late if it has missed a whole round, plus this time. */
+  /* A mirror is late if it has missed a whole round, plus this time or one more
+   * interval, whichever is shorter.
+   */
   SLACK_S = 300,
+  SKEW_S = 300, /* clocks may differ by this time */
   /* A round that has not reported for this time has stopped. */
   RUNNING_S = 180,
   TEXT_MAX = 1024,
   VOLUMES_MAX = 256, /* in one report */
+};
+
+/* The files of one mirror. */
+struct files {
+  const char *name;
+  json_t *settings, *report; /* either may be NULL */
+  bool is_mirror;            /* this machine has the states */
+  char error[TEXT_MAX];      /* why a file cannot be read, or "" */
 };
 
 /* One volume in a report, at the present time. */
@@ -26,30 +43,49 @@ struct view {
   const json_t *report, *volume;
   uint64_t interval_s, age_s, left_bytes;
   bool has_state, is_late, is_slow;
+  const char *warning;
 };
 
 static uint64_t
-seconds_since (uint64_t then)
+seconds_between (uint64_t earlier, uint64_t later)
 {
-  uint64_t now = (uint64_t) time (NULL);
-
-  return now > then ? now - then : 0;
+  return later > earlier ? later - earlier : 0;
 }
 
+/* The age must be right even if the clocks of the sites differ.  So it has one
+ * part on the mirror's clock, and one on this machine's.
+ */
 static struct view
-view_of (const json_t *report, const json_t *volume)
+view_of (const struct files *files, const json_t *report, const json_t *volume)
 {
-  struct view view = { report, volume,
-                       .interval_s = number_at (report, "interval_s"),
-                       .has_state = number_at (volume, "state") != 0 };
+  struct view view = {
+    report,
+    volume,
+    .interval_s = number_at (files->settings != NULL ? files->settings : report,
+                             "interval_s"),
+    .has_state = number_at (volume, "state") != 0,
+    .warning = text_at (has_key (report, "warning") ? report : volume,
+                        "warning"),
+  };
+  uint64_t now = (uint64_t) time (NULL), sent = number_at (report, "time");
+  uint64_t received = has_key (report, "received")
+    ? number_at (report, "received")
+    : sent;
+  uint64_t made = number_at (volume, view.has_state ? "state" : "added");
+  uint64_t slack_s = view.interval_s < SLACK_S ? view.interval_s : SLACK_S;
 
-  view.age_s = seconds_since (
-    number_at (volume, view.has_state ? "state" : "added"));
-  if (seconds_since (number_at (report, "time")) < RUNNING_S)
+  view.age_s = seconds_between (made, sent) + seconds_between (received, now);
+  if (seconds_between (received, now) < RUNNING_S)
     view.left_bytes = number_at (volume, "left_bytes");
   view.is_slow = number_at (volume, "took_s") > view.interval_s;
-  view.is_late = view.age_s > 2 * view.interval_s + SLACK_S &&
-    !is_true (volume, "deleted") && (view.has_state || view.left_bytes == 0);
+  if (is_true (volume, "deleted"))
+    return view;
+  view.is_late = view.age_s > 2 * view.interval_s + slack_s &&
+    (view.has_state || view.left_bytes == 0);
+  if (view.warning[0] == '\0' &&
+      (made > sent + SKEW_S || received > now + SKEW_S ||
+       sent > received + SKEW_S || received > sent + SKEW_S))
+    view.warning = "a clock is wrong: check the date at both sites";
   return view;
 }
 
@@ -110,8 +146,8 @@ describe (const struct view *view)
   }
   if (reason[0] != '\0')
     fprintf (out, "; %s", reason);
-  if (text_at (view->volume, "warning")[0] != '\0')
-    fprintf (out, "; %s", text_at (view->volume, "warning"));
+  if (view->warning[0] != '\0')
+    fprintf (out, "; %s", view->warning);
   fclose (out);
   return text_json (text);
 }
@@ -119,46 +155,212 @@ describe (const struct view *view)
 static json_t *
 view_json (const char *mirror, const struct view *view)
 {
-  return json_pack (
-    "{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}", "mirror",
-    text_json (mirror), "volume", text_json (text_at (view->volume, "volume")),
-    "time",
-    view->has_state ? number_json (number_at (view->volume, "state"))
-                    : json_null (),
-    "age_s", number_json (view->age_s), "interval_s",
-    number_json (view->interval_s), "left_bytes",
-    number_json (view->left_bytes), "late", view->is_late, "too_slow",
-    view->is_slow, "warning", text_at (view->volume, "warning")[0] != '\0',
-    "text", describe (view));
+  return json_pack ("{s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o}",
+                    "mirror", text_json (mirror), "volume",
+                    text_json (text_at (view->volume, "volume")), "time",
+                    view->has_state
+                      ? number_json (number_at (view->volume, "state"))
+                      : json_null (),
+                    "age_s", number_json (view->age_s), "interval_s",
+                    number_json (view->interval_s), "left_bytes",
+                    number_json (view->left_bytes), "late", view->is_late,
+                    "too_slow", view->is_slow, "warning",
+                    view->warning[0] != '\0', "text", describe (view));
 }
 
-/* Lists the volume with this ID, or its copy NAME.  If NAME is NULL, lists all
- * volumes.
+/* ------------------------------------------------------------------ files */
+
+static const char *
+path_of (const struct files *files, const char *file, char path[PATH_MAX])
+{
+  snprintf (path, PATH_MAX, MIRRORS_FOLDER "/%s/%s", files->name, file);
+  return path;
+}
+
+static bool
+has_file (const struct files *files, const char *file)
+{
+  return access (path_of (files, file, (char[PATH_MAX]){ "" }), F_OK) == 0 ||
+    errno != ENOENT;
+}
+
+/* Returns FILE if it has KEY.  Otherwise sets files->error, and returns NULL. */
+static json_t *
+load (struct files *files, const char *file, const char *key)
+{
+  char path[PATH_MAX];
+  json_auto_t *content = json_load_file (path_of (files, file, path), 0, NULL);
+  int error = access (path, R_OK) == 0 ? 0 : errno;
+
+  if (has_key (content, key))
+    return json_incref (content);
+  /* With older releases, only root could read the settings. */
+  if (error != EACCES || geteuid () == 0)
+    snprintf (files->error, sizeof files->error,
+              "%.400s cannot be read: %s.  Run duetctl mirror add again", path,
+              error != 0 ? strerror (error) : "it is damaged");
+  return NULL;
+}
+
+/* Returns false if the mirror was removed. */
+static bool
+read_files (struct files *files)
+{
+  bool has_report = has_file (files, MIRRORS_REPORT);
+
+  if (!has_report && !has_file (files, MIRRORS_SETTINGS))
+    return false;
+  files->is_mirror = has_file (files, MIRRORS_CATALOG);
+  if (has_report || files->is_mirror)
+    files->report = load (files, MIRRORS_REPORT, "volumes");
+  files->settings = load (files, MIRRORS_SETTINGS, "interval_s");
+  return true;
+}
+
+/* Returns 0 if PATH does not exist. */
+static uint64_t
+time_of_change (const char *path)
+{
+  struct stat file;
+
+  return path != NULL && stat (path, &file) == 0 ? (uint64_t) file.st_ctime : 0;
+}
+
+/* ------------------------------------------------------------------- rows */
+
+bool
+mirrors_can_cover (const struct volume_conf *conf)
+{
+  return conf == NULL ||
+    (conf_this_node (conf, (char[CONF_HOST]){ "" }) != -1 &&
+     conf_find (conf, "proxy-snapshots-only") == NULL);
+}
+
+/* Should the mirror have the volume NAME of this host? */
+static bool
+is_expected (const struct files *files, const char *name)
+{
+  const json_t *chosen = json_object_get (files->settings, "volumes");
+
+  if (files->is_mirror || files->settings == NULL ||
+      (json_is_array (chosen) && !list_has_text (chosen, name)))
+    return false;
+  char error[CONF_ERROR], *path = conf_path (name);
+  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
+  bool expected = mirrors_can_cover (conf);
+
+  conf_free (conf);
+  free (path);
+  return expected;
+}
+
+static json_t *
+reported_row (const struct files *files, const json_t *report,
+              const json_t *volume)
+{
+  struct view view = view_of (files, report, volume);
+
+  return view_json (files->name, &view);
+}
+
+/* The report lacks the volume NAME.  Its age counts from the last change of its
+ * configuration, or of the mirror's settings.
  */
+static json_t *
+missing_row (const struct files *files, const char *name)
+{
+  char *path = conf_path (name), settings[PATH_MAX];
+  uint64_t created = time_of_change (path);
+  uint64_t set_up = time_of_change (
+    path_of (files, MIRRORS_SETTINGS, settings));
+  json_auto_t *volume = json_pack (
+    "{s:o, s:o}", "volume", text_json (name), "added",
+    number_json (created > set_up ? created : set_up));
+  json_auto_t *report = json_pack ("{s:I, s:s}", "time",
+                                   (json_int_t) time (NULL), "error",
+                                   text_at (files->report, "error"));
+
+  free (path);
+  return reported_row (files, report, volume);
+}
+
+static json_t *
+error_row (const struct files *files, const char *name)
+{
+  json_t *row = missing_row (files, name);
+
+  json_object_set_new (row, "late", json_true ());
+  json_object_set_new (row, "text", text_json (files->error));
+  return row;
+}
+
+static void
+add_all (json_t *list, const struct files *files)
+{
+  json_auto_t *reported = json_array ();
+  struct volumes volumes = { .count = 0 };
+  char error[CONF_ERROR];
+
+  if (files->error[0] != '\0')
+    json_array_append_new (list, error_row (files, "*"));
+  list_foreach (volume, json_object_get (files->report, "volumes")) {
+    if (volume_i == VOLUMES_MAX)
+      break;
+    json_array_append_new (list, reported_row (files, files->report, volume));
+    if (!is_true (volume, "deleted"))
+      json_array_append (reported, json_object_get (volume, "volume"));
+  }
+  if (files->error[0] != '\0' || !volumes_read (&volumes, error))
+    return;
+  for (size_t i = 0; i < volumes.count; i++)
+    if (!list_has_text (reported, volumes.list[i].name) &&
+        is_expected (files, volumes.list[i].name))
+      json_array_append_new (list, missing_row (files, volumes.list[i].name));
+  volumes_free (&volumes);
+}
+
+/* Returns the row of the volume with this ID or of the copy NAME, or NULL.  A
+ * report that repeats a volume must not inflate the node's status.
+ */
+static json_t *
+one_row (const struct files *files, const char *id, const char *name)
+{
+  const json_t *volumes = json_object_get (files->report, "volumes");
+  const json_t *volume = files->is_mirror ? list_find (volumes, "copy", name)
+                                          : list_find (volumes, "id", id);
+
+  if (files->error[0] != '\0')
+    return error_row (files, name);
+  if ((volume == NULL || is_true (volume, "deleted")) &&
+      is_expected (files, name))
+    return missing_row (files, name);
+  return volume != NULL ? reported_row (files, files->report, volume) : NULL;
+}
+
+/* If NAME is NULL, lists all volumes. */
 static json_t *
 list_matching (const char *id, const char *name)
 {
   json_t *list = json_array ();
   glob_t found = { 0 };
 
-  glob (MIRRORS_FOLDER "/*/" MIRRORS_REPORT, 0, NULL, &found);
+  if (glob (MIRRORS_FOLDER "/*/", GLOB_ERR, NULL, &found) == GLOB_ABORTED &&
+      errno != ENOENT && geteuid () == 0) {
+    const struct files all = { "*", .error = MIRRORS_FOLDER " cannot be read" };
+
+    json_array_append_new (list, error_row (&all, "*"));
+  }
   for (size_t i = 0; i < found.gl_pathc; i++) {
-    json_t *volume, *report = json_load_file (found.gl_pathv[i], 0, NULL);
-    const char *mirror = basename (dirname (found.gl_pathv[i]));
-    size_t k;
+    struct files files = { .name = basename (found.gl_pathv[i]) };
 
-    json_array_foreach (json_object_get (report, "volumes"), k, volume) {
-      struct view view = view_of (report, volume);
-
-      if (name != NULL && strcmp (text_at (volume, "id"), id) != 0 &&
-          strcmp (text_at (volume, "copy"), name) != 0)
-        continue;
-      json_array_append_new (list, view_json (mirror, &view));
-      /* A report that repeats a volume must not inflate the node's status. */
-      if (name != NULL || k == VOLUMES_MAX)
-        break;
-    }
-    json_decref (report);
+    if (!read_files (&files))
+      continue;
+    if (name == NULL)
+      add_all (list, &files);
+    else
+      json_array_append_new (list, one_row (&files, id, name));
+    json_decref (files.settings);
+    json_decref (files.report);
   }
   globfree (&found);
   return list;

@@ -10,12 +10,20 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "conf.h"
+
 /* Each mirror has a folder of its name in this folder. */
-#define MIRRORS_FOLDER "/var/lib/duet-mirror"
-#define MIRRORS_REPORT "report.json"
+#define MIRRORS_FOLDER   "/var/lib/duet-mirror"
+#define MIRRORS_REPORT   "report.json"
+#define MIRRORS_SETTINGS "settings.json"
+#define MIRRORS_CATALOG  "catalog.json" /* exists only at the mirror */
+
+/* Can a volume with CONF be mirrored from this host?  CONF may be NULL. */
+bool mirrors_can_cover (const struct volume_conf *conf);
 
 /* Returns an array with an object for each volume of each mirror.  duetctl(1)
- * lists its keys.
+ * lists its keys.  A volume that a report should have and lacks is listed too.
+ * If a file of a mirror cannot be read, the volume "*" is late.
  */
 json_t *mirrors_list (void);
 /* The same for one volume.  NAME is NULL if the volume has no configuration

@@ -145,7 +145,7 @@ START_TEST (no_clock_breaks_a_promise)
     uint64_t name = retain_free_name (used, now_s + error_s);
 
     retain_use_name (used, name, 2 * interval_s + 300);
-    if (mirror_has (names, mirror_time_text (name)))
+    if (has_key (names, mirror_time_text (name)))
       ck_abort_msg ("the name %s is used twice", mirror_time_text (name));
     json_object_set_new (names, mirror_time_text (name), json_true ());
     add_state (&history, rules, now_s, name);

@@ -30,6 +30,8 @@ static const struct {
   [TASK_APPLY] = { ".applying", "not yet applied on both nodes" },
   [TASK_WITNESS] = { ".installing",
                      "a new witness is not yet used or removed" },
+  [TASK_MIRROR] = { ".mirroring", "the mirror is not yet set up everywhere" },
+  [TASK_PROMOTE] = { ".promoting", "a promotion is not yet done or undone" },
 };
 
 const char *

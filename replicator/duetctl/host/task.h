@@ -30,6 +30,8 @@ enum task_kind {
   TASK_CREATE,
   TASK_APPLY,
   TASK_WITNESS,
+  TASK_MIRROR, /* these two have the name of a mirror */
+  TASK_PROMOTE,
   TASK_KINDS
 };
 

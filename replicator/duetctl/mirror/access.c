@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/fileio.h"
-#include "duetctl/apply/apply.h"
 #include "line.h"
 
 #define KEY_FILE   "key"
@@ -31,7 +30,7 @@ access_key (const char *name, json_t **public_key)
   json_decref (*public_key);
   *public_key = NULL;
   /* This creates the folder.  ssh-keygen would ask before it overwrites. */
-  if (mirror_save_text (path, "", 0600) && unlink (path) == 0 &&
+  if (files_save_text (path, "", 0600) && unlink (path) == 0 &&
       run_program (keygen) == 0 && fileio_commit (path) == 0 &&
       fileio_commit (public_path) == 0)
     *public_key = shared_files_text (public_path);
@@ -45,16 +44,15 @@ bool
 access_authorize (const char *name, const char *public_key)
 {
   const struct passwd *user = getpwuid (getuid ());
-  const char *end = mirror_text (" duet-mirror-%s", name);
-  const char *folder = mirror_text ("%s/.ssh",
-                                    user != NULL ? user->pw_dir : "");
-  const char *link = mirror_text ("%s/authorized_keys", folder);
+  const char *end = files_text (" duet-mirror-%s", name);
+  const char *folder = files_text ("%s/.ssh", user != NULL ? user->pw_dir : "");
+  const char *link = files_text ("%s/authorized_keys", folder);
   char real[PATH_MAX], *text = NULL, *line = NULL;
   /* On Proxmox VE, the file is a link into the cluster's file system. */
   const char *path = realpath (link, real) != NULL ? real : link;
   size_t length, room;
   FILE *out = open_memstream (&text, &length), *in = fopen (path, "re");
-  bool done = in != NULL || errno == ENOENT, has_key = false;
+  bool done = in != NULL || errno == ENOENT, had_key = false;
 
   if (out == NULL || user == NULL)
     abort ();
@@ -63,7 +61,7 @@ access_authorize (const char *name, const char *public_key)
 
     line[count] = '\0';
     if (count >= strlen (end) && strcmp (line + count - strlen (end), end) == 0)
-      has_key = true;
+      had_key = true;
     else
       fprintf (out, "%s\n", line);
   }
@@ -80,7 +78,7 @@ access_authorize (const char *name, const char *public_key)
   if (!done)
     complain ("%s cannot be read.", path);
   done = done &&
-    ((public_key == NULL && !has_key) || mirror_save_text (path, text, 0600));
+    ((public_key == NULL && !had_key) || files_save_text (path, text, 0600));
   free (line);
   free (text);
   return done;
@@ -90,9 +88,9 @@ json_t *
 access_host_keys (void)
 {
   json_t *keys = json_array ();
-  json_auto_t *paths = mirror_glob ("/etc/ssh/ssh_host_*_key.pub");
+  json_auto_t *paths = files_glob ("/etc/ssh/ssh_host_*_key.pub");
 
-  mirror_foreach (path, paths)
+  list_foreach (path, paths)
     json_array_append_new (keys, shared_files_text (json_string_value (path)));
   return keys;
 }
@@ -107,16 +105,16 @@ access_save (const char *name, const json_t *key, const json_t *host_keys)
 
   if (out == NULL)
     abort ();
-  mirror_foreach (keys, host_keys)
-    mirror_foreach (one, keys)
+  list_foreach (keys, host_keys)
+    list_foreach (one, keys)
       if (json_is_string (one))
         fprintf (out, HOST_ALIAS " %.*s\n", keys_i,
                  (int) strcspn (json_string_value (one), "\n"),
                  json_string_value (one));
   fclose (out);
-  saved = mirror_save_text (mirror_path (name, KEY_FILE),
-                            json_string_value (key), 0600) &&
-    mirror_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
+  saved = files_save_text (mirror_path (name, KEY_FILE),
+                           json_string_value (key), 0600) &&
+    files_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
   free (text);
   return saved;
 }
@@ -124,8 +122,8 @@ access_save (const char *name, const json_t *key, const json_t *host_keys)
 bool
 access_remove (const char *name)
 {
-  return mirror_save (mirror_path (name, KEY_FILE), NULL) &&
-    mirror_save (mirror_path (name, KEY_FILE ".pub"), NULL) &&
+  return files_save (mirror_path (name, KEY_FILE), NULL) &&
+    files_save (mirror_path (name, KEY_FILE ".pub"), NULL) &&
     access_authorize (name, NULL);
 }
 
@@ -146,8 +144,7 @@ access_connect (const struct mirror *mirror, size_t i)
 {
   const char *host = json_string_value (
     json_array_get (json_object_get (mirror->settings, "hosts"), i));
-  const char *words[] = {
-    "ssh",
+  const char *options[] = {
     "-T",
     "-i",
     mirror_path (mirror->name, KEY_FILE),
@@ -162,14 +159,12 @@ access_connect (const struct mirror *mirror, size_t i)
     "-oForwardAgent=no",
     "-oForwardX11=no",
     "-oClearAllForwardings=yes",
-    mirror_text ("-oUserKnownHostsFile=%s",
-                 mirror_path (mirror->name, HOSTS_FILE)),
-    mirror_text ("-oHostKeyAlias=" HOST_ALIAS, i),
-    host,
-    "duetctl mirror sync --second",
-    mirror->name,
+    files_text ("-oUserKnownHostsFile=%s",
+                mirror_path (mirror->name, HOSTS_FILE)),
+    files_text ("-oHostKeyAlias=" HOST_ALIAS, i),
     NULL,
   };
+  const char *words[] = { "mirror", "sync", "--second", mirror->name, NULL };
 
-  return line_connect (host, words, true);
+  return line_connect (options, host, words);
 }

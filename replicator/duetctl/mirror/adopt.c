@@ -15,13 +15,13 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
   json_t *listed = json_object_get (entry, "states");
   size_t missing = json_array_size (listed);
 
-  mirror_foreach (one, snapshots) {
+  list_foreach (one, snapshots) {
     uint64_t time = mirror_time_of (text_at (one, "name"));
 
-    if (time == 0 || mirror_has_time (json_object_get (entry, "dropped"), time))
+    if (time == 0 || list_has_number (json_object_get (entry, "dropped"), time))
       continue;
     json_array_append_new (states, number_json (time));
-    missing -= mirror_has_time (listed, time);
+    missing -= list_has_number (listed, time);
     if (strcmp (text_at (one, "state"), "kept") != 0 &&
         !disk_has (mirror, entry, time, DISK_DAMAGED))
       disk_write (mirror, entry, time, DISK_DAMAGED, json_true ());
@@ -31,7 +31,7 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
     json_object_del (entry, "made");
   }
   if (missing > 0)
-    mirror_set_number (entry, "missing_run_s", catalog_run_s (mirror));
+    json_object_set_new (entry, "missing", json_true ());
   json_object_set_new (entry, "states", states);
 }
 
@@ -45,11 +45,12 @@ adopt_states (const struct mirror *mirror, json_t *entry)
   json_t *known = json_object_get (entry, "node");
   uint64_t damaged = number_at (entry, "damaged");
 
+  if (catalog_newest (entry) != 0 && !files_exists (copy_image (copy)))
+    adopt_snapshots (mirror, entry, NULL);
   if (snapshots == NULL)
     return false;
   adopt_snapshots (mirror, entry, snapshots);
-  mirror_set_number (entry, "damaged",
-                     catalog_count (mirror, entry, DISK_DAMAGED));
+  set_number (entry, "damaged", catalog_count (mirror, entry, DISK_DAMAGED));
   /* Without segments, the next transfer compares all data. */
   if (number_at (entry, "damaged") > damaged ||
       (known != NULL && !json_equal (known, node)) ||
@@ -68,15 +69,18 @@ adopt_copy (const struct mirror *mirror, const char *copy)
 {
   const char *name = copy + strlen (mirror->name) + 1;
   json_t *entry = catalog_add_entry (mirror, copy);
-  json_auto_t *origin = json_pack ("{s:s%}", "volume", name,
+  json_auto_t *origin = json_pack ("{s:s, s:s, s:n, s:s%}", "id", "", "group",
+                                   "", "settings", "volume", name,
                                    (size_t) (strrchr (copy, '.') - name));
 
   adopt_states (mirror, entry);
-  mirror_foreach (state, json_object_get (entry, "states")) {
+  list_foreach (state, json_object_get (entry, "states")) {
     json_auto_t *sum = disk_read (
       mirror, entry, (uint64_t) json_integer_value (state), DISK_SUM);
+    json_t *stored = json_object_get (sum, "origin");
 
-    json_object_update (origin, json_object_get (sum, "origin"));
+    if (conf_is_volume (text_at (stored, "volume")))
+      json_object_update_existing (origin, stored);
   }
   if (catalog_find (mirror, "id", text_at (origin, "id")) != NULL)
     json_object_del (origin, "id");
@@ -92,12 +96,12 @@ adopt_copies (const struct mirror *mirror, bool all)
   json_auto_t *copies = disk_copies (mirror->name);
   size_t count = 0;
 
-  mirror_foreach (one, copies) {
+  list_foreach (one, copies) {
     const char *copy = json_string_value (one);
     json_t *entry = catalog_find (mirror, "copy", copy);
 
     if (entry != NULL &&
-        (mirror_has (entry, "promoted") ||
+        (has_key (entry, "promoted") ||
          (!all && mirror_this_node (copy) != -1)))
       continue;
     count++;
@@ -107,6 +111,28 @@ adopt_copies (const struct mirror *mirror, bool all)
       adopt_states (mirror, entry);
   }
   return count;
+}
+
+/* A data disk from a backup matches its own catalog.  But it lacks the newest
+ * state of VOLUME, which is a part of the last report on the system disk.
+ */
+static void
+check_reported (const struct mirror *mirror, const json_t *volume)
+{
+  json_t *entry = catalog_find (mirror, "copy", text_at (volume, "copy"));
+  uint64_t newest = number_at (volume, "newest");
+
+  if (newest == 0 || is_true (volume, "promoted") ||
+      has_key (entry, "promoted") ||
+      list_has_number (json_object_get (entry, "states"), newest))
+    return;
+  if (entry == NULL) {
+    entry = catalog_add_entry (mirror, text_at (volume, "copy"));
+    json_object_set (entry, "volume", json_object_get (volume, "volume"));
+  }
+  json_array_append_new (json_object_get (entry, "states"),
+                         number_json (newest));
+  adopt_states (mirror, entry);
 }
 
 bool
@@ -122,6 +148,10 @@ adopt_lock (struct mirror *mirror, bool wait)
   }
   disk_migrate (mirror);
   adopt_copies (mirror, wait);
+  json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
+
+  list_foreach (volume, json_object_get (report, "volumes"))
+    check_reported (mirror, volume);
   return true;
 }
 

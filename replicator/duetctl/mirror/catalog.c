@@ -9,16 +9,12 @@
 #include "catalog.h"
 #include "retain.h"
 
-enum {
-  GROUP_MAX = CONF_VOLUME,
-  SLACK_S = 300,
-  MISSING_S = 24 * 3600, /* run time for which missing states are reported */
-};
+enum { GROUP_MAX = CONF_VOLUME, SETTINGS_MAX = 8192, SLACK_S = 300 };
 
 bool
 catalog_is_mirrored (const json_t *entry)
 {
-  return !mirror_has (entry, "deleted") && !mirror_has (entry, "promoted");
+  return !has_key (entry, "deleted") && !has_key (entry, "promoted");
 }
 
 uint64_t
@@ -26,14 +22,14 @@ catalog_newest (const json_t *entry)
 {
   const json_t *states = json_object_get (entry, "states");
 
-  return mirror_number_at (states, json_array_size (states) - 1);
+  return list_number_at (states, json_array_size (states) - 1);
 }
 
 uint64_t
 catalog_made (const json_t *entry)
 {
-  return mirror_has (entry, "made") ? number_at (entry, "made")
-                                    : catalog_newest (entry);
+  return has_key (entry, "made") ? number_at (entry, "made")
+                                 : catalog_newest (entry);
 }
 
 const char *
@@ -41,7 +37,7 @@ catalog_local_name (const json_t *entry)
 {
   const char *copy = text_at (entry, "copy");
 
-  return mirror_has (entry, "promoted") && !is_volume (copy)
+  return has_key (entry, "promoted") && !is_volume (copy)
     ? text_at (entry, "promoted")
     : copy;
 }
@@ -52,7 +48,7 @@ catalog_count (const struct mirror *mirror, const json_t *entry,
 {
   uint64_t count = 0;
 
-  mirror_foreach (state, json_object_get (entry, "states"))
+  list_foreach (state, json_object_get (entry, "states"))
     count += disk_has (mirror, entry, (uint64_t) json_integer_value (state),
                        file);
   return count;
@@ -87,17 +83,17 @@ catalog_run_s (const struct mirror *mirror)
 static void
 advance_run_time (const struct mirror *mirror)
 {
-  json_t *clock = mirror_child (mirror->catalog, "clock", json_object ());
+  json_t *clock = child_at (mirror->catalog, "clock", json_object ());
   uint64_t up_ms = clock_ms (), last_ms = number_at (clock, "up_ms");
   uint64_t now = (uint64_t) time (NULL), last = number_at (clock, "time");
   uint64_t most_s = last != 0 && now >= last ? now - last + 1 : 0;
 
-  mirror_set_number (clock, "run_ms",
-                     number_at (clock, "run_ms") +
-                       least (up_ms >= last_ms ? up_ms - last_ms : up_ms,
-                              1000 * least (most_s, gap_s (mirror))));
-  mirror_set_number (clock, "up_ms", up_ms);
-  mirror_set_number (clock, "time", now);
+  set_number (clock, "run_ms",
+              number_at (clock, "run_ms") +
+                least (up_ms >= last_ms ? up_ms - last_ms : up_ms,
+                       1000 * least (most_s, gap_s (mirror))));
+  set_number (clock, "up_ms", up_ms);
+  set_number (clock, "time", now);
 }
 
 json_t *
@@ -107,7 +103,7 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
   uint64_t expires_s = number_at (entry, "expires_run_s");
 
   if (expires_s != 0 && catalog_newest (entry) != 0 &&
-      !mirror_has (entry, "promoted"))
+      !has_key (entry, "promoted"))
     return json_sprintf (
       "its last states expire within %d h.  To keep them, "
       "run at the mirror: duetctl mirror hold %s --volumes=%s",
@@ -115,11 +111,14 @@ catalog_warning (const struct mirror *mirror, const json_t *entry)
       text_at (entry, "volume"));
   if (number_at (entry, "damaged") > 0)
     return json_string ("states are damaged: see duetctl mirror states");
-  if (run_s < number_at (entry, "missing_run_s") + MISSING_S)
-    return json_string ("states are missing on the data disk of the mirror");
+  if (is_true (entry, "missing"))
+    return json_string ("states are missing on the data disk of the mirror.  "
+                        "To accept that, run duetctl mirror add again");
   if (catalog_newest (entry) > catalog_made (entry) + SLACK_S)
     return json_string ("the clock of the mirror was set back: check it");
-  return NULL;
+  return catalog_is_mirrored (entry)
+    ? json_incref (json_object_get (entry, "warning"))
+    : NULL;
 }
 
 json_t *
@@ -131,12 +130,12 @@ catalog_report (const struct mirror *mirror)
   json_t *volumes = json_array ();
 
   catalog_foreach (mirror, entry) {
-    json_t *volume = json_pack ("{s:o, s:o*, s:b, s:b}", "state",
-                                number_json (catalog_made (entry)), "warning",
-                                catalog_warning (mirror, entry), "deleted",
-                                mirror_has (entry, "deleted"), "promoted",
-                                mirror_has (entry, "promoted"));
+    json_t *volume = json_pack (
+      "{s:o, s:o*, s:b, s:b}", "state", number_json (catalog_made (entry)),
+      "warning", catalog_warning (mirror, entry), "deleted",
+      has_key (entry, "deleted"), "promoted", has_key (entry, "promoted"));
 
+    set_number (volume, "newest", catalog_newest (entry));
     for (const char *const *key = keys; *key != NULL; key++)
       json_object_set (volume, *key, json_object_get (entry, *key));
     json_array_append_new (volumes, volume);
@@ -154,9 +153,7 @@ catalog_save (const struct mirror *mirror)
 
   if (mirror->settings != NULL)
     json_object_set (mirror->catalog, "settings", mirror->settings);
-  return disk_save_catalog (mirror) &&
-    (mirror->settings == NULL ||
-     mirror_save (mirror_path (mirror->name, MIRRORS_REPORT), report));
+  return disk_save_catalog (mirror) && mirror_save_report (mirror, report);
 }
 
 /* ---------------------------------------------------------------- volumes */
@@ -188,8 +185,8 @@ add_entry (const struct mirror *mirror, const json_t *volume)
   do
     snprintf (copy, sizeof copy, "%s.%.48s.%" PRIu64, mirror->name,
               text_at (volume, "volume"), ++number);
-  while (is_volume (copy) || mirror_exists (copy_image (copy)));
-  mirror_set_number (mirror->catalog, "number", number);
+  while (is_volume (copy) || files_exists (copy_image (copy)));
+  set_number (mirror->catalog, "number", number);
   return catalog_add_entry (mirror, copy);
 }
 
@@ -223,6 +220,7 @@ static void
 note_volume (const struct mirror *mirror, const json_t *volume)
 {
   json_t *name = json_object_get (volume, "volume");
+  json_t *settings = json_object_get (volume, "settings");
   json_t *entry = find_entry (mirror, volume);
 
   /* "mirror return" may have created this volume from a promoted one. */
@@ -236,6 +234,8 @@ note_volume (const struct mirror *mirror, const json_t *volume)
     json_object_set (entry, "id", json_object_get (volume, "id"));
   json_object_set (entry, "volume", name);
   json_object_set_new (entry, "group", json_string (text_at (volume, "group")));
+  if (json_dumpb (settings, NULL, 0, JSON_COMPACT) <= SETTINGS_MAX)
+    json_object_set (entry, "settings", settings);
   json_object_del (entry, "deleted");
   json_object_del (entry, "deleted_run_s");
   json_object_del (entry, "expires_run_s");
@@ -245,10 +245,10 @@ note_volume (const struct mirror *mirror, const json_t *volume)
 static bool
 is_listed (const json_t *entry, const json_t *volumes)
 {
-  const json_t *namesake = mirror_find (volumes, "volume",
-                                        text_at (entry, "volume"));
+  const json_t *namesake = list_find (volumes, "volume",
+                                      text_at (entry, "volume"));
 
-  return mirror_find (volumes, "id", text_at (entry, "id")) != NULL ||
+  return list_find (volumes, "id", text_at (entry, "id")) != NULL ||
     json_is_null (json_object_get (namesake, "id"));
 }
 
@@ -261,7 +261,7 @@ catalog_check_pair (const struct mirror *mirror, const json_t *volumes)
     has_states |= catalog_is_mirrored (one) && catalog_newest (one) != 0;
     is_known |= is_listed (one, volumes);
   }
-  mirror_foreach (one, volumes)
+  list_foreach (one, volumes)
     is_known |= find_entry (mirror, one) != NULL;
   if (has_states && !is_known)
     complain ("%s: the mirror has the states of another pair.  Choose another "
@@ -279,21 +279,21 @@ catalog_update (const struct mirror *mirror, const json_t *volumes)
   for (size_t i = json_array_size (catalog_entries (mirror)); i-- > 0;) {
     json_t *one = json_array_get (catalog_entries (mirror), i);
 
-    if (mirror_has (one, "promoted") && !is_volume (catalog_local_name (one)) &&
-        !mirror_exists (copy_image (text_at (one, "promoted"))) &&
-        !mirror_exists (copy_image (text_at (one, "copy")))) {
+    if (has_key (one, "promoted") && !is_volume (catalog_local_name (one)) &&
+        !files_exists (copy_image (text_at (one, "promoted"))) &&
+        !files_exists (copy_image (text_at (one, "copy")))) {
       disk_remove_entry (mirror, one);
       json_array_remove (catalog_entries (mirror), i);
     }
   }
-  mirror_foreach (one, volumes)
+  list_foreach (one, volumes)
     if (is_valid (one))
       note_volume (mirror, one);
   /* A reinstalled host has no volumes, although nobody has deleted them. */
   catalog_foreach (mirror, one)
     if (json_array_size (volumes) > 0 && catalog_is_mirrored (one) &&
         !is_listed (one, volumes))
-      mirror_set_number (one, "deleted", (uint64_t) time (NULL));
+      set_number (one, "deleted", (uint64_t) time (NULL));
 }
 
 /* ----------------------------------------------------------------- states */
@@ -305,10 +305,10 @@ free_name (const json_t *group, uint64_t time)
   for (size_t i = 0; i < json_array_size (group);) {
     const json_t *entry = json_array_get (group, i);
     uint64_t free = retain_free_name (json_object_get (entry, "used"), time);
-    bool is_kept = mirror_has_time (json_object_get (entry, "states"), free);
+    bool is_kept = list_has_number (json_object_get (entry, "states"), free);
 
-    mirror_foreach (segment, json_object_get (entry, "segments"))
-      is_kept |= mirror_has_time (segment, free);
+    list_foreach (segment, json_object_get (entry, "segments"))
+      is_kept |= list_has_number (segment, free);
     i = free + is_kept == time ? i + 1 : 0;
     time = free + is_kept;
   }
@@ -327,8 +327,8 @@ catalog_name_state (const struct mirror *mirror, const json_t *group,
   if (name != now && pair_time != 0 && pair_time <= UINT32_MAX &&
       free_name (group, pair_time) == pair_time)
     name = pair_time;
-  mirror_foreach (entry, group)
-    retain_use_name (mirror_child (entry, "used", json_array ()), name,
+  list_foreach (entry, group)
+    retain_use_name (child_at (entry, "used", json_array ()), name,
                      gap_s (mirror));
   return name;
 }
@@ -342,28 +342,33 @@ catalog_add_state (const struct mirror *mirror, json_t *group, uint64_t time,
 {
   const char *name = mirror_time_text (time);
 
-  mirror_foreach (entry, group)
-    json_array_insert_new (mirror_child (entry, "dropped", json_array ()), 0,
+  list_foreach (entry, group)
+    json_array_insert_new (child_at (entry, "dropped", json_array ()), 0,
                            number_json (time));
   if (!disk_save_catalog (mirror))
     return false;
-  mirror_foreach (entry, group) {
-    const json_t *guest = json_object_get (
-      json_object_get (taken, text_at (entry, "id")), "guest");
+  list_foreach (entry, group) {
+    const json_t *answer = json_object_get (taken, text_at (entry, "id"));
+    const json_t *guest = json_object_get (answer, "guest");
 
+    json_object_del (entry, "warning");
+    if (json_is_string (guest))
+      json_object_set_new (
+        entry, "warning",
+        text_json (files_text ("%.300s", json_string_value (guest))));
     if (!mirror_snapshot (text_at (entry, "copy"), "create", name) ||
         (json_is_object (guest) &&
          !disk_write (mirror, entry, time, DISK_GUEST, guest)))
       return false;
   }
-  mirror_foreach (entry, group) {
+  list_foreach (entry, group) {
     json_array_remove (json_object_get (entry, "dropped"), 0);
     json_array_append_new (json_object_get (entry, "states"),
                            number_json (time));
-    mirror_set_number (mirror_child (entry, "born", json_object ()), name,
-                       catalog_run_s (mirror));
+    set_number (child_at (entry, "born", json_object ()), name,
+                catalog_run_s (mirror));
     if (json_object_del (entry, "compares") == 0)
-      json_array_append_new (mirror_child (entry, "compared", json_array ()),
+      json_array_append_new (child_at (entry, "compared", json_array ()),
                              number_json (time));
     json_object_del (entry, "writing");
   }

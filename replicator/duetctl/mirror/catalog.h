@@ -5,6 +5,7 @@
  * group get a state together.  Its array "volumes" has an entry for each copy:
  *
  *   id, volume, group   the volume on the pair; the id is "" if it is unknown
+ *   settings            its own lines of VOLUME.conf (settings.c)
  *   copy, node          the name of its copy, and the id of that copy's node
  *   added, deleted      since when the pair has, or lacks, the volume
  *   states              the times of the complete states, in order of creation
@@ -15,7 +16,8 @@
  *   segments, writing   what the copy contains now (transfer.h)
  *   compares, compared  the next state, and those that were compared in full
  *   summing, damaged    the progress of sums.c; the number of damaged states
- *   deleted_run_s, expires_run_s, missing_run_s   run times of these events
+ *   missing, warning    states were lost; what the newest state lacks
+ *   deleted_run_s, expires_run_s   run times of these events
  *   error, took_s       the result of the last round
  *   left_bytes, left_s  what remains of the running round
  *   promoted, step      the name of the promoted volume; see promote.c
@@ -31,9 +33,9 @@
 
 #define catalog_entries(mirror) json_object_get ((mirror)->catalog, "volumes")
 #define catalog_find(mirror, key, text) \
-  mirror_find (catalog_entries (mirror), key, text)
+  list_find (catalog_entries (mirror), key, text)
 #define catalog_foreach(mirror, entry) \
-  mirror_foreach (entry, catalog_entries (mirror))
+  list_foreach (entry, catalog_entries (mirror))
 
 /* ------------------------------------------------------------------ disk.c */
 
@@ -146,7 +148,7 @@ void expire_deleted (const struct mirror *mirror);
 
 /* ------------------------------------------------------------------ copy.c */
 
-#define copy_image(name) mirror_text (DATA_FOLDER "/%s.img", name)
+#define copy_image(name) files_text (DATA_FOLDER "/%s.img", name)
 
 /* Starts the node of the copy NAME.  Configures it if this machine is new or
  * has a new name.  If it has no data yet, creates it with this SIZE.
@@ -179,10 +181,12 @@ int sums_verify (struct mirror *mirror, struct line *line);
 /* --------------------------------------------------------------- promote.c */
 
 /* Records that the pair has the content of ENTRY's promoted volume, in the
- * volume with this ID.  The caller saves the catalog.
+ * volume with this ID.  The caller then calls promote_finish.
  */
 void promote_note_return (json_t *entry, const char *id);
-/* Turns all such volumes into copies.  The caller holds the lock. */
-bool promote_finish_returns (struct mirror *mirror);
+/* Turns all such volumes into copies.  With ALL, also completes interrupted
+ * promotions.  The caller holds the lock.
+ */
+bool promote_finish (const struct mirror *mirror, bool all);
 
 #endif /* DUET_DUETCTL_CATALOG_H */

@@ -20,14 +20,14 @@
 static bool
 describe_node (char text[PATH_MAX], const char *more)
 {
-  const char *path = mirror_text ("%s/mirror.psk", conf_folder ());
+  const char *path = files_text ("%s/mirror.psk", conf_folder ());
   json_auto_t *key = shared_files_new_key ("duet");
   char host[CONF_HOST];
 
   conf_this_node (&(struct volume_conf){ .node_count = 0 }, host);
-  mirror_format (text, "node=%s 127.0.0.1\nnbd-tls-psk=%s\n%s", host, path,
-                 more);
-  return mirror_exists (path) ||
+  files_format (text, "node=%s 127.0.0.1\nnbd-tls-psk=%s\n%s", host, path,
+                more);
+  return files_exists (path) ||
     shared_files_write (path, json_string_value (key));
 }
 
@@ -53,7 +53,7 @@ copy_configure (const char *name, uint64_t size, bool is_copy)
   char host[CONF_HOST], bytes[VALUES_TEXT];
   const struct volume_request request = { name, bytes, .number = -1 };
   struct creation creation = { &request, pair,
-                               mirror_text ("%s/%s.conf", conf_folder (), name),
+                               files_text ("%s/%s.conf", conf_folder (), name),
                                .conf_written = is_volume (name),
                                .alone = is_copy };
   struct stat data;
@@ -89,7 +89,7 @@ copy_delete (const char *name)
 bool
 copy_prepare_pair (void)
 {
-  const char *path = mirror_text ("%s/" PAIR_NAME ".conf", conf_folder ());
+  const char *path = files_text ("%s/" PAIR_NAME ".conf", conf_folder ());
   char text[PATH_MAX], host[CONF_HOST];
   bool exists = is_volume (PAIR_NAME) ||
     (describe_node (text, KEEP_LINE) && shared_files_write (path, text));

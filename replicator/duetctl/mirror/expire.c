@@ -20,13 +20,13 @@ rules_of (const struct mirror *mirror)
 static uint64_t
 born_s (const struct mirror *mirror, json_t *entry, uint64_t time)
 {
-  json_t *born = mirror_child (entry, "born", json_object ());
+  json_t *born = child_at (entry, "born", json_object ());
   uint64_t newest = catalog_newest (entry), run_s = catalog_run_s (mirror);
   const char *name = mirror_time_text (time);
 
-  if (!mirror_has (born, name))
-    mirror_set_number (born, name,
-                       run_s - least (newest - least (time, newest), run_s));
+  if (!has_key (born, name))
+    set_number (born, name,
+                run_s - least (newest - least (time, newest), run_s));
   return number_at (born, name);
 }
 
@@ -42,7 +42,7 @@ choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
   if (states == NULL)
     abort ();
   for (size_t i = 0; i < count; i++) {
-    uint64_t time = mirror_number_at (times, i);
+    uint64_t time = list_number_at (times, i);
 
     states[i] = (struct retain_state){
       time, born_s (mirror, entry, time),
@@ -75,12 +75,12 @@ expire_count (const struct mirror *mirror, const json_t *settings)
     if (!is_mirrored &&
         retain_longest_s (rules) >= retain_longest_s (rules_of (mirror)))
       continue;
-    if (!mirror_has (entry, "deleted") &&
-        (!selects || mirror_has_text (volumes, text_at (entry, "volume"))))
+    if (!has_key (entry, "deleted") &&
+        (!selects || list_has_text (volumes, text_at (entry, "volume"))))
       choose (mirror, entry, rules, INT64_MAX, after);
     for (size_t k = 0; k < json_array_size (before); k++)
-      count += !mirror_has_time (after, mirror_number_at (before, k)) &&
-        !disk_has (mirror, entry, mirror_number_at (before, k), DISK_HELD);
+      count += !list_has_number (after, list_number_at (before, k)) &&
+        !disk_has (mirror, entry, list_number_at (before, k), DISK_HELD);
   }
   return count;
 }
@@ -93,7 +93,7 @@ expire_states (const struct mirror *mirror, const json_t *group)
 {
   json_auto_t *kept = json_array ();
 
-  mirror_foreach (entry, group) {
+  list_foreach (entry, group) {
     choose (mirror, entry, rules_of (mirror), catalog_run_s (mirror), kept);
     /* sums.c still needs these. */
     for (size_t i = 0; i < 2; i++)
@@ -101,12 +101,12 @@ expire_states (const struct mirror *mirror, const json_t *group)
         kept, json_array_get (json_object_get (entry, "summing"), i));
     json_array_extend (kept, json_object_get (entry, "compared"));
   }
-  mirror_foreach (entry, group) {
+  list_foreach (entry, group) {
     json_t *states = json_object_get (entry, "states");
 
     for (size_t k = json_array_size (states); k-- > 0;)
-      if (!mirror_has_time (kept, mirror_number_at (states, k))) {
-        json_array_append (mirror_child (entry, "dropped", json_array ()),
+      if (!list_has_number (kept, list_number_at (states, k))) {
+        json_array_append (child_at (entry, "dropped", json_array ()),
                            json_array_get (states, k));
         json_array_remove (states, k);
       }
@@ -125,10 +125,10 @@ expire_delete_dropped (const struct mirror *mirror, json_t *entry)
   if (json_array_size (dropped) > 0)
     snapshots = mirror_snapshots (copy);
   for (size_t i = json_array_size (dropped); snapshots != NULL && i-- > 0;) {
-    uint64_t time = mirror_number_at (dropped, i);
+    uint64_t time = list_number_at (dropped, i);
     const char *name = mirror_time_text (time);
 
-    if (mirror_find (snapshots, "name", name) == NULL ||
+    if (list_find (snapshots, "name", name) == NULL ||
         mirror_snapshot (copy, "delete", name)) {
       for (enum disk_file file = 0; file < DISK_FILES; file++)
         disk_write (mirror, entry, time, file, NULL);
@@ -149,13 +149,13 @@ has_expired (const struct mirror *mirror, json_t *entry)
   uint64_t notice_s = least (NOTICE_S, longest_s / 2);
   uint64_t run_s = catalog_run_s (mirror);
 
-  mirror_child (entry, "deleted_run_s", number_json (run_s));
+  child_at (entry, "deleted_run_s", number_json (run_s));
   if (longest_s == 0 || catalog_count (mirror, entry, DISK_HELD) > 0 ||
       run_s + notice_s < number_at (entry, "deleted_run_s") + longest_s) {
     json_object_del (entry, "expires_run_s");
     return false;
   }
-  mirror_child (entry, "expires_run_s", number_json (run_s + notice_s));
+  child_at (entry, "expires_run_s", number_json (run_s + notice_s));
   return run_s >= number_at (entry, "expires_run_s");
 }
 
@@ -167,7 +167,7 @@ expire_deleted (const struct mirror *mirror)
   for (size_t i = json_array_size (entries); i-- > 0;) {
     json_t *entry = json_array_get (entries, i);
 
-    if (mirror_has (entry, "deleted") && !mirror_has (entry, "promoted") &&
+    if (has_key (entry, "deleted") && !has_key (entry, "promoted") &&
         has_expired (mirror, entry) && copy_delete (text_at (entry, "copy"))) {
       disk_remove_entry (mirror, entry);
       json_array_remove (entries, i);

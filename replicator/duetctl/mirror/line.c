@@ -45,6 +45,7 @@ struct line {
   pid_t ssh;    /* 0: the other side has connected */
   int messages; /* a file with the error output of ssh, or -1 */
   bool is_lost;
+  bool has_begun; /* before the first message, a login script may print text */
   uint64_t silent_ms; /* when the other side counts as dead */
   uint64_t rate, due_us;
   bool (*must_end) (void *opaque);
@@ -106,15 +107,18 @@ line_new (const char *host, int in, int out)
 }
 
 struct line *
-line_connect (const char *host, const char *const *words, bool is_quiet)
+line_connect (const char *const *options, const char *host,
+              const char *const *words)
 {
+  bool is_quiet = options != NULL;
   int ends[2], messages = is_quiet ? memfd_create ("ssh", MFD_CLOEXEC) : -1;
   struct line *line;
   pid_t ssh;
 
   if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
     abort ();
-  ssh = run_start (words, ends[1], messages);
+  ssh = remote_start (is_quiet ? options : (const char *[]){ "-T", NULL }, host,
+                      words, ends[1], messages);
   close (ends[1]);
   line = line_new (host, ends[0], fcntl (ends[0], F_DUPFD_CLOEXEC, 0));
   line->ssh = ssh > 0 ? ssh : 0;
@@ -219,7 +223,7 @@ line_refuse (struct line *line, const char *what)
 {
   line->is_lost = true;
   complain ("%s has sent %s.  Check that both sites have the same version of "
-            "duet, and that the login prints no text.",
+            "duet.",
             line->host, what);
   return false;
 }
@@ -357,7 +361,8 @@ read_head (struct line *line, uint8_t head[HEAD], uint64_t until_ms)
   do
     if (line->is_lost || !read_all (line, head, 1, until_ms))
       return false;
-  while (head[0] == 0);
+  while (line->has_begun ? head[0] == 0 : head[0] != 1);
+  line->has_begun = true;
   if (head[0] == 1 && !read_all (line, head + 1, HEAD - 1, until_ms))
     return false;
   return (head[0] == 1 && get_u32 (head + 1) <= TEXT_MAX &&
@@ -401,7 +406,7 @@ line_receive (struct line *line, struct line_payload *payload)
 
   if (payload != NULL)
     *payload = (struct line_payload){ line->payload, length };
-  if (!mirror_has (message, "error"))
+  if (!has_key (message, "error"))
     return json_incref (message);
   complain ("%s", json_string_value (error));
   return NULL;

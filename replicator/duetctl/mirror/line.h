@@ -17,11 +17,11 @@ struct line_payload {
   size_t length;
 };
 
-/* Runs the ssh command WORDS.  If IS_QUIET is true, its messages are shown only
- * if the line is lost.
+/* Runs duetctl with WORDS at HOST.  OPTIONS are for ssh.  If they are NULL, the
+ * user may type a password, and sees all messages.
  */
-struct line *line_connect (const char *host, const char *const *words,
-                           bool is_quiet);
+struct line *line_connect (const char *const *options, const char *host,
+                           const char *const *words);
 /* Uses standard input and output.  Other output then goes to standard error. */
 struct line *line_accept (void);
 void line_close (struct line *line);

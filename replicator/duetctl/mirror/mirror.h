@@ -9,12 +9,10 @@
 #ifndef DUET_DUETCTL_MIRROR_H
 #define DUET_DUETCTL_MIRROR_H
 
-#include <limits.h>
-
-#include "base/json-values.h"
+#include "base/json-lists.h"
 #include "conf/mirrors.h"
-#include "conf/pools.h"
-#include "duetctl/commands.h"
+#include "duetctl/duetctl.h"
+#include "duetctl/host/files.h"
 #include "duetctl/host/nbd-reader.h"
 #include "duetctl/volume/volumes.h"
 
@@ -27,16 +25,6 @@ enum {
   MIRROR_SEGMENTS = 8,     /* most snapshots that a copy can depend on */
   MIRROR_STEP_MS = 5000,   /* time between two checkpoints */
 };
-
-#define MIRROR_SETTINGS "settings.json"
-#define MIRROR_CATALOG  "catalog.json"
-
-/* Like json_array_foreach, but declares ITEM and its index ITEM_i. */
-#define mirror_foreach(item, list)                                            \
-  for (size_t item##_i = 0, item##_n = 0;                                     \
-       item##_i == item##_n++ && item##_i < json_array_size (list);)          \
-    for (json_t *item = json_array_get (list, item##_i); item##_i < item##_n; \
-         item##_i++)
 
 /* A mirror, as one machine knows it. */
 struct mirror {
@@ -54,15 +42,10 @@ struct mirror {
   struct volume_conf __attribute__ ((cleanup (mirror_free_conf)))
 void mirror_free_conf (struct volume_conf **conf);
 
-/* ----------------------------------------------------------------- files.c */
+/* ---------------------------------------------------------------- mirror.c */
 
-/* Formats a text, which is valid until the end of the enclosing block. */
-#define mirror_text(...) mirror_format ((char[PATH_MAX]){ "" }, __VA_ARGS__)
-char *mirror_format (char text[PATH_MAX], const char *format, ...)
-  __attribute__ ((format (printf, 2, 3)));
 /* The path of FILE in the mirror's folder on the system disk. */
-#define mirror_path(name, file) \
-  mirror_text (MIRRORS_FOLDER "/%s/%s", name, file)
+#define mirror_path(name, file) files_text (MIRRORS_FOLDER "/%s/%s", name, file)
 
 bool mirror_check_name (const char *name);
 /* For mirror_read, the mirror need not exist.  For mirror_open_catalog, this
@@ -72,19 +55,8 @@ bool mirror_read (struct mirror *mirror, const char *name);
 bool mirror_open (struct mirror *mirror, const char *name);
 bool mirror_open_catalog (struct mirror *mirror, const char *name);
 void mirror_close (struct mirror *mirror);
-
-bool mirror_exists (const char *path);
-/* Returns an array with the paths that match PATTERN. */
-json_t *mirror_glob (const char *pattern);
-/* Returns NULL without a message if the file cannot be read. */
-json_t *mirror_load (const char *path);
-/* These functions replace a file durably, and create its folders.  If the
- * content is NULL, they delete the file.
- */
-bool mirror_save_text (const char *path, const char *text, mode_t mode);
-bool mirror_save (const char *path, const json_t *content);
-/* Deletes a folder with its content, durably. */
-bool mirror_remove (const char *path);
+/* Does nothing if the mirror was removed, even during this command. */
+bool mirror_save_report (const struct mirror *mirror, const json_t *report);
 
 /* One process at a time works on a mirror.  With WAIT, asks a running round to
  * stop, and waits for it.  Reads the files again.  If another process has the
@@ -102,31 +74,6 @@ const char *mirror_format_time (uint64_t time, char text[MIRROR_TIME]);
 /* Returns 0 if TEXT is not the name of a state. */
 uint64_t mirror_time_of (const char *text);
 
-#define mirror_has(object, key) (json_object_get (object, key) != NULL)
-#define mirror_set_number(object, key, value) \
-  json_object_set_new (object, key, number_json (value))
-/* Does the array LIST contain this string, or this number? */
-bool mirror_has_text (const json_t *list, const char *text);
-bool mirror_has_time (const json_t *list, uint64_t time);
-/* Returns 0 if LIST has no number at the index I. */
-uint64_t mirror_number_at (const json_t *list, size_t i);
-/* Finds the object in LIST that has TEXT at KEY.  "" matches nothing. */
-json_t *mirror_find (const json_t *list, const char *key, const char *text);
-/* Returns the value at KEY, which is set to FRESH if missing.  Frees FRESH. */
-json_t *mirror_child (json_t *object, const char *key, json_t *fresh);
-/* Splits a list with commas into an array. */
-json_t *mirror_split (const char *list);
-
-/* ------------------------------------------------------------------ sync.c */
-
-/* Checks the states of all mirrors here.  Returns the exit status. */
-int mirror_verify_all (void);
-
-/* ------------------------------------------------------------------ show.c */
-
-/* Prints the age of each volume at each mirror, for duetctl list. */
-void mirror_show_ages (void);
-
 /* The speed of one transfer. */
 struct mirror_progress {
   uint64_t began_ms, total_bytes, left_bytes;
@@ -136,6 +83,16 @@ uint64_t mirror_time_left (const struct mirror_progress *progress);
 /* Does nothing unless the output is a terminal. */
 void mirror_show_progress (const char *volume,
                            const struct mirror_progress *progress);
+
+/* ---------------------------------------------------------------- commands */
+
+/* Resume the tasks of "add" and "promote".  Return the exit status. */
+int mirror_finish_add (const char *name);
+int mirror_finish_promote (const char *name);
+/* Checks the states of all mirrors here.  Returns the exit status. */
+int mirror_verify_all (void);
+/* Prints the age of each volume at each mirror, for duetctl list. */
+void mirror_show_ages (void);
 
 /* ------------------------------------------------------------------ node.c */
 

@@ -29,23 +29,25 @@ has_state (const json_t *snapshot, const char *state)
     strcmp (text_at (snapshot, "peer"), state) == 0;
 }
 
-/* Like own_tidy, but skips snapshots that were made after UNTIL_MS.  Returns
- * false after printing an error.
+/* Like own_tidy, but skips snapshots that were made near the time SPARED.
+ * Much later ones have a wrong date.
  */
 static bool
 tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
-      uint64_t until_ms)
+      uint64_t spared)
 {
   json_auto_t *snapshots = mirror_snapshots (volume);
   bool done = snapshots != NULL;
 
-  mirror_foreach (snapshot, snapshots) {
+  list_foreach (snapshot, snapshots) {
     const char *id = text_at (snapshot, "id");
     uint64_t time = time_of (mirror, snapshot);
+    uint64_t made = number_at (snapshot, "time_ms") / 1000;
 
-    if (time == 0 || number_at (snapshot, "time_ms") > until_ms)
+    if (time == 0 ||
+        (made + ABANDONED_S > spared && made < spared + ABANDONED_S))
       continue;
-    if (keep != NULL && !mirror_has_time (keep, time))
+    if (keep != NULL && !list_has_number (keep, time))
       done &= mirror_snapshot (volume, "delete", id);
     else if (has_state (snapshot, "kept"))
       done &= mirror_snapshot (
@@ -57,11 +59,11 @@ tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
 void
 own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep)
 {
-  tidy (mirror, volume, keep, UINT64_MAX);
+  tidy (mirror, volume, keep, 0);
 }
 
 static bool
-tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t until_ms)
+tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t spared)
 {
   struct volumes volumes;
   char host[CONF_HOST];
@@ -71,7 +73,7 @@ tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t until_ms)
     const struct volume *volume = &volumes.list[i];
 
     if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1)
-      done &= tidy (mirror, volume->name, keep, until_ms);
+      done &= tidy (mirror, volume->name, keep, spared);
   }
   volumes_free (&volumes);
   return done;
@@ -82,7 +84,7 @@ own_release_abandoned (const struct mirror *mirror)
 {
   /* A node refuses to release a snapshot that is being read. */
   complain_silence (true);
-  tidy_all (mirror, NULL, ((uint64_t) time (NULL) - ABANDONED_S) * 1000);
+  tidy_all (mirror, NULL, (uint64_t) time (NULL));
   complain_silence (false);
 }
 
@@ -91,5 +93,5 @@ own_delete_all (const struct mirror *mirror)
 {
   json_auto_t *none = json_array ();
 
-  return tidy_all (mirror, none, UINT64_MAX);
+  return tidy_all (mirror, none, 0);
 }

@@ -9,6 +9,8 @@
 #include <time.h>
 
 #include "catalog.h"
+#include "duetctl/commands.h"
+#include "duetctl/host/task.h"
 
 #define RECOVERED "recovered"
 
@@ -16,6 +18,23 @@ static bool
 is_at_step (const json_t *entry, const char *step)
 {
   return strcmp (text_at (entry, "step"), step) == 0;
+}
+
+/* As long as a step is left, a task lets the next boot continue. */
+static bool
+save_steps (const struct mirror *mirror)
+{
+  json_auto_t *task = json_object ();
+  bool has_step = false;
+
+  catalog_foreach (mirror, entry)
+    has_step |= has_key (entry, "step");
+  if ((has_step && !task_write (mirror->name, TASK_PROMOTE, task)) ||
+      !catalog_save (mirror) || !disk_save_role (mirror))
+    return false;
+  if (!has_step)
+    task_end (mirror->name, TASK_PROMOTE);
+  return true;
 }
 
 /* STEP is NULL after the last step. */
@@ -26,13 +45,14 @@ set_step (const struct mirror *mirror, json_t *entry, const char *step)
     json_object_set_new (entry, "step", json_string (step));
   else
     json_object_del (entry, "step");
-  return catalog_save (mirror) && disk_save_role (mirror);
+  return save_steps (mirror);
 }
 
 static bool
 rename_to (const char *old, const char *new)
 {
-  return (!is_volume (old) && is_volume (new)) ||
+  return (!is_volume (old) && is_volume (new) &&
+          !task_exists (old, TASK_RENAME)) ||
     mirror_duetctl ("rename", old, new);
 }
 
@@ -43,14 +63,14 @@ static bool
 save_guest (const struct mirror *mirror, const json_t *entry, uint64_t time)
 {
   json_auto_t *guest = disk_read (mirror, entry, time, DISK_GUEST);
-  const char *file = mirror_text (RECOVERED "/%s/%" PRIu64 ".conf",
-                                  is_true (guest, "container") ? "lxc"
-                                                               : "qemu-server",
-                                  number_at (guest, "number"));
+  const char *file = files_text (RECOVERED "/%s/%" PRIu64 ".conf",
+                                 is_true (guest, "container") ? "lxc"
+                                                              : "qemu-server",
+                                 number_at (guest, "number"));
 
   return guest == NULL ||
-    mirror_save_text (mirror_path (mirror->name, file), text_at (guest, "text"),
-                      0600);
+    files_save_text (mirror_path (mirror->name, file), text_at (guest, "text"),
+                     0600);
 }
 
 /* A rollback that has begun already creates no snapshot of the present content.
@@ -100,7 +120,7 @@ finish_return (const struct mirror *mirror, json_t *entry)
   const char *name = text_at (entry, "promoted");
 
   return (!is_at_step (entry, "copy") ||
-          (copy_configure (name, 0, true) &&
+          (save_steps (mirror) && copy_configure (name, 0, true) &&
            set_step (mirror, entry, "rename-back"))) &&
     rename_to (name, text_at (entry, "copy")) && end_promotion (mirror, entry);
 }
@@ -115,7 +135,7 @@ state_until (const json_t *entry, uint64_t until)
 {
   uint64_t found = 0;
 
-  mirror_foreach (state, json_object_get (entry, "states")) {
+  list_foreach (state, json_object_get (entry, "states")) {
     uint64_t time = (uint64_t) json_integer_value (state);
 
     found = time <= until && time > found ? time : found;
@@ -161,10 +181,10 @@ choose_entries (const struct mirror *mirror, const char *volumes,
                 uint64_t until)
 {
   json_auto_t *chosen = json_array ();
-  json_auto_t *names = volumes != NULL ? mirror_split (volumes) : NULL;
+  json_auto_t *names = volumes != NULL ? list_split (volumes) : NULL;
   bool found = true;
 
-  mirror_foreach (one, names)
+  list_foreach (one, names)
     found &= !json_array_append (
       chosen, find_named (mirror, json_string_value (one), until));
   catalog_foreach (mirror, one)
@@ -185,7 +205,7 @@ check_promotion (const struct mirror *mirror, const struct command_line *line,
                  const json_t *entry, uint64_t time, json_t *names)
 {
   const char *name = text_at (entry, "volume");
-  bool is_taken = is_volume (name) || mirror_has_text (names, name);
+  bool is_taken = is_volume (name) || list_has_text (names, name);
   bool is_damaged = disk_has (mirror, entry, time, DISK_DAMAGED);
   json_auto_t *warning = catalog_warning (mirror, entry);
   const char *state = mirror_time_text (time);
@@ -218,14 +238,14 @@ begin_promotions (const struct mirror *mirror, json_t *chosen, uint64_t until)
     if (catalog_newest (entry) == 0 && is_true (entry, "writing") && is_full &&
         adopt_states (mirror, entry) && catalog_newest (entry) == 0)
       copy_delete (text_at (entry, "copy"));
-  mirror_foreach (entry, chosen)
-    if (!mirror_has (entry, "promoted")) {
+  list_foreach (entry, chosen)
+    if (!has_key (entry, "promoted")) {
       json_object_set (entry, "promoted", json_object_get (entry, "volume"));
       json_object_set_new (entry, "step", json_string ("rollback"));
-      mirror_set_number (entry, "step_state", state_until (entry, until));
+      set_number (entry, "step_state", state_until (entry, until));
       json_array_clear (json_object_get (entry, "segments"));
     }
-  return copy_prepare_pair () && catalog_save (mirror);
+  return copy_prepare_pair () && save_steps (mirror);
 }
 
 static bool
@@ -236,11 +256,11 @@ promote_chosen (struct mirror *mirror, const struct command_line *line,
   const char *path = mirror_path (mirror->name, RECOVERED);
   bool done = true;
 
-  mirror_foreach (entry, chosen)
-    if (!mirror_has (entry, "promoted"))
+  list_foreach (entry, chosen)
+    if (!has_key (entry, "promoted"))
       done &= check_promotion (mirror, line, entry, state_until (entry, until),
                                names);
-    else if (!mirror_has (entry, "step"))
+    else if (!has_key (entry, "step"))
       printf ("%s: promoted already.  For another state, first use --undo.\n",
               text_at (entry, "promoted"));
   if (!done || is_given (line, OPTION_DRY_RUN))
@@ -248,10 +268,10 @@ promote_chosen (struct mirror *mirror, const struct command_line *line,
   if (!begin_promotions (mirror, chosen, until))
     return false;
   /* On a new machine, a promoted volume has no configuration yet. */
-  mirror_foreach (entry, chosen)
-    if (mirror_has (entry, "step") || !is_volume (text_at (entry, "promoted")))
+  list_foreach (entry, chosen)
+    if (has_key (entry, "step") || !is_volume (text_at (entry, "promoted")))
       done &= run_steps (mirror, entry);
-  if (done && mirror_exists (path))
+  if (done && files_exists (path))
     printf ("The configurations of the guests are in %s.\n", path);
   return done;
 }
@@ -262,7 +282,7 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
 {
   bool holds = !is_given (line, OPTION_UNDO);
 
-  mirror_foreach (entry, chosen) {
+  list_foreach (entry, chosen) {
     uint64_t time = state_until (entry, until);
 
     if (!disk_write (mirror, entry, time, DISK_HELD,
@@ -277,7 +297,7 @@ hold_chosen (struct mirror *mirror, const struct command_line *line,
 
 /* The next round compares all data, and overwrites what was written here. */
 static bool
-undo_promotion (const struct mirror *mirror, json_t *entry)
+begin_undo (const struct mirror *mirror, json_t *entry)
 {
   const char *name = text_at (entry, "promoted");
   const char *copy = text_at (entry, "copy");
@@ -290,22 +310,24 @@ undo_promotion (const struct mirror *mirror, json_t *entry)
   }
   return (!is_volume (name) || mirror_check_idle (name, NULL)) &&
     (!is_at_step (entry, "rename") || rename_to (copy, name)) &&
-    set_step (mirror, entry, "copy") && finish_return (mirror, entry);
+    json_object_set_new (entry, "step", json_string ("copy")) == 0;
 }
 
 static bool
 undo_chosen (const struct mirror *mirror, const json_t *chosen)
 {
+  json_auto_t *undone = json_array ();
   bool done = true;
 
   disk_make_room (mirror, true);
-  mirror_foreach (entry, chosen)
-    if (!mirror_has (entry, "promoted"))
-      continue;
-    else if (undo_promotion (mirror, entry))
-      printf ("%s: a part of the mirror again\n", text_at (entry, "volume"));
-    else
-      done = false;
+  list_foreach (entry, chosen)
+    if (has_key (entry, "promoted"))
+      done &= begin_undo (mirror, entry) &&
+        json_array_append (undone, entry) == 0;
+  if (!promote_finish (mirror, false))
+    return false;
+  list_foreach (entry, undone)
+    printf ("%s: a part of the mirror again\n", text_at (entry, "volume"));
   return done;
 }
 
@@ -343,7 +365,7 @@ promote_or_hold (const struct command_line *line, bool holds)
   if (!mirror_open_catalog (&mirror, line->words[0]) ||
       !(is_given (line, OPTION_DRY_RUN)
           ? adopt_for_reading (&mirror, false)
-          : adopt_lock (&mirror, true) && promote_finish_returns (&mirror)))
+          : adopt_lock (&mirror, true) && promote_finish (&mirror, false)))
     return EXIT_REFUSED;
   chosen = undoes && volumes == NULL ? json_incref (catalog_entries (&mirror))
                                      : choose_entries (&mirror, volumes, until);
@@ -386,12 +408,25 @@ promote_note_return (json_t *entry, const char *id)
 }
 
 bool
-promote_finish_returns (struct mirror *mirror)
+promote_finish (const struct mirror *mirror, bool all)
 {
   bool done = true;
 
   catalog_foreach (mirror, entry)
     if (is_at_step (entry, "copy") || is_at_step (entry, "rename-back"))
       done &= finish_return (mirror, entry);
+    else if (all && has_key (entry, "step"))
+      done &= run_steps (mirror, entry);
   return done;
+}
+
+int
+mirror_finish_promote (const char *name)
+{
+  mirror_auto_t mirror = { .name = NULL };
+  bool done = mirror_open_catalog (&mirror, name) &&
+    adopt_lock (&mirror, true) && promote_finish (&mirror, true) &&
+    save_steps (&mirror);
+
+  return done ? EXIT_OK : EXIT_REFUSED;
 }

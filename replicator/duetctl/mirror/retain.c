@@ -39,11 +39,11 @@ add_rule (json_t *rules, const char *text)
 json_t *
 retain_parse (const char *text)
 {
-  json_auto_t *words = mirror_split (text);
+  json_auto_t *words = list_split (text);
   json_auto_t *rules = json_object ();
   uint64_t total = 0;
 
-  mirror_foreach (word, words) {
+  list_foreach (word, words) {
     uint64_t count = add_rule (rules, json_string_value (word));
 
     total += count != 0 ? count : MIRROR_STATES_MAX + 1;
@@ -113,19 +113,18 @@ retain_longest_s (const json_t *rules)
 uint64_t
 retain_free_name (const json_t *used, uint64_t time)
 {
-  mirror_foreach (span, used)
-    if (mirror_number_at (span, 0) <= time &&
-        time <= mirror_number_at (span, 1))
-      return retain_free_name (used, mirror_number_at (span, 1) + 1);
+  list_foreach (span, used)
+    if (list_number_at (span, 0) <= time && time <= list_number_at (span, 1))
+      return retain_free_name (used, list_number_at (span, 1) + 1);
   return time;
 }
 
 void
 retain_use_name (json_t *used, uint64_t time, uint64_t gap_s)
 {
-  mirror_foreach (span, used)
-    if (mirror_number_at (span, 1) < time &&
-        time <= mirror_number_at (span, 1) + gap_s) {
+  list_foreach (span, used)
+    if (list_number_at (span, 1) < time &&
+        time <= list_number_at (span, 1) + gap_s) {
       json_array_set_new (span, 1, number_json (time));
       return;
     }

@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "catalog.h"
+#include "duetctl/commands.h"
 #include "round.h"
 #include "source.h"
 #include "transfer.h"
@@ -23,10 +24,14 @@ list_promoted (struct mirror *mirror)
   json_t *list = json_array ();
 
   catalog_foreach (mirror, entry)
-    if (mirror_has (entry, "promoted") &&
-        is_volume (text_at (entry, "promoted")) && !mirror_has (entry, "step"))
-      json_array_append_new (
-        list, source_volume (text_at (entry, "promoted"), "all"));
+    if (has_key (entry, "promoted") &&
+        is_volume (text_at (entry, "promoted")) && !has_key (entry, "step")) {
+      json_t *volume = source_volume (text_at (entry, "promoted"), "all");
+
+      json_object_set (volume, "settings",
+                       child_at (entry, "settings", json_null ()));
+      json_array_append_new (list, volume);
+    }
   if (json_array_size (list) > 0)
     return list;
   complain ("%s has no promoted volume.  First run at the mirror: duetctl "
@@ -68,18 +73,16 @@ send_volumes (struct mirror *mirror, struct line *line)
   json_auto_t *result = NULL, *none = json_array ();
   bool done;
 
-  sync_send_hello (line, ROUND_NOW);
+  round_send_hello (line, ROUND_NOW);
   result = source_serve (&source);
   progress_clear_line ();
   for (struct sending *one = source.sendings; one != NULL; one = one->next)
     note_return (mirror, one, json_object_get (result, "returned"));
   source_end (&source);
   catalog_foreach (mirror, entry)
-    if (mirror_has (entry, "promoted") &&
-        is_volume (text_at (entry, "promoted")))
+    if (has_key (entry, "promoted") && is_volume (text_at (entry, "promoted")))
       own_tidy (mirror, text_at (entry, "promoted"), none);
-  done = catalog_save (mirror) && promote_finish_returns (mirror) &&
-    is_true (result, "complete");
+  done = promote_finish (mirror, false) && is_true (result, "complete");
   fflush (stdout);
   line_send (line, json_pack ("{s:b}", "complete", done), NULL);
   return done;
@@ -118,18 +121,16 @@ save_old (const char *volume, uint64_t time, char name[OWN_NAME], bool *resumes)
 
 /* Returns the id of the volume on this pair, if it has the new content. */
 static json_t *
-receive_volume (struct transfer *transfer, const char *via)
+receive_volume (struct transfer *transfer, json_t *settings, const char *via)
 {
   const char *name = transfer->volume;
   bool is_new = !is_volume (name), resumes = false;
   enum transfer_result result = TRANSFER_FAILED;
-  char old[OWN_NAME], size[SIZE_TEXT], bytes[VALUES_TEXT];
+  char old[OWN_NAME], size[SIZE_TEXT];
   json_auto_t *status = NULL;
 
   transfer->rollback = old;
-  if ((!is_new ||
-       mirror_duetctl ("create", name, values_size_text (transfer->size, bytes),
-                       mirror_text ("--peer-via=%s", via))) &&
+  if ((!is_new || settings_create (name, transfer->size, settings, via)) &&
       take_over (name, via) && save_old (name, transfer->time, old, &resumes))
     while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
       ;
@@ -143,8 +144,7 @@ receive_volume (struct transfer *transfer, const char *via)
   }
   printf ("%s: returned; %s were written\n", name,
           format_size (transfer->written_bytes, size));
-  if (is_new)
-    printf ("%s: its pool and settings are the defaults of pair.conf\n", name);
+  settings_show_missing (name, settings);
   if (is_new ||
       (transfer->written_bytes == 0 && !transfer->shrinks && !resumes))
     mirror_snapshot (name, "delete", old);
@@ -162,7 +162,7 @@ take_snapshots (struct line *line, const json_t *volumes, uint64_t now)
 {
   json_t *keep = json_object ();
 
-  mirror_foreach (volume, volumes)
+  list_foreach (volume, volumes)
     json_object_set_new (keep, text_at (volume, "id"), json_array ());
   return line_call (line,
                     json_pack ("{s:s, s:o, s:o}", "do", "snapshot", "time",
@@ -173,7 +173,7 @@ static bool
 receive_volumes (struct line *line, const char *via)
 {
   uint64_t now = (uint64_t) time (NULL);
-  json_auto_t *survey = sync_receive_hello (line) != ROUND_MODES
+  json_auto_t *survey = round_receive_hello (line) != ROUND_MODES
     ? line_call (line, json_pack ("{s:s}", "do", "survey"))
     : NULL;
   json_t *volumes = json_object_get (survey, "volumes");
@@ -183,7 +183,7 @@ receive_volumes (struct line *line, const char *via)
   json_t *returned = json_object ();
   bool done = taken != NULL;
 
-  mirror_foreach (volume, taken != NULL ? volumes : NULL) {
+  list_foreach (volume, taken != NULL ? volumes : NULL) {
     const char *id = text_at (volume, "id");
     struct transfer transfer = {
       .line = line,
@@ -195,7 +195,10 @@ receive_volumes (struct line *line, const char *via)
     };
 
     done &= !line_is_lost (line) && names_check_new (transfer.volume) &&
-      json_object_set_new (returned, id, receive_volume (&transfer, via)) == 0;
+      json_object_set_new (returned, id,
+                           receive_volume (&transfer,
+                                           json_object_get (volume, "settings"),
+                                           via)) == 0;
     json_decref (transfer.segments);
   }
   answer = line_call (line,
@@ -212,17 +215,16 @@ run_mirror_return (const struct command_line *line)
   bool sends = is_given (line, OPTION_TO), done;
   bool is_second = is_given (line, OPTION_SECOND);
   const char *host = line->options[sends ? OPTION_TO : OPTION_FROM];
-  const char *via = line->options[OPTION_PEER_VIA];
+  const char *via = line->peer_via;
   /* The other side runs the same command with the opposite direction. */
-  const char *ssh[] = { "ssh", "-T", host,
-                        mirror_text ("duetctl mirror return --second %s %s",
-                                     sends ? "--from=-" : "--to=-",
-                                     line->words[0]),
-                        NULL };
+  const char *words[] = { "mirror",       "return",
+                          "--second",     sends ? "--from=-" : "--to=-",
+                          line->words[0], NULL };
   mirror_auto_t mirror = { .name = NULL };
   struct line *other;
 
-  if (sends == is_given (line, OPTION_FROM) || (sends && via != NULL)) {
+  if (sends == is_given (line, OPTION_FROM) ||
+      (sends && is_given (line, OPTION_PEER_VIA))) {
     complain ("give --to=HOST at the mirror, or --from=MIRROR on a host of the "
               "pair.  --peer-via needs --from.");
     return EXIT_USAGE;
@@ -235,7 +237,7 @@ run_mirror_return (const struct command_line *line)
         "The promoted volumes replace the pair's volumes of the "
         "same names."))
     return EXIT_REFUSED;
-  other = is_second ? line_accept () : line_connect (host, ssh, false);
+  other = is_second ? line_accept () : line_connect (NULL, host, words);
   done = sends ? mirror_open_catalog (&mirror, line->words[0]) &&
       adopt_lock (&mirror, true) && send_volumes (&mirror, other)
                : receive_volumes (other, via != NULL ? via : "ssh");

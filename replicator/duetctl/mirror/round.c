@@ -19,6 +19,8 @@
 #include "round.h"
 #include "transfer.h"
 
+enum { PROTOCOL = 1 };
+
 struct job {
   struct job *next;
   json_t *name;                  /* of the group */
@@ -40,6 +42,27 @@ struct work {
   uint64_t pair_time; /* from the last survey */
   bool has_failed;    /* the catalog cannot be saved */
 };
+
+bool
+round_send_hello (struct line *line, enum round_mode mode)
+{
+  return line_send (
+    line, json_pack ("{s:i, s:i}", "duet-mirror", PROTOCOL, "mode", (int) mode),
+    NULL);
+}
+
+enum round_mode
+round_receive_hello (struct line *line)
+{
+  json_auto_t *hello = line_receive (line, NULL);
+  uint64_t mode = number_at (hello, "mode");
+  bool is_known = number_at (hello, "duet-mirror") == PROTOCOL &&
+    mode < ROUND_MODES;
+
+  if (hello != NULL && !is_known)
+    line_refuse (line, "an unknown handshake");
+  return is_known ? (enum round_mode) mode : ROUND_MODES;
+}
 
 bool
 round_is_due (const struct mirror *mirror, uint64_t newest)
@@ -65,10 +88,10 @@ request_for (const struct job *job, const char *what)
 {
   json_t *keep = json_object ();
 
-  mirror_foreach (entry, job->entries) {
+  list_foreach (entry, job->entries) {
     json_t *times = json_array ();
 
-    mirror_foreach (segment, json_object_get (entry, "segments"))
+    list_foreach (segment, json_object_get (entry, "segments"))
       json_array_append (times, json_array_get (segment, 1));
     json_object_set_new (keep, text_at (entry, "id"), times);
   }
@@ -132,8 +155,8 @@ step_volume (struct work *work, struct job *job)
     ? transfer_step (transfer)
     : TRANSFER_FAILED;
 
-  mirror_set_number (entry, "left_bytes", transfer->progress.left_bytes);
-  mirror_set_number (entry, "left_s", mirror_time_left (&transfer->progress));
+  set_number (entry, "left_bytes", transfer->progress.left_bytes);
+  set_number (entry, "left_s", mirror_time_left (&transfer->progress));
   if (result != TRANSFER_DONE)
     return result;
   if (job->verifies)
@@ -149,16 +172,16 @@ commit (struct work *work, struct job *job)
 {
   if (!catalog_add_state (work->mirror, job->entries, job->time, job->taken))
     return false;
-  mirror_foreach (entry, job->entries) {
+  list_foreach (entry, job->entries) {
     /* The first transfer and a comparison say nothing about the interval. */
-    bool counts = mirror_has (entry, "took_s") &&
+    bool counts = has_key (entry, "took_s") &&
       work->round->mode != ROUND_VERIFY;
 
-    mirror_set_number (entry, "made", job->made);
-    mirror_set_number (entry, "took_s",
-                       counts ? (clock_ms () - job->began_ms) / 1000 : 0);
+    set_number (entry, "made", job->made);
+    set_number (entry, "took_s",
+                counts ? (clock_ms () - job->began_ms) / 1000 : 0);
   }
-  if (!mirror_has_text (work->round->done, json_string_value (job->name)))
+  if (!list_has_text (work->round->done, json_string_value (job->name)))
     json_array_append (work->round->done, job->name);
   return true;
 }
@@ -181,12 +204,12 @@ step_job (struct work *work, struct job *job, bool *has_state)
 static void
 thin_out (struct work *work, const json_t *group)
 {
-  mirror_foreach (entry, group)
+  list_foreach (entry, group)
     if (catalog_newest (entry) != 0 && !mirror_is_wanted (work->mirror))
       sums_step (work->mirror, entry);
   expire_states (work->mirror, group);
   if (save (work))
-    mirror_foreach (entry, group)
+    list_foreach (entry, group)
       expire_delete_dropped (work->mirror, entry);
 }
 
@@ -198,7 +221,7 @@ end_job (struct work *work, struct job **at, bool has_state)
   struct job *job = *at;
 
   end_transfer (job);
-  mirror_foreach (entry, job->entries) {
+  list_foreach (entry, job->entries) {
     json_object_del (entry, "left_bytes");
     if (has_state)
       json_object_del (entry, "error");
@@ -227,7 +250,7 @@ static bool
 has_job (const struct work *work, const json_t *entry)
 {
   for (const struct job *job = work->jobs; job != NULL; job = job->next)
-    mirror_foreach (one, job->entries)
+    list_foreach (one, job->entries)
       if (one == entry ||
           json_equal (job->name, json_object_get (entry, "group")))
         return true;
@@ -246,7 +269,7 @@ is_due (const struct work *work, const json_t *entry)
     return round_is_due (work->mirror, tried);
   return work->round->mode == ROUND_SCHEDULED
     ? round_is_due (work->mirror, catalog_made (entry))
-    : !mirror_has_text (work->round->done, group);
+    : !list_has_text (work->round->done, group);
 }
 
 static void
@@ -258,13 +281,12 @@ add_job (struct work *work, json_t *name)
     abort ();
   job->name = json_incref (name);
   job->entries = json_array ();
-  job->is_first = !mirror_has (work->tried, json_string_value (name));
+  job->is_first = !has_key (work->tried, json_string_value (name));
   catalog_foreach (work->mirror, entry)
     if (catalog_is_mirrored (entry) && !has_job (work, entry) &&
         json_equal (json_object_get (entry, "group"), name))
       json_array_append (job->entries, entry);
-  mirror_set_number (work->tried, json_string_value (name),
-                     (uint64_t) time (NULL));
+  set_number (work->tried, json_string_value (name), (uint64_t) time (NULL));
   while (*last != NULL)
     last = &(*last)->next;
   *last = job;
@@ -353,7 +375,7 @@ round_run (struct round *round, struct line *line, bool is_new)
   bool is_listed;
 
   complain_collect (true);
-  is_listed = (!is_new || sync_receive_hello (line) != ROUND_MODES) &&
+  is_listed = (!is_new || round_receive_hello (line) != ROUND_MODES) &&
     survey (&work);
   if (is_listed) {
     add_due_jobs (&work);
@@ -368,7 +390,7 @@ round_run (struct round *round, struct line *line, bool is_new)
 
   catalog_foreach (work.mirror, entry)
     while (is_listed && round->mode != ROUND_SURVEY &&
-           !mirror_has (entry, "promoted") && can_continue (&work) &&
+           !has_key (entry, "promoted") && can_continue (&work) &&
            clock_ms () < until_ms && sums_step (work.mirror, entry))
       is_listed = checkpoint (&work);
   complain_collect (false);
@@ -389,7 +411,7 @@ round_result (const struct round *round)
     json_t *error = json_object_get (entry, "error");
 
     if (round->mode == ROUND_SURVEY || !catalog_is_mirrored (entry) ||
-        mirror_has_text (round->done, text_at (entry, "group")) ||
+        list_has_text (round->done, text_at (entry, "group")) ||
         (round->mode == ROUND_SCHEDULED &&
          !round_is_due (mirror, catalog_made (entry))))
       continue;

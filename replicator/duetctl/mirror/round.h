@@ -26,6 +26,11 @@ struct round {
   void *opaque;
 };
 
+/* The source sends the first message, with the version of the protocol. */
+bool round_send_hello (struct line *line, enum round_mode mode);
+/* Returns ROUND_MODES after printing an error. */
+enum round_mode round_receive_hello (struct line *line);
+
 /* Is a volume due whose newest state has this time? */
 bool round_is_due (const struct mirror *mirror, uint64_t newest);
 /* Does what the host at LINE can do.  The catalog records all errors.  If
@@ -39,10 +44,5 @@ json_t *round_result (const struct round *round);
 
 /* Returns the exit status. */
 int sync_mirror (struct mirror *mirror, enum round_mode mode);
-
-/* The source sends the first message, with the version of the protocol. */
-bool sync_send_hello (struct line *line, enum round_mode mode);
-/* Returns ROUND_MODES after printing an error. */
-enum round_mode sync_receive_hello (struct line *line);
 
 #endif /* DUET_DUETCTL_ROUND_H */

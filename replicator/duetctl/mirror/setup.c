@@ -18,7 +18,11 @@
  * with its "settings" and "pair".  Format 1 lacks "changes", "yes", "pair" and
  * that object.  Then the first survey checks the pair ("unconfirmed").
  */
+#include <unistd.h>
+
 #include "catalog.h"
+#include "duetctl/commands.h"
+#include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/volume/delete.h"
 #include "retain.h"
@@ -26,11 +30,12 @@
 #include "source.h"
 
 enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
+enum { ATTEMPTS_MAX = 45 }; /* of duetctl finish, which pauses for 20 s */
 
 static bool
 run_systemctl (const char *verb, const char *option, const char *name)
 {
-  const char *unit = mirror_text ("duet-mirror@%s.service", name);
+  const char *unit = files_text ("duet-mirror@%s.service", name);
 
   return run_program (
            (const char *[]){ "systemctl", verb, option, unit, NULL }) == 0;
@@ -39,7 +44,7 @@ run_systemctl (const char *verb, const char *option, const char *name)
 static bool
 set_timer (const char *name, bool on)
 {
-  const char *unit = mirror_text ("duet-mirror@%s.timer", name);
+  const char *unit = files_text ("duet-mirror@%s.timer", name);
 
   return units_set_enabled ((const char *[]){ unit, NULL }, on) &&
     (on ? units_start_if_inactive (unit) : units_stop_if_active (unit));
@@ -54,11 +59,13 @@ lock_any_disk (struct mirror *mirror)
                             : adopt_lock (mirror, true);
 }
 
+/* Returns NULL for --peer-via=none. */
 static const char *
 peer_via (const struct command_line *line)
 {
-  return is_given (line, OPTION_PEER_VIA) ? line->options[OPTION_PEER_VIA]
-                                          : "ssh";
+  return line->peer_via != NULL || is_given (line, OPTION_PEER_VIA)
+    ? line->peer_via
+    : "ssh";
 }
 
 /* Finds the other host in pair.conf or, without that file, in a volume.  The
@@ -109,7 +116,7 @@ read_changes (const struct command_line *line)
                     "retain", rules, "volumes",
                     volumes == NULL        ? NULL
                       : volumes[0] == '\0' ? json_null ()
-                                           : mirror_split (volumes));
+                                           : list_split (volumes));
 }
 
 /* Copies the settings that all machines share from FROM, which may be NULL. */
@@ -133,7 +140,7 @@ check_on_pair (const struct mirror *mirror, json_t *settings)
     json_object_set (settings, "ids",
                      json_object_get (mirror->settings, "ids"));
   else
-    mirror_foreach (volume, volumes)
+    list_foreach (volume, volumes)
       if (!is_volume (json_string_value (volume))) {
         volume_report_missing (json_string_value (volume));
         return false;
@@ -166,7 +173,7 @@ check_order (const struct mirror *mirror, const json_t *order)
 {
   json_t *settings = json_object_get (order, "settings");
 
-  if (mirror_has (order, "changes"))
+  if (has_key (order, "changes"))
     update_settings (settings, catalog_settings (mirror));
   update_settings (settings, json_object_get (order, "changes"));
   if (is_true (order, "is_mirror")
@@ -190,15 +197,21 @@ save_order (struct mirror *mirror, const json_t *order)
   mirror->settings = json_incref (json_object_get (order, "settings"));
   if (is_true (order, "is_mirror") && mirror->catalog == NULL)
     mirror->catalog = json_pack ("{s:[]}", "volumes");
+  catalog_foreach (mirror, entry)
+    if (json_object_del (entry, "missing") == 0)
+      complain ("%s: the mirror has lost states, and continues without them.",
+                text_at (entry, "volume"));
   return (mirror->catalog == NULL ||
-          (catalog_save (mirror) && disk_save_role (mirror))) &&
+          (disk_save_catalog (mirror) && disk_save_role (mirror))) &&
     (key == NULL ||
      access_save (mirror->name, key, json_object_get (order, "host_keys"))) &&
     access_authorize (
            mirror->name,
            json_string_value (json_object_get (order, "public_key"))) &&
     set_timer (mirror->name, true) &&
-    mirror_save (mirror_path (mirror->name, MIRROR_SETTINGS), mirror->settings);
+    files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
+                   mirror->settings) &&
+    (mirror->catalog == NULL || catalog_save (mirror));
 }
 
 /* Sets up this machine.  Unless SAVES is true, only checks ORDER. */
@@ -260,7 +273,7 @@ note_answer (json_t *order, const json_t *keys)
                      is_true (order, "is_mirror") ? "settings" : "changes"),
     json_object_get (answer, "settings"));
   if (pair != NULL)
-    json_array_extend (mirror_child (order, "pair", json_array ()), pair);
+    json_array_extend (child_at (order, "pair", json_array ()), pair);
 }
 
 /* Sets up the HOSTS to which this machine connects, and then this machine.
@@ -277,11 +290,12 @@ install_all (const char *name, json_t *hosts, json_t *order)
   json_object_set_new (theirs, "is_mirror",
                        json_boolean (!is_true (order, "is_mirror")));
   json_object_set_new (theirs, "public_key", public_key);
-  mirror_foreach (host, hosts) {
+  list_foreach (host, hosts) {
     const struct conf_node node = { json_string_value (host),
                                     json_string_value (host), 0 };
 
-    done = done &&
+    /* The name may come from the catalog, which the user duet can replace. */
+    done = done && node.name != NULL && access_check_host (node.name) &&
       json_array_append_new (host_keys,
                              install_at (name, "ssh", &node, theirs)) == 0;
     note_answer (order, json_array_get (host_keys, host_i));
@@ -302,7 +316,7 @@ read_hosts (const struct command_line *line, bool *is_mirror)
 
   *is_mirror = !sends;
   if (!sends && !valid && mirror_read (&old, line->words[0]) &&
-      mirror_has (catalog_settings (&old), "hosts")) {
+      has_key (catalog_settings (&old), "hosts")) {
     *is_mirror = old.catalog != NULL;
     return json_incref (json_object_get (catalog_settings (&old), "hosts"));
   }
@@ -335,15 +349,60 @@ start_mirror (const char *name)
   return status;
 }
 
+/* TASK has the keys "order", "hosts" and "peer_via".  It is stored before the
+ * first change, so that the next boot repeats an interrupted command.
+ */
+static int
+run_task (const char *name, const json_t *task)
+{
+  json_auto_t *order = json_deep_copy (json_object_get (task, "order"));
+  json_auto_t *answer = NULL;
+  bool is_mirror = is_true (order, "is_mirror");
+  conf_auto_t *conf = NULL;
+  const struct conf_node *peer = is_mirror || !has_key (task, "peer_via")
+    ? NULL
+    : find_peer (&conf);
+
+  if (!is_mirror)
+    json_object_set_new (order, "pair",
+                         source_list_pair (&(struct mirror){ .name = name }));
+  if (!task_write (name, TASK_MIRROR, task) || !install (name, order, false) ||
+      !install_all (name, json_object_get (task, "hosts"), order))
+    return EXIT_REFUSED;
+  /* Both hosts of the pair connect to the mirror, so that either can fail. */
+  if (peer != NULL)
+    answer = install_at (name, text_at (task, "peer_via"), peer, order);
+  return peer == NULL || answer != NULL ? EXIT_OK : EXIT_UNREACHABLE;
+}
+
+/* Root's login may need a password, so the attempts have a limit.  If no round
+ * works afterwards, the monitor reports that.
+ */
+int
+mirror_finish_add (const char *name)
+{
+  int lock = task_lock (name, true);
+  json_auto_t *task = task_read (name, TASK_MIRROR);
+  uint64_t attempts = number_at (task, "attempts") + 1;
+
+  if (lock == -1)
+    return EXIT_REFUSED;
+  set_number (task, "attempts", attempts);
+  int status = has_key (task, "order") ? run_task (name, task) : EXIT_OK;
+
+  if (status == EXIT_OK || attempts >= ATTEMPTS_MAX)
+    task_end (name, TASK_MIRROR);
+  close (lock);
+  return status;
+}
+
 int
 run_mirror_add (const struct command_line *line)
 {
   const char *name = line->words[0];
-  json_auto_t *hosts = NULL, *order = NULL, *answer = NULL;
-  conf_auto_t *conf = NULL;
-  const struct conf_node *peer;
+  json_auto_t *hosts = NULL, *order = NULL, *task = NULL;
   bool is_mirror;
-  int status;
+  int lock, status;
 
   if (!mirror_check_name (name))
     return EXIT_USAGE;
@@ -357,17 +416,14 @@ run_mirror_add (const struct command_line *line)
     "is_mirror", is_mirror, "yes", is_given (line, OPTION_YES));
   if (order == NULL)
     return EXIT_USAGE;
-  if (!is_mirror)
-    json_object_set_new (order, "pair",
-                         source_list_pair (&(struct mirror){ .name = name }));
-  if (!install (name, order, false) || !install_all (name, hosts, order))
+  task = json_pack ("{s:O, s:O, s:s*}", "order", order, "hosts", hosts,
+                    "peer_via", peer_via (line));
+  if ((lock = task_lock (name, true)) == -1)
     return EXIT_REFUSED;
-  /* Both hosts of the pair connect to the mirror, so that either can fail. */
-  peer = is_mirror ? NULL : find_peer (&conf);
-  answer = peer != NULL ? install_at (name, peer_via (line), peer, order)
-                        : json_true ();
-  status = start_mirror (name);
-  return status == EXIT_OK && answer == NULL ? EXIT_UNREACHABLE : status;
+  status = run_task (name, task);
+  task_end (name, TASK_MIRROR);
+  close (lock);
+  return status == EXIT_OK ? start_mirror (name) : status;
 }
 
 /* ----------------------------------------------------------------- remove */
@@ -390,7 +446,7 @@ remove_on_pair (const struct mirror *mirror, const struct command_line *line)
   conf_auto_t *conf = NULL;
   const struct conf_node *peer = find_peer (&conf);
   bool at_peer = peer == NULL || is_given (line, OPTION_SECOND) ||
-    remove_at (mirror->name, peer_via (line), peer);
+    peer_via (line) == NULL || remove_at (mirror->name, peer_via (line), peer);
   bool is_clean;
 
   complain_silence (true);
@@ -400,7 +456,7 @@ remove_on_pair (const struct mirror *mirror, const struct command_line *line)
   if (!is_clean)
     duetctl_sleep_ms (2 * MIRROR_STEP_MS);
   if (is_clean || own_delete_all (mirror))
-    return mirror_remove (mirror_text (MIRRORS_FOLDER "/%s", mirror->name)) &&
+    return files_remove (files_text (MIRRORS_FOLDER "/%s", mirror->name)) &&
       at_peer;
   complain ("%s: the mirror is stopped, but some of its snapshots remain.  Fix "
             "the error, and run the same command again.",
@@ -415,9 +471,7 @@ remove_at_mirror (struct mirror *mirror, bool with_data)
     json_object_get (mirror->settings, "hosts"));
   bool done = lock_any_disk (mirror), deleted = done;
 
-  /* The last round may have written the report again. */
-  mirror_save (mirror_path (mirror->name, MIRRORS_REPORT), NULL);
-  mirror_foreach (one, hosts) {
+  list_foreach (one, hosts) {
     const struct conf_node node = { json_string_value (one),
                                     json_string_value (one), 0 };
 
@@ -427,8 +481,8 @@ remove_at_mirror (struct mirror *mirror, bool with_data)
     deleted = deleted && with_data && copy_delete (text_at (one, "copy"));
   if (with_data)
     done &= deleted &&
-      mirror_remove (mirror_text (DATA_FOLDER "/%s" DISK_END, mirror->name)) &&
-      mirror_remove (mirror_text (MIRRORS_FOLDER "/%s", mirror->name));
+      files_remove (files_text (DATA_FOLDER "/%s" DISK_END, mirror->name)) &&
+      files_remove (files_text (MIRRORS_FOLDER "/%s", mirror->name));
   return done;
 }
 
@@ -440,7 +494,7 @@ run_mirror_remove (const struct command_line *line)
   bool with_data = is_given (line, OPTION_DATA);
 
   if (is_given (line, OPTION_SECOND) && mirror_check_name (name) &&
-      !mirror_exists (mirror_path (name, "")))
+      !files_exists (mirror_path (name, "")))
     return EXIT_OK;
   if (!mirror_open (&mirror, name))
     return EXIT_REFUSED;
@@ -452,11 +506,14 @@ run_mirror_remove (const struct command_line *line)
   if (with_data && !is_given (line, OPTION_YES) &&
       !duetctl_confirm ("Delete all states of this mirror?"))
     return EXIT_REFUSED;
+  task_end (name, TASK_MIRROR);
+  if (with_data)
+    task_end (name, TASK_PROMOTE);
   /* A round that the other side has started ends at its next survey. */
   if (!set_timer (name, false) || !run_systemctl ("stop", "--quiet", name) ||
       !access_remove (name) ||
-      !mirror_save (mirror_path (name, MIRROR_SETTINGS), NULL) ||
-      !mirror_save (mirror_path (name, MIRRORS_REPORT), NULL) ||
+      !files_save (mirror_path (name, MIRRORS_SETTINGS), NULL) ||
+      !files_save (mirror_path (name, MIRRORS_REPORT), NULL) ||
       !(mirror.catalog != NULL ? remove_at_mirror (&mirror, with_data)
                                : remove_on_pair (&mirror, line)))
     return EXIT_REFUSED;

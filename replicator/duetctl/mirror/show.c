@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * show.c: duetctl mirror list and states, and the progress on a terminal.
+ * show.c: duetctl mirror list and states.
  */
-#include "base/clock.h"
 #include "catalog.h"
+#include "duetctl/commands.h"
 
 /* Returns the width of the column for KEY, which has this HEADING. */
 static int
@@ -11,7 +11,7 @@ width_of (const json_t *list, const char *key, const char *heading)
 {
   size_t width = strlen (heading);
 
-  mirror_foreach (row, list)
+  list_foreach (row, list)
     if (strlen (text_at (row, key)) > width)
       width = strlen (text_at (row, key));
   return (int) width;
@@ -26,7 +26,7 @@ mirror_show_ages (void)
 
   if (json_array_size (list) > 0)
     printf ("%-*s  %-*s  NEWEST STATE\n", mirror, "MIRROR", volume, "VOLUME");
-  mirror_foreach (row, list)
+  list_foreach (row, list)
     printf ("%-*s  %-*s  %s\n", mirror, text_at (row, "mirror"), volume,
             text_at (row, "volume"), text_at (row, "text"));
 }
@@ -55,11 +55,11 @@ add_states (const struct mirror *mirror, json_t *list, const json_t *entry)
   const char *local = catalog_local_name (entry);
   json_auto_t *snapshots = mirror_snapshots (local);
 
-  mirror_foreach (snapshot, snapshots) {
+  list_foreach (snapshot, snapshots) {
     const char *name = text_at (snapshot, "name");
     uint64_t time = mirror_time_of (name);
 
-    if (mirror_has_time (json_object_get (entry, "states"), time))
+    if (list_has_number (json_object_get (entry, "states"), time))
       json_array_append_new (
         list,
         json_pack ("{s:O, s:s, s:O, s:b, s:b, s:s, s:o}", "volume",
@@ -83,7 +83,7 @@ show_states (const json_t *list)
 
   printf ("%-*s  %-20s  %10s  NOTE     URI\n", width, "VOLUME", "STATE",
           "SIZE");
-  mirror_foreach (row, list)
+  list_foreach (row, list)
     printf ("%-*s  %-20s  %10s  %-7s  %s\n", width, text_at (row, "volume"),
             text_at (row, "state"),
             format_size (number_at (row, "size_bytes"), size),
@@ -97,7 +97,7 @@ int
 run_mirror_states (const struct command_line *line)
 {
   const char *volumes = line->options[OPTION_VOLUMES];
-  json_auto_t *names = volumes != NULL ? mirror_split (volumes) : NULL;
+  json_auto_t *names = volumes != NULL ? list_split (volumes) : NULL;
   json_auto_t *list = json_array ();
   mirror_auto_t mirror = { .name = NULL };
   bool done;
@@ -107,7 +107,7 @@ run_mirror_states (const struct command_line *line)
   done = adopt_for_reading (&mirror, false);
   catalog_foreach (&mirror, entry)
     if (catalog_newest (entry) != 0 &&
-        (names == NULL || mirror_has_text (names, text_at (entry, "volume"))))
+        (names == NULL || list_has_text (names, text_at (entry, "volume"))))
       done &= add_states (&mirror, list, entry);
   if (is_given (line, OPTION_JSON))
     duetctl_show_json (list);
@@ -116,32 +116,4 @@ run_mirror_states (const struct command_line *line)
   else
     printf ("There is no such state yet: duetctl mirror list\n");
   return done ? EXIT_OK : EXIT_REFUSED;
-}
-
-/* --------------------------------------------------------------- progress */
-
-uint64_t
-mirror_time_left (const struct mirror_progress *progress)
-{
-  if (progress->left_bytes >= progress->total_bytes)
-    return 0;
-  return (uint64_t) ((double) (clock_ms () - progress->began_ms) / 1000 *
-                     (double) progress->left_bytes /
-                     (double) (progress->total_bytes - progress->left_bytes));
-}
-
-void
-mirror_show_progress (const char *volume,
-                      const struct mirror_progress *progress)
-{
-  char total[SIZE_TEXT], left[SIZE_TEXT];
-
-  progress_clear_line ();
-  if (!progress_on_terminal () || mirror_time_left (progress) == 0)
-    return;
-  status_show_bar (stdout, "sent", progress->total_bytes - progress->left_bytes,
-                   progress->total_bytes);
-  printf ("of %s, %s left: %.24s", format_size (progress->total_bytes, total),
-          format_clock (mirror_time_left (progress), left), volume);
-  fflush (stdout);
 }

@@ -3,10 +3,11 @@
  * source.c: answers the requests of the receiving side.  README.md lists them.
  * No request can write to a volume, or name a snapshot of a user.
  */
-#include <sys/statvfs.h>
 #include <time.h>
 
+#include "base/free-space.h"
 #include "duetctl/backup/snapshot-group.h"
+#include "duetctl/host/thin-status.h"
 #include "source.h"
 
 enum { REPORT_MAX = 256 * 1024, GUEST_MAX = 256 * 1024 };
@@ -31,7 +32,8 @@ source_volume (const char *name, const char *group)
   conf_auto_t *conf = volume_read_conf (name);
   json_auto_t *status = volume_ask_status (name, conf);
 
-  return json_pack ("{s:s, s:O?, s:o}", "volume", name, "id",
+  return json_pack ("{s:s, s:o*, s:O?, s:o}", "volume", name, "settings",
+                    conf != NULL ? settings_of (conf) : NULL, "id",
                     json_object_get (status, "volume"), "group",
                     group != NULL ? json_string (group)
                       : guest_of (name) != 0
@@ -48,14 +50,15 @@ is_chosen (struct mirror *mirror, const json_t *volume)
   json_t *ids = json_object_get (mirror->settings, "ids");
   json_t *id = json_object_get (volume, "id");
 
-  if (mirror_has_text (ids, text_at (volume, "id")))
+  if (list_has_text (ids, text_at (volume, "id")))
     return true;
-  if (!mirror_has_text (json_object_get (mirror->settings, "volumes"),
-                        text_at (volume, "volume")))
+  if (!list_has_text (json_object_get (mirror->settings, "volumes"),
+                      text_at (volume, "volume")))
     return false;
   if (json_is_string (id)) {
     json_array_append (ids, id);
-    mirror_save (mirror_path (mirror->name, MIRROR_SETTINGS), mirror->settings);
+    files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
+                   mirror->settings);
   }
   return true;
 }
@@ -64,12 +67,11 @@ json_t *
 source_list_pair (struct mirror *mirror)
 {
   bool all = !json_is_array (json_object_get (mirror->settings, "volumes"));
-  char host[CONF_HOST];
   struct volumes volumes;
   json_t *list;
 
   if (mirror->settings != NULL &&
-      !mirror_exists (mirror_path (mirror->name, MIRROR_SETTINGS))) {
+      !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS))) {
     complain ("the pair has removed this mirror.");
     return NULL;
   }
@@ -77,12 +79,9 @@ source_list_pair (struct mirror *mirror)
     return NULL;
   list = json_array ();
   for (size_t i = 0; i < volumes.count; i++) {
-    const struct volume_conf *conf = volumes.list[i].conf;
     json_auto_t *volume = NULL;
 
-    if (conf != NULL &&
-        (conf_this_node (conf, host) == -1 ||
-         conf_find (conf, "proxy-snapshots-only") != NULL))
+    if (!mirrors_can_cover (volumes.list[i].conf))
       continue;
     volume = source_volume (volumes.list[i].name, all ? NULL : "all");
     if (all || is_chosen (mirror, volume))
@@ -92,18 +91,27 @@ source_list_pair (struct mirror *mirror)
   return list;
 }
 
-/* Returns the configuration of the guest that has the disk VOLUME, or NULL. */
+/* Returns the configuration of the guest that has the disk VOLUME, or NULL.
+ * If it cannot be sent, returns a string with the reason.
+ */
 static json_t *
 guest_json (const char *volume)
 {
-  json_auto_t *paths = mirror_glob (mirror_text (
+  json_auto_t *paths = files_glob (files_text (
     "/etc/pve/nodes/*/{qemu-server,lxc}/%u.conf", guest_of (volume)));
   const char *path = json_string_value (json_array_get (paths, 0));
   struct textfile file = { .text = NULL };
-  json_t *guest = NULL;
+  json_t *guest;
 
-  if (guest_of (volume) != 0 && path != NULL &&
-      textfile_read (path, &file) == NULL && file.length <= GUEST_MAX)
+  if (guest_of (volume) == 0 || path == NULL)
+    return NULL;
+  const char *error = textfile_read (path, &file);
+
+  if (error != NULL || file.length > GUEST_MAX)
+    guest = text_json (files_text (
+      "%s is not mirrored: %s", path,
+      error != NULL ? error : "it is larger than 256 KiB.  Shorten it"));
+  else
     guest = json_pack ("{s:i, s:b, s:o}", "number", (int) guest_of (volume),
                        "container", strstr (path, "/lxc/") != NULL, "text",
                        text_json (file.text));
@@ -116,7 +124,7 @@ guest_json (const char *volume)
 static const char *
 name_of (const struct source *source, const char *id)
 {
-  json_t *volume = mirror_find (source->volumes, "id", id);
+  json_t *volume = list_find (source->volumes, "id", id);
 
   if (volume != NULL)
     return text_at (volume, "volume");
@@ -150,11 +158,12 @@ close_sending (struct sending **at)
 static void
 save_report (const struct source *source, const json_t *request)
 {
-  const json_t *report = json_object_get (request, "report");
+  json_t *report = json_object_get (request, "report");
 
-  if (json_is_object (report) &&
+  if (source->mirror->catalog == NULL &&
+      set_number (report, "received", (uint64_t) time (NULL)) == 0 &&
       json_dumpb (report, NULL, 0, JSON_COMPACT) <= REPORT_MAX)
-    mirror_save (mirror_path (source->mirror->name, MIRRORS_REPORT), report);
+    mirror_save_report (source->mirror, report);
 }
 
 static json_t *
@@ -165,6 +174,7 @@ answer_survey (struct source *source, const json_t *request)
   if (source->volumes == NULL)
     return NULL;
   save_report (source, request);
+  thin_status_renew (); /* for fills_host; a survey follows each checkpoint */
   return json_pack ("{s:O, s:I}", "volumes", source->volumes, "time",
                     (json_int_t) time (NULL));
 }
@@ -295,24 +305,23 @@ answer_request (struct source *source, const json_t *request,
   return NULL;
 }
 
-/* A round gives way if a disk is 90 % full, and if the round's snapshots take
- * more of that disk than is still free.
+/* A round gives way if a disk or its thin pool is 90 % full, and if the round's
+ * snapshots take more of it than is still free.
  */
 static bool
 fills_host (void *opaque)
 {
   const struct source *source = opaque;
-  struct statvfs disk;
+  struct free_space disk;
   uint64_t bytes = 0;
 
   for (struct sending *one = source->sendings; one != NULL; one = one->next) {
-    if (statvfs (one->folder, &disk) == -1 ||
-        disk.f_bavail >= disk.f_blocks / 10)
+    if (!free_space_of_path (one->folder, &disk) || disk.used_percent < 90)
       continue;
     json_auto_t *all = mirror_snapshots (one->volume);
 
-    bytes += number_at (mirror_find (all, "name", one->snapshot), "disk_bytes");
-    if (bytes > (uint64_t) disk.f_bavail * disk.f_frsize) {
+    bytes += number_at (list_find (all, "name", one->snapshot), "disk_bytes");
+    if (bytes > disk.free_bytes) {
       complain ("the round has stopped, because its snapshots would fill %s.  "
                 "Make room there, or use a faster line.",
                 one->folder);

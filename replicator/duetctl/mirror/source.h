@@ -27,7 +27,7 @@ struct source {
 json_t *source_serve (struct source *source);
 void source_end (struct source *source);
 
-/* Describes the volume NAME with the keys "volume", "id" and "group".  The id
+/* Describes the volume NAME with the keys "volume", "id", "settings" and "group".  The id
  * is null if the node does not answer.  If GROUP is NULL, the disks of a guest
  * of Proxmox VE form a group.
  */
@@ -37,12 +37,22 @@ json_t *source_volume (const char *name, const char *group);
  */
 json_t *source_list_pair (struct mirror *mirror);
 
+/* -------------------------------------------------------------- settings.c */
+
+/* Returns an object with the settings that a volume does not inherit. */
+json_t *settings_of (const struct volume_conf *conf);
+/* Creates a volume on the pair, with the pool and the SETTINGS that it had. */
+bool settings_create (const char *name, uint64_t size, json_t *settings,
+                      const char *via);
+/* Prints each of these SETTINGS that the volume does not have. */
+void settings_show_missing (const char *name, json_t *settings);
+
 /* ------------------------------------------------------------------- own.c */
 
 /* The snapshots that a mirror creates at the source. */
 enum { OWN_NAME = 64 };
 #define own_name(mirror, time) \
-  mirror_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
+  files_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and
  * deletes the others.  If KEEP is NULL, releases all.
  */

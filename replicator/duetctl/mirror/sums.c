@@ -72,12 +72,12 @@ static enum sum_result
 advance (struct sum *sum, const char *volume)
 {
   const char *base = sum->base != 0
-    ? mirror_text ("/%s", mirror_time_text (sum->base))
+    ? files_text ("/%s", mirror_time_text (sum->base))
     : "";
   struct nbd_handle *new = mirror_connect (
-    volume, mirror_text ("snapshot/%s%s", mirror_time_text (sum->time), base));
+    volume, files_text ("snapshot/%s%s", mirror_time_text (sum->time), base));
   struct nbd_handle *old = sum->base != 0
-    ? mirror_connect (volume, mirror_text ("snapshot%s", base))
+    ? mirror_connect (volume, files_text ("snapshot%s", base))
     : NULL;
   enum sum_result result = SUM_FAILED;
 
@@ -118,9 +118,9 @@ save_sum (const struct mirror *mirror, const json_t *entry,
           const struct sum *sum)
 {
   json_auto_t *file = json_pack (
-    "{s:o, s:{s:s, s:s, s:s}}", "sum", id_json (sum->value), "origin", "id",
-    text_at (entry, "id"), "volume", text_at (entry, "volume"), "group",
-    text_at (entry, "group"));
+    "{s:o, s:{s:s, s:s, s:s, s:O*}}", "sum", id_json (sum->value), "origin",
+    "id", text_at (entry, "id"), "volume", text_at (entry, "volume"), "group",
+    text_at (entry, "group"), "settings", json_object_get (entry, "settings"));
 
   return disk_write (mirror, entry, sum->time, DISK_SUM, file);
 }
@@ -135,7 +135,7 @@ next_sum (const struct mirror *mirror, const json_t *entry)
   struct sum sum = { .time = 0 };
 
   for (size_t i = 0; i < json_array_size (states) && sum.time == 0; i++) {
-    uint64_t time = mirror_number_at (states, i);
+    uint64_t time = list_number_at (states, i);
 
     if (disk_has (mirror, entry, time, DISK_DAMAGED))
       sum.base = 0;
@@ -144,7 +144,7 @@ next_sum (const struct mirror *mirror, const json_t *entry)
     else
       sum.time = time;
   }
-  if (mirror_has_time (json_object_get (entry, "compared"), sum.time) ||
+  if (list_has_number (json_object_get (entry, "compared"), sum.time) ||
       !load_sum (mirror, entry, sum.base, &sum.value))
     sum = (struct sum){ .time = sum.time };
   return sum;
@@ -154,12 +154,12 @@ bool
 sums_step (const struct mirror *mirror, json_t *entry)
 {
   const json_t *saved = json_object_get (entry, "summing");
-  struct sum sum = { mirror_number_at (saved, 0), mirror_number_at (saved, 1),
-                     mirror_number_at (saved, 2), mirror_number_at (saved, 3) };
+  struct sum sum = { list_number_at (saved, 0), list_number_at (saved, 1),
+                     list_number_at (saved, 2), list_number_at (saved, 3) };
   enum sum_result result;
 
   json_object_del (entry, "summing");
-  if (!mirror_has_time (json_object_get (entry, "states"), sum.time))
+  if (!list_has_number (json_object_get (entry, "states"), sum.time))
     sum = next_sum (mirror, entry);
   if (sum.time == 0) {
     json_object_del (entry, "compared");
@@ -241,7 +241,7 @@ sums_verify (struct mirror *mirror, struct line *line)
     check.last = (struct sum){ .time = 0 };
     for (size_t k = 0; k < json_array_size (states) && !run_was_interrupted ();
          k++, count++)
-      check_state (&check, entry, mirror_number_at (states, k));
+      check_state (&check, entry, list_number_at (states, k));
   }
   if (check.has_changed)
     adopt_for_reading (mirror, true);

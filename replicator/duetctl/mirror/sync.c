@@ -8,11 +8,11 @@
 
 #include "base/clock.h"
 #include "catalog.h"
+#include "duetctl/commands.h"
 #include "round.h"
 #include "source.h"
 
 enum {
-  PROTOCOL = 1,
   NICENESS = 10, /* of a round and its ssh: the requests of guests go first */
   /* Pause between reports during a long round.  An attempt to reach a host that
    * is away stops the round for some seconds, so it is repeated less often.
@@ -25,27 +25,6 @@ static size_t
 count_hosts (const struct mirror *mirror)
 {
   return json_array_size (json_object_get (mirror->settings, "hosts"));
-}
-
-bool
-sync_send_hello (struct line *line, enum round_mode mode)
-{
-  return line_send (
-    line, json_pack ("{s:i, s:i}", "duet-mirror", PROTOCOL, "mode", (int) mode),
-    NULL);
-}
-
-enum round_mode
-sync_receive_hello (struct line *line)
-{
-  json_auto_t *hello = line_receive (line, NULL);
-  uint64_t mode = number_at (hello, "mode");
-  bool is_known = number_at (hello, "duet-mirror") == PROTOCOL &&
-    mode < ROUND_MODES;
-
-  if (hello != NULL && !is_known)
-    line_refuse (line, "an unknown handshake");
-  return is_known ? (enum round_mode) mode : ROUND_MODES;
 }
 
 /* Prints the RESULT of a round, and frees it.  Returns the exit status. */
@@ -62,7 +41,7 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
   char size[SIZE_TEXT];
 
   progress_clear_line ();
-  mirror_foreach (error, errors) {
+  list_foreach (error, errors) {
     json_auto_t *text = text_json (
       json_is_string (error) ? json_string_value (error) : "");
 
@@ -83,14 +62,25 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
 static bool
 is_any_due (const struct mirror *mirror)
 {
-  json_auto_t *report = mirror_load (
-    mirror_path (mirror->name, MIRRORS_REPORT));
+  json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));
   bool due = round_is_due (mirror, number_at (report, "time"));
 
-  mirror_foreach (volume, json_object_get (report, "volumes"))
+  list_foreach (volume, json_object_get (report, "volumes"))
     due |= !is_true (volume, "deleted") && !is_true (volume, "promoted") &&
       round_is_due (mirror, number_at (volume, "state"));
   return due;
+}
+
+/* Adds TEXT to the last report, because no round can write a new one. */
+static void
+amend_report (const struct mirror *mirror, const char *key, const char *text)
+{
+  const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
+  json_auto_t *report = files_exists (path) ? files_load (path)
+                                            : json_pack ("{s:[]}", "volumes");
+
+  if (json_object_set_new (report, key, text_json (text)) == 0)
+    mirror_save_report (mirror, report);
 }
 
 /* --------------------------------------------------------------- the pair */
@@ -103,7 +93,7 @@ serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
   json_t *result;
 
   line_set_rate (line, number_at (mirror->settings, "rate"));
-  sync_send_hello (line, mode);
+  round_send_hello (line, mode);
   result = source_serve (&source);
   source_end (&source);
   line_close (line);
@@ -167,7 +157,7 @@ report_to_others (struct fetch *fetch, size_t end)
       struct line *line = access_connect (fetch->mirror, i);
 
       line_set_guard (line, delays_command, fetch->mirror);
-      is_away |= sync_receive_hello (line) == ROUND_MODES;
+      is_away |= round_receive_hello (line) == ROUND_MODES;
       end_line (line, report_only (fetch->mirror));
     }
   complain_silence (false);
@@ -224,14 +214,16 @@ run_round (struct mirror *mirror, enum round_mode mode, struct line *line)
   is_locked = adopt_lock (mirror, mode != ROUND_SCHEDULED);
   error = complain_take ();
   complain_collect (false);
-  if (!is_locked)
-    return json_string_length (error) == 0
-      ? report_only (mirror)
-      : json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
+  if (!is_locked && json_string_length (error) == 0)
+    return report_only (mirror);
+  if (!is_locked) {
+    amend_report (mirror, "warning", json_string_value (error));
+    return json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
+  }
   /* A round that was killed has left its progress. */
   catalog_foreach (mirror, entry)
     json_object_del (entry, "left_bytes");
-  promote_finish_returns (mirror);
+  promote_finish (mirror, false);
   if (line == NULL)
     return fetch_all (round);
   line_set_guard (line, delays_command, mirror);
@@ -244,22 +236,16 @@ run_round (struct mirror *mirror, enum round_mode mode, struct line *line)
 int
 sync_mirror (struct mirror *mirror, enum round_mode mode)
 {
-  const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
-  json_auto_t *report = NULL;
   json_t *result;
 
   if (mirror->catalog != NULL)
     return show_result (mirror, mode, run_round (mirror, mode, NULL));
   result = serve_mirror (mirror, access_connect (mirror, 0), mode);
-  /* The status must show that the mirror cannot be reached. */
-  if (result == NULL && (report = mirror_load (path)) != NULL) {
-    json_object_set_new (
-      report, "error",
-      json_sprintf ("no connection to the mirror: journalctl -u "
-                    "duet-mirror@%s shows why",
-                    mirror->name));
-    mirror_save (path, report);
-  }
+  if (result == NULL)
+    amend_report (mirror, "error",
+                  files_text ("no connection to the mirror: journalctl -u "
+                              "duet-mirror@%s shows why",
+                              mirror->name));
   return show_result (mirror, mode, result);
 }
 
@@ -291,7 +277,7 @@ accept_round (struct mirror *mirror)
 
   if (mirror->catalog == NULL)
     json_decref (serve_mirror (mirror, line, ROUND_SCHEDULED));
-  else if ((mode = sync_receive_hello (line)) != ROUND_MODES)
+  else if ((mode = round_receive_hello (line)) != ROUND_MODES)
     end_line (line, serve_pair (mirror, mode, line));
   else
     line_close (line);
@@ -358,11 +344,11 @@ run_mirror_verify (const struct command_line *line)
 int
 mirror_verify_all (void)
 {
-  json_auto_t *paths = mirror_glob (DATA_FOLDER "/*" DISK_END);
+  json_auto_t *paths = files_glob (DATA_FOLDER "/*" DISK_END);
   int status = EXIT_OK;
 
-  mirror_foreach (path, paths) {
-    char *name = mirror_text ("%s", basename (json_string_value (path)));
+  list_foreach (path, paths) {
+    char *name = files_text ("%s", basename (json_string_value (path)));
     mirror_auto_t mirror = { .name = NULL };
 
     *strrchr (name, '.') = '\0';

@@ -13,7 +13,8 @@
 #include "source.h"
 #include "transfer.h"
 
-enum { HASHES_MAX = 1024 }; /* in one request */
+enum { HASHES_MAX = 1024 };       /* in one request */
+enum { DISK_MS = 5 * 60 * 1000 }; /* limit for an answer of the node */
 
 static bool
 complain_of_volume (const struct transfer *transfer, int error)
@@ -59,13 +60,13 @@ open_volume (struct transfer *transfer)
   json_auto_t *status = mirror_status (transfer->volume);
   uint64_t size = number_at (status, "size_bytes");
   const char *export = transfer->rollback != NULL
-    ? mirror_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
+    ? files_text (EXPORTNAME_ROLLBACK "%s", transfer->rollback)
     : "";
 
   transfer->shrinks = size > transfer->size;
   return status != NULL &&
     (size >= transfer->size ||
-     mirror_duetctl ("resize", mirror_text ("%" PRIu64, transfer->size),
+     mirror_duetctl ("resize", files_text ("%" PRIu64, transfer->size),
                      transfer->volume)) &&
     (transfer->rollback == NULL ||
      mirror_set_rollback (transfer->volume, transfer->rollback,
@@ -88,27 +89,32 @@ transfer_end (struct transfer *transfer)
 
 struct batch {
   json_t *ranges;
+  uint64_t at; /* the end of the last range that has arrived */
   size_t length;
   uint8_t data[LINE_PAYLOAD];
 };
 
-/* Checks that the ranges are within the request, and fit the payload. */
+/* Checks that the ranges are within the request, and fit the payload.  Each
+ * message must advance *AT, so that every answer has an end.
+ */
 static bool
-is_valid (const struct transfer *transfer, const json_t *ranges, size_t length)
+is_valid (const struct transfer *transfer, const json_t *ranges, size_t length,
+          uint64_t *at)
 {
-  uint64_t at = transfer->offset, data = 0;
+  uint64_t data = 0;
 
-  mirror_foreach (range, ranges) {
-    uint64_t offset = mirror_number_at (range, 0),
-             bytes = mirror_number_at (range, 1);
+  list_foreach (range, ranges) {
+    uint64_t offset = list_number_at (range, 0),
+             bytes = list_number_at (range, 1);
 
-    if (offset < at || offset >= transfer->end || bytes == 0 ||
+    if (offset < *at || offset >= transfer->end || bytes == 0 ||
         bytes > least (ZEROS_MAX, transfer->end - offset))
       return false;
-    at = offset + bytes;
+    *at = offset + bytes;
     data += json_is_true (json_array_get (range, 2)) ? 0 : bytes;
   }
-  return data == length && json_array_size (ranges) <= RANGES_MAX;
+  return data == length && json_array_size (ranges) > 0 &&
+    json_array_size (ranges) <= RANGES_MAX;
 }
 
 static int
@@ -134,9 +140,9 @@ run_ranges (struct transfer *transfer, const json_t *ranges,
   size_t at = 0;
 
   error = 0;
-  mirror_foreach (range, ranges) {
-    uint64_t offset = mirror_number_at (range, 0),
-             length = mirror_number_at (range, 1);
+  list_foreach (range, ranges) {
+    uint64_t offset = list_number_at (range, 0),
+             length = list_number_at (range, 1);
     bool zero = json_is_true (json_array_get (range, 2));
 
     if (r == -1 || (zero && from == NULL))
@@ -148,7 +154,8 @@ run_ranges (struct transfer *transfer, const json_t *ranges,
     transfer->written_bytes += from != NULL ? length : 0;
   }
   while (r != -1 && nbd_aio_in_flight (nbd) > 0)
-    r = nbd_poll (nbd, -1);
+    if ((r = nbd_poll (nbd, DISK_MS)) == 0)
+      return complain_of_volume (transfer, ETIMEDOUT);
   return (r != -1 && error == 0) || complain_of_volume (transfer, error);
 }
 
@@ -157,7 +164,7 @@ complain_of_memory (const struct transfer *transfer, const json_t *ranges)
 {
   complain ("%s: the data at offset %" PRIu64 " has a wrong checksum.  If this "
             "repeats, test the memory of both machines.",
-            transfer->volume, mirror_number_at (json_array_get (ranges, 0), 0));
+            transfer->volume, list_number_at (json_array_get (ranges, 0), 0));
   return false;
 }
 
@@ -183,7 +190,7 @@ add_message (struct transfer *transfer, struct batch *batch,
   json_t *ranges = json_object_get (message, "ranges");
   char sum[ID_TEXT];
 
-  if (!is_valid (transfer, ranges, payload.length))
+  if (!is_valid (transfer, ranges, payload.length, &batch->at))
     return line_refuse (transfer->line, "data that was not requested");
   if (strcmp (id_text (XXH3_64bits (payload.bytes, payload.length), sum),
               text_at (message, "sum")) != 0)
@@ -264,9 +271,10 @@ read_next (struct transfer *transfer)
                   &payload))
     return false;
   batch.ranges = json_array ();
+  batch.at = transfer->offset;
   batch.length = 0;
   while ((message = line_receive (transfer->line, &payload)) != NULL &&
-         mirror_has (message, "ranges")) {
+         has_key (message, "ranges")) {
     applied = applied && add_message (transfer, &batch, message, payload);
     json_decref (message);
   }
@@ -293,14 +301,14 @@ begin_segment (struct transfer *transfer)
   json_auto_t *answer = NULL;
   json_t *request;
 
-  mirror_foreach (one, transfer->segments)
-    if (segment == NULL && mirror_number_at (one, 0) > transfer->offset)
+  list_foreach (one, transfer->segments)
+    if (segment == NULL && list_number_at (one, 0) > transfer->offset)
       segment = one;
   transfer->end = segment != NULL
-    ? least (mirror_number_at (segment, 0), transfer->size)
+    ? least (list_number_at (segment, 0), transfer->size)
     : transfer->size;
   request = request_for (transfer, "plan", transfer->end);
-  mirror_set_number (request, "since", mirror_number_at (segment, 1));
+  set_number (request, "since", list_number_at (segment, 1));
   answer = line_call (transfer->line, request);
   transfer->compares = is_true (answer, "compare");
   transfer->progress = (struct mirror_progress){ clock_ms (),
@@ -318,7 +326,7 @@ set_segment (struct transfer *transfer, uint64_t end)
   json_t *segments = transfer->segments;
 
   while (json_array_size (segments) > 0 &&
-         mirror_number_at (json_array_get (segments, 0), 0) <= end)
+         list_number_at (json_array_get (segments, 0), 0) <= end)
     json_array_remove (segments, 0);
   /* The next segment has an older snapshot, so it can take over the range. */
   if (json_array_size (segments) == MIRROR_SEGMENTS)

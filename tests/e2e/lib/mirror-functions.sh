@@ -114,3 +114,14 @@ reinstall_mirror ()
     sed -i /duet-mirror/d .ssh/authorized_keys
     hostname "$1"' - "$1"
 }
+
+# mirror_is_well HOST...: these hosts report no problem of the mirror.
+mirror_is_well ()
+{
+  local name
+  for name; do
+    succeeds "$name" mirror list --json
+    jq -e 'length > 0 and all(.late or .warning | not)' "$dir/says" ||
+      fail "$name: $(cat "$dir/says")"
+  done
+}

@@ -11,6 +11,7 @@ from_table ()
   grep -q "^|.*\`duetctl $2\`" docs/mirror.md || fail "not in the table: $2"
   # shellcheck disable=SC2086 # several words
   succeeds "$1" $2
+  echo "\`duetctl $2\`" >> "$dir/tested"
 }
 
 mkdir -p "$hosts_dir/pve/nodes/beta/qemu-server"
@@ -81,7 +82,9 @@ stop_copies
 rm -r "${disk:?}"/*
 on_machine gamma systemctl start "duet@$copy" "duetproxy@$copy.socket"
 refused_at 1 'Mount its disk' alpha mirror sync offsite
-succeeds alpha mirror add offsite
+succeeds gamma monitor
+says 'Mount its disk'
+from_table alpha 'mirror add offsite --to=gamma'
 new_state 6
 newest_has vm1 'read -P 9 1M 39M'
 
@@ -96,3 +99,24 @@ succeeds alpha mirror sync offsite
 newest_has vm1 'read -P 7 0 1M'
 succeeds alpha monitor
 says 'states are missing'
+from_table alpha 'mirror add offsite'
+says 'vm1: the mirror has lost states'
+mirror_is_well alpha gamma
+
+echo 'a damaged state'
+dd if=/dev/urandom of="$disk/$copy.img" bs=8 count=1 conv=notrunc status=none
+refused_at 5 'is damaged' gamma mirror verify offsite
+from_table gamma 'mirror promote offsite --force'
+says 'is damaged'
+io gamma vm1 'read -P 7 64k 64k'
+succeeds gamma mirror promote offsite --undo --yes
+from_table alpha 'mirror sync offsite'
+newest_has vm1 'read -P 7 0 1M'
+
+echo 'a host of the pair has lost all files of the mirror'
+on_machine alpha rm -r /var/lib/duet-mirror
+from_table alpha 'mirror add offsite --to=gamma'
+succeeds beta mirror sync offsite
+
+! grep '^|' docs/mirror.md | grep -o '`duetctl [^`]*`' |
+  grep -v -x -F -f "$dir/tested" || fail 'these commands are not tested'

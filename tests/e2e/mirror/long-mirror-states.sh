@@ -93,6 +93,18 @@ on_machine gamma timeout 120 duetctl mirror promote offsite
 io gamma vm1 'read -P 3 0 1M'
 succeeds gamma mirror promote offsite --undo --yes
 
+echo 'a return to a pair that lacks the pool, and refuses a setting'
+succeeds gamma mirror promote offsite
+succeeds alpha delete vm1 --data --yes --peer-via=ssh
+catalog=$(root_of gamma)/var/lib/duet/offsite.mirror/catalog.json
+sed -i 's/"clients":"one"/&,"in-pool":"vault"/' "$catalog"
+refused_at 1 'pool vault, which the pair lacks' \
+  gamma mirror return offsite --to=alpha --yes
+sed -i 's/"in-pool":"vault"/"dead":"never"/' "$catalog"
+succeeds gamma mirror return offsite --to=alpha --yes
+says 'not restored: dead=never'
+io beta vm1 'read -P 3 0 1M'
+
 echo 'another pair'
 succeeds alpha mirror remove offsite
 succeeds alpha delete vm1 --data --yes --peer-via=ssh

@@ -1,23 +1,41 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A pair and a mirror with duetctl of the release dabd9366 are upgraded in both
-# orders, and keep all states.
+# A pair and a mirror of the release dabd9366 are upgraded one machine at a time,
+# in both orders, and keep all states.  Each side connects in turn.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/mirror-functions.sh
 . tests/e2e/lib/release-functions.sh
 
-build_older dabd9366 build/duetctl
+programs=(duetctl duetproxy nbdkit-duet-plugin.so)
+
+# install_from HOST FOLDER: replaces the programs, and restarts the volumes.
+install_from ()
+{
+  local program path volume
+  for program in "${programs[@]}"; do
+    path=$(cd "$hosts_dir/$1/upper" && find usr -type f -name "$program" \
+             ! -path '*/share/*')
+    cp --remove-destination "$2/$program" "$(root_of "$1")/${path:?}"
+  done
+  on_machine "$1" systemctl try-restart 'duet@*' 'duetproxy@*.service'
+  for volume in "${volumes[@]}"; do
+    succeeds alpha wait insync "$volume" --timeout=120
+  done
+}
+
+build_older dabd9366 "${programs[@]/#/build/}"
 mkdir -p "$hosts_dir/pve/nodes/beta/qemu-server"
 echo 'memory: 512' > "$hosts_dir/pve/nodes/beta/qemu-server/100.conf"
 start_sites
-for volume in vm1 vm-100-disk-0; do
-  succeeds alpha create $volume 8M --peer-via=ssh
-done
 
 for order in 'gamma alpha beta' 'alpha beta gamma'; do
-  # This folder precedes /usr/bin in the search path.
+  volumes=()
   for name in $order; do
-    cp "$older/duetctl" "$(root_of "$name")/usr/sbin"
+    install_from "$name" "$older"
+  done
+  volumes=(vm1 vm-100-disk-0)
+  for volume in "${volumes[@]}"; do
+    succeeds alpha create "$volume" 8M --peer-via=ssh
   done
   add=(alpha mirror add offsite --to=gamma --retain=daily=60)
   succeeds "${add[@]}"
@@ -26,8 +44,11 @@ for order in 'gamma alpha beta' 'alpha beta gamma'; do
   guest=$(states vm-100-disk-0 state)
   pattern=2
   for name in $order; do
-    rm "$(root_of "$name")/usr/sbin/duetctl"
+    install_from "$name" "$BUILD"
     new_state $((++pattern))
+    succeeds gamma mirror add offsite --from=alpha --from=beta --retain=daily=60
+    succeeds gamma mirror sync offsite
+    mirror_is_well alpha beta gamma
     succeeds "${add[@]}"
     succeeds beta mirror verify offsite
     state_has vm1 "$first" 1
@@ -43,4 +64,7 @@ for order in 'gamma alpha beta' 'alpha beta gamma'; do
   succeeds gamma mirror promote offsite --undo --yes
   succeeds alpha mirror remove offsite
   succeeds gamma mirror remove offsite --data --yes
+  for volume in "${volumes[@]}"; do
+    succeeds alpha delete "$volume" --data --yes --peer-via=ssh
+  done
 done

@@ -7,8 +7,17 @@
 . tests/e2e/lib/mirror-functions.sh
 
 start_sites
-for volume in data log other; do
+for name in alpha beta; do
+  mount_pool $name /srv/slow 128
+done
+succeeds alpha pool add slow /srv/slow --peer-via=ssh
+succeeds alpha create log 32M --pool=slow --peer-via=ssh
+for volume in data other; do
   succeeds alpha create $volume 32M --peer-via=ssh
+done
+for name in alpha beta; do
+  printf '%s\n' durability=flush nbdkit=--threads=8 \
+    >> "$(root_of $name)/etc/duet/log.conf"
 done
 on_machine alpha bash -c 'head -c 16M /dev/urandom > random'
 io alpha data 'write -s random 16M 16M'
@@ -61,7 +70,13 @@ wait_for 20 "[ -S $(root_of gamma)/run/guest ]"
 succeeds beta mirror return offsite --from=gamma --yes
 says 'data2: returned; 3 MiB were written'
 says 'data2: still in use'
-says 'log: its pool and settings are the defaults'
+says 'log: this setting was not restored: nbdkit=--threads=8'
+[ "$(grep -c 'not restored' "$dir/says")" = 1 ] || fail "$(cat "$dir/says")"
+for name in alpha beta; do
+  on_machine $name test -e /srv/slow/duet/log.img
+  succeeds $name status log --json
+  says '"flush"'
+done
 
 # The old content stays if the volume only shrinks, and if an interrupted
 # command has written all differences.

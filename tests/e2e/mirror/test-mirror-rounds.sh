@@ -6,7 +6,9 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/mirror-functions.sh
 
-require_command curl
+require_command curl faketime
+guests=$hosts_dir/pve/nodes/beta/qemu-server
+mkdir -p "$guests"
 start_sites http=127.0.0.1:7180
 folder=/var/lib/duet-mirror/offsite
 succeeds alpha create data 1T --peer-via=ssh
@@ -17,15 +19,18 @@ refused_at 2 'name of a mirror' alpha mirror add ../x --to=gamma
 refused_at 2 'give one host' alpha mirror add offsite --to=-oProxyCommand=x
 refused_at 1 'dat' "${add[@]}" --volumes=dat
 refused_at 1 'no such mirror' alpha mirror sync offsite
+echo 'echo Welcome' > "$(root_of gamma)/root/.bashrc"
 succeeds "${add[@]}" --rate=512K
+says 'B/s (4.2 Mbit/s)'
 
 # The first round is killed after a checkpoint.
 on_machine alpha bash -c 'head -c 24M /dev/urandom > random'
 io alpha data 'write -s random 512G 24M'
-on_machine alpha systemd-run --quiet duetctl mirror sync offsite
+on_machine alpha systemd-run --quiet --unit=round duetctl mirror sync offsite
 wait_for 60 'duetctl_at alpha status data; grep -q "MiB left" "$dir/says"' ||
   fail "no progress: $(cat "$dir/says")"
-on_machine alpha pkill -KILL -x ssh
+on_machine alpha bash -c \
+  'kill -KILL $(pgrep -P "$(systemctl show -P MainPID round)" -x ssh)'
 wait_for 30 '[ "$(snapshot_states beta data)" = released ]' ||
   fail "the pair keeps old data: $(snapshot_states beta data)"
 [ -z "$(states data state)" ] || fail 'a part of a round is visible'
@@ -51,6 +56,29 @@ refused_at 2 'cannot delete' alpha mirror remove offsite --data --yes
 first=$(states data state | head -n 1)
 [ -n "$first" ] || fail 'the key of the pair has deleted the states'
 
+# The user duet owns the data disk, so root follows no link there.
+home=/var/lib/duet/offsite.mirror
+on_machine gamma mkdir elsewhere
+on_machine gamma ln -s /root/elsewhere $home/held
+refused_at 1 'symbolic link' gamma mirror hold offsite
+on_machine gamma bash -ec "rm $home/held; mv $home{,.aside}
+  ln -s /root/elsewhere $home"
+refused_at 1 'symbolic link' gamma mirror verify offsite
+on_machine gamma bash -ec "rmdir elsewhere; rm $home; mv $home{.aside,}"
+
+# A file that cannot be read is a problem.
+for file in report.json settings.json; do
+  path=$(root_of beta)$folder/$file
+  mv "$path" "$path.aside"
+  echo '{' > "$path"
+  for command in monitor 'status data'; do
+    # shellcheck disable=SC2086 # two words
+    succeeds beta $command
+    says "$file cannot be read"
+  done
+  mv "$path.aside" "$path"
+done
+
 # A disk of the mirror changes bytes, first in states without checksums.
 damage=(on_machine gamma dd if=/dev/urandom of="/var/lib/duet/$copy.img" bs=1
         count=8 conv=notrunc status=none)
@@ -68,15 +96,26 @@ refused_at 5 '1 of 2 states match' gamma mirror verify offsite
 succeeds alpha monitor
 says 'states at risk'
 
-# New and deleted volumes, with the timer's own command.
-succeeds alpha create new 16M --peer-via=ssh
-io alpha new 'write -P 3 0 1M'
+# A new volume is late even if the mirror has never heard of it.
+new=vm-7-disk-0
+succeeds alpha create $new 16M --peer-via=ssh
+on_machine alpha env NO_FAKE_STAT=1 faketime -f +1h duetctl mirror list \
+  > "$dir/says"
+says "$new .*no state yet, late"
+succeeds alpha status $new
+says 'no state yet'
+
+# Its guest's configuration is too large.  Then the volume is deleted.
+yes '# a note' | head -c 300K > "$guests/7.conf" || true
+io alpha $new 'write -P 3 0 1M'
 succeeds alpha mirror sync offsite
-succeeds alpha delete new --data --yes --peer-via=ssh
+succeeds alpha monitor
+says '7.conf is not mirrored: it is larger'
+succeeds alpha delete $new --data --yes --peer-via=ssh
 succeeds alpha mirror sync offsite
-newest_has new 'read -P 3 0 1M'
+newest_has $new 'read -P 3 0 1M'
 succeeds gamma list
-says 'new .* the pair has deleted the volume'
+says "$new .* the pair has deleted the volume$"
 [ "$(states data state | head -n 1)" = "$first" ] || fail 'a kept state is gone'
 
 # The last report is an hour old, and the mirror is away.

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * json-lists.h: searches JSON arrays and objects.  A value that is NULL, or has
+ * another type, counts as empty.
+ */
+#ifndef DUET_JSON_LISTS_H
+#define DUET_JSON_LISTS_H
+
+#include "json-values.h"
+
+/* Like json_array_foreach, but declares ITEM and its index ITEM_i. */
+#define list_foreach(item, list)                                              \
+  for (size_t item##_i = 0, item##_n = 0;                                     \
+       item##_i == item##_n++ && item##_i < json_array_size (list);)          \
+    for (json_t *item = json_array_get (list, item##_i); item##_i < item##_n; \
+         item##_i++)
+
+#define has_key(object, key) (json_object_get (object, key) != NULL)
+#define set_number(object, key, value) \
+  json_object_set_new (object, key, number_json (value))
+
+static inline bool
+list_has_text (const json_t *list, const char *text)
+{
+  list_foreach (one, list)
+    if (json_is_string (one) && strcmp (json_string_value (one), text) == 0)
+      return true;
+  return false;
+}
+
+static inline bool
+list_has_number (const json_t *list, uint64_t number)
+{
+  list_foreach (one, list)
+    if ((uint64_t) json_integer_value (one) == number)
+      return true;
+  return false;
+}
+
+/* Returns 0 if LIST has no number at the index I. */
+static inline uint64_t
+list_number_at (const json_t *list, size_t i)
+{
+  return (uint64_t) json_integer_value (json_array_get (list, i));
+}
+
+/* Finds the object in LIST that has TEXT at KEY.  "" matches nothing. */
+static inline json_t *
+list_find (const json_t *list, const char *key, const char *text)
+{
+  list_foreach (object, list)
+    if (text[0] != '\0' && strcmp (text_at (object, key), text) == 0)
+      return object;
+  return NULL;
+}
+
+/* Returns the value at KEY, which is set to FRESH if missing.  Frees FRESH. */
+static inline json_t *
+child_at (json_t *object, const char *key, json_t *fresh)
+{
+  if (json_object_get (object, key) == NULL)
+    json_object_set (object, key, fresh);
+  json_decref (fresh);
+  return json_object_get (object, key);
+}
+
+/* Splits a list with commas into an array. */
+static inline json_t *
+list_split (const char *list)
+{
+  json_t *words = json_array ();
+  char *copy = strdup (list), *rest = copy;
+
+  while (rest != NULL)
+    json_array_append_new (words,
+                           text_json (textfile_trim (strsep (&rest, ","))));
+  free (copy);
+  return words;
+}
+
+#endif /* DUET_JSON_LISTS_H */

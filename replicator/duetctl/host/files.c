@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * files.c: opens the folder of a file step by step, and then reaches the file
+ * through /proc.  So nobody can replace a folder by a link meanwhile.
+ */
+#include <fcntl.h>
+#include <glob.h>
+#include <stdarg.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/fileio.h"
+#include "files.h"
+
+#define path_in(folder, name) \
+  files_text ("/proc/%d/fd/%d/%s", (int) getpid (), folder, name)
+
+char *
+files_format (char text[PATH_MAX], const char *format, ...)
+{
+  va_list arguments;
+
+  va_start (arguments, format);
+  vsnprintf (text, PATH_MAX, format, arguments);
+  va_end (arguments);
+  return text;
+}
+
+json_t *
+files_glob (const char *pattern)
+{
+  json_t *paths = json_array ();
+  glob_t found = { 0 };
+
+  glob (pattern, GLOB_BRACE, NULL, &found);
+  for (size_t i = 0; i < found.gl_pathc; i++)
+    json_array_append_new (paths, json_string (found.gl_pathv[i]));
+  globfree (&found);
+  return paths;
+}
+
+bool
+files_exists (const char *path)
+{
+  return access (path, F_OK) == 0;
+}
+
+/* Returns the flags to open the first LENGTH bytes of PATH. */
+static int
+flags_for (const char *path, size_t length)
+{
+  bool is_below = length > strlen (DATA_FOLDER) &&
+    strncmp (path, DATA_FOLDER "/", strlen (DATA_FOLDER "/")) == 0;
+
+  return O_RDONLY | O_CLOEXEC | O_NONBLOCK | (is_below ? O_NOFOLLOW : 0);
+}
+
+/* Accepts -1, and does not change errno. */
+static void
+close_quietly (int fd)
+{
+  int error = errno;
+
+  if (fd != -1)
+    close (fd);
+  errno = error;
+}
+
+/* Nodes must be able to enter the new folder.  A chmod could follow a link. */
+static bool
+make_folder (int parent, const char *name)
+{
+  mode_t mask = umask (022);
+  bool exists = mkdirat (parent, name, 0755) == 0 || errno == EEXIST;
+
+  umask (mask);
+  return exists && (fsync (parent) == 0 || errno == EINVAL);
+}
+
+/* Opens the folder of the absolute PATH.  Returns -1 with errno set. */
+static int
+open_folder (const char *path, bool creates)
+{
+  int folder = open ("/", O_RDONLY | O_CLOEXEC);
+  const char *end;
+
+  for (const char *at = path + 1;
+       folder != -1 && (end = strchr (at, '/')) != NULL; at = end + 1) {
+    const char *name = files_text ("./%.*s", (int) (end - at), at);
+    int parent = folder;
+    int flags = flags_for (path, (size_t) (end - path)) | O_DIRECTORY;
+
+    folder = openat (parent, name, flags);
+    if (folder == -1 && errno == ENOENT && creates &&
+        make_folder (parent, name))
+      folder = openat (parent, name, flags);
+    close_quietly (parent);
+  }
+  return folder;
+}
+
+json_t *
+files_load (const char *path)
+{
+  int folder = open_folder (path, false);
+  int fd = folder != -1
+    ? openat (folder, basename (path), flags_for (path, strlen (path)))
+    : -1;
+  FILE *file = fd != -1 ? fdopen (fd, "r") : NULL;
+  json_t *content = NULL;
+
+  close_quietly (folder);
+  if (file == NULL)
+    close_quietly (fd);
+  else {
+    content = json_loadf (file, JSON_DECODE_ANY, NULL);
+    fclose (file);
+  }
+  return content;
+}
+
+bool
+files_save_text (const char *path, const char *text, mode_t mode)
+{
+  int folder = open_folder (path, text != NULL);
+  bool saved = folder == -1
+    ? text == NULL && errno == ENOENT
+    : fileio_replace (path_in (folder, basename (path)), text, mode,
+                      FILEIO_OWN_GROUP) == 0;
+
+  if (!saved)
+    complain (
+      "%s: %s", path,
+      errno == ENOTDIR || errno == ELOOP
+        ? "a symbolic link or a file stands in the place of its folder.  Remove that."
+        : fileio_error (errno, path));
+  close_quietly (folder);
+  return saved;
+}
+
+static bool
+save_json (const char *path, const json_t *content, mode_t mode)
+{
+  char *text = json_dumps (content, JSON_COMPACT | JSON_ENCODE_ANY);
+  bool saved;
+
+  if (text == NULL && content != NULL)
+    abort ();
+  saved = files_save_text (path, text, mode);
+  free (text);
+  return saved;
+}
+
+bool
+files_save (const char *path, const json_t *content)
+{
+  return save_json (path, content, 0600);
+}
+
+bool
+files_publish (const char *path, const json_t *content)
+{
+  return save_json (path, content, 0644);
+}
+
+bool
+files_remove (const char *path)
+{
+  int folder = open_folder (path, false);
+  const char *words[] = { "rm", "-rf", path_in (folder, basename (path)),
+                          NULL };
+  bool removed = folder == -1 || run_program (words) == 0;
+
+  close_quietly (folder);
+  return removed && files_save (path, NULL);
+}
+
+FILE *
+files_lock (const char *path, int operation)
+{
+  int folder = open_folder (path, true);
+  int flags = flags_for (path, strlen (path)) | O_CREAT;
+  int fd = folder != -1 ? openat (folder, basename (path), flags, 0600) : -1;
+  FILE *lock = fd != -1 && flock (fd, operation) == 0 ? fdopen (fd, "r") : NULL;
+
+  close_quietly (folder);
+  if (lock == NULL)
+    close_quietly (fd);
+  if (lock == NULL && errno != EWOULDBLOCK)
+    complain ("%s: %s", path, strerror (errno));
+  return lock;
+}

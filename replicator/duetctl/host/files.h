@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * files.h: small files that duetctl keeps.  A function that fails prints an
+ * error, unless its comment says otherwise.
+ *
+ * DATA_FOLDER belongs to the user duet, and duetctl runs as root.  So below that
+ * folder, no read, change or deletion follows a symbolic link.
+ */
+#ifndef DUET_DUETCTL_FILES_H
+#define DUET_DUETCTL_FILES_H
+
+#include <limits.h>
+
+#include "host.h"
+
+/* Formats a text, which is valid until the end of the enclosing block. */
+#define files_text(...) files_format ((char[PATH_MAX]){ "" }, __VA_ARGS__)
+char *files_format (char text[PATH_MAX], const char *format, ...)
+  __attribute__ ((format (printf, 2, 3)));
+
+bool files_exists (const char *path);
+/* Returns an array with the paths that match PATTERN. */
+json_t *files_glob (const char *pattern);
+/* Returns NULL without a message if the file cannot be read. */
+json_t *files_load (const char *path);
+/* These functions replace a file durably, and create its folders.  If the
+ * content is NULL, they delete the file.
+ */
+bool files_save_text (const char *path, const char *text, mode_t mode);
+bool files_save (const char *path, const json_t *content);
+/* Like files_save, for a file that the nodes read. */
+bool files_publish (const char *path, const json_t *content);
+/* Deletes a folder with its content, durably. */
+bool files_remove (const char *path);
+
+/* Calls flock, and returns the file.  Its fclose releases the lock.  Prints no
+ * error for EWOULDBLOCK.
+ */
+FILE *files_lock (const char *path, int operation);
+
+#endif /* DUET_DUETCTL_FILES_H */

@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * mirror.c: opens and locks a mirror, names its states, and shows progress.
+ */
+#include <errno.h>
+#include <sys/file.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "catalog.h"
+
+#define TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
+
+enum { LOCK_MS = 10 * 60 * 1000, POLL_MS = 20 };
+
+bool
+mirror_check_name (const char *name)
+{
+  if (conf_is_volume (name) && strlen (name) < MIRROR_NAME &&
+      strchr (name, '.') == NULL)
+    return true;
+  complain (
+    "\"%s\": the name of a mirror has at most %d letters, digits, _ and "
+    "-, such as offsite.",
+    name, MIRROR_NAME - 1);
+  return false;
+}
+
+/* Damaged settings count as missing, so that they block no recovery. */
+static bool
+read_files (struct mirror *mirror)
+{
+  const char *path = mirror_path (mirror->name, MIRRORS_SETTINGS);
+
+  json_decref (mirror->settings);
+  mirror->settings = files_load (path);
+  if (access (path, R_OK) == 0 || errno == ENOENT)
+    return disk_load_catalog (mirror);
+  complain ("%s cannot be read: %s", path, strerror (errno));
+  return false;
+}
+
+bool
+mirror_read (struct mirror *mirror, const char *name)
+{
+  mirror->name = name;
+  return mirror_check_name (name) && read_files (mirror);
+}
+
+bool
+mirror_open (struct mirror *mirror, const char *name)
+{
+  if (!mirror_read (mirror, name))
+    return false;
+  if (mirror->catalog != NULL || files_exists (mirror_path (name, "")))
+    return true;
+  complain ("%s: there is no such mirror on this machine.  See: duetctl "
+            "mirror list",
+            name);
+  return false;
+}
+
+bool
+mirror_open_catalog (struct mirror *mirror, const char *name)
+{
+  if (!mirror_open (mirror, name))
+    return false;
+  if (mirror->catalog == NULL)
+    complain ("%s: this machine belongs to the pair.  Run the command at the "
+              "mirror.",
+              name);
+  return mirror->catalog != NULL;
+}
+
+void
+mirror_close (struct mirror *mirror)
+{
+  json_decref (mirror->settings);
+  json_decref (mirror->catalog);
+  mirror_unlock (mirror);
+}
+
+bool
+mirror_save_report (const struct mirror *mirror, const json_t *report)
+{
+  return !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)) ||
+    files_publish (mirror_path (mirror->name, MIRRORS_REPORT), report);
+}
+
+/* ------------------------------------------------------------------- lock */
+
+/* Returns false if another process has the lock. */
+static bool
+try_lock (struct mirror *mirror)
+{
+  mirror->lock = files_lock (mirror_path (mirror->name, "lock"),
+                             LOCK_EX | LOCK_NB);
+  return mirror->lock != NULL || errno != EWOULDBLOCK;
+}
+
+bool
+mirror_lock (struct mirror *mirror, bool wait)
+{
+  if (!try_lock (mirror) && wait) {
+    FILE *wanted = files_lock (mirror_path (mirror->name, "wanted"), LOCK_SH);
+
+    if (progress_on_terminal ())
+      printf ("%s: waiting for the running round to stop\n", mirror->name);
+    for (int ms = 0; ms < LOCK_MS && !try_lock (mirror); ms += POLL_MS)
+      duetctl_sleep_ms (POLL_MS);
+    if (mirror->lock == NULL)
+      complain (
+        "%s: another duetctl still works on the mirror: fuser %s shows it.",
+        mirror->name, mirror_path (mirror->name, "lock"));
+    if (wanted != NULL)
+      fclose (wanted);
+  }
+  return mirror->lock != NULL && read_files (mirror);
+}
+
+void
+mirror_unlock (struct mirror *mirror)
+{
+  if (mirror->lock != NULL)
+    fclose (mirror->lock);
+  mirror->lock = NULL;
+}
+
+bool
+mirror_is_wanted (const struct mirror *mirror)
+{
+  FILE *wanted = files_lock (mirror_path (mirror->name, "wanted"),
+                             LOCK_EX | LOCK_NB);
+
+  return wanted == NULL || fclose (wanted) != 0;
+}
+
+/* ------------------------------------------------------------------ names */
+
+const char *
+mirror_format_time (uint64_t time, char text[MIRROR_TIME])
+{
+  struct tm utc;
+
+  if (gmtime_r (&(time_t){ (time_t) time }, &utc) == NULL ||
+      strftime (text, MIRROR_TIME, TIME_FORMAT, &utc) == 0)
+    strcpy (text, "-");
+  return text;
+}
+
+uint64_t
+mirror_time_of (const char *text)
+{
+  struct tm utc = { 0 };
+  const char *end = strptime (text, TIME_FORMAT, &utc);
+
+  return end != NULL && *end == '\0' && timegm (&utc) > 0
+    ? (uint64_t) timegm (&utc)
+    : 0;
+}
+
+/* --------------------------------------------------------------- progress */
+
+uint64_t
+mirror_time_left (const struct mirror_progress *progress)
+{
+  if (progress->left_bytes >= progress->total_bytes)
+    return 0;
+  return (uint64_t) ((double) (clock_ms () - progress->began_ms) / 1000 *
+                     (double) progress->left_bytes /
+                     (double) (progress->total_bytes - progress->left_bytes));
+}
+
+void
+mirror_show_progress (const char *volume,
+                      const struct mirror_progress *progress)
+{
+  char total[SIZE_TEXT], left[SIZE_TEXT];
+
+  progress_clear_line ();
+  if (!progress_on_terminal () || mirror_time_left (progress) == 0)
+    return;
+  status_show_bar (stdout, "sent", progress->total_bytes - progress->left_bytes,
+                   progress->total_bytes);
+  printf ("of %s, %s left: %.24s", format_size (progress->total_bytes, total),
+          format_clock (mirror_time_left (progress), left), volume);
+  fflush (stdout);
+}

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * settings.c: the settings of a volume travel to the mirror, and back with
+ * "mirror return".  The mirror is not trusted, so the pair takes no setting
+ * that names a file, a host or a program, or that weakens its security.
+ */
+#include "conf/inherit.h"
+#include "duetctl/apply/apply.h"
+#include "duetctl/host/task.h"
+#include "source.h"
+
+/* "duetctl create" chooses these again. */
+#define CHOSEN "node,size,existing,moved,link-port,nbd-port,http,proxy-http"
+#define RESTORED                                                               \
+  "takeover,clients,primary,primary-delay,overruled,overruled-keep,when-full," \
+  "beat,dead,resync-rate,durability,flush-after,flush-every,lease,grace,"      \
+  "same-host,proxy-connections,proxy-timeout,proxy-give-up"
+
+static json_t *
+own_lines (const struct volume_conf *conf, const char *except)
+{
+  json_auto_t *skipped = list_split (except);
+  json_t *lines = json_object ();
+
+  for (const struct conf_line *line = conf->lines;
+       line < conf->lines + conf->count; line++)
+    if (line->path == conf->path && !list_has_text (skipped, line->key))
+      json_object_set_new (lines, line->key, text_json (line->value));
+  return lines;
+}
+
+json_t *
+settings_of (const struct volume_conf *conf)
+{
+  return own_lines (conf, CHOSEN);
+}
+
+/* Gives both nodes a VOLUME.conf with LINES.  Both stop first, because some
+ * settings must be equal.
+ */
+static bool
+configure (struct apply *pair, const char *name, json_t *lines)
+{
+  static const char *const steps[] = { "stop", "conf", "start", "reload" };
+  char text[PATH_MAX] = INHERIT_COMMENT;
+  const char *key;
+  json_t *value;
+
+  json_object_foreach (lines, key, value)
+    strcpy (text,
+            files_text ("%s%s=%s\n", text, key, json_string_value (value)));
+  for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+    for (enum host host = HERE;
+         host < (pair->nodes[THERE] != NULL ? HOSTS : THERE); host++)
+      if (!step_run (pair, host,
+                     json_pack ("{s:s, s:s, s:s}", "step", steps[i], "volume",
+                                name, "text", text)))
+        return false;
+  return mirror_duetctl ("wait",
+                         pair->nodes[THERE] != NULL ? "insync" : "serving",
+                         name, "--timeout=60");
+}
+
+/* If the nodes refuse the SETTINGS, the new volume keeps the defaults.  So does
+ * a volume whose other host is away.
+ */
+static bool
+restore (const char *name, json_t *settings, const char *via)
+{
+  conf_auto_t *conf = volume_read_conf (name);
+  struct apply pair = { .nodes[THERE] = volume_other_node (conf),
+                        .peer_via = via };
+  json_auto_t *old = conf != NULL ? own_lines (conf, "") : NULL;
+  json_auto_t *new = json_copy (old), *keys = list_split (RESTORED);
+
+  list_foreach (key, keys) {
+    const char *value = text_at (settings, json_string_value (key));
+
+    if (value[0] != '\0' && strlen (value) < VALUES_TEXT &&
+        strchr (value, '\n') == NULL)
+      json_object_set_new (new, json_string_value (key), text_json (value));
+  }
+  return conf == NULL || json_equal (old, new) ||
+    task_exists (name, TASK_CREATE) || configure (&pair, name, new) ||
+    configure (&pair, name, old);
+}
+
+bool
+settings_create (const char *name, uint64_t size, json_t *settings,
+                 const char *via)
+{
+  conf_auto_t *pair = volume_read_conf (PAIR_NAME);
+  const char *pool = text_at (settings, "in-pool");
+  bool has_pool = conf_is_volume (pool) && strcmp (pool, POOL_DEFAULT) != 0;
+  char bytes[VALUES_TEXT];
+
+  values_size_text (size, bytes);
+  /* The default pool may be too small, or may lack the encryption. */
+  if (has_pool && pair != NULL && pools_find (pair, pool) == NULL) {
+    complain ("%s was in the pool %s, which the pair lacks.  Add that pool, or "
+              "first run on the pair: duetctl create %s %s",
+              name, pool, name, bytes);
+    return false;
+  }
+  return mirror_duetctl ("create", name, bytes,
+                         files_text ("--peer-via=%s", via),
+                         has_pool ? files_text ("--pool=%s", pool) : NULL) &&
+    restore (name, settings, via);
+}
+
+void
+settings_show_missing (const char *name, json_t *settings)
+{
+  conf_auto_t *conf = volume_read_conf (name);
+  const char *key;
+  json_t *value;
+
+  if (!json_is_object (settings))
+    printf ("%s: the mirror does not know its earlier pool and settings\n",
+            name);
+  json_object_foreach (settings, key, value) {
+    const char *now = conf != NULL ? conf_value (conf, key) : NULL;
+    char *line = files_text ("%s=%s", key, text_at (settings, key));
+
+    textfile_make_printable (line);
+    if (now == NULL || strcmp (now, text_at (settings, key)) != 0)
+      printf ("%s: this setting was not restored: %s\n", name, line);
+  }
+}
