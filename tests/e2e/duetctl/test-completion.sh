@@ -15,7 +15,7 @@ offers ()
   (
     set +eE
     trap - ERR
-    COMP_WORDS=(duetctl "$@")
+    COMP_WORDS=("$DUETCTL" "$@")
     COMP_CWORD=$#
     COMPREPLY=()
     _duetctl
@@ -32,8 +32,8 @@ expect ()
 }
 
 expect 'switchover' sw
-expect 'restart resync resize resume' res
-expect 'pool promote pause' -s "$dir/a.ctl" p
+expect 'resize restart resume resync' res
+expect 'pause pool promote' -s "$dir/a.ctl" p
 expect 'backup' wait b
 expect '' wait backup ''
 expect '--timeout=' wait --t
@@ -43,8 +43,8 @@ expect 'this peer other' switchover --to =
 expect '--to=' switchover --to
 expect '--full' resync --f
 expect '' verify --full
-expect '--repair --rate=' -s x verify --r
-expect 'delete discard dump-meta detach' --socket = "$dir/a.ctl" d
+expect '--rate= --repair' -s x verify --r
+expect 'delete detach discard dump-meta' --socket = "$dir/a.ctl" d
 expect '--json' dump-meta --j
 mkdir "$dir/conf"
 touch "$dir"/conf/{disk,data,other}.conf
