@@ -58,9 +58,10 @@ node_parameters_set (struct node_options *options, const char *name,
 {
   char error[OPTION_ERROR];
 
-  return set (options, name, value, error) == 0
-    ? 0
-    : parameters_refuse (&node_table, name, error);
+  if (set (options, name, value, error) == -1)
+    return parameters_refuse (&node_table, name, error);
+  parameters_note_given (&node_table, &options->given, name);
+  return 0;
 }
 
 /* ---------------------------------------------------------- combinations */

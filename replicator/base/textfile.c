@@ -3,6 +3,7 @@
  * textfile.c: normalizes a text file.  The result is UTF-8, and its lines end
  * with '\n'.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdint.h>
@@ -339,8 +340,12 @@ textfile_check_pem (const char *path)
   return wrong;
 }
 
-const char *
-textfile_cut_value (char **value)
+/* Strips the quotes and any trailing comment from *VALUE.  In an unquoted
+ * value, "#" starts a comment only at the beginning or after a blank.  Returns
+ * NULL on success, or an error message.
+ */
+static const char *
+cut_value (char **value)
 {
   char *text = *value;
 
@@ -363,4 +368,30 @@ textfile_cut_value (char **value)
     }
   *value = textfile_trim (text);
   return NULL;
+}
+
+bool
+textfile_next_setting (struct textfile_setting *setting)
+{
+  char *text;
+
+  do {
+    if (setting->rest == NULL)
+      return false;
+    text = strsep (&setting->rest, "\n");
+    textfile_plain_blanks (text);
+    text = textfile_trim (text);
+    setting->line++;
+  } while (text[0] == '\0' || text[0] == '#' || text[0] == ';');
+  setting->key = text;
+  setting->value = NULL;
+  setting->wrong = "not KEY=VALUE";
+  if (text[0] == '=' || strchr (text, '=') == NULL)
+    return true;
+  setting->key = textfile_trim (strsep (&text, "="));
+  for (char *at = setting->key; *at != '\0'; at++)
+    *at = (char) tolower ((unsigned char) *at);
+  setting->value = textfile_trim (text);
+  setting->wrong = cut_value (&setting->value);
+  return true;
 }

@@ -55,11 +55,19 @@ void textfile_plain_blanks (char *text);
 /* Removes blanks at both ends of TEXT. */
 char *textfile_trim (char *text);
 
-/* Strips the quotes and any trailing comment from *VALUE.  In an unquoted
- * value, "#" starts a comment only at the beginning or after a blank.  Returns
- * NULL on success, or an error message.
+/* A line KEY=VALUE in a file of settings. */
+struct textfile_setting {
+  char *rest; /* the text that is not read yet */
+  unsigned line;
+  char *key;         /* in lower case; the whole line if "value" is NULL */
+  char *value;       /* without quotes and comment; NULL: the line has no key */
+  const char *wrong; /* NULL, or what is wrong with the line */
+};
+
+/* Reads the next setting from setting->rest, which is changed.  Skips empty lines
+ * and comments.  Returns false at the end of the text.
  */
-const char *textfile_cut_value (char **value);
+bool textfile_next_setting (struct textfile_setting *setting);
 
 void textfile_free (struct textfile *file);
 

@@ -123,6 +123,44 @@ values_size (const char *text, uint64_t *bytes)
   return *bytes > INT64_MAX ? "too large" : NULL;
 }
 
+/* If TEXT ends with END, removes it.  Ignores case. */
+static bool
+cut_end (char *text, const char *end)
+{
+  size_t length = strlen (text), cut = strlen (end);
+
+  if (length < cut || strcasecmp (text + length - cut, end) != 0)
+    return false;
+  text[length - cut] = '\0';
+  return true;
+}
+
+const char *
+values_rate (const char *text, uint64_t *bytes)
+{
+  static const char wrong[] =
+    "not a size or a number of bits per second, write one as 20MB/s or 100Mbit";
+  static const char *const prefixes[] = { "", "k", "M", "G" };
+  char amount[2 * VALUES_TEXT];
+  struct decimal number;
+  uint64_t one = 1, bits;
+
+  if (snprintf (amount, sizeof amount, "%s", text) >= (int) sizeof amount)
+    return wrong;
+  bool has_time = cut_end (amount, "/s") || cut_end (amount, "ps");
+  if (!cut_end (amount, "bit") && !cut_end (amount, "bits") &&
+      !(has_time && strchr (amount, 'b') != NULL && cut_end (amount, "b")))
+    return values_size (amount, bytes) == NULL ? NULL : wrong;
+  const char *unit = read_decimal (amount, &number);
+  for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++, one *= 1000)
+    if (unit != NULL && is_unit (unit, prefixes[i]) &&
+        !__builtin_mul_overflow (number.whole, one, &bits)) {
+      *bytes = bits / 8 + number.part * one / number.scale / 8;
+      return NULL;
+    }
+  return wrong;
+}
+
 const char *
 values_time (const char *text, uint32_t unit_ms, uint64_t *ms)
 {

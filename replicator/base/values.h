@@ -18,6 +18,11 @@ enum { VALUES_TEXT = 32 };
  */
 const char *values_size (const char *text, uint64_t *bytes);
 
+/* Parses a rate, in bytes per second.  "20M" and "20MB/s" are sizes.  "100Mbit",
+ * "100Mb/s" and "1Gbps" are bits, in multiples of 1000 as for networks.
+ */
+const char *values_rate (const char *text, uint64_t *bytes);
+
 /* Parses a time such as "200", "200ms", "1s", "1.5 s" or "2min".  A number
  * without a unit is multiplied by UNIT_MS to get milliseconds.  Returns NULL,
  * or a message that says what is wrong.

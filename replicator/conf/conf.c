@@ -97,37 +97,25 @@ check_line (const struct volume_conf *conf, const struct conf_line *line,
                          : "VALUE");
 }
 
-/* Parses one line, modifying TEXT in place. */
 static int
-take_line (struct volume_conf *conf, char *text, unsigned number,
+take_line (struct volume_conf *conf, const struct textfile_setting *setting,
            char error[CONF_ERROR])
 {
   struct conf_line *line = &conf->lines[conf->count];
   const struct conf_line *earlier;
-  const char *wrong;
-  char *equals, *value;
-  bool repeats;
+  const char *text = setting->key, *value = setting->value;
+  const char *wrong = setting->wrong;
+  unsigned number = setting->line;
 
-  text = textfile_trim (text);
-  if (text[0] == '\0' || text[0] == '#' || text[0] == ';')
-    return 0;
-  equals = strchr (text, '=');
-  if (equals == NULL || equals == text)
+  if (value == NULL)
     return refuse_line (conf, number, text, error);
-  *equals = '\0';
-  text = textfile_trim (text);
-  for (char *c = text; *c != '\0'; c++)
-    *c = (char) tolower ((unsigned char) *c);
-  value = textfile_trim (equals + 1);
-  wrong = textfile_cut_value (&value);
   *line = (struct conf_line){
     .key = text, .value = value, .path = conf->path, .line = number
   };
   conf_identify (line);
   if (wrong != NULL)
     return refuse (error, conf, number, "%s=%.200s: %s", text, value, wrong);
-  repeats = line->option != NULL && line->option->type == TYPE_LIST;
-  earlier = repeats ? NULL : conf_find (conf, text);
+  earlier = option_adds_up (line->option) ? NULL : conf_find (conf, text);
   if (earlier != NULL)
     return refuse (
       error, conf, number,
@@ -254,7 +242,7 @@ static struct volume_conf *
 split_text (const char *path, struct textfile *file, char error[CONF_ERROR])
 {
   struct volume_conf *conf = calloc (1, sizeof *conf);
-  char *rest = file->text, *line;
+  struct textfile_setting setting = { .rest = file->text };
   int result = 0;
 
   if (conf != NULL) {
@@ -269,10 +257,8 @@ split_text (const char *path, struct textfile *file, char error[CONF_ERROR])
     conf_free (conf);
     return NULL;
   }
-  textfile_plain_blanks (rest);
-  for (unsigned number = 1;
-       result == 0 && (line = strsep (&rest, "\n")) != NULL; number++)
-    result = take_line (conf, line, number, error);
+  while (result == 0 && textfile_next_setting (&setting))
+    result = take_line (conf, &setting, error);
   if (result == 0)
     return conf;
   conf_free (conf);

@@ -130,6 +130,8 @@ bool conf_suggest (const char *key, char meant[OPTION_ERROR]);
  * node or the proxy.  If this returns false, WHY says what is wrong.
  */
 bool conf_is_well_formed (const struct conf_line *line, char why[OPTION_ERROR]);
+/* Does LINE have the absolute path of a key, a certificate or a password? */
+bool conf_is_key_file (const struct conf_line *line);
 /* Returns the value of LINE in canonical form: "256G" for "256 GB", "1000" for
  * "1s".  PLAIN is memory for the result.
  */

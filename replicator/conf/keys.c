@@ -64,17 +64,26 @@ conf_is_well_formed (const struct conf_line *line, char why[OPTION_ERROR])
   return false;
 }
 
+bool
+conf_is_key_file (const struct conf_line *line)
+{
+  return line->option != NULL && line->option->type == TYPE_PATH &&
+    line->value[0] == '/' &&
+    (strstr (line->key, "tls-") != NULL || strstr (line->key, "etcd-") != NULL);
+}
+
 const char *
 conf_plain_value (const struct conf_line *line, char plain[VALUES_TEXT])
 {
   const char *value = line->value, *unit = value + strspn (value, "0123456789");
   enum option_type type = line->option != NULL ? line->option->type : TYPE_TEXT;
   uint64_t number, one = type == TYPE_SECONDS ? 1000 : 1;
+  char why[OPTION_ERROR];
 
   if (*unit == '\0')
     return value;
-  if (type == TYPE_SIZE && unit[1] != '\0' &&
-      values_size (value, &number) == NULL)
+  if ((type == TYPE_SIZE || type == TYPE_RATE) && unit[1] != '\0' &&
+      option_parse (line->option, value, &number, why))
     return values_size_text (number, plain);
   if ((type != TYPE_MS && type != TYPE_SECONDS) ||
       values_time (value, 1, &number) != NULL || number % one != 0)

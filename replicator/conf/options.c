@@ -20,6 +20,12 @@ option_find (const struct option_table *table, const char *name)
   return NULL;
 }
 
+bool
+option_adds_up (const struct conf_option *option)
+{
+  return option != NULL && (option->type == TYPE_LIST || option->has_commas);
+}
+
 uint64_t
 options_default (const struct option_table *table, const char *name)
 {
@@ -103,6 +109,16 @@ store_text (const struct conf_option *option, void *target, const char *value,
     return false;
   }
   text = option_complete_text (option, value, why);
+  if (text != NULL && option->has_commas && texts[i] != NULL &&
+      strcmp (text, texts[i]) != 0) {
+    char *both;
+
+    if (asprintf (&both, "%s,%s", texts[i], text) == -1)
+      abort ();
+    free (text);
+    text = option_complete_text (option, both, why);
+    free (both);
+  }
   if (text == NULL)
     return false;
   free (texts[i]);
@@ -219,7 +235,7 @@ placeholder (const struct conf_option *option, char words[OPTION_WORDS_TEXT])
     [TYPE_LIST] = "TEXT",         [TYPE_YES_NO] = "yes|no",
     [TYPE_NUMBER] = "N",          [TYPE_PORT] = "PORT",
     [TYPE_SIZE] = "SIZE",         [TYPE_MS] = "MS",
-    [TYPE_SECONDS] = "SECONDS",
+    [TYPE_SECONDS] = "SECONDS",   [TYPE_RATE] = "SIZE",
   };
 
   if (option->placeholder != NULL)

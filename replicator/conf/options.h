@@ -32,6 +32,7 @@ enum option_type {
   TYPE_NUMBER,  /* uint32_t or uint64_t, as for all types below */
   TYPE_PORT,
   TYPE_SIZE,    /* bytes */
+  TYPE_RATE,    /* bytes per second */
   TYPE_MS,      /* milliseconds */
   TYPE_SECONDS, /* stored in ms, but a bare number is read as seconds */
 };
@@ -42,7 +43,8 @@ struct conf_option {
   size_t offset, width; /* position and size of the member in the struct */
   uint64_t min, max;    /* range of a number; max 0: no limit */
   bool power_of_two;
-  bool has_paths; /* several addresses are allowed, with commas in between */
+  /* The value is a list with commas.  If the option is repeated, it adds up. */
+  bool has_commas;
   const char *words[OPTION_WORDS];
   const char *initial; /* the default; NULL: the member stays zero */
   /* Value to show in error messages if the option has no default. */
@@ -63,6 +65,8 @@ struct option_table {
 
 const struct conf_option *option_find (const struct option_table *table,
                                        const char *name);
+/* May OPTION be repeated?  OPTION may be NULL. */
+bool option_adds_up (const struct conf_option *option);
 
 /* -------------------------------------------------------------- a value */
 

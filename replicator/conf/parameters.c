@@ -49,6 +49,22 @@ parameters_refuse (const struct option_table *table, const char *name,
 }
 
 void
+parameters_note_given (const struct option_table *table, uint64_t *given,
+                       const char *name)
+{
+  const struct conf_option *option = option_find (table, name);
+  uint64_t bit = UINT64_C (1) << (option - table->options);
+  char warning[OPTION_ERROR];
+
+  snprintf (warning, sizeof warning,
+            "warning: %s= is given more than once.  The last value counts.",
+            name);
+  if ((*given & bit) != 0 && !option_adds_up (option))
+    notice (table == &proxy_table ? "duetproxy" : "duet", warning);
+  *given |= bit;
+}
+
+void
 parameters_names (const char **volume, const char **node, const char **peer)
 {
   const char *path = getenv ("DUET_CONF"), *file;
@@ -97,7 +113,10 @@ parameters_set_proxy (struct proxy_options *options, const char *name,
     ? add_node (options, value, error)
     : options_set (&proxy_table, options, name, value, error);
 
-  return result == 0 ? 0 : parameters_refuse (&proxy_table, name, error);
+  if (result == -1)
+    return parameters_refuse (&proxy_table, name, error);
+  parameters_note_given (&proxy_table, &options->given, name);
+  return 0;
 }
 
 int

@@ -35,4 +35,10 @@ int parameters_refuse (const struct option_table *table, const char *name,
 void parameters_names (const char **volume, const char **node,
                        const char **peer);
 
+/* Adds the valid parameter NAME to the set GIVEN.  Warns if its value has
+ * replaced an earlier one.
+ */
+void parameters_note_given (const struct option_table *table, uint64_t *given,
+                            const char *name);
+
 #endif /* DUET_PARAMETERS_H */

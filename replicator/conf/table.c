@@ -22,12 +22,12 @@ static const struct conf_option node_options[] = {
   { "file", TYPE_PATH, NODE (config.file), .example = "/var/lib/duet/disk.img",
     .help = "(required) Data file or block device" },
   { "listen", TYPE_LISTEN, NODE (config.listen), .example = "192.0.2.1:7100",
-    .has_paths = true,
+    .has_commas = true,
     .help = "(required) Address at which the peer reaches this node" },
   { "peer", TYPE_ADDRESS, NODE (config.peer), .example = "192.0.2.2:7100",
-    .has_paths = true,
+    .has_commas = true,
     .help = "(required) The peer's listen= address; none: one copy" },
-  { "nbd-listen", TYPE_LISTEN, NODE (nbd_listen), .has_paths = true,
+  { "nbd-listen", TYPE_LISTEN, NODE (nbd_listen), .has_commas = true,
     .example = "192.0.2.1:10809,198.51.100.1:10809",
     .help = "Addresses for clients, instead of nbdkit's -i and -p" },
   { "tls-psk", TYPE_PATH, NODE (config.tls.psk),
@@ -94,7 +94,7 @@ static const struct conf_option node_options[] = {
   { "dead", TYPE_MS, NODE (config.core.dead_ms), .min = 1,
     .max = 10 * MINUTE_MS, .initial = "1s",
     .help = "Close the link after this time of silence" },
-  { "resync-rate", TYPE_SIZE, NODE (config.core.resync_rate), .min = 1,
+  { "resync-rate", TYPE_RATE, NODE (config.core.resync_rate), .min = 1,
     .example = "100M", .help = "Bytes per second at most (default: no limit)" },
   { "resync-queue", TYPE_PATH, NODE (config.resync_queue),
     .example = "/run/duet-resync/queue",
@@ -111,7 +111,7 @@ static const struct conf_option node_options[] = {
   { "arbiter", TYPE_WORD, NODE (config.core.arbiter),
     .words = { [ARBITER_CLIENT] = "client", [ARBITER_ETCD] = "etcd" },
     .help = "Decides which node takes over" },
-  { "etcd", TYPE_TEXT, NODE (config.arbiter.etcd.urls),
+  { "etcd", TYPE_TEXT, NODE (config.arbiter.etcd.urls), .has_commas = true,
     .example = "https://192.0.2.3:2379", .placeholder = "URL[,URL...]",
     .needs = "arbiter=etcd", .help = "Members of the etcd cluster" },
   { "etcd-prefix", TYPE_TEXT, NODE (config.arbiter.prefix), .initial = "/duet/",
@@ -174,6 +174,9 @@ static const struct conf_option file_options[] = {
   { "peer-via", TYPE_TEXT, .example = "ssh" },
   { "nbdkit", TYPE_LIST, .example = "--threads=32" },
 };
+
+_Static_assert(sizeof node_options <= 64 * sizeof node_options[0],
+               "the member \"given\" has a bit for each option");
 
 #define TABLE(list) list, sizeof (list) / sizeof (list)[0]
 

@@ -20,12 +20,14 @@ struct node_options {
   const char *nbd_listen;   /* NULL: nbdkit opens its own sockets */
   const char *control;      /* path of the socket; NULL: none */
   const char *local_socket; /* NULL: none */
+  uint64_t given;           /* for parameters_note_given */
 };
 
 struct proxy_options {
   struct proxy_config config;
   struct http_options http;
   bool snapshots_only;
+  uint64_t given; /* for parameters_note_given */
 };
 
 /* The parameters of a node (nbdkit-duet-plugin) and of the proxy (both the

@@ -130,6 +130,8 @@ option_parse (const struct conf_option *option, const char *value,
     wrong = parse_port (value, number);
   else if (option->type == TYPE_SIZE)
     wrong = values_size (value, number);
+  else if (option->type == TYPE_RATE)
+    wrong = values_rate (value, number);
   else if (option->type == TYPE_MS || option->type == TYPE_SECONDS)
     wrong = values_time (value, option->type == TYPE_MS ? 1 : 1000, number);
   if (wrong != NULL)
@@ -208,7 +210,7 @@ option_complete_text (const struct conf_option *option, const char *value,
   if (text == NULL)
     snprintf (why, OPTION_ERROR, "%s", strerror (errno));
   else if ((option->type == TYPE_ADDRESS || option->type == TYPE_LISTEN) &&
-           (option->has_paths
+           (option->has_commas
               ? link_check_addresses (text, why, OPTION_ERROR)
               : link_check_address (text, why, OPTION_ERROR)) == -1) {
     free (text);

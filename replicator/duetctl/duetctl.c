@@ -47,11 +47,29 @@ read_rate (struct command_line *line, const char *text)
 {
   line->rate = 0;
   if (strcmp (text, "none") == 0 ||
-      (values_size (text, &line->rate) == NULL && line->rate > 0))
+      (values_rate (text, &line->rate) == NULL && line->rate > 0))
     return true;
-  complain ("--rate=%s: this is not a number of bytes, such as 500K or 20M.",
+  complain ("--rate=%s: this is not a number of bytes or bits per second, "
+            "such as 20MB/s or 100Mbit.",
             text);
   return false;
+}
+
+static const char *
+option_name (enum option_id id)
+{
+  const struct command_option *option = command_options;
+
+  while (option->id != id)
+    option++;
+  return option->name;
+}
+
+static void
+warn_repeated (enum option_id id, const char *value)
+{
+  complain ("warning: --%s is given more than once.  Only --%s=%s counts.",
+            option_name (id), option_name (id), value);
 }
 
 /* Saves an option and its value.  Returns false after printing an error. */
@@ -59,6 +77,19 @@ static bool
 read_option (struct command_line *line, enum option_id option,
              const char *value)
 {
+  const char *earlier = line->options[option];
+
+  if (earlier != NULL &&
+      (option == OPTION_VOLUMES || option == OPTION_RETAIN)) {
+    static char *lists[OPTIONS];
+
+    char *both = format_text ("%s,%s", earlier, value);
+    free (lists[option]);
+    value = lists[option] = both;
+  }
+  else if (earlier != NULL && option != OPTION_FROM &&
+           strcmp (earlier, value) != 0)
+    warn_repeated (option, value);
   line->options[option] = value;
   switch (option) {
   case OPTION_SOCKET: line->socket = value; return true;
@@ -66,8 +97,11 @@ read_option (struct command_line *line, enum option_id option,
   case OPTION_WATCH: return read_times (line, value);
   case OPTION_RATE: return read_rate (line, value);
   case OPTION_FROM:
-    if (line->from_count < BACKUP_NODES)
-      line->from[line->from_count++] = value;
+    if (line->from_count == BACKUP_NODES) {
+      complain ("--from can be given at most %d times.", BACKUP_NODES);
+      return false;
+    }
+    line->from[line->from_count++] = value;
     return true;
   default: return true;
   }
@@ -130,6 +164,9 @@ check_options (const struct command_line *line)
                 option->name);
       return false;
     }
+  if (line->from_count > 1 && command->run != run_backup &&
+      command->run != run_rollback && command->run != run_mirror_add)
+    warn_repeated (OPTION_FROM, line->options[OPTION_FROM]);
   return true;
 }
 
@@ -313,6 +350,58 @@ read_arguments (struct command_line *line, int count, char **words)
 
 /* ------------------------------------------------------------ the command */
 
+/* Runs the same command on PEER.  The volume is named, because another one may
+ * be the default there.
+ */
+static int
+run_on_host (const struct command_line *line, const struct conf_node *peer)
+{
+  CLEANUP_FREE char *name = format_text ("%s", line->command->name);
+  char *options[OPTIONS] = { NULL }, *rest = name;
+  const char *words[OPTIONS + WORDS_MAX + 3] = { NULL };
+  int count = 0, least, most, status;
+
+  while (rest != NULL)
+    words[count++] = strsep (&rest, " ");
+  count_arguments (line->command->arguments, &least, &most);
+  for (int i = 0; i < least; i++)
+    words[count++] = line->words[i];
+  words[count++] = line->volume;
+  for (enum option_id id = 0; id < OPTIONS; id++)
+    if (is_given (line, id))
+      words[count++] = options[id] = format_text (
+        "--%s%s%s", option_name (id), line->options[id][0] != '\0' ? "=" : "",
+        line->options[id]);
+  status = remote_forward (line->peer_via, peer, words);
+  for (enum option_id id = 0; id < OPTIONS; id++)
+    free (options[id]);
+  return status;
+}
+
+/* Runs the command on the other host, if that host is the primary and may be
+ * called.  Returns the exit status, or -1 if the command belongs here.
+ */
+static int
+forward_to_primary (const struct command_line *line)
+{
+  struct volume_conf *conf = volume_read_conf (line->volume);
+  const struct conf_node *peer = volume_other_node (conf);
+  json_auto_t *node = volume_ask_status (line->volume, conf);
+  int status = -1;
+
+  if (peer != NULL && !is_true (node, "serving") &&
+      is_true (json_object_get (node, "peer"), "serving"))
+    status = run_on_host (line, peer);
+  if (status == PEER_LOST) {
+    complain ("the connection to the primary, %s, has failed.  Check duetctl "
+              "status, and run the command there.",
+              peer->name);
+    status = EXIT_UNREACHABLE;
+  }
+  conf_free (conf);
+  return status;
+}
+
 static int
 run_at_socket (const struct command_line *line)
 {
@@ -330,21 +419,25 @@ static int
 run_at_node (struct command_line *line)
 {
   char *found, volume[CONF_VOLUME];
-  int status;
+  enum command_scope scope = line->command->scope;
+  int status = -1;
 
   if (line->socket != NULL)
     return run_at_socket (line);
   if (line->volume == NULL && strcmp (line->command->name, "status") == 0 &&
       !is_given (line, OPTION_WATCH) && has_several_volumes ())
     return list_volumes (NULL, is_given (line, OPTION_JSON));
-  found = line->command->scope == SCOPE_FUTURE_NODE
-    ? find_future_node (line->volume, volume)
-    : find_node (line->volume, volume);
+  found = scope == SCOPE_FUTURE_NODE ? find_future_node (line->volume, volume)
+                                     : find_node (line->volume, volume);
   if (found == NULL)
     return EXIT_USAGE;
   line->socket = found;
   line->volume = volume;
-  status = run_at_socket (line);
+  if (line->peer_via != NULL && line->from_count == 0 &&
+      (scope == SCOPE_PRIMARY || scope == SCOPE_PRIMARY_VOLUME))
+    status = forward_to_primary (line);
+  if (status == -1)
+    status = run_at_socket (line);
   free (found);
   return status;
 }
@@ -393,6 +486,9 @@ run_command (struct command_line *line, int count, char **words)
     return status;
   if (!check_options (line))
     return help_wrong_usage (line->command);
+  if (line->rate != 0 && !is_given (line, OPTION_JSON))
+    printf ("--rate=%s is %s\n", line->options[OPTION_RATE],
+            format_rate (line->rate, (char[RATE_TEXT]){ 0 }));
   line->peer_via = find_peer_via (line);
   if (line->command->scope == SCOPE_ANY)
     return line->command->run (line);

@@ -256,6 +256,25 @@ START_TEST (a_converted_file_keeps_its_own_lines)
 }
 END_TEST
 
+START_TEST (a_repeated_list_adds_up)
+{
+  char error[CONF_ERROR] = "";
+  struct volume_conf *conf = parse (
+    "etcd=http://a\netcd=http://b,http://c\n" NODES, error);
+  struct node_options options = { .control = NULL };
+
+  ck_assert_msg (conf != NULL, "%s", error);
+  for (size_t i = 0; i < 2; i++)
+    ck_assert_int_eq (options_set (&node_table, &options, conf->lines[i].key,
+                                   conf->lines[i].value, error),
+                      0);
+  ck_assert_str_eq (options.config.arbiter.etcd.urls,
+                    "http://a,http://b,http://c");
+  options_free (&node_table, &options);
+  conf_free (conf);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -275,5 +294,6 @@ main (void)
   tcase_add_test (tcase, a_volume_inherits_what_it_lacks);
   tcase_add_test (tcase, a_converted_file_keeps_its_own_lines);
   tcase_add_test (tcase, utf8_is_validated);
+  tcase_add_test (tcase, a_repeated_list_adds_up);
   return run_suite (suite);
 }

@@ -136,6 +136,39 @@ START_TEST (misspelt_words_get_a_suggestion)
 }
 END_TEST
 
+static const struct {
+  const char *text;
+  uint64_t bytes; /* 0: invalid */
+} rates[] = {
+  { "1G", G },
+  { "1GB/s", G },
+  { "1 GiB/s", G },
+  { "1GBps", G },
+  { "1Gb", G },
+  { "10Mbit", 1250000 },
+  { "10 mbit/s", 1250000 },
+  { "10Mb/s", 1250000 },
+  { "10Mbps", 1250000 },
+  { "2.5Gbit", 312500000 },
+  { "64kbits/s", 8000 },
+  { "Mbit", 0 },
+  { "/s", 0 },
+  { "10M/min", 0 },
+  { "1,5Mbit", 0 },
+  { "-1Mbit", 0 },
+  { "99999999999999Gbit", 0 },
+};
+
+START_TEST (rates_are_bytes_or_bits)
+{
+  uint64_t bytes = 0;
+
+  ck_assert ((values_rate (rates[_i].text, &bytes) == NULL) ==
+             (rates[_i].bytes != 0));
+  ck_assert_uint_eq (bytes, rates[_i].bytes);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -149,5 +182,6 @@ main (void)
   tcase_add_loop_test (tcase, invalid_times_are_refused, 0, COUNT (bad_times));
   tcase_add_test (tcase, sizes_are_formatted);
   tcase_add_test (tcase, misspelt_words_get_a_suggestion);
+  tcase_add_loop_test (tcase, rates_are_bytes_or_bits, 0, COUNT (rates));
   return run_suite (suite);
 }

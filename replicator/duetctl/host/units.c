@@ -243,14 +243,9 @@ commit_configuration (const char *name)
     (commit_file (conf->path) &&
      (conf->pair == NULL || commit_file (conf->pair->path)));
 
-  for (size_t i = 0; conf != NULL && done && i < conf->count; i++) {
-    const struct conf_line *line = &conf->lines[i];
-
-    if (line->value[0] == '/' &&
-        (strstr (line->key, "tls-") != NULL ||
-         strstr (line->key, "etcd-") != NULL))
-      done = commit_file (line->value);
-  }
+  for (size_t i = 0; conf != NULL && done && i < conf->count; i++)
+    if (conf_is_key_file (&conf->lines[i]))
+      done = commit_file (conf->lines[i].value);
   conf_free (conf);
   return done;
 }

@@ -9,8 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/textfile.h"
-#include "base/values.h"
+#include "duetctl/output/output.h"
 #include "monitor.h"
 
 enum { DELAY_MS = 5 * 60 * 1000, DELAY_MAX_MS = 24 * 3600 * 1000 };
@@ -52,22 +51,22 @@ read_full (const char *value, unsigned *full_percent)
   return NULL;
 }
 
+/* BEFORE has the keys of the earlier lines. */
 static const char *
-read_line (struct settings *settings, char *line)
+read_line (struct settings *settings, const char *key, const char *value,
+           json_t *before)
 {
-  const char *key = textfile_trim (strsep (&line, "=")), *wrong;
-  char *value;
+  bool is_repeated = is_true (before, key);
+  CLEANUP_FREE char *all = format_text ("%s, %s", settings->mail_to, value);
 
-  if (key[0] == '#' || (key[0] == '\0' && line == NULL))
-    return NULL;
-  if (line == NULL)
-    return "write KEY=VALUE, such as mail-to=root";
-  value = textfile_trim (line);
-  wrong = textfile_cut_value (&value);
-  if (wrong != NULL)
-    return wrong;
+  json_object_set_new (before, key, json_true ());
   if (strcmp (key, "mail-to") == 0)
-    return read_text (value, settings->mail_to);
+    return read_text (is_repeated && value[0] != '\0' ? all : value,
+                      settings->mail_to);
+  if (is_repeated)
+    complain ("warning: monitor.rc has %s= more than once.  The last value "
+              "counts.",
+              key);
   if (strcmp (key, "mail-from") == 0)
     return read_text (value, settings->mail_from);
   if (strcmp (key, "sendmail") == 0)
@@ -83,7 +82,9 @@ void
 settings_read (struct settings *settings)
 {
   struct textfile file = { .text = NULL };
-  char path[CONF_ERROR / 2], *rest;
+  char path[CONF_ERROR / 2];
+  struct textfile_setting line = { .line = 0 };
+  json_auto_t *keys = json_object ();
   const char *wrong;
 
   *settings = (struct settings){ .mail_to = "root",
@@ -98,11 +99,14 @@ settings_read (struct settings *settings)
     snprintf (settings->error, CONF_ERROR, "%s: %s", path, wrong);
     return;
   }
-  rest = file.text;
-  for (unsigned line = 1; rest != NULL; line++) {
-    wrong = read_line (settings, strsep (&rest, "\n"));
+  line.rest = file.text;
+  while (textfile_next_setting (&line)) {
+    wrong = line.wrong != NULL
+      ? line.wrong
+      : read_line (settings, line.key, line.value, keys);
     if (wrong != NULL && settings->error[0] == '\0')
-      snprintf (settings->error, CONF_ERROR, "%s:%u: %s", path, line, wrong);
+      snprintf (settings->error, CONF_ERROR, "%s:%u: %s", path, line.line,
+                wrong);
   }
   textfile_free (&file);
 }

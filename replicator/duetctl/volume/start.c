@@ -105,6 +105,29 @@ show_command (const struct volume_conf *conf, const char *volume, bool proxy)
   return good;
 }
 
+/* Checks the keys, certificates and passwords that a node of CONF reads.
+ * Returns false after printing an error.
+ */
+static bool
+check_key_files (const struct volume_conf *conf)
+{
+  bool good = true;
+
+  for (size_t i = 0; i < conf->count; i++) {
+    const struct conf_line *line = &conf->lines[i];
+
+    if (!conf_is_key_file (line) || access (line->value, R_OK) == 0)
+      continue;
+    complain ("%s:%u: %s=%s: %s.  %s", line->path, line->line, line->key,
+              line->value, strerror (errno),
+              strchr (line->value, ';') != NULL
+                ? "Begin a comment after a value with #."
+                : "Copy the file to this host, or correct the line.");
+    good = false;
+  }
+  return good;
+}
+
 static bool
 check_volume (const char *volume)
 {
@@ -145,6 +168,7 @@ check_volume (const char *volume)
   server_command_print_converted (stdout, "", conf, true);
   good = me == -1 || show_command (conf, volume, false);
   good = show_command (conf, volume, true) && good;
+  good = good && (me == -1 || check_key_files (conf));
   if (exposure_of_conf (conf))
     printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
             ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",

@@ -123,6 +123,11 @@ configure '# A comment' '' ' mail-to = "a@example.org, b@example.org" # both' \
 monitor --test
 has mail 'To: a@example.org, b@example.org' 'From: duet@example.org' \
   'Arguments: -t -i -f duet@example.org'
+configure '; A comment' Mail-To=a@example.org mail-to=b@example.org full=80 \
+  full=85
+monitor --test
+has mail 'To: a@example.org, b@example.org'
+has says 'full= more than once'
 configure "sendmail=$dir/none"
 fails 3 'Install a mail transport agent' --test
 for line in delay=soon full=200 mailto=root mail-to= root; do

@@ -53,6 +53,7 @@ for bad in 0 x 600001; do
   node 'dead' dead=$bad
 done
 node 'dead=300 must be at least twice beat=200' beat=200 dead=300
+node 'warning: dead= is given more than once' dead=900 dead=300
 node 'resync-rate=slow: not a size' resync-rate=slow
 node 'resync-rate=0: must be above 0' resync-rate=0
 node 'durability=maybe: must be write or flush' durability=maybe
