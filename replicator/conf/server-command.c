@@ -13,6 +13,7 @@
 
 #include "conf.h"
 #include "node-uri.h"
+#include "nodes.h"
 #include "pools.h"
 #include "server-command.h"
 #include "base/textfile.h"
@@ -143,13 +144,9 @@ add_node (struct command *command, const struct volume_conf *conf,
   bool has_paths;
 
   if (me == -1) {
-    bool two = conf->node_count == CONF_NODES;
+    char why[CONF_ERROR];
 
-    refuse (command,
-            "%s: this machine is %s, the nodes are %s%s%s: write the name that "
-            "hostname(1) prints into node=",
-            conf->path, host, conf->nodes[0].name, two ? " and " : "",
-            two ? conf->nodes[1].name : "");
+    refuse (command, "%s", nodes_explain_unlisted (conf, why));
     return;
   }
   has_paths = strchr (conf->nodes[me].address, ',') != NULL;

@@ -71,6 +71,8 @@ report_no_node (const char *volume)
       "%s: the node of this volume is not running: systemctl status duet@%s "
       "shows why.",
       volume, volume);
+  else if (conf != NULL && nodes_is_enabled (volume))
+    complain ("%s", nodes_explain_unlisted (conf, error));
   else if (conf != NULL)
     complain (
       "%s: its nodes are %s%s%s, and this is %s: run the command on a node.",

@@ -5,7 +5,7 @@
 #ifndef DUET_DUETCTL_HOST_H
 #define DUET_DUETCTL_HOST_H
 
-#include "conf/volumes.h"
+#include "conf/nodes.h"
 #include "duetctl/output/output.h"
 #include "duetctl/run/remote.h"
 

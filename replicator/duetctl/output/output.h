@@ -8,7 +8,9 @@
 
 #include <stdint.h>
 
+#include "base/json-lists.h"
 #include "base/json-values.h"
+#include "duetctl/cleanup.h"
 #include "format/reasons.h"
 
 /* Exit status; see duetctl(1). */
@@ -24,15 +26,6 @@ enum {
 };
 
 enum { SIZE_TEXT = 32, RATE_TEXT = 80, HOLDER_TEXT = 128 };
-
-static inline void
-cleanup_free (void *pointer)
-{
-  free (*(void **) pointer);
-}
-
-/* Frees the memory at the end of the variable's scope. */
-#define CLEANUP_FREE __attribute__ ((cleanup (cleanup_free)))
 
 /* Returns the formatted text, which the caller frees.  Never fails. */
 char *format_text (const char *format, ...)

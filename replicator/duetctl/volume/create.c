@@ -590,7 +590,7 @@ create_volume (const struct volume_request *request)
     .pool = request->pool != NULL ? request->pool : POOL_DEFAULT,
     .number = request->number >= 0 ? request->number : 0,
   };
-  char host[CONF_HOST];
+  char host[CONF_HOST], why[CONF_ERROR];
   int status = EXIT_REFUSED;
 
   if (!check_request (request))
@@ -604,8 +604,7 @@ create_volume (const struct volume_request *request)
   creation.file = volume_file_in_pool (request->name, creation.pair,
                                        creation.pool);
   if (creation.me == -1)
-    complain ("%s: this machine is %s, and no node= line has that name.",
-              creation.pair->path, host);
+    complain ("%s", nodes_explain_unlisted (creation.pair, why));
   else if (creation.path != NULL && creation.file != NULL &&
            new_conf_check_pair (creation.pair) && prepare_pool (&creation))
     status = create (&creation);

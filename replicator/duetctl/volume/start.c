@@ -160,15 +160,17 @@ check_volume (const char *volume)
   for (int i = 0; i < conf->node_count; i++)
     printf ("node %s at %s%s\n", conf->nodes[i].name, conf->nodes[i].address,
             i == me ? ", this machine" : "");
-  if (me == -1)
+  /* If the host was renamed, the node's command names the line to change. */
+  bool is_node = me != -1 || nodes_is_enabled (volume);
+  if (!is_node)
     printf (
       "this machine, %s, is not a node of the volume, but may be a client\n",
       host);
   server_command_print_converted (stdout, "", conf, false);
   server_command_print_converted (stdout, "", conf, true);
-  good = me == -1 || show_command (conf, volume, false);
+  good = !is_node || show_command (conf, volume, false);
   good = show_command (conf, volume, true) && good;
-  good = good && (me == -1 || check_key_files (conf));
+  good = good && (!is_node || check_key_files (conf));
   if (exposure_of_conf (conf))
     printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
             ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",

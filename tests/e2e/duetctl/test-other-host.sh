@@ -57,3 +57,9 @@ grep -q 'authenticating user' "$dir/sshd"
 
 on_machine beta systemctl stop ssh
 works 'beta cannot be reached' alpha delete data --yes
+
+echo 'a renamed host names the line to change'
+on_machine beta sh -c 'systemctl stop duet@data; hostname omega'
+refused_at 1 'pair.conf:2: .*"node=omega ' beta check data
+refused_at 2 'pair.conf:2: .*"node=omega ' beta status data
+refused_at 1 'pair.conf:2: .*"node=omega ' beta create new 16M
