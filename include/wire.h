@@ -259,12 +259,14 @@ enum wire_ability {
   WIRE_CAN_GROUP = 512,         /* snapshots in steps: WIRE_SNAPSHOT_RESERVE */
   WIRE_CAN_FOLLOW = 1024,       /* primary=holder: WIRE_SWITCH_FOLLOW */
   WIRE_CAN_OFFER_RESIGN = 2048, /* WIRE_RESIGN from the backup */
+  WIRE_CAN_HELLO_COUNT = 4096, /* a write counter in HELLO's seq, from bit 32 */
 };
 
-#define WIRE_ABILITIES                                               \
-  ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES | \
-               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE | \
-               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN))
+#define WIRE_ABILITIES                                                    \
+  ((uint64_t) (WIRE_CAN_COUNT | WIRE_CAN_SNAPSHOT | WIRE_CAN_HOLES |      \
+               WIRE_CAN_READ | WIRE_CAN_HOLD | WIRE_CAN_DIFFERENCE |      \
+               WIRE_CAN_GROUP | WIRE_CAN_FOLLOW | WIRE_CAN_OFFER_RESIGN | \
+               WIRE_CAN_HELLO_COUNT))
 
 /* length of HELLO.  Older releases send 0.  Unknown bits are ignored. */
 enum wire_fencing {

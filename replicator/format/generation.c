@@ -606,21 +606,13 @@ recovered (const struct gen_record *record)
   return result;
 }
 
-/* If a resync from PEER is possible, it is preferred: that disk has not failed.
- * Otherwise the copies are judged as if both machines had lost power.
- */
 bool
-gen_can_recover (const struct gen_record *me, const struct gen_record *peer)
+gen_would_prevail (const struct gen_record *me, const struct gen_record *peer)
 {
-  enum gen_verdict now = gen_decide (me, peer);
-  struct gen_record mine, theirs;
+  struct gen_record mine = recovered (me), theirs = recovered (peer);
 
-  if (!gen_is_intact (me) ||
-      (now == GEN_DIVERGED ? gen_can_discard (me, peer)
-                           : now != GEN_REFUSE_STALE))
+  if (!gen_is_intact (me))
     return false;
-  mine = recovered (me);
-  theirs = recovered (peer);
   switch (gen_decide (&mine, &theirs)) {
   case GEN_SYNC:
   case GEN_ADOPT_MINE:
@@ -630,6 +622,20 @@ gen_can_recover (const struct gen_record *me, const struct gen_record *peer)
   case GEN_DIVERGED: return !gen_can_discard (&mine, &theirs);
   default: return false;
   }
+}
+
+/* If a resync from PEER is possible, it is preferred: that disk has not failed.
+ * Otherwise the copies are judged as if both machines had lost power.
+ */
+bool
+gen_can_recover (const struct gen_record *me, const struct gen_record *peer)
+{
+  enum gen_verdict now = gen_decide (me, peer);
+
+  if (now == GEN_DIVERGED ? gen_can_discard (me, peer)
+                          : now != GEN_REFUSE_STALE)
+    return false;
+  return gen_would_prevail (me, peer);
 }
 
 /* Ranks a copy by how much of a volume it is, regardless of its age. */

@@ -314,6 +314,10 @@ gen_is_intact (const struct gen_record *record)
   return record->data == DATA_FAILED && record->has_data;
 }
 
+/* Is ME intact, and after a recovery at least as new as PEER? */
+bool gen_would_prevail (const struct gen_record *me,
+                        const struct gen_record *peer);
+
 /* May the intact copy ME count as current again?  It may if PEER cannot resync
  * it, and has no writes that ME has missed.  Can be true for both nodes.
  */

@@ -105,10 +105,12 @@ past_mend (struct sim *sim, struct node *node)
       sim_chance (sim, 2))
     return;
   /* If both disks fail, the other copy has to stay the source.  It can still
-   * fail later, so the store must notice this loss.
+   * fail later, so the store must notice this loss.  After a clone, the other
+   * copy may be older than its record shows.
    */
   if (sim->both_fail) {
-    if (peer->outdated || gen_decide (&node->disk.record, peer) != GEN_TARGET ||
+    if (sim->clone.made || peer->outdated ||
+        gen_decide (&node->disk.record, peer) != GEN_TARGET ||
         !gen_knows (peer, gen_current (&node->disk.record)))
       return;
     node->disk.record.has_data = false;

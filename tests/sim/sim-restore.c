@@ -235,7 +235,8 @@ restore_node (struct sim *sim)
 /* --- clones ------------------------------------------------------------- */
 
 /* May a clone start?  The pair must be in sync, so that the clone does not get
- * the only complete copy.  For the same reason, no disk of the run may fail.
+ * the only complete copy.  An older release does not record that a failed copy
+ * is intact, so the original would be the only usable one.
  */
 static bool
 may_clone (struct sim *sim)
@@ -243,7 +244,7 @@ may_clone (struct sim *sim)
   const char *why;
 
   return run_allows_images (sim) && sim->options.seed % 4 == 0 &&
-    !sim->model->store && !sim->both_fail && !sim->clone.made &&
+    !sim->model->store && !sim->old_release && !sim->clone.made &&
     sim->op_count > sim->op_limit / 4 && sim->repairs == 0 &&
     check_converged (sim, &why);
 }
@@ -288,6 +289,21 @@ is_clone_due (const struct sim *sim)
   return true;
 }
 
+/* NODE has recorded a failure of its disk just before it crashed. */
+static void
+fail_copy (struct sim *sim, struct node *node)
+{
+  struct gen_record *record = &node->disk.record;
+
+  if (record->data != DATA_CURRENT)
+    return;
+  sim_trace (sim, "%c: its disk had failed, and works again",
+             'A' + node->index);
+  sim->store_fault = true;
+  record->data = DATA_FAILED;
+  record->has_data = true;
+}
+
 static void
 end_clone (struct sim *sim, const struct sim_event *event)
 {
@@ -316,6 +332,8 @@ end_clone (struct sim *sim, const struct sim_event *event)
   if (!other->alive || !clone->linked || sim_chance (sim, 3))
     return;
   node_crash (sim, other, sim_chance (sim, 2));
+  if (sim->both_fail && !sim->old_release && sim_chance (sim, 2))
+    fail_copy (sim, other);
   schedule_repair (sim, 3000, restart, other->index);
 }
 

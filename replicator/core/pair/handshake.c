@@ -188,9 +188,15 @@ decide (struct core *core)
   heartbeat_progress (core);
   heartbeat_await_answer (core);
   /* The next handshake has the new records. */
-  if (gen_can_recover (&core->record, peer)) {
+  if (gen_can_recover (&core->record, peer) ||
+      (verdict == GEN_TARGET && write_counter_protects (core, true))) {
     disk_failure_recover (core, false);
     link_drop_now (core, REASON_RECOVERED);
+    return;
+  }
+  if (verdict == GEN_SOURCE && write_counter_protects (core, false)) {
+    record_suspect (core);
+    link_drop_now (core, REASON_RESTORED_HERE);
     return;
   }
   if (verdict == GEN_SOURCE)
@@ -235,7 +241,8 @@ send_hello (struct core *core)
   hello = link_send (core, WIRE_HELLO_FRAME);
   hello->frame.arg = WIRE_ABILITIES & ~core->config.disabled;
   hello->frame.offset = core->config.version;
-  hello->frame.seq = core->record.idle;
+  hello->frame.seq = (uint64_t) write_counter_for_hello (core) << 32 |
+    core->record.idle;
   hello->frame.length = discard_fencing (core);
 }
 
@@ -259,6 +266,7 @@ handshake_on_hello (struct core *core, const struct wire_hello *hello,
     return;
   }
   peering_hello (core, hello, frame);
+  write_counter_on_hello (core, (uint32_t) (frame->seq >> 32));
   /* A hello proves that the peer lost the previous link.  The peer's lease
    * ended with that link, so this node need not wait for the lease to expire.
    */

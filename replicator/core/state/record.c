@@ -239,18 +239,28 @@ record_reinstate (struct core *core)
   save (core, true);
 }
 
-/* Marks this copy as possibly outdated. Called if the peer is linked to a third
- * node, such as a clone of this one, and so may have newer writes.
+/* Marks a copy that counts as in sync as possibly outdated.  Called if the peer
+ * may have newer writes: it is linked to a third node, such as a clone of this
+ * one, or it remembers a higher write counter of this copy.
  */
 void
 record_suspect (struct core *core)
 {
   struct gen_record *record = writable (&core->record);
 
-  assert (record->data == DATA_CURRENT && record->both);
+  if (record->data != DATA_CURRENT || !record->both || record->outdated ||
+      record_is_suspect (core))
+    return;
   record->cached = record->possibly_outdated = true;
   record->cache_id = 0;
   save (core, true);
+}
+
+/* May this copy have missed flushed writes, as after record_suspect? */
+bool
+record_is_suspect (const struct core *core)
+{
+  return core->record.possibly_outdated && core->record.cache_id == 0;
 }
 
 /* Records that a resync is overwriting this copy. */
@@ -308,8 +318,7 @@ record_fail (struct core *core)
   revert_generation (core);
   if (record->data != DATA_CURRENT && record->data != DATA_SYNCING)
     return;
-  record->has_data = record->data == DATA_CURRENT &&
-    !(record->possibly_outdated && record->cache_id == 0);
+  record->has_data = record->data == DATA_CURRENT && !record_is_suspect (core);
   record->data = DATA_FAILED;
   save (core, true);
 }

@@ -41,6 +41,7 @@ void record_discard (struct core *core, const struct gen_discarded *discarded);
 void record_overrule (struct core *core);
 void record_reinstate (struct core *core);
 void record_suspect (struct core *core);
+bool record_is_suspect (const struct core *core);
 void record_overwrite (struct core *core);
 void record_fail (struct core *core);
 void record_damage (struct core *core);

@@ -132,6 +132,7 @@ write_counter_link_lost (struct core *core)
 
   counters->counting = counters->restored = counters->peer_restored = false;
   counters->peer_counted_seq = 0;
+  counters->hello_sent = counters->hello_received = 0;
 }
 
 void
@@ -328,6 +329,46 @@ write_counter_covered_ms (const struct core *core)
 
 /* ------------------------------------------------------------ handshake */
 
+/* Returns the counter that this node sends in its hello.  For a failed copy,
+ * this is the lowest counter with which the peer has all of its writes.  For
+ * any other copy, it is the copy's own counter, or 0 if a clone has replaced it.
+ */
+uint32_t
+write_counter_for_hello (struct core *core)
+{
+  struct counters *counters = own (core);
+
+  if (core->record.data == DATA_FAILED)
+    counters->hello_sent = counters->count.peer > 0 ? counters->count.peer : 1;
+  else
+    counters->hello_sent = record_is_suspect (core) ? 0 : counters->durable;
+  return counters->hello_sent;
+}
+
+void
+write_counter_on_hello (struct core *core, uint32_t counter)
+{
+  own (core)->hello_received = counter;
+}
+
+/* Must a failed copy recover instead of being overwritten, because the other
+ * copy was restored, or replaced by a clone?  MINE selects this node's copy or
+ * the peer's as the failed one.  Both nodes come to the same result.
+ */
+bool
+write_counter_protects (const struct core *core, bool mine)
+{
+  const struct gen_record *peer = &core->peer.hello.record;
+  uint32_t sent = core->counters.hello_sent;
+  uint32_t received = core->counters.hello_received;
+
+  if (!peering_can (core, WIRE_CAN_COUNT) ||
+      !peering_can (core, WIRE_CAN_HELLO_COUNT))
+    return false;
+  return mine ? received < sent && gen_would_prevail (&core->record, peer)
+              : sent < received && gen_would_prevail (peer, &core->record);
+}
+
 /* Is the peer's copy unchanged since the link was lost?  Frames from this node
  * that arrived late do not count as a change.
  */
@@ -480,13 +521,8 @@ write_counter_write_failed (struct core *core)
 void
 write_counter_advance (struct core *core)
 {
-  const struct gen_record *record = &core->record;
-
-  if (!core->peer.replaced || core->phase != LINK_NONE ||
-      core->change.kind != GEN_NONE || etcd_key_is_undecided (core))
-    return;
-  if (record->both && record->data == DATA_CURRENT && !record->outdated &&
-      !(record->possibly_outdated && record->cache_id == 0))
+  if (core->peer.replaced && core->phase == LINK_NONE &&
+      core->change.kind == GEN_NONE && !etcd_key_is_undecided (core))
     record_suspect (core);
 }
 

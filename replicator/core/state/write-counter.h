@@ -36,6 +36,7 @@ struct counters {
 
   /* The following fields are reset when the link is lost. */
 
+  uint32_t hello_sent, hello_received; /* see write_counter_for_hello */
   bool counting; /* both nodes update their write counters */
   /* This copy, or the peer's copy, was restored to an older state. */
   bool restored, peer_restored;
@@ -81,6 +82,9 @@ void write_counter_acked (struct core *core, uint64_t seq, uint64_t offset,
                           uint64_t length);
 uint64_t write_counter_covered_ms (const struct core *core);
 
+uint32_t write_counter_for_hello (struct core *core);
+void write_counter_on_hello (struct core *core, uint32_t counter);
+bool write_counter_protects (const struct core *core, bool mine);
 void write_counter_handshake (struct core *core, enum gen_verdict verdict);
 void write_counter_compare (struct core *core, const struct wire_frame *frame);
 void write_counter_set_behind (struct core *core);
