@@ -44,16 +44,20 @@ $(BUILD)/gen/page.inc: replicator/admin/page.pl replicator/admin/page.html
 $(call obj,replicator/admin/page.c): $(BUILD)/gen/page.inc
 $(call obj,replicator/admin/page.c): CPPFLAGS_ALL += -I$(BUILD)/gen
 
-# The script that duetctl runs on a witness, as the bytes of an array.
+# The scripts that duetctl runs on other hosts, as the bytes of an array.
+SCRIPTS := $(BUILD)/gen/instance.inc $(BUILD)/gen/prepare.inc
 $(BUILD)/gen/instance.inc: replicator/duetctl/witness/instance.sh
+$(BUILD)/gen/prepare.inc: replicator/duetctl/setup/prepare.sh
+$(SCRIPTS):
 	@mkdir -p $(@D)
 	$(call say,EMBED)
 	$(Q)od -A n -v -t u1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
 
-INSTANCE_OBJ := $(call obj,replicator/duetctl/witness/instance.c) \
-  $(call checkobj,replicator/duetctl/witness/instance.c)
-$(INSTANCE_OBJ): $(BUILD)/gen/instance.inc
-$(INSTANCE_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen
+SCRIPT_SRC := $(addprefix replicator/duetctl/,\
+  witness/instance.c setup/prepare.c)
+SCRIPT_OBJ := $(call obj,$(SCRIPT_SRC)) $(call checkobj,$(SCRIPT_SRC))
+$(SCRIPT_OBJ): $(SCRIPTS)
+$(SCRIPT_OBJ): CPPFLAGS_ALL += -I$(BUILD)/gen
 
 # q instead of r: objects of different folders may have the same name.
 $(BUILD)/libduet.a: $(call obj,$(LIBRARY))

@@ -52,6 +52,10 @@ enum option_id {
   OPTION_VOLUMES,
   OPTION_HOSTS,
   OPTION_NEW_KEYS,
+  OPTION_NETWORK,
+  OPTION_WITNESS,
+  OPTION_SIZE,
+  OPTION_DURABILITY,
   OPTION_FOREGROUND,
   OPTION_LOOP,
   OPTION_PROXY,
@@ -219,6 +223,7 @@ int run_clients (const struct command_line *line);
 int run_create (const struct command_line *line);
 int run_delete (const struct command_line *line);
 int run_rename (const struct command_line *line);
+int run_setup (const struct command_line *line);
 int run_apply (const struct command_line *line);
 int run_finish (const struct command_line *line);
 int run_witness_add (const struct command_line *line);

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "apply.h"
+#include "conf/nodes.h"
 #include "duetctl/commands.h"
 #include "duetctl/volume/create.h"
 #include "duetctl/host/task.h"
@@ -31,7 +32,7 @@
 static bool
 load_pair (struct apply *apply, struct volume_conf *pair)
 {
-  char host[CONF_HOST];
+  char host[CONF_HOST], why[CONF_ERROR];
   int me;
 
   conf_free (apply->pair);
@@ -39,10 +40,12 @@ load_pair (struct apply *apply, struct volume_conf *pair)
   if (pair == NULL || !new_conf_check_pair (pair))
     return false;
   me = conf_this_node (pair, host);
-  if (me == -1 || pair->node_count != CONF_NODES) {
-    complain ("%s must have two node= lines, and one of them must name this "
-              "machine, %s.",
-              pair->path, host);
+  if (me == -1) {
+    complain ("%s", nodes_explain_unlisted (pair, why));
+    return false;
+  }
+  if (pair->node_count != CONF_NODES) {
+    complain ("%s must have two node= lines.", pair->path);
     return false;
   }
   apply->nodes[HERE] = &pair->nodes[me];
@@ -68,16 +71,24 @@ apply_use_pair (struct apply *apply, const char *text)
     json_object_set_new (apply->files, pair->path, json_string (text)) == 0;
 }
 
-/* Reads pair.conf and the keys, and checks that the other host answers.
- * Returns the exit status.
+/* Reads pair.conf and the keys, and checks that the other host answers.  EDIT
+ * may be NULL.  It runs first, because it may replace that host.  Returns the
+ * exit status.
  */
 static int
-prepare (struct apply *apply)
+prepare (struct apply *apply, apply_editor *edit, const void *context)
 {
   enum peer_answer peer;
 
   if (!load_pair (apply, new_conf_read_pair ()))
     return EXIT_REFUSED;
+  if (edit != NULL) {
+    CLEANUP_FREE char *text = edit (
+      apply->pair, format_get_text (apply->files, apply->pair->path), context);
+
+    if (!apply_use_pair (apply, text))
+      return EXIT_REFUSED;
+  }
   if (apply->key_name != NULL && conf_find (apply->pair, "tls-psk") == NULL &&
       conf_find (apply->pair, "nbd-tls-psk") == NULL) {
     complain ("--new-keys: %s has neither tls-psk= nor nbd-tls-psk=.",
@@ -226,7 +237,7 @@ resume (const json_t *task)
 {
   struct apply apply = apply_of_task (task);
   json_t *surveys[HOSTS] = { NULL, NULL };
-  int status = prepare (&apply);
+  int status = prepare (&apply, NULL, NULL);
 
   /* The command may have been killed before it stored its new pair.conf. */
   if (status == EXIT_OK &&
@@ -257,7 +268,7 @@ static int
 undo_witness (const json_t *task)
 {
   struct apply apply = apply_of_task (task);
-  int status = prepare (&apply);
+  int status = prepare (&apply, NULL, NULL);
 
   if (status == EXIT_OK &&
       !instance_undo (&apply, format_get_text (task, "witness")))
@@ -331,15 +342,20 @@ apply_carry_out (struct apply *apply, const struct command_line *line)
   return status;
 }
 
-int
-apply_run (const struct command_line *line,
-           int (*work) (struct apply *, const struct command_line *))
+static int
+run_locked (const struct command_line *line, apply_editor *edit,
+            const void *context,
+            int (*work) (struct apply *, const struct command_line *))
 {
   char key_name[KEY_NAME];
   struct apply apply;
   json_t *task;
   int lock, status;
 
+  if (is_given (line, OPTION_PEER_VIA) && line->peer_via == NULL) {
+    complain ("--peer-via=none: this command needs both hosts.");
+    return EXIT_USAGE;
+  }
   if (task_exists (PAIR_NAME, TASK_APPLY)) {
     printf ("An earlier command is not complete.  If it runs, it goes first: "
             "journalctl -fu duet-finish\n");
@@ -350,14 +366,12 @@ apply_run (const struct command_line *line,
     return EXIT_REFUSED;
   task = task_read (PAIR_NAME, TASK_APPLY);
   apply = apply_of_task (task);
-  apply.peer_via = is_given (line, OPTION_PEER_VIA)
-    ? line->options[OPTION_PEER_VIA]
-    : "ssh";
+  apply.peer_via = line->peer_via != NULL ? line->peer_via : "ssh";
   if (is_given (line, OPTION_NEW_KEYS) && apply.key_name == NULL) {
     shared_files_new_key_name (key_name);
     apply.key_name = key_name;
   }
-  status = prepare (&apply);
+  status = prepare (&apply, edit, context);
   if (status == EXIT_OK)
     status = work (&apply, line);
   else
@@ -366,6 +380,20 @@ apply_run (const struct command_line *line,
   json_decref (task);
   close (lock);
   return status;
+}
+
+int
+apply_run (const struct command_line *line,
+           int (*work) (struct apply *, const struct command_line *))
+{
+  return run_locked (line, NULL, NULL, work);
+}
+
+int
+apply_edit (const struct command_line *line, apply_editor *edit,
+            const void *context)
+{
+  return run_locked (line, edit, context, apply_carry_out);
 }
 
 /* With --from, pair.conf changes only after the task is written.  So no node

@@ -24,6 +24,10 @@
 
 enum host { HERE, THERE, HOSTS };
 
+/* Returns a new TEXT for PAIR, which the caller frees. */
+typedef char *apply_editor (const struct volume_conf *pair, const char *text,
+                            const void *context);
+
 struct apply {
   struct volume_conf *pair;
   const struct conf_node *nodes[HOSTS];
@@ -44,6 +48,11 @@ struct command_line;
 /* Locks the pair, reads pair.conf, and calls WORK.  Returns the exit status. */
 int apply_run (const struct command_line *line,
                int (*work) (struct apply *, const struct command_line *));
+/* Carries out "duetctl apply" for the pair.conf that EDIT returns.  EDIT runs
+ * while the pair is locked.  Returns the exit status.
+ */
+int apply_edit (const struct command_line *line, apply_editor *edit,
+                const void *context);
 /* Makes TEXT the pair.conf that both hosts will get.  Stores nothing.  Returns
  * false after printing an error.
  */

@@ -1,0 +1,311 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: BSD-3-Clause
+#
+# prepare.sh FUNCTION [ARGUMENT...]: the steps of "duetctl setup" on one host.
+# duetctl contains this script, because the other host may not have duet yet.
+# Each step can be repeated, and its changes are durable when it succeeds.
+set -euo pipefail
+shopt -s inherit_errexit
+export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin LVM_SUPPRESS_FD_WARNINGS=1
+umask 022
+data=/var/lib/duet
+
+fail ()
+{
+  echo "duetctl: $HOSTNAME: $*" >&2
+  exit 1
+}
+
+# Shows the output only after a failure.  The command does not write to ssh, so
+# a lost connection cannot interrupt it.
+quietly ()
+{
+  local output
+  output=$("$@" 2>&1 < /dev/null 9>&-) || fail "$1 has failed: $output"
+}
+
+# append FILE LINE
+append ()
+{
+  [ ! -s "$1" ] || [ -z "$(tail -c 1 "$1")" ] || echo >> "$1"
+  echo "$2" >> "$1"
+}
+
+# --------------------------------------------------------------------- network
+
+address_in ()
+{
+  ip -o address show to "$1" -temporary 2> /dev/null |
+    sed -En '1s/.* inet6? ([0-9a-f.:]+).*/\1/p' || true
+}
+
+# describe NETWORK [ADDRESS]: prints the fields of struct setup_host.  ADDRESS
+# is this host's end of the ssh connection; the other host reads it from sshd.
+describe ()
+{
+  local client server port first second
+  read -r client _ server port <<< "${SSH_CONNECTION:-}"
+  second=$(address_in "${2-$server}")
+  first=$(address_in "${1:-$second}")
+  [ -n "$first" ] || fail "this host has no address in ${1:-the network of \
+the ssh connection}.  Select the network for replication with --network=CIDR."
+  [ "$second" != "$first" ] || second=
+  printf '%s\n' "${HOSTNAME%%.*}" "$first${second:+,$second}" "$client" \
+    "${port:-22}" "$(system)" "$(installed)"
+  [ ! -e /etc/duet/pair.conf ] || cat /etc/duet/pair.conf
+}
+
+# check_ports NAME ADDRESSES PORTS: the host NAME must accept or refuse each
+# connection.  If packets are dropped, the attempts continue for a while,
+# because pve-firewall loads new rules only every ten seconds.
+check_ports ()
+{
+  local address port error end=$((SECONDS + 30))
+  for address in ${2//,/ }; do
+    for port in $3; do
+      until error=$(timeout 3 bash -c ': < "$0"' "/dev/tcp/$address/$port" \
+                      2>&1) || [[ $error = *'Connection refused'* ]]; do
+        [ -z "$error" ] && ((SECONDS < end)) ||
+          fail "$1 cannot be reached at $address, port $port.  Check the" \
+            "network, and allow TCP ports $port to $((port + 999))."
+      done
+    done
+  done
+}
+
+# ------------------------------------------------------------------------- ssh
+
+# Prints a default key of root that needs no passphrase, and then the host keys.
+public_keys ()
+{
+  local key
+  install -d -m 700 ~root/.ssh
+  for key in ~root/.ssh/id_{rsa,ed25519,ecdsa}; do
+    if [ ! -e "$key" ] && [[ $key != *_rsa ]]; then
+      ssh-keygen -q -t "${key##*_}" -N '' -f "$scratch/key"
+      cp "$scratch/key.pub" "$key.pub"
+      install -m 600 "$scratch/key" "$key.new"
+      sync "$key".{pub,new}
+      mv "$key.new" "$key"
+    fi
+    ssh-keygen -y -P '' -f "$key" 2> /dev/null || continue
+    cat /etc/ssh/ssh_host_*_key.pub
+    return
+  done
+  fail 'all ssh keys of root have a passphrase.  duet needs one without.'
+}
+
+# trust NAME ADDRESSES PORT: reads the public_keys of the host NAME.  A key that
+# is authorized already keeps its restrictions.
+trust ()
+{
+  local kind key names=$1,$2
+  [ "$3" = 22 ] || names="[${names//,/]:$3,[}]:$3"
+  install -d -m 700 ~root/.ssh
+  cd ~root/.ssh
+  read -r kind key _
+  grep -qs "^[^#]*$key" authorized_keys ||
+    append authorized_keys "$kind $key root@$1"
+  while read -r kind key _; do
+    grep -qsxF "$names $kind $key" known_hosts ||
+      append known_hosts "$names $kind $key"
+  done
+  sync -f .
+}
+
+# check_login ADDRESSES PORT: duet's units have neither a terminal nor an agent.
+check_login ()
+{
+  local address
+  for address in ${1//,/ }; do
+    SSH_AUTH_SOCK='' ssh -n -oBatchMode=yes -oConnectTimeout=10 -p "$2" \
+      "$address" true && return
+  done
+  fail "root cannot log in at $1 with its key.  Check sshd there."
+}
+
+# -------------------------------------------------------------------- packages
+
+system ()
+{
+  echo "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release) on $(uname -m)"
+}
+
+# Prints NAME=VERSION for each installed package of duet, on one line.
+installed ()
+{
+  dpkg-query -W -f '${db:Status-Status} ${Package}=${Version}\n' \
+    nbdkit-plugin-duet duet-{tools,nbdkit,proxmox} 2> /dev/null |
+    sed -En 's/^(installed|triggers-[a-z]+) //p' | paste -sd ' ' || true
+}
+
+# needed SYSTEM INSTALLED: prints the packages of the first host that are
+# missing or older here.
+needed ()
+{
+  local package own names=()
+  if [ "$1" != "$(system)" ] || [ -z "$2" ]; then
+    command -v duetctl > /dev/null ||
+      fail "duet is missing, and the first host has no packages for" \
+        "$(system).  Install duet on $HOSTNAME."
+    return
+  fi
+  for package in $2; do
+    own=$(installed | sed -En "s/.*${package%=*}=([^ ]*).*/\1/p")
+    dpkg --compare-versions "$own" ge "${package#*=}" ||
+      names+=("${package%=*}")
+  done
+  printf %s "${names[*]}"
+}
+
+# pack NAMES: prints an archive of these packages.  They are made from the
+# installed files, because years later the original ones may be lost.
+pack ()
+{
+  local name file
+  cd "$scratch"
+  for name in $1; do
+    mkdir -p "$name/DEBIAN"
+    dpkg-query -L "$name" | sed -n 's,^/,,p' |
+      tar -c -C / --no-recursion --ignore-failed-read \
+        --warning=no-failed-read -T - | tar -x -C "$name"
+    for file in $(dpkg-query --control-list "$name"); do
+      cp "$(dpkg-query --control-path "$name" "$file")" "$name/DEBIAN/$file"
+    done
+    dpkg-query -s "$name" | grep -vE '^(Status|Config-Version|Triggers-\w+):' \
+      > "$name/DEBIAN/control"
+    quietly dpkg-deb -Zgzip -z1 -b "$name"
+  done
+  tar -c ./*.deb | base64
+}
+
+# Installs the output of pack.
+install_packages ()
+{
+  local apt=(apt-get install -y -q -o DPkg::Lock::Timeout=600)
+  export DEBIAN_FRONTEND=noninteractive
+  base64 -d | tar -x -C "$scratch"
+  (quietly "${apt[@]}" "$scratch"/*.deb) 2> /dev/null || {
+    # A power cut may have stopped dpkg, and a new host has no package lists.
+    dpkg --configure -a &> /dev/null || true
+    apt-get update &> /dev/null || true
+    quietly "${apt[@]}" "$scratch"/*.deb
+  }
+  sync -f /usr /etc /var/lib
+}
+
+# knows KEY=VALUE: prints "yes" if the duet of this host accepts the setting.
+knows ()
+{
+  local lines=("node=$HOSTNAME 127.0.0.1" insecure=yes "$1")
+  # Releases without same-host= cannot combine this mode with a witness.
+  [ "$1" != durability=flush ] || lines+=(same-host=socket)
+  printf '%s\n' "${lines[@]}" > "$scratch/pair.conf"
+  ! DUET_CONF_DIR=$scratch duetctl check pair &> /dev/null || echo yes
+}
+
+# ----------------------------------------------------------------------- space
+
+# choose_pool [POOL]: the default is the pool from the installer of Proxmox VE,
+# or else the only one.  Only the name of a thin pool has a slash.
+choose_pool ()
+{
+  local all pool
+  all=$({ lvs --noheadings -o lv_full_name -S segtype=thin-pool || true
+          zpool list -H -o name || true; } 2> /dev/null | tr -d ' ' |
+          paste -sd ' ')
+  [ -n "$all" ] || fail "--size needs a thin pool of LVM or a ZFS pool.  Omit" \
+    "the option, and mount a file system at $data."
+  (($# > 0)) || set -- pve/data rpool "$all"
+  for pool; do
+    [[ $pool != *' '* && " $all " = *" $pool "* ]] && echo "$pool" && return
+  done
+  fail "select one of these with --from=POOL: $all"
+}
+
+# plan_space SIZE [POOL]: prints what make_space will do.  SIZE may be empty.
+# Sets $pool if there is something to do.
+plan_space ()
+{
+  local mount listed
+  pool=
+  mount=$(findmnt -nfo TARGET -T $data || findmnt -nfo TARGET -T /var/lib)
+  listed=$(findmnt -nfo SOURCE --fstab -M $data 2> /dev/null || true)
+  if [ "$mount" = $data ]; then
+    echo "keep the file system at $data${1:+; --size does not change it}"
+    return
+  fi
+  [ -z "$1" ] || pool=$(choose_pool "${@:2}")
+  [ -z "$listed" ] || [ "$listed" = "/dev/${pool%/*}/duet" ] ||
+    fail "$data is in /etc/fstab, but not mounted.  Mount it."
+  if [ -z "$1" ] && [ "$mount" = / ]; then
+    echo "store volumes in $data, on the ROOT file system, which they can fill"
+    echo '  (to avoid that, give --size, or mount a file system there first)'
+  elif [ -z "$1" ]; then
+    echo "store volumes in $data, on the file system $mount"
+  elif [ -n "$(ls -A $data/ 2> /dev/null)" ]; then
+    fail "a new file system would hide the files in $data.  Omit --size."
+  elif has_space; then
+    echo "mount the existing ${pool%/*}/duet at $data"
+  else
+    echo "create ${pool%/*}/duet with $1 in $pool, and mount it at $data"
+  fi
+}
+
+has_space ()
+{
+  if [[ $pool = */* ]]; then
+    lvs "${pool%/*}/duet"
+  else
+    zfs list "$pool/duet"
+  fi &> /dev/null
+}
+
+# The volume gets its name after mkfs, so an existing one is never formatted.
+make_thin_volume ()
+{
+  local group=${pool%/*} new=duet-unformatted
+  if ! has_space; then
+    lvs "$group/$new" &> /dev/null ||
+      quietly lvcreate -V "$1" -T "$pool" -n $new
+    quietly lvchange -ay "$group/$new"
+    quietly mkfs.ext4 -F "/dev/$group/$new"
+    quietly lvrename "$group" $new duet
+  fi
+  quietly lvchange -ay "$group/duet"
+  # A wrong line in fstab would stop the next boot.
+  [[ $(blkid "/dev/$group/duet") = *' TYPE="ext4"'* ]] ||
+    fail "$group/duet exists, and has no ext4.  Rename it, or mount it."
+  findmnt --fstab -M $data &> /dev/null ||
+    append /etc/fstab "/dev/$group/duet $data ext4 discard 0 2"
+  mkdir -p $data
+  sync -f /etc $data
+  [ ! -d /run/systemd/system ] || systemctl daemon-reload
+  mountpoint -q $data || quietly mount $data
+}
+
+# make_space SIZE [POOL]
+make_space ()
+{
+  plan_space "$@" > /dev/null
+  if [ -z "$pool" ]; then
+    return
+  elif [[ $pool = */* ]]; then
+    make_thin_volume "$1"
+  elif has_space; then
+    quietly zfs mount "$pool/duet"
+  else
+    quietly zfs create -o "quota=$1" -o recordsize=16K -o mountpoint=$data \
+      "$pool/duet"
+  fi
+  mountpoint -q $data || fail "${pool%/*}/duet is not mounted at $data."
+}
+
+[ $UID = 0 ] || fail 'the setup needs root on both hosts.'
+# A step of an interrupted setup may still run.
+exec 9> /run/duet-setup.lock
+flock -w 600 9 || fail 'an earlier setup still runs.'
+scratch=$(mktemp -d)
+trap 'rm -r "$scratch"' EXIT
+# If bash reads this script from its input, the rest is for the function.
+"$@"; exit
