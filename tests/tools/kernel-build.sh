@@ -49,6 +49,7 @@ modules='virtio_pci virtio_blk virtio_net virtio-rng nbd xfs loop fuse
 first_modules='virtio_pci virtio_blk ext4'
 libs=usr/lib/x86_64-linux-gnu
 zfs=${cache%/*}/zfs
+prepare=$here/../../replicator/duetctl/setup/prepare.sh
 # The folders with unpacked packages.
 unpacked=("$cache/packages" ${disks:+"$zfs/packages"})
 
@@ -171,13 +172,15 @@ busybox_in ()
 add_zfs_and_lvm ()
 {
   local name
-  for name in zpool zfs lvm pdata_tools dmsetup setpriv; do
+  for name in zpool zfs lvm pdata_tools dmsetup setpriv bash blkid findmnt \
+              flock; do
     add "$(find_program $name)" usr/bin
   done
-  for name in {pv,vg,lv}create vgchange lvextend lvs; do
+  for name in {pv,vg,lv}create {vg,lv}change lvextend lvrename lvs; do
     ln -s lvm "$root/usr/bin/$name"
   done
   ln -s pdata_tools "$root/usr/bin/thin_check"
+  cp "$prepare" "$root/duet/"
   # A node refuses to create its files below /run.
   rm "$root/var"
   mkdir "$root/var"
@@ -286,7 +289,7 @@ if [ -n "$disks" ]; then
 fi
 
 for file in "$0" "$here/kernel-init.sh" "$cache/complete" "$build"/*.so \
-            ${disks:+"$zfs/complete"} \
+            ${disks:+"$zfs/complete" "$prepare"} \
             "$build"/{nbdkit,duetctl,duetproxy,tests/tool-pause}; do
   if [ "$file" -nt "$guest/complete" ]; then
     stale=$file

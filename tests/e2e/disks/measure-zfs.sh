@@ -51,7 +51,7 @@ measure_snapshots ()
   boot_disks -drive "file=$dir/plugins.tar,format=raw,if=virtio"
   in_guest 'tar -xf /dev/vdc -C /run'
   make_rpool
-  make_file_systems 'zfs create' 200M
+  make_file_systems 200M
   for ((round = 0; round < ${ROUNDS:-3}; round++)); do
     for number in "${!builds[@]}"; do
       programs=/run/plugins/$number
@@ -106,7 +106,7 @@ measure_blocks ()
   client_uri=$(node_uri a)
   boot_disks
   make_rpool
-  make_file_systems 'zfs create' 200M
+  make_file_systems 200M
   for size in 4K 16K 64K 128K; do
     in_guest "zfs set recordsize=$size rpool/duet"
     measure_amplification "recordsize=$size" /var/lib/duet/vm.img

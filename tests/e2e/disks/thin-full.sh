@@ -17,7 +17,7 @@ start_both ()
 
 boot_disks
 make_thin_pool 128M
-make_file_systems lvcreate 400M
+make_file_systems 400M
 start_both
 wait_insync
 client 'fill(4)'

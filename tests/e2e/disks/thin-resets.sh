@@ -13,7 +13,7 @@ mount_after_boot ()
 
 boot_disks
 make_thin_pool 128M
-make_file_systems lvcreate 400M
+make_file_systems 400M
 start_pair
 start_patient_proxy
 resets_under_writes mount_after_boot

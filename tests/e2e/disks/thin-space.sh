@@ -29,7 +29,7 @@ create_device ()
 
 boot_disks
 make_thin_pool 128M
-make_file_systems lvcreate 400M
+make_file_systems 400M
 in_guest 'export DUET_CONF_DIR=/tmp DUET_NODE=alpha'
 in_guest 'echo node=alpha 127.0.0.1 > /tmp/pair.conf'
 in_guest '{ cat /tmp/pair.conf; echo size=32M; } > /tmp/vm.conf'

@@ -28,7 +28,7 @@ expect_all_data ()
 
 boot_disks
 make_rpool
-make_file_systems 'zfs create' 200M
+make_file_systems 200M
 start_pair
 start_patient_proxy
 resets_under_writes mount_after_boot

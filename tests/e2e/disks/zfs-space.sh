@@ -35,7 +35,7 @@ exhaust_quota ()
 
 boot_disks
 make_rpool
-make_file_systems 'zfs create' 200M
+make_file_systems 200M
 start_node a when-full=keep-snapshots
 start_node b when-full=keep-snapshots
 wait_insync

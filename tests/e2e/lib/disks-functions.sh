@@ -7,7 +7,7 @@
 #   client --- proxy on the host --- user network ---> nodes in the guest
 #
 # The node a has its files in /var/lib/duet, and b in /var/lib/beta.  Both file
-# systems are made with the commands of docs/proxmox.md.  The client and the
+# systems are made by the script of "duetctl setup".  The client and the
 # proxy survive a reset of the guest.
 
 export GUEST_DISKS=yes
@@ -51,24 +51,13 @@ make_partition ()
   in_guest "printf 'n\np\n1\n2048\n\nw\n' | fdisk -u /dev/vdb"
 }
 
-# documented WORD NODE SIZE: prints the block of commands in proxmox.md that
-# begins with WORD, for the folder of NODE, and with SIZE instead of 500G.
-documented ()
-{
-  sed -n "/^    $1 /,/^\$/s/^    //p" docs/proxmox.md |
-    sed "s/500G/$3/; s/duet/${folder_of[$2]##*/}/g" | grep . ||
-    fail "proxmox.md has no command $1"
-}
-
-# make_file_systems WORD SIZE: runs these commands for both nodes.
+# make_file_systems SIZE: as "duetctl setup --size" does, for both nodes.
 make_file_systems ()
 {
-  local node commands command
+  local node
   for node in a b; do
-    commands=$(documented "$1" $node "$2")
-    while read -r command; do
-      in_guest "$command"
-    done <<< "$commands"
+    in_guest "sed s/duet/${folder_of[$node]##*/}/g /duet/prepare.sh > /run/step"
+    in_guest "bash /run/step make_space $1"
     in_guest "chown 1000 ${folder_of[$node]}"
   done
 }

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # duet-proxmox in a cluster with a firewall, a second storage, and a third host
 # that joins later.  Each storage has its own disks and space.  The third host
-# gets the plugin.  "remove" undoes all of this.
+# gets the plugin.  "remove" undoes all of this.  A new pair gets the same
+# pair.conf as from "duetctl setup".
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
@@ -38,7 +39,7 @@ printf '%s\n' '[OPTIONS]' 'enable: 1' > "$pve/firewall/cluster.fw"
 printf '%s\n' '[OPTIONS]' 'ndp: 0' '[RULES]' 'IN DROP' |
   tee "$dir/host.fw" > "$pve/nodes/beta/host.fw"
 succeeds setup
-ports='-p tcp -dport 7100:8099,10809:11808 -log nolog # duet replication'
+ports='-p tcp -dport 22,7100:8099,10809:11808 -log nolog # duet replication'
 printf '%s\n' '[OPTIONS]' 'ndp: 0' '[RULES]' \
   "IN ACCEPT -source 192.0.2.1 $ports" "OUT ACCEPT -dest 192.0.2.1 $ports" \
   'IN DROP' | diff - "$pve/nodes/beta/host.fw" || fail "beta's rules"
@@ -94,3 +95,16 @@ as_documented proxmox alpha 'duet-proxmox remove'
 diff "$dir/host.fw" "$pve/nodes/beta/host.fw" || fail "beta's rules"
 ! grep duet "$pve/storage.cfg" "$pve/nodes/alpha/host.fw" || fail 'duet remains'
 [ ! -e "$(root_of gamma)$plugin_file" ] || fail 'gamma still has the plugin'
+
+succeeds setup --peer=gamma --peer=beta
+grep -q -e '--peer was given more' "$dir/says" || fail "$(cat "$dir/says")"
+cp "$(root_of beta)/etc/duet/pair.conf" "$dir/pair.conf"
+echo 'echo Welcome' > "$(root_of beta)/root/.bashrc"
+succeeds remove
+on_machine beta duetctl setup alpha --yes
+diff "$dir/pair.conf" "$(root_of alpha)/etc/duet/pair.conf" ||
+  fail 'the two setups differ'
+for line in durability=flush same-host=socket overruled=resync primary=holder \
+            when-full=keep-snapshots clients=one peer-via=ssh; do
+  grep -qx $line "$dir/pair.conf" || fail "pair.conf lacks $line"
+done

@@ -16,7 +16,7 @@ setup ()
 }
 
 # A script has to answer only one question.
-as_documented proxmox alpha './duet-proxmox setup'
+as_documented proxmox alpha './duet-proxmox setup --size=500G'
 belongs 100 alpha
 does alpha alloc_image shop conf 100 raw $disk 16384
 does alpha activate_volume shop conf $disk
