@@ -36,7 +36,7 @@ after_return ()
 }
 
 blocks_of docs/libvirt.md "$dir/libvirt"
-start_hosts
+start_hosts peer-via=ssh
 for name in alpha beta; do
   examples=$(root_of "$name")/usr/share/doc/nbdkit-plugin-duet/examples
   install -D -t "$examples" docs/examples/libvirt-hook

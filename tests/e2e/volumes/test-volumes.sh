@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# The commands in docs/volumes.md work as written.  On two fresh machines, ten
-# commands create ten volumes.  Five of them are the disks of running virtual
-# machines.  All ten keep working when one host loses power.  No port is
+# The commands of the README and of docs/volumes.md work as written, on two
+# fresh machines.  A guest and a mounted file system keep working when the other
+# host loses power, and continue there when their own host does.  No port is
 # assigned twice.  If one host refuses a volume, the other keeps nothing of it.
 # All volumes return after both hosts have lost power.
 . "$(dirname "$0")/../lib/functions.sh"
-. tests/e2e/lib/guide-functions.sh
+. tests/e2e/lib/setup-functions.sh
 . tests/e2e/lib/counter-functions.sh
 
 [ -z "$SAN" ] || skip 'the installed programs are built without sanitizers'
-require_command dpkg-buildpackage dh psktool socat qemu-io qemu-img \
+require_command dpkg-buildpackage dh nbdfuse socat qemu-io qemu-img \
   qemu-system-x86_64
 
 # volumes NAME [FILTER]: prints duetctl list --json of host NAME, through jq.
@@ -36,55 +36,85 @@ use ()
   ! grep -i 'fail\|error' "$dir/out" || fail "$1: $2"
 }
 
+# readme_at NAME [SCRIPT]: runs the README's commands, after the sed SCRIPT.
+# Test hosts have no NBD driver, so "attach" makes a loop device here.
+# test-kernel-guide runs that command with a real kernel.
+readme_at ()
+{
+  on_machine "$1" bash -e -c '
+    duetctl ()
+    {
+      [ "$1" = attach ] || { command duetctl "$@" <<< yes; return; }
+      mkdir -p /dev/duet
+      ln -s "$(command duetctl attach --loop "$2")" "/dev/duet/$2"
+    }
+    '"$(code_of README.md 'Set up two hosts' | sed "${2:-}")"
+}
+
+# append_line TEXT: writes to the file system on alpha.
+append_line ()
+{
+  on_machine alpha sh -c "echo $1 >> /srv/data/log && sync -f /srv/data"
+}
+
 after_cut ()
 {
-  local n
-  counts alpha vm1 vm2 vm3 vm4 vm5
-  for n in 6 7 8 9 10; do
-    use "vm$n" 'write -P 7 1M 4k'
-  done
-  wait_volumes alpha 'length == 10 and
-    all (.state == "solo" and .served_by == "alpha")'
+  counts alpha vm1
+  append_line alone
 }
 
 after_return ()
 {
   wait_volumes alpha 'all (.healthy)'
-  counts alpha vm1 vm2 vm3 vm4 vm5
+  counts beta vm1
 }
 
 blocks_of docs/volumes.md "$dir/volumes"
-copy_sources
-make_machines alpha beta
-make_scp
-make_disk "/proc/${init[alpha]}/root/root/disk.qcow2"
+make_packages
+start_new_hosts alpha beta
+make_disk "$(root_of alpha)/root/disk.qcow2"
 
 # A port that another program uses on either host is not assigned to a volume.
 on_machine beta bash -c 'socat TCP-LISTEN:7103,fork PIPE > /dev/null 2>&1 &'
 
+readme_at alpha
+counts beta vm1
+[ -z "$(on_machine beta dpkg --verify duet-tools nbdkit-plugin-duet |
+        grep -v /usr/share/)" ] || fail 'beta has other files than the packages'
+on_machine alpha bash -c 'echo http=127.0.0.1:7180 >> /etc/duet/pair.conf
+  duetctl apply --yes'
 run_blocks "$dir/volumes"
 for name in alpha beta; do
-  [ "$(volumes "$name" length)" = 9 ] || fail "$(volumes "$name")"
+  [ "$(volumes "$name" length)" = 4 ] || fail "$(volumes "$name")"
   [ "$(on_machine "$name" bash -c 'grep -hE "port=|^http=" /etc/duet/vm*.conf' |
        sort | uniq -d)" = '' ] || fail 'a port was assigned twice'
 done
 ! on_machine alpha grep -rl 7103 /etc/duet ||
   fail 'a volume got a port that is in use on beta'
 
-# Both hosts lose power.  The volumes return automatically, with their data.
-use vm1 'write -P 99 1G 1M'
+# alpha fails.  The file system and the guest continue on beta.
+append_line last
+use vm2 'write -f -P 99 1G 1M'
 cut_power alpha
+on_machine beta duetctl take --all --fence
+readme_at beta '/^apt-get\|setup\|create\|mkfs/d'
+printf '%s\n' alone last | cmp - "$(root_of beta)/srv/data/log"
+counts beta vm1
+on_machine beta umount /srv/data
+
+# Now both hosts are off.  The volumes return automatically, with their data.
 cut_power beta
 give_power beta
 give_power alpha
-use vm1 'read -P 99 1G 1M'
+use vm2 'read -P 99 1G 1M'
 for name in alpha beta; do
   wait_volumes "$name" 'all (.healthy)'
 done
 
 # Without ssh, duetctl create prints the command to run on the other host.
 cp "$dir/disk.raw" "/proc/${init[alpha]}/root/root/"
-said=$(on_machine alpha duetctl create new 16M --from=disk.raw)
+said=$(on_machine alpha duetctl create new 16M --from=disk.raw \
+         --peer-via=none)
 said=$(sed -n 's/^  \(duetctl create new .*\)/\1/p' <<< "$said")
 on_machine beta bash -c "$said" || fail "$said"
 on_machine alpha duetctl -s /run/duet/new/control wait insync --timeout 60
@@ -94,7 +124,7 @@ cmp -n 8M "$hosts_dir/beta/disk/new.img" "$dir/disk.raw" ||
 # beta refuses a volume because of a leftover data file.  alpha must then keep
 # nothing of that volume.
 on_machine beta touch /var/lib/duet/old.img
-! on_machine alpha duetctl create old 16M --peer-via=ssh > "$dir/out" 2>&1 ||
+! on_machine alpha duetctl create old 16M > "$dir/out" 2>&1 ||
   fail 'a volume was created over old data'
 grep 'old.img is left' "$dir/out" > /dev/null || fail "$(cat "$dir/out")"
 [ ! -e "/proc/${init[alpha]}/root/etc/duet/old.conf" ] ||
