@@ -80,11 +80,18 @@ number_at (const json_t *object, const char *key)
   return value > 0 ? (uint64_t) value : 0;
 }
 
+/* Returns NULL if the value at KEY is missing, or is not a string. */
+static inline const char *
+string_at (const json_t *object, const char *key)
+{
+  return json_string_value (json_object_get (object, key));
+}
+
 /* Returns "" if the value at KEY is missing, or is not a string. */
 static inline const char *
 text_at (const json_t *object, const char *key)
 {
-  const char *text = json_string_value (json_object_get (object, key));
+  const char *text = string_at (object, key);
 
   return text != NULL ? text : "";
 }

@@ -384,7 +384,7 @@ run_on_host (const struct command_line *line, const struct conf_node *peer)
 static int
 forward_to_primary (const struct command_line *line)
 {
-  struct volume_conf *conf = volume_read_conf (line->volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (line->volume);
   const struct conf_node *peer = volume_other_node (conf);
   json_auto_t *node = volume_ask_status (line->volume, conf);
   int status = -1;
@@ -398,7 +398,6 @@ forward_to_primary (const struct command_line *line)
               peer->name);
     status = EXIT_UNREACHABLE;
   }
-  conf_free (conf);
   return status;
 }
 
@@ -516,7 +515,7 @@ static int
 show_versions (const char *socket)
 {
   int status = EXIT_OK;
-  json_t *answer = NULL;
+  json_auto_t *answer = NULL;
 
   printf ("duetctl %s\n", duet_version);
   if (socket != NULL) {
@@ -528,7 +527,6 @@ show_versions (const char *socket)
                 ? format_get_text (answer, "version")
                 : "of the first release");
   }
-  json_decref (answer);
   return status;
 }
 

@@ -13,28 +13,17 @@
 struct volume_conf *
 new_conf_read_pair (void)
 {
-  char error[CONF_ERROR];
-  char *path = conf_path (PAIR_NAME);
-  struct volume_conf *pair = NULL;
+  CLEANUP_FREE char *path = conf_path (PAIR_NAME);
+  char error[CONF_ERROR] = "out of memory";
+  struct volume_conf *pair = path != NULL ? conf_read (path, error) : NULL;
 
   if (path != NULL && access (path, F_OK) == -1)
-    complain ("%s: %s\n"
-              "It describes the two nodes once for all volumes, on both:\n"
-              "  node=alpha 192.0.2.1\n"
-              "  node=beta 192.0.2.2\n"
-              "  tls-psk=/etc/duet/pair.psk\n"
-              "  nbd-tls-psk=/etc/duet/pair.nbd.psk\n"
-              "  primary=holder\n"
-              "and other settings that all volumes share: duet-start(1).\n"
-              "Create each key with psktool -u duet -p FILE, and copy it to "
-              "both nodes.",
-              path, strerror (errno));
-  else if (path != NULL) {
-    pair = conf_read (path, error);
-    if (pair == NULL)
-      complain ("%s", error);
-  }
-  free (path);
+    complain (
+      "%s: %s\n"
+      "It describes the two nodes.  To create it, run: duetctl setup OTHER-HOST",
+      path, strerror (errno));
+  else if (pair == NULL)
+    complain ("%s", error);
   return pair;
 }
 
@@ -71,11 +60,10 @@ shared_files_text (const char *path)
 bool
 shared_files_write (const char *path, const char *text)
 {
-  json_t *old = shared_files_text (path);
+  json_auto_t *old = shared_files_text (path);
   bool same = old != NULL && strcmp (json_string_value (old), text) == 0;
   struct stat folder;
 
-  json_decref (old);
   /* With the group of the configuration, nodes and proxies can read it. */
   if (same ? fileio_commit (path) == 0
            : stat (conf_folder (), &folder) == 0 &&

@@ -78,15 +78,15 @@ make_folder (int parent, const char *name)
   return exists && (fsync (parent) == 0 || errno == EINVAL);
 }
 
-/* Opens the folder of the absolute PATH.  Returns -1 with errno set. */
+/* Opens the folder of PATH.  Returns -1 with errno set. */
 static int
 open_folder (const char *path, bool creates)
 {
-  int folder = open ("/", O_RDONLY | O_CLOEXEC);
+  int folder = open (path[0] == '/' ? "/" : ".", O_RDONLY | O_CLOEXEC);
   const char *end;
 
-  for (const char *at = path + 1;
-       folder != -1 && (end = strchr (at, '/')) != NULL; at = end + 1) {
+  for (const char *at = path; folder != -1 && (end = strchr (at, '/')) != NULL;
+       at = end + 1) {
     const char *name = files_text ("./%.*s", (int) (end - at), at);
     int parent = folder;
     int flags = flags_for (path, (size_t) (end - path)) | O_DIRECTORY;

@@ -15,31 +15,20 @@
 
 enum { NODES_MAX = 64 /* limit on the volumes listed in an error message */ };
 
-static bool
-is_socket (const char *path)
-{
-  struct stat st;
-
-  return stat (path, &st) == 0 && S_ISSOCK (st.st_mode);
-}
-
 /* Returns the control socket of VOLUME's node, if one runs.  The caller frees
  * the result.
  */
 static char *
 socket_of (const char *volume)
 {
-  char error[CONF_ERROR], *path = conf_path (volume);
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
-  char *found = path != NULL ? volume_control (volume, conf) : NULL;
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  char *path = conf_is_volume (volume) ? volume_control (volume, conf) : NULL;
+  struct stat st;
 
-  if (found != NULL && !is_socket (found)) {
-    free (found);
-    found = NULL;
-  }
-  conf_free (conf);
+  if (path != NULL && stat (path, &st) == 0 && S_ISSOCK (st.st_mode))
+    return path;
   free (path);
-  return found;
+  return NULL;
 }
 
 /* Does the name of NODE's volume lead to NODE?  It does not if control= was
@@ -48,13 +37,10 @@ socket_of (const char *volume)
 static bool
 has_name (const struct running_node *node)
 {
-  char *path = node->volume != NULL && conf_is_volume (node->volume)
-    ? socket_of (node->volume)
-    : NULL;
-  bool same = path != NULL && strcmp (path, node->socket) == 0;
+  CLEANUP_FREE char *path = node->volume != NULL ? socket_of (node->volume)
+                                                 : NULL;
 
-  free (path);
-  return same;
+  return path != NULL && strcmp (path, node->socket) == 0;
 }
 
 /* Explains why VOLUME has no control socket on this machine. */
@@ -62,7 +48,8 @@ static void
 report_no_node (const char *volume)
 {
   char error[CONF_ERROR], host[CONF_HOST], *path = conf_path (volume);
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
+  CLEANUP_CONF struct volume_conf *conf = path != NULL ? conf_read (path, error)
+                                                       : NULL;
   int me = conf != NULL ? conf_this_node (conf, host) : -1;
   bool two = conf != NULL && conf->node_count == CONF_NODES;
 
@@ -82,7 +69,6 @@ report_no_node (const char *volume)
     complain ("%s", error);
   else
     volume_report_missing (volume);
-  conf_free (conf);
   free (path);
 }
 
@@ -92,7 +78,7 @@ report_no_node (const char *volume)
 static void
 report_volume_needed (const char *const *names, size_t count)
 {
-  char *only = count == 0 ? volume_only_name () : NULL;
+  CLEANUP_FREE char *only = count == 0 ? volume_only_name () : NULL;
 
   if (only != NULL)
     report_no_node (only);
@@ -109,13 +95,12 @@ report_volume_needed (const char *const *names, size_t count)
       fprintf (stderr, " %s", names[i]);
     fprintf (stderr, "%s\n", count == NODES_MAX ? " ..." : "");
   }
-  free (only);
 }
 
 static char *
 find_named_node (const char *volume, char name[CONF_VOLUME])
 {
-  char *found = conf_is_volume (volume) ? socket_of (volume) : NULL;
+  char *found = socket_of (volume);
 
   if (found != NULL)
     snprintf (name, CONF_VOLUME, "%s", volume);
@@ -134,7 +119,7 @@ find_only_node (char name[CONF_VOLUME])
 
   /* If the configuration cannot be read, the default sockets are still listed.
    */
-  running_nodes_list (&nodes, error);
+  running_nodes_list (&nodes, NULL, error);
   for (size_t i = 0; i < nodes.count && count < NODES_MAX; i++)
     if (has_name (&nodes.list[i]))
       names[count++] = nodes.list[i].volume;
@@ -158,17 +143,14 @@ find_node (const char *volume, char name[CONF_VOLUME])
 char *
 find_future_node (const char *volume, char name[CONF_VOLUME])
 {
-  char host[CONF_HOST], *found = NULL;
-  char *only = volume == NULL ? volume_only_name () : NULL;
-  const char *wanted = volume != NULL ? volume : only;
-  struct volume_conf *conf = wanted != NULL ? volume_read_conf (wanted) : NULL;
+  CLEANUP_FREE char *only = volume == NULL ? volume_only_name () : NULL;
+  const char *wanted = volume != NULL ? volume : only != NULL ? only : "";
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (wanted);
+  char host[CONF_HOST];
 
-  if (conf != NULL && !volume_is_pair_conf (wanted, conf) &&
-      conf_this_node (conf, host) != -1) {
-    found = volume_control (wanted, conf);
-    snprintf (name, CONF_VOLUME, "%s", wanted);
-  }
-  conf_free (conf);
-  free (only);
-  return found != NULL ? found : find_node (volume, name);
+  if (conf == NULL || volume_is_pair_conf (wanted, conf) ||
+      conf_this_node (conf, host) == -1)
+    return find_node (volume, name);
+  snprintf (name, CONF_VOLUME, "%s", wanted);
+  return volume_control (wanted, conf);
 }

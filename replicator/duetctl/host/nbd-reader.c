@@ -95,13 +95,12 @@ connect_to_any_path (const char *uri)
     uri_hosts (&parts, &hosts);
   for (size_t i = 0; i < hosts.count && nbd == NULL; i++) {
     size_t path = (good_path + i) % hosts.count;
-    char *one = uri_with_host (uri, hosts.items[path], parts.port);
+    CLEANUP_FREE char *one = uri_with_host (uri, hosts.items[path], parts.port);
 
     if (one != NULL)
       nbd = connect_to (one, false);
     if (nbd != NULL)
       good_path = path;
-    free (one);
   }
   uri_free (&parts);
   return nbd;
@@ -125,11 +124,10 @@ enum { ID = 16 }; /* digits of an id */
 static void
 read_id (struct nbd_handle *nbd, char id[ID + 1])
 {
-  char *description = nbd_get_export_description (nbd);
+  CLEANUP_FREE char *description = nbd_get_export_description (nbd);
   const char *found = description != NULL ? strstr (description, " id=") : NULL;
 
   snprintf (id, ID + 1, "%s", found != NULL ? found + strlen (" id=") : "");
-  free (description);
 }
 
 bool
@@ -186,12 +184,12 @@ is_one_snapshot (const struct nbd_reader_backup_options *options,
 bool
 nbd_reader_check_snapshot (const struct nbd_reader_backup_options *options)
 {
-  char *export, why[EXPORTNAME_WHY_MAX];
+  CLEANUP_FREE char *export = format_text (EXPORTNAME_SNAPSHOT "%s",
+                                           options->name);
+  char why[EXPORTNAME_WHY_MAX];
   uint64_t began_ms = clock_ms ();
   bool same;
 
-  if (asprintf (&export, EXPORTNAME_SNAPSHOT "%s", options->name) == -1)
-    abort ();
   /* A node that has just returned may still have a snapshot that was deleted
    * while the node was away.  The node will soon delete its copy too, so retry
    * for up to CATCH_UP_MS.
@@ -199,7 +197,6 @@ nbd_reader_check_snapshot (const struct nbd_reader_backup_options *options)
   while (!(same = is_one_snapshot (options, export, why)) &&
          clock_ms () - began_ms < CATCH_UP_MS)
     duetctl_sleep_ms (RETRY_MS);
-  free (export);
   if (!same)
     complain ("%s: %s.", options->name,
               why[0] != '\0'
@@ -313,16 +310,11 @@ nbd_reader_clip_plan (struct plan *plan, uint64_t from)
 static void
 add_node (struct nbd_reader_backup_options *options, const char *uri)
 {
-  char *copy = strdup (uri);
+  unsigned i = options->from_count;
 
-  if (copy == NULL)
-    abort ();
-  if (options->from_count == BACKUP_NODES) {
-    free (copy);
-    return;
-  }
-  options->found[options->from_count] = copy;
-  options->from[options->from_count++] = copy;
+  if (i < BACKUP_NODES)
+    options->from[options->from_count++] = options->found[i] = format_text (
+      "%s", uri);
 }
 
 /* Adds the nodes to which a proxy of the volume would connect. */
@@ -331,7 +323,8 @@ add_configured (struct nbd_reader_backup_options *options, const char *volume)
 {
   static const char key[] = "node=";
   char error[CONF_ERROR], *path = conf_path (volume);
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
+  CLEANUP_CONF struct volume_conf *conf = path != NULL ? conf_read (path, error)
+                                                       : NULL;
   struct command *command = conf != NULL
     ? server_command_new (conf, volume, true)
     : NULL;
@@ -346,7 +339,6 @@ add_configured (struct nbd_reader_backup_options *options, const char *volume)
         add_node (options, command->words[i] + strlen (key));
   if (command != NULL)
     server_command_free (command);
-  conf_free (conf);
   free (path);
 }
 
@@ -357,8 +349,7 @@ add_reported (struct nbd_reader_backup_options *options, const char *socket)
   json_t *uri,
     *answer = ask_and_check (socket, json_pack ("{s:s}", "command", "status"),
                              &status);
-  const char *volume = json_string_value (
-    json_object_get (answer, "volume_name"));
+  const char *volume = string_at (answer, "volume_name");
   size_t i;
 
   if (volume != NULL && is_volume (volume))

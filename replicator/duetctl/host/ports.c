@@ -66,35 +66,21 @@ is_in_conf (const struct volumes *volumes, const char *name, unsigned port)
 }
 
 static bool
-is_listened_on (unsigned port)
+is_listened_on (sa_family_t family, unsigned port)
 {
-  struct sockaddr_in6 address = { .sin6_family = AF_INET6,
-                                  .sin6_addr = in6addr_any,
-                                  .sin6_port = htons ((uint16_t) port) };
-  struct sockaddr_in address4 = { .sin_family = AF_INET,
-                                  .sin_port = htons ((uint16_t) port) };
-  bool taken = false;
+  /* sockaddr_in has the port at the same place, followed by its address. */
+  struct sockaddr_in6 any = { .sin6_family = family,
+                              .sin6_port = htons ((uint16_t) port) };
+  CLEANUP_CLOSE int fd = socket (family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-  for (int i = 0; i < 2 && !taken; i++) {
-    int fd = socket (i == 0 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC,
-                     0);
-
-    if (fd == -1)
-      continue;
-    /* With SO_REUSEADDR, connections in TIME_WAIT do not make the port look
-     * busy.
-     */
-    setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof (int));
-    if (i == 1)
-      setsockopt (fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 1 }, sizeof (int));
-    taken = bind (fd,
-                  i == 0 ? (const struct sockaddr *) &address4
-                         : (const struct sockaddr *) &address,
-                  i == 0 ? sizeof address4 : sizeof address) == -1 ||
-      listen (fd, 1) == -1;
-    close (fd);
-  }
-  return taken;
+  if (fd == -1)
+    return false;
+  /* Connections in TIME_WAIT must not make the port look busy. */
+  setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof (int));
+  if (family == AF_INET6)
+    setsockopt (fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){ 1 }, sizeof (int));
+  return bind (fd, (const struct sockaddr *) &any, sizeof any) == -1 ||
+    listen (fd, 1) == -1;
 }
 
 unsigned
@@ -107,7 +93,8 @@ new_conf_port_taken (const struct volumes *volumes, const char *name,
     if (port == 0)
       continue;
     if (port > UINT16_MAX || is_in_conf (volumes, name, port) ||
-        task_has_port (port) || is_listened_on (port))
+        task_has_port (port) || is_listened_on (AF_INET, port) ||
+        is_listened_on (AF_INET6, port))
       return port;
   }
   return 0;

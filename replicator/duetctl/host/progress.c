@@ -97,12 +97,11 @@ progress_follow_resync (const char *path)
 
   progress_watch_interrupt ();
   while (!over) {
-    json_t *status = ask_quietly (path,
-                                  json_pack ("{s:s}", "command", "status"));
+    json_auto_t *status = ask_quietly (
+      path, json_pack ("{s:s}", "command", "status"));
 
     progress_show_waiting (&progress, status);
-    if (json_is_true (
-          json_object_get (json_object_get (status, "peer"), "connected")))
+    if (is_true (json_object_get (status, "peer"), "connected"))
       linked_ms = clock_ms ();
     over = is_in_sync (status) || clock_ms () > linked_ms + TIMEOUT_MS;
     if (over) {
@@ -112,7 +111,6 @@ progress_follow_resync (const char *path)
                 ? "both copies are the same"
                 : "the resync waits for the peer: see duetctl status");
     }
-    json_decref (status);
     progress_check_interrupt (
       "the nodes continue in the background: duetctl status shows the "
       "progress.");

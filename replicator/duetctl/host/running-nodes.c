@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "files.h"
 #include "conf/volumes.h"
 #include "running-nodes.h"
 
@@ -32,80 +33,56 @@ volume_of (const char *path)
 }
 
 /* Copies VOLUME and SOCKET. */
-static bool
+static void
 add_node (struct running_nodes *nodes, const char *volume, const char *socket,
-          bool is_alias, char error[CONF_ERROR])
+          bool is_alias)
 {
-  struct running_node *list = realloc (nodes->list,
-                                       (nodes->count + 1) * sizeof *list);
-  const struct running_node node = {
-    .volume = volume != NULL ? strdup (volume) : NULL,
-    .socket = strdup (socket),
+  nodes->list = reallocarray (nodes->list, nodes->count + 1,
+                              sizeof *nodes->list);
+  if (nodes->list == NULL)
+    abort ();
+  nodes->list[nodes->count++] = (struct running_node){
+    .volume = volume != NULL ? format_text ("%s", volume) : NULL,
+    .socket = format_text ("%s", socket),
     .is_alias = is_alias,
   };
-
-  if (list != NULL)
-    nodes->list = list;
-  if (list == NULL || node.socket == NULL ||
-      (volume != NULL && node.volume == NULL)) {
-    free (node.volume);
-    free (node.socket);
-    snprintf (error, CONF_ERROR, "out of memory");
-    return false;
-  }
-  list[nodes->count++] = node;
-  return true;
 }
 
-bool
-running_nodes_match (struct running_nodes *nodes, const char *pattern,
-                     char error[CONF_ERROR])
+static void
+add_matching (struct running_nodes *nodes, const char *pattern)
 {
-  glob_t found = { .gl_pathc = 0 };
-  bool complete = true;
+  json_auto_t *paths = files_glob (pattern);
 
   *nodes = (struct running_nodes){ .count = 0 };
-  if (glob (pattern, 0, NULL, &found) != 0)
-    return true;
-  for (size_t i = 0; complete && i < found.gl_pathc; i++) {
-    char *volume = volume_of (found.gl_pathv[i]);
+  list_foreach (path, paths) {
+    CLEANUP_FREE char *volume = volume_of (json_string_value (path));
 
-    complete = add_node (nodes, volume, found.gl_pathv[i], false, error);
-    free (volume);
+    add_node (nodes, volume, json_string_value (path), false);
   }
-  globfree (&found);
-  return complete;
 }
 
 /* Adds the node of VOLUME, if it runs and has set its own control=. */
-static bool
-add_configured (struct running_nodes *nodes, const struct volume *volume,
-                char error[CONF_ERROR])
+static void
+add_configured (struct running_nodes *nodes, const struct volume *volume)
 {
-  char *path = volume_control (volume->name, volume->conf);
-  char *owner = path != NULL ? volume_of (path) : NULL;
-  bool complete = true;
+  CLEANUP_FREE char *path = volume_control (volume->name, volume->conf);
+  CLEANUP_FREE char *owner = path != NULL ? volume_of (path) : NULL;
 
   if (path != NULL && access (path, F_OK) == 0 &&
       (owner == NULL || strcmp (owner, volume->name) != 0))
-    complete = add_node (nodes, volume->name, path, owner != NULL, error);
-  free (owner);
-  free (path);
-  return complete;
+    add_node (nodes, volume->name, path, owner != NULL);
 }
 
 bool
-running_nodes_list (struct running_nodes *nodes, char error[CONF_ERROR])
+running_nodes_list (struct running_nodes *nodes, const char *pattern,
+                    char error[CONF_ERROR])
 {
-  struct volumes volumes;
-  bool complete = true;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  bool complete = pattern != NULL || volumes_read (&volumes, error);
 
-  if (!running_nodes_match (nodes, RUN_FOLDER "*" SOCKET, error) ||
-      !volumes_read (&volumes, error))
-    return false;
-  for (size_t i = 0; complete && i < volumes.count; i++)
-    complete = add_configured (nodes, &volumes.list[i], error);
-  volumes_free (&volumes);
+  add_matching (nodes, pattern != NULL ? pattern : RUN_FOLDER "*" SOCKET);
+  for (size_t i = 0; i < volumes.count; i++)
+    add_configured (nodes, &volumes.list[i]);
   return complete;
 }
 

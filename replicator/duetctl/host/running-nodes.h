@@ -27,12 +27,10 @@ struct running_nodes {
 
 /* Lists the default sockets that exist, then those that a VOLUME.conf sets with
  * control=.  If the list is incomplete, returns false with a message in ERROR.
+ * With a shell PATTERN, lists only the sockets that match.
  */
-bool running_nodes_list (struct running_nodes *nodes, char error[CONF_ERROR]);
-
-/* Like running_nodes_list, for the sockets that match the shell PATTERN. */
-bool running_nodes_match (struct running_nodes *nodes, const char *pattern,
-                          char error[CONF_ERROR]);
+bool running_nodes_list (struct running_nodes *nodes, const char *pattern,
+                         char error[CONF_ERROR]);
 
 void running_nodes_free (struct running_nodes *nodes);
 

@@ -10,6 +10,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "files.h"
 #include "base/fileio.h"
 #include "conf/volumes.h"
 #include "pool.h"
@@ -17,9 +18,12 @@
 
 #define UNIT_FOLDER "/etc/systemd/system"
 
+#define NODE_UNIT(name)   files_text ("duet@%s.service", name)
+#define PROXY_UNIT(name)  files_text ("duetproxy@%s.service", name)
+#define SOCKET_UNIT(name) files_text ("duetproxy@%s.socket", name)
+
 enum {
-  UNITS_MAX = 4, /* units in one call of systemctl */
-  UNIT_NAME = CONF_VOLUME + 32,
+  UNITS_MAX = 4,            /* units in one call of systemctl */
   FULL_BYTES = 1024 * 1024, /* a disk with less free space counts as full */
 };
 
@@ -112,11 +116,8 @@ enable_and_start (const char *node, const char *socket)
 bool
 units_are_enabled (const char *name)
 {
-  char node[UNIT_NAME], socket[UNIT_NAME];
-
-  snprintf (node, sizeof node, "duet@%s.service", name);
-  snprintf (socket, sizeof socket, "duetproxy@%s.socket", name);
-  return units_is_enabled (node) && units_is_enabled (socket);
+  return units_is_enabled (NODE_UNIT (name)) &&
+    units_is_enabled (SOCKET_UNIT (name));
 }
 
 /* With --quiet, systemctl does not report a job that fails. */
@@ -133,10 +134,7 @@ run_and_report (const char *verb, const char *unit)
 bool
 units_run_job (const char *verb, const char *program, const char *name)
 {
-  char unit[UNIT_NAME];
-
-  snprintf (unit, sizeof unit, "%s@%s.service", program, name);
-  return run_and_report (verb, unit);
+  return run_and_report (verb, files_text ("%s@%s.service", program, name));
 }
 
 /* During a shutdown, systemd refuses a start job even for a unit that runs. */
@@ -155,11 +153,9 @@ units_stop_if_active (const char *unit)
 bool
 units_start_proxy (const char *name)
 {
-  char service[UNIT_NAME], socket[UNIT_NAME], path[UNIT_NAME];
+  const char *socket = SOCKET_UNIT (name);
+  const char *path = files_text (PROXY_SOCKET, name);
 
-  snprintf (service, sizeof service, "duetproxy@%s.service", name);
-  snprintf (socket, sizeof socket, "duetproxy@%s.socket", name);
-  snprintf (path, sizeof path, PROXY_SOCKET, name);
   if (!units_has_systemd ())
     return true;
   if (!units_is_active (socket)) {
@@ -169,7 +165,7 @@ units_start_proxy (const char *name)
     if (!run_and_report ("start", socket))
       return false;
   }
-  return units_start_if_inactive (service);
+  return units_start_if_inactive (PROXY_UNIT (name));
 }
 
 static bool
@@ -195,28 +191,21 @@ units_stop_proxy (const char *name)
 long
 units_main_pid (const char *program, const char *name)
 {
-  char unit[UNIT_NAME];
-  const char *words[] = { "systemctl",          "show", "--value",
-                          "--property=MainPID", unit,   NULL };
-  json_t *answer;
-  long pid;
+  const char *unit = files_text ("%s@%s.service", program, name);
+  const char *words[] = { "systemctl", "show", "-P", "MainPID", unit, NULL };
+  json_auto_t *answer = run_for_json (words);
 
-  snprintf (unit, sizeof unit, "%s@%s.service", program, name);
-  answer = run_for_json (words);
-  pid = (long) json_integer_value (answer);
-  json_decref (answer);
-  return pid;
+  return (long) json_integer_value (answer);
 }
 
 /* Is the pool of the volume NAME full?  Sets FOLDER to its folder. */
 static bool
 is_disk_full (const char *name, char folder[POOL_PATH])
 {
-  struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   struct statvfs disk;
 
   pools_data_folder (conf, pools_of_volume (conf), folder);
-  conf_free (conf);
   return statvfs (folder, &disk) == 0 && disk.f_blocks > 0 &&
     ((uint64_t) disk.f_bavail * disk.f_frsize < FULL_BYTES ||
      (disk.f_files > 0 && disk.f_favail == 0));
@@ -238,7 +227,7 @@ commit_file (const char *path)
 static bool
 commit_configuration (const char *name)
 {
-  struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   bool done = conf == NULL ||
     (commit_file (conf->path) &&
      (conf->pair == NULL || commit_file (conf->pair->path)));
@@ -246,68 +235,49 @@ commit_configuration (const char *name)
   for (size_t i = 0; conf != NULL && done && i < conf->count; i++)
     if (conf_is_key_file (&conf->lines[i]))
       done = commit_file (conf->lines[i].value);
-  conf_free (conf);
   return done;
 }
 
 int
 units_start (const char *name)
 {
-  char *node, *socket, folder[POOL_PATH];
-  int status = EXIT_REFUSED;
+  char folder[POOL_PATH];
 
-  if (!commit_configuration (name) || !pool_prepare_unit (name) ||
-      asprintf (&node, "duet@%s.service", name) == -1)
-    return status;
-  if (asprintf (&socket, "duetproxy@%s.socket", name) != -1) {
-    if (enable_and_start (node, socket))
-      status = EXIT_OK;
-    else if (is_disk_full (name, folder))
-      complain ("%s: its units do not start, and %s is full.  Make room there.",
-                name, folder);
-    else
-      complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
-                name, name);
-    free (socket);
-  }
-  free (node);
-  return status;
+  if (!commit_configuration (name) || !pool_prepare_unit (name))
+    return EXIT_REFUSED;
+  if (enable_and_start (NODE_UNIT (name), SOCKET_UNIT (name)))
+    return EXIT_OK;
+  if (is_disk_full (name, folder))
+    complain ("%s: its units do not start, and %s is full.  Make room there.",
+              name, folder);
+  else
+    complain ("%s: its units do not start: journalctl -u duet@%s shows why.",
+              name, name);
+  return EXIT_REFUSED;
 }
 
 bool
 units_is_connected (const char *name)
 {
-  json_t *status = volume_ask_status (name, NULL);
-  bool connected = json_is_true (
-    json_object_get (json_object_get (status, "peer"), "connected"));
+  json_auto_t *status = volume_ask_status (name, NULL);
 
-  json_decref (status);
-  return connected;
+  return is_true (json_object_get (status, "peer"), "connected");
 }
 
 bool
 units_stop (const char *name)
 {
   enum { NOT_INSTALLED = 5 }; /* an exit status of systemctl */
-  char *units[4] = { NULL }, *socket;
+  const char *units[] = { files_text ("duet-attach@%s.service", name),
+                          SOCKET_UNIT (name), PROXY_UNIT (name),
+                          NODE_UNIT (name), NULL };
   int status = -1;
 
   /* Without the proxy, programs that use the device would wait forever. */
   nbd_device_detach (name, true);
-  if (asprintf (&units[0], "duetproxy@%s.socket", name) != -1 &&
-      asprintf (&units[1], "duetproxy@%s.service", name) != -1 &&
-      asprintf (&units[2], "duet@%s.service", name) != -1 &&
-      asprintf (&units[3], "duet-attach@%s.service", name) != -1) {
-    const char *all[] = { units[3], units[0], units[1], units[2], NULL };
-
-    units_set_enabled (all, false);
-    run_job ("stop", units[3]);
-    run_job ("stop", units[0]);
-    run_job ("stop", units[1]);
-    status = run_job ("stop", units[2]);
-  }
-  for (int i = 0; i < 4; i++)
-    free (units[i]);
+  units_set_enabled (units, false);
+  for (size_t i = 0; units[i] != NULL; i++)
+    status = run_job ("stop", units[i]);
   if (status != 0 && status != NOT_INSTALLED && units_has_systemd ()) {
     complain ("%s: systemd did not stop the node.  Check systemctl status "
               "duet@%s, and run the same command again.",
@@ -316,9 +286,6 @@ units_stop (const char *name)
   }
   pool_remove_from_unit (name);
   /* systemd leaves the file of a stopped socket unit. */
-  if (asprintf (&socket, PROXY_SOCKET, name) != -1) {
-    unlink (socket);
-    free (socket);
-  }
+  unlink (files_text (PROXY_SOCKET, name));
   return true;
 }

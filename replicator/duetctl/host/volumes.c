@@ -25,72 +25,62 @@ check_access (void)
   return false;
 }
 
-/* Returns the name of a configured volume that resembles WORD, or NULL.  The
- * caller frees the result.
- */
-static char *
-similar_volume (const char *word)
+/* Returns the name in VOLUMES that resembles WORD, or NULL. */
+static const char *
+similar_volume (const struct volumes *volumes, const char *word)
 {
   enum { MOST = 256 };
-  const char *name = strrchr (word, '/') != NULL ? strrchr (word, '/') + 1
-                                                 : word;
+  const char *name = basename (word), *names[MOST];
   size_t length = strcspn (name, "."), count = 0;
-  char volume[CONF_VOLUME], *names[MOST], *found = NULL;
-  DIR *files = opendir (conf_folder ());
-  const char *near;
 
-  while (files != NULL && count < MOST && conf_next (files, volume)) {
-    if (strncasecmp (volume, name, length) == 0 && volume[length] == '\0')
-      found = found != NULL ? found : strdup (volume);
-    names[count] = strdup (volume);
-    count += names[count] != NULL;
+  for (; count < volumes->count && count < MOST; count++) {
+    names[count] = volumes->list[count].name;
+    if (strncasecmp (names[count], name, length) == 0 &&
+        names[count][length] == '\0')
+      return names[count];
   }
-  near = found == NULL ? suggest (name, (const char **) names, count) : NULL;
-  if (near != NULL)
-    found = strdup (near);
-  while (count > 0)
-    free (names[--count]);
-  if (files != NULL)
-    closedir (files);
-  return found;
+  return suggest (name, names, count);
 }
 
 bool
 is_volume (const char *name)
 {
-  char *path = conf_path (name);
-  bool there = path != NULL && access (path, F_OK) == 0;
+  CLEANUP_FREE char *path = conf_path (name);
 
-  free (path);
-  return there;
+  return path != NULL && access (path, F_OK) == 0;
 }
 
-/* Is WORD the name of a node of any volume on this machine? */
 static bool
-is_node (const char *word)
+is_node (const struct volumes *volumes, const char *word)
+{
+  for (size_t i = 0; i < volumes->count; i++) {
+    const struct volume_conf *conf = volumes->list[i].conf;
+
+    for (int j = 0; conf != NULL && j < conf->node_count; j++)
+      if (strcasecmp (word, conf->nodes[j].name) == 0)
+        return true;
+  }
+  return false;
+}
+
+/* Returns no volumes if the folder cannot be read. */
+static struct volumes
+read_quietly (void)
 {
   struct volumes volumes;
   char error[CONF_ERROR];
-  bool found = false;
 
-  if (!volumes_read (&volumes, error))
-    return false;
-  for (size_t i = 0; i < volumes.count; i++)
-    for (int j = 0;
-         volumes.list[i].conf != NULL && j < volumes.list[i].conf->node_count;
-         j++)
-      found = found ||
-        strcasecmp (word, volumes.list[i].conf->nodes[j].name) == 0;
-  volumes_free (&volumes);
-  return found;
+  volumes_read (&volumes, error);
+  return volumes;
 }
 
 void
 volume_report_missing (const char *word)
 {
-  char *meant = similar_volume (word);
+  CLEANUP_VOLUMES struct volumes volumes = read_quietly ();
+  const char *meant = similar_volume (&volumes, word);
 
-  if (meant == NULL && is_node (word))
+  if (meant == NULL && is_node (&volumes, word))
     complain (
       "%s is a node, but a volume's name is expected here.  duetctl uses the\n"
       "node of this machine; only switchover can name a node: --to=%s",
@@ -100,42 +90,33 @@ volume_report_missing (const char *word)
               meant);
   else
     complain ("%s: there is no such volume here: duetctl list.", word);
-  free (meant);
 }
 
 char *
 volume_only_name (void)
 {
-  struct volumes volumes;
-  char error[CONF_ERROR], *only = NULL;
+  CLEANUP_VOLUMES struct volumes volumes = read_quietly ();
 
-  if (!volumes_read (&volumes, error))
-    return NULL;
-  if (volumes.count == 1)
-    only = strdup (volumes.list[0].name);
-  volumes_free (&volumes);
-  return only;
+  return volumes.count == 1 ? strdup (volumes.list[0].name) : NULL;
 }
 
 struct volume_conf *
 volume_read_conf (const char *name)
 {
-  char error[CONF_ERROR], *path = conf_path (name);
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
+  CLEANUP_FREE char *path = conf_path (name);
+  char error[CONF_ERROR];
 
-  free (path);
-  return conf;
+  return path != NULL ? conf_read (path, error) : NULL;
 }
 
 json_t *
 volume_ask_status (const char *name, const struct volume_conf *conf)
 {
-  char *control = volume_control (name, conf);
+  CLEANUP_FREE char *control = volume_control (name, conf);
   json_t *status = control == NULL
     ? NULL
     : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
 
-  free (control);
   return status;
 }
 
@@ -154,15 +135,9 @@ volume_is_on_peer (const char *via, const struct conf_node *peer,
                    const char *name, bool fallback)
 {
   const char *words[] = { "list", "--json", NULL };
-  json_t *list = run_on_peer_for_json (via, peer, words);
-  bool has = list == NULL && fallback;
-  const json_t *volume;
-  size_t i;
+  json_auto_t *list = run_on_peer_for_json (via, peer, words);
 
-  json_array_foreach (list, i, volume)
-    has = has || strcmp (format_get_text (volume, "volume"), name) == 0;
-  json_decref (list);
-  return has;
+  return list != NULL ? list_find (list, "volume", name) != NULL : fallback;
 }
 
 bool
@@ -179,10 +154,7 @@ list_read_volumes (struct volumes *volumes)
 bool
 has_several_volumes (void)
 {
-  struct volumes volumes;
-  char error[CONF_ERROR];
-  bool several = volumes_read (&volumes, error) && volumes.count > 1;
+  CLEANUP_VOLUMES struct volumes volumes = read_quietly ();
 
-  volumes_free (&volumes);
-  return several;
+  return volumes.count > 1;
 }

@@ -194,8 +194,7 @@ restart_running (struct restarts *all, const char *pattern)
 {
   struct running_nodes nodes;
   char error[CONF_ERROR];
-  bool complete = pattern != NULL ? running_nodes_match (&nodes, pattern, error)
-                                  : running_nodes_list (&nodes, error);
+  bool complete = running_nodes_list (&nodes, pattern, error);
 
   for (size_t i = 0; i < nodes.count; i++)
     if (!nodes.list[i].is_alias)

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "duetctl/host/files.h"
 #include "base/clock.h"
 #include "delete.h"
 #include "duetctl/commands.h"
@@ -23,10 +24,10 @@
 
 /* A file in this folder tells the unit which /dev/nbdN the user has chosen. */
 #define DEVICE_FOLDER "/run/duet-attach"
+#define UNIT(volume)  files_text ("duet-attach@%s.service", volume)
 
 enum {
   POLL_MS = 100,
-  UNIT_NAME = CONF_VOLUME + 32,
   /* After this time, tell the user what the command waits for. */
   REPORT_MS = 3000,
   LINK_MS = 10000, /* how long to wait for udev's symlink */
@@ -67,11 +68,11 @@ prepare_process (void)
 static int
 keep_attached (const char *volume, int index)
 {
-  char proxy[CONF_VOLUME + 64], error[ATTACHMENT_ERROR];
+  char error[ATTACHMENT_ERROR];
   struct driver driver;
   struct attachment attachment = {
     .volume = volume,
-    .proxy = proxy,
+    .proxy = files_text (PROXY_SOCKET, volume),
     .devices = DEVICES,
     .index = index,
     .driver = &driver,
@@ -80,7 +81,6 @@ keep_attached (const char *volume, int index)
 
   if (!nbd_device_open_driver (&driver))
     return EXIT_REFUSED;
-  snprintf (proxy, sizeof proxy, "/run/duetproxy/%s.sock", volume);
   prepare_process ();
   attached = attachment_keep (&attachment, error);
   if (!attached)
@@ -91,34 +91,16 @@ keep_attached (const char *volume, int index)
 
 /* ------------------------------------------------------------- in the unit */
 
-static const char *
-unit_of (const char *volume, char unit[UNIT_NAME])
-{
-  snprintf (unit, UNIT_NAME, "duet-attach@%s.service", volume);
-  return unit;
-}
-
 /* Writes the environment file that tells the unit which device to use.  Returns
  * false after printing an error.
  */
 static bool
 save_device (const char *volume, int index)
 {
-  char path[CONF_VOLUME + 64];
-  FILE *file;
+  const char *text = files_text ("DEVICE=/dev/nbd%d\n", index);
 
-  snprintf (path, sizeof path, "%s/%s", DEVICE_FOLDER, volume);
-  if (index == DEVICE_NONE) {
-    unlink (path);
-    return true;
-  }
-  mkdir (DEVICE_FOLDER, 0755);
-  file = fopen (path, "we");
-  if (file != NULL && fprintf (file, "DEVICE=/dev/nbd%d\n", index) > 0 &&
-      fclose (file) == 0)
-    return true;
-  complain ("%s: %s", path, strerror (errno));
-  return false;
+  return files_save_text (files_text (DEVICE_FOLDER "/%s", volume),
+                          index != DEVICE_NONE ? text : NULL, 0644);
 }
 
 /* Waits until VOLUME has a device, and returns it.  Returns DEVICE_NONE after
@@ -128,12 +110,11 @@ static int
 await_device (const char *volume, const char *name)
 {
   uint64_t began_ms = clock_ms ();
-  char unit[UNIT_NAME];
   bool reported = false;
   int index;
 
   while ((index = device_find (DEVICES, name)) == DEVICE_NONE) {
-    if (!units_is_active (unit_of (volume, unit))) {
+    if (!units_is_active (UNIT (volume))) {
       complain ("%s is not attached: journalctl -u duet-attach@%s shows why.",
                 volume, volume);
       return DEVICE_NONE;
@@ -168,20 +149,11 @@ show_device (const char *volume, const char *name, int index)
   return EXIT_OK;
 }
 
-static bool
-has_proxy (const char *volume)
-{
-  char socket[CONF_VOLUME + 64];
-
-  snprintf (socket, sizeof socket, "/run/duetproxy/%s.sock", volume);
-  return access (socket, F_OK) == 0;
-}
-
 int
 run_attach (const struct command_line *line)
 {
   const char *volume = line->words[0];
-  char name[ATTACHMENT_NAME], unit[UNIT_NAME];
+  char name[ATTACHMENT_NAME];
   int index = DEVICE_NONE, found;
 
   if (line->words[1] != NULL) {
@@ -189,7 +161,8 @@ run_attach (const struct command_line *line)
     if (index == DEVICE_NONE)
       return EXIT_USAGE;
   }
-  if (!is_volume (volume) && !has_proxy (volume)) {
+  if (!is_volume (volume) &&
+      !files_exists (files_text (PROXY_SOCKET, volume))) {
     volume_report_missing (volume);
     return EXIT_NO_VOLUME;
   }
@@ -208,8 +181,7 @@ run_attach (const struct command_line *line)
   }
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
-  if (!save_device (volume, index) ||
-      !units_start_if_inactive (unit_of (volume, unit)))
+  if (!save_device (volume, index) || !units_start_if_inactive (UNIT (volume)))
     return EXIT_REFUSED;
   found = await_device (volume, name);
   return found != DEVICE_NONE ? show_device (volume, name, found)
@@ -222,13 +194,12 @@ int
 run_detach (const struct command_line *line)
 {
   const char *volume = line->words[0];
-  char unit[UNIT_NAME];
-  const char *stop[] = { "systemctl", "stop", "--no-block",
-                         unit_of (volume, unit), NULL };
+  const char *stop[] = { "systemctl", "stop", "--no-block", UNIT (volume),
+                         NULL };
   int status = nbd_device_detach (volume, is_given (line, OPTION_FORCE));
 
   if (status == EXIT_NO_VOLUME &&
-      (!units_has_systemd () || !units_is_active (unit))) {
+      (!units_has_systemd () || !units_is_active (UNIT (volume)))) {
     complain ("%s is not attached.", volume);
     return EXIT_REFUSED;
   }

@@ -21,6 +21,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "duetctl/host/files.h"
 #include "base/clock.h"
 #include "base/fileio.h"
 #include "create.h"
@@ -108,12 +109,10 @@ use_once (const char *name)
 {
   uint64_t until_ms = clock_ms () + SERVE_MS;
   struct nbd_handle *nbd = nbd_create ();
-  char *path;
+  const char *path = files_text (PROXY_SOCKET, name);
 
-  if (nbd == NULL || asprintf (&path, PROXY_SOCKET, name) == -1) {
-    nbd_close (nbd);
+  if (nbd == NULL)
     return;
-  }
   if (nbd_aio_connect_unix (nbd, path) == 0)
     while (nbd_aio_is_connecting (nbd) > 0 && clock_ms () < until_ms &&
            !run_timed_out () && nbd_poll (nbd, POLL_MS) != -1)
@@ -124,7 +123,6 @@ use_once (const char *name)
     complain ("%s: cannot connect: journalctl -u duetproxy@%s shows why.", path,
               name);
   nbd_close (nbd);
-  free (path);
 }
 
 /* Waits until both nodes are connected, or until the only node serves.  Returns
@@ -207,7 +205,8 @@ create_on_peer (const struct creation *creation, bool attempt)
 {
   const struct volume_request *request = creation->request;
   const struct conf_node *peer = peer_of (creation);
-  char number[32], pool[POOL_NAME + sizeof "--pool="];
+  const char *number = files_text ("--number=%ld", creation->number);
+  const char *pool = files_text ("--pool=%s", creation->pool);
   const char *words[9] = { "create", request->name, request->size, number,
                            "--second" };
   size_t count = 5;
@@ -217,7 +216,6 @@ create_on_peer (const struct creation *creation, bool attempt)
     words[count++] = "--attempt";
   if (request->keep)
     words[count++] = "--keep";
-  snprintf (pool, sizeof pool, "--pool=%s", creation->pool);
   if (request->pool != NULL)
     words[count++] = pool;
   /* If the deletion of an earlier volume with this name is still pending,
@@ -226,7 +224,6 @@ create_on_peer (const struct creation *creation, bool attempt)
   status = delete_resume (request->name, true);
   if (status != EXIT_OK)
     return status;
-  snprintf (number, sizeof number, "--number=%ld", creation->number);
   status = run_on_peer (request->peer_via, peer, words);
   if (status != EXIT_OK && status != EXIT_TAKEN && status != PEER_LOST)
     complain ("%s: not created on %s (%s %s).", request->name, peer->name,
@@ -289,16 +286,14 @@ static bool
 write_task (const struct creation *creation)
 {
   const struct volume_request *request = creation->request;
-  json_t *task = json_pack (
+  json_auto_t *task = json_pack (
     "{s:s, s:s?, s:s?, s:s?, s:b, s:b, s:I, s:s?}", "size", request->size,
     "from", creation->image.path, "format", request->format, "peer_via",
     request->peer_via, "keep", (int) request->keep, "second",
     (int) request->second, "number", (json_int_t) request->number, "pool",
     request->pool);
-  bool written = task != NULL && task_write (request->name, TASK_CREATE, task);
 
-  json_decref (task);
-  return written;
+  return task != NULL && task_write (request->name, TASK_CREATE, task);
 }
 
 /* Deletes what this command has created on this node, except its task file.
@@ -622,29 +617,27 @@ create_volume (const struct volume_request *request)
 static int
 finish_second (const char *name)
 {
-  int lock = task_lock (name, true), status = EXIT_OK;
+  CLEANUP_CLOSE int lock = task_lock (name, true);
 
-  if (lock == -1)
+  if (lock == -1 ||
+      (task_exists (name, TASK_CREATE) && is_volume (name) &&
+       units_start (name) != EXIT_OK))
     return EXIT_REFUSED;
-  if (task_exists (name, TASK_CREATE) && is_volume (name))
-    status = units_start (name);
-  if (status == EXIT_OK)
-    task_end (name, TASK_CREATE);
-  close (lock);
-  return status;
+  task_end (name, TASK_CREATE);
+  return EXIT_OK;
 }
 
 int
 create_finish (const char *name)
 {
-  json_t *task = task_read (name, TASK_CREATE);
+  json_auto_t *task = task_read (name, TASK_CREATE);
   struct volume_request request = {
     .name = name,
-    .size = json_string_value (json_object_get (task, "size")),
-    .from = json_string_value (json_object_get (task, "from")),
-    .format = json_string_value (json_object_get (task, "format")),
-    .pool = json_string_value (json_object_get (task, "pool")),
-    .peer_via = json_string_value (json_object_get (task, "peer_via")),
+    .size = string_at (task, "size"),
+    .from = string_at (task, "from"),
+    .format = string_at (task, "format"),
+    .pool = string_at (task, "pool"),
+    .peer_via = string_at (task, "peer_via"),
     .keep = is_true (task, "keep"),
     .second = is_true (task, "second"),
     .number = (long) json_integer_value (json_object_get (task, "number")),
@@ -655,6 +648,5 @@ create_finish (const char *name)
     status = finish_second (name);
   else if (request.size != NULL)
     status = create_volume (&request);
-  json_decref (task);
   return status;
 }

@@ -15,12 +15,6 @@
 
 enum { IDS_TEXT = 256 };
 
-static bool
-task_flag (const json_t *task, const char *key)
-{
-  return json_is_true (json_object_get (task, key));
-}
-
 /* Adds the ports and the id of the local volume to TASK.  Existing entries are
  * kept.  They belong to an older volume of this name, which the other node has
  * yet to delete.
@@ -45,13 +39,13 @@ json_t *
 delete_make_task (const struct volume_request *request,
                   const struct volume_conf *conf, const struct conf_node *peer)
 {
-  json_t *before = task_read (request->name, TASK_DELETE);
-  char *file = volume_file (request->name, conf);
+  json_auto_t *before = task_read (request->name, TASK_DELETE);
+  CLEANUP_FREE char *file = volume_file (request->name, conf);
   bool disposable = conf != NULL && file != NULL &&
     delete_loses_nothing (request->name, conf, file);
   json_t *task = json_pack (
     "{s:b, s:b, s:b, s:s?, s:s?, s:s?, s:s?, s:[], s:[]}", "here", 1, "data",
-    request->data || disposable || (conf == NULL && task_flag (before, "data")),
+    request->data || disposable || (conf == NULL && is_true (before, "data")),
     "unused", 0, "file", file, "peer_via", request->peer_via, "peer",
     peer != NULL ? peer->name : NULL, "address",
     peer != NULL ? peer->address : NULL, "ports", "ids");
@@ -70,8 +64,6 @@ delete_make_task (const struct volume_request *request,
                      json_object_get (before, "ids"));
   if (conf != NULL && file != NULL)
     add_volume (task, conf, file);
-  json_decref (before);
-  free (file);
   return task;
 }
 
@@ -108,22 +100,22 @@ delete_on_peer (const char *name, const json_t *task)
 
   if (status != EXIT_OK)
     return status;
-  if (task_flag (task, "data"))
+  if (is_true (task, "data"))
     words[count++] = "--data";
   older = count;
   if (join_ids (task, ids))
     words[count++] = ids;
-  if (task_flag (task, "unused"))
+  if (is_true (task, "unused"))
     words[count++] = "--unused";
-  if (task_flag (task, "if_unused"))
+  if (is_true (task, "if_unused"))
     words[count++] = "--if-unused";
   status = run_on_peer (via, &peer, words);
   /* An older duetctl does not know --if-unused, or even --ids. */
-  if (status == EXIT_USAGE && task_flag (task, "if_unused")) {
+  if (status == EXIT_USAGE && is_true (task, "if_unused")) {
     words[--count] = NULL;
     status = run_on_peer (via, &peer, words);
   }
-  if (status == EXIT_USAGE && !task_flag (task, "unused")) {
+  if (status == EXIT_USAGE && !is_true (task, "unused")) {
     words[older] = NULL;
     status = run_on_peer (via, &peer, words);
   }
@@ -139,9 +131,9 @@ carry_out_here (const char *name, json_t *task)
 {
   int status = EXIT_OK;
 
-  if (task_flag (task, "here")) {
+  if (is_true (task, "here")) {
     status = delete_here (name, format_get_text (task, "file"),
-                          task_flag (task, "data"));
+                          is_true (task, "data"));
     json_object_set_new (task, "here", json_false ());
     if (status == EXIT_OK && !task_write (name, TASK_DELETE, task))
       status = EXIT_REFUSED;
@@ -178,26 +170,20 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
 int
 delete_resume (const char *name, bool on_peer)
 {
-  json_t *task = task_read (name, TASK_DELETE);
-  int status = EXIT_OK;
+  json_auto_t *task = task_read (name, TASK_DELETE);
 
-  if (task != NULL)
-    status = on_peer ? delete_carry_out (name, task, false)
-                     : carry_out_here (name, task);
-  json_decref (task);
-  return status;
+  if (task == NULL)
+    return EXIT_OK;
+  return on_peer ? delete_carry_out (name, task, false)
+                 : carry_out_here (name, task);
 }
 
 int
 delete_finish (const char *name)
 {
-  int lock = task_lock (name, true), status;
+  CLEANUP_CLOSE int lock = task_lock (name, true);
 
-  if (lock == -1)
-    return EXIT_REFUSED;
-  status = delete_resume (name, true);
-  close (lock);
-  return status;
+  return lock != -1 ? delete_resume (name, true) : EXIT_REFUSED;
 }
 
 bool

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "duetctl/host/files.h"
 #include "base/fileio.h"
 #include "duetctl/status/clients.h"
 #include "create.h"
@@ -29,13 +30,13 @@ static void
 show_volume (const struct volume_request *request,
              const struct client_query *clients)
 {
-  char *file = volume_file (request->name, clients->conf);
-  json_t *status = volume_ask_status (request->name, clients->conf);
+  CLEANUP_FREE char *file = volume_file (request->name, clients->conf);
+  json_auto_t *status = volume_ask_status (request->name, clients->conf);
   char size[SIZE_TEXT];
 
   if (status != NULL)
     printf ("%s: %s, %s\n", request->name,
-            format_size (format_get_number (status, "size_bytes"), size),
+            format_size (number_at (status, "size_bytes"), size),
             format_get_text (status, "state"));
   else
     printf ("%s: does not run here\n", request->name);
@@ -44,8 +45,6 @@ show_volume (const struct volume_request *request,
           "Its data, %s, %s.\n",
           request->peer_via != NULL ? " on both nodes" : " on this node", file,
           request->data ? "is deleted" : "stays");
-  json_decref (status);
-  free (file);
 }
 
 /* Deletes the file whose path is START followed by END, unless it is a device.
@@ -54,18 +53,11 @@ show_volume (const struct volume_request *request,
 static bool
 delete_file (const char *start, const char *end)
 {
-  char *path;
-  bool deleted;
-
-  if (start == NULL || strncmp (start, "/dev/", 5) == 0)
+  if (start == NULL || strncmp (start, "/dev/", 5) == 0 ||
+      fileio_remove (files_text ("%s%s", start, end)) == 0)
     return true;
-  if (asprintf (&path, "%s%s", start, end) == -1)
-    abort ();
-  deleted = fileio_remove (path) == 0;
-  if (!deleted)
-    complain ("%s: %s", path, strerror (errno));
-  free (path);
-  return deleted;
+  complain ("%s%s: %s", start, end, strerror (errno));
+  return false;
 }
 
 bool
@@ -83,13 +75,7 @@ delete_proxy_state (const char *path)
 bool
 delete_default_proxy_state (const char *name)
 {
-  char *state;
-
-  if (asprintf (&state, PROXY_FOLDER "/%s.state", name) == -1)
-    abort ();
-  bool deleted = delete_proxy_state (state);
-  free (state);
-  return deleted;
+  return delete_proxy_state (files_text (PROXY_FOLDER "/%s.state", name));
 }
 
 bool
@@ -140,42 +126,33 @@ bool
 delete_loses_nothing (const char *name, const struct volume_conf *conf,
                       const char *file)
 {
-  json_t *begun = task_read (name, TASK_CREATE);
-  bool fresh = begun != NULL && !json_is_true (json_object_get (begun, "keep"));
+  json_auto_t *begun = task_read (name, TASK_CREATE);
+  bool fresh = begun != NULL && !is_true (begun, "keep");
   enum existing_data_use use = existing_data_use (conf, file);
 
-  json_decref (begun);
   return use == USE_NONE || (use < USE_SERVED && fresh);
 }
 
 int
 delete_here (const char *name, const char *file, bool with_data)
 {
-  char *path = conf_path (name), error[CONF_ERROR];
-  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
-  char *snapshots = volume_snapshots (name, conf);
+  CLEANUP_FREE char *path = conf_path (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_FREE char *snapshots = volume_snapshots (name, conf);
   bool data = with_data || delete_loses_nothing (name, conf, file);
-  bool mounted = pool_check_mounted (conf, pools_of_volume (conf));
-  int status = EXIT_REFUSED;
 
-  if (!mounted || !units_stop (name) ||
-      (data &&
-       (!delete_data (name, file) || !delete_configured (conf) ||
-        !delete_snapshots (snapshots))))
-    ;
-  else if (path != NULL &&
-           fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)
-    complain ("%s: %s", path, strerror (errno));
-  else {
-    task_end (name, TASK_CREATE);
-    printf ("%s: deleted%s%s%s\n", name, data ? "" : "; ", data ? "" : file,
-            data ? "" : " is still there");
-    status = EXIT_OK;
-  }
-  conf_free (conf);
-  free (path);
-  free (snapshots);
-  return status;
+  if (!pool_check_mounted (conf, pools_of_volume (conf)) || !units_stop (name))
+    return EXIT_REFUSED;
+  if (data &&
+      (!delete_data (name, file) || !delete_configured (conf) ||
+       !delete_snapshots (snapshots)))
+    return EXIT_REFUSED;
+  if (path != NULL && !files_save (path, NULL))
+    return EXIT_REFUSED;
+  task_end (name, TASK_CREATE);
+  printf ("%s: deleted%s\n", name,
+          data ? "" : files_text ("; %s is still there", file));
+  return EXIT_OK;
 }
 
 /* ------------------------------------------------------------ the command */
@@ -198,7 +175,7 @@ static int
 delete_second (const struct volume_request *request,
                const struct volume_conf *conf)
 {
-  char *file = volume_file (request->name, conf);
+  CLEANUP_FREE char *file = volume_file (request->name, conf);
   struct client_query clients = { .volume = request->name, .conf = conf };
   int status = EXIT_NO_VOLUME;
 
@@ -209,7 +186,6 @@ delete_second (const struct volume_request *request,
       ? delete_here (request->name, file, request->data)
       : EXIT_REFUSED;
   task_end (request->name, TASK_DELETE);
-  free (file);
   return status;
 }
 
@@ -289,22 +265,17 @@ delete_there (const struct volume_request *request,
 static int
 delete_locked (const struct volume_request *request)
 {
-  struct volume_conf *conf = volume_read_conf (request->name);
-  struct volume_conf *pair = conf == NULL ? volume_read_conf (PAIR_NAME) : NULL;
+  const char *name = request->name;
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   const struct conf_node *peer = volume_other_node (conf != NULL ? conf : pair);
-  int status;
 
   if (request->second)
-    status = delete_second (request, conf);
-  else if (is_volume (request->name) ||
-           task_exists (request->name, TASK_DELETE) ||
-           task_exists (request->name, TASK_CREATE))
-    status = delete_first (request, conf, peer);
-  else
-    status = delete_there (request, peer);
-  conf_free (conf);
-  conf_free (pair);
-  return status;
+    return delete_second (request, conf);
+  if (is_volume (name) || task_exists (name, TASK_DELETE) ||
+      task_exists (name, TASK_CREATE))
+    return delete_first (request, conf, peer);
+  return delete_there (request, peer);
 }
 
 int

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "duetctl/host/files.h"
 #include "format/meta.h"
 #include "create.h"
 #include "duetctl/host/task.h"
@@ -29,44 +30,31 @@ owner_of (const char *file)
   if (!list_read_volumes (&volumes))
     return NULL;
   for (size_t i = 0; i < volumes.count && owner == NULL; i++) {
-    char *data_file = volume_file (volumes.list[i].name, volumes.list[i].conf);
+    CLEANUP_FREE char *data_file = volume_file (volumes.list[i].name,
+                                                volumes.list[i].conf);
 
     if (data_file != NULL && strcmp (data_file, file) == 0)
       owner = strdup (volumes.list[i].name);
-    free (data_file);
   }
   volumes_free (&volumes);
   return owner;
-}
-
-/* Returns the path of the metadata file.  The path is derived from the data
- * file's name alone, so this works even if the data file was deleted.  The
- * caller frees the result.
- */
-static char *
-metadata_of (const struct creation *creation)
-{
-  char *path;
-
-  return asprintf (&path, "%s.duet", creation->file) != -1 ? path : NULL;
 }
 
 bool
 existing_check_free (const struct creation *creation)
 {
   const char *host = creation->pair->nodes[creation->me].name;
-  char *owner = owner_of (creation->file), *meta = metadata_of (creation);
-  bool is_free = false;
+  CLEANUP_FREE char *owner = owner_of (creation->file);
 
   if (owner != NULL)
     complain ("%s is the data of the volume %s on %s: choose another name.",
               creation->file, owner, host);
   else if (image_is_being_written (creation->file) ||
-           (meta != NULL && image_is_being_written (meta)))
+           image_is_being_written (files_text ("%s.duet", creation->file)))
     complain ("%s is in use by a program that runs on %s: choose another name.",
               creation->file, host);
   else if (creation->request->keep || access (creation->file, F_OK) == -1)
-    is_free = true;
+    return true;
   else
     complain (
       "%s is left from a deleted volume of this name on %s.\n"
@@ -74,9 +62,7 @@ existing_check_free (const struct creation *creation)
       "is not\n"
       "needed, delete it, or move it away, on both nodes.",
       creation->file, host);
-  free (owner);
-  free (meta);
-  return is_free;
+  return false;
 }
 
 /* -------------------------------------------------------------------- use */
@@ -114,13 +100,10 @@ read_record (const char *path, struct gen_record *record)
 static bool
 has_data (const char *file)
 {
-  int fd = open (file, O_RDONLY | O_CLOEXEC);
-  bool has = fd == -1 ? errno != ENOENT
-                      : lseek (fd, 0, SEEK_DATA) != -1 || errno != ENXIO;
+  CLEANUP_CLOSE int fd = open (file, O_RDONLY | O_CLOEXEC);
 
-  if (fd != -1)
-    close (fd);
-  return has;
+  return fd == -1 ? errno != ENOENT
+                  : lseek (fd, 0, SEEK_DATA) != -1 || errno != ENXIO;
 }
 
 /* Infers from the generation history whether the volume was used.  With two
@@ -146,16 +129,9 @@ existing_read_metadata (const struct volume_conf *conf, const char *file,
                         struct gen_record *record)
 {
   const char *meta = conf != NULL ? conf_value (conf, "meta") : NULL;
-  char *beside = NULL;
-  bool read;
 
-  if (meta != NULL)
-    return read_record (meta, record);
-  if (asprintf (&beside, "%s.duet", file) == -1)
-    return false;
-  read = read_record (beside, record);
-  free (beside);
-  return read;
+  return read_record (meta != NULL ? meta : files_text ("%s.duet", file),
+                      record);
 }
 
 enum existing_data_use
@@ -192,14 +168,14 @@ existing_find_volume (const struct creation *creation)
 {
   const char *name = creation->request->name;
   char error[CONF_ERROR];
-  json_t *task = task_read (name, TASK_CREATE);
+  json_auto_t *task = task_read (name, TASK_CREATE);
   struct existing found = {
     .exists = is_volume (name),
     .begun = task != NULL,
-    .keep = json_is_true (json_object_get (task, "keep")),
+    .keep = is_true (task, "keep"),
     .use = USE_SERVED,
   };
-  const char *pool = json_string_value (json_object_get (task, "pool"));
+  const char *pool = string_at (task, "pool");
   char *file;
 
   if (found.exists)
@@ -211,7 +187,6 @@ existing_find_volume (const struct creation *creation)
   file = volume_file (name, found.conf);
   if (file != NULL)
     found.use = existing_data_use (found.conf, file);
-  json_decref (task);
   free (file);
   return found;
 }

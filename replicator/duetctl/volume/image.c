@@ -103,17 +103,14 @@ needed_file (const json_t *info, const char *path)
 {
   const json_t *data = json_object_get (
     json_object_get (info, "format-specific"), "data");
-  const char *backing = json_string_value (
-    json_object_get (info, "backing-filename"));
-  const char *outside = json_string_value (json_object_get (data, "data-file"));
-  const json_t *extent;
-  size_t i;
+  const char *backing = string_at (info, "backing-filename");
+  const char *outside = string_at (data, "data-file");
 
   if (backing != NULL || outside != NULL)
     return backing != NULL ? backing : outside;
   /* A VMDK can consist of several files. */
-  json_array_foreach (json_object_get (data, "extents"), i, extent) {
-    const char *name = json_string_value (json_object_get (extent, "filename"));
+  list_foreach (extent, json_object_get (data, "extents")) {
+    const char *name = string_at (extent, "filename");
 
     if (name != NULL && strcmp (name, path) != 0)
       return name;
@@ -224,8 +221,8 @@ ask_qemu (const char *from, const char *format, struct image *image)
                           format != NULL ? "-f" : NULL,
                           format,
                           NULL };
-  json_t *info = run_for_json_limited (words, INFO_MS);
-  const char *found = json_string_value (json_object_get (info, "format"));
+  json_auto_t *info = run_for_json_limited (words, INFO_MS);
+  const char *found = string_at (info, "format");
   bool valid = false;
 
   if (found != NULL && format == NULL && strcmp (found, "raw") == 0 &&
@@ -243,8 +240,7 @@ ask_qemu (const char *from, const char *format, struct image *image)
     snprintf (image->format, sizeof image->format, "%s", found);
     image->size = (uint64_t) json_integer_value (
       json_object_get (info, "virtual-size"));
-    if (strcmp (image->format, "raw") != 0 &&
-        json_is_true (json_object_get (info, "encrypted")))
+    if (strcmp (image->format, "raw") != 0 && is_true (info, "encrypted"))
       complain ("--from=%s is encrypted: decrypt it with qemu-img convert "
                 "-f %s.",
                 from, image->format);
@@ -252,7 +248,6 @@ ask_qemu (const char *from, const char *format, struct image *image)
       valid = (format != NULL || check_found_format (from, image, info)) &&
         check_complete (from, image);
   }
-  json_decref (info);
   return valid;
 }
 
@@ -303,21 +298,20 @@ image_close (struct image *image)
 static bool
 copy_image (const struct image *image, const char *to)
 {
-  const char *words[12] = { "qemu-img", "convert" };
-  size_t count = 2;
+  const char *words[] = { "qemu-img",
+                          "convert",
+                          progress_on_terminal () ? "-p" : "-q",
+                          "-f",
+                          image->format,
+                          "-Oraw",
+                          image->path,
+                          to,
+                          NULL };
   mode_t mask;
   int status;
 
   if (image->nbd != NULL)
     return image_copy_remote (image, to);
-  if (progress_on_terminal ())
-    words[count++] = "-p";
-  words[count++] = "-f";
-  words[count++] = image->format;
-  words[count++] = "-O";
-  words[count++] = "raw";
-  words[count++] = image->path;
-  words[count++] = to;
   /* Other users must not open the file while it is being filled. */
   mask = umask (S_IRWXG | S_IRWXO);
   status = run_program (words);

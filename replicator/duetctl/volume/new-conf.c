@@ -87,19 +87,16 @@ print_conf (FILE *out, const struct creation *creation)
 static bool
 write_conf (const struct creation *creation)
 {
-  char *text = NULL;
+  CLEANUP_FREE char *text = NULL;
   size_t size;
   FILE *out = open_memstream (&text, &size);
-  bool written;
 
   if (out == NULL)
     abort ();
   print_conf (out, creation);
   if (fclose (out) != 0)
     abort ();
-  written = shared_files_write (creation->path, text);
-  free (text);
-  return written;
+  return shared_files_write (creation->path, text);
 }
 
 void
@@ -150,39 +147,31 @@ find_number (struct creation *creation, const struct volumes *volumes)
 int
 new_conf_write (struct creation *creation)
 {
-  struct volumes volumes;
-  int folder = lock_folder (), status = EXIT_REFUSED;
-  unsigned taken;
+  CLEANUP_CLOSE int folder = lock_folder ();
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 
-  if (folder == -1)
-    return status;
-  if (!creation->conf_written && access (creation->path, F_OK) == 0)
+  if (folder == -1 || !list_read_volumes (&volumes))
+    return EXIT_REFUSED;
+  if (!creation->conf_written && access (creation->path, F_OK) == 0) {
     new_conf_report_volume_exists (creation);
-  else if (list_read_volumes (&volumes)) {
-    taken = find_number (creation, &volumes);
-    if (taken != 0) {
-      status = EXIT_TAKEN;
-      if (!creation->request->attempt)
-        complain ("number %ld: port %u is taken on %s.", creation->number,
-                  taken, creation->pair->nodes[creation->me].name);
-    }
-    else if (write_conf (creation)) {
-      creation->conf_written = true;
-      status = EXIT_OK;
-    }
-    volumes_free (&volumes);
+    return EXIT_REFUSED;
   }
-  close (folder);
-  return status;
+  unsigned taken = find_number (creation, &volumes);
+  if (taken != 0 && !creation->request->attempt)
+    complain ("number %ld: port %u is taken on %s.", creation->number, taken,
+              creation->pair->nodes[creation->me].name);
+  if (taken != 0)
+    return EXIT_TAKEN;
+  if (!write_conf (creation))
+    return EXIT_REFUSED;
+  creation->conf_written = true;
+  return EXIT_OK;
 }
 
 bool
 new_conf_rewrite (struct creation *creation)
 {
-  int folder = lock_folder ();
-  bool written = folder != -1 && write_conf (creation);
+  CLEANUP_CLOSE int folder = lock_folder ();
 
-  if (folder != -1)
-    close (folder);
-  return written;
+  return folder != -1 && write_conf (creation);
 }

@@ -47,7 +47,7 @@ match_peer (const struct volume_conf *pair, const json_t *task)
 static int
 resume (void)
 {
-  json_t *task = task_read (PAIR_NAME, TASK_POOL);
+  json_auto_t *task = task_read (PAIR_NAME, TASK_POOL);
   struct volume_conf *pair;
   int status;
 
@@ -58,21 +58,16 @@ resume (void)
   if (status == EXIT_OK)
     task_end (PAIR_NAME, TASK_POOL);
   conf_free (pair);
-  json_decref (task);
   return status;
 }
 
 int
 pool_finish (const char *name)
 {
-  int lock = task_lock (LOCK, true), status;
+  CLEANUP_CLOSE int lock = task_lock (LOCK, true);
 
   (void) name;
-  if (lock == -1)
-    return EXIT_REFUSED;
-  status = resume ();
-  close (lock);
-  return status;
+  return lock != -1 ? resume () : EXIT_REFUSED;
 }
 
 static bool
@@ -94,7 +89,8 @@ static int
 change_peer (const struct conf_node *peer, const char *pool,
              const char *peer_via, const char *const *words)
 {
-  json_t *task = json_pack ("{s:s, s:s}", "pool", pool, "peer_via", peer_via);
+  json_auto_t *task = json_pack ("{s:s, s:s}", "pool", pool, "peer_via",
+                                 peer_via);
   /* If the other host refuses an earlier task, this command may be the fix. */
   int status = resume ();
 
@@ -108,7 +104,6 @@ change_peer (const struct conf_node *peer, const char *pool,
     complain ("pool %s: the command has failed on %s.  Nothing was changed on "
               "this host.",
               pool, peer->name);
-  json_decref (task);
   return status;
 }
 

@@ -132,22 +132,15 @@ static bool
 check_volume (const char *volume)
 {
   char error[CONF_ERROR], host[CONF_HOST];
-  char *path = conf_path (volume);
-  struct volume_conf *conf;
+  CLEANUP_FREE char *path = conf_path (volume);
   bool good;
   int me;
 
-  if (path == NULL) {
+  if (path == NULL || (access (path, F_OK) == -1 && errno == ENOENT)) {
     volume_report_missing (volume);
     return false;
   }
-  if (access (path, F_OK) == -1 && errno == ENOENT) {
-    volume_report_missing (volume);
-    free (path);
-    return false;
-  }
-  conf = conf_read (path, error);
-  free (path);
+  CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
   if (conf == NULL) {
     complain ("%s", error);
     return false;
@@ -175,7 +168,6 @@ check_volume (const char *volume)
     printf ("warning: the NBD port needs no key, so " EXPOSURE_RISK
             ":\n  set nbd-tls-psk= in %s, see duet-start(1)\n",
             conf->path);
-  conf_free (conf);
   return good;
 }
 
