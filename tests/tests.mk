@@ -152,5 +152,6 @@ demo-built: all $(TOOLS)
 	@BUILD=$(BUILD) tests/e2e/demo.sh
 
 .PHONY: tidy-built
-tidy-built: $(call obj,$(PURE))
-	@SOURCES='$(SOURCES)' PURE='$(call obj,$(PURE))' tests/tidy.sh
+tidy-built: $(call obj,$(PURE) $(DUETCTL_SRC))
+	@SOURCES='$(SOURCES)' PURE='$(call obj,$(PURE))' \
+	  DUETCTL='$(call obj,$(DUETCTL_SRC))' tests/tidy.sh

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: BSD-3-Clause
 #
 # tidy.sh: the house rules that a program can check.  `make tidy` runs it
-# with SOURCES (every .c that the Makefile builds) and PURE (the objects
-# of the pure files).  It says all that is wrong, not only the first, and
-# changes nothing.
+# with SOURCES (every .c that the Makefile builds), PURE (the objects of the
+# pure files) and DUETCTL (its objects).  It says all that is wrong, not only
+# the first, and changes nothing.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -128,7 +128,10 @@ done < <(
 # ---------------------------------------------------------------- layers
 
 # shellcheck disable=SC2086  # a list, split on purpose
-complain_lines < <(tests/tools/layers.py $PURE 2>&1)
+complain_lines < <(tests/tools/layers.py $PURE $DUETCTL 2>&1)
+complain_lines < <(
+  grep -rnE '(\{|^) *"ssh",' replicator/duetctl --include='*.c' |
+    sed 's,$,: only run/remote.c builds a command line of ssh,')
 
 mapfile -t named < <(
   printf '%s\n' "${c_files[@]}" | grep -vxF -f tests/lint-exempt.txt |

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-3-Clause
-"""Checks the layers of the core in its object files.
+"""Checks the layers of the core and of duetctl in their object files.
 
 Usage: layers.py [--order] OBJECT...
 
@@ -11,6 +11,7 @@ Lists the violations, and exits with 1 if there are any.  With --order, also
 lists the files from the bottom to the top; the files of a cycle share a line.
 """
 
+import functools
 import subprocess
 import sys
 from pathlib import Path
@@ -22,8 +23,15 @@ LAYERS = [
     ["core/state"],
     ["core/clients", "core/pair", "core/resync", "core/commands"],
     ["core"],
+    ["duetctl/output"],
+    ["duetctl/run"],
+    ["duetctl/host"],
+    ["duetctl/apply", "duetctl/backup", "duetctl/mirror", "duetctl/monitor",
+     "duetctl/pair", "duetctl/setup", "duetctl/status", "duetctl/volume",
+     "duetctl/witness"],
+    ["duetctl"],
 ]
-CYCLE_MAX = 6
+CYCLE_MAX = {"format": 6, "core": 6, "duetctl": 3}
 
 LAYER_OF = {folder: number
             for number, folders in enumerate(LAYERS) for folder in folders}
@@ -32,7 +40,11 @@ LAYER_OF = {folder: number
 Calls = dict[Path, dict[Path, str]]
 
 
+@functools.cache
 def layer(source: Path) -> int:
+    """A file that reads duetctl's command line is a command, in any folder."""
+    if '"duetctl/commands.h"' in ("replicator" / source).read_text():
+        return LAYER_OF["duetctl"]
     return LAYER_OF[str(source.parent)]
 
 
@@ -41,7 +53,7 @@ def read_calls(objects: list[str]) -> Calls:
     used: dict[Path, list[str]] = {}
     for name in objects:
         source = Path(name.rpartition("replicator/")[2]).with_suffix(".c")
-        if source.parts[0] not in ("core", "format"):
+        if source.parts[0] not in CYCLE_MAX:
             continue
         if str(source.parent) not in LAYER_OF:
             sys.exit(f"{source}: its folder has no layer: add it to LAYERS")
@@ -89,9 +101,10 @@ def main() -> int:
         names = " ".join(map(str, group))
         if "--order" in sys.argv:
             print(names)
-        if len(group) > CYCLE_MAX:
+        most = CYCLE_MAX[group[0].parts[0]]
+        if len(group) > most:
             faults.append(f"{len(group)} files depend on each other, but at "
-                          f"most {CYCLE_MAX} may: {names}")
+                          f"most {most} may: {names}")
     for fault in faults:
         print(fault)
     return 1 if faults else 0
