@@ -84,10 +84,10 @@ extern const struct command_option command_options[];
 
 /* Headings of --help. */
 enum command_group {
-  GROUP_STATE,
+  GROUP_DAILY,
+  GROUP_PAIR,
   GROUP_VOLUMES,
-  GROUP_NODES,
-  GROUP_DATA,
+  GROUP_STATE,
   GROUP_RECOVERY,
   GROUPS,
   GROUP_NONE /* a variant or subcommand that --help does not list */
@@ -143,6 +143,18 @@ struct command_line {
   uint64_t rate;  /* --rate in bytes per second; 0: no limit */
   uint64_t times; /* how many times --watch shows the status; 0: no limit */
 };
+
+/* Parses the options, and moves the other words to the end.  optind is then the
+ * index of the first such word.  Returns false after printing an error.
+ */
+bool command_line_read_options (struct command_line *line, int count,
+                                char **words);
+/* Parses those other words.  Returns the exit status. */
+int command_line_read_command (struct command_line *line, int count,
+                               char **words);
+/* Runs the same command for line->volume on PEER, like remote_forward. */
+int command_line_forward (const struct command_line *line,
+                          const struct conf_node *peer);
 
 static inline bool
 is_given (const struct command_line *line, enum option_id option)

@@ -14,8 +14,8 @@
 enum { COMMANDS_MAX = 96, OPTION_WIDTH = 17 };
 
 static const char *const headings[GROUPS] = {
-  [GROUP_STATE] = "Status",      [GROUP_VOLUMES] = "Volumes",
-  [GROUP_NODES] = "Nodes",       [GROUP_DATA] = "Data",
+  [GROUP_DAILY] = "Daily work",  [GROUP_PAIR] = "The pair",
+  [GROUP_VOLUMES] = "Volumes",   [GROUP_STATE] = "Monitoring",
   [GROUP_RECOVERY] = "Recovery",
 };
 
@@ -24,8 +24,7 @@ help_show (void)
 {
   const struct duetctl_command *command;
 
-  printf ("Usage: duetctl COMMAND [VOLUME] [OPTION...]\n"
-          "       duetctl COMMAND --help\n");
+  printf ("Usage: duetctl COMMAND [VOLUME] [OPTION...] [--help]\n");
   for (enum command_group group = 0; group < GROUPS; group++) {
     printf ("%s:\n", headings[group]);
     for (command = duetctl_commands; command->name != NULL; command++)
