@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib/functions.sh"
 
 if nm -Du "$DUETCTL" | grep -E ' (nbd|curl|gnutls)_'; then
-  fail 'add these functions to replicator/duetctl/libraries.c'
+  fail 'add these functions to replicator/duetctl/run/libraries.c'
 fi
 
 : > "$dir/libnbd.so.0"
