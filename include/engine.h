@@ -350,7 +350,7 @@ struct engine_stats {
 
 enum {
   ENGINE_REASON = 640, /* longest reason, with its zero byte */
-  ENGINE_WARNINGS = 13 + PATHS_MAX,
+  ENGINE_WARNINGS = 14 + PATHS_MAX,
   /* Maximum number of clients that the status lists. */
   ENGINE_CLIENTS = 8,
 };

@@ -25,6 +25,9 @@ enum {
 struct arbiter {
   struct etcd *etcd;
   char prefix[ETCD_KEY_MAX - ID_TEXT];
+  /* The key that had a generation most recently, and its revision. */
+  uint64_t volume, revision;
+  bool is_old, was_old; /* the last answer, or any, had an older revision */
 };
 
 /* ----------------------------------------------------------------- value */
@@ -188,6 +191,24 @@ fill (struct arbiter_answer *answer, enum etcd_outcome outcome,
     arbiter_parse (present, &answer->value) && answer->value.volume == volume;
 }
 
+/* Refuses a key from a backup.  etcd.c notices a restored etcd only until the
+ * writes of other volumes have raised its revision again.
+ */
+static void
+refuse_if_old (struct arbiter *arbiter, struct arbiter_answer *answer)
+{
+  arbiter->is_old = answer->understood &&
+    answer->value.volume == arbiter->volume &&
+    answer->revision < arbiter->revision;
+  arbiter->was_old |= arbiter->is_old;
+  if (arbiter->is_old)
+    *answer = (struct arbiter_answer){ .result = ARBITER_UNREACHABLE };
+  else if (answer->understood) {
+    arbiter->volume = answer->value.volume;
+    arbiter->revision = answer->revision;
+  }
+}
+
 void
 arbiter_read (struct arbiter *arbiter, uint64_t volume,
               struct arbiter_answer *answer)
@@ -197,6 +218,7 @@ arbiter_read (struct arbiter *arbiter, uint64_t volume,
 
   name_key (arbiter, volume, key);
   fill (answer, etcd_read (arbiter->etcd, key, &present), &present, volume);
+  refuse_if_old (arbiter, answer);
 }
 
 void
@@ -212,6 +234,7 @@ arbiter_swap (struct arbiter *arbiter, uint64_t revision,
   if (arbiter_format (value, &wanted))
     outcome = etcd_swap (arbiter->etcd, key, &wanted, &present);
   fill (answer, outcome, &present, value->volume);
+  refuse_if_old (arbiter, answer);
 }
 
 static const char placeholder[] = "reserved by duetctl";
@@ -243,9 +266,24 @@ arbiter_release (struct arbiter *arbiter, uint64_t volume)
     etcd_delete (arbiter->etcd, key);
 }
 
+bool
+arbiter_has_lost_data (const struct arbiter *arbiter)
+{
+  return arbiter->was_old || etcd_has_lost_data (arbiter->etcd);
+}
+
+void
+arbiter_forget (struct arbiter *arbiter)
+{
+  arbiter->revision = 0;
+  etcd_forget (arbiter->etcd);
+}
+
 const char *
 arbiter_reason (const struct arbiter *arbiter)
 {
+  if (arbiter->is_old)
+    return "the volume's key has gone backwards (restored from a backup?)";
   return etcd_last_reason (arbiter->etcd);
 }
 

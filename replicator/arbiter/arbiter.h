@@ -49,6 +49,13 @@ bool arbiter_reserve (struct arbiter *arbiter, uint64_t volume);
  */
 bool arbiter_release (struct arbiter *arbiter, uint64_t volume);
 
+/* Has etcd ever lost data that this client had seen?  Calls fail for as long as
+ * etcd answers with older data.
+ */
+bool arbiter_has_lost_data (const struct arbiter *arbiter);
+/* Makes the next call accept older data. */
+void arbiter_forget (struct arbiter *arbiter);
+
 /* Returns why the last call has failed. */
 const char *arbiter_reason (const struct arbiter *arbiter);
 

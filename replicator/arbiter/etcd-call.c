@@ -198,8 +198,11 @@ finish_request (struct etcd *etcd, struct endpoint *endpoint, CURLcode result,
   }
   else {
     wrong = call->parse (call, endpoint->answer, endpoint->size);
-    if (wrong == NULL)
+    if (wrong == NULL) {
       wrong = check_header (etcd, &call->header);
+      /* A member that lags behind may answer a login, but not a read. */
+      etcd->has_lost_data |= wrong != NULL && call->key != NULL;
+    }
     call->sent |= wrong != NULL;
   }
   if (wrong == NULL) {

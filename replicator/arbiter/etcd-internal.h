@@ -56,6 +56,7 @@ struct etcd {
   uint32_t connect_ms, total_ms, patience_ms;
   uint64_t deadline_ms;      /* time limit of the call in progress */
   struct etcd_header newest; /* header of the newest answer */
+  bool has_lost_data;        /* an answer has contradicted that header */
   char reason[ETCD_REASON_MAX];
   /* Why etcd refuses writes, or "". */
   char refusal[ETCD_REASON_MAX];

@@ -307,6 +307,21 @@ etcd_delete (struct etcd *etcd, const char *key)
   return ask_about_key (etcd, "/v3/kv/deleterange", key, &unused);
 }
 
+bool
+etcd_has_lost_data (const struct etcd *etcd)
+{
+  return etcd->has_lost_data;
+}
+
+void
+etcd_forget (struct etcd *etcd)
+{
+  etcd->newest.revision = 0;
+  /* With several URLs, one of them may belong to another cluster by mistake. */
+  if (etcd->count == 1)
+    etcd->newest.cluster = 0;
+}
+
 const char *
 etcd_last_reason (const struct etcd *etcd)
 {

@@ -88,6 +88,13 @@ enum etcd_outcome etcd_swap (struct etcd *etcd, const char *key,
  */
 bool etcd_delete (struct etcd *etcd, const char *key);
 
+/* Has an answer ever had an older revision, or come from another cluster?  Such
+ * answers count as failures.
+ */
+bool etcd_has_lost_data (const struct etcd *etcd);
+/* Makes the next call accept such an answer. */
+void etcd_forget (struct etcd *etcd);
+
 /* Returns why the last call has failed, as one sentence for a log. */
 const char *etcd_last_reason (const struct etcd *etcd);
 

@@ -185,6 +185,8 @@ problems_of_status (const json_t *status)
   check_copies (problems, status);
   check_snapshots (problems, name, json_object_get (status, "snapshots"));
   check_paths (problems, json_object_get (status, "peer"));
+  if (reason_of_text (text_at (status, "reason")) == REASON_ETCD_BOTH_BEHIND)
+    problems_add (problems, PROBLEM_ETCD, "", "%s", text_at (status, "reason"));
   check_arbiter (problems, json_object_get (status, "arbiter"));
   problems_add_mirrors (problems, json_object_get (status, "mirrors"));
   return problems;

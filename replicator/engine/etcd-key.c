@@ -56,6 +56,26 @@ note_writable_locked (struct engine *engine)
   snprintf (engine->arbiter_refusal, ETCD_REASON_MAX, "%s", refusal);
 }
 
+/* Records a loss of data in etcd, which is reported until the node restarts.
+ * A node that serves alone then accepts the older data.  It must replace an old
+ * key before the outdated peer uses it, or stop if the peer was faster.
+ */
+static void
+note_damage_locked (struct engine *engine, const struct arbiter_answer *answer)
+{
+  bool is_foreign = answer->revision != 0 && !answer->understood;
+  struct core_view view;
+
+  engine->arbiter_damage = is_foreign ? REASON_ETCD_FOREIGN_KEY : REASON_NONE;
+  if (!arbiter_has_lost_data (engine->arbiter))
+    return;
+  engine->arbiter_damage = REASON_ETCD_LOST_DATA;
+  core_view (engine->core, &view);
+  if (answer->result == ARBITER_UNREACHABLE && view.serving &&
+      !view.record.both && view.attempt == GEN_NONE)
+    arbiter_forget (engine->arbiter);
+}
+
 static void
 run_key (void *opaque, void *data)
 {
@@ -73,6 +93,7 @@ run_key (void *opaque, void *data)
   pthread_mutex_lock (&engine->lock);
   note_answer_locked (engine, &answer);
   note_writable_locked (engine);
+  note_damage_locked (engine, &answer);
   engine_step_locked (engine, &event);
   engine_unlock_and_send (engine);
 }

@@ -455,6 +455,7 @@ struct engine {
   uint64_t refused_ms; /* when a link was last refused; 0: never */
   /* True if a link was refused since the last failed attempt to connect. */
   bool refused_again;
+  enum reason arbiter_damage; /* what is wrong with the data in etcd */
   char arbiter_reason[ETCD_REASON_MAX];  /* why etcd does not answer, or "" */
   char arbiter_refusal[ETCD_REASON_MAX]; /* why etcd refuses writes, or "" */
   bool etcd_stopped; /* the node is stopping: send no more requests to etcd */

@@ -59,7 +59,10 @@ on_down (void *opaque, uint32_t link, const char *why, bool peer_closed)
   core_view (engine->core, &view);
   if (engine->dropped_link == link)
     why = reason_text (engine->drop_reason);
-  if (!view.refused) /* a refusal has already been logged */
+  /* A refusal has already been logged.  It replaces an earlier error. */
+  if (view.refused)
+    engine->refused[0] = '\0';
+  else
     engine_log_once_locked (engine, "link to %s closed: %s",
                             engine->config.peer, why);
   engine_step_locked (engine, &event);

@@ -15,6 +15,22 @@
 
 /* -------------------------------------------------------------- reason */
 
+/* A node takes over by itself, unless etcd is down or blocks its copy. */
+static const char *
+how_to_serve_with_etcd (const struct core_view *view)
+{
+  switch (view->reason) {
+  case REASON_ETCD_PEER_AHEAD:
+  case REASON_ETCD_FORGOT:
+  case REASON_ETCD_BOTH_BEHIND:
+  case REASON_ETCD_UNKNOWN_GENERATION:
+    return reason_text (REASON_SERVE_RECOVER);
+  case REASON_ETCD_ALONE_UNREACHED:
+    return reason_text (REASON_SERVE_NO_WITNESS);
+  default: return "";
+  }
+}
+
 /* Returns a hint that says what would make this node serve without its peer, or
  * "" if no hint applies.
  */
@@ -24,9 +40,13 @@ how_to_serve (const struct engine *engine, const struct core_view *view)
   const struct gen_record *record = &view->record;
   bool alone = view->state == STATE_CANDIDATE || view->state == STATE_WAITING;
 
-  /* With arbiter=etcd, the core's message needs no additional hint. */
+  if (view->reason == REASON_RESYNC_WAITS ||
+      view->reason == REASON_FAILED_EARLIER)
+    return record->history_count > 0 ? reason_text (REASON_SERVE_FORCE) : "";
   if (engine->arbiter != NULL)
-    return "";
+    return how_to_serve_with_etcd (view);
+  if (view->reason == REASON_DISCARDED_WAITS)
+    return reason_text (REASON_SERVE_FORCE);
   if (!alone || view->linked || view->refused || view->peer_paused ||
       !record->both || record->data != DATA_CURRENT || view->needs_peer)
     return "";
@@ -296,6 +316,8 @@ warn_of_arbiter_locked (const struct engine *engine,
 {
   status->arbiter_writable = status->view.arbiter_reached &&
     engine->arbiter_refusal[0] == '\0';
+  if (engine->arbiter_damage != REASON_NONE)
+    warn (status, PROBLEM_ETCD, "%s", reason_text (engine->arbiter_damage));
   if (engine->arbiter_refusal[0] != '\0')
     warn (status, PROBLEM_ETCD, ENGINE_READ_ONLY_ETCD, engine->arbiter_refusal);
 }

@@ -141,7 +141,17 @@ REASON (SERVE_HOLDER,
 REASON (SERVE_ANY, "; the next client makes this node primary")
 
 REASON (SERVE_MANUAL,
-        "; takeover=manual: to make it primary, restart it with takeover=any")
+        "; takeover=manual: if the peer is off, run duetctl promote --force")
+
+REASON (SERVE_FORCE,
+        "; if the peer's copy is lost, run duetctl promote --force")
+
+REASON (SERVE_RECOVER,
+        "; if the other copy is lost permanently, run duetctl witness recover")
+
+REASON (
+  SERVE_NO_WITNESS,
+  "; start one of them, or see \"If the witness and a host are down\" in docs/failover.md")
 
 /* A disk was replaced while no client was connected. **Lost:** writes that only
  * the old disk had.
@@ -149,13 +159,13 @@ REASON (SERVE_MANUAL,
 ADVICE (BLANK_HERE_NOT_CHOSEN,
         "this node is blank, and the peer does not know whether its copy is "
         "current",
-        "connect through the volume's proxy, or, if the peer has "
-        "takeover=any, with any client")
+        "connect through the volume's proxy, or, if the old disk is lost, "
+        "run duetctl promote --force on the peer")
 ADVICE (BLANK_THERE_NOT_CHOSEN,
         "the peer is blank, and this node does not know whether its copy is "
         "current",
-        "connect through the volume's proxy, or, if this node has "
-        "takeover=any, with any client")
+        "connect through the volume's proxy, or, if the old disk is lost, "
+        "run duetctl promote --force here")
 
 /* --- State syncing */
 
@@ -597,7 +607,13 @@ REASON (ETCD_BOTH_BEHIND,
 ADVICE (ETCD_UNKNOWN_GENERATION, "etcd does not know this generation",
         "start the peer, too")
 
-/* First find the program that has changed the key. */
+ADVICE (
+  ETCD_LOST_DATA, "etcd has lost data, so a failover may be impossible",
+  "run duetctl witness replace; with an etcd of your own, restart both nodes")
+
+/* If `duetctl witness` was interrupted, run it again instead. Otherwise, first
+ * find the program that has changed the key.
+ */
 ADVICE (ETCD_FOREIGN_KEY,
         "the volume's key in etcd has a value that does not belong to this "
         "volume",
@@ -629,16 +645,15 @@ REASON (CLIENT_KNOWS_BETTER,
 ADVICE (CLIENT_UNKNOWN,
         "the peer is not connected, and this client cannot show that this "
         "copy is current",
-        "connect through the proxy that was used before, or restart this node "
-        "with takeover=any")
-ADVICE (CLIENT_UNKNOWN_SOLO,
-        "this node has served no client since it is alone, and this client "
-        "cannot show that this copy is current",
-        "connect through the proxy that was used before, or restart this node "
-        "with takeover=any")
+        "connect through the proxy that was used before, or see duetctl status")
+ADVICE (
+  CLIENT_UNKNOWN_SOLO,
+  "this node has served no client since it is alone, and this client "
+  "cannot show that this copy is current",
+  "use the earlier proxy; if the peer is off, run duetctl promote --force")
 
 REASON (MANUAL,
-        "takeover=manual: to promote this backup, restart it with takeover=any")
+        "takeover=manual: to promote this backup, run duetctl promote --force")
 
 REASON (DIVERGED, "both copies were written independently")
 

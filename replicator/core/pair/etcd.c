@@ -422,12 +422,17 @@ etcd_on_answer (struct core *core, const struct core_event *event)
 
 /* Should this node write the present generation to a missing or old key?  Only
  * one node of a pair in sync does so, and it does not wait for the result.
+ *
+ * A solo node replaces an old key too.  Otherwise, an etcd that was restored
+ * from a backup would let the outdated peer take over.
  */
 static bool
 should_publish (const struct core *core)
 {
   const struct gen_record *record = &core->record;
 
+  if (!record->both)
+    return core->etcd_key.state == KEY_OLDER && core_may_serve (core);
   return core->phase == LINK_DECIDED && core->peering.relation == REL_SYNC &&
     core->peering.peer_joined && core->change.kind == GEN_NONE &&
     record_is_saved (core) && core->peering.switching == SWITCH_NONE &&

@@ -9,7 +9,7 @@ int
 run_clients (const struct command_line *line)
 {
   struct client_query query = { .volume = line->words[0],
-                                .peer_via = line->options[OPTION_PEER_VIA] };
+                                .peer_via = line->peer_via };
   struct volume_conf *conf;
 
   /* The first host also needs an answer if the volume is missing here. */

@@ -12,7 +12,7 @@
 #include "base/fileio.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/host/task.h"
-#include "duetctl/volume/volumes.h"
+#include "duetctl/run/remote.h"
 #include "instance.h"
 
 enum {
@@ -91,41 +91,32 @@ instance_delete_file (const char *id)
 
 /* -------------------------------------------------------------------- ssh */
 
-/* Runs instance.sh.  ADDRESS is NULL, except for an installation.  The words
- * pass through a shell, so they must be plain.  Returns the output, or NULL.
+/* Runs instance.sh.  ADDRESS is NULL, except for an installation.  Returns the
+ * output, or NULL.
  */
 static json_t *
 run_script (const struct instance *instance, const char *action,
             const char *address)
 {
-  const char *words[] = {
-    "ssh",  "-oConnectTimeout=10", "-oServerAliveInterval=10",
-    "--",   instance->destination, "bash -s",
-    action, instance->id,          address,
-    NULL
-  };
+  const char *words[] = { action, instance->id, address, NULL };
 
-  return run_for_text (words, script,
-                       address != NULL ? INSTALL_MS : COMMAND_MS);
+  return remote_script ("ssh", instance->destination, script, words,
+                        address != NULL ? INSTALL_MS : COMMAND_MS);
 }
 
-/* Finds the name or address that ssh connects to.  Returns false after printing
- * an error.
+/* Finds the name or address that ssh connects to.  It must be plain, because it
+ * is written into a unit file.  Returns false after printing an error.
  */
 static bool
-find_address (const char *destination, char address[INSTANCE_TEXT])
+find_address (const char *destination, char address[CONF_HOST])
 {
   static const char plain[] = "abcdefghijklmnopqrstuvwxyz"
                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_";
-  const char *words[] = { "ssh", "-T", "-G", "--", destination, NULL };
-  bool is_word = strlen (destination) < INSTANCE_TEXT &&
-    strpbrk (destination, " \t\n") == NULL;
-  json_t *settings = is_word ? run_for_text (words, "", COMMAND_MS) : NULL;
 
-  copy_line (settings != NULL ? json_string_value (settings) : "", "hostname ",
-             address);
-  json_decref (settings);
-  if (address[0] != '\0' && address[strspn (address, plain)] == '\0')
+  if (strlen (destination) < INSTANCE_TEXT &&
+      strpbrk (destination, " \t\n") == NULL &&
+      remote_resolve ("ssh", destination, address) != 0 &&
+      address[strspn (address, plain)] == '\0')
     return true;
   complain ("\"%s\": give one host as for ssh, such as root@192.0.2.3.",
             destination);
@@ -167,7 +158,7 @@ bool
 instance_install (struct apply *apply, const char *destination,
                   struct instance *instance)
 {
-  char address[INSTANCE_TEXT];
+  char address[CONF_HOST];
   json_t *output;
   bool done;
 
@@ -195,7 +186,7 @@ instance_install (struct apply *apply, const char *destination,
 }
 
 bool
-instance_start (const struct instance *instance, bool *exists)
+instance_start (const struct instance *instance, bool *runs)
 {
   json_t *output = run_script (instance, "start", NULL);
 
@@ -205,7 +196,7 @@ instance_start (const struct instance *instance, bool *exists)
               instance->destination);
     return false;
   }
-  *exists = strstr (json_string_value (output), "running\n") != NULL;
+  *runs = strstr (json_string_value (output), "running\n") != NULL;
   json_decref (output);
   return true;
 }

@@ -39,10 +39,10 @@ bool instance_install (struct apply *apply, const char *destination,
  * error.
  */
 bool instance_undo (struct apply *apply, const char *id);
-/* Starts the instance if it still has its data, and sets *EXISTS.  Returns
+/* Starts the instance if it can, and sets *RUNS.  If its machine does not answer, returns
  * false after printing an error.
  */
-bool instance_start (const struct instance *instance, bool *exists);
+bool instance_start (const struct instance *instance, bool *runs);
 /* Removes the instance and its files.  If its machine does not answer, only the
  * files are removed.  Returns false after printing an error.
  */

@@ -5,7 +5,7 @@
 # contains this script, and sends it to bash by ssh.
 #
 #   install ID ADDRESS  prints the URL and the credentials of a new instance
-#   start ID            prints "running", or "missing" if the data is lost
+#   start ID            prints "running", or "missing" if etcd cannot start
 #   remove ID
 #
 # An instance has its own unit, port, data and certificate authority.  If the
@@ -116,6 +116,25 @@ free_port ()
   echo $port
 }
 
+# An old database could let an outdated node take over, whereas an empty one
+# lets no node take over.  So etcd never starts with a copy of its database.  A
+# copy has another time of creation.
+write_guard ()
+{
+  cat > "$folder/guard" << 'END'
+now=$(TZ=UTC stat -c %w data/member/snap/db 2> /dev/null)
+[ -d data ] && [ "$now" != "$(cat created 2> /dev/null)" ] || exit 0
+if [ "$1" = record ]; then
+  echo "$now" > created
+else
+  echo 'The database was replaced, and is not used: duetctl witness replace'
+  rm -rf data.unused
+  mv -T data data.unused || exit
+fi
+sync -f .
+END
+}
+
 # write_unit URL.  The only member needs no peer port, so it gets a unix socket.
 # Without compaction, etcd would reach its quota and refuse writes.  At lower
 # log levels, etcd logs each request that has a client certificate.
@@ -135,6 +154,8 @@ Type=notify
 User=etcd
 WorkingDirectory=$folder
 Environment=GOGC=50 ETCD_UNSUPPORTED_ARCH=$architecture
+ExecStartPre=/bin/sh guard check
+ExecStartPost=/bin/sh guard record
 ExecStart=/usr/bin/etcd --name=witness --data-dir=data \\
   --listen-client-urls=https://0.0.0.0:${1##*:} --advertise-client-urls=$1 \\
   --listen-peer-urls=unix://peer:0 --trusted-ca-file=authority.pem \\
@@ -189,6 +210,7 @@ install_instance ()
   # Without the authority's key, nobody can create further certificates.
   cd /
   rm -r "$folder/new"
+  write_guard
   chown -R etcd: "$folder"
   write_unit "$url"
   systemctl daemon-reload
@@ -197,8 +219,7 @@ install_instance ()
 
 start_instance ()
 {
-  if [ -e "$unit_file" ] && [ -d "$folder/data/member" ]; then
-    start_unit
+  if [ -e "$unit_file" ] && [ -d "$folder/data/member" ] && (start_unit); then
     echo running
   else
     echo missing

@@ -10,6 +10,7 @@
 #include "duetctl/host/task.h"
 #include "duetctl/commands.h"
 #include "duetctl/volume/create.h"
+#include "health.h"
 #include "instance.h"
 
 static const char risk[] = "If a host loses its network, it continues to "
@@ -103,7 +104,7 @@ move_to_new (struct apply *apply, const struct command_line *line)
 }
 
 /* If the witness is already on this machine, the command was interrupted, or
- * the machine was reinstalled.
+ * the witness has lost its data.
  */
 static bool
 is_same_machine (const struct apply *apply, const struct command_line *line,
@@ -117,13 +118,15 @@ static int
 replace (struct apply *apply, const struct command_line *line)
 {
   struct instance current;
-  bool exists = false;
+  bool runs = false;
   int status;
 
   if (is_same_machine (apply, line, &current) &&
-      !instance_start (&current, &exists))
+      !instance_start (&current, &runs))
     return EXIT_UNREACHABLE;
-  status = exists ? move_to (apply, line, &current) : move_to_new (apply, line);
+  /* A new instance is safe whatever has happened to the current one. */
+  status = runs && health_check_pair (apply) ? move_to (apply, line, &current)
+                                             : move_to_new (apply, line);
   if (status == EXIT_OK)
     printf ("The witness is %s.\n", line->words[0]);
   return status;
@@ -188,10 +191,13 @@ run_witness_show (const struct command_line *line)
     printf ("The pair has no witness.  %s\nTo add one, run: duetctl witness "
             "add root@HOST\n",
             risk);
-  else if (survey_check_etcd (pair))
+  else if (health_check_host (pair))
     printf ("etcd answers at %s.\n", conf_value (pair, "etcd"));
   else
     status = EXIT_UNREACHABLE;
+  if (status != EXIT_OK && read_current (pair, &current))
+    complain ("to repair the witness, run: duetctl witness replace %s",
+              current.destination);
   conf_free (pair);
   return status;
 }

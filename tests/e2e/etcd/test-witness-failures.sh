@@ -6,12 +6,6 @@
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/witness-functions.sh
 
-# does HOST VOLUME COMMAND: runs the qemu-io COMMAND.
-does ()
-{
-  timeout 30 qemu-io -f raw -c "$3" "$(uri "$1" "$2")" || fail "$*"
-}
-
 in_sync ()
 {
   succeeds alpha wait insync idle --timeout=60

@@ -80,6 +80,13 @@ has_instances 1
 [ "$(other_etcd get --print-value-only mine)" = precious ] ||
   fail 'the other etcd has lost its data'
 
+echo 'Replace a witness that has lost its database'
+change_witness 'rm -r data'
+refused_at 3 'witness replace root@192.0.2.3' alpha witness
+succeeds alpha witness replace root@192.0.2.3 --yes
+has_instances 1
+all_have '.problems == []'
+
 echo 'Replace a lost witness while a resync waits for it'
 on_machine beta systemctl stop duet@idle
 await alpha idle '.state == "solo"'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
 # takeover=manual: a backup that has lost its peer takes over for nobody,
-# says how to promote it, and is promoted so: restarted with takeover=any.
+# says how to promote it, and is promoted so.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/volume-functions.sh
 
@@ -12,14 +12,13 @@ nbdsh "$proxy_uri" 'h.pwrite(b"x" * 4096, 4096)'
 kill_node a
 wait_state b candidate
 wait_for 20 "node_status b .reason | grep -q \
-  'takeover=manual: to make it primary, restart it with takeover=any'" ||
+  'takeover=manual: if the peer is off, run duetctl promote --force'" ||
   fail "$(node_status b .reason)"
 wait_for 20 "grep -q 'does not serve: takeover=manual: to promote' \
   '$dir/b.log'" || fail 'the proxy did not ask, or was not told why'
 [ "$(node_state b)" = candidate ] || fail "b is $(node_state b)"
 
-stop_node b
-start_node b takeover=any
+ctl b promote --force || fail "$(cat "$dir/says")"
 nbdsh "$proxy_uri" '
 assert h.pread(4096, 4096) == b"x" * 4096
 h.pwrite(b"y" * 4096, 4096)'

@@ -52,3 +52,25 @@ all_have ()
     done
   done
 }
+
+# does HOST VOLUME COMMAND: runs the qemu-io COMMAND.
+does ()
+{
+  timeout 30 qemu-io -f raw -c "$3" "$(uri "$1" "$2")" || fail "$*"
+}
+
+# change_witness COMMAND: runs COMMAND in the folder of the stopped witness.
+change_witness ()
+{
+  on_machine gamma sh -ec 'cd /var/lib/duet-witness/*
+    systemctl stop "duet-witness-${PWD##*/}"
+    eval "$0"
+    systemctl start "duet-witness-${PWD##*/}"' "$1"
+}
+
+# monitor_says HOST PATTERN
+monitor_says ()
+{
+  wait_for 30 "duetctl_at $1 monitor; grep -q '$2' '$dir/says'" ||
+    fail "$(cat "$dir/says")"
+}

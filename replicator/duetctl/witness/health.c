@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * health.c: compares the keys in the witness with the status of the nodes.
+ */
+#include "arbiter/arbiter.h"
+#include "conf/problems.h"
+#include "duetctl/host/host.h"
+#include "health.h"
+
+/* A node notices a missing or old key only at its next read, seconds later. */
+static bool
+has_lost_key (const struct volume_conf *conf, const json_t *status)
+{
+  uint64_t epoch = number_at (json_object_get (status, "generation"), "epoch");
+  struct arbiter_answer answer = { .result = ARBITER_UNREACHABLE };
+  char error[OPTION_ERROR];
+  struct arbiter *arbiter;
+
+  /* A volume that was created on one host gets its key when the peer joins. */
+  if (json_array_size (json_object_get (status, "members")) != CONF_NODES)
+    return false;
+  arbiter = survey_open_etcd (conf, error, sizeof error);
+  if (arbiter != NULL)
+    arbiter_read (arbiter, strtoull (text_at (status, "volume"), NULL, 16),
+                  &answer);
+  arbiter_free (arbiter);
+  return answer.result == ARBITER_DONE &&
+    (!answer.understood || answer.value.gen.epoch < epoch);
+}
+
+static bool
+uses_witness (const struct volume_conf *pair, const struct volume_conf *conf)
+{
+  const char *url = conf != NULL ? conf_value (conf, "etcd") : NULL;
+
+  return url != NULL && conf_find (pair, "etcd") != NULL &&
+    strcmp (url, conf_value (pair, "etcd")) == 0;
+}
+
+/* STATUS is that of a node of the volume NAME, or NULL. */
+static bool
+check_node (const struct volume_conf *pair, const char *name,
+            const json_t *status)
+{
+  json_auto_t *problems = problems_of_status (status);
+  const json_t *problem = problems_find (problems, PROBLEM_ETCD, NULL);
+  struct volume_conf *conf = volume_read_conf (name);
+  bool good = !uses_witness (pair, conf) ||
+    (problem == NULL && !has_lost_key (conf, status));
+
+  if (!good)
+    complain (
+      "%s: %s.", name,
+      problem != NULL
+        ? text_at (problem, "text")
+        : "etcd has lost data, or has never had the volume's current key");
+  conf_free (conf);
+  return good;
+}
+
+bool
+health_check_host (const struct volume_conf *pair)
+{
+  struct volumes volumes;
+  bool good = true;
+
+  if (!survey_check_etcd (pair) || !list_read_volumes (&volumes))
+    return false;
+  for (size_t i = 0; i < volumes.count; i++) {
+    const struct volume *volume = &volumes.list[i];
+    json_auto_t *status = volume_ask_status (volume->name, volume->conf);
+
+    good &= check_node (pair, volume->name, status);
+  }
+  volumes_free (&volumes);
+  return good;
+}
+
+bool
+health_check_pair (struct apply *apply)
+{
+  json_t *surveys[HOSTS] = { NULL, NULL }, *here;
+  bool good = survey_check_etcd (apply->pair) &&
+    step_survey (apply, NULL, surveys);
+  const char *name;
+
+  json_object_foreach (json_object_get (surveys[HERE], "volumes"), name, here) {
+    const json_t *there = survey_volume (surveys[THERE], name);
+
+    /* An interrupted command has yet to move this volume. */
+    if (survey_changes_arbiter (here) || survey_changes_arbiter (there))
+      continue;
+    good = good &&
+      check_node (apply->pair, name, json_object_get (here, "status")) &&
+      check_node (apply->pair, name, json_object_get (there, "status"));
+  }
+  json_decref (surveys[HERE]);
+  json_decref (surveys[THERE]);
+  return good;
+}
