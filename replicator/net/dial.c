@@ -38,13 +38,14 @@ count_of (const struct dial *dial, enum try_stage stage)
 }
 
 static void
-end_try (struct dial_try *try, const char *why)
+end_try (struct dial_try *try, int error)
 {
   if (try->fd != -1)
     close (try->fd);
   try->fd = -1;
   try->stage = TRY_ENDED;
-  try->why = why;
+  try->error = error;
+  try->why = error != 0 ? strerrordesc_np (error) : NULL;
 }
 
 static void
@@ -56,7 +57,7 @@ start (struct dial_try *try, int max_segment)
                     SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   try->stage = TRY_CONNECTING;
   if (try->fd == -1) {
-    end_try (try, strerrordesc_np (errno));
+    end_try (try, errno);
     return;
   }
   setsockopt (try->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
@@ -66,7 +67,7 @@ start (struct dial_try *try, int max_segment)
   if (connect (try->fd, (struct sockaddr *) &try->address.sockaddr,
                try->address.length) == -1 &&
       errno != EINPROGRESS)
-    end_try (try, strerrordesc_np (errno));
+    end_try (try, errno);
 }
 
 /* Starts to connect to the next address, if there is one and it is due.
@@ -106,7 +107,7 @@ take_socket (struct dial *dial, struct dial_try *winner)
   winner->fd = -1;
   for (size_t i = 0; i < dial->count; i++)
     if (dial->tries[i].stage == TRY_CONNECTING) {
-      end_try (&dial->tries[i], NULL);
+      end_try (&dial->tries[i], 0);
       dial->tries[i].stage = TRY_WAITING;
     }
   winner->stage = TRY_CONNECTED;
@@ -132,7 +133,7 @@ find_connected (struct dial *dial)
     getsockopt (polls[i].fd, SOL_SOCKET, SO_ERROR, &error, &length);
     if (error == 0)
       return &dial->tries[i];
-    end_try (&dial->tries[i], strerrordesc_np (error));
+    end_try (&dial->tries[i], error);
   }
   return NULL;
 }
@@ -160,8 +161,10 @@ void
 dial_reject (struct dial *dial, const char *why)
 {
   for (size_t i = 0; i < dial->count; i++)
-    if (dial->tries[i].stage == TRY_CONNECTED)
-      end_try (&dial->tries[i], why);
+    if (dial->tries[i].stage == TRY_CONNECTED) {
+      end_try (&dial->tries[i], 0);
+      dial->tries[i].why = why;
+    }
 }
 
 void
@@ -198,8 +201,7 @@ rank (const struct dial_try *try)
     return RANK_CONNECTED;
   if (try->why == NULL)
     return RANK_SILENT;
-  return strcmp (try->why, strerrordesc_np (ECONNREFUSED)) == 0 ? RANK_REFUSED
-                                                                : RANK_ERROR;
+  return try->error == ECONNREFUSED ? RANK_REFUSED : RANK_ERROR;
 }
 
 bool
@@ -227,5 +229,5 @@ dial_end (struct dial *dial)
 {
   for (size_t i = 0; i < dial->count; i++)
     if (dial->tries[i].stage == TRY_CONNECTING)
-      end_try (&dial->tries[i], NULL);
+      end_try (&dial->tries[i], 0);
 }

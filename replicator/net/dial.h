@@ -29,6 +29,7 @@ struct dial {
     /* Why the attempt has failed, as static text; NULL if there was no answer.
      */
     const char *why;
+    int error; /* the errno behind "why", or 0 */
   } tries[LOOKUP_ADDRESSES];
   size_t count;
   int max_segment;  /* largest TCP segment, set by the caller; 0: no limit */
