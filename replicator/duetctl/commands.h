@@ -31,6 +31,10 @@ enum option_id {
   OPTION_OWN_RECORD,
   OPTION_NO_QUORUM,
   OPTION_WRITING,
+  OPTION_RECORDS,
+  OPTION_REFRESH,
+  OPTION_NEED,
+  OPTION_NO_UNDO,
   OPTION_DRY_RUN,
   OPTION_FULL,
   OPTION_YES,
@@ -162,6 +166,17 @@ is_given (const struct command_line *line, enum option_id option)
   return line->options[option] != NULL;
 }
 
+/* With --json, prints ANSWER.  Returns true if the caller has to print it as
+ * text instead.  ANSWER may be NULL.
+ */
+static inline bool
+commands_needs_text (const struct command_line *line, const json_t *answer)
+{
+  if (answer != NULL && is_given (line, OPTION_JSON))
+    duetctl_show_json (answer);
+  return answer != NULL && !is_given (line, OPTION_JSON);
+}
+
 /* Is this command called NAME, or is it in the group NAME, as "snapshot create"
  * is in "snapshot"?
  */
@@ -212,7 +227,6 @@ int run_resize (const struct command_line *line);
 int run_snapshots (const struct command_line *line);
 int run_snapshot_create (const struct command_line *line);
 int run_snapshot_delete (const struct command_line *line);
-int run_group_create (const struct command_line *line);
 int run_group_delete (const struct command_line *line);
 int run_changes (const struct command_line *line);
 int run_rollback (const struct command_line *line);

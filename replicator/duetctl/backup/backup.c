@@ -47,7 +47,7 @@ struct backup {
   struct nbd_handle *image;
   struct plan plan;
   uint64_t done; /* how many bytes of the plan were copied */
-  uint64_t began_ms, shown_ms, copied;
+  uint64_t began_ms, shown_ms, copied, checkpoint;
 };
 
 /* --------------------------------------------------------------- source */
@@ -101,18 +101,11 @@ read_state (const struct backup *backup)
 static bool
 write_state (struct backup *backup, uint64_t offset)
 {
-  char *text;
+  CLEANUP_FREE char *text = format_text ("%s\ncopied %" PRIu64 "\n",
+                                         backup->source.identity, offset);
 
-  if (nbd_flush (backup->image, 0) == -1)
-    return false;
-  if (asprintf (&text, "%s\ncopied %" PRIu64 "\n", backup->source.identity,
-                offset) == -1)
-    abort ();
-  bool written = fileio_replace (backup->state, text, 0600, FILEIO_OWN_GROUP) ==
-    0;
-
-  free (text);
-  return written;
+  return nbd_flush (backup->image, 0) == 0 &&
+    fileio_replace (backup->state, text, 0600, FILEIO_OWN_GROUP) == 0;
 }
 
 /* Creates a new backup file.  The state file of any earlier backup is durably
@@ -175,19 +168,14 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
 {
   static uint8_t buffer[PIECE];
 
-  if (zero) {
-    if (nbd_zero (backup->image, length, offset, 0) == 0)
-      return true;
-    complain_of_image (backup);
-    return false;
-  }
-  if (!snapshot_source_read (&backup->source, buffer, length, offset)) {
+  if (!zero &&
+      !snapshot_source_read (&backup->source, buffer, length, offset)) {
     complain ("When that is fixed, run the same command again to resume.");
     return false;
   }
-  backup->copied += length;
+  backup->copied += zero ? 0 : length;
   limit_rate (backup);
-  if ((is_zeros (buffer, length)
+  if ((zero || is_zeros (buffer, length)
          ? nbd_zero (backup->image, length, offset, 0)
          : nbd_pwrite (backup->image, buffer, length, offset, 0)) == 0)
     return true;
@@ -195,12 +183,38 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
   return false;
 }
 
-static uint64_t
-piece_length (const struct extent *extent)
+/* Records from time to time that all data before OFFSET was copied. */
+static bool
+save_progress (struct backup *backup, uint64_t offset)
 {
-  uint64_t most = extent->zero ? ZERO_PIECE : PIECE;
+  backup_progress (backup);
+  if (backup->copied - backup->checkpoint < CHECKPOINT_BYTES)
+    return true;
+  backup->checkpoint = backup->copied;
+  if (write_state (backup, offset))
+    return true;
+  complain ("%s: cannot save the progress: %s", backup->state,
+            strerror (errno));
+  return false;
+}
 
-  return extent->length < most ? extent->length : most;
+/* Only the backup's own plan counts as progress. */
+static bool
+copy_plan (struct backup *backup, const struct plan *plan)
+{
+  for (size_t i = 0; i < plan->count; i++) {
+    const struct extent *extent = &plan->list[i];
+    uint64_t end = extent->offset + extent->length, length;
+
+    for (uint64_t at = extent->offset; at < end; at += length) {
+      length = least (end - at, extent->zero ? ZERO_PIECE : PIECE);
+      backup->done += length;
+      if (!copy_piece (backup, at, length, extent->zero) ||
+          (plan == &backup->plan && !save_progress (backup, at + length)))
+        return false;
+    }
+  }
+  return true;
 }
 
 /* Copies again what an interrupted run has written beyond its last checkpoint,
@@ -212,50 +226,12 @@ copy_again (struct backup *backup, uint64_t from)
 {
   struct plan written = { .size = backup->plan.size };
   bool copied = nbd_reader_make_plan (&written, backup->image, PLAN_FLAGGED);
-  uint64_t length;
 
   nbd_reader_clip_plan (&written, from);
-  for (size_t i = 0; i < written.count; i++) {
-    struct extent extent = written.list[i];
-
-    for (; copied && extent.length > 0;
-         extent.offset += length, extent.length -= length) {
-      length = piece_length (&extent);
-      copied = copy_piece (backup, extent.offset, length, false);
-    }
-  }
+  copied = copied && copy_plan (backup, &written);
+  backup->checkpoint = backup->copied;
   free (written.list);
   return copied;
-}
-
-static bool
-copy_all (struct backup *backup)
-{
-  uint64_t checkpoint = backup->copied, length;
-
-  for (size_t i = 0; i < backup->plan.count; i++) {
-    struct extent extent = backup->plan.list[i];
-
-    for (; extent.length > 0;
-         extent.offset += length, extent.length -= length) {
-      length = piece_length (&extent);
-      if (!copy_piece (backup, extent.offset, length, extent.zero))
-        return false;
-      backup->done += length;
-      backup_progress (backup);
-      if (backup->copied - checkpoint < CHECKPOINT_BYTES)
-        continue;
-      checkpoint = backup->copied;
-      if (!write_state (backup, extent.offset + length)) {
-        complain ("%s: cannot save the progress: %s", backup->state,
-                  strerror (errno));
-        return false;
-      }
-    }
-  }
-  if (isatty (STDERR_FILENO))
-    fprintf (stderr, "\r%40s\r", "");
-  return true;
 }
 
 /* Copies the data, starting at offset FROM.  If FROM is not 0, an earlier run
@@ -271,7 +247,11 @@ copy_from (struct backup *backup, uint64_t from)
   backup->done = backup->plan.total;
   for (size_t i = 0; i < backup->plan.count; i++)
     backup->done -= backup->plan.list[i].length;
-  return copy_all (backup);
+  if (!copy_plan (backup, &backup->plan))
+    return false;
+  if (isatty (STDERR_FILENO))
+    fprintf (stderr, "\r%40s\r", "");
+  return true;
 }
 
 /* ----------------------------------------------------------- entry points */
@@ -376,9 +356,8 @@ find_base (struct backup *backup)
   const char *slash = strrchr (options->file, '/');
   int folder = slash != NULL ? (int) (slash + 1 - options->file) : 0;
 
-  if (asprintf (&backup->base, "%.*s%s.qcow2", folder, options->file,
-                options->since) == -1)
-    abort ();
+  backup->base = format_text ("%.*s%s.qcow2", folder, options->file,
+                              options->since);
   if (access (backup->base, R_OK) == 0)
     return check_base (backup);
   complain ("%s: %s\nThis file has to be the backup of %s.", backup->base,
@@ -485,9 +464,8 @@ run_backup (const struct command_line *line)
   free (only);
   if (status != EXIT_OK)
     return status;
-  if (asprintf (&backup.part, "%s.part", options.file) == -1 ||
-      asprintf (&backup.state, "%s.part.state", options.file) == -1)
-    abort ();
+  backup.part = format_text ("%s.part", options.file);
+  backup.state = format_text ("%s.part.state", options.file);
   snapshot_source_name (&backup.source, options.name, options.since);
   setpriority (PRIO_PROCESS, 0, NICE);
   /* Only the owner may read the backup.  qemu-img inherits the mask. */

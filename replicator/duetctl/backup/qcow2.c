@@ -9,16 +9,12 @@
  * bitmap does not record writes.
  */
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "qcow2.h"
+#include "duetctl/host/host.h"
 #include "duetctl/host/nbd-reader.h"
-#include "duetctl/volume/volumes.h"
-#include "duetctl/duetctl.h"
+#include "qcow2.h"
 
 enum {
   NUMBER = 32,
@@ -32,11 +28,7 @@ static const char label_start[] = "duet-";
 char *
 qcow2_path (const char *path)
 {
-  char *plain;
-
-  if (asprintf (&plain, "%s%s", path[0] == '/' ? "" : "./", path) == -1)
-    abort ();
-  return plain;
+  return format_text ("%s%s", path[0] == '/' ? "" : "./", path);
 }
 
 /* ------------------------------------------------------------------ in use */
@@ -74,23 +66,20 @@ qcow2_await_unlock (const char *file)
 static json_t *
 read_chain (const char *file)
 {
-  char *path = qcow2_path (file);
+  CLEANUP_FREE char *path = qcow2_path (file);
   const char *const words[] = { "qemu-img",        "info", "-U",
                                 "--backing-chain", "-f",   "qcow2",
                                 "--output=json",   path,   NULL };
-  json_t *chain = run_for_json (words);
 
-  free (path);
-  return chain;
+  return run_for_json (words);
 }
 
 uint64_t
 qcow2_size (const char *file)
 {
-  json_t *chain = read_chain (file);
-  uint64_t size = format_get_number (json_array_get (chain, 0), "virtual-size");
+  json_auto_t *chain = read_chain (file);
+  uint64_t size = number_at (json_array_get (chain, 0), "virtual-size");
 
-  json_decref (chain);
   return size != 0 ? size : UINT64_MAX;
 }
 
@@ -100,10 +89,8 @@ find_bitmap (const json_t *image, const char *start)
 {
   const json_t *data = json_object_get (
     json_object_get (image, "format-specific"), "data");
-  json_t *bitmap;
-  size_t i;
 
-  json_array_foreach (json_object_get (data, "bitmaps"), i, bitmap)
+  list_foreach (bitmap, json_object_get (data, "bitmaps"))
     if (strncmp (format_get_text (bitmap, "name"), start, strlen (start)) == 0)
       return bitmap;
   return NULL;
@@ -155,25 +142,22 @@ bool
 qcow2_create (const char *file, const char *base, uint64_t size)
 {
   const char *slash = base != NULL ? strrchr (base, '/') : NULL;
-  char *path = qcow2_path (file), number[NUMBER];
+  CLEANUP_FREE char *path = qcow2_path (file);
+  CLEANUP_FREE char *number = format_text ("%" PRIu64, size);
   /* QEMU searches for the backing file relative to the folder of FILE, so both
    * can be moved together.
    */
-  char *below = base != NULL ? qcow2_path (slash != NULL ? slash + 1 : base)
-                             : NULL;
+  CLEANUP_FREE char *below = base != NULL
+    ? qcow2_path (slash != NULL ? slash + 1 : base)
+    : NULL;
   const char *const whole[] = { "qemu-img", "create", "-q",   "-f",
                                 "qcow2",    path,     number, NULL };
   const char *const part[] = {
     "qemu-img", "create", "-q",  "-f", "qcow2", "-F",
     "qcow2",    "-b",     below, path, number,  NULL
   };
-  bool created;
 
-  snprintf (number, sizeof number, "%" PRIu64, size);
-  created = run_program (base != NULL ? part : whole) == 0;
-  free (below);
-  free (path);
-  return created;
+  return run_program (base != NULL ? part : whole) == 0;
 }
 
 struct nbd_handle *
@@ -181,22 +165,21 @@ qcow2_open (const char *file)
 {
   const char *const options[] = { "--discard=unmap", "--cache=writeback",
                                   "--allocation-depth", NULL };
-  char *path = qcow2_path (file);
+  CLEANUP_FREE char *path = qcow2_path (file);
   struct nbd_handle *nbd = serve (path, "qemu:allocation-depth", options);
 
   if (nbd == NULL)
     complain ("cannot write %s: %s\nIs qemu-nbd installed (qemu-utils), and "
               "does no other backup write this file?",
               file, nbd_get_error ());
-  free (path);
   return nbd;
 }
 
 bool
 qcow2_finish (const char *file, const char *label, bool resumed)
 {
-  char *path = qcow2_path (file);
-  json_t *chain = resumed ? read_chain (file) : NULL;
+  CLEANUP_FREE char *path = qcow2_path (file);
+  json_auto_t *chain = resumed ? read_chain (file) : NULL;
   /* An earlier run may have been interrupted after it had created the bitmap.
    */
   bool again = find_bitmap (json_array_get (chain, 0), label) != NULL;
@@ -205,12 +188,9 @@ qcow2_finish (const char *file, const char *label, bool resumed)
   const char *const words_again[] = { "qemu-img", "bitmap", "-f", "qcow2",
                                       "--remove", "--add",  "-g", "64M",
                                       path,       label,    NULL };
-  bool finished = (!resumed || chain != NULL) &&
-    run_program (again ? words_again : words) == 0;
 
-  json_decref (chain);
-  free (path);
-  return finished;
+  return (!resumed || chain != NULL) &&
+    run_program (again ? words_again : words) == 0;
 }
 
 /* -------------------------------------------------------------- checking */
@@ -243,10 +223,7 @@ read_bitmap (const char *path, const char *name)
 static bool
 has_flag (const json_t *bitmap, const char *name)
 {
-  json_t *flag;
-  size_t i;
-
-  json_array_foreach (json_object_get (bitmap, "flags"), i, flag)
+  list_foreach (flag, json_object_get (bitmap, "flags"))
     if (strcmp (json_string_value (flag), name) == 0)
       return true;
   return false;
@@ -275,16 +252,15 @@ check_image (const json_t *image)
 enum qcow2_state
 qcow2_check (const char *file, const char *label, char **which)
 {
-  json_t *chain = read_chain (file), *image;
+  json_auto_t *chain = read_chain (file);
   enum qcow2_state state = QCOW2_INTACT;
   const char *at = file;
-  size_t i;
 
   if (chain == NULL)
     state = QCOW2_UNREADABLE;
   else if (find_bitmap (json_array_get (chain, 0), label) == NULL)
     state = QCOW2_OTHER;
-  json_array_foreach (chain, i, image) {
+  list_foreach (image, chain) {
     if (state != QCOW2_INTACT)
       break;
     state = check_image (image);
@@ -292,9 +268,6 @@ qcow2_check (const char *file, const char *label, char **which)
   }
   while (strncmp (at, "./", 2) == 0)
     at += 2;
-  *which = strdup (at);
-  json_decref (chain);
-  if (*which == NULL)
-    abort ();
+  *which = format_text ("%s", at);
   return state;
 }

@@ -10,26 +10,32 @@
  * the rollback can be undone.  It also tells the nodes that a rollback has
  * begun.  They then serve no other client until the command reports its end,
  * even after a crash or a takeover.  An interrupted rollback resumes when the
- * same command is run again.  That run compares the data before it writes.
+ * same command is run again, or by "duetctl finish" (task.h).  That run
+ * compares the data before it writes.
  */
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
+#include <fnmatch.h>
+#include <unistd.h>
 
 #include "base/clock.h"
-#include "duetctl/commands.h"
-#include "duetctl/host/nbd-reader.h"
+#include "base/free-space.h"
+#include "duetctl/host/task.h"
+#include "duetctl/host/thin-status.h"
+#include "duetctl/pair/pair.h"
 #include "exportname.h"
 #include "restore.h"
+#include "snapshot.h"
+#include "wire.h"
 
 enum {
   NAME = 64,
   CHANGE_BYTES = 64 * 1024, /* granularity of a list of changes */
   LEAVE_MS = 3000,          /* how long to wait for clients to disconnect */
-  LEAVE_POLL_MS = 100,
+  START_MS = 15000,         /* how long to wait for the nodes after a boot */
+  POLL_MS = 100,
+  MIB = 1024 * 1024,
 };
 
-static const char safety_start[] = "before-rollback-";
+#define SAFETY "before-rollback-"
 
 struct rollback {
   const char *socket;
@@ -51,27 +57,7 @@ struct rollback {
 
 /* ------------------------------------------------------------- the nodes */
 
-/* Opens the export whose name is START followed by NAME, at the node URI.
- * Returns NULL after an error.
- */
-static struct nbd_handle *
-open_at (const char *uri, const char *start, const char *name)
-{
-  struct nbd_handle *nbd = nbd_reader_connect (uri);
-  char *export;
-
-  if (asprintf (&export, "%s%s", start, name) == -1)
-    abort ();
-  if (nbd != NULL &&
-      (nbd_set_export_name (nbd, export) == -1 || nbd_opt_go (nbd) == -1)) {
-    nbd_close (nbd);
-    nbd = NULL;
-  }
-  free (export);
-  return nbd;
-}
-
-/* Like open_at, at any node that has the export.  Sets rollback->uri.  If ID is
+/* Like snapshot_open_at, at any node that has the export.  Sets rollback->uri.  If ID is
  * not NULL, the export must be the snapshot with this id.
  */
 static struct nbd_handle *
@@ -81,7 +67,8 @@ open_export (struct rollback *rollback, const char *start, const char *id)
   bool another = false;
 
   for (unsigned i = 0; i < options->from_count; i++) {
-    struct nbd_handle *nbd = open_at (options->from[i], start, options->name);
+    struct nbd_handle *nbd = snapshot_open_at (options->from[i], start,
+                                               options->name);
 
     rollback->uri = options->from[i];
     if (nbd != NULL && (id == NULL || nbd_reader_is_snapshot (nbd, id)))
@@ -95,36 +82,32 @@ open_export (struct rollback *rollback, const char *start, const char *id)
   return NULL;
 }
 
-/* Finds the id of the snapshot.  Returns false if the name is not unique. */
+/* Finds the ID of the snapshot NAME.  Returns false unless there is just one. */
 static bool
-find_id (struct rollback *rollback, int *status)
+find_id (const char *path, const char *name, char id[SIZE_TEXT], int *status)
 {
-  const char *name = rollback->options->name;
-  json_t *snapshot,
-    *answer = ask_and_check (
-      rollback->socket, json_pack ("{s:s}", "command", "snapshots"), status);
-  unsigned found = 0;
-  size_t i;
+  json_auto_t *found = snapshot_list (path, name, status);
 
-  json_array_foreach (json_object_get (answer, "snapshots"), i, snapshot)
-    if (strcmp (format_get_text (snapshot, "name"), name) == 0 ||
-        strcmp (format_get_text (snapshot, "id"), name) == 0) {
-      snprintf (rollback->id, sizeof rollback->id, "%s",
-                format_get_text (snapshot, "id"));
-      found++;
-    }
-  json_decref (answer);
-  if (answer == NULL)
+  if (found == NULL)
     return false;
+  snprintf (id, SIZE_TEXT, "%s", text_at (json_array_get (found, 0), "id"));
   *status = EXIT_REFUSED;
-  if (found == 0)
+  if (json_array_size (found) == 0)
     complain ("there is no snapshot \"%s\": duetctl snapshot list", name);
-  else if (found > 1)
+  else if (json_array_size (found) > 1)
     complain ("there are two snapshots \"%s\", one on each node.  duetctl "
               "snapshot list\nshows the id of each: use that instead of the "
-              "name.",
+              "name, or delete one.",
               name);
-  return found == 1;
+  return json_array_size (found) == 1;
+}
+
+/* Returns the snapshot of the node's incomplete rollback, or NULL. */
+static const char *
+pending_name (const json_t *node)
+{
+  return json_string_value (
+    json_object_get (json_object_get (node, "snapshots"), "rollback"));
 }
 
 /* Tells the user to disconnect the clients in NAMES.  NAMES may be NULL,
@@ -133,7 +116,7 @@ find_id (struct rollback *rollback, int *status)
 static void
 complain_of_clients (const json_t *names)
 {
-  char *list = NULL;
+  CLEANUP_FREE char *list = NULL;
   size_t size;
   FILE *out = open_memstream (&list, &size);
 
@@ -145,7 +128,6 @@ complain_of_clients (const json_t *names)
     "clients are connected%s%s.  Unmount the volume and disconnect them,\n"
     "or use --force.",
     list[0] != '\0' ? ": " : "", list);
-  free (list);
 }
 
 /* Returns the status of the node, after waiting up to LEAVE_MS for it to have
@@ -154,18 +136,13 @@ complain_of_clients (const json_t *names)
 static json_t *
 ask_without_clients (const struct rollback *rollback, int *status)
 {
-  uint64_t began_ms = clock_ms ();
-  json_t *answer;
+  for (uint64_t until_ms = clock_ms () + LEAVE_MS;;
+       duetctl_sleep_ms (POLL_MS)) {
+    json_auto_t *node = ask_for_status (rollback->socket, status);
 
-  for (;;) {
-    answer = ask_and_check (rollback->socket,
-                            json_pack ("{s:s}", "command", "status"), status);
-    if (answer == NULL || rollback->force ||
-        format_get_connections (answer) == 0 ||
-        clock_ms () - began_ms >= LEAVE_MS)
-      return answer;
-    json_decref (answer);
-    duetctl_sleep_ms (LEAVE_POLL_MS);
+    if (rollback->force || format_get_connections (node) == 0 ||
+        clock_ms () >= until_ms)
+      return json_incref (node);
   }
 }
 
@@ -173,17 +150,15 @@ ask_without_clients (const struct rollback *rollback, int *status)
 static bool
 check_idle (struct rollback *rollback, int *status)
 {
-  json_t *answer = ask_without_clients (rollback, status);
-  bool serving = json_is_true (json_object_get (answer, "serving"));
+  json_auto_t *answer = ask_without_clients (rollback, status);
+  bool serving = is_true (answer, "serving");
   json_t *names = json_object_get (answer, "active_clients");
-  uint64_t clients;
+  uint64_t clients = format_get_connections (answer);
 
   if (answer == NULL)
     return false;
-  clients = format_get_connections (answer);
   rollback->has_clients |= clients > 0;
-  rollback->resumes = json_is_string (
-    json_object_get (json_object_get (answer, "snapshots"), "rollback"));
+  rollback->resumes = pending_name (answer) != NULL;
   *status = EXIT_REFUSED;
   if (!serving)
     complain ("run the command on the node that serves.  This one is %s: %s.",
@@ -193,28 +168,8 @@ check_idle (struct rollback *rollback, int *status)
     complain_of_clients (names != NULL ? names
                                        : json_object_get (answer, "clients"));
   if (rollback->size == 0)
-    rollback->size = format_get_number (answer, "size_bytes");
-  json_decref (answer);
+    rollback->size = number_at (answer, "size_bytes");
   return serving && (clients == 0 || rollback->force);
-}
-
-static bool
-ask_for (const struct rollback *rollback, json_t *request, int *status)
-{
-  json_t *answer = ask_and_check (rollback->socket, request, status);
-
-  json_decref (answer);
-  return answer != NULL;
-}
-
-static bool
-send_command (const struct rollback *rollback, const char *what,
-              const char *name, int *status)
-{
-  return ask_for (rollback,
-                  json_pack ("{s:s, s:s, s:s}", "command", "snapshot", "do",
-                             what, "name", name),
-                  status);
 }
 
 /* Tells the node that a rollback to NAME has begun, or that it has ended if
@@ -224,11 +179,11 @@ static bool
 send_rollback (const struct rollback *rollback, const char *name, uint64_t size,
                int *status)
 {
-  return ask_for (rollback,
-                  json_pack ("{s:s, s:s, s:s, s:I}", "command", "snapshot",
-                             "do", "rollback", "name", name, "size",
-                             (json_int_t) size),
-                  status);
+  json_t *request = snapshot_request ("rollback", name);
+
+  json_object_set_new (request, "size", number_json (size));
+  *status = ask_to (rollback->socket, request);
+  return *status == EXIT_OK;
 }
 
 /* Until the rollback has ended, the volume has the larger of its present size
@@ -264,37 +219,42 @@ make_safety (struct rollback *rollback, int *status)
   clock_gettime (CLOCK_REALTIME, &now);
   if (localtime_r (&now.tv_sec, &local) == NULL)
     return false;
-  strcpy (rollback->safety, safety_start);
-  length = strlen (safety_start);
-  length += strftime (rollback->safety + length, NAME - length,
-                      "%Y-%m-%dT%H%M%S", &local);
+  length = strftime (rollback->safety, NAME, SAFETY "%Y-%m-%dT%H%M%S", &local);
   snprintf (rollback->safety + length, NAME - length, ".%03ld",
             now.tv_nsec / 1000000);
-  if (send_command (rollback, "create", rollback->safety, status))
+  *status = ask_to (rollback->socket,
+                    snapshot_request ("create", rollback->safety));
+  if (*status == EXIT_OK)
     return true;
   complain ("The volume is unchanged.  A rollback first creates a snapshot of\n"
             "the present content, so that it can be undone.");
   return false;
 }
 
-/* Finds the safety snapshot that the interrupted rollback created: the newest
- * one whose name begins with "before-rollback-".
- */
+/* Finds the safety snapshot of the interrupted rollback: the newest one. */
 static bool
 find_safety (struct rollback *rollback, int *status)
 {
-  json_t *snapshot,
-    *answer = ask_and_check (
-      rollback->socket, json_pack ("{s:s}", "command", "snapshots"), status);
-  size_t i;
+  json_auto_t *all = snapshot_list (rollback->socket, NULL, status);
 
-  json_array_foreach (json_object_get (answer, "snapshots"), i, snapshot)
-    if (strncmp (format_get_text (snapshot, "name"), safety_start,
-                 strlen (safety_start)) == 0)
-      snprintf (rollback->safety, NAME, "%s",
-                format_get_text (snapshot, "name"));
-  json_decref (answer);
-  return answer != NULL;
+  list_foreach (snapshot, all)
+    if (strncmp (text_at (snapshot, "name"), SAFETY, strlen (SAFETY)) == 0)
+      snprintf (rollback->safety, NAME, "%s", text_at (snapshot, "name"));
+  return all != NULL;
+}
+
+/* Also deletes those of earlier rollbacks, which may have been interrupted. */
+static int
+delete_safety (const char *path)
+{
+  int status;
+  json_auto_t *all = snapshot_list (path, NULL, &status);
+
+  list_foreach (one, all)
+    if (status == EXIT_OK &&
+        fnmatch (SAFETY "*T*.???", text_at (one, "name"), 0) == 0)
+      status = ask_to (path, snapshot_request ("delete", text_at (one, "id")));
+  return status;
 }
 
 /* Checks that no client has written since the safety snapshot was created.  If
@@ -303,15 +263,14 @@ find_safety (struct rollback *rollback, int *status)
 static bool
 check_unchanged (const struct rollback *rollback, int *status)
 {
-  json_t *changes = snapshot_ask_changes (rollback->socket, rollback->safety,
-                                          NULL, status);
+  json_auto_t *changes = snapshot_ask_changes (rollback->socket,
+                                               rollback->safety, NULL, status);
   const json_t *first = json_array_get (json_object_get (changes, "ranges"), 0);
-  uint64_t offset = (uint64_t) json_integer_value (json_array_get (first, 0));
+  uint64_t offset = list_number_at (first, 0);
   bool only_added = larger_size (rollback) > rollback->size &&
     offset + CHANGE_BYTES > rollback->size;
   bool same = changes != NULL && (first == NULL || only_added);
 
-  json_decref (changes);
   if (changes != NULL && !same)
     complain ("a client has just written to the volume: disconnect it.");
   return same;
@@ -334,10 +293,8 @@ begin (struct rollback *rollback, int *status)
       (rollback->force ||
        (check_idle (rollback, status) && check_unchanged (rollback, status))))
     return true;
-  int ignored;
-
-  send_rollback (rollback, "", rollback->size, &ignored);
-  send_command (rollback, "delete", rollback->safety, &ignored);
+  send_rollback (rollback, "", rollback->size, status);
+  ask_to (rollback->socket, snapshot_request ("delete", rollback->safety));
   *status = EXIT_REFUSED;
   return false;
 }
@@ -349,7 +306,8 @@ connect_again (void *opaque)
 {
   const struct rollback *rollback = opaque;
 
-  return open_at (rollback->uri, EXPORTNAME_ROLLBACK, rollback->options->name);
+  return snapshot_open_at (rollback->uri, EXPORTNAME_ROLLBACK,
+                           rollback->options->name);
 }
 
 /* Restores each range that was written since the snapshot, up to SIZE.  If this
@@ -360,25 +318,21 @@ restore_changes (const struct rollback *rollback, struct restore *restore,
                  uint64_t size)
 {
   int status;
-  json_t *range,
-    *changes = snapshot_ask_changes (rollback->socket, rollback->options->name,
-                                     NULL, &status);
+  json_auto_t *changes = snapshot_ask_changes (
+    rollback->socket, rollback->options->name, NULL, &status);
   bool done = true;
-  size_t i;
 
   if (changes == NULL) {
     complain ("the changes are unknown: comparing the whole volume.");
     return restore_range (restore, 0, size);
   }
-  json_array_foreach (json_object_get (changes, "ranges"), i, range) {
-    uint64_t offset = (uint64_t) json_integer_value (json_array_get (range, 0));
-    uint64_t length = (uint64_t) json_integer_value (json_array_get (range, 1));
+  list_foreach (range, json_object_get (changes, "ranges")) {
+    uint64_t offset = list_number_at (range, 0);
+    uint64_t length = list_number_at (range, 1);
 
     if (done && offset < size)
-      done = restore_range (restore, offset,
-                            length < size - offset ? length : size - offset);
+      done = restore_range (restore, offset, least (length, size - offset));
   }
-  json_decref (changes);
   return done;
 }
 
@@ -420,7 +374,7 @@ roll_back (struct rollback *rollback, int *status)
 }
 
 static void
-report_done (const struct rollback *rollback)
+report_done (const struct rollback *rollback, bool can_undo)
 {
   const char *name = rollback->options->name;
   char size[SIZE_TEXT];
@@ -433,42 +387,213 @@ report_done (const struct rollback *rollback)
   else if (final_size (rollback) > (uint64_t) nbd_get_size (rollback->from))
     printf ("It keeps its size of %s, because clients are connected.\n",
             format_size (final_size (rollback), size));
-  if (rollback->safety[0] != '\0' && strcmp (rollback->safety, name) != 0)
+  if (can_undo && rollback->safety[0] != '\0' &&
+      strcmp (rollback->safety, name) != 0)
     printf ("To undo that: duetctl snapshot rollback %s\n", rollback->safety);
 }
 
-int
-run_rollback_stop (const struct command_line *line)
+/* Writes TASK before the first change, unless it is NULL.  The task stays as
+ * long as the nodes may refuse clients.
+ */
+static int
+run_locked (struct rollback_request *request, const json_t *task)
 {
-  const struct rollback rollback = { .socket = line->socket };
-  int status;
+  struct rollback rollback = { .socket = request->socket,
+                               .options = &request->options,
+                               .force = request->force };
+  int status = nbd_reader_find_nodes (&request->options, request->socket,
+                                      request->volume);
 
-  if (send_command (&rollback, "rollback", "", &status))
-    printf ("clients are served with the present content of the volume\n");
+  if (status == EXIT_OK && check_idle (&rollback, &status) &&
+      find_id (request->socket, request->options.name, rollback.id, &status))
+    rollback.from = open_export (&rollback, EXPORTNAME_SNAPSHOT, rollback.id);
+  if (rollback.from != NULL) {
+    /* Without room for the task, the rollback is still possible. */
+    bool has_task = task != NULL &&
+      task_write (request->volume, TASK_ROLLBACK, task);
+    bool is_pending = rollback.resumes;
+
+    if (begin (&rollback, &status))
+      is_pending = !roll_back (&rollback, &status);
+    if (status == EXIT_OK)
+      report_done (&rollback, !request->no_undo);
+    if (status == EXIT_OK && request->no_undo)
+      status = delete_safety (request->socket);
+    if (has_task && is_pending)
+      task_finish_later ();
+    else if (has_task)
+      task_end (request->volume, TASK_ROLLBACK);
+  }
+  nbd_close (rollback.from);
+  nbd_close (rollback.to);
+  nbd_reader_free_nodes (&request->options);
   return status;
 }
 
 int
-run_rollback (const struct command_line *line)
+rollback_run (struct rollback_request *request)
 {
-  struct nbd_reader_backup_options options = backup_options (line);
-  struct rollback rollback = { .socket = line->socket,
-                               .options = &options,
-                               .force = is_given (line, OPTION_FORCE) };
-  int status = nbd_reader_find_nodes (&options, line->socket, line->volume);
+  json_auto_t *task = json_pack ("{s:b}", "no_undo", request->no_undo);
+  CLEANUP_CLOSE int lock = -1;
 
-  if (status == EXIT_OK && check_idle (&rollback, &status) &&
-      find_id (&rollback, &status)) {
-    status = EXIT_REFUSED;
-    rollback.from = open_export (&rollback, EXPORTNAME_SNAPSHOT, rollback.id);
-    if (rollback.from != NULL && begin (&rollback, &status) &&
-        roll_back (&rollback, &status)) {
-      report_done (&rollback);
-      status = EXIT_OK;
+  if (request->volume == NULL || !is_volume (request->volume) ||
+      geteuid () != 0)
+    return run_locked (request, NULL);
+  lock = task_lock (request->volume, true);
+  return lock != -1 ? run_locked (request, task) : EXIT_REFUSED;
+}
+
+/* Only a rollback that the nodes know as incomplete is resumed.  Otherwise,
+ * clients may have written since.
+ */
+static int
+resume (struct rollback_request *request, const json_t *task)
+{
+  uint64_t until_ms = clock_ms () + START_MS;
+  json_auto_t *node = NULL;
+  int status;
+
+  while (!node_commands_status_is (node, "insync") &&
+         !node_commands_status_is (node, "solo")) {
+    if (clock_ms () > until_ms) {
+      complain (
+        "%s: the rollback waits until this copy is known to be current.  See: duetctl status %s",
+        request->volume, request->volume);
+      return EXIT_UNREACHABLE;
     }
+    duetctl_sleep_ms (POLL_MS);
+    json_decref (node);
+    node = ask_status_quietly (request->socket);
   }
-  nbd_close (rollback.from);
-  nbd_close (rollback.to);
-  nbd_reader_free_nodes (&options);
+  request->no_undo = is_true (task, "no_undo");
+  request->options.name = pending_name (node);
+  if (request->options.name == NULL)
+    return request->no_undo ? delete_safety (request->socket) : EXIT_OK;
+  status = switchover_here (request->socket, node);
+  return status == EXIT_OK ? run_locked (request, NULL) : status;
+}
+
+int
+rollback_finish (const char *volume)
+{
+  CLEANUP_CLOSE int lock = task_lock (volume, true);
+  int status = EXIT_OK;
+  json_auto_t *task = task_read (volume, TASK_ROLLBACK);
+  CLEANUP_FREE char *socket = NULL;
+  char name[CONF_VOLUME];
+
+  if (lock == -1)
+    return EXIT_REFUSED;
+  if (task != NULL && is_volume (volume) &&
+      (socket = find_future_node (volume, name)) != NULL)
+    status = resume (
+      &(struct rollback_request){ .socket = socket, .volume = volume }, task);
+  if (status == EXIT_OK)
+    task_end (volume, TASK_ROLLBACK);
   return status;
+}
+
+/* --------------------------------------------------------------- dry run */
+
+/* Returns an upper limit of the bytes that a rollback adds to each host, or 0 if
+ * only the other node knows the changes.  Each changed range needs room once:
+ * either its data is copied to a snapshot, or it is a hole that gets data.
+ */
+static uint64_t
+needed_bytes (const char *path, const char *name)
+{
+  json_auto_t *node = ask_status_quietly (path), *changes = NULL;
+  const json_t *space = json_object_get (node, "space");
+  uint64_t used = json_is_object (space) ? number_at (space, "used_bytes")
+                                         : number_at (node, "size_bytes");
+  int ignored;
+
+  complain_silence (true);
+  if (pending_name (node) == NULL)
+    changes = snapshot_ask_changes (path, name, NULL, &ignored);
+  complain_silence (false);
+  return least (
+    snapshot_changed_bytes (changes),
+    used + number_at (json_object_get (node, "snapshots"), "disk_bytes"));
+}
+
+static bool
+has_room (const char *host, uint64_t free_bytes, uint64_t bytes)
+{
+  if (free_bytes < bytes)
+    complain ("the rollback needs up to %" PRIu64
+              " MiB, and %s has room for %" PRIu64
+              " MiB.  Delete other snapshots or disks first.",
+              (bytes + MIB - 1) / MIB, host, free_bytes / MIB);
+  return free_bytes >= bytes;
+}
+
+/* A host whose free space is unknown passes. */
+static bool
+check_room (const struct rollback_request *request, const char *volumes,
+            const char *via)
+{
+  const char *volume, *words[] = { "status", request->volume, "--json", NULL };
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->volume);
+  const struct conf_node *peer = volume_other_node (conf);
+  CLEANUP_FREE char *file = volume_file (request->volume, conf);
+  json_auto_t *sockets = snapshot_group_sockets (volumes);
+  json_auto_t *node = via != NULL && peer != NULL
+    ? run_on_peer_for_json (via, peer, words)
+    : NULL;
+  json_t *socket, *there = json_object_get (node, "space");
+  struct free_space here;
+  uint64_t bytes = MIB;
+  bool fits = sockets != NULL;
+
+  json_object_foreach (sockets, volume, socket)
+    bytes += needed_bytes (json_string_value (socket), request->options.name);
+  thin_status_renew ();
+  if (free_space_of_path (file, &here))
+    fits &= has_room ("this host", here.free_bytes, bytes);
+  if (json_is_object (there))
+    fits &= has_room (peer->name, number_at (there, "free_bytes"), bytes);
+  return fits;
+}
+
+int
+rollback_check (const struct rollback_request *request, const char *volumes,
+                const char *peer_via)
+{
+  const char *volume = request->volume, *name = request->options.name;
+  int status;
+  json_auto_t *node = ask_status_quietly (request->socket);
+  json_auto_t *all = snapshot_list (request->socket, NULL, &status);
+  bool connected = is_true (json_object_get (node, "peer"), "connected");
+  size_t here = 0, there = 0;
+  char id[SIZE_TEXT];
+
+  if (status == EXIT_OK)
+    status = snapshot_check_readable (request->socket, volume, name);
+  if (status != EXIT_OK)
+    return status;
+  if (node_commands_status_is (node, "syncing")) {
+    complain (
+      "%s: the copy of this host is being resynced.  Repeat the rollback after: duetctl wait insync %s",
+      volume, volume);
+    return EXIT_REFUSED;
+  }
+  if (!find_id (request->socket, name, id, &status))
+    return status;
+  /* An interrupted rollback has its safety snapshot, and has used some room. */
+  if (pending_name (node) != NULL)
+    return EXIT_OK;
+  list_foreach (snapshot, all) {
+    here += is_true (snapshot, "here");
+    there += connected && text_at (snapshot, "peer")[0] != '\0';
+  }
+  if (here >= WIRE_SNAPSHOTS_MAX || there >= WIRE_SNAPSHOTS_MAX) {
+    complain (
+      "%s has %d snapshots, and a rollback needs one more for a moment.  Delete a snapshot first.",
+      volume, WIRE_SNAPSHOTS_MAX);
+    return EXIT_REFUSED;
+  }
+  return check_room (request, volumes, connected ? peer_via : NULL)
+    ? EXIT_OK
+    : EXIT_REFUSED;
 }

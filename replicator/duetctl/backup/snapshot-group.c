@@ -17,23 +17,19 @@
  * commands for the same volumes cannot wait for each other.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "duetctl/commands.h"
 #include "net/control-query.h"
-#include "snapshot-group.h"
+#include "snapshot.h"
 
 enum { ANSWER_S = 10 }; /* time for the rest of an answer that has begun */
 
 /* The connection to the node of one volume. */
 struct member {
-  const struct listed_volume *volume;
+  const char *name, *socket;
   struct control_query query;
   bool awaited;   /* an answer is due */
   json_t *answer; /* the last one */
@@ -50,56 +46,35 @@ struct group {
 static int
 compare_names (const void *a, const void *b)
 {
-  const struct listed_volume *x = a, *y = b;
-
-  return strcmp (x->name, y->name);
+  return strcmp (*(char *const *) a, *(char *const *) b);
 }
 
-/* Adds the volume NAME.  Returns false after printing an error. */
-static bool
-add_volume (struct volume_list *volumes, const char *name)
+json_t *
+snapshot_group_sockets (const char *names)
 {
-  struct listed_volume *volume = &volumes->list[volumes->count];
+  CLEANUP_FREE char **list = calloc (strlen (names) + 1, sizeof *list);
+  char name[CONF_VOLUME];
+  json_auto_t *sockets = json_object ();
+  size_t count = 0;
 
-  if (name[0] == '\0') {
-    complain ("--volumes: a name is missing.  Separate the names with single "
-              "commas,\nsuch as --volumes=data,log.");
-    return false;
-  }
-  for (size_t i = 0; i < volumes->count; i++)
-    if (strcmp (volumes->list[i].name, name) == 0)
-      return true;
-  volume->socket = find_node (name, volume->name);
-  volumes->count += volume->socket != NULL;
-  return volume->socket != NULL;
-}
-
-bool
-snapshot_group_volume_list_read (struct volume_list *volumes, const char *names)
-{
-  char *copy = strdup (names), *rest = copy;
-  bool found = true;
-
-  *volumes = (struct volume_list){
-    .list = calloc (strlen (names) / 2 + 1, sizeof *volumes->list),
-  };
-  if (copy == NULL || volumes->list == NULL)
+  if (list == NULL)
     abort ();
-  while (found && rest != NULL)
-    found = add_volume (volumes, strsep (&rest, ","));
-  free (copy);
-  qsort (volumes->list, volumes->count, sizeof *volumes->list, compare_names);
-  if (!found)
-    snapshot_group_volume_list_free (volumes);
-  return found;
-}
+  for (char *rest = strdupa (names); rest != NULL;)
+    list[count++] = strsep (&rest, ",");
+  qsort (list, count, sizeof *list, compare_names);
+  for (size_t i = 0; i < count; i++) {
+    CLEANUP_FREE char *socket = NULL;
 
-void
-snapshot_group_volume_list_free (struct volume_list *volumes)
-{
-  for (size_t i = 0; i < volumes->count; i++)
-    free (volumes->list[i].socket);
-  free (volumes->list);
+    if (list[i][0] != '\0')
+      socket = find_node (list[i], name);
+    else
+      complain ("--volumes: a name is missing.  Separate the names with single "
+                "commas,\nsuch as --volumes=data,log.");
+    if (socket == NULL)
+      return NULL;
+    json_object_set_new (sockets, name, json_string_nocheck (socket));
+  }
+  return json_incref (sockets);
 }
 
 /* ------------------------------------------------------------ one volume */
@@ -119,7 +94,7 @@ lose (struct group *group, struct member *member)
 {
   complain ("%s: the connection to the node has failed: %s.\n"
             "See duetctl status, and then duetctl snapshot list.",
-            member->volume->name, strerror (errno));
+            member->name, strerror (errno));
   drop (group, member, EXIT_UNREACHABLE);
 }
 
@@ -129,11 +104,10 @@ lose (struct group *group, struct member *member)
 static void
 connect_member (struct group *group, struct member *member)
 {
-  const char *socket = member->volume->socket;
+  const char *socket = member->socket;
   int status;
 
-  json_decref (
-    ask_and_check (socket, json_pack ("{s:s}", "command", "status"), &status));
+  json_decref (ask_for_status (socket, &status));
   if (status != EXIT_OK)
     drop (group, member, status);
   else if (!control_query_connect (&member->query, socket, ANSWER_S))
@@ -154,7 +128,7 @@ send_request (struct member *member, const json_t *request)
 static void
 report_refusal (const struct member *member, const json_t *answer)
 {
-  const char *name = member->volume->name;
+  const char *name = member->name;
 
   if (json_object_get (answer, "commands") != NULL)
     complain ("%s: the node runs a version of duet that has no snapshots of "
@@ -307,9 +281,8 @@ report_failure (const struct group *group, const char *name)
     if (json_object_get (member->answer, "not_deleted") != NULL)
       complain ("%s: its part of the snapshot could not be deleted: %s.\n"
                 "When that is fixed, run: duetctl snapshot delete %s %s",
-                member->volume->name,
-                format_get_text (member->answer, "not_deleted"), name,
-                member->volume->name);
+                member->name, format_get_text (member->answer, "not_deleted"),
+                name, member->name);
   }
   complain ("the snapshot %s was not created.", name);
 }
@@ -322,11 +295,11 @@ result_json (const struct group *group, const char *name, uint64_t took_us)
 
   for (size_t i = 0; i < group->count; i++) {
     const struct member *member = &group->members[i];
-    uint64_t held_ms = format_get_number (member->answer, "held_ms");
+    uint64_t held_ms = number_at (member->answer, "held_ms");
 
     json_array_append_new (volumes,
-                           json_pack ("{s:s, s:s, s:I}", "volume",
-                                      member->volume->name, "id",
+                           json_pack ("{s:s, s:s, s:I}", "volume", member->name,
+                                      "id",
                                       format_get_text (member->answer, "id"),
                                       "held_ms", (json_int_t) held_ms));
     if (held_ms > longest_ms)
@@ -341,20 +314,21 @@ json_t *
 snapshot_group_create (const char *names, const char *name, int *status)
 {
   uint64_t began_us = clock_us ();
-  struct volume_list volumes;
+  json_auto_t *sockets = snapshot_group_sockets (names);
+  const char *volume;
   struct group group = { .status = EXIT_OK };
-  json_t *result = NULL;
+  json_t *socket, *result = NULL;
 
   *status = EXIT_USAGE;
-  if (!snapshot_group_volume_list_read (&volumes, names))
+  if (sockets == NULL)
     return NULL;
-  group.count = volumes.count;
-  group.members = calloc (group.count, sizeof *group.members);
+  group.members = calloc (json_object_size (sockets), sizeof *group.members);
   if (group.members == NULL)
     abort ();
-  for (size_t i = 0; i < group.count; i++)
-    group.members[i] = (struct member){ .volume = &volumes.list[i],
-                                        .query.fd = -1 };
+  json_object_foreach (sockets, volume, socket)
+    group.members[group.count++] = (struct member){
+      .name = volume, .socket = json_string_value (socket), .query.fd = -1
+    };
   if (create_all (&group, name))
     result = result_json (&group, name, clock_us () - began_us);
   else
@@ -364,28 +338,6 @@ snapshot_group_create (const char *names, const char *name, int *status)
     json_decref (group.members[i].answer);
   }
   free (group.members);
-  snapshot_group_volume_list_free (&volumes);
   *status = group.status;
   return result;
-}
-
-int
-run_group_create (const struct command_line *line)
-{
-  char took[SIZE_TEXT];
-  int status;
-  json_t *result = snapshot_group_create (line->options[OPTION_VOLUMES],
-                                          line->words[0], &status);
-  size_t count = json_array_size (json_object_get (result, "volumes"));
-
-  if (result != NULL && is_given (line, OPTION_JSON))
-    duetctl_show_json (result);
-  else if (result != NULL)
-    printf ("%s was created on %zu volume%s; it took %s, and writes waited "
-            "%" PRIu64 " ms\n",
-            line->words[0], count, count == 1 ? "" : "s",
-            format_duration (format_get_number (result, "took_us"), took),
-            format_get_number (result, "held_ms"));
-  json_decref (result);
-  return status;
 }

@@ -5,26 +5,12 @@
 #ifndef DUET_DUETCTL_SNAPSHOT_GROUP_H
 #define DUET_DUETCTL_SNAPSHOT_GROUP_H
 
-#include "duetctl/duetctl.h"
+#include "duetctl/host/host.h"
 
-struct listed_volume {
-  char name[CONF_VOLUME];
-  char *socket; /* of its node on this machine */
-};
-
-/* Sorted by name, without duplicates. */
-struct volume_list {
-  struct listed_volume *list;
-  size_t count;
-};
-
-/* Finds the nodes of the comma-separated NAMES.  Returns false after printing
- * an error.
+/* Returns the control sockets of the comma-separated volumes NAMES, in an
+ * object that is sorted by name, or NULL after printing an error.
  */
-bool snapshot_group_volume_list_read (struct volume_list *volumes,
-                                      const char *names);
-void snapshot_group_volume_list_free (struct volume_list *volumes);
-
+json_t *snapshot_group_sockets (const char *names);
 /* Creates the snapshot NAME of the comma-separated volumes NAMES.  Returns what
  * --json prints, or NULL after printing an error.  Sets the exit status.
  */

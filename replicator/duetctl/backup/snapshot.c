@@ -1,204 +1,50 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * snapshot.c: commands that create, list and compare snapshots of one volume.
+ * snapshot.c: finds, compares, opens and deletes the snapshots of one volume.
  */
-#include <inttypes.h>
-#include <string.h>
-#include <time.h>
+#include "snapshot.h"
+#include "exportname.h"
 
-#include "duetctl/commands.h"
-#include "duetctl/duetctl.h"
-
-static const char *
-when_text (uint64_t time_ms, char text[SIZE_TEXT])
+json_t *
+snapshot_request (const char *what, const char *name)
 {
-  time_t seconds = (time_t) (time_ms / 1000);
-  struct tm local;
-
-  if (localtime_r (&seconds, &local) == NULL ||
-      strftime (text, SIZE_TEXT, "%Y-%m-%d %H:%M:%S", &local) == 0)
-    strcpy (text, "-");
-  return text;
+  return json_pack ("{s:s, s:s, s:s}", "command", "snapshot", "do", what,
+                    "name", name);
 }
 
-/* Ranks the states of a snapshot.  A lower rank means that more of the snapshot
- * is still available.
- */
-static unsigned
-rank (const char *state)
+json_t *
+snapshot_list (const char *path, const char *name, int *status)
 {
-  return strcmp (state, "kept") == 0  ? 0
-    : strcmp (state, "released") == 0 ? 1
-                                      : 2;
-}
+  json_auto_t *answer = ask_and_check (
+    path, json_pack ("{s:s}", "command", "snapshots"), status);
+  json_t *found = answer != NULL ? json_array () : NULL;
 
-/* Returns the node on which the snapshot is in the best state, and sets *STATE
- * to this state.  BESIDE describes the copy on the other node, if it is in a
- * worse state.
- */
-static const char *
-where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
-{
-  bool here = json_is_true (json_object_get (snapshot, "here"));
-  const char *peer = json_string_value (json_object_get (snapshot, "peer"));
-
-  beside[0] = '\0';
-  *state = format_get_text (snapshot, "state");
-  if (!here || peer == NULL)
-    return here ? "this node" : "the peer";
-  if (strcmp (*state, peer) == 0)
-    return "both nodes";
-  if (rank (*state) < rank (peer)) {
-    snprintf (beside, SIZE_TEXT, "  (%s at the peer)", peer);
-    return "this node";
-  }
-  snprintf (beside, SIZE_TEXT, "  (%s at this node)", *state);
-  *state = peer;
-  return "the peer";
-}
-
-/* Does another snapshot have the same name?  This happens if both were created
- * while the nodes were not connected.
- */
-static bool
-has_duplicate_name (const json_t *all, const json_t *snapshot)
-{
-  const json_t *other;
-  size_t i;
-
-  json_array_foreach (all, i, other)
-    if (other != snapshot &&
-        strcmp (format_get_text (other, "name"),
-                format_get_text (snapshot, "name")) == 0)
-      return true;
-  return false;
-}
-
-/* Nodes of earlier releases do not count the copies. */
-static const char *
-copies_text (const json_t *snapshot, char buffer[SIZE_TEXT])
-{
-  if (json_object_get (snapshot, "copies") == NULL)
-    return "-";
-  snprintf (buffer, SIZE_TEXT, "%" PRIu64,
-            format_get_number (snapshot, "copies"));
-  return buffer;
-}
-
-static void
-warn_of_single_copies (const json_t *all)
-{
-  const json_t *snapshot;
-  size_t i, single = 0;
-
-  json_array_foreach (all, i, snapshot)
-    single += format_get_number (snapshot, "copies") == 1;
-  fflush (stdout);
-  if (single > 0)
-    fprintf (stderr,
-             "warning: %zu snapshot%s only one copy.  duetctl status shows "
-             "whether\nthe nodes are making the second one.\n",
-             single, single == 1 ? " has" : "s have");
-}
-
-static void
-show_snapshot (const json_t *all, const json_t *snapshot)
-{
-  char when[SIZE_TEXT], changed[SIZE_TEXT], disk[SIZE_TEXT], beside[SIZE_TEXT];
-  char copies[SIZE_TEXT];
-  bool here = json_is_true (json_object_get (snapshot, "here"));
-  bool duplicate = has_duplicate_name (all, snapshot);
-  const char *state, *where = where_text (snapshot, &state, beside);
-
-  printf (
-    "%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
-    when_text (format_get_number (snapshot, "time_ms"), when), where, state,
-    here ? format_size (format_get_number (snapshot, "changed_bytes"), changed)
-         : "-",
-    here ? format_size (format_get_number (snapshot, "disk_bytes"), disk) : "-",
-    copies_text (snapshot, copies), format_get_text (snapshot, "name"),
-    duplicate ? "  id " : "", duplicate ? format_get_text (snapshot, "id") : "",
-    beside);
-}
-
-int
-run_snapshots (const struct command_line *line)
-{
-  int status;
-  size_t i;
-  json_t *snapshot,
-    *answer = ask_and_check (
-      line->socket, json_pack ("{s:s}", "command", "snapshots"), &status);
-
-  if (answer == NULL)
-    return status;
-  if (is_given (line, OPTION_JSON)) {
-    duetctl_show_json (answer);
-    json_decref (answer);
-    return status;
-  }
-  const json_t *all = json_object_get (answer, "snapshots");
-
-  if (json_array_size (all) == 0)
-    fprintf (stderr, "there are no snapshots\n");
-  else
-    printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s\n", "made", "on", "state",
-            "written", "on disk", "copies", "name");
-  json_array_foreach (all, i, snapshot) {
-    show_snapshot (all, snapshot);
-  }
-  warn_of_single_copies (all);
-  json_decref (answer);
-  return status;
-}
-
-int
-run_snapshot_create (const struct command_line *line)
-{
-  const char *name = line->words[0];
-  char took[SIZE_TEXT];
-  int status;
-  json_t *answer = ask_and_check (line->socket,
-                                  json_pack ("{s:s, s:s, s:s}", "command",
-                                             "snapshot", "do", "create", "name",
-                                             name),
-                                  &status);
-
-  if (answer == NULL)
-    return status;
-  if (is_given (line, OPTION_JSON))
-    duetctl_show_json (answer);
-  else
-    printf ("%s was created; it took %s, and writes waited %" PRIu64 " ms\n",
-            name, format_duration (format_get_number (answer, "took_us"), took),
-            format_get_number (answer, "held_ms"));
-  json_decref (answer);
-  return status;
+  list_foreach (snapshot, json_object_get (answer, "snapshots"))
+    if (name == NULL || strcmp (text_at (snapshot, "name"), name) == 0 ||
+        strcmp (text_at (snapshot, "id"), name) == 0)
+      json_array_append (found, snapshot);
+  return found;
 }
 
 json_t *
 snapshot_ask_changes (const char *path, const char *from, const char *to,
                       int *status)
 {
-  json_t *all = NULL, *answer;
+  json_auto_t *all = NULL;
   json_int_t after = 0, next;
 
   do {
-    json_t *request = json_pack ("{s:s, s:s, s:I}", "command", "changes",
-                                 "from", from, "after", after);
+    json_auto_t *answer = ask_and_check (
+      path,
+      json_pack ("{s:s, s:s, s:s*, s:I}", "command", "changes", "from", from,
+                 "to", to, "after", after),
+      status);
 
-    if (to != NULL)
-      json_object_set_new (request, "to", json_string (to));
-    answer = ask_and_check (path, request, status);
-    if (answer == NULL) {
-      json_decref (all);
+    if (answer == NULL)
       return NULL;
-    }
     next = json_integer_value (json_object_get (answer, "next"));
     if (next != 0 && next <= after) {
       complain ("the node's answer is invalid.");
-      json_decref (answer);
-      json_decref (all);
       *status = EXIT_REFUSED;
       return NULL;
     }
@@ -208,40 +54,121 @@ snapshot_ask_changes (const char *path, const char *from, const char *to,
     else
       json_array_extend (json_object_get (all, "ranges"),
                          json_object_get (answer, "ranges"));
-    json_decref (answer);
   } while (after != 0);
   json_object_del (all, "next");
-  return all;
+  return json_incref (all);
+}
+
+uint64_t
+snapshot_changed_bytes (const json_t *changes)
+{
+  uint64_t bytes = 0;
+
+  list_foreach (range, json_object_get (changes, "ranges"))
+    bytes += list_number_at (range, 1);
+  return bytes;
+}
+
+struct nbd_handle *
+snapshot_open_at (const char *uri, const char *start, const char *name)
+{
+  struct nbd_handle *nbd = nbd_reader_connect (uri);
+  CLEANUP_FREE char *export = format_text ("%s%s", start, name);
+
+  if (nbd != NULL && nbd_set_export_name (nbd, export) == 0 &&
+      nbd_opt_go (nbd) == 0)
+    return nbd;
+  nbd_close (nbd);
+  return NULL;
+}
+
+struct nbd_handle *
+snapshot_open (const char *volume, const char *name)
+{
+  struct nbd_reader_backup_options nodes = { .name = NULL };
+  struct nbd_handle *nbd = NULL;
+
+  nbd_reader_find_nodes (&nodes, NULL, volume);
+  for (unsigned i = 0; i < nodes.from_count && nbd == NULL; i++)
+    nbd = snapshot_open_at (nodes.from[i], EXPORTNAME_SNAPSHOT, name);
+  nbd_reader_free_nodes (&nodes);
+  return nbd;
 }
 
 int
-run_changes (const struct command_line *line)
+snapshot_check_readable (const char *path, const char *volume, const char *name)
 {
-  char size[SIZE_TEXT];
-  uint64_t bytes = 0;
-  int status;
-  size_t i;
-  json_t *range,
-    *answer = snapshot_ask_changes (line->socket, line->words[0],
-                                    line->words[1], &status);
+  json_auto_t *found = NULL;
+  const char *advice = ".  Select another snapshot.";
+  struct nbd_handle *nbd;
+  bool is_there = false;
+  int ignored;
 
-  if (answer == NULL)
-    return status;
-  if (is_given (line, OPTION_JSON))
-    duetctl_show_json (answer);
-  else {
-    json_array_foreach (json_object_get (answer, "ranges"), i, range) {
-      uint64_t length = (uint64_t) json_integer_value (
-        json_array_get (range, 1));
-
-      printf ("%" PRIu64 " %" PRIu64 "\n",
-              (uint64_t) json_integer_value (json_array_get (range, 0)),
-              length);
-      bytes += length;
-    }
-    fprintf (stderr, "%s in %zu ranges: offset and length in bytes\n",
-             format_size (bytes, size), i);
+  /* If this host's node is down, the other one may serve the snapshot. */
+  complain_silence (true);
+  found = snapshot_list (path, name, &ignored);
+  complain_silence (false);
+  list_foreach (snapshot, found) {
+    if (is_true (snapshot, "here") &&
+        strcmp (text_at (snapshot, "state"), "kept") == 0)
+      return EXIT_OK;
+    is_there |= strcmp (text_at (snapshot, "peer"), "kept") == 0;
   }
-  json_decref (answer);
-  return status;
+  if ((nbd = snapshot_open (volume, name)) != NULL) {
+    nbd_shutdown (nbd, 0);
+    nbd_close (nbd);
+    return EXIT_OK;
+  }
+  if (!units_is_connected (volume))
+    advice =
+      " on this host, and the other host is not connected.  Start that host, or repair the link.";
+  else if (is_there)
+    advice =
+      " on this host, and the other host does not serve it.  Allow the volume's NBD port in the firewall.";
+  complain ("%s has %s snapshot '%s'%s", volume,
+            json_array_size (found) > 0 && !is_there ? "lost its" : "no", name,
+            advice);
+  return EXIT_REFUSED;
+}
+
+/* Returns true if the command has succeeded on the other host. */
+static bool
+delete_there (const char *via, const char *volume, const char *what,
+              const char *name)
+{
+  const char *const words[] = { "snapshot", what, "--", name, volume, NULL };
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
+  const struct conf_node *peer = volume_other_node (conf);
+
+  if (peer != NULL && run_reach_peer (via, peer) == PEER_READY)
+    return run_on_peer_quietly (via, peer, words) == EXIT_OK;
+  if (peer != NULL)
+    complain ("%s cannot be reached.  Its node will %s the snapshot when the "
+              "nodes\nare connected again.",
+              peer->name, what);
+  return false;
+}
+
+/* A node passes the request to its peer, at once or when the peer is back.  But
+ * a peer whose disk is full comes back only when it has room.  So the command
+ * is also run on the host of a disconnected peer.
+ */
+json_t *
+snapshot_delete (const char *path, const char *volume, json_t *request,
+                 const char *peer_via, int *status)
+{
+  const char *name = text_at (request, "name"), *id = name;
+  json_auto_t *found = snapshot_list (path, name, status);
+  json_t *answer = NULL;
+
+  if (json_array_size (found) > 0) {
+    answer = ask_and_check (path, json_incref (request), status);
+    id = text_at (json_array_get (found, json_array_size (found) - 1), "id");
+  }
+  if (*status == EXIT_OK && peer_via != NULL && !units_is_connected (volume) &&
+      delete_there (peer_via, volume, text_at (request, "do"), id) &&
+      answer == NULL)
+    answer = json_object ();
+  json_object_set_new (answer, "name", text_json (name));
+  return answer;
 }

@@ -102,8 +102,7 @@ is_undecided (const json_t *answer)
   };
 
   for (size_t i = 0; i < sizeof reasons / sizeof reasons[0]; i++)
-    if (strcmp (format_get_text (answer, "error"), reason_text (reasons[i])) ==
-        0)
+    if (format_has_reason (answer, reasons[i]))
       return true;
   return false;
 }
@@ -156,7 +155,7 @@ ask_check_answer (json_t *answer, int *status)
     return answer;
   complain ("the node says: %s", refused);
   *status = EXIT_REFUSED;
-  if (json_is_true (json_object_get (answer, "undecided"))) {
+  if (is_true (answer, "undecided")) {
     complain ("the command has begun, and its result is unknown.");
     *status = EXIT_TIMEOUT;
   }
@@ -170,6 +169,27 @@ ask_and_check (const char *path, json_t *request, int *status)
   return ask_check_answer (ask (path, request), status);
 }
 
+int
+ask_to (const char *path, json_t *request)
+{
+  int status;
+
+  json_decref (ask_and_check (path, request, &status));
+  return status;
+}
+
+json_t *
+ask_for_status (const char *path, int *status)
+{
+  return ask_and_check (path, json_pack ("{s:s}", "command", "status"), status);
+}
+
+json_t *
+ask_status_quietly (const char *path)
+{
+  return ask_quietly (path, json_pack ("{s:s}", "command", "status"));
+}
+
 json_t *
 ask_progress (const char *path, int *status)
 {
@@ -180,11 +200,11 @@ ask_progress (const char *path, int *status)
 void
 ask_report_primary (const char *path)
 {
-  json_t *status = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
+  json_t *status = ask_status_quietly (path);
   const json_t *peer = json_object_get (status, "peer");
 
   if (json_is_false (json_object_get (status, "serving")) &&
-      json_is_true (json_object_get (peer, "serving")))
+      is_true (peer, "serving"))
     complain ("the node that serves is %s, at %s: run the command there.",
               format_node_name (status, format_get_text (peer, "node")),
               format_get_text (peer, "address"));

@@ -169,6 +169,11 @@ void ask_report_primary (const char *path);
 /* Like ask, but a refusal is an error, too.  Sets *STATUS to the exit status.
  */
 json_t *ask_and_check (const char *path, json_t *request, int *status);
+/* Like ask_and_check, but returns only the exit status. */
+int ask_to (const char *path, json_t *request);
+/* Like ask_and_check and ask_quietly, for the node's status. */
+json_t *ask_for_status (const char *path, int *status);
+json_t *ask_status_quietly (const char *path);
 /* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
 json_t *ask_check_answer (json_t *answer, int *status);
 /* Returns the node's status, however long the node takes.  Use this to follow a

@@ -27,6 +27,7 @@ static const struct {
   [TASK_POOL] = { ".pooling", "the pools may differ between the nodes" },
   [TASK_DELETE] = { ".deleting", "not yet deleted on both nodes" },
   [TASK_CREATE] = { ".creating", "not yet created on both nodes" },
+  [TASK_ROLLBACK] = { ".restoring", "a rollback is not yet complete" },
   [TASK_APPLY] = { ".applying", "not yet applied on both nodes" },
   [TASK_WITNESS] = { ".installing",
                      "a new witness is not yet used or removed" },

@@ -28,6 +28,7 @@ enum task_kind {
   TASK_POOL,
   TASK_DELETE,
   TASK_CREATE,
+  TASK_ROLLBACK,
   TASK_APPLY,
   TASK_WITNESS,
   TASK_MIRROR, /* these two have the name of a mirror */

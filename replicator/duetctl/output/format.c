@@ -120,14 +120,22 @@ format_clock (uint64_t seconds, char buffer[SIZE_TEXT])
 }
 
 const char *
-format_date (uint64_t seconds, char buffer[SIZE_TEXT])
+format_time (uint64_t seconds, char buffer[SIZE_TEXT])
 {
   time_t time = (time_t) seconds;
   struct tm local;
 
   if (localtime_r (&time, &local) == NULL ||
-      strftime (buffer, SIZE_TEXT, "%Y-%m-%d %H:%M", &local) == 0)
+      strftime (buffer, SIZE_TEXT, "%Y-%m-%d %H:%M:%S", &local) == 0)
     strcpy (buffer, "-");
+  return buffer;
+}
+
+const char *
+format_date (uint64_t seconds, char buffer[SIZE_TEXT])
+{
+  format_time (seconds, buffer);
+  buffer[strlen ("YYYY-MM-DD HH:MM")] = '\0';
   return buffer;
 }
 
@@ -151,10 +159,14 @@ format_holder (const json_t *holder, char buffer[HOLDER_TEXT])
 bool
 format_has_reason (const json_t *status, enum reason reason)
 {
-  const char *start = reason_text (reason);
+  bool is_refusal = json_object_get (status, "error") != NULL;
+  const char *id = text_at (status, is_refusal ? "error_id" : "reason_id");
 
-  return strncmp (format_get_text (status, "reason"), start, strlen (start)) ==
-    0;
+  if (id[0] != '\0')
+    return strcmp (id, reason_name (reason)) == 0;
+  /* A node of an older release sends only the sentence. */
+  return reason_of_text (text_at (status, is_refusal ? "error" : "reason")) ==
+    reason;
 }
 
 bool

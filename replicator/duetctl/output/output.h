@@ -57,7 +57,7 @@ uint64_t format_get_connections (const json_t *status);
 
 /* Returns the string at KEY, or "-" if KEY is missing. */
 const char *format_get_text (const json_t *object, const char *key);
-/* Does a node's STATUS show this REASON? */
+/* Does a node's STATUS, or its refusal, have this REASON? */
 bool format_has_reason (const json_t *status, enum reason reason);
 /* Prints the strings of an array on one line. */
 void format_names (FILE *out, const json_t *names);
@@ -77,7 +77,8 @@ const char *format_duration (uint64_t us, char buffer[SIZE_TEXT]);
 const char *format_clock (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Formats bytes per second as "1.2 MiB/s (10.0 Mbit/s)". */
 const char *format_rate (uint64_t rate, char buffer[RATE_TEXT]);
-/* Formats a Unix time as local "YYYY-MM-DD HH:MM". */
+/* Formats a Unix time as local "YYYY-MM-DD HH:MM", with or without seconds. */
+const char *format_time (uint64_t seconds, char buffer[SIZE_TEXT]);
 const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
 /* Describes which host may write to a volume with clients=one, and since when.
  * Also names the fenced host, if there is one.

@@ -4,15 +4,11 @@
  * handles the volumes of this machine in the order of their names.  It prints a
  * result for each volume, and continues after a failure.
  */
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
-#include "base/json-values.h"
 #include "duetctl/commands.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
-#include "format/reasons.h"
 #include "duetctl/volume/volumes.h"
 
 /* The volume that a step works on. */
@@ -32,11 +28,16 @@ skip (const struct target *target, const char *why)
   return EXIT_OK;
 }
 
+/* Returns the status of the volume's node.  Otherwise reports why there is
+ * none, and sets *STATUS to the result of the step.
+ */
 static json_t *
-ask_status (const struct target *target, int *status)
+need_node (const struct target *target, int *status)
 {
-  return ask_and_check (target->socket,
-                        json_pack ("{s:s}", "command", "status"), status);
+  if (target->socket != NULL)
+    return ask_for_status (target->socket, status);
+  *status = skip (target, "this host has no node of it");
+  return NULL;
 }
 
 /* Calls STEP for each volume.  Returns the exit status of the first step that
@@ -85,25 +86,20 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
 static int
 take_one (const struct target *target)
 {
-  const char *clients = conf_value (target->volume->conf, "clients");
-  json_t *node = target->socket == NULL
-    ? NULL
-    : ask_quietly (target->socket, json_pack ("{s:s}", "command", "status"));
-  bool exclusive = is_true (node, "exclusive") ||
-    (clients != NULL && strcmp (clients, "one") == 0);
-  bool held = names_is_holder (
-    target->host, format_get_text (json_object_get (node, "holder"), "host"));
+  struct command_line line = *target->line;
+  const struct volume_conf *conf = target->volume->conf;
+  json_auto_t *node = volume_ask_status (target->volume->name,
+                                         target->volume->conf);
   bool served = is_true (node, "serving") ||
     is_true (json_object_get (node, "peer"), "serving");
 
-  json_decref (node);
-  if (!exclusive)
+  if (!take_is_exclusive (conf, node))
     return skip (target, "it does not have clients=one");
-  if (held && served)
+  if (served && take_is_held_here (conf, node))
     return skip (target, "this host is the holder already");
-  complain_about (NULL); /* take_volume names the volume itself */
-  return take_volume (target->volume->name,
-                      is_given (target->line, OPTION_FENCE));
+  complain_about (NULL); /* run_take names the volume itself */
+  line.words[0] = target->volume->name;
+  return run_take (&line);
 }
 
 int
@@ -131,8 +127,7 @@ switch_to (const struct target *target, const char *to)
   json_t *answer = switchover_ask (target->socket, to,
                                    is_given (target->line, OPTION_END_PLAIN));
 
-  if (strcmp (format_get_text (answer, "error"),
-              reason_text (REASON_NO_PRIMARY)) == 0) {
+  if (format_has_reason (answer, REASON_NO_PRIMARY)) {
     json_decref (answer);
     return skip (target, "no node is primary yet");
   }
@@ -148,12 +143,9 @@ static int
 switch_one (const struct target *target)
 {
   const char *to = target->line->options[OPTION_TO];
-  json_t *node;
   int status;
+  json_auto_t *node = need_node (target, &status);
 
-  if (target->socket == NULL)
-    return skip (target, "this host has no node of it");
-  node = ask_status (target, &status);
   if (node == NULL)
     return status;
   /* With the default of a single volume, "other", this host would become
@@ -168,7 +160,6 @@ switch_one (const struct target *target)
                                     : "the peer serves already");
   else
     status = switch_to (target, to);
-  json_decref (node);
   return status;
 }
 
@@ -203,21 +194,19 @@ is_diverged (const json_t *node)
 static int
 show_one (const struct target *target)
 {
-  json_t *node = target->socket == NULL
-    ? NULL
-    : ask_quietly (target->socket, json_pack ("{s:s}", "command", "status"));
+  json_auto_t *node = volume_ask_status (target->volume->name,
+                                         target->volume->conf);
   const json_t *diverged = json_object_get (node, "diverged");
-  uint64_t since = format_get_number (diverged, "since");
+  uint64_t since = number_at (diverged, "since");
   char size[SIZE_TEXT], when[SIZE_TEXT];
 
   if (node != NULL && discard_refusal (node) == NULL) {
     printf ("%s: would lose at most %s, written since %s\n",
             target->volume->name,
-            format_size (format_get_number (diverged, "dirty_bytes"), size),
+            format_size (number_at (diverged, "dirty_bytes"), size),
             since != 0 ? format_date (since, when) : "an unknown time");
     json_object_set_new (target->shown, target->volume->name, json_true ());
   }
-  json_decref (node);
   return EXIT_OK;
 }
 
@@ -226,7 +215,6 @@ discard_copy (const struct target *target, const json_t *node)
 {
   const char *name = target->volume->name, *why = discard_refusal (node);
   char size[SIZE_TEXT];
-  json_t *answer;
   int status;
 
   if (why == NULL && target->shown != NULL && !is_true (target->shown, name))
@@ -235,31 +223,24 @@ discard_copy (const struct target *target, const json_t *node)
     complain ("not discarded: %s.", why);
     return EXIT_REFUSED;
   }
-  answer = ask_and_check (target->socket,
-                          json_pack ("{s:s}", "command", "discard"), &status);
-  if (answer != NULL)
-    printf ("%s: discarded, with at most %s of writes; the peer resyncs it\n",
-            name,
-            format_size (format_get_number (json_object_get (node, "diverged"),
-                                            "dirty_bytes"),
-                         size));
-  json_decref (answer);
+  status = ask_to (target->socket, json_pack ("{s:s}", "command", "discard"));
+  if (status == EXIT_OK)
+    printf (
+      "%s: discarded, with at most %s of writes; the peer resyncs it\n", name,
+      format_size (
+        number_at (json_object_get (node, "diverged"), "dirty_bytes"), size));
   return status;
 }
 
 static int
 discard_one (const struct target *target)
 {
-  json_t *node;
   int status;
+  json_auto_t *node = need_node (target, &status);
 
-  if (target->socket == NULL)
-    return skip (target, "this host has no node of it");
-  node = ask_status (target, &status);
   if (node != NULL)
     status = is_diverged (node) ? discard_copy (target, node)
                                 : skip (target, "it has not diverged");
-  json_decref (node);
   return status;
 }
 
@@ -325,7 +306,7 @@ static int
 verify_one (const struct target *target)
 {
   const char *why;
-  json_t *node;
+  json_auto_t *node = NULL;
   int status;
 
   if (run_was_interrupted ())
@@ -336,11 +317,10 @@ verify_one (const struct target *target)
     return skip (target, "it has only one node");
   if (problems_is_disabled (target->volume))
     return skip (target, "its node is disabled");
-  node = ask_status (target, &status);
+  node = ask_for_status (target->socket, &status);
   if (node == NULL)
     return status;
   why = verify_skip_reason (target, node);
-  json_decref (node);
   if (why == NULL)
     return compare_copies (target);
   problems_record_verify (target->volume, false);

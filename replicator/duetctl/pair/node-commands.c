@@ -3,18 +3,12 @@
  * node-commands.c: commands that send one request to a node, and duetctl wait.
  */
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "duetctl/commands.h"
-#include "core.h"
-#include "duetctl/duetctl.h"
 #include "base/suggest.h"
+#include "core.h"
+#include "duetctl/commands.h"
 
 enum { WAIT_POLL_MS = 100 };
 
@@ -22,20 +16,36 @@ int
 run_status (const struct command_line *line)
 {
   int status;
-  json_t *answer = ask_and_check (
-    line->socket, json_pack ("{s:s}", "command", "status"), &status);
+  json_auto_t *answer = ask_for_status (line->socket, &status);
 
-  if (answer == NULL)
+  if (!commands_needs_text (line, answer))
     return status;
-  if (is_given (line, OPTION_WATCH) && !is_given (line, OPTION_JSON)) {
-    json_decref (answer);
+  if (is_given (line, OPTION_WATCH))
     return status_watch (line->socket, line->times);
-  }
-  if (is_given (line, OPTION_JSON))
-    duetctl_show_json (answer);
-  else
-    status_show (stdout, answer);
-  json_decref (answer);
+  status_show (stdout, answer);
+  return status;
+}
+
+int
+run_switchover (const struct command_line *line)
+{
+  const char *to = line->options[OPTION_TO];
+  char took[SIZE_TEXT];
+  int status;
+  json_auto_t *node = ask_for_status (line->socket, &status), *answer = NULL;
+
+  if (node == NULL)
+    return status;
+  to = switchover_target (to != NULL ? to : "other", node);
+  if (to == NULL)
+    return EXIT_USAGE;
+  answer = ask_check_answer (
+    switchover_ask (line->socket, to, is_given (line, OPTION_END_PLAIN)),
+    &status);
+  if (commands_needs_text (line, answer))
+    printf ("this node is %s now; it took %s\n",
+            format_get_text (json_object_get (answer, "status"), "state"),
+            format_duration (number_at (answer, "took_us"), took));
   return status;
 }
 
@@ -45,18 +55,12 @@ run_status (const struct command_line *line)
 static void
 show_doubt (const json_t *ranges)
 {
-  const json_t *range;
-  size_t i;
-
   if (json_array_size (ranges) > 0)
     printf ("These ranges are in doubt.  They may have old data, so check the "
             "file system:\n");
-  json_array_foreach (ranges, i, range) {
-    long long offset = json_integer_value (json_array_get (range, 0));
-    long long length = json_integer_value (json_array_get (range, 1));
-
-    printf ("  %lld bytes at %lld\n", length, offset);
-  }
+  list_foreach (range, ranges)
+    printf ("  %" PRIu64 " bytes at %" PRIu64 "\n", list_number_at (range, 1),
+            list_number_at (range, 0));
 }
 
 /* Sends REQUEST and prints the new state of the node. */
@@ -64,28 +68,32 @@ static int
 send_command (const struct command_line *line, json_t *request)
 {
   int status;
-  json_t *answer = ask_and_check (line->socket, request, &status);
+  json_auto_t *answer = ask_and_check (line->socket, request, &status);
   const json_t *node = json_object_get (answer, "status");
 
-  if (answer == NULL)
-    return status;
-  if (is_given (line, OPTION_JSON))
-    duetctl_show_json (answer);
-  else {
+  if (commands_needs_text (line, answer)) {
     printf ("this node is %s now: %s\n", format_get_text (node, "state"),
             format_get_text (node, "reason"));
     show_doubt (json_object_get (answer, "in_doubt"));
   }
-  json_decref (answer);
   return status;
 }
 
-/* Like send_command, but also shows the progress of the resync that follows. */
+/* Like send_command, but asks QUESTION first, and shows the progress of the
+ * resync that follows.
+ */
 static int
-send_and_follow (const struct command_line *line, json_t *request)
+confirm_and_resync (const struct command_line *line, const char *question,
+                    json_t *request)
 {
-  int status = send_command (line, request);
+  int status;
 
+  if (!is_given (line, OPTION_YES) && !duetctl_confirm (question)) {
+    complain ("nothing was changed.");
+    json_decref (request);
+    return EXIT_REFUSED;
+  }
+  status = send_command (line, request);
   if (status == EXIT_OK && !is_given (line, OPTION_JSON))
     progress_follow_resync (line->socket);
   return status;
@@ -111,44 +119,36 @@ static void
 show_loss (const json_t *status)
 {
   const json_t *diverged = json_object_get (status, "diverged");
-  time_t since = (time_t) format_get_number (diverged, "since");
-  char size[SIZE_TEXT], when[SIZE_TEXT] = "an unknown time";
-  struct tm local;
+  uint64_t since = number_at (diverged, "since");
+  char size[SIZE_TEXT], when[SIZE_TEXT];
 
-  if (since != 0 && localtime_r (&since, &local) != NULL)
-    strftime (when, sizeof when, "%Y-%m-%d %H:%M:%S", &local);
   printf ("Both copies were written independently.\n"
           "This copy, at node %s, was changed since %s,\n"
           "in at most %" PRIu64 " blocks, %s.  These writes would be lost,\n"
           "and the peer's copy would replace this one.\n",
-          format_node_name (status, format_get_text (status, "node")), when,
-          format_get_number (diverged, "dirty_blocks"),
-          format_size (format_get_number (diverged, "dirty_bytes"), size));
+          format_node_name (status, format_get_text (status, "node")),
+          since != 0 ? format_time (since, when) : "an unknown time",
+          number_at (diverged, "dirty_blocks"),
+          format_size (number_at (diverged, "dirty_bytes"), size));
 }
 
 int
 run_discard (const struct command_line *line)
 {
   int status;
-  json_t *answer = ask_and_check (
-    line->socket, json_pack ("{s:s}", "command", "status"), &status);
+  json_auto_t *answer = ask_for_status (line->socket, &status);
 
   if (answer == NULL)
     return status;
   if (!json_is_object (json_object_get (answer, "diverged"))) {
     complain ("this node is %s, not diverged: there is nothing to discard.",
               format_get_text (answer, "state"));
-    json_decref (answer);
     return EXIT_REFUSED;
   }
   if (!is_given (line, OPTION_JSON))
     show_loss (answer);
-  json_decref (answer);
-  if (!is_given (line, OPTION_YES) && !duetctl_confirm ("Discard this copy?")) {
-    complain ("nothing was changed.");
-    return EXIT_REFUSED;
-  }
-  return send_and_follow (line, json_pack ("{s:s}", "command", "discard"));
+  return confirm_and_resync (line, "Discard this copy?",
+                             json_pack ("{s:s}", "command", "discard"));
 }
 
 int
@@ -174,14 +174,13 @@ show_resync_plan (const json_t *status)
           "sent.  Until that ends, the peer is not in sync: it cannot take\n"
           "over, and this node serves alone.\n",
           format_node_name (status, format_get_text (peer, "node")),
-          format_size (format_get_number (status, "size_bytes"), size));
+          format_size (number_at (status, "size_bytes"), size));
 }
 
 int
 run_resync (const struct command_line *line)
 {
   int status;
-  json_t *answer;
 
   if (!is_given (line, OPTION_FULL)) {
     complain ("known differences are sent automatically.\n"
@@ -189,28 +188,19 @@ run_resync (const struct command_line *line)
     return EXIT_USAGE;
   }
   if (!is_given (line, OPTION_YES)) {
-    bool serves;
+    json_auto_t *node = ask_for_status (line->socket, &status);
 
-    answer = ask_and_check (line->socket,
-                            json_pack ("{s:s}", "command", "status"), &status);
-    if (answer == NULL)
+    if (node == NULL)
       return status;
-    serves = json_is_true (json_object_get (answer, "serving"));
-    if (serves)
-      show_resync_plan (answer);
-    else
+    if (!is_true (node, "serving")) {
       complain ("this node is %s, and cannot be the source of a resync.",
-                format_get_text (answer, "state"));
-    json_decref (answer);
-    if (!serves)
-      return EXIT_REFUSED;
-    if (!duetctl_confirm ("Go on?")) {
-      complain ("nothing was changed.");
+                format_get_text (node, "state"));
       return EXIT_REFUSED;
     }
+    show_resync_plan (node);
   }
-  return send_and_follow (
-    line, json_pack ("{s:s, s:b}", "command", "resync", "full", 1));
+  return confirm_and_resync (
+    line, "Go on?", json_pack ("{s:s, s:b}", "command", "resync", "full", 1));
 }
 
 int
@@ -265,7 +255,7 @@ has_replicated_snapshots (const json_t *status)
   const json_t *snapshots = json_object_get (status, "snapshots");
   bool is_reported = json_object_get (snapshots, "one_copy") != NULL;
 
-  return format_get_number (snapshots, is_reported ? "one_copy" : "count") == 0;
+  return number_at (snapshots, is_reported ? "one_copy" : "count") == 0;
 }
 
 static void
@@ -279,7 +269,7 @@ report_timeout (const json_t *status, const char *word)
     complain ("gave up waiting for %s: the node is %s: %s.", word,
               format_get_text (status, "state"),
               format_get_text (status, "reason"));
-  else if (format_get_number (snapshots, "one_copy") > 0)
+  else if (number_at (snapshots, "one_copy") > 0)
     complain ("gave up waiting for snapshots with one copy: %s.",
               format_get_text (snapshots, "one_copy_names"));
   else
@@ -290,7 +280,7 @@ report_timeout (const json_t *status, const char *word)
 int
 run_wait (const struct command_line *line)
 {
-  uint64_t began_ms = clock_ms (), passed_ms;
+  uint64_t began_ms = clock_ms ();
   struct progress progress = { .since_ms = 0 };
 
   if (!node_commands_is_wait_condition (line->words[0])) {
@@ -298,8 +288,7 @@ run_wait (const struct command_line *line)
     return EXIT_USAGE;
   }
   for (;;) {
-    json_t *status = ask_quietly (line->socket,
-                                  json_pack ("{s:s}", "command", "status"));
+    json_auto_t *status = ask_status_quietly (line->socket);
     bool reached = status != NULL &&
       node_commands_status_is (status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) || has_replicated_snapshots (status));
@@ -309,21 +298,15 @@ run_wait (const struct command_line *line)
       complain_connect (line->socket, errno);
       return EXIT_UNREACHABLE;
     }
-    passed_ms = clock_ms () - began_ms;
-    if (reached)
+    if (reached ||
+        (is_given (line, OPTION_TIMEOUT) &&
+         clock_ms () - began_ms >= line->timeout_ms)) {
       progress_clear_line ();
-    else
-      progress_show_waiting (&progress, status);
-    if (!reached && is_given (line, OPTION_TIMEOUT) &&
-        passed_ms >= line->timeout_ms) {
-      progress_clear_line ();
-      report_timeout (status, line->words[0]);
-      json_decref (status);
-      return EXIT_TIMEOUT;
+      if (!reached)
+        report_timeout (status, line->words[0]);
+      return reached ? EXIT_OK : EXIT_TIMEOUT;
     }
-    json_decref (status);
-    if (reached)
-      return EXIT_OK;
+    progress_show_waiting (&progress, status);
     duetctl_sleep_ms (WAIT_POLL_MS);
   }
 }

@@ -1,23 +1,14 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * switchover.c: duetctl switchover.
+ * switchover.c: moves the primary role, and waits for the result.
  */
-#include <string.h>
-
 #include "base/clock.h"
-#include "duetctl/commands.h"
+#include "pair.h"
 
 enum {
   RESULT_POLL_MS = 100,
   RESULT_MS = 20000, /* how long to wait for a late result */
 };
-
-static bool
-is_role (const char *to)
-{
-  return strcmp (to, "other") == 0 || strcmp (to, "this") == 0 ||
-    strcmp (to, "peer") == 0;
-}
 
 const char *
 switchover_target (const char *to, const json_t *node)
@@ -25,7 +16,8 @@ switchover_target (const char *to, const json_t *node)
   const char *here = format_get_text (node, "node_name");
   const char *there = format_get_text (json_object_get (node, "peer"), "name");
 
-  if (is_role (to))
+  if (strcmp (to, "other") == 0 || strcmp (to, "this") == 0 ||
+      strcmp (to, "peer") == 0)
     return to;
   if (names_is_host (to, here))
     return "this";
@@ -45,25 +37,22 @@ switchover_target (const char *to, const json_t *node)
 static void
 await_result (const char *path, bool here, json_t *answer)
 {
-  uint64_t until_ms = clock_ms () + RESULT_MS;
-  bool decided = false;
-
-  while (!decided && clock_ms () < until_ms) {
-    json_t *node = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
+  for (uint64_t until_ms = clock_ms () + RESULT_MS; clock_ms () < until_ms;
+       duetctl_sleep_ms (RESULT_POLL_MS)) {
+    json_auto_t *node = ask_status_quietly (path);
     const json_t *peer = json_object_get (node, "peer");
+    bool has_succeeded = is_true (here ? node : peer, "serving");
 
-    if (node_commands_status_is (here ? node : peer, "serving")) {
+    if (has_succeeded) {
       json_object_del (answer, "error");
+      json_object_del (answer, "error_id");
       json_object_set (answer, "status", node);
-      decided = true;
     }
-    else /* If the old primary continues alone, the switchover has failed. */
-      decided = node_commands_status_is (here ? peer : node, "solo");
-    json_decref (node);
-    if (decided)
+    /* If the old primary continues alone, the switchover has failed. */
+    if (has_succeeded || node_commands_status_is (here ? peer : node, "solo")) {
       json_object_del (answer, "undecided");
-    else
-      duetctl_sleep_ms (RESULT_POLL_MS);
+      return;
+    }
   }
 }
 
@@ -81,44 +70,21 @@ switchover_ask (const char *path, const char *to, bool end_plain)
   answer = ask (path,
                 json_pack ("{s:s, s:s, s:b}", "command", "switchover", "to", to,
                            "end_plain", end_plain));
-  if (json_is_true (json_object_get (answer, "undecided"))) {
+  if (is_true (answer, "undecided")) {
     await_result (path, here, answer);
-    json_object_set_new (answer, "took_us",
-                         json_integer ((json_int_t) (clock_us () - began_us)));
+    set_number (answer, "took_us", clock_us () - began_us);
   }
   return answer;
 }
 
+/* A primary gets the command too, so that primary=holder leaves it the role. */
 int
-run_switchover (const struct command_line *line)
+switchover_here (const char *path, const json_t *node)
 {
-  const char *to = is_given (line, OPTION_TO) ? line->options[OPTION_TO]
-                                              : "other";
-  char took[SIZE_TEXT];
-  json_t *answer;
-  int status;
+  int status = EXIT_OK;
 
-  if (!is_role (to)) {
-    answer = ask_and_check (line->socket,
-                            json_pack ("{s:s}", "command", "status"), &status);
-    if (answer == NULL)
-      return status;
-    to = switchover_target (to, answer);
-    json_decref (answer);
-    if (to == NULL)
-      return EXIT_USAGE;
-  }
-  answer = ask_check_answer (
-    switchover_ask (line->socket, to, is_given (line, OPTION_END_PLAIN)),
-    &status);
-  if (answer == NULL)
-    return status;
-  if (is_given (line, OPTION_JSON))
-    duetctl_show_json (answer);
-  else
-    printf ("this node is %s now; it took %s\n",
-            format_get_text (json_object_get (answer, "status"), "state"),
-            format_duration (format_get_number (answer, "took_us"), took));
-  json_decref (answer);
+  if (!is_true (node, "serving") || node_commands_status_is (node, "primary"))
+    json_decref (
+      ask_check_answer (switchover_ask (path, "this", false), &status));
   return status;
 }

@@ -5,35 +5,51 @@
  * current data of a volume, and takes the volume over if that is necessary.
  *
  * Nodes without a connection cannot tell each other which copy is newer.  So
- * the cluster manager stores a record for each host that has written alone:
+ * the cluster stores a record for each host that has written alone:
  *
  *   NAME [VOLUME-ID GENERATION-ID]
  *
  * A record without ids is stored before a takeover, when the new generation is
- * not known yet.
+ * not known yet.  A lock of the cluster could not replace the records, because
+ * it expires even if its owner still writes.
  */
 #include <stdarg.h>
+#include <unistd.h>
 
-#include "base/json-values.h"
-#include "duetctl/commands.h"
+#include "base/clock.h"
+#include "conf/problems.h"
+#include "duetctl/backup/snapshot.h"
+#include "duetctl/host/task.h"
 #include "duetctl/volume/create.h"
+#include "exportname.h"
+#include "pair.h"
 
-enum { MESSAGE = 1024 };
+enum {
+  MESSAGE = 1024,
+  RECORD = 256,
+  POLL_MS = 100,
+  CONNECT_MS = 10000, /* for the nodes to connect after a host has started */
+  NOTICE_MS = 5000,   /* for a node or proxy to notice a lost connection */
+  PROBLEM_MS = 2000,  /* a shorter problem is not reported */
+};
 
-enum other_host { OTHER_ONLINE, OTHER_OFFLINE, OTHER_FENCED, OTHER_STATES };
-static const char *const other_names[] = { "online", "offline", "fenced" };
+/* No volume has this name. */
+#define RECORDS_LOCK ".records"
 
 enum action { ACTION_NONE, ACTION_TAKE, ACTION_FENCE, ACTION_REFUSE };
 static const char *const action_names[] = { "none", "take", "fence", "refuse" };
 
 struct takeover {
-  const struct command_line *line;
-  const char *name;
-  const char *other_name;
-  enum other_host other;
-  json_t *status; /* of the node on this host */
-  bool is_free, is_held_here, is_held_there;
+  const struct takeover_request *request;
+  const char *name, *own_name, *other_name;
+  struct volume_conf *conf;
+  char *socket;
+  /* Set by examine: */
+  json_t *status;                                /* of the node on this host */
+  char own_record[RECORD], other_record[RECORD]; /* "": none */
+  bool has_quorum, is_free, is_held_here, is_held_there;
   bool is_outdated; /* according to the other host's record */
+  enum action action;
   /* Set by refuse: */
   const char *cause;
   char message[MESSAGE];
@@ -62,19 +78,19 @@ has_generation (const char *name, const struct volume_conf *conf,
  * belongs to a deleted volume of the same name.
  */
 static bool
-is_outdated (const struct takeover *takeover, const struct volume_conf *conf)
+is_outdated (const struct takeover *takeover)
 {
-  const char *record = takeover->line->options[OPTION_OTHER_RECORD];
+  const char *record = takeover->other_record;
   const char *own_id = text_at (takeover->status, "volume");
   char id[ID_TEXT], generation[ID_TEXT];
 
-  if (record == NULL)
+  if (record[0] == '\0')
     return false;
   if (sscanf (record, "%*s %16s %16s", id, generation) != 2)
     return true;
   if (own_id[0] != '\0' && strcmp (id, own_id) != 0)
     return false;
-  return !has_generation (takeover->name, conf, generation);
+  return !has_generation (takeover->name, takeover->conf, generation);
 }
 
 static bool
@@ -87,18 +103,18 @@ is_state (const struct takeover *takeover, const char *state)
 static json_t *
 own_record (const struct takeover *takeover)
 {
-  const char *old = takeover->line->options[OPTION_OWN_RECORD];
+  const char *old = takeover->own_record;
   const json_t *status = takeover->status;
   /* Older nodes do not report "written_alone". */
-  bool is_newer = is_given (takeover->line, OPTION_WRITING) ||
+  bool is_newer = takeover->request->writing ||
     !json_is_false (json_object_get (status, "written_alone")) ||
-    (old != NULL && takeover->is_held_here);
+    (old[0] != '\0' && takeover->is_held_here);
 
   if (json_array_size (json_object_get (status, "members")) != 1 ||
       is_state (takeover, "syncing"))
     return NULL;
   if (!is_state (takeover, "solo") && !is_true (status, "overrules"))
-    return old != NULL ? text_json (old) : NULL;
+    return old[0] != '\0' ? text_json (old) : NULL;
   if (!is_newer)
     return NULL;
   return json_sprintf ("%s %s %s", takeover->name, text_at (status, "volume"),
@@ -131,7 +147,7 @@ use_own_copy (const struct takeover *takeover)
 {
   bool serves = is_state (takeover, "serving");
 
-  if (takeover->other == OTHER_FENCED && !is_connected (takeover) &&
+  if (takeover->request->other == OTHER_FENCED && !is_connected (takeover) &&
       (!serves || takeover->is_held_there))
     return ACTION_FENCE;
   return serves ? ACTION_NONE : ACTION_TAKE;
@@ -148,7 +164,7 @@ decide_diverged (struct takeover *takeover)
                    takeover->other_name, takeover->name);
   if (is_state (takeover, "serving") &&
       (is_true (takeover->status, "overrules") ||
-       is_given (takeover->line, OPTION_OWN_RECORD)))
+       takeover->own_record[0] != '\0'))
     return use_own_copy (takeover);
   return refuse (takeover, "diverged",
                  "the copies have diverged, and the cluster does not know "
@@ -165,34 +181,41 @@ decide_diverged (struct takeover *takeover)
 static bool
 may_take_without_link (const struct takeover *takeover)
 {
-  return is_given (takeover->line, OPTION_WRITING) &&
+  return takeover->request->writing &&
     is_true (takeover->status, "exclusive") &&
     (takeover->is_held_here || takeover->is_free);
 }
 
+#define OUTDATED \
+  "%s has served this volume alone, so that the copy of this host is outdated.  "
+
 static enum action
 decide_disconnected (struct takeover *takeover)
 {
+  const char *records = takeover->request->records;
   const char *other = takeover->other_name;
   bool serves = is_state (takeover, "serving");
-  bool is_online = takeover->other == OTHER_ONLINE;
+  bool is_online = takeover->request->other == OTHER_ONLINE;
 
   if (!serves && is_online && !may_take_without_link (takeover))
     return refuse (takeover, "link",
                    "the replication link to %s is interrupted, and %s may use "
                    "the volume.  Repair the link.",
                    other, other);
-  if (!serves && takeover->other == OTHER_OFFLINE)
+  if (!serves && takeover->request->other == OTHER_OFFLINE)
     return refuse (takeover, "not-fenced",
-                   "%s is offline, and may still use the volume.  Make sure "
-                   "that %s is off.",
+                   "%s is offline, and the guest still belongs to it.  Make "
+                   "sure that %s is off, and move the guest's configuration to "
+                   "this host.",
                    other, other);
-  if (takeover->is_outdated)
+  if (takeover->is_outdated && is_online)
     return refuse (takeover, "outdated",
-                   "%s has served this volume alone, so that the copy of this "
-                   "host is outdated.  %s %s.",
-                   other, is_online ? "Repair the" : "Start",
-                   is_online ? "replication link" : other);
+                   OUTDATED "Repair the replication link.", other);
+  if (takeover->is_outdated)
+    return refuse (
+      takeover, "outdated",
+      OUTDATED "Start %s.  If its data is lost, delete the records: %s%s",
+      other, other, records != NULL ? records : "those of ", other);
   return use_own_copy (takeover);
 }
 
@@ -203,11 +226,16 @@ decide (struct takeover *takeover)
   bool has_failed = is_state (takeover, "failed");
   bool has_diverged = is_state (takeover, "diverged");
 
+  if (has_failed && takeover->request->need != NEED_DATA)
+    return refuse (
+      takeover, "unusable",
+      "the copy of this host is unusable (%s).  Repair it, or move the guest to %s.",
+      text_at (takeover->status, "reason"), other);
   /* Connected nodes know which copy is current.  If this copy is being resynced
    * or has failed, the proxy uses the other host's node.
    */
   if ((is_connected (takeover) && !has_diverged) ||
-      (has_failed && takeover->other == OTHER_ONLINE))
+      (has_failed && takeover->request->other == OTHER_ONLINE))
     return ACTION_NONE;
   if (has_failed || is_state (takeover, "syncing"))
     return refuse (takeover, "unusable",
@@ -215,7 +243,7 @@ decide (struct takeover *takeover)
                    "connection to %s.  Start %s, or repair the replication "
                    "link.",
                    text_at (takeover->status, "reason"), other, other);
-  if (is_given (takeover->line, OPTION_NO_QUORUM))
+  if (!takeover->has_quorum)
     return refuse (takeover, "no-quorum",
                    "there is no connection to %s or the copies have diverged, "
                    "and this host has no quorum.  Restore the quorum.",
@@ -224,99 +252,326 @@ decide (struct takeover *takeover)
                       : decide_disconnected (takeover);
 }
 
-/* ---------------------------------------------------------------- command */
+/* Copies the record of HOST, or else GIVEN, to RECORD. */
+static void
+read_record (struct takeover *takeover, const char *host, const char *given,
+             char record[RECORD])
+{
+  const char *prefix = takeover->request->records;
+  json_auto_t *all = prefix != NULL ? records_read (prefix, host)
+                                    : json_object ();
+
+  takeover->has_quorum &= all != NULL;
+  snprintf (record, RECORD, "%s",
+            given != NULL ? given : text_at (all, takeover->name));
+}
+
+/* Queries the node, reads the records, and decides. */
+static int
+examine (struct takeover *takeover)
+{
+  const struct takeover_request *request = takeover->request;
+  const char *holder;
+  int status;
+
+  json_decref (takeover->status);
+  takeover->status = ask_for_status (takeover->socket, &status);
+  holder = text_at (json_object_get (takeover->status, "holder"), "host");
+  takeover->is_free = holder[0] == '\0';
+  takeover->is_held_here = take_is_held_here (takeover->conf, takeover->status);
+  takeover->is_held_there = names_is_holder (takeover->other_name, holder);
+  takeover->has_quorum = !request->no_quorum;
+  read_record (takeover, takeover->own_name, request->own_record,
+               takeover->own_record);
+  read_record (takeover, takeover->other_name, request->other_record,
+               takeover->other_record);
+  takeover->is_outdated = is_outdated (takeover);
+  takeover->cause = NULL;
+  takeover->action = decide (takeover);
+  return status;
+}
+
+/* With --records, waits until the node agrees with the cluster. */
+static int
+examine_patiently (struct takeover *takeover)
+{
+  bool is_online = takeover->request->other == OTHER_ONLINE;
+  uint64_t until_ms = clock_ms () + (is_online ? CONNECT_MS : NOTICE_MS);
+  int status;
+
+  while (
+    (status = examine (takeover)) == EXIT_OK &&
+    takeover->request->records != NULL && clock_ms () < until_ms &&
+    !is_state (takeover, "failed") &&
+    (is_online ? takeover->action != ACTION_NONE : is_connected (takeover)))
+    duetctl_sleep_ms (POLL_MS);
+  return status;
+}
+
+/* ----------------------------------------------------------------- actions */
+
+/* The first record counts: a fenced host that returns with its own writes gets
+ * no record if the other host has one.
+ */
+static int
+store_records (const struct takeover *takeover, bool takes_over)
+{
+  const char *prefix = takeover->request->records, *name = takeover->name;
+  json_auto_t *record = own_record (takeover);
+  int status;
+
+  if (takes_over)
+    return takeover->own_record[0] != '\0'
+      ? EXIT_OK
+      : records_set (prefix, takeover->own_name, name, name);
+  if (record == NULL)
+    return records_set (prefix, takeover->own_name, name, "");
+  if (takeover->is_outdated)
+    return EXIT_OK;
+  status = records_set (prefix, takeover->own_name, name,
+                        json_string_value (record));
+  /* A node remembers only its last generations, so an obsolete record of a
+   * failed host would count again later.
+   */
+  if (status == EXIT_OK && takeover->request->other != OTHER_ONLINE)
+    status = records_set (prefix, takeover->other_name, name, "");
+  return status;
+}
+
+/* Examines the volume again, and stores its records. */
+static int
+update (struct takeover *takeover, bool takes_over)
+{
+  CLEANUP_CLOSE int lock = -1;
+  int status;
+
+  if (takeover->request->records == NULL || takeover->request->no_quorum)
+    return examine (takeover);
+  lock = task_lock (RECORDS_LOCK, false);
+  status = lock != -1 ? examine (takeover) : EXIT_REFUSED;
+  return status == EXIT_OK ? store_records (takeover, takes_over) : status;
+}
+
+/* Checks that no program on the other host has the volume open.  The nodes
+ * cannot tell that reliably, because a proxy reconnects after a switchover.
+ */
+static bool
+check_unused_there (const struct takeover *takeover)
+{
+  const char *name = takeover->name, *other = takeover->other_name;
+  const char *via = takeover->request->peer_via;
+  const char *words[] = { "clients", name, "--second", "--json", NULL };
+
+  if (takeover->request->other != OTHER_ONLINE || via == NULL)
+    return true;
+
+  json_auto_t *hosts = run_on_peer_for_json_quietly (
+    via, volume_other_node (takeover->conf), words);
+  if (number_at (json_array_get (hosts, 0), "proxy_connections") > 0)
+    complain ("%s is in use on %s.  Stop its guest first.", name, other);
+  else if (hosts == NULL && takeover->is_held_there)
+    complain ("%s may be in use on %s, which holds it and does not report its "
+              "clients.  Check ssh to %s, and upgrade duet there.",
+              name, other, other);
+  else
+    return true;
+  return false;
+}
 
 static int
-show_decision (const struct takeover *takeover, enum action action)
+promote (const struct takeover *takeover)
 {
-  json_t *decision = json_pack (
-    "{s:s, s:s?, s:o, s:b, s:o?, s:O}", "action", action_names[action], "cause",
-    takeover->cause, "message", text_or_null_json (takeover->message),
-    "outdated", (int) takeover->is_outdated, "record", own_record (takeover),
-    "status", takeover->status);
+  return ask_to (takeover->socket,
+                 json_pack ("{s:s, s:b}", "command", "promote", "force", 1));
+}
 
-  duetctl_show_json (decision);
-  json_decref (decision);
+/* Makes this host the holder, or lets its node serve alone. */
+static int
+take (struct takeover *takeover)
+{
+  struct export_description holder;
+  int status = !is_true (takeover->status, "exclusive")
+    ? promote (takeover)
+    : take_ask (takeover->name,
+                takeover->action == ACTION_FENCE ? EXPORTNAME_FENCE
+                                                 : EXPORTNAME_TAKE,
+                &holder);
+  int stored = update (takeover, false);
+
+  return status != EXIT_OK ? status : stored;
+}
+
+/* Does what was decided.  Each step decides again, and may refuse. */
+static int
+carry_out (struct takeover *takeover)
+{
+  const struct takeover_request *request = takeover->request;
+  bool takes_over = takeover->action != ACTION_NONE;
+  int status = EXIT_OK;
+
+  if (request->if_unused && take_has_client (takeover->name, NOTICE_MS)) {
+    complain ("%s is in use on this host.  Stop its guest first.",
+              takeover->name);
+    return EXIT_REFUSED;
+  }
+  if ((takes_over || request->if_unused) && !check_unused_there (takeover))
+    return EXIT_REFUSED;
+  /* The record comes first, in case this host fails during the takeover. */
+  if (takes_over && (status = update (takeover, true)) != EXIT_OK)
+    return status;
+  if (takeover->action == ACTION_REFUSE)
+    return update (takeover, false);
+  if (takeover->action != ACTION_NONE ||
+      (request->if_needed && take_is_needed (takeover->name)))
+    status = take (takeover);
+  else if (takes_over || request->if_needed)
+    status = update (takeover, false);
+  if (status == EXIT_OK && takeover->cause == NULL &&
+      request->need == NEED_PRIMARY)
+    status = switchover_here (takeover->socket, takeover->status);
+  return status;
+}
+
+/* Returns the problems that leave the data with fewer than two copies.  Nodes
+ * that have just started or changed roles get a moment to resolve them.
+ */
+static json_t *
+find_problems (const struct takeover *takeover)
+{
+  /* Only the first two concern a snapshot. */
+  static const char *const kinds[] = { PROBLEM_ONE_COPY,  PROBLEM_LOST,
+                                       PROBLEM_DEGRADED,  PROBLEM_DIVERGED,
+                                       PROBLEM_DIFFERENT, PROBLEM_UNREADABLE };
+  const struct takeover_request *request = takeover->request;
+  size_t count = request->snapshot != NULL ? 2 : sizeof kinds / sizeof *kinds;
+
+  for (uint64_t until_ms = clock_ms () + PROBLEM_MS;;
+       duetctl_sleep_ms (POLL_MS)) {
+    json_auto_t *status = ask_status_quietly (takeover->socket);
+    json_auto_t *all = status != NULL ? problems_of_status (status) : NULL;
+    json_auto_t *problems = json_array ();
+
+    for (size_t i = 0; i < count; i++)
+      json_array_append_new (
+        problems, json_deep_copy (problems_find (all, kinds[i], NULL)));
+    if (json_array_size (problems) == 0 || request->other != OTHER_ONLINE ||
+        clock_ms () > until_ms)
+      return json_incref (problems);
+  }
+}
+
+/* ------------------------------------------------------------ entry points */
+
+static int
+begin (struct takeover *takeover)
+{
+  const struct conf_node *other;
+  char host[CONF_HOST];
+
+  if (!is_volume (takeover->name)) {
+    volume_report_missing (takeover->name);
+    complain (
+      "a volume that was created while this host was away arrives within a minute after both hosts are running.");
+    return EXIT_NO_VOLUME;
+  }
+  takeover->conf = volume_read_conf (takeover->name);
+  other = volume_other_node (takeover->conf);
+  if (other == NULL) {
+    complain ("%s: this host is not one of two nodes of the volume.  See: "
+              "duetctl check %s",
+              takeover->name, takeover->name);
+    return EXIT_REFUSED;
+  }
+  takeover->other_name = other->name;
+  takeover->own_name =
+    takeover->conf->nodes[conf_this_node (takeover->conf, host)].name;
+  takeover->socket = volume_control (takeover->name, takeover->conf);
   return EXIT_OK;
 }
 
 static int
-carry_out (const struct takeover *takeover, enum action action,
-           const char *socket)
+end (struct takeover *takeover, int status)
 {
-  int status = EXIT_OK;
-
-  if (action == ACTION_REFUSE) {
-    complain ("%s: %s", takeover->name, takeover->message);
-    return EXIT_REFUSED;
-  }
-  if (action == ACTION_NONE)
-    return EXIT_OK;
-  if (is_true (takeover->status, "exclusive"))
-    return take_volume (takeover->name, action == ACTION_FENCE);
-  json_decref (ask_and_check (
-    socket, json_pack ("{s:s, s:b}", "command", "promote", "force", 1),
-    &status));
+  json_decref (takeover->status);
+  free (takeover->socket);
+  conf_free (takeover->conf);
   return status;
 }
 
 static int
-run_at_node (struct takeover *takeover, const struct volume_conf *conf)
+make_usable (struct takeover *takeover)
 {
-  char host[CONF_HOST], *socket = volume_control (takeover->name, conf);
-  const char *holder;
-  enum action action;
-  int status;
+  const char *name = takeover->name, *snapshot = takeover->request->snapshot;
+  CLEANUP_FREE char *proxy = format_text (PROXY_SOCKET, name);
+  int status = snapshot != NULL
+    ? snapshot_check_readable (takeover->socket, name, snapshot)
+    : examine_patiently (takeover);
 
-  if (socket == NULL)
-    abort ();
-  takeover->status = ask_and_check (
-    socket, json_pack ("{s:s}", "command", "status"), &status);
-  if (takeover->status != NULL) {
-    conf_this_node (conf, host);
-    holder = text_at (json_object_get (takeover->status, "holder"), "host");
-    takeover->is_free = holder[0] == '\0';
-    takeover->is_held_here = names_is_holder (host, holder);
-    takeover->is_held_there = names_is_holder (takeover->other_name, holder);
-    takeover->is_outdated = is_outdated (takeover, conf);
-    action = decide (takeover);
-    status = is_given (takeover->line, OPTION_DRY_RUN)
-      ? show_decision (takeover, action)
-      : carry_out (takeover, action, socket);
+  if (status != EXIT_OK || takeover->request->dry_run)
+    return status;
+  if (snapshot == NULL && takeover->cause == NULL &&
+      (status = carry_out (takeover)) != EXIT_OK)
+    return status;
+  if (takeover->cause != NULL) {
+    complain ("%s: %s", name, takeover->message);
+    return EXIT_REFUSED;
   }
-  json_decref (takeover->status);
-  free (socket);
-  return status;
+  return access (proxy, F_OK) == 0 || units_start_proxy (name) ? EXIT_OK
+                                                               : EXIT_REFUSED;
 }
 
 int
-run_takeover (const struct command_line *line)
+takeover_run (const struct takeover_request *request, const char *volume,
+              json_t **result)
 {
-  struct takeover takeover = { .line = line, .name = line->words[0] };
-  const char *state = line->options[OPTION_OTHER_HOST];
-  const struct conf_node *other;
-  struct volume_conf *conf;
-  int status = EXIT_REFUSED;
+  struct takeover takeover = { .request = request, .name = volume };
+  int status = begin (&takeover);
 
-  while (strcmp (state, other_names[takeover.other]) != 0)
-    if (++takeover.other == OTHER_STATES) {
-      complain ("--other-host=%s: give online, offline or fenced.", state);
-      return EXIT_USAGE;
-    }
-  if (!is_volume (takeover.name)) {
-    volume_report_missing (takeover.name);
-    return EXIT_NO_VOLUME;
-  }
-  conf = volume_read_conf (takeover.name);
-  other = volume_other_node (conf);
-  if (other != NULL) {
-    takeover.other_name = other->name;
-    status = run_at_node (&takeover, conf);
-  }
-  else
-    complain ("%s: this host is not one of two nodes of the volume.  See: "
-              "duetctl check %s",
-              takeover.name, takeover.name);
-  conf_free (conf);
-  return status;
+  if (status == EXIT_OK)
+    status = make_usable (&takeover);
+  if (status == EXIT_OK && result != NULL)
+    *result = json_pack (
+      "{s:s, s:s?, s:o?, s:b, s:o?, s:O?, s:o}", "action",
+      action_names[takeover.action], "cause", takeover.cause, "message",
+      takeover.cause != NULL ? text_json (takeover.message) : NULL, "outdated",
+      (int) takeover.is_outdated, "record", own_record (&takeover), "status",
+      takeover.status, "problems",
+      request->dry_run ? json_array () : find_problems (&takeover));
+  return end (&takeover, status);
+}
+
+/* May another process be about to take the volume over? */
+static bool
+is_taking_over (const struct takeover *takeover)
+{
+  return strcmp (takeover->own_record, takeover->name) == 0 &&
+    !is_connected (takeover) && is_state (takeover, "candidate");
+}
+
+int
+takeover_refresh (const struct takeover_request *request, const char *host,
+                  const char *volume)
+{
+  struct takeover takeover = { .request = request, .name = volume };
+  int lock = task_lock (RECORDS_LOCK, false), status = EXIT_OK;
+  bool answers;
+
+  if (lock == -1)
+    return EXIT_REFUSED;
+  /* "duetctl list" reports a node that does not answer.  Its record stays. */
+  complain_silence (true);
+  answers = begin (&takeover) == EXIT_OK && examine (&takeover) == EXIT_OK;
+  complain_silence (false);
+  if (!is_volume (volume))
+    status = records_set (request->records, host, volume, "");
+  else if (answers)
+    status = store_records (&takeover, is_taking_over (&takeover));
+  close (lock);
+  /* Beside a blank peer, a node waits for a client to confirm that its copy is
+   * current.  A stopped guest is no client, so the records confirm it.
+   */
+  if (answers && takeover.has_quorum && !takeover.is_outdated &&
+      format_has_reason (takeover.status, REASON_BLANK_THERE_NOT_CHOSEN))
+    status = promote (&takeover);
+  return end (&takeover, status);
 }

@@ -5,14 +5,8 @@
  * and both copies are in sync, so that clients see no more than a switchover.
  * "duetctl restart" also restarts a node that needs it and serves no client.
  */
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "base/clock.h"
 #include "duetctl/commands.h"
-#include "duetctl/volume/volumes.h"
-#include "duetctl/duetctl.h"
 #include "duetctl/host/running-nodes.h"
 
 enum {
@@ -21,19 +15,19 @@ enum {
   START_MS = 60000,
 };
 
+/* Returns false after printing an error, which includes NOTE. */
 static bool
-restart_unit (const char *volume)
+restart_unit (const char *volume, const char *note)
 {
-  char *unit;
-  int status;
-
-  if (asprintf (&unit, "duet@%s.service", volume) == -1)
-    return false;
-
+  CLEANUP_FREE char *unit = format_text ("duet@%s.service", volume);
   const char *words[] = { "systemctl", "restart", unit, NULL };
-  status = run_program (words);
-  free (unit);
-  return status == 0;
+
+  if (run_program (words) == 0)
+    return true;
+  complain ("%s: systemctl restart duet@%s has failed%s.\n"
+            "journalctl -u duet@%s shows why.",
+            volume, volume, note, volume);
+  return false;
 }
 
 /* Does the node run an older version than the installed one?  The first release
@@ -43,122 +37,84 @@ static bool
 is_outdated (const json_t *status)
 {
   return json_object_get (status, "version") == NULL ||
-    json_is_true (json_object_get (status, "replaced"));
+    is_true (status, "replaced");
 }
 
-/* Waits until both copies are in sync.  Returns the last status of the node, or
- * NULL.
- */
-static json_t *
-wait_insync (const char *path)
+/* Waits until both copies are in sync.  Returns the exit status. */
+static int
+wait_insync (const char *path, const char *volume)
 {
-  uint64_t until_ms = clock_ms () + START_MS;
-  json_t *status = NULL;
+  for (uint64_t until_ms = clock_ms () + START_MS;;
+       duetctl_sleep_ms (POLL_MS)) {
+    json_auto_t *node = ask_status_quietly (path);
 
-  for (;;) {
-    json_decref (status);
-    status = ask_quietly (path, json_pack ("{s:s}", "command", "status"));
-    /* A resync may take hours, so the time limit does not apply while it runs.
-     */
-    if ((status != NULL && node_commands_status_is (status, "insync")) ||
-        (clock_ms () > until_ms &&
-         strcmp (format_get_text (status, "state"), "syncing") != 0))
-      return status;
-    duetctl_sleep_ms (POLL_MS);
+    if (node_commands_status_is (node, "insync")) {
+      printf ("%s: runs %s, in sync\n", volume,
+              format_get_text (node, "version"));
+      return EXIT_OK;
+    }
+    /* A resync may take hours, so the time limit does not apply to it. */
+    if (clock_ms () > until_ms && !node_commands_status_is (node, "syncing")) {
+      complain ("%s: restarted, but not in sync: %s: %s.", volume,
+                format_get_text (node, "state"),
+                format_get_text (node, "reason"));
+      return EXIT_TIMEOUT;
+    }
   }
 }
 
-/* If this node is the primary, lets its peer take over.  Returns the exit
- * status.
- */
 static int
-switch_over (const char *path, const json_t *node)
+restart_member (const char *path, const char *volume, const json_t *node)
 {
   int status = EXIT_OK;
-  json_t *answer;
 
-  if (!node_commands_status_is (node, "primary"))
-    return EXIT_OK;
-  answer = ask_and_check (
-    path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"),
-    &status);
-  json_decref (answer);
-  return status;
+  if (!node_commands_status_is (node, "insync")) {
+    complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
+              "When it is (duetctl wait insync), run this command again.",
+              volume, format_get_text (node, "state"),
+              format_get_text (node, "reason"));
+    return EXIT_REFUSED;
+  }
+  if (node_commands_status_is (node, "primary"))
+    status = ask_to (
+      path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"));
+  if (status != EXIT_OK)
+    return status;
+  printf ("%s: the peer serves; restarting this node\n", volume);
+  fflush (stdout);
+  return restart_unit (volume, "; the peer serves") ? wait_insync (path, volume)
+                                                    : EXIT_REFUSED;
 }
 
-/* Is the node out of service, so that a restart can help and disturbs no
- * client?  A candidate could serve at any moment, so it counts only if its
- * status advises a restart.
- */
+/* Is the node out of service, so that a restart disturbs no client? */
 static bool
 is_out_of_service (const json_t *node)
 {
   return node_commands_status_is (node, "failed") ||
     node_commands_status_is (node, "waiting") ||
-    (node_commands_status_is (node, "candidate") &&
-     strstr (format_get_text (node, "reason"), "restart") != NULL);
-}
-
-static int
-restart_unused (const char *volume)
-{
-  if (!restart_unit (volume)) {
-    complain ("%s: systemctl restart duet@%s has failed.\n"
-              "journalctl -u duet@%s shows why.",
-              volume, volume, volume);
-    return EXIT_REFUSED;
-  }
-  printf ("%s: served no client; restarted (see duetctl status %s)\n", volume,
-          volume);
-  return EXIT_OK;
+    node_commands_status_is (node, "candidate");
 }
 
 static int
 upgrade_node (const char *path, const char *volume, bool always, bool *done)
 {
   int status;
-  json_t *node = ask_and_check (path, json_pack ("{s:s}", "command", "status"),
-                                &status);
+  json_auto_t *node = ask_for_status (path, &status);
 
   if (node == NULL)
     return status;
   if (!always && !is_outdated (node))
     printf ("%s: runs the installed version, %s\n", volume,
             format_get_text (node, "version"));
-  else if (always && is_out_of_service (node))
-    status = restart_unused (volume);
-  else if (!node_commands_status_is (node, "insync")) {
-    complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
-              "When it is (duetctl wait insync), run this command again.",
-              volume, format_get_text (node, "state"),
-              format_get_text (node, "reason"));
+  else if (!always || !is_out_of_service (node)) {
+    status = restart_member (path, volume, node);
+    *done = status == EXIT_OK;
+  }
+  else if (restart_unit (volume, ""))
+    printf ("%s: served no client; restarted (see duetctl status %s)\n", volume,
+            volume);
+  else
     status = EXIT_REFUSED;
-  }
-  else if ((status = switch_over (path, node)) == EXIT_OK) {
-    printf ("%s: the peer serves; restarting this node\n", volume);
-    fflush (stdout);
-    if (!restart_unit (volume)) {
-      complain ("%s: systemctl restart duet@%s has failed; the peer serves.\n"
-                "journalctl -u duet@%s shows why.",
-                volume, volume, volume);
-      status = EXIT_REFUSED;
-    }
-    else {
-      json_decref (node);
-      node = wait_insync (path);
-      *done = node != NULL && node_commands_status_is (node, "insync");
-      if (*done)
-        printf ("%s: runs %s, in sync\n", volume,
-                format_get_text (node, "version"));
-      else {
-        complain ("%s: restarted, but not in sync: %s: %s.", volume,
-                  format_get_text (node, "state"),
-                  format_get_text (node, "reason"));
-        status = EXIT_TIMEOUT;
-      }
-    }
-  }
-  json_decref (node);
   return status;
 }
 

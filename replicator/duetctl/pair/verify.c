@@ -3,11 +3,7 @@
  * verify.c: starts a comparison of both copies, and shows its progress and
  * result.  The node continues even if this command is interrupted.
  */
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "duetctl/commands.h"
-#include "duetctl/duetctl.h"
 
 enum { PROGRESS_MS = 200 };
 
@@ -15,9 +11,9 @@ enum { PROGRESS_MS = 200 };
 static void
 show_comparison (const json_t *verify, bool active)
 {
-  uint64_t checked = format_get_number (verify, "checked_bytes");
-  uint64_t total = format_get_number (verify, "total_bytes");
-  uint64_t speed = format_get_number (verify, "bytes_per_second");
+  uint64_t checked = number_at (verify, "checked_bytes");
+  uint64_t total = number_at (verify, "total_bytes");
+  uint64_t speed = number_at (verify, "bytes_per_second");
   char size[SIZE_TEXT], rate[SIZE_TEXT], rest[SIZE_TEXT];
 
   progress_clear_line ();
@@ -27,44 +23,34 @@ show_comparison (const json_t *verify, bool active)
   printf ("of %s, %s/s", format_size (total, size), format_size (speed, rate));
   if (speed > 0 && total > checked)
     printf (", %s left", format_clock ((total - checked) / speed, rest));
-  printf (", %" PRIu64 " differ",
-          format_get_number (verify, "different_blocks"));
+  printf (", %" PRIu64 " differ", number_at (verify, "different_blocks"));
   fflush (stdout);
 }
 
-static int
+static void
 show_result (const json_t *verify)
 {
   const json_t *list = json_object_get (verify, "differences");
-  uint64_t blocks = format_get_number (verify, "different_blocks");
+  uint64_t blocks = number_at (verify, "different_blocks");
   const char *ended = json_string_value (json_object_get (verify, "ended"));
   char size[SIZE_TEXT];
-  size_t i;
 
-  for (i = 0; i < json_array_size (list); i++) {
-    const json_t *range = json_array_get (list, i);
-
-    printf ("differs: %" JSON_INTEGER_FORMAT " bytes at %" JSON_INTEGER_FORMAT
-            "\n",
-            json_integer_value (json_array_get (range, 1)),
-            json_integer_value (json_array_get (range, 0)));
-  }
+  list_foreach (range, list)
+    printf ("differs: %" PRIu64 " bytes at %" PRIu64 "\n",
+            list_number_at (range, 1), list_number_at (range, 0));
   printf ("%s compared: ",
-          format_size (format_get_number (verify, "checked_bytes"), size));
+          format_size (number_at (verify, "checked_bytes"), size));
   if (blocks == 0)
     printf ("both copies are the same\n");
-  else if (json_is_true (json_object_get (verify, "repair")))
+  else if (is_true (verify, "repair"))
     printf ("%" PRIu64 " %s sent again\n", blocks,
             blocks == 1 ? "block differed and was"
                         : "blocks differed and were");
   else
     printf ("%" PRIu64 " %s; --repair sends the primary's data\n", blocks,
             blocks == 1 ? "block differs" : "blocks differ");
-  if (ended != NULL) {
+  if (ended != NULL)
     complain ("the comparison was not completed: %s.", ended);
-    return EXIT_REFUSED;
-  }
-  return blocks == 0 ? EXIT_OK : EXIT_DIFFERENT;
 }
 
 int
@@ -76,7 +62,7 @@ run_verify (const struct command_line *line)
   json_t *request = json_pack ("{s:s, s:b, s:I}", "command", "verify", "repair",
                                is_given (line, OPTION_REPAIR), "rate",
                                (json_int_t) line->rate);
-  json_t *answer = ask_and_check (path, request, &status);
+  json_auto_t *answer = ask_and_check (path, request, &status);
 
   if (answer == NULL)
     return status;
@@ -93,7 +79,7 @@ run_verify (const struct command_line *line)
       return status;
 
     const json_t *verify = json_object_get (answer, "verify");
-    active = json_is_true (json_object_get (verify, "active")) ||
+    active = is_true (verify, "active") ||
       json_is_object (json_object_get (answer, "resync"));
     if (!json)
       show_comparison (verify, active);
@@ -103,16 +89,9 @@ run_verify (const struct command_line *line)
   }
 
   json_t *verify = json_object_get (answer, "verify");
-  if (json) {
-    duetctl_show_json (verify);
-    status = format_get_number (verify, "different_blocks") == 0
-      ? EXIT_OK
-      : EXIT_DIFFERENT;
-    if (json_is_string (json_object_get (verify, "ended")))
-      status = EXIT_REFUSED;
-  }
-  else
-    status = show_result (verify);
-  json_decref (answer);
-  return status;
+  if (commands_needs_text (line, verify))
+    show_result (verify);
+  if (json_is_string (json_object_get (verify, "ended")))
+    return EXIT_REFUSED;
+  return number_at (verify, "different_blocks") == 0 ? EXIT_OK : EXIT_DIFFERENT;
 }

@@ -12,7 +12,7 @@
 
 #include "format/zeros.h"
 #include "image.h"
-#include "duetctl/host/nbd-reader.h"
+#include "duetctl/backup/snapshot.h"
 #include "duetctl/duetctl.h"
 #include "exportname.h"
 #include "base/fileio.h"
@@ -50,29 +50,17 @@ open_uri (const char *uri)
 static struct nbd_handle *
 open_snapshot (const char *from)
 {
-  char *export = strdup (from), *volume = strrchr (export, '@');
-  struct nbd_reader_backup_options nodes = { .name = NULL };
+  char *name = strdupa (from + strlen (EXPORTNAME_SNAPSHOT));
+  char *volume = strrchr (name, '@');
   struct nbd_handle *nbd = NULL;
 
   *volume++ = '\0';
   if (!is_volume (volume))
     volume_report_missing (volume);
-  else if (nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK) {
-    for (unsigned i = 0; i < nodes.from_count && nbd == NULL; i++) {
-      nbd = nbd_reader_connect (nodes.from[i]);
-      if (nbd != NULL &&
-          (nbd_set_export_name (nbd, export) == -1 || nbd_opt_go (nbd) == -1)) {
-        nbd_close (nbd);
-        nbd = NULL;
-      }
-    }
-    if (nbd == NULL)
-      complain ("--from=%s: no node serves this snapshot: duetctl snapshot "
-                "list %s",
-                from, volume);
-  }
-  nbd_reader_free_nodes (&nodes);
-  free (export);
+  else if ((nbd = snapshot_open (volume, name)) == NULL)
+    complain (
+      "--from=%s: no node serves this snapshot: duetctl snapshot list %s", from,
+      volume);
   return nbd;
 }
 

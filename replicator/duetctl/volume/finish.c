@@ -4,6 +4,7 @@
  */
 #include "delete.h"
 #include "duetctl/apply/apply.h"
+#include "duetctl/backup/snapshot.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/mirror/mirror.h"
@@ -14,6 +15,7 @@ static int (*const resume[TASK_KINDS]) (const char *name) = {
   [TASK_DELETE] = delete_finish,     [TASK_CREATE] = create_finish,
   [TASK_APPLY] = apply_finish,       [TASK_WITNESS] = apply_finish_witness,
   [TASK_MIRROR] = mirror_finish_add, [TASK_PROMOTE] = mirror_finish_promote,
+  [TASK_ROLLBACK] = rollback_finish,
 };
 
 /* Works on the tasks of KIND, for VOLUME or for all names if it is NULL. */

@@ -45,12 +45,10 @@ measure (const struct volume_conf *pair, const char *pool, const char *host)
 static json_t *
 find_state (const json_t *list, const char *pool, const char *host)
 {
-  const json_t *entry;
-  size_t i;
+  const json_t *entry = list_find (list, "pool", pool);
 
-  json_array_foreach (list, i, entry)
-    if (strcmp (format_get_text (entry, "pool"), pool) == 0)
-      return json_incref (json_array_get (json_object_get (entry, "hosts"), 0));
+  if (entry != NULL)
+    return json_incref (json_array_get (json_object_get (entry, "hosts"), 0));
   return json_pack ("{s:s, s:n, s:n, s:n, s:n}", "host", host, "folder",
                     "mounted", "free_bytes", "total_bytes");
 }
@@ -91,7 +89,7 @@ static const char *
 size_text (const json_t *host, const char *key, char buffer[SIZE_TEXT])
 {
   return json_is_integer (json_object_get (host, key))
-    ? format_size (format_get_number (host, key), buffer)
+    ? format_size (number_at (host, key), buffer)
     : "-";
 }
 
@@ -99,13 +97,11 @@ static void
 show_pools (const json_t *list)
 {
   char free_text[SIZE_TEXT], total[SIZE_TEXT];
-  const json_t *pool, *host;
-  size_t i, j;
 
   printf ("%-16s  %-16s  %10s  %10s  %s\n", "POOL", "HOST", "FREE", "TOTAL",
           "FOLDER");
-  json_array_foreach (list, i, pool) {
-    json_array_foreach (json_object_get (pool, "hosts"), j, host) {
+  list_foreach (pool, list) {
+    list_foreach (host, json_object_get (pool, "hosts")) {
       printf ("%-16s  %-16s  %10s  %10s  %s%s\n",
               format_get_text (pool, "pool"), format_get_text (host, "host"),
               size_text (host, "free_bytes", free_text),
@@ -121,19 +117,15 @@ show_pools (const json_t *list)
 int
 run_pool_list (const struct command_line *line)
 {
-  struct volume_conf *pair = new_conf_read_pair ();
-  json_t *list;
+  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  json_auto_t *list = NULL;
 
   if (pair == NULL)
     return EXIT_REFUSED;
   thin_status_renew ();
   list = describe_all (pair, line->peer_via);
-  if (is_given (line, OPTION_JSON))
-    duetctl_show_json (list);
-  else
+  if (commands_needs_text (line, list))
     show_pools (list);
-  json_decref (list);
-  conf_free (pair);
   return EXIT_OK;
 }
 
@@ -198,14 +190,13 @@ static bool
 check_new_pool (const char *path, const char *text, const char *name)
 {
   char error[CONF_ERROR];
-  struct volume_conf *pair = conf_parse (path, text, strlen (text), error);
+  CLEANUP_CONF struct volume_conf *pair = conf_parse (path, text, strlen (text),
+                                                      error);
   bool valid = pair != NULL && pools_find (pair, name) != NULL;
 
   if (!valid)
     complain ("%s", pair == NULL ? error : "the pool's name is not one word.");
-  valid = valid && pool_check_mounted (pair, name);
-  conf_free (pair);
-  return valid;
+  return valid && pool_check_mounted (pair, name);
 }
 
 int
@@ -214,25 +205,21 @@ run_pool_add (const struct command_line *line)
   const char *name = line->words[0], *second = line->words[2];
   const char *words[] = { "pool",         "add",  "--second", name,
                           line->words[1], second, NULL };
-  struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
   const struct conf_line *old;
-  char *value, *text;
-  int status = EXIT_REFUSED;
+  CLEANUP_FREE char *text = NULL;
+  CLEANUP_FREE char *value = format_text ("%s %s%s%s", name, line->words[1],
+                                          second != NULL ? " " : "",
+                                          second != NULL ? second : "");
 
   if (pair == NULL)
-    return status;
-  if (asprintf (&value, "%s %s%s%s", name, line->words[1],
-                second != NULL ? " " : "", second != NULL ? second : "") == -1)
-    abort ();
+    return EXIT_REFUSED;
   old = pools_find (pair, name);
   text = edit_pair (
     pair, NULL, old != NULL && strcmp (old->value, value) == 0 ? NULL : value);
   if (text != NULL && check_new_pool (pair->path, text, name))
-    status = change_both (line, pair, words, text);
-  free (text);
-  free (value);
-  conf_free (pair);
-  return status;
+    return change_both (line, pair, words, text);
+  return EXIT_REFUSED;
 }
 
 /* Checks that no volume of this host is in POOL.  Returns false after printing
@@ -261,22 +248,17 @@ run_pool_remove (const struct command_line *line)
 {
   const char *name = line->words[0];
   const char *words[] = { "pool", "remove", "--second", name, NULL };
-  struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
   const struct conf_line *old = pair != NULL ? pools_find (pair, name) : NULL;
-  char *text = NULL;
-  int status = EXIT_REFUSED;
+  CLEANUP_FREE char *text = NULL;
 
   if (pair == NULL)
-    return status;
+    return EXIT_REFUSED;
   /* An interrupted command may have removed the pool on the second host. */
   if (old == NULL && !is_given (line, OPTION_SECOND))
     complain ("pool %s: %s has no such pool.  See: duetctl pool list", name,
               pair->path);
   else if (check_empty (name))
     text = edit_pair (pair, old, NULL);
-  if (text != NULL)
-    status = change_both (line, pair, words, text);
-  free (text);
-  conf_free (pair);
-  return status;
+  return text != NULL ? change_both (line, pair, words, text) : EXIT_REFUSED;
 }

@@ -3,12 +3,12 @@
  * proxy-commands.c: "duetctl attach --proxy", "detach --proxy" and "detach
  * --all".  The hooks of a hypervisor run them when a guest starts or stops.
  */
-#include "base/clock.h"
 #include "delete.h"
 #include "duetctl/commands.h"
 #include "duetctl/status/clients.h"
 
-enum { POLL_MS = 50, LEAVE_MS = 2000 };
+/* A client that has just disconnected is counted until the proxy notices. */
+enum { LEAVE_MS = 2000 };
 
 int
 run_proxy_attach (const struct command_line *line)
@@ -27,17 +27,6 @@ run_proxy_attach (const struct command_line *line)
   return EXIT_REFUSED;
 }
 
-/* A client that has just disconnected is counted until the proxy notices. */
-static bool
-has_client (const char *volume)
-{
-  for (uint64_t until_ms = clock_ms () + LEAVE_MS;
-       clients_count_here (volume) > 0; duetctl_sleep_ms (POLL_MS))
-    if (clock_ms () > until_ms)
-      return true;
-  return false;
-}
-
 int
 run_proxy_detach (const struct command_line *line)
 {
@@ -47,8 +36,9 @@ run_proxy_detach (const struct command_line *line)
     volume_report_missing (volume);
     return EXIT_NO_VOLUME;
   }
-  return has_client (volume) || units_stop_proxy (volume) ? EXIT_OK
-                                                          : EXIT_REFUSED;
+  return take_has_client (volume, LEAVE_MS) || units_stop_proxy (volume)
+    ? EXIT_OK
+    : EXIT_REFUSED;
 }
 
 int

@@ -19,10 +19,11 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
 #include "duetctl/duetctl.h"
+#include "base/clock.h"
 #include "base/fileio.h"
 #include "base/json-values.h"
 
-enum { UNIT_NAME = CONF_VOLUME + 32 };
+enum { UNIT_NAME = CONF_VOLUME + 32, CONNECT_MS = 10000, POLL_MS = 50 };
 
 /* Renames one of the volume's files in FOLDER from request->name to
  * request->new_name.  END is the suffix of both names, for example ".conf".
@@ -31,21 +32,17 @@ enum { UNIT_NAME = CONF_VOLUME + 32 };
 static bool
 move (const char *folder, const char *end, const struct volume_request *request)
 {
-  char *from = NULL, *to = NULL;
-  bool moved = asprintf (&from, "%s/%s%s", folder, request->name, end) != -1 &&
-    asprintf (&to, "%s/%s%s", folder, request->new_name, end) != -1;
+  CLEANUP_FREE char *from = format_text ("%s/%s%s", folder, request->name, end);
+  CLEANUP_FREE char *to = format_text ("%s/%s%s", folder, request->new_name,
+                                       end);
 
-  if (moved) {
-    moved = access (from, F_OK) == -1 ||
-      (access (to, F_OK) == -1 && fileio_rename (from, to) == 0);
-    if (!moved)
-      complain ("cannot rename %s to %s: %s", from, to,
-                access (to, F_OK) == 0 ? "the file already exists"
-                                       : strerror (errno));
-  }
-  free (from);
-  free (to);
-  return moved;
+  if (access (from, F_OK) == -1 ||
+      (access (to, F_OK) == -1 && fileio_rename (from, to) == 0))
+    return true;
+  complain ("cannot rename %s to %s: %s", from, to,
+            access (to, F_OK) == 0 ? "the file already exists"
+                                   : strerror (errno));
+  return false;
 }
 
 /* A dry run of move(): if the file exists under its old name, checks that the
@@ -116,7 +113,8 @@ check_no_task (const char *name, enum task_kind kind)
   if (!task_exists (name, kind))
     return true;
   complain ("%s%s %s: run duetctl finish %s first.", name,
-            kind == TASK_RENAME ? ":" : " is", task_describe (kind), name);
+            kind == TASK_RENAME || kind == TASK_ROLLBACK ? ":" : " is",
+            task_describe (kind), name);
   return false;
 }
 
@@ -124,14 +122,14 @@ check_no_task (const char *name, enum task_kind kind)
 static bool
 check_no_tasks (const struct volume_request *request)
 {
-  json_t *task = task_read (request->name, TASK_RENAME);
+  json_auto_t *task = task_read (request->name, TASK_RENAME);
   bool is_repeated = strcmp (format_get_text (task, "new_name"),
                              request->new_name) == 0;
 
-  json_decref (task);
   return (is_repeated || check_no_task (request->name, TASK_RENAME)) &&
     check_no_task (request->name, TASK_CREATE) &&
     check_no_task (request->name, TASK_DELETE) &&
+    check_no_task (request->name, TASK_ROLLBACK) &&
     check_no_task (request->new_name, TASK_RENAME) &&
     check_no_task (request->new_name, TASK_CREATE) &&
     check_no_task (request->new_name, TASK_DELETE);
@@ -189,7 +187,7 @@ undo_here (const char *name, json_t *task)
 {
   struct volume_request back = { .name = format_get_text (task, "new_name"),
                                  .new_name = name };
-  struct volume_conf *conf;
+  CLEANUP_CONF struct volume_conf *conf = NULL;
   bool done;
 
   if (!is_true (task, "here"))
@@ -199,13 +197,11 @@ undo_here (const char *name, json_t *task)
     complain ("%s: its rename to %s cannot be undone.  Exactly one of these "
               "names must have a valid configuration: duetctl check",
               name, back.name);
-    conf_free (conf);
     return false;
   }
   done = pool_check_mounted (conf, pools_of_volume (conf)) &&
     units_stop (back.name) && move_volume (&back, conf) &&
     restore_units (name, task);
-  conf_free (conf);
   json_object_del (task, "here");
   return done && task_write (name, TASK_RENAME, task);
 }
@@ -256,13 +252,12 @@ rename_undo (const char *name, bool on_peer)
 
   while (folder != NULL && status == EXIT_OK &&
          task_next (folder, old, &kind)) {
-    json_t *task = kind == TASK_RENAME ? task_read (old, kind) : NULL;
+    json_auto_t *task = kind == TASK_RENAME ? task_read (old, kind) : NULL;
 
     if (task != NULL &&
         (strcmp (old, name) == 0 ||
          strcmp (format_get_text (task, "new_name"), name) == 0))
       status = undo (old, task, on_peer);
-    json_decref (task);
   }
   if (folder != NULL)
     closedir (folder);
@@ -271,50 +266,32 @@ rename_undo (const char *name, bool on_peer)
 
 /* ------------------------------------------------------------------- locks */
 
-struct locks {
-  int fds[2];
-};
-
-static void
-unlock_names (const struct locks *locks)
-{
-  for (size_t i = 0; i < 2; i++)
-    if (locks->fds[i] != -1)
-      close (locks->fds[i]);
-}
-
 /* Locks in alphabetical order, so that a rename and its reverse cannot block
  * each other.  Returns false after printing an error.
  */
 static bool
-lock_names (struct locks *locks, const char *a, const char *b, bool first)
+lock_names (int *lower, int *upper, const char *a, const char *b, bool first)
 {
   int order = strcmp (a, b);
 
-  *locks = (struct locks){ { task_lock (order < 0 ? a : b, first), -1 } };
-  if (locks->fds[0] == -1 || order == 0)
-    return locks->fds[0] != -1;
-  locks->fds[1] = task_lock (order < 0 ? b : a, first);
-  if (locks->fds[1] == -1)
-    unlock_names (locks);
-  return locks->fds[1] != -1;
+  *lower = task_lock (order < 0 ? a : b, first);
+  if (*lower == -1 || order == 0)
+    return *lower != -1;
+  *upper = task_lock (order < 0 ? b : a, first);
+  return *upper != -1;
 }
 
 int
 rename_finish (const char *name)
 {
-  json_t *task = task_read (name, TASK_RENAME);
+  json_auto_t *task = task_read (name, TASK_RENAME);
   const char *new_name = format_get_text (task, "new_name");
-  struct locks locks;
-  int status = EXIT_REFUSED;
+  CLEANUP_CLOSE int lower = -1, upper = -1;
 
-  if (lock_names (&locks, name, conf_is_volume (new_name) ? new_name : name,
-                  true)) {
-    status = rename_undo (name, true);
-    unlock_names (&locks);
-  }
-  json_decref (task);
-  return status;
+  if (!lock_names (&lower, &upper, name,
+                   conf_is_volume (new_name) ? new_name : name, true))
+    return EXIT_REFUSED;
+  return rename_undo (name, true);
 }
 
 /* ------------------------------------------------------------- the command */
@@ -400,7 +377,7 @@ static int
 rename_both (const struct volume_request *request,
              const struct volume_conf *conf, const struct conf_node *peer)
 {
-  json_t *task = json_pack ("{s:s}", "new_name", request->new_name);
+  json_auto_t *task = json_pack ("{s:s}", "new_name", request->new_name);
   int status = EXIT_OK;
 
   if (peer != NULL) {
@@ -419,8 +396,17 @@ rename_both (const struct volume_request *request,
     give_up (request->name, task, status);
   else
     task_end (request->name, TASK_RENAME);
-  json_decref (task);
   return status;
+}
+
+/* Are the nodes in sync, and do both know of each snapshot? */
+static bool
+has_two_copies (const char *name)
+{
+  json_auto_t *node = volume_ask_status (name, NULL);
+
+  return node_commands_status_is (node, "insync") &&
+    number_at (json_object_get (node, "snapshots"), "one_copy") == 0;
 }
 
 /* If this node has the new name already, renames the volume only on the other
@@ -434,6 +420,7 @@ rename_checked (const struct volume_request *request,
                                                   : volume_other_node (conf);
   const struct conf_node *peer = request->peer_via != NULL ? other : NULL;
   bool is_here = is_volume (request->name);
+  bool was_healthy = peer != NULL && has_two_copies (request->name);
   int status = EXIT_NO_VOLUME;
 
   if ((is_here && !check_here (request, conf)) ||
@@ -443,6 +430,11 @@ rename_checked (const struct volume_request *request,
     status = rename_both (request, conf, peer);
   else if (peer != NULL)
     status = rename_there (request, peer);
+  /* Until the nodes have reconnected, the volume would count as degraded. */
+  for (uint64_t until_ms = clock_ms () + CONNECT_MS; status == EXIT_OK &&
+       was_healthy && clock_ms () < until_ms &&
+       !has_two_copies (request->new_name);)
+    duetctl_sleep_ms (POLL_MS);
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
     if (other != NULL && peer == NULL)
@@ -455,7 +447,7 @@ static int
 rename_locked (const struct volume_request *request)
 {
   const char *name = request->name;
-  struct volume_conf *conf;
+  CLEANUP_CONF struct volume_conf *conf = NULL;
   int status;
 
   if (rename_undo (name, false) != EXIT_OK ||
@@ -465,15 +457,13 @@ rename_locked (const struct volume_request *request)
   status = conf != NULL ? rename_checked (request, conf) : EXIT_NO_VOLUME;
   if (status == EXIT_NO_VOLUME && (conf == NULL || !request->second))
     volume_report_missing (name);
-  conf_free (conf);
   return status;
 }
 
 int
 rename_volume (const struct volume_request *request)
 {
-  struct locks locks;
-  int status;
+  CLEANUP_CLOSE int lower = -1, upper = -1;
 
   if (!names_check_new (request->new_name))
     return EXIT_USAGE;
@@ -482,9 +472,8 @@ rename_volume (const struct volume_request *request)
     volume_report_missing (request->name);
     return EXIT_NO_VOLUME;
   }
-  if (!lock_names (&locks, request->name, request->new_name, !request->second))
+  if (!lock_names (&lower, &upper, request->name, request->new_name,
+                   !request->second))
     return EXIT_REFUSED;
-  status = rename_locked (request);
-  unlock_names (&locks);
-  return status;
+  return rename_locked (request);
 }

@@ -20,7 +20,8 @@ volume_request (const struct command_line *line)
     .ids = line->options[OPTION_IDS],
     .number = -1,
     .timeout_ms = line->timeout_ms,
-    .if_unused = is_given (line, OPTION_IF_UNUSED),
+    .if_unused = is_given (line, OPTION_IF_UNUSED) &&
+      !take_is_abandoned (line->words[0], line->options[OPTION_OTHER_HOST]),
     .unused = is_given (line, OPTION_UNUSED),
     .second = is_given (line, OPTION_SECOND),
     .attempt = is_given (line, OPTION_ATTEMPT),

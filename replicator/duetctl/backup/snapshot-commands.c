@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * snapshot-commands.c: the arguments and the output of "duetctl snapshot".
+ */
+#include "duetctl/commands.h"
+#include "duetctl/host/task.h"
+#include "snapshot.h"
+
+/* Ranks the states of a snapshot.  A lower rank means that more of the snapshot
+ * is still available.
+ */
+static unsigned
+rank (const char *state)
+{
+  return strcmp (state, "kept") == 0  ? 0
+    : strcmp (state, "released") == 0 ? 1
+                                      : 2;
+}
+
+/* Returns the node on which the snapshot is in the best state, and sets *STATE
+ * to this state.  BESIDE describes the copy on the other node, if it is in a
+ * worse state.
+ */
+static const char *
+where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
+{
+  bool here = is_true (snapshot, "here");
+  const char *peer = json_string_value (json_object_get (snapshot, "peer"));
+
+  beside[0] = '\0';
+  *state = format_get_text (snapshot, "state");
+  if (!here || peer == NULL)
+    return here ? "this node" : "the peer";
+  if (strcmp (*state, peer) == 0)
+    return "both nodes";
+  if (rank (*state) < rank (peer)) {
+    snprintf (beside, SIZE_TEXT, "  (%s at the peer)", peer);
+    return "this node";
+  }
+  snprintf (beside, SIZE_TEXT, "  (%s at this node)", *state);
+  *state = peer;
+  return "the peer";
+}
+
+/* Does another snapshot have the same name?  This happens if both were created
+ * while the nodes were not connected.
+ */
+static bool
+has_duplicate_name (const json_t *all, const json_t *snapshot)
+{
+  list_foreach (other, all)
+    if (other != snapshot &&
+        strcmp (format_get_text (other, "name"),
+                format_get_text (snapshot, "name")) == 0)
+      return true;
+  return false;
+}
+
+/* Nodes of earlier releases do not count the copies. */
+static const char *
+copies_text (const json_t *snapshot, char buffer[SIZE_TEXT])
+{
+  if (json_object_get (snapshot, "copies") == NULL)
+    return "-";
+  snprintf (buffer, SIZE_TEXT, "%" PRIu64, number_at (snapshot, "copies"));
+  return buffer;
+}
+
+static void
+warn_of_single_copies (const json_t *all)
+{
+  size_t single = 0;
+
+  list_foreach (snapshot, all)
+    single += number_at (snapshot, "copies") == 1;
+  fflush (stdout);
+  if (single > 0)
+    fprintf (stderr,
+             "warning: %zu snapshot%s only one copy.  duetctl status shows "
+             "whether\nthe nodes are making the second one.\n",
+             single, single == 1 ? " has" : "s have");
+}
+
+static void
+show_snapshot (const json_t *all, const json_t *snapshot)
+{
+  char when[SIZE_TEXT], changed[SIZE_TEXT], disk[SIZE_TEXT], beside[SIZE_TEXT];
+  char copies[SIZE_TEXT];
+  bool here = is_true (snapshot, "here");
+  bool duplicate = has_duplicate_name (all, snapshot);
+  const char *state, *where = where_text (snapshot, &state, beside);
+
+  printf (
+    "%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
+    format_time (number_at (snapshot, "time_ms") / 1000, when), where, state,
+    here ? format_size (number_at (snapshot, "changed_bytes"), changed) : "-",
+    here ? format_size (number_at (snapshot, "disk_bytes"), disk) : "-",
+    copies_text (snapshot, copies), format_get_text (snapshot, "name"),
+    duplicate ? "  id " : "", duplicate ? format_get_text (snapshot, "id") : "",
+    beside);
+}
+
+int
+run_snapshots (const struct command_line *line)
+{
+  int status;
+  json_auto_t *answer = ask_and_check (
+    line->socket, json_pack ("{s:s}", "command", "snapshots"), &status);
+  const json_t *all = json_object_get (answer, "snapshots");
+
+  if (!commands_needs_text (line, answer))
+    return status;
+  if (json_array_size (all) == 0)
+    fprintf (stderr, "there are no snapshots\n");
+  else
+    printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s\n", "made", "on", "state",
+            "written", "on disk", "copies", "name");
+  list_foreach (snapshot, all)
+    show_snapshot (all, snapshot);
+  warn_of_single_copies (all);
+  return status;
+}
+
+int
+run_changes (const struct command_line *line)
+{
+  char size[SIZE_TEXT];
+  int status;
+  json_auto_t *answer = snapshot_ask_changes (line->socket, line->words[0],
+                                              line->words[1], &status);
+
+  if (!commands_needs_text (line, answer))
+    return status;
+  list_foreach (range, json_object_get (answer, "ranges"))
+    printf ("%" PRIu64 " %" PRIu64 "\n", list_number_at (range, 0),
+            list_number_at (range, 1));
+  fprintf (stderr, "%s in %zu ranges: offset and length in bytes\n",
+           format_size (snapshot_changed_bytes (answer), size),
+           json_array_size (json_object_get (answer, "ranges")));
+  return status;
+}
+
+int
+run_snapshot_create (const struct command_line *line)
+{
+  const char *name = line->words[0], *volumes = line->options[OPTION_VOLUMES];
+  char took[SIZE_TEXT];
+  int status;
+  json_auto_t *answer = volumes != NULL
+    ? snapshot_group_create (volumes, name, &status)
+    : ask_and_check (line->socket, snapshot_request ("create", name), &status);
+  size_t count = json_array_size (json_object_get (answer, "volumes"));
+
+  if (!commands_needs_text (line, answer))
+    return status;
+  printf ("%s was created", name);
+  if (volumes != NULL)
+    printf (" on %zu volume%s", count, count == 1 ? "" : "s");
+  printf ("; it took %s, and writes waited %" PRIu64 " ms\n",
+          format_duration (number_at (answer, "took_us"), took),
+          number_at (answer, "held_ms"));
+  return status;
+}
+
+static int
+refuse_missing (const char *name)
+{
+  complain ("there is no snapshot \"%s\": see duetctl snapshot list.", name);
+  return EXIT_REFUSED;
+}
+
+int
+run_snapshot_delete (const struct command_line *line)
+{
+  const char *what = strchr (line->command->name, ' ') + 1,
+             *name = line->words[0];
+  json_auto_t *request = snapshot_request (what, name), *answer = NULL;
+  int status = EXIT_USAGE;
+
+  if (line->peer_via == NULL)
+    answer = ask_and_check (line->socket, json_incref (request), &status);
+  else if (line->volume != NULL)
+    answer = snapshot_delete (line->socket, line->volume, request,
+                              line->peer_via, &status);
+  else
+    complain ("--peer-via needs the name of the volume instead of -s.");
+  if (status == EXIT_OK && answer == NULL)
+    return refuse_missing (name);
+  if (commands_needs_text (line, answer))
+    printf ("%s is %sd\n", name, what);
+  return status;
+}
+
+int
+run_group_delete (const struct command_line *line)
+{
+  const char *what = strchr (line->command->name, ' ') + 1;
+  const char *name = line->words[0], *volume;
+  json_auto_t *sockets = snapshot_group_sockets (line->options[OPTION_VOLUMES]);
+  json_auto_t *request = snapshot_request (what, name);
+  json_auto_t *result = json_pack ("{s:s, s:[]}", "name", name, "volumes");
+  json_t *socket, *done = json_object_get (result, "volumes");
+  int status, first = sockets != NULL ? EXIT_OK : EXIT_USAGE;
+
+  json_object_foreach (sockets, volume, socket) {
+    complain_about (volume);
+    json_auto_t *answer = snapshot_delete (json_string_value (socket), volume,
+                                           request, line->peer_via, &status);
+    complain_about (NULL);
+    first = first != EXIT_OK ? first : status;
+    if (answer != NULL)
+      json_array_append_new (done, json_pack ("{s:s}", "volume", volume));
+    if (status != EXIT_OK || is_given (line, OPTION_JSON))
+      continue;
+    if (answer != NULL)
+      printf ("%s: %s is %sd\n", volume, name, what);
+    else
+      printf ("%s: skipped: it has no snapshot %s\n", volume, name);
+  }
+  if (first == EXIT_OK && json_array_size (done) == 0)
+    return refuse_missing (name);
+  if (first == EXIT_OK && is_given (line, OPTION_JSON))
+    duetctl_show_json (result);
+  return first;
+}
+
+int
+run_rollback (const struct command_line *line)
+{
+  const char *volumes = line->options[OPTION_VOLUMES];
+  struct rollback_request request = {
+    .socket = line->socket,
+    .volume = line->volume,
+    .options = backup_options (line),
+    .force = is_given (line, OPTION_FORCE) ||
+      take_is_abandoned (line->volume, line->options[OPTION_OTHER_HOST]),
+    .no_undo = is_given (line, OPTION_NO_UNDO),
+  };
+
+  if (!is_given (line, OPTION_DRY_RUN))
+    return rollback_run (&request);
+  if (line->volume != NULL)
+    return rollback_check (&request, volumes != NULL ? volumes : line->volume,
+                           line->peer_via);
+  complain ("--dry-run needs the name of the volume instead of -s.");
+  return EXIT_USAGE;
+}
+
+int
+run_rollback_stop (const struct command_line *line)
+{
+  int status = ask_to (line->socket, snapshot_request ("rollback", ""));
+
+  if (status != EXIT_OK)
+    return status;
+  if (line->volume != NULL && task_exists (line->volume, TASK_ROLLBACK))
+    task_end (line->volume, TASK_ROLLBACK);
+  printf ("clients are served with the present content of the volume\n");
+  return EXIT_OK;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * pair.h: operations that change which host serves or holds a volume.  An int
+ * result is the exit status.
+ */
+#ifndef DUET_DUETCTL_PAIR_H
+#define DUET_DUETCTL_PAIR_H
+
+#include "duetctl/host/host.h"
+
+/* Translates the value of --to=, which may be a host name, to "this", "peer" or
+ * "other".  NODE is the node's status.  Returns NULL after printing an error.
+ */
+const char *switchover_target (const char *to, const json_t *node);
+/* Like ask, for a switchover. */
+json_t *switchover_ask (const char *path, const char *to, bool end_plain);
+/* Makes the node on PATH serve, for a resize or a rollback. */
+int switchover_here (const char *path, const json_t *node);
+
+struct export_description;
+
+/* Asks this host's proxy to take or release VOLUME.  REQUEST is a special name
+ * of exportname.h.  Sets HOLDER to the host that may write now.
+ */
+int take_ask (const char *volume, const char *request,
+              struct export_description *holder);
+/* NODE is the status of this host's node, or NULL. */
+bool take_is_exclusive (const struct volume_conf *conf, const json_t *node);
+bool take_is_held_here (const struct volume_conf *conf, const json_t *node);
+/* Does an application that starts here have to take VOLUME? */
+bool take_is_needed (const char *volume);
+/* Releases VOLUME, if this host is the holder and reaches a node that serves.
+ */
+void take_release_if_held (const char *volume);
+/* Has this host's proxy a client that does not disconnect within LEAVE_MS? */
+bool take_has_client (const char *volume, uint64_t leave_ms);
+/* Is OTHER_HOST "fenced", and does no program here use VOLUME?  The other host
+ * may still be the holder, and the node counts it as a client for a minute.
+ */
+bool take_is_abandoned (const char *volume, const char *other_host);
+
+/* Returns the records (takeover.c) in the file PREFIX + HOST by volume name, or
+ * NULL if the file cannot be read.
+ */
+json_t *records_read (const char *prefix, const char *host);
+/* Stores RECORD, or deletes the volume's record if RECORD is "". */
+int records_set (const char *prefix, const char *host, const char *volume,
+                 const char *record);
+
+enum other_host { OTHER_ONLINE, OTHER_OFFLINE, OTHER_FENCED };
+enum need { NEED_DATA, NEED_COPY, NEED_PRIMARY };
+
+/* The options of "duetctl take --other-host".  Each text may be NULL. */
+struct takeover_request {
+  enum other_host other;
+  enum need need;
+  const char *snapshot, *records, *own_record, *other_record, *peer_via;
+  bool no_quorum, writing, if_needed, if_unused, dry_run;
+};
+
+/* Makes VOLUME usable on this host.  Sets *RESULT to what --json prints, unless
+ * RESULT is NULL.
+ */
+int takeover_run (const struct takeover_request *request, const char *volume,
+                  json_t **result);
+/* Updates the record of VOLUME, and starts the resync of a blank peer.  HOST is
+ * the name of this host.
+ */
+int takeover_refresh (const struct takeover_request *request, const char *host,
+                      const char *volume);
+
+#endif /* DUET_DUETCTL_PAIR_H */

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: BSD-3-Clause */
+/*
+ * take-commands.c: the commands "duetctl take" and "duetctl release".
+ */
+#include "duetctl/commands.h"
+#include "exportname.h"
+#include "pair.h"
+
+int
+run_take (const struct command_line *line)
+{
+  const char *volume = line->words[0];
+  struct export_description holder;
+  int status;
+
+  if (is_given (line, OPTION_IF_NEEDED) && !take_is_needed (volume))
+    return EXIT_OK;
+  status = take_ask (
+    volume, is_given (line, OPTION_FENCE) ? EXPORTNAME_FENCE : EXPORTNAME_TAKE,
+    &holder);
+  if (status == EXIT_OK)
+    printf ("%s is held by %s now.\n", volume, holder.holder);
+  return status;
+}
+
+int
+run_release (const struct command_line *line)
+{
+  const char *volume = line->words[0];
+  struct export_description holder;
+  char since[SIZE_TEXT];
+  int status = take_ask (volume, EXPORTNAME_RELEASE, &holder);
+
+  if (status == EXIT_OK && holder.holder[0] == '\0')
+    printf ("%s is free.\n", volume);
+  else if (status == EXIT_OK)
+    printf ("%s is not held by this host: %s has used it since %s.\n", volume,
+            holder.holder, format_date (holder.since, since));
+  return status;
+}
+
+/* Returns the index of VALUE in WORDS, or -1 after printing an error.  The
+ * first word is the default.
+ */
+static int
+read_choice (const char *option, const char *value, const char *const words[3])
+{
+  for (int i = 0; i < 3; i++)
+    if (value == NULL || strcmp (value, words[i]) == 0)
+      return i;
+  complain ("--%s=%s: give %s, %s or %s.", option, value, words[0], words[1],
+            words[2]);
+  return -1;
+}
+
+/* Refreshes the volumes that have a record, and those in LIST. */
+static int
+refresh (const struct takeover_request *request, const char *list)
+{
+  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  char host[CONF_HOST];
+  int me = pair != NULL ? conf_this_node (pair, host) : -1, status = EXIT_OK;
+  json_auto_t *volumes = NULL, *names = list != NULL ? list_split (list) : NULL;
+  const char *volume;
+  json_t *record;
+
+  if (me == -1 || request->records == NULL) {
+    complain ("--refresh needs --records, and this host in pair.conf.");
+    return EXIT_USAGE;
+  }
+  if (!request->no_quorum)
+    volumes = records_read (request->records, pair->nodes[me].name);
+  list_foreach (name, names)
+    json_object_set (volumes, json_string_value (name), name);
+  json_object_foreach (volumes, volume, record)
+    if (takeover_refresh (request, pair->nodes[me].name, volume) != EXIT_OK)
+      status = EXIT_REFUSED;
+  return status;
+}
+
+int
+run_takeover (const struct command_line *line)
+{
+  static const char *const states[] = { "online", "offline", "fenced" };
+  static const char *const needs[] = { "data", "copy", "primary" };
+  const char *const *options = line->options;
+  int other = read_choice ("other-host", options[OPTION_OTHER_HOST], states);
+  int need = read_choice ("need", options[OPTION_NEED], needs), status;
+  const struct takeover_request request = {
+    .other = (enum other_host) other,
+    .need = (enum need) need,
+    .snapshot = line->words[1],
+    .records = options[OPTION_RECORDS],
+    .own_record = options[OPTION_OWN_RECORD],
+    .other_record = options[OPTION_OTHER_RECORD],
+    .peer_via = line->peer_via,
+    .no_quorum = is_given (line, OPTION_NO_QUORUM),
+    .writing = is_given (line, OPTION_WRITING),
+    .if_needed = is_given (line, OPTION_IF_NEEDED),
+    .if_unused = is_given (line, OPTION_IF_UNUSED),
+    .dry_run = is_given (line, OPTION_DRY_RUN),
+  };
+  json_auto_t *result = NULL;
+
+  if (other == -1 || need == -1)
+    return EXIT_USAGE;
+  if (is_given (line, OPTION_REFRESH))
+    return refresh (&request, options[OPTION_VOLUMES]);
+  status = takeover_run (
+    &request, line->words[0],
+    request.dry_run || is_given (line, OPTION_JSON) ? &result : NULL);
+  if (result != NULL)
+    duetctl_show_json (result);
+  return status;
+}
