@@ -64,7 +64,7 @@ guest_does alpha $disk 'write -P 3 0 12M'
 does alpha volume_snapshot conf shop $disk second
 does alpha volume_rollback_is_possible conf shop $disk first
 fill_disks
-refuses 'needs up to 13 MiB, and alpha has room for 0' alpha \
+refuses 'needs up to 13 MiB, and this host has room for 0' alpha \
   volume_rollback_is_possible conf shop $disk first
 on_machine alpha timeout 60 qemu-io -f raw -c 'write -P 4 0 2M' \
   "nbd:unix:/run/guest-$disk" > "$dir/out" 2>&1 || true

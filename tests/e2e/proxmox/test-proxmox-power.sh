@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-3-Clause
 # After a host of Proxmox VE has lost power, its guest's disks can be used on
 # the other host, unless that host's copy is outdated.  The plugin reports that
-# the disks are degraded.
+# the disks are degraded.  An interrupted rollback is completed at the boot.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/proxmox-functions.sh
 
@@ -10,16 +10,27 @@ start_cluster
 disk=vm-200-disk-0
 
 belongs 200 beta
-for name in vm-200-disk-{0,1,2,3}; do
+for name in vm-200-disk-{0,1,2,3,4}; do
   does beta alloc_image shop conf 200 raw "$name" 16384
   does beta volume_snapshot conf shop "$name" empty
   use beta "$name" 'write -P 5 0 1M'
 done
+# This rollback stops halfway, because it is given only the backup node.
+restored=vm-200-disk-4
+on_machine beta systemctl mask --quiet --runtime duet-finish
+on_machine beta duetctl switchover --to=this $restored
+uri=$(on_machine beta duetctl check $restored |
+  grep -o "nbds*://[^ ']*192.0.2.1[^ ']*")
+refused_at 1 'rollback is incomplete' beta \
+  snapshot rollback empty $restored --no-undo --from="$uri"
+# The task of a rollback that the nodes have not begun must not change data.
+on_machine beta cp /etc/duet/{$restored,$disk}.restoring
+sync_disks beta
 cut_power beta
 await_status alpha $disk '.peer.connected == false'
 refuses 'link to beta is interrupted' alpha activate_volume shop conf $disk
 cluster_sees beta offline
-refuses 'guest 200 still belongs to it' alpha activate_volume shop conf $disk
+refuses 'the guest still belongs to it' alpha activate_volume shop conf $disk
 refuses 'nothing was changed' alpha free_image shop conf $disk
 belongs 200 alpha
 echo $disk > "$pve/duet-alone.beta"
@@ -49,6 +60,10 @@ does alpha deactivate_volume shop conf $disk
 give_power beta
 await_status beta $disk '.state == "backup" or .state == "primary"'
 grep -q "^$disk " "$pve/duet-alone.alpha" || fail 'the report is missing'
+wait_for 120 "! ls $(root_of beta)/etc/duet/*.restoring &> /dev/null" ||
+  fail "$(journal_of beta -u duet-finish)"
+await_status alpha $restored '.snapshots.count == 1'
+use alpha $restored 'read -P 0 0 1M'
 cut_power alpha
 cluster_sees alpha offline
 belongs 200 beta

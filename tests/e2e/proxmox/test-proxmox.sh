@@ -9,8 +9,24 @@
 require_command nbdcopy
 start_cluster
 
+# without_warning COMMAND...: alpha's status must stay silent during COMMAND,
+# and just after it.
+without_warning ()
+{
+  local poller
+  on_machine alpha bash -ec 'until [ -e /run/done ]; do
+      call-plugin status shop conf undef
+    done; rm /run/done; call-plugin status shop conf undef' \
+    > /dev/null 2> "$dir/warnings" &
+  poller=$!
+  "$@"
+  on_machine alpha touch /run/done
+  wait $poller && [ ! -s "$dir/warnings" ] || fail "$*: $(cat "$dir/warnings")"
+}
+
 # Create disks from either host.
-returns '["vm-100-disk-0"]' alpha alloc_image shop conf 100 raw undef 16384
+without_warning \
+  returns '["vm-100-disk-0"]' alpha alloc_image shop conf 100 raw undef 16384
 returns '["vm-100-disk-1"]' beta alloc_image shop conf 100 raw '' 16384.5
 returns '["vm-9-state-Before_2"]' beta \
   alloc_image shop conf 9 raw vm-9-state-Before_2 4096
@@ -72,7 +88,8 @@ does alpha volume_size_info conf shop vm-100-disk-0 5
   fail "$(cat "$dir/returned")"
 # An interrupted conversion has left its snapshot.
 on_machine alpha duetctl snapshot create template.base vm-100-disk-0
-returns '["base-100-disk-0"]' alpha create_base shop conf vm-100-disk-0
+without_warning \
+  returns '["base-100-disk-0"]' alpha create_base shop conf vm-100-disk-0
 
 # A linked clone has the template's content, and can be enlarged.
 returns '["base-100-disk-0/vm-102-disk-0"]' beta \
@@ -88,6 +105,14 @@ does alpha list_images shop conf 102
 returns '[1]' beta volume_has_feature conf copy shop "$clone"
 returns '[0]' beta volume_has_feature conf copy shop "$clone" monday
 does beta free_image shop conf "$clone"
+
+# A task uses a new disk or template at once, and its log has no warning.
+on_machine alpha bash -ec 'call-plugin alloc_image shop conf 5 raw undef 4096
+  call-plugin activate_volume shop conf vm-5-disk-0
+  call-plugin create_base shop conf vm-5-disk-0
+  call-plugin activate_volume shop conf base-5-disk-0' \
+  > /dev/null 2> "$dir/says" && [ ! -s "$dir/says" ] ||
+  fail "$(cat "$dir/says")"
 
 # Export a disk as a stream, and import it again.
 does alpha volume_export conf shop output base-100-disk-0 raw+size

@@ -36,9 +36,18 @@ sub run_command {
         }
         unlink($path);
     }
-    die "command '@$command' failed: exit code $status\n"
+    die $options{errmsg} // '', " command '@$command' failed: code $status\n"
         if $status && !$options{noerr};
     return $status;
+}
+
+sub run_with_timeout {
+    my ($seconds, $code) = @_;
+    local $SIG{ALRM} = sub { die "got timeout\n" };
+    my $before = alarm($seconds);
+    my $is_done = eval { $code->(); 1 };
+    alarm($before);
+    die $@ if !$is_done;
 }
 
 sub file_get_contents {
