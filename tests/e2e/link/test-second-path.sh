@@ -24,6 +24,7 @@ wait_paths 'up* down'
 ctl a status
 grep -q "^path  *$second, down$" "$dir/says" || fail "$(cat "$dir/says")"
 grep -q "^warning  *the path to $second is down" "$dir/says"
+grep -q '^problem  *path down' "$dir/says"
 wait_for 5 "grep -q 'the path to $second is down' '$dir/a.log'"
 [ "$(metric a "duet_path_up{address=\"$second\"}")" = 0 ]
 plug_cable 2

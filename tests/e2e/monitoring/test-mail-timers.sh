@@ -140,3 +140,29 @@ for volume in one two three four; do
 done
 expect_mail 'all problems are resolved'
 grep -qx '  node down: one' "$root/root/mail" || fail "$(cat "$root/root/mail")"
+
+# reports TEXT: both the monitor and the list of alpha have TEXT.
+reports ()
+{
+  local command
+  for command in monitor list; do
+    duetctl_at alpha $command
+    grep -qF "$1" "$dir/says" || fail "$command: $(cat "$dir/says")"
+  done
+}
+
+echo 'a renamed host, and a lost configuration file'
+on_machine alpha hostname other
+line=$(grep -n '^node=alpha' "$root/etc/duet/pair.conf")
+reports "pair.conf:${line%%:*}: this machine is other"
+reports '"node=other 192.0.2.1"'
+on_machine alpha hostname alpha
+mv "$root/etc/duet/one.conf" "$root/etc/duet/one.saved"
+reports 'one.conf is missing'
+mv "$root/etc/duet/one.saved" "$root/etc/duet/one.conf"
+
+echo 'a node is expected to be down only while a command works on it'
+on_machine alpha systemctl stop duet@one
+on_machine alpha flock /run/duetctl-one.lock duetctl list --json |
+  jq -e 'all(.problems == [])' || fail 'an expected problem is listed'
+reports 'does not run'

@@ -13,11 +13,12 @@ lose ()
   other=$(peer_of "$1")
   kill_node "$1"
   rm "$dir/$1.img" "$dir/$1.img.duet"
+  wait_for 20 "node_status $other .reason | grep -q 'Connection refused'"
   start_node "$1"
   wait_for 20 "node_status $1 .reason | grep -q '^this node is blank, and'" ||
     fail "$1: $(node_status "$1" .reason)"
   wait_for 20 "node_status $other .reason |
-    grep -q '^the peer is blank, and this node does not know'" ||
+    grep -q '^the peer is blank, and .*promote --force here$'" ||
     fail "$other: $(node_status "$other" .reason)"
 }
 
@@ -35,10 +36,8 @@ wait_insync
 identical
 stop_nbdkit proxy
 
-# takeover=any, and any client.
+# The command.
 lose a
-kill_node b
-start_node b takeover=any
-nbdsh "$(node_uri b)" 'h.pread(512, 0)'
+ctl b promote --force || fail "$(cat "$dir/says")"
 wait_insync
 identical
