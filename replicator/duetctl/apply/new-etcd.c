@@ -39,24 +39,6 @@ new_etcd_any_is_pending (const json_t *const volumes[HOSTS])
     new_etcd_is_pending (volumes[THERE]);
 }
 
-/* Returns the configuration that the volume NAME with the survey's ENTRY gets,
- * or NULL.
- */
-static struct volume_conf *
-new_conf (const struct apply *apply, const char *name, const json_t *entry)
-{
-  char error[CONF_ERROR], *path = conf_path (name);
-  struct volume_conf *conf;
-
-  if (path == NULL)
-    abort ();
-  conf = conf_parse_in_pair (path, format_get_text (entry, "text"),
-                             format_get_text (apply->files, apply->pair->path),
-                             error);
-  free (path);
-  return conf;
-}
-
 /* Repeats ACTION until it succeeds, if the volume gets an etcd.  After a
  * failure, prints PROBLEM and returns false.  If PROBLEM is NULL, makes only
  * one attempt, and returns true.
@@ -70,10 +52,14 @@ act_on_key (const struct apply *apply, const char *name,
     *entry = volumes[is_true (volumes[HERE], "has_copy") ? HERE : THERE];
   uint64_t id = strtoull (format_get_text (entry, "id"), NULL, 16);
   uint64_t until_ms = clock_ms () + (problem != NULL ? LIMIT_MS : 0);
-  struct volume_conf *conf = new_conf (apply, name, entry);
+  char error[CONF_ERROR];
+  CLEANUP_FREE char *path = format_text ("%s/%s.conf", conf_folder (), name);
+  /* The configuration that the volume will get. */
+  CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (
+    path, format_get_text (entry, "text"),
+    format_get_text (apply->files, apply->pair->path), error);
   bool done = id == 0 || conf == NULL || conf_find (conf, "etcd") == NULL;
   struct arbiter *arbiter = NULL;
-  char error[OPTION_ERROR];
 
   if (!done)
     arbiter = survey_open_etcd (conf, error, sizeof error);
@@ -84,7 +70,6 @@ act_on_key (const struct apply *apply, const char *name,
     complain ("%s: %s.  Check %s, and run the command again.", name, problem,
               conf_value (conf, "etcd"));
   arbiter_free (arbiter);
-  conf_free (conf);
   return done || problem == NULL;
 }
 

@@ -105,9 +105,7 @@ summarize (json_t *alerts, char subject[SUBJECT_MAX])
     const char *kind = format_get_text (value, "kind");
 
     if (alert_is_open (value))
-      json_object_set_new (
-        counts, kind,
-        json_integer ((json_int_t) format_get_number (counts, kind) + 1));
+      set_number (counts, kind, number_at (counts, kind) + 1);
   }
   strcpy (subject,
           json_object_size (counts) == 0 ? "all problems are resolved" : "");

@@ -25,24 +25,6 @@
 #define RUNTIME_FOLDER "/run/duet-monitor"
 #define STATE_FILE     "/state.json"
 
-/* Waits for other runs.  Returns a descriptor that holds the lock, or -1 after
- * printing an error.
- */
-static int
-lock_state (void)
-{
-  int fd = mkdir (RUNTIME_FOLDER, 0700) == 0 || errno == EEXIST
-    ? open (RUNTIME_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    : -1;
-
-  if (fd != -1 && flock (fd, LOCK_EX) == 0)
-    return fd;
-  complain (RUNTIME_FOLDER ": %s.  Run the command as root.", strerror (errno));
-  if (fd != -1)
-    close (fd);
-  return -1;
-}
-
 /* Returns NULL if the file is missing or damaged. */
 static json_t *
 read_state (const char *path)
@@ -112,9 +94,8 @@ static json_t *
 find_problems (const struct settings *settings, json_t *alerts)
 {
   json_auto_t *previous = alerts_problems (alerts), *list = NULL;
-  struct volumes volumes;
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
   char error[CONF_ERROR];
-  json_t *problems;
 
   /* Nothing can be checked, so no problem is resolved. */
   if (!volumes_read (&volumes, error)) {
@@ -124,18 +105,13 @@ find_problems (const struct settings *settings, json_t *alerts)
   list = volumes_json (&volumes, -1);
   if (list == NULL)
     abort ();
-  problems = problems_of_host (settings, &volumes, list, previous);
-  volumes_free (&volumes);
-  return problems;
+  return problems_of_host (settings, &volumes, list, previous);
 }
 
 static void
 show_problems (const json_t *problems)
 {
-  const json_t *problem;
-  size_t i;
-
-  json_array_foreach (problems, i, problem) {
+  list_foreach (problem, problems) {
     printf ("%s: %s: %s\n", format_get_text (problem, "kind"),
             format_get_text (problem, "subject"),
             format_get_text (problem, "text"));
@@ -148,9 +124,9 @@ static int
 check_host (const struct settings *settings)
 {
   int64_t now_ms = (int64_t) clock_ms ();
-  json_t *state = load_state (now_ms);
+  json_auto_t *state = load_state (now_ms);
   json_t *alerts = json_object_get (state, "alerts");
-  json_t *problems = find_problems (settings, alerts);
+  json_auto_t *problems = find_problems (settings, alerts);
   int status;
 
   show_problems (problems);
@@ -158,8 +134,6 @@ check_host (const struct settings *settings)
   status = report (settings, state, now_ms);
   if (!save_state (state, RUNTIME_FOLDER))
     status = EXIT_REFUSED;
-  json_decref (problems);
-  json_decref (state);
   return status;
 }
 
@@ -177,15 +151,16 @@ int
 run_monitor (const struct command_line *line)
 {
   struct settings settings;
-  int lock, status;
+  CLEANUP_CLOSE int lock = -1;
 
   settings_read (&settings);
   if (is_given (line, OPTION_TEST))
     return send_test (&settings);
-  lock = lock_state ();
-  if (lock == -1)
-    return EXIT_REFUSED;
-  status = check_host (&settings);
-  close (lock);
-  return status;
+  /* Wait for other runs. */
+  if (mkdir (RUNTIME_FOLDER, 0700) == 0 || errno == EEXIST)
+    lock = open (RUNTIME_FOLDER, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (lock != -1 && flock (lock, LOCK_EX) == 0)
+    return check_host (&settings);
+  complain (RUNTIME_FOLDER ": %s.  Run the command as root.", strerror (errno));
+  return EXIT_REFUSED;
 }

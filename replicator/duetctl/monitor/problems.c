@@ -57,8 +57,8 @@ failure_path (const struct volume *volume, char path[PATH_MAX])
 uint64_t
 problems_compared_s (const struct volume *volume, const json_t *status)
 {
-  uint64_t compared_s = format_get_number (json_object_get (status, "compared"),
-                                           "time");
+  uint64_t compared_s = number_at (json_object_get (status, "compared"),
+                                   "time");
 
   return compared_s != 0 ? compared_s : modified_s (volume->conf->path);
 }
@@ -157,10 +157,9 @@ problems_is_disabled (const struct volume *volume)
 {
   char unit[CONF_VOLUME + sizeof "duet@.service"];
   const char *words[] = { "systemctl", "is-enabled", unit, NULL };
-  char *control = volume_control (volume->name, volume->conf);
+  CLEANUP_FREE char *control = volume_control (volume->name, volume->conf);
   bool stopped = control != NULL && access (control, F_OK) == -1;
 
-  free (control);
   snprintf (unit, sizeof unit, "duet@%s.service", volume->name);
   return stopped && run_limited (words, RUN_SILENT, SYSTEMCTL_MS) == 1;
 }
@@ -169,17 +168,10 @@ problems_is_disabled (const struct volume *volume)
 static bool
 is_locked (const char *name)
 {
-  char path[PATH_MAX];
-  bool locked;
-  int fd;
+  CLEANUP_FREE char *path = format_text ("/run/duetctl-%s.lock", name);
+  CLEANUP_CLOSE int fd = open (path, O_RDONLY | O_CLOEXEC);
 
-  snprintf (path, sizeof path, "/run/duetctl-%s.lock", name);
-  fd = open (path, O_RDONLY | O_CLOEXEC);
-  if (fd == -1)
-    return false;
-  locked = flock (fd, LOCK_SH | LOCK_NB) == -1;
-  close (fd);
-  return locked;
+  return fd != -1 && flock (fd, LOCK_SH | LOCK_NB) == -1;
 }
 
 /* Does the administrator expect the PROBLEMS of VOLUME?  The mail ignores
@@ -224,10 +216,7 @@ can_check (const json_t *entry, const char *kind)
 static void
 keep_unchecked (struct search *search, const char *name, const json_t *entry)
 {
-  const json_t *problem;
-  size_t i;
-
-  json_array_foreach (search->previous, i, problem)
+  list_foreach (problem, search->previous)
     if (strcmp (text_at (problem, "subject"), name) == 0 &&
         !can_check (entry, text_at (problem, "kind")))
       add_to_host (search, name, problem);

@@ -20,10 +20,9 @@ run_clients (const struct command_line *line)
   query.conf = conf = volume_read_conf (query.volume);
   query.peer = volume_other_node (conf);
   if (is_given (line, OPTION_JSON)) {
-    json_t *hosts = clients_find (&query);
+    json_auto_t *hosts = clients_find (&query);
 
     duetctl_show_json (hosts);
-    json_decref (hosts);
   }
   else
     clients_show (&query);

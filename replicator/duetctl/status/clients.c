@@ -66,13 +66,12 @@ static json_t *
 this_host (const struct client_query *query)
 {
   char name[CONF_HOST] = "this host";
-  json_t *status = volume_ask_status (query->volume, query->conf);
+  json_auto_t *status = volume_ask_status (query->volume, query->conf);
   int me = query->conf != NULL ? conf_this_node (query->conf, name) : -1;
   json_t *host = host_json (me != -1 ? query->conf->nodes[me].name : name,
                             json_integer (clients_count_here (query->volume)),
                             status);
 
-  json_decref (status);
   return host;
 }
 
@@ -121,12 +120,9 @@ is_known (const json_t *host)
 static bool
 has_clients (const json_t *hosts)
 {
-  const json_t *host;
-  size_t i;
-
-  json_array_foreach (hosts, i, host)
-    if (format_get_number (host, "proxy_connections") > 0 ||
-        format_get_number (host, "node_connections") > 0)
+  list_foreach (host, hosts)
+    if (number_at (host, "proxy_connections") > 0 ||
+        number_at (host, "node_connections") > 0)
       return true;
   return false;
 }
@@ -134,8 +130,8 @@ has_clients (const json_t *hosts)
 static void
 show_host (FILE *out, const json_t *host)
 {
-  uint64_t proxy = format_get_number (host, "proxy_connections");
-  uint64_t node = format_get_number (host, "node_connections");
+  uint64_t proxy = number_at (host, "proxy_connections");
+  uint64_t node = number_at (host, "node_connections");
   const char *name = format_get_text (host, "host");
 
   if (!is_known (host))
@@ -156,12 +152,9 @@ show_host (FILE *out, const json_t *host)
 static void
 show_hosts (FILE *out, const json_t *hosts)
 {
-  const char *holder = json_string_value (
-    json_object_get (json_array_get (hosts, 0), "holder"));
-  const json_t *host;
-  size_t i;
+  const char *holder = string_at (json_array_get (hosts, 0), "holder");
 
-  json_array_foreach (hosts, i, host) {
+  list_foreach (host, hosts) {
     show_host (out, host);
   }
   if (holder != NULL)
@@ -171,12 +164,11 @@ show_hosts (FILE *out, const json_t *hosts)
 void
 clients_show (const struct client_query *query)
 {
-  json_t *hosts = clients_find (query);
+  json_auto_t *hosts = clients_find (query);
 
   printf ("Clients of %s%s:\n", query->volume,
           has_clients (hosts) ? ", which is in use" : "");
   show_hosts (stdout, hosts);
-  json_decref (hosts);
 }
 
 /* Is the other host the holder, while its clients are unknown? */

@@ -23,16 +23,17 @@
 #include "format/meta.h"
 #include "store/metafile.h"
 #include "base/json-values.h"
+#include "sizes.h"
+
+static const char where[] =
+  "Metadata is in FILE.duet beside the data file, or in the file of meta=.";
 
 /* ------------------------------------------------------------ the file */
 
-/* Returns a file descriptor, or -1 after printing an error.  Never blocks, even
- * if the file is a pipe.
- */
-static int
-open_file (const char *path)
+/* FD is the result of opening PATH.  Returns false after printing an error. */
+static bool
+check_file (const char *path, int fd)
 {
-  int fd = open (path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
   struct stat st;
 
   if (fd == -1 || fstat (fd, &st) == -1) {
@@ -40,19 +41,12 @@ open_file (const char *path)
               errno == EACCES ? "\nRun duetctl as the user that runs the node, "
                                 "or as root."
                               : "");
-    if (fd != -1)
-      close (fd);
-    return -1;
+    return false;
   }
-  if (!S_ISREG (st.st_mode)) {
-    complain (
-      "%s: this is not a regular file, so it cannot be metadata.\n"
-      "Metadata is in FILE.duet beside the data file, or in the file of meta=.",
-      path);
-    close (fd);
-    return -1;
-  }
-  return fd;
+  if (!S_ISREG (st.st_mode))
+    complain ("%s: this is not a regular file, so it cannot be metadata.\n%s",
+              path, where);
+  return S_ISREG (st.st_mode);
 }
 
 /* Has a node locked the file?  Returns false if the file system has no locks.
@@ -153,10 +147,9 @@ disk_json (const uint8_t *slot)
   meta_get_unreadable (slot, &unreadable);
   for (uint32_t i = 0; i < unreadable.count; i++)
     bytes += unreadable.ranges[i].length;
-  return json_pack (
-    "{s:o, s:o, s:o}", "name",
-    disk.name[0] != '\0' ? json_string (disk.name) : json_null (), "samples",
-    number_json (disk.sample_count), "unreadable_bytes", number_json (bytes));
+  return json_pack ("{s:o, s:o, s:o}", "name", text_or_null_json (disk.name),
+                    "samples", number_json (disk.sample_count),
+                    "unreadable_bytes", number_json (bytes));
 }
 
 /* -------------------------------------------------------- slots, map */
@@ -226,38 +219,35 @@ map_json (int fd, const struct gen_record *record)
                     number_json (bytes < record->size ? bytes : record->size));
 }
 
-/* Reads the whole file.  Returns NULL after printing an error. */
+/* Reads the whole file, and sets *REASON to the state of its superblock.  Returns NULL after printing an error. */
 static json_t *
-read_meta (const char *path)
+read_meta (const char *path, enum meta_reason *reason)
 {
   uint8_t slots[META_SLOTS * META_SLOT] = { 0 };
   struct gen_record record;
   uint64_t sequence;
   unsigned newest;
-  json_t *dump = NULL;
-  int fd = open_file (path);
+  bool usable;
+  /* The file may be a pipe. */
+  CLEANUP_CLOSE int fd = open (path,
+                               O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 
-  if (fd == -1)
+  if (!check_file (path, fd))
     return NULL;
-  if (fileio_read_up_to (fd, slots, sizeof slots, 0) == -1)
+  if (fileio_read_up_to (fd, slots, sizeof slots, 0) == -1) {
     complain ("%s: cannot read the superblock: %s", path, strerror (errno));
-  else {
-    enum meta_reason reason = meta_newest (slots, &record, &sequence, &newest);
-    bool usable = reason == META_OK;
-
-    dump = json_pack (
-      "{s:s%, s:b, s:s, s:[o, o], s:o, s:o, s:o}", "file", path, strlen (path),
-      "locked", (int) is_locked (fd), "superblock", meta_reason_text (reason),
-      "slots", slot_json (slots, usable && newest == 0),
-      slot_json (slots + META_SLOT, usable && newest == 1), "record",
-      usable ? record_json (&record) : json_null (), "disk",
-      usable ? disk_json (slots + newest * META_SLOT) : json_null (), "map",
-      usable ? map_json (fd, &record) : json_null ());
-    if (dump == NULL)
-      complain ("out of memory, or the name of the file is not UTF-8");
+    return NULL;
   }
-  close (fd);
-  return dump;
+  *reason = meta_newest (slots, &record, &sequence, &newest);
+  usable = *reason == META_OK;
+  return json_pack (
+    "{s:o, s:b, s:s, s:[o, o], s:o, s:o, s:o}", "file", text_json (path),
+    "locked", (int) is_locked (fd), "superblock", meta_reason_text (*reason),
+    "slots", slot_json (slots, usable && newest == 0),
+    slot_json (slots + META_SLOT, usable && newest == 1), "record",
+    usable ? record_json (&record) : json_null (), "disk",
+    usable ? disk_json (slots + newest * META_SLOT) : json_null (), "map",
+    usable ? map_json (fd, &record) : json_null ());
 }
 
 /* ---------------------------------------------------------- for people */
@@ -265,7 +255,7 @@ read_meta (const char *path)
 static void
 show_generation (const json_t *generation)
 {
-  printf ("%" PRIu64 ".%s (%s)", format_get_number (generation, "epoch"),
+  printf ("%" PRIu64 ".%s (%s)", number_at (generation, "epoch"),
           format_get_text (generation, "id"),
           format_get_text (generation, "kind"));
 }
@@ -281,15 +271,14 @@ show_slots (const json_t *slots)
 
     printf ("slot %zu      ", i);
     if (json_is_integer (json_object_get (slot, "sequence")))
-      printf ("valid, sequence %" PRIu64 ", ",
-              format_get_number (slot, "sequence"));
+      printf ("valid, sequence %" PRIu64 ", ", number_at (slot, "sequence"));
     else
       printf ("%s", format_get_text (slot, "state"));
     if (json_is_object (generation))
       show_generation (generation);
     else if (json_is_integer (json_object_get (slot, "sequence")))
       printf ("no generation");
-    if (json_is_true (json_object_get (slot, "newest")))
+    if (is_true (slot, "newest"))
       printf (", the newest");
     printf ("\n");
   }
@@ -339,26 +328,24 @@ show_members (const json_t *record)
 static void
 show_record (const json_t *record)
 {
-  char size[SIZE_TEXT], region[SIZE_TEXT];
   const json_t *attempt = json_object_get (record, "attempt");
 
   printf ("volume      %s, %s in regions of %s\n",
-          format_get_text (record, "volume"),
-          format_size (format_get_number (record, "size_bytes"), size),
-          format_size (format_get_number (record, "region_bytes"), region));
-  if (format_get_number (record, "made_bytes") > 0)
+          format_get_text (record, "volume"), size_at (record, "size_bytes"),
+          size_at (record, "region_bytes"));
+  if (number_at (record, "made_bytes") > 0)
     printf ("            has grown: it had %s at first\n",
-            format_size (format_get_number (record, "made_bytes"), size));
-  if (format_get_number (record, "growing_to_bytes") > 0)
+            size_at (record, "made_bytes"));
+  if (number_at (record, "growing_to_bytes") > 0)
     printf ("            a growth to %s is not complete\n",
-            format_size (format_get_number (record, "growing_to_bytes"), size));
+            size_at (record, "growing_to_bytes"));
   printf ("node        %s\n", format_get_text (record, "node"));
   printf ("peer        %s\n", format_get_text (record, "peer"));
   printf ("data        %s: %s\n", format_get_text (record, "data"),
           data_meaning (record));
-  if (json_is_true (json_object_get (record, "discard")))
+  if (is_true (record, "discard"))
     printf ("            outdated: discarded, or the peer continued alone\n");
-  if (json_is_true (json_object_get (record, "has_data")))
+  if (is_true (record, "has_data"))
     printf ("            %s\n",
             strcmp (format_get_text (record, "data"), "failed") == 0
               ? "intact: it has all writes that were durable at the failure"
@@ -368,14 +355,14 @@ show_record (const json_t *record)
   printf ("\n");
   show_members (record);
   printf ("answered    %s\n",
-          json_is_true (json_object_get (record, "answered"))
+          is_true (record, "answered")
             ? "yes: this generation has answered a client"
             : "no: this generation has answered no client");
   if (json_is_object (attempt)) {
     printf ("attempt     ");
     show_generation (attempt);
     printf (", requested from etcd at revision %" PRIu64 ", not decided\n",
-            format_get_number (attempt, "revision"));
+            number_at (attempt, "revision"));
   }
 }
 
@@ -388,7 +375,7 @@ show_history (const json_t *history)
   json_t *generation;
 
   json_array_foreach (history, i, generation) {
-    time_t made = (time_t) format_get_number (generation, "made");
+    time_t made = (time_t) number_at (generation, "made");
 
     printf ("%s", i == 0 ? "history     " : "            ");
     show_generation (generation);
@@ -398,7 +385,7 @@ show_history (const json_t *history)
     if (json_is_string (json_object_get (generation, "client")))
       printf (", for client %s, session %" PRIu64,
               format_get_text (generation, "client"),
-              format_get_number (generation, "session"));
+              number_at (generation, "session"));
     printf ("\n");
   }
 }
@@ -406,35 +393,33 @@ show_history (const json_t *history)
 static void
 show_map (const json_t *map)
 {
-  uint64_t bad = format_get_number (map, "bad_pages");
-  char size[SIZE_TEXT];
+  uint64_t bad = number_at (map, "bad_pages");
 
   printf ("map         %" PRIu64 " of %" PRIu64 " regions set: at most %s may "
           "differ from the peer\n",
-          format_get_number (map, "regions_set"),
-          format_get_number (map, "regions"),
-          format_size (format_get_number (map, "dirty_bytes"), size));
+          number_at (map, "regions_set"), number_at (map, "regions"),
+          size_at (map, "dirty_bytes"));
   if (bad > 0)
     printf ("            %" PRIu64 " of %" PRIu64
             " pages are damaged and count as all set\n",
-            bad, format_get_number (map, "pages"));
+            bad, number_at (map, "pages"));
   else
     printf ("            %" PRIu64 " pages, none damaged\n",
-            format_get_number (map, "pages"));
+            number_at (map, "pages"));
 }
 
 static void
 show_disk (const json_t *disk)
 {
-  uint64_t samples = format_get_number (disk, "samples");
+  uint64_t samples = number_at (disk, "samples");
   bool has_name = json_is_string (json_object_get (disk, "name"));
 
   printf ("disk        %s%srecognised by %" PRIu64 " blocks\n",
           has_name ? format_get_text (disk, "name") : "", has_name ? "; " : "",
           samples);
-  if (format_get_number (disk, "unreadable_bytes") > 0)
+  if (number_at (disk, "unreadable_bytes") > 0)
     printf ("            %" PRIu64 " bytes of the data cannot be read\n",
-            format_get_number (disk, "unreadable_bytes"));
+            number_at (disk, "unreadable_bytes"));
 }
 
 static void
@@ -444,7 +429,7 @@ show_meta (const json_t *dump)
 
   printf (
     "file        %s, %s\n", format_get_text (dump, "file"),
-    json_is_true (json_object_get (dump, "locked"))
+    is_true (dump, "locked")
       ? "in use by a running node, which may change it at any moment: use "
         "duetctl status instead"
       : "not in use");
@@ -461,21 +446,16 @@ show_meta (const json_t *dump)
  * error and returns true.
  */
 static bool
-complain_data_file (const char *path, const char *reason)
+complain_data_file (const char *path, enum meta_reason reason)
 {
-  char *beside;
-  bool there;
+  CLEANUP_FREE char *beside = format_text ("%s.duet", path);
+  bool there = (reason == META_EMPTY || reason == META_BAD_MAGIC) &&
+    access (beside, F_OK) == 0;
 
-  if ((strcmp (reason, meta_reason_text (META_EMPTY)) != 0 &&
-       strcmp (reason, meta_reason_text (META_BAD_MAGIC)) != 0) ||
-      asprintf (&beside, "%s.duet", path) == -1)
-    return false;
-  there = access (beside, F_OK) == 0;
   if (there)
     complain ("%s is the data file.  Its metadata is in %s:\n"
               "duetctl dump-meta %s",
               path, beside, beside);
-  free (beside);
   return there;
 }
 
@@ -483,9 +463,9 @@ complain_data_file (const char *path, const char *reason)
  * would treat the file.
  */
 static void
-complain_unusable (const char *path, const char *reason)
+complain_unusable (const char *path, enum meta_reason reason)
 {
-  if (strcmp (reason, meta_reason_text (META_EMPTY)) == 0)
+  if (reason == META_EMPTY)
     complain (
       "%s: there is no superblock.  If this is the metadata file, it was never "
       "finished, and a node that is started with it begins its creation "
@@ -493,15 +473,10 @@ complain_unusable (const char *path, const char *reason)
       "If it is the data file, name the metadata instead: the file that meta= "
       "names.",
       path);
-  else if (strcmp (reason, meta_reason_text (META_BAD_MAGIC)) == 0)
-    complain (
-      "%s: %s.\n"
-      "Metadata is in FILE.duet beside the data file, or in the file of meta=.",
-      path, reason);
   else
-    complain ("%s: %s.\n"
-              "A node refuses to start with it.",
-              path, reason);
+    complain ("%s: %s.\n%s", path, meta_reason_text (reason),
+              reason == META_BAD_MAGIC ? where
+                                       : "A node refuses to start with it.");
 }
 
 int
@@ -509,23 +484,16 @@ run_dump_meta (const struct command_line *line)
 {
   const char *path = line->words[0];
   bool json = is_given (line, OPTION_JSON);
-  json_t *dump = read_meta (path);
-  bool usable;
+  enum meta_reason reason = META_EMPTY;
+  json_auto_t *dump = read_meta (path, &reason);
 
-  if (dump == NULL)
+  if (dump == NULL || (!json && complain_data_file (path, reason)))
     return EXIT_REFUSED;
-  if (!json &&
-      complain_data_file (path, format_get_text (dump, "superblock"))) {
-    json_decref (dump);
-    return EXIT_REFUSED;
-  }
   if (json)
     duetctl_show_json (dump);
   else
     show_meta (dump);
-  usable = json_is_object (json_object_get (dump, "record"));
-  if (!usable)
-    complain_unusable (path, format_get_text (dump, "superblock"));
-  json_decref (dump);
-  return usable ? EXIT_OK : EXIT_REFUSED;
+  if (reason != META_OK)
+    complain_unusable (path, reason);
+  return reason == META_OK ? EXIT_OK : EXIT_REFUSED;
 }

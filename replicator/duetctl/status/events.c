@@ -25,7 +25,7 @@ struct seen {
 static const char *
 time_text (const json_t *event, char buffer[TIME_TEXT])
 {
-  uint64_t ms = format_get_number (event, "time_ms");
+  uint64_t ms = number_at (event, "time_ms");
   time_t seconds = (time_t) (ms / 1000);
   struct tm local;
   size_t length = 0;
@@ -67,7 +67,7 @@ show_new (const json_t *answer, struct seen *seen, bool json)
   }
   for (i = 0; i < json_array_size (events); i++) {
     const json_t *event = json_array_get (events, i);
-    uint64_t this = format_get_number (event, "number");
+    uint64_t this = number_at (event, "number");
 
     if (this <= seen->number)
       continue;

@@ -13,7 +13,7 @@
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
 #include "duetctl/volume/volumes.h"
-#include "duetctl/duetctl.h"
+#include "duetctl/commands.h"
 #include "duetctl/host/thin-status.h"
 #include "resyncs.h"
 
@@ -78,24 +78,6 @@ show_volumes (json_t *list)
   }
 }
 
-/* Adds the disk space of both hosts to each volume in LIST, so that each JSON
- * object is self-contained.
- */
-static void
-add_hosts (json_t *list, const char *peer_via)
-{
-  /* pair.conf is optional. */
-  json_t *hosts = is_volume (PAIR_NAME) ? list_hosts_json (peer_via)
-                                        : json_array ();
-  json_t *volume;
-  size_t i;
-
-  json_array_foreach (list, i, volume) {
-    json_object_set (volume, "hosts", hosts);
-  }
-  json_decref (hosts);
-}
-
 static bool
 is_exposed (const struct volume *volume)
 {
@@ -106,45 +88,36 @@ is_exposed (const struct volume *volume)
 static bool
 is_in_table (const json_t *list, const json_t *problem)
 {
-  const json_t *volume;
-  size_t i;
-
-  json_array_foreach (list, i, volume)
-    if (json_equal (json_object_get (volume, "problem"),
-                    json_object_get (problem, "text")))
-      return true;
-  return false;
+  return list_find (list, "problem", text_at (problem, "text")) != NULL;
 }
 
-/* Adds the key "warnings" to each object in LIST, which is in the order of
- * VOLUMES.
+/* Each object also gets the disk space of both hosts, so that it is
+ * self-contained.  LIST is in the order of VOLUMES.
  */
 static void
-add_warnings (json_t *list, const struct volumes *volumes)
+show_json (json_t *list, const struct volumes *volumes, const char *peer_via)
 {
-  json_t *volume;
-  size_t i;
+  /* pair.conf is optional. */
+  json_auto_t *hosts = is_volume (PAIR_NAME) ? list_hosts_json (peer_via)
+                                             : json_array ();
 
-  json_array_foreach (list, i, volume) {
-    json_t *problem, *warnings = json_array ();
-    size_t k;
+  list_foreach (volume, list) {
+    json_t *warnings = child_at (volume, "warnings", json_array ());
 
-    json_array_foreach (json_object_get (volume, "problems"), k, problem)
+    list_foreach (problem, json_object_get (volume, "problems"))
       if (!is_in_table (list, problem))
         json_array_append (warnings, json_object_get (problem, "text"));
-    if (is_exposed (&volumes->list[i]))
+    if (is_exposed (&volumes->list[volume_i]))
       json_array_append_new (warnings, json_string (exposure_warning));
-    json_object_set_new (volume, "warnings", warnings);
+    json_object_set (volume, "hosts", hosts);
   }
+  duetctl_show_json (list);
 }
 
 static void
 show_problems (const json_t *list, const json_t *problems)
 {
-  const json_t *problem;
-  size_t i;
-
-  json_array_foreach (problems, i, problem)
+  list_foreach (problem, problems)
     if (!is_in_table (list, problem))
       printf ("warning: %s: %s\n", format_get_text (problem, "subject"),
               format_get_text (problem, "text"));
@@ -166,10 +139,9 @@ show_exposure_warning (const struct volumes *volumes)
 int
 list_volumes (const char *peer_via, bool json)
 {
-  json_auto_t *problems = NULL;
+  json_auto_t *problems = NULL, *list = NULL;
   struct settings settings;
-  struct volumes volumes;
-  json_t *list;
+  CLEANUP_VOLUMES struct volumes volumes = { 0 };
 
   if (!list_read_volumes (&volumes))
     return EXIT_REFUSED;
@@ -179,22 +151,17 @@ list_volumes (const char *peer_via, bool json)
   settings_read (&settings);
   problems = problems_of_host (&settings, &volumes, list, NULL);
   if (json) {
-    add_hosts (list, peer_via);
-    add_warnings (list, &volumes);
-    duetctl_show_json (list);
+    show_json (list, &volumes, peer_via);
+    return EXIT_OK;
   }
-  else if (volumes.count == 0)
+  if (volumes.count == 0)
     printf ("There is no volume here: duetctl create VOLUME SIZE\n");
   else
     show_volumes (list);
-  if (!json) {
-    resyncs_show (list);
-    mirror_show_ages ();
-    show_problems (list, problems);
-    show_exposure_warning (&volumes);
-  }
-  json_decref (list);
-  volumes_free (&volumes);
+  resyncs_show (list);
+  mirror_show_ages ();
+  show_problems (list, problems);
+  show_exposure_warning (&volumes);
   return EXIT_OK;
 }
 
@@ -225,14 +192,14 @@ static json_t *
 other_host (const char *peer_via, const struct conf_node *peer)
 {
   const char *words[] = { "list", "--hosts", "--json", NULL };
-  json_t *list = peer_via != NULL ? run_on_peer_for_json (peer_via, peer, words)
-                                  : NULL;
+  json_auto_t *list = peer_via != NULL
+    ? run_on_peer_for_json (peer_via, peer, words)
+    : NULL;
   json_t *host = json_array_get (list, 0), *found;
 
   found = json_pack ("{s:s, s:O?, s:O?}", "host", peer->name, "free_bytes",
                      json_object_get (host, "free_bytes"), "total_bytes",
                      json_object_get (host, "total_bytes"));
-  json_decref (list);
   return found;
 }
 
@@ -240,7 +207,7 @@ json_t *
 list_hosts_json (const char *peer_via)
 {
   char host[CONF_HOST];
-  struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
   json_t *hosts = json_array ();
   int me = pair != NULL ? conf_this_node (pair, host) : -1;
 
@@ -250,28 +217,36 @@ list_hosts_json (const char *peer_via)
       json_array_append_new (hosts,
                              other_host (peer_via, &pair->nodes[1 - me]));
   }
-  conf_free (pair);
   return hosts;
 }
 
 int
 list_hosts (const char *peer_via, bool json)
 {
-  json_t *hosts = list_hosts_json (peer_via);
+  json_auto_t *hosts = list_hosts_json (peer_via);
   char free_text[SIZE_TEXT], total[SIZE_TEXT];
-  const json_t *host;
-  size_t i;
   int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
 
   if (json)
     duetctl_show_json (hosts);
   else if (status == EXIT_OK)
     printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
-  json_array_foreach (json ? NULL : hosts, i, host) {
+  list_foreach (host, json ? NULL : hosts) {
     printf ("%-16s  %10s  %10s\n", format_get_text (host, "host"),
             bytes_text (host, "free_bytes", free_text),
             bytes_text (host, "total_bytes", total));
   }
-  json_decref (hosts);
   return status;
+}
+
+int
+run_list (const struct command_line *line)
+{
+  /* Programs poll the list, so it waits for the other host only on request. */
+  const char *peer_via = is_given (line, OPTION_PEER_VIA) ? line->peer_via
+                                                          : NULL;
+  bool json = is_given (line, OPTION_JSON);
+
+  return is_given (line, OPTION_HOSTS) ? list_hosts (line->peer_via, json)
+                                       : list_volumes (peer_via, json);
 }

@@ -9,6 +9,7 @@
 
 #include "duetctl/duetctl.h"
 #include "resyncs.h"
+#include "sizes.h"
 
 struct row {
   const char *volume;
@@ -21,11 +22,11 @@ row_of (const json_t *volume, const json_t *resync)
 {
   return (struct row){
     .volume = format_get_text (volume, "volume"),
-    .position = format_get_number (resync, "position"),
-    .left_bytes = format_get_number (resync, "total_bytes") -
-      format_get_number (resync, "done_bytes"),
-    .rate = format_get_number (resync, "bytes_per_second"),
-    .waits = json_is_true (json_object_get (resync, "waiting")),
+    .position = number_at (resync, "position"),
+    .left_bytes = number_at (resync, "total_bytes") -
+      number_at (resync, "done_bytes"),
+    .rate = number_at (resync, "bytes_per_second"),
+    .waits = is_true (resync, "waiting"),
   };
 }
 
@@ -43,7 +44,7 @@ compare_rows (const void *a, const void *b)
 static void
 show_rows (const struct row *rows, size_t count, bool are_all)
 {
-  char left[SIZE_TEXT], speed[SIZE_TEXT], time[SIZE_TEXT];
+  char time[SIZE_TEXT];
   uint64_t left_bytes = 0, rate = 0;
   int width = 6;
 
@@ -52,14 +53,13 @@ show_rows (const struct row *rows, size_t count, bool are_all)
       width = (int) strlen (rows[i].volume);
   printf ("\n%-*s  %10s  %s\n", width, "RESYNC", "LEFT", "SPEED");
   for (const struct row *row = rows; row < rows + count; row++) {
-    printf ("%-*s  %10s  %s%s\n", width, row->volume,
-            format_size (row->left_bytes, left),
-            row->waits ? "waiting" : format_size (row->rate, speed),
-            row->waits ? "" : "/s");
+    printf (
+      "%-*s  %10s  %s%s\n", width, row->volume, size_text (row->left_bytes),
+      row->waits ? "waiting" : size_text (row->rate), row->waits ? "" : "/s");
     left_bytes += row->left_bytes;
     rate += row->rate;
   }
-  printf ("%s left", format_size (left_bytes, left));
+  printf ("%s left", size_text (left_bytes));
   if (rate > 0)
     printf (": %s volumes have two copies in about %s",
             are_all ? "all" : "these", format_clock (left_bytes / rate, time));
@@ -79,7 +79,7 @@ resyncs_show (const json_t *list)
   json_array_foreach (list, i, volume) {
     const json_t *resync = json_object_get (volume, "resync");
     const char *state = format_get_text (volume, "state");
-    bool healthy = json_is_true (json_object_get (volume, "healthy"));
+    bool healthy = is_true (volume, "healthy");
 
     /* A primary's resync is a reconcile: the volume already has two copies. */
     if (json_is_object (resync) && strcmp (state, "solo") == 0)

@@ -12,6 +12,7 @@
 #include "base/json-values.h"
 #include "conf/problems.h"
 #include "duetctl/duetctl.h"
+#include "sizes.h"
 
 enum { WATCH_MS = 500 };
 
@@ -40,7 +41,7 @@ static void
 show_peer (FILE *out, const json_t *status)
 {
   const json_t *peer = json_object_get (status, "peer");
-  bool connected = json_is_true (json_object_get (peer, "connected"));
+  bool connected = is_true (peer, "connected");
 
   fprintf (out, "peer        ");
   if (json_is_string (json_object_get (peer, "name")))
@@ -49,7 +50,7 @@ show_peer (FILE *out, const json_t *status)
            connected ? "connected" : "not connected");
   if (json_is_string (json_object_get (peer, "state")))
     fprintf (out, ", %s", format_get_text (peer, "state"));
-  if (json_is_true (json_object_get (peer, "serving")))
+  if (is_true (peer, "serving"))
     fprintf (out, ", serving clients");
   if (json_is_string (json_object_get (status, "paused")))
     fprintf (out, ", paused");
@@ -78,18 +79,17 @@ static void
 show_compared (FILE *out, const json_t *status)
 {
   const json_t *compared = json_object_get (status, "compared");
-  uint64_t compared_s = format_get_number (compared, "time");
-  uint64_t blocks = format_get_number (compared, "different_blocks");
-  char date[SIZE_TEXT], size[SIZE_TEXT];
+  uint64_t compared_s = number_at (compared, "time");
+  uint64_t blocks = number_at (compared, "different_blocks");
+  char date[SIZE_TEXT];
 
   if (!json_is_object (compared))
     return;
   fprintf (out, "compared    ");
   if (blocks > 0)
-    fprintf (
-      out, "%s differ, found %s, not repaired\n",
-      format_size (format_get_number (compared, "different_bytes"), size),
-      format_date (format_get_number (compared, "found"), date));
+    fprintf (out, "%s differ, found %s, not repaired\n",
+             size_at (compared, "different_bytes"),
+             format_date (number_at (compared, "found"), date));
   else if (compared_s > 0)
     fprintf (out, "%s, both copies were the same or were repaired\n",
              format_date (compared_s, date));
@@ -101,12 +101,10 @@ static void
 show_space (FILE *out, const json_t *status)
 {
   const json_t *space = json_object_get (status, "space");
-  char used[SIZE_TEXT], left[SIZE_TEXT];
 
   if (json_is_object (space))
     fprintf (out, "space       %s used by the data file, %s free\n",
-             format_size (format_get_number (space, "used_bytes"), used),
-             format_size (format_get_number (space, "free_bytes"), left));
+             size_at (space, "used_bytes"), size_at (space, "free_bytes"));
 }
 
 /* Shows how much data the outdated copy has missed, if this node knows that. */
@@ -114,8 +112,7 @@ static void
 show_dirty (FILE *out, const json_t *status)
 {
   const json_t *peer = json_object_get (status, "peer");
-  uint64_t stale_bytes = format_get_number (status, "filling_total_bytes");
-  char buffer[SIZE_TEXT];
+  uint64_t stale_bytes = number_at (status, "filling_total_bytes");
 
   if (strcmp (format_get_text (status, "state"), "failed") == 0 ||
       strcmp (format_get_text (peer, "state"), "failed") == 0)
@@ -123,16 +120,14 @@ show_dirty (FILE *out, const json_t *status)
              "dirty       not known: a copy that has failed is compared as "
              "a whole\n");
   else if (stale_bytes > 0)
-    fprintf (out, "dirty       this copy is behind by %s\n",
-             format_size (stale_bytes -
-                            format_get_number (status, "filling_done_bytes"),
-                          buffer));
+    fprintf (
+      out, "dirty       this copy is behind by %s\n",
+      size_text (stale_bytes - number_at (status, "filling_done_bytes")));
   else if (strcmp (format_get_text (status, "state"), "syncing") == 0 &&
-           format_get_number (status, "dirty_bytes") == 0)
+           number_at (status, "dirty_bytes") == 0)
     fprintf (out, "dirty       the peer knows how far this copy is behind\n");
   else
-    fprintf (out, "dirty       %s\n",
-             format_size (format_get_number (status, "dirty_bytes"), buffer));
+    fprintf (out, "dirty       %s\n", size_at (status, "dirty_bytes"));
 }
 
 /* Shows the version of the node, and whether it should be restarted.  Nodes of
@@ -143,14 +138,12 @@ show_version (FILE *out, const json_t *status)
 {
   const char *version = format_get_text (status, "version");
   const json_t *peer = json_object_get (status, "peer");
-  const char *peer_version = json_string_value (
-    json_object_get (peer, "version"));
+  const char *peer_version = string_at (peer, "version");
 
   fprintf (out, "version     %s", version);
-  if (json_is_true (json_object_get (status, "replaced")))
+  if (is_true (status, "replaced"))
     fprintf (out, "; another version is installed: duetctl upgrade");
-  else if (json_is_true (json_object_get (peer, "connected")) &&
-           strcmp (version, "-") != 0 &&
+  else if (is_true (peer, "connected") && strcmp (version, "-") != 0 &&
            (peer_version == NULL || strcmp (version, peer_version) != 0))
     fprintf (out, "; the peer runs %s",
              peer_version != NULL ? peer_version : "an earlier one");
@@ -170,7 +163,7 @@ show_arbiter (FILE *out, const json_t *status)
   fprintf (out, "arbiter     etcd, ");
   if (json_is_string (reason))
     fprintf (out, "does not answer: %s", json_string_value (reason));
-  else if (!json_is_true (json_object_get (arbiter, "reached")))
+  else if (!is_true (arbiter, "reached"))
     fprintf (out, "not asked yet");
   else
     fprintf (out, "%s",
@@ -186,7 +179,7 @@ static void
 show_resync (FILE *out, const json_t *status)
 {
   const json_t *resync = json_object_get (status, "resync");
-  uint64_t rate = format_get_number (resync, "bytes_per_second");
+  uint64_t rate = number_at (resync, "bytes_per_second");
   uint64_t done, total;
   char buffer[SIZE_TEXT];
 
@@ -204,13 +197,12 @@ show_resync (FILE *out, const json_t *status)
   if (done > total)
     done = total;
   status_show_bar (out, "resync", done, total);
-  fprintf (out, "%s of ", format_size (done, buffer));
-  fprintf (out, "%s", format_size (total, buffer));
-  if (json_is_true (json_object_get (resync, "waiting")))
+  fprintf (out, "%s of %s", size_text (done), size_text (total));
+  if (is_true (resync, "waiting"))
     fprintf (out, ", waiting as number %" PRIu64,
-             format_get_number (resync, "position"));
+             number_at (resync, "position"));
   else if (rate > 0) {
-    fprintf (out, ", %s/s", format_size (rate, buffer));
+    fprintf (out, ", %s/s", size_text (rate));
     fprintf (out, ", %s left", format_clock ((total - done) / rate, buffer));
   }
   fprintf (out, "\n");
@@ -219,17 +211,9 @@ show_resync (FILE *out, const json_t *status)
 static void
 show_unreadable (FILE *out, const json_t *unreadable)
 {
-  const json_t *ranges = json_object_get (unreadable, "ranges");
-  json_t *range;
-  size_t i;
-
-  json_array_foreach (ranges, i, range) {
-    fprintf (out,
-             "unreadable  %" JSON_INTEGER_FORMAT " bytes at "
-             "%" JSON_INTEGER_FORMAT "\n",
-             json_integer_value (json_array_get (range, 1)),
-             json_integer_value (json_array_get (range, 0)));
-  }
+  list_foreach (range, json_object_get (unreadable, "ranges"))
+    fprintf (out, "unreadable  %" PRIu64 " bytes at %" PRIu64 "\n",
+             list_number_at (range, 1), list_number_at (range, 0));
 }
 
 static void
@@ -245,15 +229,12 @@ show_clients (FILE *out, const json_t *clients)
 static void
 show_snapshots (FILE *out, const json_t *snapshots)
 {
-  char size[SIZE_TEXT];
-
-  if (format_get_number (snapshots, "count") > 0)
+  if (number_at (snapshots, "count") > 0)
     fprintf (out, "snapshots   %" PRIu64 ", with %s of old content\n",
-             format_get_number (snapshots, "count"),
-             format_size (format_get_number (snapshots, "disk_bytes"), size));
-  if (format_get_number (snapshots, "one_copy") > 0)
+             number_at (snapshots, "count"), size_at (snapshots, "disk_bytes"));
+  if (number_at (snapshots, "one_copy") > 0)
     fprintf (out, "one copy    snapshot%s %s\n",
-             format_get_number (snapshots, "one_copy") == 1 ? "" : "s",
+             number_at (snapshots, "one_copy") == 1 ? "" : "s",
              format_get_text (snapshots, "one_copy_names"));
   if (json_is_string (json_object_get (snapshots, "receiving")))
     fprintf (out, "receiving   snapshot %s\n",
@@ -263,10 +244,7 @@ show_snapshots (FILE *out, const json_t *snapshots)
 static void
 show_mirrors (FILE *out, const json_t *mirrors)
 {
-  const json_t *mirror;
-  size_t i;
-
-  json_array_foreach (mirrors, i, mirror) {
+  list_foreach (mirror, mirrors) {
     fprintf (out, "mirror      %s: %s\n", format_get_text (mirror, "mirror"),
              format_get_text (mirror, "text"));
   }
@@ -277,16 +255,13 @@ static void
 show_resize (FILE *out, const json_t *status)
 {
   const json_t *resize = json_object_get (status, "resize");
-  const char *ended = json_string_value (json_object_get (resize, "ended"));
-  char size[SIZE_TEXT];
+  const char *ended = string_at (resize, "ended");
 
-  if (format_get_number (status, "growing_to_bytes") > 0)
-    fprintf (
-      out, "growing     to %s\n",
-      format_size (format_get_number (status, "growing_to_bytes"), size));
+  if (number_at (status, "growing_to_bytes") > 0)
+    fprintf (out, "growing     to %s\n", size_at (status, "growing_to_bytes"));
   else if (ended != NULL)
-    fprintf (out, "resize      not to %s: %s\n",
-             format_size (format_get_number (resize, "to_bytes"), size), ended);
+    fprintf (out, "resize      not to %s: %s\n", size_at (resize, "to_bytes"),
+             ended);
 }
 
 static void
@@ -294,18 +269,17 @@ show_requests (FILE *out, json_t *requests)
 {
   const char *kind;
   json_t *figures;
-  char bytes[SIZE_TEXT], p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
+  char p50[SIZE_TEXT], p99[SIZE_TEXT], max[SIZE_TEXT];
 
   fprintf (out, "\n%-8s %12s %12s %8s %10s %10s %10s\n", "requests", "count",
            "bytes", "errors", "p50", "p99", "max");
   json_object_foreach (requests, kind, figures) {
     fprintf (out, "%-8s %12" PRIu64 " %12s %8" PRIu64 " %10s %10s %10s\n", kind,
-             format_get_number (figures, "count"),
-             format_size (format_get_number (figures, "bytes"), bytes),
-             format_get_number (figures, "errors"),
-             format_duration (format_get_number (figures, "p50_us"), p50),
-             format_duration (format_get_number (figures, "p99_us"), p99),
-             format_duration (format_get_number (figures, "max_us"), max));
+             number_at (figures, "count"), size_at (figures, "bytes"),
+             number_at (figures, "errors"),
+             format_duration (number_at (figures, "p50_us"), p50),
+             format_duration (number_at (figures, "p99_us"), p99),
+             format_duration (number_at (figures, "max_us"), max));
   }
 }
 
@@ -313,24 +287,19 @@ static void
 show_costs (FILE *out, const json_t *status)
 {
   const json_t *link = json_object_get (status, "link");
-  uint64_t syncs = format_get_number (status, "fdatasyncs");
-  uint64_t callers = format_get_number (status, "sync_callers");
-  char buffer[SIZE_TEXT];
+  uint64_t syncs = number_at (status, "fdatasyncs");
+  uint64_t callers = number_at (status, "sync_callers");
 
   fprintf (out, "\nfdatasync   %" PRIu64, syncs);
   if (syncs > 0)
     fprintf (out, " for %" PRIu64 " requests and frames, %.1f each", callers,
              (double) callers / (double) syncs);
-  fprintf (out, "\nsent        %" PRIu64 " frames, ",
-           format_get_number (link, "frames_sent"));
-  fprintf (out, "%s\n",
-           format_size (format_get_number (link, "bytes_sent"), buffer));
-  fprintf (out, "received    %" PRIu64 " frames, ",
-           format_get_number (link, "frames_received"));
-  fprintf (out, "%s\n",
-           format_size (format_get_number (link, "bytes_received"), buffer));
-  fprintf (out, "memory      %s\n",
-           format_size (format_get_number (status, "rss_bytes"), buffer));
+  fprintf (out, "\nsent        %" PRIu64 " frames, %s\n",
+           number_at (link, "frames_sent"), size_at (link, "bytes_sent"));
+  fprintf (out, "received    %" PRIu64 " frames, %s\n",
+           number_at (link, "frames_received"),
+           size_at (link, "bytes_received"));
+  fprintf (out, "memory      %s\n", size_at (status, "rss_bytes"));
 }
 
 /* The other lines of the status have the details. */
@@ -338,31 +307,19 @@ static void
 show_problems (FILE *out, const json_t *status)
 {
   json_auto_t *problems = problems_of_status (status);
-  const json_t *problem;
-  size_t i;
 
-  json_array_foreach (problems, i, problem) {
+  list_foreach (problem, problems)
     fprintf (out, "problem     %s\n", text_at (problem, "kind"));
-  }
-}
-
-static void
-show_warnings (FILE *out, const json_t *warnings)
-{
-  size_t i;
-  json_t *warning;
-
-  json_array_foreach (warnings, i, warning) {
+  list_foreach (warning, json_object_get (status, "warnings"))
     fprintf (out, "warning     %s\n", json_string_value (warning));
-  }
 }
 
 void
 status_show (FILE *out, const json_t *status)
 {
   const json_t *generation = json_object_get (status, "generation");
-  bool serving = json_is_true (json_object_get (status, "serving"));
-  char buffer[SIZE_TEXT], holder[HOLDER_TEXT];
+  bool serving = is_true (status, "serving");
+  char holder[HOLDER_TEXT];
 
   fprintf (
     out, "volume      %s, %s\n",
@@ -370,7 +327,7 @@ status_show (FILE *out, const json_t *status)
                      json_is_string (json_object_get (status, "volume_name"))
                        ? "volume_name"
                        : "volume"),
-    format_size (format_get_number (status, "size_bytes"), buffer));
+    size_at (status, "size_bytes"));
   fprintf (out, "node        %s\n",
            format_node_name (status, format_get_text (status, "node")));
   fprintf (out, "state       %s, %s clients\n",
@@ -378,15 +335,14 @@ status_show (FILE *out, const json_t *status)
            serving ? "serving" : "not serving");
   fprintf (out, "reason      %s\n", format_get_text (status, "reason"));
   show_problems (out, status);
-  show_warnings (out, json_object_get (status, "warnings"));
-  if (format_get_number (generation, "epoch") == 0)
+  if (number_at (generation, "epoch") == 0)
     fprintf (out, "generation  none yet\n");
   else
     fprintf (out, "generation  %" PRIu64 ".%s\n",
-             format_get_number (generation, "epoch"),
+             number_at (generation, "epoch"),
              format_get_text (generation, "id"));
   show_members (out, status);
-  if (json_is_true (json_object_get (status, "exclusive")))
+  if (is_true (status, "exclusive"))
     fprintf (out, "holder      %s\n",
              format_holder (json_object_get (status, "holder"), holder));
   show_peer (out, status);
@@ -394,9 +350,7 @@ status_show (FILE *out, const json_t *status)
   show_arbiter (out, status);
   show_dirty (out, status);
   if (strcmp (format_get_text (status, "durability"), "flush") == 0)
-    fprintf (
-      out, "unflushed   %s\n",
-      format_size (format_get_number (status, "unflushed_bytes"), buffer));
+    fprintf (out, "unflushed   %s\n", size_at (status, "unflushed_bytes"));
   show_clients (out, json_object_get (status, "clients"));
   show_snapshots (out, json_object_get (status, "snapshots"));
   show_mirrors (out, json_object_get (status, "mirrors"));
@@ -487,16 +441,14 @@ status_watch (const char *path, uint64_t times)
     if (i > 0)
       duetctl_sleep_ms (WATCH_MS);
 
-    json_t *status = ask_quietly (path,
-                                  json_pack ("{s:s}", "command", "status"));
-    char *table = table_text (path, status);
+    json_auto_t *status = ask_quietly (
+      path, json_pack ("{s:s}", "command", "status"));
+    CLEANUP_FREE char *table = table_text (path, status);
 
     if (table != NULL && terminal)
       draw (table, i == 0);
     else if (table != NULL)
       printf ("%s%s", i > 0 ? "\n" : "", table);
-    free (table);
-    json_decref (status);
     if (fflush (stdout) != 0)
       break;
   }

@@ -86,15 +86,3 @@ run_rename (const struct command_line *line)
   request.new_name = line->words[1];
   return rename_volume (&request);
 }
-
-int
-run_list (const struct command_line *line)
-{
-  /* Programs poll the list, so it waits for the other host only on request. */
-  const char *peer_via = is_given (line, OPTION_PEER_VIA) ? line->peer_via
-                                                          : NULL;
-  bool json = is_given (line, OPTION_JSON);
-
-  return is_given (line, OPTION_HOSTS) ? list_hosts (line->peer_via, json)
-                                       : list_volumes (peer_via, json);
-}

@@ -44,7 +44,7 @@ check_node (const struct volume_conf *pair, const char *name,
 {
   json_auto_t *problems = problems_of_status (status);
   const json_t *problem = problems_find (problems, PROBLEM_ETCD, NULL);
-  struct volume_conf *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   bool good = !uses_witness (pair, conf) ||
     (problem == NULL && !has_lost_key (conf, status));
 
@@ -54,7 +54,6 @@ check_node (const struct volume_conf *pair, const char *name,
       problem != NULL
         ? text_at (problem, "text")
         : "etcd has lost data, or has never had the volume's current key");
-  conf_free (conf);
   return good;
 }
 

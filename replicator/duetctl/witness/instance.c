@@ -132,26 +132,24 @@ static bool
 store_file (struct apply *apply, const struct instance *instance,
             const char *output)
 {
-  json_t *text = json_sprintf ("ssh=%s\n%s", instance->destination, output);
+  json_auto_t *text = json_sprintf ("ssh=%s\n%s", instance->destination,
+                                    output);
   bool done = true;
 
   for (enum host host = HERE; done && host < HOSTS; host++)
     done = step_run (apply, host,
                      json_pack ("{s:s, s:{s:O}}", "step", "files", "files",
                                 instance->path, text));
-  json_decref (text);
   return done;
 }
 
 static bool
 write_task (const struct apply *apply, const struct instance *instance)
 {
-  json_t *task = json_pack ("{s:s, s:s}", "peer_via", apply->peer_via,
-                            "witness", instance->id);
-  bool written = task != NULL && task_write (PAIR_NAME, TASK_WITNESS, task);
+  json_auto_t *task = json_pack ("{s:s, s:s}", "peer_via", apply->peer_via,
+                                 "witness", instance->id);
 
-  json_decref (task);
-  return written;
+  return task != NULL && task_write (PAIR_NAME, TASK_WITNESS, task);
 }
 
 bool
@@ -204,7 +202,7 @@ instance_start (const struct instance *instance, bool *runs)
 bool
 instance_remove (struct apply *apply, const struct instance *instance)
 {
-  json_t *output = run_script (instance, "remove", NULL);
+  json_auto_t *output = run_script (instance, "remove", NULL);
   const char *id = instance->id;
 
   if (output != NULL)
@@ -216,7 +214,6 @@ instance_remove (struct apply *apply, const struct instance *instance)
             "  rm -r /etc/systemd/system/duet-witness-%s.service "
             "/var/lib/duet-witness/%s\n",
             instance->destination, id, id, id);
-  json_decref (output);
   /* This host is last, because a repeated command starts from its files. */
   return step_run (apply, THERE,
                    json_pack ("{s:s, s:s}", "step", "forget", "witness", id)) &&
@@ -245,8 +242,8 @@ is_used (const struct apply *apply, const struct volumes *volumes,
 bool
 instance_undo (struct apply *apply, const char *id)
 {
-  json_t *task = task_read (PAIR_NAME, TASK_APPLY);
-  struct volume_conf *stored = volume_read_conf (PAIR_NAME);
+  json_auto_t *task = task_read (PAIR_NAME, TASK_APPLY);
+  CLEANUP_CONF struct volume_conf *stored = volume_read_conf (PAIR_NAME);
   struct instance instance;
   char path[PATH_MAX];
   bool done;
@@ -257,8 +254,6 @@ instance_undo (struct apply *apply, const char *id)
     !instance_read (path, &instance) || instance_remove (apply, &instance);
   if (done)
     task_end (PAIR_NAME, TASK_WITNESS);
-  conf_free (stored);
-  json_decref (task);
   return done;
 }
 

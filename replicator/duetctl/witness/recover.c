@@ -132,8 +132,8 @@ wait_available (const char *name, const struct volume_conf *conf)
 static bool
 recover_volume (const char *name)
 {
-  struct volume_conf *conf = volume_read_conf (name);
-  json_t *status = volume_ask_status (name, conf);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
+  json_auto_t *status = volume_ask_status (name, conf);
   bool done = conf != NULL;
 
   /* The peer may have returned while the user read the question. */
@@ -141,8 +141,6 @@ recover_volume (const char *name)
     done = (is_available (status) || reset_proxy (name, conf)) &&
       reset_key (name, conf);
   done = done && wait_available (name, conf);
-  json_decref (status);
-  conf_free (conf);
   return done;
 }
 
@@ -153,7 +151,7 @@ static bool
 select_volume (const char *name, const struct volume_conf *conf,
                json_t *blocked)
 {
-  json_t *status = volume_ask_status (name, conf);
+  json_auto_t *status = volume_ask_status (name, conf);
   bool good = is_blocked (status) || is_available (status);
 
   if (is_blocked (status))
@@ -163,7 +161,6 @@ select_volume (const char *name, const struct volume_conf *conf,
               status != NULL ? format_get_text (status, "reason")
                              : "the node does not answer",
               name);
-  json_decref (status);
   return good;
 }
 

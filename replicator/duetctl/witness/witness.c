@@ -69,14 +69,13 @@ static int
 move_to (struct apply *apply, const struct command_line *line,
          const struct instance *instance)
 {
-  char *text = pair_with (apply, instance);
+  CLEANUP_FREE char *text = pair_with (apply, instance);
   bool ready = true;
 
   for (enum host host = HERE; ready && host < HOSTS; host++)
     ready = step_run (apply, host,
                       json_pack ("{s:s, s:s}", "step", "etcd", "pair", text));
   ready = ready && apply_use_pair (apply, text);
-  free (text);
   apply->changes_witness = true;
   return ready ? apply_carry_out (apply, line) : EXIT_REFUSED;
 }
@@ -177,7 +176,7 @@ run_witness_remove (const struct command_line *line)
 int
 run_witness_show (const struct command_line *line)
 {
-  struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
   struct instance current;
   int status = EXIT_OK;
 
@@ -198,6 +197,5 @@ run_witness_show (const struct command_line *line)
   if (status != EXIT_OK && read_current (pair, &current))
     complain ("to repair the witness, run: duetctl witness replace %s",
               current.destination);
-  conf_free (pair);
   return status;
 }
