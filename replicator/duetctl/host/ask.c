@@ -210,3 +210,15 @@ ask_report_primary (const char *path)
               format_get_text (peer, "address"));
   json_decref (status);
 }
+
+json_t *
+ask_volume (const char *volume, json_t *request)
+{
+  CLEANUP_FREE char *path = find_node (volume, (char[CONF_VOLUME]){ "" });
+  int status;
+
+  if (path != NULL)
+    return ask_and_check (path, request, &status);
+  json_decref (request);
+  return NULL;
+}

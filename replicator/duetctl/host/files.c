@@ -13,8 +13,7 @@
 #include "base/fileio.h"
 #include "files.h"
 
-#define path_in(folder, name) \
-  files_text ("/proc/%d/fd/%d/%s", (int) getpid (), folder, name)
+#define path_in(folder, name) files_text ("/proc/self/fd/%d/%s", folder, name)
 
 char *
 files_format (char text[PATH_MAX], const char *format, ...)
@@ -75,21 +74,21 @@ make_folder (int parent, const char *name)
   bool exists = mkdirat (parent, name, 0755) == 0 || errno == EEXIST;
 
   umask (mask);
-  return exists && (fsync (parent) == 0 || errno == EINVAL);
+  return exists && fileio_commit (path_in (parent, ".")) == 0;
 }
 
 /* Opens the folder of PATH.  Returns -1 with errno set. */
 static int
 open_folder (const char *path, bool creates)
 {
-  int folder = open (path[0] == '/' ? "/" : ".", O_RDONLY | O_CLOEXEC);
+  int folder = open (path[0] == '/' ? "/" : ".", O_PATH | O_CLOEXEC);
   const char *end;
 
   for (const char *at = path; folder != -1 && (end = strchr (at, '/')) != NULL;
        at = end + 1) {
     const char *name = files_text ("./%.*s", (int) (end - at), at);
     int parent = folder;
-    int flags = flags_for (path, (size_t) (end - path)) | O_DIRECTORY;
+    int flags = flags_for (path, (size_t) (end - path)) | O_DIRECTORY | O_PATH;
 
     folder = openat (parent, name, flags);
     if (folder == -1 && errno == ENOENT && creates &&
@@ -168,7 +167,9 @@ bool
 files_remove (const char *path)
 {
   int folder = open_folder (path, false);
-  const char *words[] = { "rm", "-rf", path_in (folder, basename (path)),
+  const char *words[] = { "rm", "-rf",
+                          files_text ("/proc/%d/fd/%d/%s", (int) getpid (),
+                                      folder, basename (path)),
                           NULL };
   bool removed = folder == -1 || run_program (words) == 0;
 

@@ -174,6 +174,8 @@ int ask_to (const char *path, json_t *request);
 /* Like ask_and_check and ask_quietly, for the node's status. */
 json_t *ask_for_status (const char *path, int *status);
 json_t *ask_status_quietly (const char *path);
+/* Like ask_and_check, for the node of VOLUME on this machine. */
+json_t *ask_volume (const char *volume, json_t *request);
 /* The second half of ask_and_check.  Frees ANSWER if it is a refusal. */
 json_t *ask_check_answer (json_t *answer, int *status);
 /* Returns the node's status, however long the node takes.  Use this to follow a
@@ -187,8 +189,13 @@ json_t *ask_progress (const char *path, int *status);
  * measured from "since_ms", when "from_bytes" were done.
  */
 struct progress {
+  uint64_t total_bytes, left_bytes; /* the caller of progress_show sets these */
   uint64_t since_ms, from_bytes, speed;
 };
+/* Measures the speed, and shows a bar with this NAME. */
+void progress_show (struct progress *progress, const char *name);
+/* Returns the estimated seconds until the end, or 0 if they are unknown. */
+uint64_t progress_left_s (const struct progress *progress);
 void progress_show_waiting (struct progress *progress, const json_t *status);
 /* Shows the progress until both copies are in sync, or until the link is lost.
  */

@@ -47,35 +47,52 @@ progress_check_interrupt (const char *message)
   raise (SIGINT);
 }
 
+uint64_t
+progress_left_s (const struct progress *progress)
+{
+  return progress->speed > 0 ? progress->left_bytes / progress->speed : 0;
+}
+
+void
+progress_show (struct progress *progress, const char *name)
+{
+  uint64_t total = progress->total_bytes, left = progress->left_bytes;
+  uint64_t done = total > left ? total - left : 0, now_ms = clock_ms ();
+  char rest[SIZE_TEXT], size[SIZE_TEXT];
+
+  if (progress->since_ms == 0 || done < progress->from_bytes)
+    *progress = (struct progress){ total, left, now_ms, done, 0 };
+  if (now_ms >= progress->since_ms + SPEED_MS) {
+    progress->speed = (done - progress->from_bytes) * 1000 /
+      (now_ms - progress->since_ms);
+    progress->since_ms = now_ms;
+    progress->from_bytes = done;
+  }
+  progress_clear_line ();
+  if (!progress_on_terminal ())
+    return;
+  status_show_bar (stdout, name, done, total);
+  printf ("of %s", format_size (total, size));
+  if (progress->speed > 0)
+    printf (", %s left", format_clock (progress_left_s (progress), rest));
+  fflush (stdout);
+}
+
 void
 progress_show_waiting (struct progress *progress, const json_t *status)
 {
-  uint64_t done, total, now_ms = clock_ms ();
-  char rest[SIZE_TEXT], size[SIZE_TEXT];
+  uint64_t done;
 
-  progress_clear_line ();
-  if (!progress_on_terminal () || status == NULL)
+  if (format_get_resync (status, &done, &progress->total_bytes)) {
+    progress->left_bytes = progress->total_bytes - done;
+    progress_show (progress, "resync");
     return;
-  if (!format_get_resync (status, &done, &total)) {
+  }
+  *progress = (struct progress){ .since_ms = 0 };
+  progress_clear_line ();
+  if (progress_on_terminal () && status != NULL)
     printf ("%s: %.60s", format_get_text (status, "state"),
             format_get_text (status, "reason"));
-    *progress = (struct progress){ .since_ms = 0 };
-  }
-  else {
-    if (progress->since_ms == 0 || done < progress->from_bytes)
-      *progress = (struct progress){ now_ms, done, 0 };
-    if (now_ms >= progress->since_ms + SPEED_MS) {
-      progress->speed = (done - progress->from_bytes) * 1000 /
-        (now_ms - progress->since_ms);
-      progress->since_ms = now_ms;
-      progress->from_bytes = done;
-    }
-    status_show_bar (stdout, "resync", done, total);
-    printf ("of %s", format_size (total, size));
-    if (progress->speed > 0)
-      printf (", %s left",
-              format_clock ((total - done) / progress->speed, rest));
-  }
   fflush (stdout);
 }
 

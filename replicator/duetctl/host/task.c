@@ -14,8 +14,7 @@
 
 #include "base/clock.h"
 #include "task.h"
-#include "host.h"
-#include "base/fileio.h"
+#include "files.h"
 
 enum { FIRST_MS = 600000, SECOND_MS = 30000, POLL_MS = 50 };
 
@@ -41,68 +40,39 @@ task_describe (enum task_kind kind)
   return kinds[kind].description;
 }
 
-/* The caller frees the result. */
-static char *
-task_path (const char *volume, enum task_kind kind)
-{
-  char *path;
-
-  return asprintf (&path, "%s/%s%s", conf_folder (), volume,
-                   kinds[kind].ending) != -1
-    ? path
-    : NULL;
-}
+#define task_path(volume, kind) \
+  files_text ("%s/%s%s", conf_folder (), volume, kinds[kind].ending)
 
 json_t *
 task_read (const char *volume, enum task_kind kind)
 {
-  char *path = task_path (volume, kind);
-  json_t *task = NULL;
+  json_auto_t *task = files_load (task_path (volume, kind));
 
-  if (path != NULL && access (path, F_OK) == 0) {
-    task = json_load_file (path, 0, NULL);
-    if (!json_is_object (task)) {
-      json_decref (task);
-      task = json_object ();
-    }
-  }
-  free (path);
-  return task;
+  if (json_is_object (task))
+    return json_incref (task);
+  return task_exists (volume, kind) ? json_object () : NULL;
 }
 
 bool
 task_exists (const char *volume, enum task_kind kind)
 {
-  char *path = task_path (volume, kind);
-  bool exists = path != NULL && access (path, F_OK) == 0;
-
-  free (path);
-  return exists;
+  return files_exists (task_path (volume, kind));
 }
 
 bool
 task_write (const char *volume, enum task_kind kind, const json_t *task)
 {
-  char *path = task_path (volume, kind);
-  char *text = json_dumps (task, JSON_INDENT (1));
-  bool written = path != NULL && text != NULL &&
-    fileio_replace (path, text, 0640, FILEIO_OWN_GROUP) == 0;
+  CLEANUP_FREE char *text = json_dumps (task, JSON_INDENT (1));
 
-  if (!written)
-    complain ("%s: %s", path != NULL ? path : volume, strerror (errno));
-  free (text);
-  free (path);
-  return written;
+  if (text == NULL)
+    complain ("%s: the task cannot be stored.  Use only UTF-8.", volume);
+  return text != NULL && files_save_text (task_path (volume, kind), text, 0640);
 }
 
 void
 task_end (const char *volume, enum task_kind kind)
 {
-  char *path = task_path (volume, kind);
-
-  if (path != NULL && fileio_replace (path, NULL, 0, FILEIO_OWN_GROUP) == -1)
-    complain ("%s: %s", path, strerror (errno));
-  free (path);
+  files_save (task_path (volume, kind), NULL);
 }
 
 bool

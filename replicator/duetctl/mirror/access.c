@@ -17,23 +17,17 @@ json_t *
 access_key (const char *name, json_t **public_key)
 {
   const char *path = mirror_path (name, KEY_FILE);
-  const char *public_path = mirror_path (name, KEY_FILE ".pub");
-  const char *keygen[] = { "ssh-keygen", "-q", "-t", "ed25519", "-N", "",
+  const char *create[] = { "ssh-keygen", "-q", "-t", "ed25519", "-N", "",
                            "-C",         "",   "-f", path,      NULL };
-  json_t *key = shared_files_text (path);
+  const char *derive[] = { "ssh-keygen", "-y", "-f", path, NULL };
 
-  *public_key = shared_files_text (public_path);
-  /* A power cut during ssh-keygen can leave empty files. */
-  if (json_string_length (key) > 0 && json_string_length (*public_key) > 0)
-    return key;
-  json_decref (key);
-  json_decref (*public_key);
-  *public_key = NULL;
-  /* This creates the folder.  ssh-keygen would ask before it overwrites. */
-  if (files_save_text (path, "", 0600) && unlink (path) == 0 &&
-      run_program (keygen) == 0 && fileio_commit (path) == 0 &&
-      fileio_commit (public_path) == 0)
-    *public_key = shared_files_text (public_path);
+  /* A power cut can leave a damaged key.  ssh-keygen needs the folder, and would
+   * ask before it overwrites.
+   */
+  if (run_quietly (derive) != 0 && files_save_text (path, "", 0600) &&
+      unlink (path) == 0)
+    run_program (create);
+  *public_key = fileio_commit (path) == 0 ? run_for_text (derive, "", 0) : NULL;
   if (*public_key != NULL)
     return shared_files_text (path);
   complain ("%s cannot be created.  Install openssh-client.", path);
@@ -47,7 +41,8 @@ access_authorize (const char *name, const char *public_key)
   const char *end = files_text (" duet-mirror-%s", name);
   const char *folder = files_text ("%s/.ssh", user != NULL ? user->pw_dir : "");
   const char *link = files_text ("%s/authorized_keys", folder);
-  char real[PATH_MAX], *text = NULL, *line = NULL;
+  CLEANUP_FREE char *text = NULL, *line = NULL;
+  char real[PATH_MAX];
   /* On Proxmox VE, the file is a link into the cluster's file system. */
   const char *path = realpath (link, real) != NULL ? real : link;
   size_t length, room;
@@ -77,11 +72,8 @@ access_authorize (const char *name, const char *public_key)
   fclose (out);
   if (!done)
     complain ("%s cannot be read.", path);
-  done = done &&
+  return done &&
     ((public_key == NULL && !had_key) || files_save_text (path, text, 0600));
-  free (line);
-  free (text);
-  return done;
 }
 
 json_t *
@@ -98,10 +90,9 @@ access_host_keys (void)
 bool
 access_save (const char *name, const json_t *key, const json_t *host_keys)
 {
-  char *text = NULL;
+  CLEANUP_FREE char *text = NULL;
   size_t length;
   FILE *out = open_memstream (&text, &length);
-  bool saved;
 
   if (out == NULL)
     abort ();
@@ -112,11 +103,9 @@ access_save (const char *name, const json_t *key, const json_t *host_keys)
                  (int) strcspn (json_string_value (one), "\n"),
                  json_string_value (one));
   fclose (out);
-  saved = files_save_text (mirror_path (name, KEY_FILE),
-                           json_string_value (key), 0600) &&
+  return files_save_text (mirror_path (name, KEY_FILE), json_string_value (key),
+                          0600) &&
     files_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
-  free (text);
-  return saved;
 }
 
 bool

@@ -9,7 +9,6 @@
 #include "catalog.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/volume/create.h"
-#include "duetctl/volume/delete.h"
 
 #define KEEP_LINE  "when-full=keep-snapshots\n"
 #define COPY_LINES "clients=any\n" KEEP_LINE "proxy-snapshots-only=yes\n"
@@ -49,7 +48,8 @@ copy_settings (void)
 bool
 copy_configure (const char *name, uint64_t size, bool is_copy)
 {
-  conf_auto_t *pair = is_copy ? copy_settings () : new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = is_copy ? copy_settings ()
+                                                  : new_conf_read_pair ();
   char host[CONF_HOST], bytes[VALUES_TEXT];
   const struct volume_request request = { name, bytes, .number = -1 };
   struct creation creation = { &request, pair,
@@ -93,7 +93,7 @@ copy_prepare_pair (void)
   char text[PATH_MAX], host[CONF_HOST];
   bool exists = is_volume (PAIR_NAME) ||
     (describe_node (text, KEEP_LINE) && shared_files_write (path, text));
-  conf_auto_t *pair = exists ? new_conf_read_pair () : NULL;
+  CLEANUP_CONF struct volume_conf *pair = exists ? new_conf_read_pair () : NULL;
   bool is_node = pair != NULL && conf_this_node (pair, host) != -1;
 
   if (pair != NULL && !is_node)

@@ -34,7 +34,7 @@ disk_copies (const char *name)
     char *copy = files_text ("%s", basename (json_string_value (path)));
 
     *strrchr (copy, '.') = '\0';
-    conf_auto_t *conf = volume_read_conf (copy);
+    CLEANUP_CONF struct volume_conf *conf = volume_read_conf (copy);
 
     if (conf_is_volume (copy) &&
         (conf == NULL || conf_find (conf, "proxy-snapshots-only") != NULL))

@@ -37,7 +37,7 @@ choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
 {
   const json_t *times = json_object_get (entry, "states");
   size_t count = json_array_size (times);
-  struct retain_state *states = calloc (count + 1, sizeof *states);
+  CLEANUP_FREE struct retain_state *states = calloc (count + 1, sizeof *states);
 
   if (states == NULL)
     abort ();
@@ -53,7 +53,6 @@ choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
   for (size_t i = 0; i < count; i++)
     if (states[i].stays)
       json_array_append (kept, json_array_get (times, i));
-  free (states);
 }
 
 size_t

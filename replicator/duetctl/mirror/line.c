@@ -57,6 +57,7 @@ struct line {
   ZSTD_CCtx *packer;
   ZSTD_DCtx *unpacker;
   uint8_t packed[PACKED_MAX], payload[LINE_PAYLOAD];
+  char text[TEXT_MAX];
 };
 
 static void *
@@ -332,7 +333,7 @@ bool
 line_send (struct line *line, json_t *message,
            const struct line_payload *payload)
 {
-  char *text = json_dumps (message, JSON_COMPACT);
+  CLEANUP_FREE char *text = json_dumps (message, JSON_COMPACT);
   uint64_t until_ms = clock_ms () + MESSAGE_MS;
   uint8_t head[HEAD] = { 1 };
   size_t packed = 0;
@@ -351,7 +352,6 @@ line_send (struct line *line, json_t *message,
     write_all (line, text, strlen (text), until_ms) &&
     write_all (line, line->packed, packed, until_ms);
   pthread_mutex_unlock (&line->sending);
-  free (text);
   return sent;
 }
 
@@ -380,20 +380,16 @@ read_message (struct line *line, size_t *length)
   if (!read_head (line, head, until_ms))
     return NULL;
   size_t text_length = get_u32 (head + 1), packed = get_u32 (head + 5);
-  char *text = malloc (text_length + 1);
 
-  if (text == NULL)
-    abort ();
-  if (read_all (line, text, text_length, until_ms) &&
-      read_all (line, line->packed, packed, until_ms)) {
-    *length = ZSTD_decompressDCtx (line->unpacker, line->payload, LINE_PAYLOAD,
-                                   line->packed, packed);
-    if (!ZSTD_isError (*length))
-      message = json_loadb (text, text_length, 0, NULL);
-    if (message == NULL)
-      line_refuse (line, "a damaged message");
-  }
-  free (text);
+  if (!read_all (line, line->text, text_length, until_ms) ||
+      !read_all (line, line->packed, packed, until_ms))
+    return NULL;
+  *length = ZSTD_decompressDCtx (line->unpacker, line->payload, LINE_PAYLOAD,
+                                 line->packed, packed);
+  if (!ZSTD_isError (*length))
+    message = json_loadb (line->text, text_length, 0, NULL);
+  if (message == NULL)
+    line_refuse (line, "a damaged message");
   return message;
 }
 

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * mirror.c: opens and locks a mirror, names its states, and shows progress.
+ * mirror.c: opens and locks a mirror, and names its states.
  */
 #include <errno.h>
 #include <sys/file.h>
 #include <time.h>
-#include <unistd.h>
 
-#include "base/clock.h"
 #include "catalog.h"
 
 #define TIME_FORMAT "%Y-%m-%dT%H:%M:%SZ"
@@ -158,32 +156,4 @@ mirror_time_of (const char *text)
   return end != NULL && *end == '\0' && timegm (&utc) > 0
     ? (uint64_t) timegm (&utc)
     : 0;
-}
-
-/* --------------------------------------------------------------- progress */
-
-uint64_t
-mirror_time_left (const struct mirror_progress *progress)
-{
-  if (progress->left_bytes >= progress->total_bytes)
-    return 0;
-  return (uint64_t) ((double) (clock_ms () - progress->began_ms) / 1000 *
-                     (double) progress->left_bytes /
-                     (double) (progress->total_bytes - progress->left_bytes));
-}
-
-void
-mirror_show_progress (const char *volume,
-                      const struct mirror_progress *progress)
-{
-  char total[SIZE_TEXT], left[SIZE_TEXT];
-
-  progress_clear_line ();
-  if (!progress_on_terminal () || mirror_time_left (progress) == 0)
-    return;
-  status_show_bar (stdout, "sent", progress->total_bytes - progress->left_bytes,
-                   progress->total_bytes);
-  printf ("of %s, %s left: %.24s", format_size (progress->total_bytes, total),
-          format_clock (mirror_time_left (progress), left), volume);
-  fflush (stdout);
 }

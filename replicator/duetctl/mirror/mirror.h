@@ -9,7 +9,6 @@
 #ifndef DUET_DUETCTL_MIRROR_H
 #define DUET_DUETCTL_MIRROR_H
 
-#include "base/json-lists.h"
 #include "conf/mirrors.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/host/files.h"
@@ -36,11 +35,8 @@ struct mirror {
   bool lacks_disk;  /* the data disk is new, or is not mounted */
 };
 
-/* Like json_auto_t, these types are released at the end of their scope. */
+/* Like json_auto_t, this type is released at the end of its scope. */
 #define mirror_auto_t struct mirror __attribute__ ((cleanup (mirror_close)))
-#define conf_auto_t \
-  struct volume_conf __attribute__ ((cleanup (mirror_free_conf)))
-void mirror_free_conf (struct volume_conf **conf);
 
 /* ---------------------------------------------------------------- mirror.c */
 
@@ -73,16 +69,6 @@ bool mirror_is_wanted (const struct mirror *mirror);
 const char *mirror_format_time (uint64_t time, char text[MIRROR_TIME]);
 /* Returns 0 if TEXT is not the name of a state. */
 uint64_t mirror_time_of (const char *text);
-
-/* The speed of one transfer. */
-struct mirror_progress {
-  uint64_t began_ms, total_bytes, left_bytes;
-};
-/* Returns the estimated seconds until the end, or 0 if they are unknown. */
-uint64_t mirror_time_left (const struct mirror_progress *progress);
-/* Does nothing unless the output is a terminal. */
-void mirror_show_progress (const char *volume,
-                           const struct mirror_progress *progress);
 
 /* ---------------------------------------------------------------- commands */
 

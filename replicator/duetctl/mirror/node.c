@@ -5,16 +5,10 @@
 #include "duetctl/status/clients.h"
 #include "mirror.h"
 
-void
-mirror_free_conf (struct volume_conf **conf)
-{
-  conf_free (*conf);
-}
-
 int
 mirror_this_node (const char *volume)
 {
-  conf_auto_t *conf = volume_read_conf (volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
 
   return conf != NULL ? conf_this_node (conf, (char[CONF_HOST]){ "" }) : -1;
 }
@@ -22,7 +16,7 @@ mirror_this_node (const char *volume)
 bool
 mirror_has_peer (const char *volume)
 {
-  conf_auto_t *conf = volume_read_conf (volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
 
   return volume_other_node (conf) != NULL;
 }
@@ -30,7 +24,7 @@ mirror_has_peer (const char *volume)
 bool
 mirror_check_idle (const char *volume, const char *via)
 {
-  conf_auto_t *conf = volume_read_conf (volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
 
   return clients_check_none (&(struct client_query){
     volume, conf, via != NULL ? volume_other_node (conf) : NULL, via });
@@ -61,33 +55,17 @@ mirror_disconnect (struct nbd_handle *nbd)
   nbd_close (nbd);
 }
 
-/* Sends REQUEST, and frees it.  Returns the answer. */
-static json_t *
-ask_node (const char *volume, json_t *request)
-{
-  char name[CONF_VOLUME], *socket = find_node (volume, name);
-  json_t *answer = NULL;
-  int status;
-
-  if (socket != NULL)
-    answer = ask_and_check (socket, request, &status);
-  else
-    json_decref (request);
-  free (socket);
-  return answer;
-}
-
 json_t *
 mirror_status (const char *volume)
 {
-  return ask_node (volume, json_pack ("{s:s}", "command", "status"));
+  return ask_volume (volume, json_pack ("{s:s}", "command", "status"));
 }
 
 json_t *
 mirror_snapshots (const char *volume)
 {
-  json_auto_t *answer = ask_node (volume,
-                                  json_pack ("{s:s}", "command", "snapshots"));
+  json_auto_t *answer = ask_volume (
+    volume, json_pack ("{s:s}", "command", "snapshots"));
 
   return json_incref (json_object_get (answer, "snapshots"));
 }
@@ -95,10 +73,10 @@ mirror_snapshots (const char *volume)
 bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
-  json_auto_t *answer = ask_node (volume,
-                                  json_pack ("{s:s, s:s, s:s}", "command",
-                                             "snapshot", "do", what, "name",
-                                             name));
+  json_auto_t *answer = ask_volume (volume,
+                                    json_pack ("{s:s, s:s, s:s}", "command",
+                                               "snapshot", "do", what, "name",
+                                               name));
 
   return answer != NULL;
 }
@@ -106,7 +84,7 @@ mirror_snapshot (const char *volume, const char *what, const char *name)
 bool
 mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
-  json_auto_t *answer = ask_node (
+  json_auto_t *answer = ask_volume (
     volume,
     json_pack ("{s:s, s:s, s:s, s:o}", "command", "snapshot", "do", "rollback",
                "name", name, "size", number_json (size)));
@@ -117,7 +95,7 @@ mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 bool
 mirror_is_unchanged (const char *volume, const char *snapshot)
 {
-  json_auto_t *changes = ask_node (
+  json_auto_t *changes = ask_volume (
     volume, json_pack ("{s:s, s:s}", "command", "changes", "from", snapshot));
 
   return changes != NULL &&

@@ -29,12 +29,9 @@ has_state (const json_t *snapshot, const char *state)
     strcmp (text_at (snapshot, "peer"), state) == 0;
 }
 
-/* Like own_tidy, but skips snapshots that were made near the time SPARED.
- * Much later ones have a wrong date.
- */
-static bool
-tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
-      uint64_t spared)
+bool
+own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
+          uint64_t spared)
 {
   json_auto_t *snapshots = mirror_snapshots (volume);
   bool done = snapshots != NULL;
@@ -56,26 +53,16 @@ tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
   return done;
 }
 
-void
-own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep)
-{
-  tidy (mirror, volume, keep, 0);
-}
-
 static bool
 tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t spared)
 {
-  struct volumes volumes;
-  char host[CONF_HOST];
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   bool done = list_read_volumes (&volumes);
 
-  for (size_t i = 0; i < volumes.count; i++) {
-    const struct volume *volume = &volumes.list[i];
-
-    if (volume->conf != NULL && conf_this_node (volume->conf, host) != -1)
-      done &= tidy (mirror, volume->name, keep, spared);
-  }
-  volumes_free (&volumes);
+  for (size_t i = 0; i < volumes.count; i++)
+    if (volumes.list[i].conf != NULL &&
+        mirrors_can_cover (volumes.list[i].conf))
+      done &= own_tidy (mirror, volumes.list[i].name, keep, spared);
   return done;
 }
 

@@ -245,6 +245,9 @@ begin_promotions (const struct mirror *mirror, json_t *chosen, uint64_t until)
       set_number (entry, "step_state", state_until (entry, until));
       json_array_clear (json_object_get (entry, "segments"));
     }
+    /* On a new machine, a promoted volume has no configuration yet. */
+    else if (!is_volume (text_at (entry, "promoted")))
+      child_at (entry, "step", json_string ("ordinary"));
   return copy_prepare_pair () && save_steps (mirror);
 }
 
@@ -265,12 +268,8 @@ promote_chosen (struct mirror *mirror, const struct command_line *line,
               text_at (entry, "promoted"));
   if (!done || is_given (line, OPTION_DRY_RUN))
     return done;
-  if (!begin_promotions (mirror, chosen, until))
-    return false;
-  /* On a new machine, a promoted volume has no configuration yet. */
-  list_foreach (entry, chosen)
-    if (has_key (entry, "step") || !is_volume (text_at (entry, "promoted")))
-      done &= run_steps (mirror, entry);
+  done = begin_promotions (mirror, chosen, until) &&
+    promote_finish (mirror, true);
   if (done && files_exists (path))
     printf ("The configurations of the guests are in %s.\n", path);
   return done;

@@ -72,7 +72,7 @@ void
 retain_choose (const json_t *rules, struct retain_state *states, size_t count,
                uint64_t run_s)
 {
-  size_t *firsts = calloc (count + 1, sizeof *firsts);
+  CLEANUP_FREE size_t *firsts = calloc (count + 1, sizeof *firsts);
 
   if (firsts == NULL)
     abort ();
@@ -94,7 +94,6 @@ retain_choose (const json_t *rules, struct retain_state *states, size_t count,
   }
   if (count > 0)
     states[count - 1].stays = true;
-  free (firsts);
 }
 
 uint64_t

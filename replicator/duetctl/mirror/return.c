@@ -12,7 +12,6 @@
 
 #include "catalog.h"
 #include "duetctl/commands.h"
-#include "round.h"
 #include "source.h"
 #include "transfer.h"
 
@@ -73,15 +72,14 @@ send_volumes (struct mirror *mirror, struct line *line)
   json_auto_t *result = NULL, *none = json_array ();
   bool done;
 
-  round_send_hello (line, ROUND_NOW);
-  result = source_serve (&source);
+  result = source_serve (&source, ROUND_NOW);
   progress_clear_line ();
   for (struct sending *one = source.sendings; one != NULL; one = one->next)
     note_return (mirror, one, json_object_get (result, "returned"));
   source_end (&source);
   catalog_foreach (mirror, entry)
     if (has_key (entry, "promoted") && is_volume (text_at (entry, "promoted")))
-      own_tidy (mirror, text_at (entry, "promoted"), none);
+      own_tidy (mirror, text_at (entry, "promoted"), none, 0);
   done = promote_finish (mirror, false) && is_true (result, "complete");
   fflush (stdout);
   line_send (line, json_pack ("{s:b}", "complete", done), NULL);

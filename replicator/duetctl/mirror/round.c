@@ -19,8 +19,6 @@
 #include "round.h"
 #include "transfer.h"
 
-enum { PROTOCOL = 1 };
-
 struct job {
   struct job *next;
   json_t *name;                  /* of the group */
@@ -43,20 +41,12 @@ struct work {
   bool has_failed;    /* the catalog cannot be saved */
 };
 
-bool
-round_send_hello (struct line *line, enum round_mode mode)
-{
-  return line_send (
-    line, json_pack ("{s:i, s:i}", "duet-mirror", PROTOCOL, "mode", (int) mode),
-    NULL);
-}
-
 enum round_mode
 round_receive_hello (struct line *line)
 {
   json_auto_t *hello = line_receive (line, NULL);
   uint64_t mode = number_at (hello, "mode");
-  bool is_known = number_at (hello, "duet-mirror") == PROTOCOL &&
+  bool is_known = number_at (hello, "duet-mirror") == ROUND_PROTOCOL &&
     mode < ROUND_MODES;
 
   if (hello != NULL && !is_known)
@@ -156,7 +146,7 @@ step_volume (struct work *work, struct job *job)
     : TRANSFER_FAILED;
 
   set_number (entry, "left_bytes", transfer->progress.left_bytes);
-  set_number (entry, "left_s", mirror_time_left (&transfer->progress));
+  set_number (entry, "left_s", progress_left_s (&transfer->progress));
   if (result != TRANSFER_DONE)
     return result;
   if (job->verifies)
@@ -338,8 +328,9 @@ checkpoint (struct work *work)
 
   if (!save (work) || !survey (work))
     return false;
-  if (work->round->on_checkpoint != NULL)
-    work->round->on_checkpoint (work->round->opaque);
+  if (work->round->report_to_others != NULL &&
+      clock_ms () >= work->round->report_ms)
+    work->round->report_to_others (work->round, SIZE_MAX);
   for (const struct job *job = work->jobs; job != NULL; job = job->next)
     has_first_job |= job->is_first;
   if (has_first_job)

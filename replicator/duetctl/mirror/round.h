@@ -7,6 +7,8 @@
 
 #include "line.h"
 
+enum { ROUND_PROTOCOL = 1 };
+
 enum round_mode {
   ROUND_SURVEY,    /* only list the volumes */
   ROUND_SCHEDULED, /* the groups that are due */
@@ -21,14 +23,13 @@ struct round {
   enum round_mode mode;
   json_t *done;             /* an array with the groups that have got a state */
   uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
-  /* If not NULL, is called after each checkpoint of a long transfer. */
-  void (*on_checkpoint) (void *opaque);
-  void *opaque;
+  /* If the mirror connects, the other hosts get reports during a transfer. */
+  void (*report_to_others) (struct round *round, size_t end);
+  size_t host;        /* the one that runs the round */
+  uint64_t report_ms; /* when the next report is due */
 };
 
-/* The source sends the first message, with the version of the protocol. */
-bool round_send_hello (struct line *line, enum round_mode mode);
-/* Returns ROUND_MODES after printing an error. */
+/* Reads the first message.  Returns ROUND_MODES after printing an error. */
 enum round_mode round_receive_hello (struct line *line);
 
 /* Is a volume due whose newest state has this time? */
@@ -40,9 +41,7 @@ void round_run (struct round *round, struct line *line, bool is_new);
 /* Returns the request "end", which has the result of the round. */
 json_t *round_result (const struct round *round);
 
-/* ------------------------------------------------------------------ sync.c */
-
-/* Returns the exit status. */
+/* In sync.c: connects, and runs a round.  Returns the exit status. */
 int sync_mirror (struct mirror *mirror, enum round_mode mode);
 
 #endif /* DUET_DUETCTL_ROUND_H */

@@ -26,7 +26,7 @@ struct sending *
 sending_open (const char *volume, const char *snapshot, const json_t *status)
 {
   struct sending *sending = calloc (1, sizeof *sending);
-  conf_auto_t *conf = volume_read_conf (volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   int me = mirror_this_node (volume);
 
   if (sending == NULL)
@@ -48,13 +48,18 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
   }
   complain ("%s: no node serves the snapshot %s: see duetctl status %s.",
             volume, snapshot, volume);
-  sending_close (sending);
+  sending_close (&sending);
   return NULL;
 }
 
 void
-sending_close (struct sending *sending)
+sending_close (struct sending **at)
 {
+  struct sending *sending = *at;
+
+  if (sending == NULL)
+    return;
+  *at = sending->next;
   snapshot_source_close (&sending->source);
   nbd_reader_free_nodes (&sending->nodes);
   free (sending->plan.list);
@@ -81,7 +86,7 @@ sending_plan (struct sending *sending, const json_t *request, const char *since)
     : snapshot_source_read (&sending->source, (char[1]){ 0 }, 1, 0) &&
       nbd_reader_make_plan (&sending->plan, sending->source.nbd, PLAN_DATA);
   snapshot_source_close (&changes);
-  sending->progress = (struct mirror_progress){ .began_ms = clock_ms () };
+  sending->progress = (struct progress){ .since_ms = clock_ms () };
   for (size_t i = 0; i < sending->plan.count; i++)
     if (!sending->plan.list[i].zero)
       sending->progress.total_bytes += sending->plan.list[i].length;
@@ -107,7 +112,6 @@ struct stream {
   json_t *ranges;
   size_t length;
   uint8_t payload[MESSAGE_DATA];
-  uint8_t read[LINE_PAYLOAD];
 };
 
 static bool
@@ -196,6 +200,7 @@ add_piece (struct stream *stream, const uint8_t *bytes, uint64_t length,
 static bool
 add_extent (struct stream *stream, const struct extent *extent, bool compares)
 {
+  static uint8_t data[LINE_PAYLOAD];
   uint64_t begin = stream->at, end = extent->offset + extent->length;
   bool added;
 
@@ -204,11 +209,11 @@ add_extent (struct stream *stream, const struct extent *extent, bool compares)
     return add_range (stream, begin, stream->at - begin, NULL);
   }
   end = least (least ((end + PIECE - 1) / PIECE * PIECE, stream->end),
-               begin / PIECE * PIECE + sizeof stream->read);
-  added = snapshot_source_read (&stream->sending->source, stream->read,
-                                end - begin, begin);
+               begin / PIECE * PIECE + sizeof data);
+  added = snapshot_source_read (&stream->sending->source, data, end - begin,
+                                begin);
   while (added && stream->at < end)
-    added = add_piece (stream, stream->read + (stream->at - begin),
+    added = add_piece (stream, data + (stream->at - begin),
                        least (PIECE - stream->at % PIECE, end - stream->at),
                        compares);
   stream->sending->progress.left_bytes -= least (
@@ -239,27 +244,22 @@ json_t *
 sending_read (struct sending *sending, struct line *line, const json_t *request,
               struct line_payload hashes)
 {
-  struct stream *stream = malloc (sizeof *stream);
-  uint64_t until_ms = clock_ms () + MIRROR_STEP_MS, next;
+  struct stream stream = { sending,
+                           line,
+                           hashes,
+                           number_at (request, "offset"),
+                           least (number_at (request, "end"),
+                                  sending->plan.size),
+                           .ranges = json_array () };
+  uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
   bool sent = true;
 
-  if (stream == NULL)
-    abort ();
-  stream->sending = sending;
-  stream->line = line;
-  stream->hashes = hashes;
-  stream->at = number_at (request, "offset");
-  stream->end = least (number_at (request, "end"), sending->plan.size);
-  stream->ranges = json_array ();
-  stream->length = 0;
-  while (sent && stream->at < stream->end && clock_ms () < until_ms)
-    sent = advance (stream, is_true (request, "compare"));
-  sent = sent && send_ranges (stream);
-  next = stream->at;
-  json_decref (stream->ranges);
-  free (stream);
-  mirror_show_progress (sending->volume, &sending->progress);
-  return sent ? json_pack ("{s:o, s:o}", "next", number_json (next), "left",
-                           number_json (sending->progress.left_bytes))
+  while (sent && stream.at < stream.end && clock_ms () < until_ms)
+    sent = advance (&stream, is_true (request, "compare"));
+  sent = sent && send_ranges (&stream);
+  json_decref (stream.ranges);
+  progress_show (&sending->progress, files_text ("%.20s ", sending->volume));
+  return sent ? json_pack ("{s:o, s:o}", "next", number_json (stream.at),
+                           "left", number_json (sending->progress.left_bytes))
               : NULL;
 }

@@ -67,7 +67,7 @@ configure (struct apply *pair, const char *name, json_t *lines)
 static bool
 restore (const char *name, json_t *settings, const char *via)
 {
-  conf_auto_t *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   struct apply pair = { .nodes[THERE] = volume_other_node (conf),
                         .peer_via = via };
   json_auto_t *old = conf != NULL ? own_lines (conf, "") : NULL;
@@ -89,7 +89,7 @@ bool
 settings_create (const char *name, uint64_t size, json_t *settings,
                  const char *via)
 {
-  conf_auto_t *pair = volume_read_conf (PAIR_NAME);
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
   const char *pool = text_at (settings, "in-pool");
   bool has_pool = conf_is_volume (pool) && strcmp (pool, POOL_DEFAULT) != 0;
   char bytes[VALUES_TEXT];
@@ -111,7 +111,7 @@ settings_create (const char *name, uint64_t size, json_t *settings,
 void
 settings_show_missing (const char *name, json_t *settings)
 {
-  conf_auto_t *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   const char *key;
   json_t *value;
 

@@ -18,15 +18,11 @@
  * with its "settings" and "pair".  Format 1 lacks "changes", "yes", "pair" and
  * that object.  Then the first survey checks the pair ("unconfirmed").
  */
-#include <unistd.h>
-
 #include "catalog.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
 #include "duetctl/run/reach.h"
-#include "duetctl/volume/delete.h"
 #include "retain.h"
-#include "round.h"
 #include "source.h"
 
 enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
@@ -74,7 +70,7 @@ peer_via (const struct command_line *line)
 static const struct conf_node *
 find_peer (struct volume_conf **conf)
 {
-  struct volumes volumes = { .count = 0 };
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 
   *conf = volume_read_conf (PAIR_NAME);
   if (*conf == NULL)
@@ -82,7 +78,6 @@ find_peer (struct volume_conf **conf)
   for (size_t i = 0; i < volumes.count && *conf == NULL; i++)
     if (volume_other_node (volumes.list[i].conf) != NULL)
       *conf = volume_read_conf (volumes.list[i].name);
-  volumes_free (&volumes);
   return volume_other_node (*conf);
 }
 
@@ -294,8 +289,7 @@ install_all (const char *name, json_t *hosts, json_t *order)
     const struct conf_node node = { json_string_value (host),
                                     json_string_value (host), 0 };
 
-    /* The name may come from the catalog, which the user duet can replace. */
-    done = done && node.name != NULL && access_check_host (node.name) &&
+    done = done &&
       json_array_append_new (host_keys,
                              install_at (name, "ssh", &node, theirs)) == 0;
     note_answer (order, json_array_get (host_keys, host_i));
@@ -305,30 +299,32 @@ install_all (const char *name, json_t *hosts, json_t *order)
   return done && install (name, order, true);
 }
 
-/* Returns the hosts to which this machine connects, and sets *IS_MIRROR. */
+/* Returns the hosts to which this machine connects, and sets *IS_MIRROR.  Stored
+ * names are checked too, because the user duet can replace the catalog.
+ */
 static json_t *
 read_hosts (const struct command_line *line, bool *is_mirror)
 {
   bool sends = is_given (line, OPTION_TO);
-  bool valid = sends != (line->from_count > 0);
   mirror_auto_t old = { .name = NULL };
-  json_auto_t *hosts = json_array ();
+  json_auto_t *hosts = json_pack ("[s*]", line->options[OPTION_TO]);
 
   *is_mirror = !sends;
-  if (!sends && !valid && mirror_read (&old, line->words[0]) &&
-      has_key (catalog_settings (&old), "hosts")) {
+  for (unsigned i = 0; i < line->from_count; i++)
+    json_array_append_new (hosts, text_json (line->from[i]));
+  if (!sends && line->from_count == 0 && mirror_read (&old, line->words[0])) {
     *is_mirror = old.catalog != NULL;
-    return json_incref (json_object_get (catalog_settings (&old), "hosts"));
+    json_array_extend (hosts,
+                       json_object_get (catalog_settings (&old), "hosts"));
   }
+  bool valid = json_array_size (hosts) > 0 && !(sends && line->from_count > 0);
+
   if (!valid)
     complain ("give --to=MIRROR on a host of the pair, or --from=HOST for each "
               "host of the pair at the mirror.");
-  for (unsigned i = 0; valid && i < (sends ? 1 : line->from_count); i++) {
-    const char *host = sends ? line->options[OPTION_TO] : line->from[i];
-
-    valid = access_check_host (host);
-    json_array_append_new (hosts, json_string (host));
-  }
+  list_foreach (host, hosts)
+    valid &= json_is_string (host) &&
+      access_check_host (json_string_value (host));
   return valid ? json_incref (hosts) : NULL;
 }
 
@@ -358,7 +354,7 @@ run_task (const char *name, const json_t *task)
   json_auto_t *order = json_deep_copy (json_object_get (task, "order"));
   json_auto_t *answer = NULL;
   bool is_mirror = is_true (order, "is_mirror");
-  conf_auto_t *conf = NULL;
+  CLEANUP_CONF struct volume_conf *conf = NULL;
   const struct conf_node *peer = is_mirror || !has_key (task, "peer_via")
     ? NULL
     : find_peer (&conf);
@@ -381,7 +377,7 @@ run_task (const char *name, const json_t *task)
 int
 mirror_finish_add (const char *name)
 {
-  int lock = task_lock (name, true);
+  CLEANUP_CLOSE int lock = task_lock (name, true);
   json_auto_t *task = task_read (name, TASK_MIRROR);
   uint64_t attempts = number_at (task, "attempts") + 1;
 
@@ -392,7 +388,6 @@ mirror_finish_add (const char *name)
 
   if (status == EXIT_OK || attempts >= ATTEMPTS_MAX)
     task_end (name, TASK_MIRROR);
-  close (lock);
   return status;
 }
 
@@ -443,7 +438,7 @@ remove_at (const char *name, const char *via, const struct conf_node *host)
 static bool
 remove_on_pair (const struct mirror *mirror, const struct command_line *line)
 {
-  conf_auto_t *conf = NULL;
+  CLEANUP_CONF struct volume_conf *conf = NULL;
   const struct conf_node *peer = find_peer (&conf);
   bool at_peer = peer == NULL || is_given (line, OPTION_SECOND) ||
     peer_via (line) == NULL || remove_at (mirror->name, peer_via (line), peer);

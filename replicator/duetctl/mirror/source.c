@@ -29,7 +29,7 @@ guest_of (const char *name)
 json_t *
 source_volume (const char *name, const char *group)
 {
-  conf_auto_t *conf = volume_read_conf (name);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   json_auto_t *status = volume_ask_status (name, conf);
 
   return json_pack ("{s:s, s:o*, s:O?, s:o}", "volume", name, "settings",
@@ -67,7 +67,7 @@ json_t *
 source_list_pair (struct mirror *mirror)
 {
   bool all = !json_is_array (json_object_get (mirror->settings, "volumes"));
-  struct volumes volumes;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   json_t *list;
 
   if (mirror->settings != NULL &&
@@ -87,7 +87,6 @@ source_list_pair (struct mirror *mirror)
     if (all || is_chosen (mirror, volume))
       json_array_append (list, volume);
   }
-  volumes_free (&volumes);
   return list;
 }
 
@@ -145,17 +144,6 @@ find_sending (struct source *source, const char *id)
 }
 
 static void
-close_sending (struct sending **at)
-{
-  struct sending *sending = *at;
-
-  if (sending == NULL)
-    return;
-  *at = sending->next;
-  sending_close (sending);
-}
-
-static void
 save_report (const struct source *source, const json_t *request)
 {
   json_t *report = json_object_get (request, "report");
@@ -189,12 +177,12 @@ answer_tidy (struct source *source, const json_t *request)
   json_t *times, *keep = json_object_get (request, "keep");
 
   json_object_foreach (keep, id, times) {
-    close_sending (find_sending (source, id));
+    sending_close (find_sending (source, id));
     if (!json_is_array (times) || json_array_size (times) > MIRROR_SEGMENTS)
       return NULL;
     volume = name_of (source, id);
     if (volume != NULL)
-      own_tidy (source->mirror, volume, times);
+      own_tidy (source->mirror, volume, times, 0);
   }
   json_decref (complain_take ());
   return json_object ();
@@ -226,7 +214,7 @@ create_snapshots (const struct source *source, json_t *keep, const char *name)
 {
   json_auto_t *result = NULL;
   json_t *times;
-  char *names = NULL;
+  CLEANUP_FREE char *names = NULL;
   size_t length, count = 0;
   FILE *out = open_memstream (&names, &length);
   const char *id;
@@ -243,7 +231,6 @@ create_snapshots (const struct source *source, json_t *keep, const char *name)
   fclose (out);
   if (count > 0 && count == json_object_size (keep))
     result = snapshot_group_create (names, name, &status);
-  free (names);
   return result != NULL;
 }
 
@@ -332,11 +319,15 @@ fills_host (void *opaque)
 }
 
 json_t *
-source_serve (struct source *source)
+source_serve (struct source *source, enum round_mode mode)
 {
   struct line_payload payload;
   json_t *request, *answer;
 
+  line_send (
+    source->line,
+    json_pack ("{s:i, s:i}", "duet-mirror", ROUND_PROTOCOL, "mode", (int) mode),
+    NULL);
   line_set_guard (source->line, fills_host, source);
   while ((request = line_receive (source->line, &payload)) != NULL &&
          strcmp (text_at (request, "do"), "end") != 0) {
@@ -362,8 +353,8 @@ source_end (struct source *source)
 
   while (source->sendings != NULL) {
     strcpy (volume, source->sendings->volume);
-    close_sending (&source->sendings);
-    own_tidy (source->mirror, volume, NULL);
+    sending_close (&source->sendings);
+    own_tidy (source->mirror, volume, NULL, 0);
   }
   json_decref (source->volumes);
 }

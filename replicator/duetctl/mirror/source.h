@@ -6,7 +6,7 @@
 #define DUET_DUETCTL_SOURCE_H
 
 #include "duetctl/backup/snapshot-source.h"
-#include "line.h"
+#include "round.h"
 
 /* ---------------------------------------------------------------- source.c */
 
@@ -24,7 +24,7 @@ struct source {
 /* Answers requests.  Returns the last one, "end", or NULL if the line is lost.
  * The snapshots that were being read stay until source_end.
  */
-json_t *source_serve (struct source *source);
+json_t *source_serve (struct source *source, enum round_mode mode);
 void source_end (struct source *source);
 
 /* Describes the volume NAME with the keys "volume", "id", "settings" and "group".  The id
@@ -54,10 +54,11 @@ enum { OWN_NAME = 64 };
 #define own_name(mirror, time) \
   files_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and
- * deletes the others.  If KEEP is NULL, releases all.
+ * deletes the others.  If KEEP is NULL, releases all.  Skips those that were
+ * made within a minute of the time SPARED, which may be 0.
  */
-void own_tidy (const struct mirror *mirror, const char *volume,
-               const json_t *keep);
+bool own_tidy (const struct mirror *mirror, const char *volume,
+               const json_t *keep, uint64_t spared);
 /* Releases the snapshots of all volumes that no round reads any more. */
 void own_release_abandoned (const struct mirror *mirror);
 bool own_delete_all (const struct mirror *mirror);
@@ -82,13 +83,14 @@ struct sending {
   uint64_t size;
   struct plan plan;
   size_t cursor; /* the first extent of the plan that is not done */
-  struct mirror_progress progress;
+  struct progress progress;
 };
 
 /* STATUS is that of the volume's node on this host. */
 struct sending *sending_open (const char *volume, const char *snapshot,
                               const json_t *status);
-void sending_close (struct sending *sending);
+/* Frees *AT, unless it is NULL, and removes it from its list. */
+void sending_close (struct sending **at);
 /* Answers "plan".  SINCE is the name of an older snapshot, or NULL. */
 json_t *sending_plan (struct sending *sending, const json_t *request,
                       const char *since);

@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "catalog.h"
 #include "duetctl/commands.h"
-#include "round.h"
 #include "source.h"
 
 enum {
@@ -93,8 +92,7 @@ serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
   json_t *result;
 
   line_set_rate (line, number_at (mirror->settings, "rate"));
-  round_send_hello (line, mode);
-  result = source_serve (&source);
+  result = source_serve (&source, mode);
   source_end (&source);
   line_close (line);
   return result;
@@ -136,41 +134,25 @@ report_only (const struct mirror *mirror)
                     catalog_report (mirror));
 }
 
-/* A round in which the mirror connects to the hosts. */
-struct fetch {
-  struct mirror *mirror;
-  size_t host;        /* the one that runs the round */
-  uint64_t report_ms; /* when the others get the next report */
-};
-
-/* Sends the report to the hosts before END, except fetch->host.  Otherwise they
+/* Sends the report to the hosts before END, except round->host.  Otherwise they
  * would show old states, and send mails about them.
  */
 static void
-report_to_others (struct fetch *fetch, size_t end)
+report_to_others (struct round *round, size_t end)
 {
   bool is_away = false;
 
   complain_silence (true);
-  for (size_t i = 0; i < end; i++)
-    if (i != fetch->host && !mirror_is_wanted (fetch->mirror)) {
-      struct line *line = access_connect (fetch->mirror, i);
+  for (size_t i = 0; i < least (end, count_hosts (round->mirror)); i++)
+    if (i != round->host && !mirror_is_wanted (round->mirror)) {
+      struct line *line = access_connect (round->mirror, i);
 
-      line_set_guard (line, delays_command, fetch->mirror);
+      line_set_guard (line, delays_command, round->mirror);
       is_away |= round_receive_hello (line) == ROUND_MODES;
-      end_line (line, report_only (fetch->mirror));
+      end_line (line, report_only (round->mirror));
     }
   complain_silence (false);
-  fetch->report_ms = clock_ms () + (is_away ? REPORT_AWAY_MS : REPORT_MS);
-}
-
-static void
-report_if_due (void *opaque)
-{
-  struct fetch *fetch = opaque;
-
-  if (clock_ms () >= fetch->report_ms)
-    report_to_others (fetch, count_hosts (fetch->mirror));
+  round->report_ms = clock_ms () + (is_away ? REPORT_AWAY_MS : REPORT_MS);
 }
 
 /* Asks each host in turn.  Usually the first one has all volumes, and the other
@@ -179,24 +161,22 @@ report_if_due (void *opaque)
 static json_t *
 fetch_all (struct round round)
 {
-  struct fetch fetch = { .mirror = round.mirror };
   size_t newest = 0, count;
 
-  round.on_checkpoint = report_if_due;
-  round.opaque = &fetch;
-  for (; fetch.host < count_hosts (round.mirror) &&
+  round.report_to_others = report_to_others;
+  for (; round.host < count_hosts (round.mirror) &&
        !mirror_is_wanted (round.mirror);
-       fetch.host++) {
+       round.host++) {
     count = json_array_size (round.done);
-    struct line *line = access_connect (round.mirror, fetch.host);
+    struct line *line = access_connect (round.mirror, round.host);
 
     line_set_guard (line, delays_command, round.mirror);
     round_run (&round, line, true);
     end_line (line, round_result (&round));
     if (json_array_size (round.done) > count)
-      newest = fetch.host;
+      newest = round.host;
   }
-  report_to_others (&fetch, newest);
+  report_to_others (&round, newest);
   return round_result (&round);
 }
 

@@ -311,9 +311,9 @@ begin_segment (struct transfer *transfer)
   set_number (request, "since", list_number_at (segment, 1));
   answer = line_call (transfer->line, request);
   transfer->compares = is_true (answer, "compare");
-  transfer->progress = (struct mirror_progress){ clock_ms (),
-                                                 number_at (answer, "bytes"),
-                                                 number_at (answer, "bytes") };
+  uint64_t bytes = number_at (answer, "bytes");
+
+  transfer->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
   return answer != NULL &&
     (!transfer->compares ||
      find_data (transfer, transfer->offset, transfer->end));
@@ -363,7 +363,7 @@ transfer_step (struct transfer *transfer)
     complain_of_volume (transfer, nbd_get_errno ());
     return TRANSFER_FAILED;
   }
-  mirror_show_progress (transfer->volume, &transfer->progress);
+  progress_show (&transfer->progress, files_text ("%.20s ", transfer->volume));
   if (transfer->offset == transfer->size)
     return finish (transfer) ? TRANSFER_DONE : TRANSFER_FAILED;
   if (transfer->offset >= PIECE)

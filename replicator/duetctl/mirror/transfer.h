@@ -26,7 +26,7 @@ struct transfer {
   json_t *segments;    /* is updated; all that it describes is durable */
 
   uint64_t written_bytes;
-  struct mirror_progress progress;
+  struct progress progress;
 
   struct nbd_handle *nbd;
   bool shrinks;
