@@ -2,9 +2,7 @@
 /*
  * access.c: creates, installs and uses the ssh key of a mirror.
  */
-#include <errno.h>
 #include <pwd.h>
-#include <unistd.h>
 
 #include "base/fileio.h"
 #include "line.h"

@@ -26,24 +26,20 @@ mirror_check_name (const char *name)
 }
 
 /* Damaged settings count as missing, so that they block no recovery. */
-static bool
-read_files (struct mirror *mirror)
+bool
+mirror_read (struct mirror *mirror, const char *name)
 {
-  const char *path = mirror_path (mirror->name, MIRRORS_SETTINGS);
+  const char *path = mirror_path (name, MIRRORS_SETTINGS);
 
+  if (!mirror_check_name (name))
+    return false;
+  mirror->name = name;
   json_decref (mirror->settings);
   mirror->settings = files_load (path);
   if (access (path, R_OK) == 0 || errno == ENOENT)
     return disk_load_catalog (mirror);
   complain ("%s cannot be read: %s", path, strerror (errno));
   return false;
-}
-
-bool
-mirror_read (struct mirror *mirror, const char *name)
-{
-  mirror->name = name;
-  return mirror_check_name (name) && read_files (mirror);
 }
 
 bool
@@ -114,7 +110,7 @@ mirror_lock (struct mirror *mirror, bool wait)
     if (wanted != NULL)
       fclose (wanted);
   }
-  return mirror->lock != NULL && read_files (mirror);
+  return mirror->lock != NULL && mirror_read (mirror, mirror->name);
 }
 
 void

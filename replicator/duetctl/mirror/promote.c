@@ -190,6 +190,10 @@ choose_entries (const struct mirror *mirror, const char *volumes,
   catalog_foreach (mirror, one)
     if (names == NULL && has_existed (one, until))
       json_array_append (chosen, one);
+    else if (names == NULL)
+      printf ("%s: left out: %s\n", text_at (one, "volume"),
+              state_until (one, until) != 0 ? "deleted; use --volumes"
+                                            : "it has no such state");
   if (found && json_array_size (chosen) == 0)
     complain (
       "%s: the mirror has no such state.  See: duetctl mirror states %s",

@@ -20,7 +20,7 @@
 static json_t *
 list_promoted (struct mirror *mirror)
 {
-  json_t *list = json_array ();
+  json_auto_t *list = json_array ();
 
   catalog_foreach (mirror, entry)
     if (has_key (entry, "promoted") &&
@@ -32,11 +32,10 @@ list_promoted (struct mirror *mirror)
       json_array_append_new (list, volume);
     }
   if (json_array_size (list) > 0)
-    return list;
+    return json_incref (list);
   complain ("%s has no promoted volume.  First run at the mirror: duetctl "
             "mirror promote %s",
             mirror->name, mirror->name);
-  json_decref (list);
   return NULL;
 }
 

@@ -16,10 +16,10 @@
   "beat,dead,resync-rate,durability,flush-after,flush-every,lease,grace,"      \
   "same-host,proxy-connections,proxy-timeout,proxy-give-up"
 
-static json_t *
-own_lines (const struct volume_conf *conf, const char *except)
+json_t *
+settings_of (const struct volume_conf *conf, bool all)
 {
-  json_auto_t *skipped = list_split (except);
+  json_auto_t *skipped = all ? NULL : list_split (CHOSEN);
   json_t *lines = json_object ();
 
   for (const struct conf_line *line = conf->lines;
@@ -27,12 +27,6 @@ own_lines (const struct volume_conf *conf, const char *except)
     if (line->path == conf->path && !list_has_text (skipped, line->key))
       json_object_set_new (lines, line->key, text_json (line->value));
   return lines;
-}
-
-json_t *
-settings_of (const struct volume_conf *conf)
-{
-  return own_lines (conf, CHOSEN);
 }
 
 /* Gives both nodes a VOLUME.conf with LINES.  Both stop first, because some
@@ -70,7 +64,7 @@ restore (const char *name, json_t *settings, const char *via)
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
   struct apply pair = { .nodes[THERE] = volume_other_node (conf),
                         .peer_via = via };
-  json_auto_t *old = conf != NULL ? own_lines (conf, "") : NULL;
+  json_auto_t *old = conf != NULL ? settings_of (conf, true) : NULL;
   json_auto_t *new = json_copy (old), *keys = list_split (RESTORED);
 
   list_foreach (key, keys) {

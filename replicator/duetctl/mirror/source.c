@@ -33,7 +33,7 @@ source_volume (const char *name, const char *group)
   json_auto_t *status = volume_ask_status (name, conf);
 
   return json_pack ("{s:s, s:o*, s:O?, s:o}", "volume", name, "settings",
-                    conf != NULL ? settings_of (conf) : NULL, "id",
+                    conf != NULL ? settings_of (conf, false) : NULL, "id",
                     json_object_get (status, "volume"), "group",
                     group != NULL ? json_string (group)
                       : guest_of (name) != 0

@@ -39,8 +39,8 @@ json_t *source_list_pair (struct mirror *mirror);
 
 /* -------------------------------------------------------------- settings.c */
 
-/* Returns an object with the settings that a volume does not inherit. */
-json_t *settings_of (const struct volume_conf *conf);
+/* Returns an object with a volume's own settings; with ALL, also its ports. */
+json_t *settings_of (const struct volume_conf *conf, bool all);
 /* Creates a volume on the pair, with the pool and the SETTINGS that it had. */
 bool settings_create (const char *name, uint64_t size, json_t *settings,
                       const char *via);

@@ -236,12 +236,11 @@ sums_verify (struct mirror *mirror, struct line *line)
   if (!adopt_for_reading (mirror, true))
     return EXIT_REFUSED;
   catalog_foreach (mirror, entry) {
-    const json_t *states = json_object_get (entry, "states");
-
     check.last = (struct sum){ .time = 0 };
-    for (size_t k = 0; k < json_array_size (states) && !run_was_interrupted ();
-         k++, count++)
-      check_state (&check, entry, list_number_at (states, k));
+    count += json_array_size (json_object_get (entry, "states"));
+    list_foreach (state, json_object_get (entry, "states"))
+      if (!run_was_interrupted ())
+        check_state (&check, entry, (uint64_t) json_integer_value (state));
   }
   if (check.has_changed)
     adopt_for_reading (mirror, true);
