@@ -105,6 +105,7 @@ def accept_loss(world):
 def new_disk(world):
     with world.calm():
         world.expect_silence()
+        world.check(reads_all=False)
         with mirror_off(world) as gamma:
             erase_disk(gamma)
         accept_loss(world)

@@ -6,9 +6,11 @@ administrator, each state that retention promises must exist, and must equal the
 volumes at its time.  A broken promise must be reported within two intervals.
 A power cut drops what was not synced.  The test needs root."""
 import argparse
+import contextlib
 import random
 import signal
 import sys
+import threading
 import time
 import traceback
 
@@ -22,6 +24,22 @@ FILE_SYSTEMS = ["ext4", "xfs"]
 STEPS = faults.STEPS + administrator.STEPS
 
 
+@contextlib.contextmanager
+def time_limit(world):
+    """An NBD request has no time limit, but fails when its host stops."""
+    def stop_hosts():
+        world.log("the step hangs")
+        for machine in world.sites.all:
+            machine.stop()
+
+    timer = threading.Timer(3 * PATIENCE, stop_hosts)
+    timer.start()
+    try:
+        yield
+    finally:
+        timer.cancel()
+
+
 def play(world, arguments):
     steps = [one for one in STEPS if one.__name__ in arguments.only]
     end = time.monotonic() + arguments.seconds
@@ -31,11 +49,12 @@ def play(world, arguments):
     while deck if plan else time.monotonic() < end and count < arguments.steps:
         deck = deck or world.random.sample(steps, len(steps))
         has_burst = not plan and world.random.random() < 0.3
-        for step in [faults.burst] * has_burst + [deck.pop()]:
-            world.log(step.__name__)
-            step(world)
-        world.heal()
-        world.check(reads_all=step in administrator.STEPS)
+        with time_limit(world):
+            for step in [faults.burst] * has_burst + [deck.pop()]:
+                world.log(step.__name__)
+                step(world)
+            world.heal()
+            world.check(reads_all=step in administrator.STEPS)
         world.wait(3 * world.random.random())
         count += 1
     faults.verify(world)

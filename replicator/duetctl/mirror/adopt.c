@@ -73,6 +73,7 @@ adopt_copy (const struct mirror *mirror, const char *copy)
                                    "", "settings", "volume", name,
                                    (size_t) (strrchr (copy, '.') - name));
 
+  copy_configure (copy, 0, true);
   adopt_states (mirror, entry);
   list_foreach (state, json_object_get (entry, "states")) {
     json_auto_t *sum = disk_read (
@@ -132,6 +133,7 @@ check_reported (const struct mirror *mirror, const json_t *volume)
   }
   json_array_append_new (json_object_get (entry, "states"),
                          number_json (newest));
+  copy_configure (text_at (entry, "copy"), 0, true);
   adopt_states (mirror, entry);
 }
 

@@ -9,6 +9,7 @@
 #include "catalog.h"
 #include "duetctl/apply/apply.h"
 #include "duetctl/volume/create.h"
+#include "duetctl/volume/delete.h"
 
 #define KEEP_LINE  "when-full=keep-snapshots\n"
 #define COPY_LINES "clients=any\n" KEEP_LINE "proxy-snapshots-only=yes\n"
@@ -44,7 +45,9 @@ copy_settings (void)
   return conf;
 }
 
-/* The node must not run, or its own ports would count as taken. */
+/* The node must not run, or its own ports would count as taken.  The saved
+ * state of the proxy would refuse a data disk that is new or restored.
+ */
 bool
 copy_configure (const char *name, uint64_t size, bool is_copy)
 {
@@ -62,7 +65,8 @@ copy_configure (const char *name, uint64_t size, bool is_copy)
     size = (uint64_t) data.st_size;
   if (size == 0)
     complain ("%s is missing.  Mount the data disk.", copy_image (name));
-  if (size == 0 || pair == NULL || (is_volume (name) && !units_stop (name)))
+  if (size == 0 || pair == NULL || (is_volume (name) && !units_stop (name)) ||
+      !delete_default_proxy_state (name))
     return false;
   values_size_text (size, bytes);
   creation.me = conf_this_node (pair, host);

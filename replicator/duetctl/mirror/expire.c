@@ -15,19 +15,18 @@ rules_of (const struct mirror *mirror)
 }
 
 /* Returns the run time at which the state TIME was created.  For an adopted
- * state, records an estimate.
+ * state, records an estimate.  One whose date IS_WRONG counts as new.
  */
 static uint64_t
-born_s (const struct mirror *mirror, json_t *entry, uint64_t time)
+born_s (const struct mirror *mirror, json_t *entry, uint64_t time,
+        bool is_wrong)
 {
   json_t *born = child_at (entry, "born", json_object ());
   uint64_t newest = catalog_newest (entry), run_s = catalog_run_s (mirror);
-  const char *name = mirror_time_text (time);
+  uint64_t age_s = is_wrong ? 0 : least (newest - least (time, newest), run_s);
 
-  if (!has_key (born, name))
-    set_number (born, name,
-                run_s - least (newest - least (time, newest), run_s));
-  return number_at (born, name);
+  return (uint64_t) json_integer_value (
+    child_at (born, mirror_time_text (time), number_json (run_s - age_s)));
 }
 
 /* Appends the states of ENTRY that RULES keep at RUN_S to the array KEPT. */
@@ -37,6 +36,7 @@ choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
 {
   const json_t *times = json_object_get (entry, "states");
   size_t count = json_array_size (times);
+  uint64_t latest = 0;
   CLEANUP_FREE struct retain_state *states = calloc (count + 1, sizeof *states);
 
   if (states == NULL)
@@ -44,8 +44,9 @@ choose (const struct mirror *mirror, json_t *entry, const json_t *rules,
   for (size_t i = 0; i < count; i++) {
     uint64_t time = list_number_at (times, i);
 
+    latest = time > latest ? time : latest;
     states[i] = (struct retain_state){
-      time, born_s (mirror, entry, time),
+      time, born_s (mirror, entry, time, time < latest),
       rules == NULL || disk_has (mirror, entry, time, DISK_HELD)
     };
   }
