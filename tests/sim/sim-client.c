@@ -449,9 +449,8 @@ answered_again (struct sim *sim, struct client *client,
               message->op + 1, message->error);
   /* The proxy fails the next flush: nothing is promised any more. */
   if (message->error != 0) {
-    sim->flush.broken_last = ++sim->order;
-    if (sim->flush.broken == 0)
-      sim->flush.broken = sim->order;
+    sim->flush.broken = true;
+    sim->ops[message->op].refused = true;
   }
   proxy_record_generation (sim, client);
   unflushed_answered (client->keeper.unflushed, client->keeper.again[i].number);

@@ -61,7 +61,7 @@ must_see (const struct sim *sim, const struct op *read, const struct op *write,
 
   if (!succeeded (write) || write->answered > read->invoked)
     return false;
-  if (write->invoked < run->broken_last && flushed > run->broken)
+  if (write->refused)
     return false;
   if (flushed < read->invoked ||
       (same_proxy (read, write) && read->pid == write->pid))

@@ -589,7 +589,7 @@ flush_check_history (struct sim *sim)
   uint32_t count, cell, i;
   bool *edges;
 
-  if (sim->flush.broken != 0)
+  if (sim->flush.broken)
     return;
   assert (sim->client_count == 1);
   list = list_events (sim, &count);

@@ -41,10 +41,7 @@ struct flush_run {
   uint32_t loss_count;
   uint32_t turns[FLUSH_TURNS]; /* a client begins to send again */
   uint32_t turn_count;
-  /* Order numbers of the first and the last time that a disk did not take what
-   * was sent again; 0: never.
-   */
-  uint32_t broken, broken_last;
+  bool broken; /* a disk did not take what was sent again */
 };
 
 struct sim;
