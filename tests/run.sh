@@ -29,11 +29,10 @@ logs=$BUILD/logs
 # libcheck gives each check 4 seconds, which are too few on a busy machine.
 export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-25}
 
-# These patterns match the tests that take longest.  They begin first, so that
-# none is left running alone.
-slow='long-* packages dead-client memory-returned kernel-short older-* explore
-      daily sync-hangs guide hosts* volumes witness* mirror-* apply* proxmox*
-      page volume-* create pools'
+# These patterns match the tests that take longest.
+slow='long-* packages dead-client memory-returned kernel-short older-* explore sim
+      daily sync-hangs hosts* witness* proxmox* volume-* page rollback-sparse
+      check-speed check-snapshot'
 
 exit_skipped=77
 exit_timeout=124
@@ -80,19 +79,27 @@ count_checks ()
     awk '{ all += $1; bad += $2 + $3 } END { print all + 0, bad + 0 }'
 }
 
+# The processor time of the test hosts of a shell test, in tenths of a second.
+used_by_hosts ()
+{
+  awk '/^processor time of a host in us: / { us += $NF }
+       END { printf "%d\n", us / 100000 }' "$1"
+}
+
 run_one ()
 {
   local test=$1 name log status=0 seconds all bad left_out
-  local wall user system TIMEFORMAT='%1R %1U %1S'
+  local wall user system used TIMEFORMAT='%1R %1U %1S'
   name=$(basename "$test" .sh)
   log=$logs/$name.log
   # Linux shares the processors evenly among sessions.  So a test with many busy
   # threads cannot starve another test, or a backup that runs at nice 19.
   { time setsid -w timeout -k 20 "$TIMEOUT" "$test" > "$log" 2>&1 < /dev/null
   } 2> "$logs/$name.time" || status=$?
-  # In tenths.  The processor time leaves out the services of test hosts.
+  # In tenths.
   read -r wall user system < <(tail -n 1 "$logs/$name.time" | tr -d .,)
-  seconds="$((10#$wall / 10)) s, processor $(((10#$user + 10#$system) / 10)) s"
+  used=$((10#$user + 10#$system + $(used_by_hosts "$log")))
+  seconds="$((10#$wall / 10)) s, processor $((used / 10)) s"
 
   all=1 bad=0
   case $test in
@@ -144,24 +151,39 @@ run_all ()
     true  # a test without a result is found below
 }
 
-together=() alone=()
-declare -A seen=()
-for name in $slow '*'; do
-  for test in "$@"; do
-    # shellcheck disable=SC2053 # * is all others
-    [[ $test = */?(test-)$name?(.sh) && -z ${seen[$test]:-} ]] || continue
-    seen[$test]=1
-    if [[ $test = *.sh ]] && grep -q '^# Runs alone: ' "$test"; then
-      alone+=("$test")
-    else
-      together+=("$test")
-    fi
+is_slow ()
+{
+  local name
+  for name in $slow; do
+    # shellcheck disable=SC2053 # a pattern
+    [[ $1 != */?(test-)$name?(.sh) ]] || return 0
   done
+  return 1
+}
+
+# Long tests begin first, so that none is left running alone.  The programs come
+# last: they are short, and use the processors while the last scripts wait.
+longest=() with_hosts=() scripts=() programs=() alone=()
+for test in "$@"; do
+  text=
+  [[ $test != *.sh ]] || text=$(< "$test")
+  if [[ $text = *$'\n# Runs alone: '* ]]; then
+    alone+=("$test")
+  elif is_slow "$test"; then
+    longest+=("$test")
+  elif [[ $text =~ /(hosts|guide|mirror|proxmox|witness)-functions ]]; then
+    with_hosts+=("$test")
+  elif [[ $test = *.sh ]]; then
+    scripts+=("$test")
+  else
+    programs+=("$test")
+  fi
 done
 
 rm -rf "$logs"
 mkdir -p "$logs"
-run_all "$JOBS" "${together[@]}"
+run_all "$JOBS" "${longest[@]}" "${with_hosts[@]}" "${scripts[@]}" \
+  "${programs[@]}"
 run_all 1 "${alone[@]}"
 
 passed=0 failed=0 skipped=0

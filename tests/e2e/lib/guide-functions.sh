@@ -128,6 +128,8 @@ remove_machines ()
   local name cgroup
   for name in "${hosts[@]}"; do
     cgroup=$(findmnt -t cgroup2 -n -f -o TARGET)/$net-$name
+    # For tests/run.sh.
+    sed -n 's/^usage_usec/processor time of a host in us:/p' "$cgroup/cpu.stat"
     wait_for 20 "[ ! -d '$cgroup' ] || find '$cgroup' -depth -type d -delete"
     [ "$status" -eq 0 ] || [ "$status" -eq 77 ] || journal_of "$name" -n 25
     tests/proxmox/disks.py remove "$hosts_dir/$name"
@@ -179,15 +181,15 @@ give_power ()
 # went wrong before.
 on_machine ()
 {
-  local name=$1
+  local name=$1 found
   shift
-  [ "$(cat "/proc/${init[$name]}/root/name-of-machine")" = "$name" ] ||
-    fail "no machine $name"
+  read -r found < "/proc/${init[$name]}/root/name-of-machine" &&
+    [ "$found" = "$name" ] || fail "no machine $name"
   nsenter --target "${init[$name]}" --mount --uts --ipc --net --pid --root \
     env -i -C /root HOME=/root LC_ALL=C DEBIAN_FRONTEND=noninteractive \
     PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin bash -c '
-      [ "$(cat /name-of-machine)" = "$0" ] && exec "$@"' "$name" "$@" \
-    < /dev/null
+      read -r found < /name-of-machine && [ "$found" = "$0" ] && exec "$@"' \
+    "$name" "$@" < /dev/null
 }
 
 # A stand-in for scp: into the home of root on that machine.
@@ -265,8 +267,8 @@ in_copy ()
   mkdir -p "$dir/bin"
   ln -sf "$PWD/tests/tools/stand-in-make.sh" "$dir/bin/make"
   (cd "$dir/duet" && env -u MAKEFLAGS -u MAKELEVEL -u BUILD -u SAN -u CC \
-    DEB_BUILD_OPTIONS=noautodbgsym PREBUILT=yes PATH="$dir/bin:$PATH" "$@" \
-    < /dev/null)
+    DEB_BUILD_OPTIONS=noautodbgsym DPKG_DEB_COMPRESSOR_LEVEL=0 PREBUILT=yes \
+    PATH="$dir/bin:$PATH" "$@" < /dev/null)
 }
 
 # The packages again, with a higher version: what is installed is another file
@@ -280,7 +282,7 @@ make_newer ()
     version=$(sed -n 's/^Version: //p' "$dir/newer/DEBIAN/control")
     sed -i "s/$version/$version.1/" "$dir/newer/DEBIAN/control"
     rm "$package"
-    dpkg-deb --root-owner-group -b "$dir/newer" "$package"
+    dpkg-deb --root-owner-group -Znone -b "$dir/newer" "$package"
   done
   # Machines that had no power are others to the one that was there.
   make_scp
