@@ -30,9 +30,9 @@ logs=$BUILD/logs
 export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-25}
 
 # These patterns match the tests that take longest.
-slow='long-* packages dead-client memory-returned kernel-short older-* explore sim
+slow='long-* packages dead-client memory-returned kernel-short older-* explore
       daily sync-hangs hosts* witness* proxmox* volume-* page rollback-sparse
-      check-speed check-snapshot'
+      sim check-speed check-snapshot'
 
 exit_skipped=77
 exit_timeout=124

@@ -196,7 +196,7 @@ decide (struct core *core)
   }
   if (verdict == GEN_SOURCE && write_counter_protects (core, false)) {
     record_suspect (core);
-    link_drop_now (core, REASON_RESTORED_HERE);
+    link_bye (core, WIRE_BYE_AHEAD, REASON_RESTORED_HERE);
     return;
   }
   if (verdict == GEN_SOURCE)

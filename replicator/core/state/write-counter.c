@@ -331,7 +331,7 @@ write_counter_covered_ms (const struct core *core)
 
 /* Returns the counter that this node sends in its hello.  For a failed copy,
  * this is the lowest counter with which the peer has all of its writes.  For
- * any other copy, it is the copy's own counter, or 0 if a clone has replaced it.
+ * any other copy, it is its own counter, or 0 if a clone has replaced it.
  */
 uint32_t
 write_counter_for_hello (struct core *core)
