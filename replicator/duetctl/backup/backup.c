@@ -455,13 +455,12 @@ run_backup (const struct command_line *line)
   struct backup backup = { .options = &options, .source.nodes = &options };
   char copied[SIZE_TEXT], size[SIZE_TEXT], took[SIZE_TEXT];
   uint64_t began_us = clock_us ();
-  char *only = line->volume == NULL && line->socket == NULL
+  CLEANUP_FREE char *only = line->volume == NULL && line->socket == NULL
     ? volume_only_name ()
     : NULL;
   int status = nbd_reader_find_nodes (&options, line->socket,
                                       only != NULL ? only : line->volume);
 
-  free (only);
   if (status != EXIT_OK)
     return status;
   backup.part = format_text ("%s.part", options.file);

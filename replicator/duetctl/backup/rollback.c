@@ -57,8 +57,8 @@ struct rollback {
 
 /* ------------------------------------------------------------- the nodes */
 
-/* Like snapshot_open_at, at any node that has the export.  Sets rollback->uri.  If ID is
- * not NULL, the export must be the snapshot with this id.
+/* Like snapshot_open_at, at any node that has the export.  Sets rollback->uri.
+ * If ID is not NULL, the export must be the snapshot with this id.
  */
 static struct nbd_handle *
 open_export (struct rollback *rollback, const char *start, const char *id)
@@ -82,7 +82,8 @@ open_export (struct rollback *rollback, const char *start, const char *id)
   return NULL;
 }
 
-/* Finds the ID of the snapshot NAME.  Returns false unless there is just one. */
+/* Finds the ID of the snapshot NAME.  Returns false unless there is just one.
+ */
 static bool
 find_id (const char *path, const char *name, char id[SIZE_TEXT], int *status)
 {
@@ -106,8 +107,7 @@ find_id (const char *path, const char *name, char id[SIZE_TEXT], int *status)
 static const char *
 pending_name (const json_t *node)
 {
-  return json_string_value (
-    json_object_get (json_object_get (node, "snapshots"), "rollback"));
+  return string_at (json_object_get (node, "snapshots"), "rollback");
 }
 
 /* Tells the user to disconnect the clients in NAMES.  NAMES may be NULL,
@@ -456,9 +456,9 @@ resume (struct rollback_request *request, const json_t *task)
   while (!node_commands_status_is (node, "insync") &&
          !node_commands_status_is (node, "solo")) {
     if (clock_ms () > until_ms) {
-      complain (
-        "%s: the rollback waits until this copy is known to be current.  See: duetctl status %s",
-        request->volume, request->volume);
+      complain ("%s: the rollback waits until this copy is known to be "
+                "current.  See: duetctl status %s",
+                request->volume, request->volume);
       return EXIT_UNREACHABLE;
     }
     duetctl_sleep_ms (POLL_MS);
@@ -495,9 +495,10 @@ rollback_finish (const char *volume)
 
 /* --------------------------------------------------------------- dry run */
 
-/* Returns an upper limit of the bytes that a rollback adds to each host, or 0 if
- * only the other node knows the changes.  Each changed range needs room once:
- * either its data is copied to a snapshot, or it is a hole that gets data.
+/* Returns an upper limit of the bytes that a rollback adds to each host, or 0
+ * if only the other node knows the changes.  Each changed range needs room
+ * once: either its data is copied to a snapshot, or it is a hole that gets
+ * data.
  */
 static uint64_t
 needed_bytes (const char *path, const char *name)
@@ -573,9 +574,9 @@ rollback_check (const struct rollback_request *request, const char *volumes,
   if (status != EXIT_OK)
     return status;
   if (node_commands_status_is (node, "syncing")) {
-    complain (
-      "%s: the copy of this host is being resynced.  Repeat the rollback after: duetctl wait insync %s",
-      volume, volume);
+    complain ("%s: the copy of this host is being resynced.  Repeat the "
+              "rollback after: duetctl wait insync %s",
+              volume, volume);
     return EXIT_REFUSED;
   }
   if (!find_id (request->socket, name, id, &status))
@@ -588,9 +589,9 @@ rollback_check (const struct rollback_request *request, const char *volumes,
     there += connected && text_at (snapshot, "peer")[0] != '\0';
   }
   if (here >= WIRE_SNAPSHOTS_MAX || there >= WIRE_SNAPSHOTS_MAX) {
-    complain (
-      "%s has %d snapshots, and a rollback needs one more for a moment.  Delete a snapshot first.",
-      volume, WIRE_SNAPSHOTS_MAX);
+    complain ("%s has %d snapshots, and a rollback needs one more for a "
+              "moment.  Delete a snapshot first.",
+              volume, WIRE_SNAPSHOTS_MAX);
     return EXIT_REFUSED;
   }
   return check_room (request, volumes, connected ? peer_via : NULL)

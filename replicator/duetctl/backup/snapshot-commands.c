@@ -25,7 +25,7 @@ static const char *
 where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
 {
   bool here = is_true (snapshot, "here");
-  const char *peer = json_string_value (json_object_get (snapshot, "peer"));
+  const char *peer = string_at (snapshot, "peer");
 
   beside[0] = '\0';
   *state = format_get_text (snapshot, "state");

@@ -226,13 +226,12 @@ ask_all (struct group *group, json_t *request)
 static bool
 reserve_all (struct group *group)
 {
-  json_t *request = json_pack ("{s:s}", "do", "reserve");
+  json_auto_t *request = json_pack ("{s:s}", "do", "reserve");
 
   for (size_t i = 0; i < group->count && group->status == EXIT_OK; i++) {
     send_request (&group->members[i], request);
     await_answers (group);
   }
-  json_decref (request);
   return group->status == EXIT_OK;
 }
 
@@ -242,7 +241,7 @@ reserve_all (struct group *group)
 static void
 keep_all (struct group *group)
 {
-  json_t *request = json_pack ("{s:s}", "do", "keep");
+  json_auto_t *request = json_pack ("{s:s}", "do", "keep");
   sigset_t all, before;
 
   sigfillset (&all);
@@ -250,7 +249,6 @@ keep_all (struct group *group)
   for (size_t i = 0; i < group->count; i++)
     send_request (&group->members[i], request);
   sigprocmask (SIG_SETMASK, &before, NULL);
-  json_decref (request);
 }
 
 static bool

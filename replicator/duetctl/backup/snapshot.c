@@ -120,11 +120,11 @@ snapshot_check_readable (const char *path, const char *volume, const char *name)
     return EXIT_OK;
   }
   if (!units_is_connected (volume))
-    advice =
-      " on this host, and the other host is not connected.  Start that host, or repair the link.";
+    advice = " on this host, and the other host is not connected.  Start"
+             " that host, or repair the link.";
   else if (is_there)
-    advice =
-      " on this host, and the other host does not serve it.  Allow the volume's NBD port in the firewall.";
+    advice = " on this host, and the other host does not serve it.  "
+             "Allow the volume's NBD port in the firewall.";
   complain ("%s has %s snapshot '%s'%s", volume,
             json_array_size (found) > 0 && !is_there ? "lost its" : "no", name,
             advice);

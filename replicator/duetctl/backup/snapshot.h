@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * snapshot.h: operations on snapshots.  PATH is the control socket of a node.
- * An int result or *STATUS is the exit status.  A function that returns NULL has
- * printed an error.
+ * An int result or *STATUS is the exit status.  A function that returns NULL
+ * has printed an error.
  */
 #ifndef DUET_DUETCTL_SNAPSHOT_H
 #define DUET_DUETCTL_SNAPSHOT_H
@@ -20,8 +20,8 @@ json_t *snapshot_list (const char *path, const char *name, int *status);
 json_t *snapshot_ask_changes (const char *path, const char *from,
                               const char *to, int *status);
 uint64_t snapshot_changed_bytes (const json_t *changes);
-/* Open the export START + NAME at the node URI, or the snapshot NAME at any node
- * of VOLUME.  Both print no error.
+/* Open the export START + NAME at the node URI, or the snapshot NAME at any
+ * node of VOLUME.  Both print no error.
  */
 struct nbd_handle *snapshot_open_at (const char *uri, const char *start,
                                      const char *name);
@@ -44,8 +44,8 @@ struct rollback_request {
 };
 
 int rollback_run (struct rollback_request *request);
-/* Checks a rollback, and changes nothing.  The comma-separated VOLUMES need room
- * for their rollback on the same disks.  PEER_VIA may be NULL.
+/* Checks a rollback, and changes nothing.  The comma-separated VOLUMES need
+ * room for their rollback on the same disks.  PEER_VIA may be NULL.
  */
 int rollback_check (const struct rollback_request *request, const char *volumes,
                     const char *peer_via);

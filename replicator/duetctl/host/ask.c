@@ -149,7 +149,7 @@ ask_check_answer (json_t *answer, int *status)
   if (answer == NULL)
     return NULL;
 
-  const char *refused = json_string_value (json_object_get (answer, "error"));
+  const char *refused = string_at (answer, "error");
   *status = EXIT_OK;
   if (refused == NULL)
     return answer;
@@ -200,7 +200,7 @@ ask_progress (const char *path, int *status)
 void
 ask_report_primary (const char *path)
 {
-  json_t *status = ask_status_quietly (path);
+  json_auto_t *status = ask_status_quietly (path);
   const json_t *peer = json_object_get (status, "peer");
 
   if (json_is_false (json_object_get (status, "serving")) &&
@@ -208,7 +208,6 @@ ask_report_primary (const char *path)
     complain ("the node that serves is %s, at %s: run the command there.",
               format_node_name (status, format_get_text (peer, "node")),
               format_get_text (peer, "address"));
-  json_decref (status);
 }
 
 json_t *

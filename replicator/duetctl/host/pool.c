@@ -157,18 +157,17 @@ install_drop_in (const char *volume, const char *text)
 bool
 pool_prepare_unit (const char *volume)
 {
-  struct volume_conf *conf = volume_read_conf (volume);
+  CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   const char *pool = pools_of_volume (conf);
   char mount[POOL_PATH], folder[POOL_PATH];
   bool ready = true;
 
   if (pools_mount_point (conf, pool, mount)) {
-    char *text = format_drop_in (mount, pools_data_folder (conf, pool, folder));
+    CLEANUP_FREE char *text = format_drop_in (
+      mount, pools_data_folder (conf, pool, folder));
 
     ready = pool_prepare_folder (conf, pool) && install_drop_in (volume, text);
-    free (text);
   }
-  conf_free (conf);
   return ready;
 }
 

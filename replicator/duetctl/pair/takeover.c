@@ -44,6 +44,7 @@ struct takeover {
   const char *name, *own_name, *other_name;
   struct volume_conf *conf;
   char *socket;
+  bool is_refresh;
   /* Set by examine: */
   json_t *status;                                /* of the node on this host */
   char own_record[RECORD], other_record[RECORD]; /* "": none */
@@ -186,8 +187,9 @@ may_take_without_link (const struct takeover *takeover)
     (takeover->is_held_here || takeover->is_free);
 }
 
-#define OUTDATED \
-  "%s has served this volume alone, so that the copy of this host is outdated.  "
+#define OUTDATED                                               \
+  "%s has served this volume alone, so that the copy of this " \
+  "host is outdated.  "
 
 static enum action
 decide_disconnected (struct takeover *takeover)
@@ -227,10 +229,10 @@ decide (struct takeover *takeover)
   bool has_diverged = is_state (takeover, "diverged");
 
   if (has_failed && takeover->request->need != NEED_DATA)
-    return refuse (
-      takeover, "unusable",
-      "the copy of this host is unusable (%s).  Repair it, or move the guest to %s.",
-      text_at (takeover->status, "reason"), other);
+    return refuse (takeover, "unusable",
+                   "the copy of this host is unusable (%s).  Repair it, or "
+                   "move the guest to %s.",
+                   text_at (takeover->status, "reason"), other);
   /* Connected nodes know which copy is current.  If this copy is being resynced
    * or has failed, the proxy uses the other host's node.
    */
@@ -338,18 +340,32 @@ store_records (const struct takeover *takeover, bool takes_over)
   return status;
 }
 
-/* Examines the volume again, and stores its records. */
+/* May another process be about to take the volume over? */
+static bool
+is_taking_over (const struct takeover *takeover)
+{
+  return strcmp (takeover->own_record, takeover->name) == 0 &&
+    !is_connected (takeover) && is_state (takeover, "candidate");
+}
+
+/* Examines the volume again, and stores its records.  A healthy volume, or a
+ * node that does not answer, never holds the lock or waits for it.
+ */
 static int
 update (struct takeover *takeover, bool takes_over)
 {
   CLEANUP_CLOSE int lock = -1;
-  int status;
+  int status = examine (takeover);
 
-  if (takeover->request->records == NULL || takeover->request->no_quorum)
-    return examine (takeover);
+  if (status != EXIT_OK || takeover->request->records == NULL ||
+      takeover->request->no_quorum ||
+      (is_state (takeover, "insync") && takeover->own_record[0] == '\0'))
+    return status;
   lock = task_lock (RECORDS_LOCK, false);
   status = lock != -1 ? examine (takeover) : EXIT_REFUSED;
-  return status == EXIT_OK ? store_records (takeover, takes_over) : status;
+  if (status != EXIT_OK || (takeover->is_refresh && is_taking_over (takeover)))
+    return status;
+  return store_records (takeover, takes_over);
 }
 
 /* Checks that no program on the other host has the volume open.  The nodes
@@ -390,7 +406,8 @@ static int
 take (struct takeover *takeover)
 {
   struct export_description holder;
-  int status = !is_true (takeover->status, "exclusive")
+  int status = takeover->action != ACTION_NONE &&
+      !is_true (takeover->status, "exclusive")
     ? promote (takeover)
     : take_ask (takeover->name,
                 takeover->action == ACTION_FENCE ? EXPORTNAME_FENCE
@@ -470,8 +487,8 @@ begin (struct takeover *takeover)
 
   if (!is_volume (takeover->name)) {
     volume_report_missing (takeover->name);
-    complain (
-      "a volume that was created while this host was away arrives within a minute after both hosts are running.");
+    complain ("a volume that was created while this host was away arrives"
+              " within a minute after both hosts are running.");
     return EXIT_NO_VOLUME;
   }
   takeover->conf = volume_read_conf (takeover->name);
@@ -540,38 +557,36 @@ takeover_run (const struct takeover_request *request, const char *volume,
   return end (&takeover, status);
 }
 
-/* May another process be about to take the volume over? */
-static bool
-is_taking_over (const struct takeover *takeover)
-{
-  return strcmp (takeover->own_record, takeover->name) == 0 &&
-    !is_connected (takeover) && is_state (takeover, "candidate");
-}
-
 int
 takeover_refresh (const struct takeover_request *request, const char *host,
                   const char *volume)
 {
-  struct takeover takeover = { .request = request, .name = volume };
-  int lock = task_lock (RECORDS_LOCK, false), status = EXIT_OK;
-  bool answers;
+  struct takeover takeover = { .request = request,
+                               .name = volume,
+                               .is_refresh = true };
+  int status;
 
-  if (lock == -1)
-    return EXIT_REFUSED;
+  if (!is_volume (volume)) {
+    CLEANUP_CLOSE int lock = task_lock (RECORDS_LOCK, false);
+
+    return lock != -1 ? records_set (request->records, host, volume, "")
+                      : EXIT_REFUSED;
+  }
   /* "duetctl list" reports a node that does not answer.  Its record stays. */
-  complain_silence (true);
-  answers = begin (&takeover) == EXIT_OK && examine (&takeover) == EXIT_OK;
-  complain_silence (false);
-  if (!is_volume (volume))
-    status = records_set (request->records, host, volume, "");
-  else if (answers)
-    status = store_records (&takeover, is_taking_over (&takeover));
-  close (lock);
+  complain_collect (true);
+  if ((status = begin (&takeover)) == EXIT_OK)
+    status = update (&takeover, false);
+  json_auto_t *error = complain_take ();
+  complain_collect (false);
+  if (takeover.status == NULL)
+    status = EXIT_OK;
+  else if (status != EXIT_OK)
+    complain ("%s", json_string_value (error));
   /* Beside a blank peer, a node waits for a client to confirm that its copy is
    * current.  A stopped guest is no client, so the records confirm it.
    */
-  if (answers && takeover.has_quorum && !takeover.is_outdated &&
-      format_has_reason (takeover.status, REASON_BLANK_THERE_NOT_CHOSEN))
+  else if (takeover.has_quorum && !takeover.is_outdated &&
+           format_has_reason (takeover.status, REASON_BLANK_THERE_NOT_CHOSEN))
     status = promote (&takeover);
   return end (&takeover, status);
 }

@@ -32,7 +32,7 @@ show_result (const json_t *verify)
 {
   const json_t *list = json_object_get (verify, "differences");
   uint64_t blocks = number_at (verify, "different_blocks");
-  const char *ended = json_string_value (json_object_get (verify, "ended"));
+  const char *ended = string_at (verify, "ended");
   char size[SIZE_TEXT];
 
   list_foreach (range, list)

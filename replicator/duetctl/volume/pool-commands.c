@@ -72,7 +72,7 @@ describe_all (const struct volume_conf *pair, const char *peer_via)
 {
   const char *words[] = { "pool", "list", "--json", NULL };
   const struct conf_node *peer = volume_other_node (pair);
-  json_t *peer_list = peer != NULL && peer_via != NULL
+  json_auto_t *peer_list = peer != NULL && peer_via != NULL
     ? run_on_peer_for_json (peer_via, peer, words)
     : NULL;
   json_t *list = json_pack ("[o]", describe (pair, POOL_DEFAULT, peer_list));
@@ -81,7 +81,6 @@ describe_all (const struct volume_conf *pair, const char *peer_via)
   for (size_t i = 0; i < pair->count; i++)
     if (pools_get_name (&pair->lines[i], name))
       json_array_append_new (list, describe (pair, name, peer_list));
-  json_decref (peer_list);
   return list;
 }
 

@@ -58,13 +58,13 @@ run_resize (const struct command_line *line)
   json_auto_t *node = status == EXIT_OK ? wait_for_end (line->socket, &status)
                                         : NULL;
   const json_t *resize = json_object_get (node, "resize");
-  const char *ended = json_string_value (json_object_get (resize, "ended"));
+  const char *ended = string_at (resize, "ended");
 
   if (node == NULL)
     return status;
   if (!json_is_object (resize)) {
-    complain (
-      "the node was restarted during the resize: duetctl status shows the size.");
+    complain ("the node was restarted during the resize: duetctl status "
+              "shows the size.");
     return EXIT_REFUSED;
   }
   if (ended != NULL)

@@ -54,6 +54,10 @@ fence      beta  $held --other-host=fenced
 outdated   beta  $held --other-host=fenced --other-record=$held
 END
 refused_at 2 'online, offline or fenced' alpha take $held --other-host=off
+refused_at 2 'copy or primary' alpha take $held --other-host=online --need=all
+refused_at 1 'cannot be updated' alpha \
+  take $idle --other-host=fenced --records=/missing/
+has_status alpha $idle '.serving | not' || fail 'a takeover without a record'
 refused_at 1 'link to alpha' beta take $held --other-host=online --writing
 on_machine beta duetctl take any --other-host=fenced
 has_status beta any .serving || fail 'no takeover with clients=any'
