@@ -109,21 +109,20 @@ clear (struct apply *apply)
   json_decref (apply->files);
   json_decref (apply->confirmed);
   json_decref (apply->old_pair);
+  json_decref (apply->surveys[HERE]);
+  json_decref (apply->surveys[THERE]);
 }
+
+#define CLEANUP_APPLY __attribute__ ((cleanup (clear)))
 
 /* --------------------------------------------------------------- the work */
 
 static enum converge_result
 converge_locked (struct apply *apply, const char *name)
 {
-  int lock = task_lock (name, true);
-  enum converge_result result;
+  CLEANUP_CLOSE int lock = task_lock (name, true);
 
-  if (lock == -1)
-    return CONVERGE_DEGRADED;
-  result = converge_volume (apply, name);
-  close (lock);
-  return result;
+  return lock != -1 ? converge_volume (apply, name) : CONVERGE_DEGRADED;
 }
 
 /* Stores the shared files, and converges the volumes in NAMES.  Returns false
@@ -160,12 +159,12 @@ converge_all (struct apply *apply, json_t *names)
   return done == count;
 }
 
-/* Carries out the task for the volumes in SURVEYS.  Returns the exit status. */
+/* Carries out the task for the surveyed volumes.  Returns the exit status. */
 static int
-carry_out (struct apply *apply, json_t *const surveys[HOSTS])
+carry_out (struct apply *apply)
 {
-  json_t *names = plan_volumes (surveys);
-  bool done = new_etcd_reserve (apply, surveys, names) &&
+  json_auto_t *names = plan_volumes (apply->surveys);
+  bool done = new_etcd_reserve (apply, apply->surveys, names) &&
     converge_all (apply, names);
   const char *stage;
 
@@ -175,12 +174,11 @@ carry_out (struct apply *apply, json_t *const surveys[HOSTS])
     done = converge_all (apply, names);
   }
   if (done && apply->changes_witness)
-    done = new_etcd_wait_for_keys (apply, surveys, names) &&
+    done = new_etcd_wait_for_keys (apply, apply->surveys, names) &&
       instance_remove_unused (apply, false);
   if (done)
     printf ("Both hosts match %s.  Volumes in sync: %zu.\n", apply->pair->path,
             json_object_size (names));
-  json_decref (names);
   if (apply->peer_is_lost) {
     complain ("the command continues when %s is back.",
               apply->nodes[THERE]->name);
@@ -194,9 +192,9 @@ carry_out (struct apply *apply, json_t *const surveys[HOSTS])
 
 /* Surveys both hosts, and checks the plan.  Returns the exit status. */
 static int
-survey (struct apply *apply, json_t *surveys[HOSTS])
+survey (struct apply *apply)
 {
-  if (step_survey (apply, NULL, surveys) && plan_check (apply, surveys))
+  if (step_survey (apply, NULL, apply->surveys) && plan_check (apply))
     return EXIT_OK;
   return apply->peer_is_lost ? EXIT_UNREACHABLE : EXIT_REFUSED;
 }
@@ -206,15 +204,13 @@ survey (struct apply *apply, json_t *surveys[HOSTS])
 static bool
 write_task (const struct apply *apply)
 {
-  json_t *task = json_pack (
+  json_auto_t *task = json_pack (
     "{s:s, s:O, s:O, s:s*, s:O*, s:b}", "peer_via", apply->peer_via, "pair",
     json_object_get (apply->files, apply->pair->path), "confirmed",
     apply->confirmed, "key_name", apply->key_name, "old_pair", apply->old_pair,
     "changes_witness", apply->changes_witness);
-  bool written = task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
 
-  json_decref (task);
-  return written;
+  return task != NULL && task_write (PAIR_NAME, TASK_APPLY, task);
 }
 
 /* Returns the command that TASK describes.  TASK may be NULL. */
@@ -232,65 +228,55 @@ apply_of_task (const json_t *task)
   return apply;
 }
 
-static int
-resume (const json_t *task)
+/* Is the text at KEY in TASK the present pair.conf? */
+static bool
+has_pair (const struct apply *apply, const json_t *task, const char *key)
 {
-  struct apply apply = apply_of_task (task);
-  json_t *surveys[HOSTS] = { NULL, NULL };
-  int status = prepare (&apply, NULL, NULL);
+  return json_equal (json_object_get (task, key),
+                     json_object_get (apply->files, apply->pair->path));
+}
+
+static int
+resume (struct apply *apply, const json_t *task)
+{
+  int status;
 
   /* The command may have been killed before it stored its new pair.conf. */
-  if (status == EXIT_OK &&
-      json_equal (json_object_get (task, "old_pair"),
-                  json_object_get (apply.files, apply.pair->path)) &&
-      !apply_use_pair (&apply, format_get_text (task, "pair")))
-    status = EXIT_REFUSED;
-  if (status == EXIT_OK &&
-      !json_equal (json_object_get (task, "pair"),
-                   json_object_get (apply.files, apply.pair->path))) {
+  if (has_pair (apply, task, "old_pair") &&
+      !apply_use_pair (apply, text_at (task, "pair")))
+    return EXIT_REFUSED;
+  if (!has_pair (apply, task, "pair")) {
     complain (
       "%s has changed since its plan was confirmed.  Run duetctl apply.",
-      apply.pair->path);
-    status = EXIT_REFUSED;
+      apply->pair->path);
+    return EXIT_REFUSED;
   }
-  if (status == EXIT_OK)
-    status = survey (&apply, surveys);
-  if (status == EXIT_OK)
-    status = carry_out (&apply, surveys);
-  json_decref (surveys[HERE]);
-  json_decref (surveys[THERE]);
-  clear (&apply);
-  return status;
+  status = survey (apply);
+  return status == EXIT_OK ? carry_out (apply) : status;
 }
 
 /* Removes the witness of TASK, unless the pair has begun to use it. */
 static int
-undo_witness (const json_t *task)
+undo_witness (struct apply *apply, const json_t *task)
 {
-  struct apply apply = apply_of_task (task);
-  int status = prepare (&apply, NULL, NULL);
-
-  if (status == EXIT_OK &&
-      !instance_undo (&apply, format_get_text (task, "witness")))
-    status = EXIT_REFUSED;
-  clear (&apply);
-  return status;
+  return instance_undo (apply, format_get_text (task, "witness"))
+    ? EXIT_OK
+    : EXIT_REFUSED;
 }
 
 static int
-resume_locked (enum task_kind kind, int (*work) (const json_t *task))
+resume_locked (enum task_kind kind,
+               int (*work) (struct apply *, const json_t *task))
 {
-  int lock = task_lock (PAIR_NAME, true), status = EXIT_OK;
-  json_t *task;
+  CLEANUP_CLOSE int lock = task_lock (PAIR_NAME, true);
+  json_auto_t *task = lock != -1 ? task_read (PAIR_NAME, kind) : NULL;
+  CLEANUP_APPLY struct apply apply = apply_of_task (task);
+  int status;
 
-  if (lock == -1)
-    return EXIT_REFUSED;
-  task = task_read (PAIR_NAME, kind);
-  if (task != NULL)
-    status = work (task);
-  json_decref (task);
-  close (lock);
-  return status;
+  if (task == NULL)
+    return lock != -1 ? EXIT_OK : EXIT_REFUSED;
+  status = prepare (&apply, NULL, NULL);
+  return status == EXIT_OK ? work (&apply, task) : status;
 }
 
 int
@@ -309,37 +295,32 @@ apply_finish_witness (const char *name)
 
 /* ------------------------------------------------------------ the command */
 
-static void
-report_unchanged (const struct apply *apply)
+/* Returns STATUS. */
+static int
+report_unchanged (const struct apply *apply, int status)
 {
   complain ("nothing was changed.%s",
             apply->old_pair != NULL
               ? ""
               : "  A node reads pair.conf when it starts, so undo any edit "
                 "that you do not apply.");
+  return status;
 }
 
 int
 apply_carry_out (struct apply *apply, const struct command_line *line)
 {
-  json_t *surveys[HOSTS] = { NULL, NULL };
-  int status = survey (apply, surveys);
+  int status = survey (apply);
 
-  if (status == EXIT_OK && plan_show (apply, surveys) &&
-      !is_given (line, OPTION_YES) && !duetctl_confirm ("Apply this plan?"))
-    status = EXIT_REFUSED;
-  if (status == EXIT_OK && shared_files_commit (apply->files) &&
-      write_task (apply)) {
-    task_finish_later ();
-    status = carry_out (apply, surveys);
-  }
-  else {
-    report_unchanged (apply);
-    status = status != EXIT_OK ? status : EXIT_REFUSED;
-  }
-  json_decref (surveys[HERE]);
-  json_decref (surveys[THERE]);
-  return status;
+  if (status != EXIT_OK)
+    return report_unchanged (apply, status);
+  if (plan_show (apply) && !is_given (line, OPTION_YES) &&
+      !duetctl_confirm ("Apply this plan?"))
+    return report_unchanged (apply, EXIT_REFUSED);
+  if (!shared_files_commit (apply->files) || !write_task (apply))
+    return report_unchanged (apply, EXIT_REFUSED);
+  task_finish_later ();
+  return carry_out (apply);
 }
 
 static int
@@ -347,10 +328,11 @@ run_locked (const struct command_line *line, apply_editor *edit,
             const void *context,
             int (*work) (struct apply *, const struct command_line *))
 {
-  char key_name[KEY_NAME];
-  struct apply apply;
-  json_t *task;
-  int lock, status;
+  CLEANUP_FREE char *key_name = shared_files_new_key_name ();
+  CLEANUP_APPLY struct apply apply = { .pair = NULL };
+  json_auto_t *task = NULL;
+  CLEANUP_CLOSE int lock = -1;
+  int status;
 
   if (is_given (line, OPTION_PEER_VIA) && line->peer_via == NULL) {
     complain ("--peer-via=none: this command needs both hosts.");
@@ -367,19 +349,11 @@ run_locked (const struct command_line *line, apply_editor *edit,
   task = task_read (PAIR_NAME, TASK_APPLY);
   apply = apply_of_task (task);
   apply.peer_via = line->peer_via != NULL ? line->peer_via : "ssh";
-  if (is_given (line, OPTION_NEW_KEYS) && apply.key_name == NULL) {
-    shared_files_new_key_name (key_name);
+  if (is_given (line, OPTION_NEW_KEYS) && apply.key_name == NULL)
     apply.key_name = key_name;
-  }
   status = prepare (&apply, edit, context);
-  if (status == EXIT_OK)
-    status = work (&apply, line);
-  else
-    report_unchanged (&apply);
-  clear (&apply);
-  json_decref (task);
-  close (lock);
-  return status;
+  return status == EXIT_OK ? work (&apply, line)
+                           : report_unchanged (&apply, status);
 }
 
 int
@@ -403,13 +377,12 @@ static int
 apply_file (struct apply *apply, const struct command_line *line)
 {
   const char *path = line->options[OPTION_FROM];
-  json_t *text = path != NULL ? shared_files_text (path) : NULL;
+  json_auto_t *text = path != NULL ? shared_files_text (path) : NULL;
   bool ready = path == NULL ||
     (text != NULL && apply_use_pair (apply, json_string_value (text)));
 
   if (path != NULL && text == NULL)
     complain ("--from=%s: this file cannot be read as text.", path);
-  json_decref (text);
   return ready ? apply_carry_out (apply, line) : EXIT_REFUSED;
 }
 

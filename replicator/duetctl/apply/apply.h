@@ -34,6 +34,7 @@ struct apply {
   const char *peer_via;
   /* The text of pair.conf and of the shared keys, by path. */
   json_t *files;
+  json_t *surveys[HOSTS]; /* the latest ones of all volumes */
   /* The volumes whose only copy the user has confirmed, as keys. */
   json_t *confirmed;
   const char *key_name; /* name of the new keys; NULL: the keys stay */
@@ -118,11 +119,11 @@ json_t *plan_volumes (json_t *const surveys[HOSTS]);
 /* Can the differences be applied safely?  Returns false after printing an
  * error.
  */
-bool plan_check (const struct apply *apply, json_t *const surveys[HOSTS]);
+bool plan_check (const struct apply *apply);
 /* Prints the plan, and adds the volumes with one copy to apply->confirmed.
  * Returns false if there is nothing to change.
  */
-bool plan_show (struct apply *apply, json_t *const surveys[HOSTS]);
+bool plan_show (struct apply *apply);
 
 /* --------------------------------------------------------------- converge */
 
@@ -166,10 +167,8 @@ bool new_etcd_wait_for_keys (const struct apply *apply,
 /* ------------------------------------------------------------------- step */
 
 /* Sends REQUEST to HOST, and frees REQUEST.  Its "step" names an entry of the
- * table in step.c.  Returns the answer, or NULL after printing an error.
+ * table in step.c.  Returns false after printing an error.
  */
-json_t *step_ask (struct apply *apply, enum host host, json_t *request);
-/* Like step_ask, for a step without a result. */
 bool step_run (struct apply *apply, enum host host, json_t *request);
 /* Surveys both hosts.  If VOLUME is NULL, the surveys have all volumes.  The
  * caller frees both, also after an error.  Returns false after printing an
@@ -183,8 +182,6 @@ bool step_survey (struct apply *apply, const char *volume,
 int step_answer (void);
 
 /* ----------------------------------------------------------- shared files */
-
-enum { KEY_NAME = 32 };
 
 /* Is this line the path of a key file that is the same on both hosts? */
 bool shared_files_is_key (const struct conf_line *line);
@@ -201,8 +198,8 @@ bool shared_files_commit (json_t *files);
 void shared_files_random_hex (char *hex, size_t count);
 /* Returns the line of a key file with a new random key for the user NAME. */
 json_t *shared_files_new_key (const char *name);
-/* Creates a name that no older key has. */
-void shared_files_new_key_name (char name[KEY_NAME]);
+/* Returns a name that no older key has.  The caller frees it. */
+char *shared_files_new_key_name (void);
 /* Moves the keys in apply->files one stage towards apply->key_name.  The stages
  * are: accept the new key, use it, and delete the old keys.  A node can connect
  * to a peer that is one stage behind.  Returns a description of the new stage,

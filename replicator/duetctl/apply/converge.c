@@ -115,7 +115,7 @@ wait_in_sync (const struct work *work)
   uint64_t until_ms = clock_ms () + CONNECT_MS, snapshots = 0;
   struct progress progress = { .since_ms = 0 };
   unsigned refusals = 0;
-  json_t *status;
+  json_auto_t *status = NULL;
   bool in_sync;
 
   for (;;) {
@@ -142,7 +142,6 @@ wait_in_sync (const struct work *work)
   else if (snapshots > 0)
     complain ("%s: some snapshots have one copy: duetctl snapshot list %s.",
               work->name, work->name);
-  json_decref (status);
   return in_sync && snapshots == 0;
 }
 
@@ -218,12 +217,10 @@ restart_together (const struct work *work)
 static bool
 is_primary (const struct work *work, enum host host)
 {
-  json_t *node = ask_status (work);
-  bool primary = node_commands_status_is (
-    host == HERE ? node : json_object_get (node, "peer"), "primary");
+  json_auto_t *node = ask_status (work);
 
-  json_decref (node);
-  return primary;
+  return node_commands_status_is (
+    host == HERE ? node : json_object_get (node, "peer"), "primary");
 }
 
 /* Makes HOST the primary, if the other host is.  Just after a restart, a node
@@ -345,7 +342,7 @@ static enum converge_result
 converge (struct work *work)
 {
   const json_t *peer = json_object_get (status_of (work, HERE), "peer");
-  struct volume_conf *conf;
+  CLEANUP_CONF struct volume_conf *conf = NULL;
   const char *primary;
   bool done;
 
@@ -357,7 +354,6 @@ converge (struct work *work)
   work->control = volume_control (work->name, conf);
   primary = conf != NULL ? conf_value (conf, "primary") : NULL;
   work->follows_holder = primary != NULL && strcmp (primary, "holder") == 0;
-  conf_free (conf);
   if (work->control == NULL)
     abort ();
   /* After an interruption, both nodes may have moved already. */

@@ -56,11 +56,11 @@ loses_key (const struct apply *apply, const json_t *volume)
 }
 
 static bool
-check_volume (const struct apply *apply, json_t *const surveys[HOSTS],
-              enum host host, const char *name)
+check_volume (const struct apply *apply, enum host host, const char *name)
 {
-  const json_t *volume = survey_volume (surveys[host], name);
-  const json_t *other = survey_volume (surveys[apply_other_host (host)], name);
+  const json_t *volume = survey_volume (apply->surveys[host], name);
+  const json_t *other = survey_volume (apply->surveys[apply_other_host (host)],
+                                       name);
   const char *here = apply->nodes[host]->name;
   const char *there = apply->nodes[apply_other_host (host)]->name;
   const json_t *peer = json_object_get (json_object_get (volume, "status"),
@@ -69,7 +69,7 @@ check_volume (const struct apply *apply, json_t *const surveys[HOSTS],
   bool is_connected = is_true (peer, "connected");
   /* An interrupted command may have stopped or changed the other node. */
   bool is_continued = is_true (other, "has_copy") &&
-    is_true (surveys[HERE], "applying");
+    is_true (apply->surveys[HERE], "applying");
 
   if (text_or_null (volume, "refused") != NULL)
     complain ("%s on %s: %s", name, here, text_or_null (volume, "refused"));
@@ -99,24 +99,24 @@ check_volume (const struct apply *apply, json_t *const surveys[HOSTS],
 }
 
 static bool
-check_hosts (const struct apply *apply, json_t *const surveys[HOSTS])
+check_hosts (const struct apply *apply)
 {
   const struct conf_node *peer = apply->nodes[THERE];
   const char *name;
   bool moves = false;
   json_t *volume;
 
-  json_object_foreach (volumes_of (surveys[HERE]), name, volume)
+  json_object_foreach (volumes_of (apply->surveys[HERE]), name, volume)
     moves = moves || survey_changes (volume, "peer=") ||
       survey_changes (volume, "listen=");
-  if (strcmp (format_get_text (surveys[THERE], "node"), peer->name) != 0)
+  if (strcmp (format_get_text (apply->surveys[THERE], "node"), peer->name) != 0)
     complain ("%s %s leads to %s instead of %s.", apply->peer_via,
-              reach_address (peer), format_get_text (surveys[THERE], "node"),
-              peer->name);
-  else if (is_true (surveys[THERE], "applying"))
+              reach_address (peer),
+              format_get_text (apply->surveys[THERE], "node"), peer->name);
+  else if (is_true (apply->surveys[THERE], "applying"))
     complain ("this command is not complete on %s.  Run it there.", peer->name);
-  else if (json_object_size (volumes_of (surveys[HERE])) == 0 &&
-           json_object_size (volumes_of (surveys[THERE])) > 0)
+  else if (json_object_size (volumes_of (apply->surveys[HERE])) == 0 &&
+           json_object_size (volumes_of (apply->surveys[THERE])) > 0)
     complain ("%s has volumes, and this host has none.  Run the command on %s.",
               peer->name, peer->name);
   else
@@ -125,16 +125,16 @@ check_hosts (const struct apply *apply, json_t *const surveys[HOSTS])
 }
 
 bool
-plan_check (const struct apply *apply, json_t *const surveys[HOSTS])
+plan_check (const struct apply *apply)
 {
   const char *name;
   json_t *volume;
 
   for (enum host host = HERE; host < HOSTS; host++)
-    json_object_foreach (volumes_of (surveys[host]), name, volume)
-      if (!check_volume (apply, surveys, host, name))
+    json_object_foreach (volumes_of (apply->surveys[host]), name, volume)
+      if (!check_volume (apply, host, name))
         return false;
-  return check_hosts (apply, surveys);
+  return check_hosts (apply);
 }
 
 /* ---------------------------------------------------------------- showing */
@@ -196,11 +196,11 @@ show_own_settings (const char *name, const json_t *volume)
 }
 
 static bool
-show_volume (struct apply *apply, json_t *const surveys[HOSTS],
-             const char *name)
+show_volume (struct apply *apply, const char *name)
 {
-  const json_t *const volumes[] = { survey_volume (surveys[HERE], name),
-                                    survey_volume (surveys[THERE], name) };
+  const json_t *const volumes[] = { survey_volume (apply->surveys[HERE], name),
+                                    survey_volume (apply->surveys[THERE],
+                                                   name) };
   bool here = is_true (volumes[HERE], "has_copy"), any = false;
 
   show_own_settings (name, volumes[volumes[HERE] != NULL ? HERE : THERE]);
@@ -218,24 +218,25 @@ show_volume (struct apply *apply, json_t *const surveys[HOSTS],
 }
 
 bool
-plan_show (struct apply *apply, json_t *const surveys[HOSTS])
+plan_show (struct apply *apply)
 {
-  json_t *names = plan_volumes (surveys), *value;
+  json_auto_t *names = plan_volumes (apply->surveys);
+  json_t *value;
   bool any = apply->key_name != NULL;
   const char *name;
 
-  json_object_foreach (json_object_get (surveys[THERE], "files"), name, value) {
+  json_object_foreach (json_object_get (apply->surveys[THERE], "files"), name,
+                       value) {
     printf ("copy %s to %s\n", name, apply->nodes[THERE]->name);
     any = true;
   }
   for (enum host host = HERE; host < HOSTS; host++)
-    json_object_foreach (volumes_of (surveys[host]), name, value)
+    json_object_foreach (volumes_of (apply->surveys[host]), name, value)
       if (text_or_null (value, "skipped") != NULL)
         printf ("%s: skipped, because on %s %s\n", name,
                 apply->nodes[host]->name, text_or_null (value, "skipped"));
   json_object_foreach (names, name, value)
-    any = show_volume (apply, surveys, name) || any;
-  json_decref (names);
+    any = show_volume (apply, name) || any;
   if (json_object_size (apply->confirmed) > 0)
     printf ("If a lost copy had newer writes, these writes are lost.\n");
   if (apply->key_name != NULL)

@@ -62,25 +62,20 @@ add_keys (json_t *files, const struct volume_conf *conf,
 json_t *
 shared_files_read (const struct volume_conf *pair)
 {
-  json_t *files = json_object ();
-  struct volumes volumes = { .count = 0 };
+  json_auto_t *files = json_object ();
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   bool good = add_keys (files, pair, NULL) && list_read_volumes (&volumes);
 
   for (size_t i = 0; good && i < volumes.count; i++) {
     const struct volume_conf *conf = volumes.list[i].conf;
-    json_t *text = conf != NULL ? shared_files_text (conf->path) : NULL;
+    json_auto_t *text = conf != NULL ? shared_files_text (conf->path) : NULL;
 
     if (text != NULL &&
         inherit_is_of_pair (conf, json_string_value (text), pair))
       good = add_keys (files, conf, conf->pair == NULL ? pair : NULL);
-    json_decref (text);
   }
-  volumes_free (&volumes);
   /* The files are written in this order, so pair.conf names no missing key. */
-  if (good && add_file (files, pair->path))
-    return files;
-  json_decref (files);
-  return NULL;
+  return good && add_file (files, pair->path) ? json_incref (files) : NULL;
 }
 
 bool
@@ -114,13 +109,13 @@ shared_files_random_hex (char *hex, size_t count)
     snprintf (hex + 2 * i, 3, "%02x", bytes[i]);
 }
 
-void
-shared_files_new_key_name (char name[KEY_NAME])
+char *
+shared_files_new_key_name (void)
 {
   char hex[2 * NAME_BYTES + 1];
 
   shared_files_random_hex (hex, NAME_BYTES);
-  snprintf (name, KEY_NAME, "duet-%s", hex);
+  return format_text ("duet-%s", hex);
 }
 
 json_t *
@@ -152,14 +147,12 @@ next_stage (const char *text, const char *name)
   int length;
 
   if (line == NULL) {
-    json_t *key = shared_files_new_key (name);
-    json_t *all = json_sprintf (
+    json_auto_t *key = shared_files_new_key (name);
+
+    return json_sprintf (
       "%s%s%s", text,
       *text == '\0' || text[strlen (text) - 1] == '\n' ? "" : "\n",
       json_string_value (key));
-
-    json_decref (key);
-    return all;
   }
   length = (int) strcspn (line, "\n");
   /* The new key moves to the top.  The lines after it are dropped. */

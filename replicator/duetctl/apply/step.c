@@ -38,25 +38,21 @@ static bool
 check_ports (const char *name, const char *path, const char *text)
 {
   char error[CONF_ERROR];
-  struct volume_conf *conf = conf_parse_in_pair (path, text, NULL, error);
-  struct volumes volumes;
-  bool good = false;
+  CLEANUP_CONF struct volume_conf *conf = conf_parse_in_pair (path, text, NULL,
+                                                              error);
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
+  unsigned taken;
 
   if (conf == NULL)
     complain ("%s", error);
-  else if (list_read_volumes (&volumes)) {
-    unsigned taken = new_conf_port_taken (&volumes, name, conf, 0);
-
-    good = taken == 0;
-    if (!good)
-      complain ("%s: its port %u is in use on the host that lacks the volume.\n"
-                "If a rename was interrupted, run duetctl finish on both "
-                "hosts.",
-                name, taken);
-    volumes_free (&volumes);
-  }
-  conf_free (conf);
-  return good;
+  if (conf == NULL || !list_read_volumes (&volumes))
+    return false;
+  taken = new_conf_port_taken (&volumes, name, conf, 0);
+  if (taken != 0)
+    complain ("%s: its port %u is in use on the host that lacks the volume.\n"
+              "If a rename was interrupted, run duetctl finish on both hosts.",
+              name, taken);
+  return taken == 0;
 }
 
 static bool
@@ -64,13 +60,10 @@ store_conf (const json_t *request)
 {
   const char *name = volume_of (request);
   const char *text = format_get_text (request, "text");
-  char *path = conf_path (name);
-  bool stored = path != NULL &&
-    (is_volume (name) || check_ports (name, path, text)) &&
-    shared_files_write (path, text);
+  CLEANUP_FREE char *path = conf_path (name);
 
-  free (path);
-  return stored;
+  return path != NULL && (is_volume (name) || check_ports (name, path, text)) &&
+    shared_files_write (path, text);
 }
 
 static bool
@@ -119,14 +112,12 @@ check_etcd (const json_t *request)
 {
   const char *text = format_get_text (request, "pair");
   char error[CONF_ERROR];
-  struct volume_conf *pair = conf_parse (PAIR_NAME ".conf", text, strlen (text),
-                                         error);
-  bool usable = pair != NULL && survey_check_etcd (pair);
+  CLEANUP_CONF struct volume_conf *pair = conf_parse (PAIR_NAME ".conf", text,
+                                                      strlen (text), error);
 
   if (pair == NULL)
     complain ("%s", error);
-  conf_free (pair);
-  return usable;
+  return pair != NULL && survey_check_etcd (pair);
 }
 
 static bool
@@ -164,15 +155,11 @@ carry_out (const json_t *request)
 int
 step_answer (void)
 {
-  json_t *request = json_loadf (stdin, 0, NULL);
-  json_t *answer = carry_out (request);
+  json_auto_t *request = json_loadf (stdin, 0, NULL);
+  json_auto_t *answer = carry_out (request);
 
   /* A failed step is an answer too, so that it differs from a failed ssh. */
-  if (answer == NULL)
-    answer = json_false ();
-  duetctl_show_json (answer);
-  json_decref (answer);
-  json_decref (request);
+  duetctl_show_json (answer != NULL ? answer : json_false ());
   return EXIT_OK;
 }
 
@@ -198,37 +185,23 @@ ask_peer (struct apply *apply, const json_t *request)
   return NULL;
 }
 
-json_t *
-step_ask (struct apply *apply, enum host host, json_t *request)
-{
-  json_t *answer = host == HERE ? carry_out (request)
-                                : ask_peer (apply, request);
-
-  json_decref (request);
-  return answer;
-}
-
 bool
 step_run (struct apply *apply, enum host host, json_t *request)
 {
-  json_t *answer = step_ask (apply, host, request);
-  bool done = answer != NULL;
+  json_auto_t *answer = host == HERE ? carry_out (request)
+                                     : ask_peer (apply, request);
 
-  json_decref (answer);
-  return done;
+  json_decref (request);
+  return answer != NULL;
 }
 
 bool
 step_survey (struct apply *apply, const char *volume, json_t *surveys[HOSTS])
 {
-  surveys[HERE] = surveys[THERE] = NULL;
-  for (enum host host = HERE; host < HOSTS; host++) {
-    surveys[host] = step_ask (apply, host,
-                              json_pack ("{s:s, s:O, s:s*}", "step", "survey",
-                                         "files", apply->files, "volume",
-                                         volume));
-    if (surveys[host] == NULL)
-      return false;
-  }
-  return true;
+  json_auto_t *request = json_pack ("{s:s, s:O, s:s*}", "step", "survey",
+                                    "files", apply->files, "volume", volume);
+
+  surveys[HERE] = survey_host (request);
+  surveys[THERE] = surveys[HERE] != NULL ? ask_peer (apply, request) : NULL;
+  return surveys[THERE] != NULL;
 }

@@ -205,7 +205,8 @@ describe (const struct wanted *wanted, const char *name,
   const char *error = node->error != NULL || lacks_key (wanted, conf)
     ? node->error
     : proxy->error;
-  char *file = volume_file (name, conf), *control = volume_control (name, conf);
+  CLEANUP_FREE char *file = volume_file (name, conf);
+  CLEANUP_FREE char *control = volume_control (name, conf);
   long pid = units_main_pid ("duet", name);
   char id[ID_TEXT] = "";
   bool has_copy;
@@ -227,8 +228,6 @@ describe (const struct wanted *wanted, const char *name,
       ask_quietly (control, json_pack ("{s:s}", "command", "status")));
   server_command_free (node);
   server_command_free (proxy);
-  free (file);
-  free (control);
   return entry;
 }
 
@@ -280,14 +279,12 @@ etcd_problem (const struct volume_conf *conf)
 bool
 survey_check_etcd (const struct volume_conf *conf)
 {
-  json_t *problem = etcd_problem (conf);
-  bool usable = problem == NULL;
+  json_auto_t *problem = etcd_problem (conf);
 
-  if (!usable)
+  if (problem != NULL)
     complain ("%s.  Check that %s runs, and that the firewall allows its port.",
               json_string_value (problem), conf_value (conf, "etcd"));
-  json_decref (problem);
-  return usable;
+  return problem == NULL;
 }
 
 /* Describes a volume of the pair, whose file NOW has TEXT. */
@@ -296,9 +293,10 @@ describe_converted (const struct wanted *wanted, const char *name,
                     const struct volume_conf *now, const char *text)
 {
   char error[CONF_ERROR];
-  char *new = now->pair != NULL ? strdup (text)
-                                : inherit_convert (now, text, wanted->pair);
-  struct volume_conf *conf;
+  CLEANUP_FREE char *new = now->pair != NULL
+    ? strdup (text)
+    : inherit_convert (now, text, wanted->pair);
+  CLEANUP_CONF struct volume_conf *conf = NULL;
   json_t *entry;
 
   if (new == NULL)
@@ -312,8 +310,6 @@ describe_converted (const struct wanted *wanted, const char *name,
     json_object_set_new (entry, "refused", etcd_problem (conf));
   json_object_set_new (entry, "text", json_string (new));
   json_object_set_new (entry, "converts", json_boolean (now->pair == NULL));
-  conf_free (conf);
-  free (new);
   return entry;
 }
 
@@ -357,16 +353,15 @@ describe_volume (const struct wanted *wanted, const char *name)
 static json_t *
 describe_volumes (const struct wanted *wanted, const char *only)
 {
-  json_t *entries = json_object ();
+  json_t *entries;
   char name[CONF_VOLUME];
-  struct volumes volumes;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   enum task_kind kind;
   DIR *folder;
 
-  if (!list_read_volumes (&volumes)) {
-    json_decref (entries);
+  if (!list_read_volumes (&volumes))
     return NULL;
-  }
+  entries = json_object ();
   for (size_t i = 0; i < volumes.count; i++) {
     const char *one = volumes.list[i].name;
 
@@ -374,7 +369,6 @@ describe_volumes (const struct wanted *wanted, const char *only)
         (only == NULL || strcmp (only, one) == 0))
       json_object_set_new (entries, one, describe_volume (wanted, one));
   }
-  volumes_free (&volumes);
   /* A volume that is deleted only here must not be copied back. */
   folder = opendir (conf_folder ());
   while (folder != NULL && task_next (folder, name, &kind))
@@ -456,11 +450,10 @@ changed_files (json_t *files)
   const char *path;
 
   json_object_foreach (files, path, text) {
-    json_t *stored = shared_files_text (path);
+    json_auto_t *stored = shared_files_text (path);
 
     if (!json_equal (stored, text))
       json_object_set_new (changed, path, json_true ());
-    json_decref (stored);
   }
   return changed;
 }
