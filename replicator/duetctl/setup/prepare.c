@@ -134,6 +134,21 @@ prepare_packages (struct setup *setup)
   return true;
 }
 
+/* Runs FUNCTION on each host, with the name and addresses of the other one. */
+static bool
+check_both (const struct setup *setup, const char *function, const char *ports)
+{
+  for (enum host host = HERE; host < HOSTS; host++) {
+    const struct setup_host *other = &setup->hosts[apply_other_host (host)];
+    struct step step = { .words = { function, other->name, other->addresses,
+                                    ports } };
+
+    if (!run_step (setup, host, step))
+      return false;
+  }
+  return true;
+}
+
 bool
 prepare_logins (const struct setup *setup)
 {
@@ -148,28 +163,14 @@ prepare_logins (const struct setup *setup)
 
     done = pipe_steps (setup, host, keys, trust);
   }
-  for (enum host host = HERE; done && host < HOSTS; host++) {
-    const struct setup_host *other = &setup->hosts[apply_other_host (host)];
-    struct step step = { .words = { "check_login", other->addresses, port } };
-
-    done = run_step (setup, host, step);
-  }
-  return done;
+  return done && check_both (setup, "check_login", port);
 }
 
 bool
 prepare_check_ports (const struct setup *setup, const struct volume_conf *pair)
 {
   char ports[32];
-  bool done = true;
 
   snprintf (ports, sizeof ports, "%u %u", pair->link_port, pair->nbd_port);
-  for (enum host host = HERE; done && host < HOSTS; host++) {
-    const struct setup_host *other = &setup->hosts[apply_other_host (host)];
-    struct step step = { .words = { "check_ports", other->name,
-                                    other->addresses, ports } };
-
-    done = run_step (setup, host, step);
-  }
-  return done;
+  return check_both (setup, "check_ports", ports);
 }

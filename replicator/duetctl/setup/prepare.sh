@@ -113,15 +113,15 @@ trust ()
   sync -f .
 }
 
-# check_login ADDRESSES PORT: duet's units have neither a terminal nor an agent.
+# check_login NAME ADDRESSES PORT: duet's units have no terminal and no agent.
 check_login ()
 {
   local address
-  for address in ${1//,/ }; do
-    SSH_AUTH_SOCK='' ssh -n -oBatchMode=yes -oConnectTimeout=10 -p "$2" \
+  for address in ${2//,/ }; do
+    SSH_AUTH_SOCK='' ssh -n -oBatchMode=yes -oConnectTimeout=10 -p "$3" \
       "$address" true && return
   done
-  fail "root cannot log in at $1 with its key.  Check sshd there."
+  fail "root cannot log in on $1 ($2) with its key.  Check sshd there."
 }
 
 # -------------------------------------------------------------------- packages
@@ -145,9 +145,9 @@ needed ()
 {
   local package own names=()
   if [ "$1" != "$(system)" ] || [ -z "$2" ]; then
-    command -v duetctl > /dev/null ||
-      fail "duet is missing, and the first host has no packages for" \
-        "$(system).  Install duet on $HOSTNAME."
+    [ -z "$2" ] ||
+      echo "duetctl: $HOSTNAME cannot use the packages for $1." >&2
+    command -v duetctl > /dev/null || fail 'duet is missing.  Install it there.'
     return
   fi
   for package in $2; do
@@ -281,7 +281,7 @@ make_thin_volume ()
   mkdir -p $data
   sync -f /etc $data
   [ ! -d /run/systemd/system ] || systemctl daemon-reload
-  mountpoint -q $data || quietly mount $data
+  findmnt -M $data > /dev/null || quietly mount $data
 }
 
 # make_space SIZE [POOL]
@@ -298,7 +298,8 @@ make_space ()
     quietly zfs create -o "quota=$1" -o recordsize=16K -o mountpoint=$data \
       "$pool/duet"
   fi
-  mountpoint -q $data || fail "${pool%/*}/duet is not mounted at $data."
+  findmnt -M $data > /dev/null ||
+    fail "${pool%/*}/duet is not mounted at $data."
 }
 
 [ $UID = 0 ] || fail 'the setup needs root on both hosts.'

@@ -76,12 +76,10 @@ check_new_text (const struct setup *setup)
 {
   const struct setup_host *here = &setup->hosts[HERE];
   CLEANUP_FREE char *text = pair_text_edit (here->pair, here->pair_text, setup);
-  struct volume_conf *pair = parse (setup, HERE, text);
-  bool good = pair != NULL &&
-    (prepare_check_ports (setup, pair) || !setup->sets_nodes);
+  CLEANUP_CONF struct volume_conf *pair = parse (setup, HERE, text);
 
-  conf_free (pair);
-  return good;
+  return pair != NULL &&
+    (prepare_check_ports (setup, pair) || !setup->sets_nodes);
 }
 
 /* Decides what pair.conf gets.  Returns false after printing an error. */
@@ -165,7 +163,7 @@ change_pair (const struct setup *setup, const struct command_line *line)
   const char *via = json_string_value (
     json_object_get (setup->settings, "peer-via"));
   struct command_line next = { .words = { witness }, .peer_via = setup->via };
-  struct volumes volumes;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   int status;
 
   if (via != NULL && !is_given (line, OPTION_PEER_VIA))
@@ -176,7 +174,6 @@ change_pair (const struct setup *setup, const struct command_line *line)
   if (is_given (line, OPTION_YES) || volumes.count == 0 ||
       isatty (STDIN_FILENO) == 0)
     next.options[OPTION_YES] = "";
-  volumes_free (&volumes);
   status = apply_edit (&next, pair_text_edit, setup);
   if (status != EXIT_OK || witness == NULL)
     return status;
