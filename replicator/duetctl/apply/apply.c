@@ -220,7 +220,7 @@ apply_of_task (const json_t *task)
   struct apply apply = {
     .peer_via = format_get_text (task, "peer_via"),
     .confirmed = json_object (),
-    .key_name = json_string_value (json_object_get (task, "key_name")),
+    .key_name = string_at (task, "key_name"),
     .changes_witness = is_true (task, "changes_witness"),
   };
 

@@ -93,7 +93,7 @@ static uint64_t
 missing_snapshots (const struct work *work, const json_t *status)
 {
   return is_true (work->apply->confirmed, work->name)
-    ? format_get_number (json_object_get (status, "snapshots"), "one_copy")
+    ? number_at (json_object_get (status, "snapshots"), "one_copy")
     : 0;
 }
 

@@ -16,12 +16,6 @@ volumes_of (const json_t *survey)
   return json_object_get (survey, "volumes");
 }
 
-static const char *
-text_or_null (const json_t *object, const char *key)
-{
-  return json_string_value (json_object_get (object, key));
-}
-
 json_t *
 plan_volumes (json_t *const surveys[HOSTS])
 {
@@ -30,10 +24,8 @@ plan_volumes (json_t *const surveys[HOSTS])
 
   for (enum host host = HERE; host < HOSTS; host++)
     json_object_foreach (volumes_of (surveys[host]), name, volume)
-      if (text_or_null (survey_volume (surveys[HERE], name), "skipped") ==
-            NULL &&
-          text_or_null (survey_volume (surveys[THERE], name), "skipped") ==
-            NULL)
+      if (string_at (survey_volume (surveys[HERE], name), "skipped") == NULL &&
+          string_at (survey_volume (surveys[THERE], name), "skipped") == NULL)
         json_object_set_new (names, name, json_true ());
   return names;
 }
@@ -65,14 +57,14 @@ check_volume (const struct apply *apply, enum host host, const char *name)
   const char *there = apply->nodes[apply_other_host (host)]->name;
   const json_t *peer = json_object_get (json_object_get (volume, "status"),
                                         "peer");
-  const char *peer_name = text_or_null (peer, "name");
+  const char *peer_name = string_at (peer, "name");
   bool is_connected = is_true (peer, "connected");
   /* An interrupted command may have stopped or changed the other node. */
   bool is_continued = is_true (other, "has_copy") &&
     is_true (apply->surveys[HERE], "applying");
 
-  if (text_or_null (volume, "refused") != NULL)
-    complain ("%s on %s: %s", name, here, text_or_null (volume, "refused"));
+  if (string_at (volume, "refused") != NULL)
+    complain ("%s on %s: %s", name, here, string_at (volume, "refused"));
   else if (loses_key (apply, volume))
     complain ("%s on %s uses the keys of pair.conf, but has other nodes.  Give "
               "it its own key files first.",
@@ -232,9 +224,9 @@ plan_show (struct apply *apply)
   }
   for (enum host host = HERE; host < HOSTS; host++)
     json_object_foreach (volumes_of (apply->surveys[host]), name, value)
-      if (text_or_null (value, "skipped") != NULL)
+      if (string_at (value, "skipped") != NULL)
         printf ("%s: skipped, because on %s %s\n", name,
-                apply->nodes[host]->name, text_or_null (value, "skipped"));
+                apply->nodes[host]->name, string_at (value, "skipped"));
   json_object_foreach (names, name, value)
     any = show_volume (apply, name) || any;
   if (json_object_size (apply->confirmed) > 0)

@@ -318,7 +318,7 @@ describe_volume (const struct wanted *wanted, const char *name)
 {
   char error[CONF_ERROR], *path = conf_path (name);
   json_t *text = path != NULL ? shared_files_text (path) : NULL, *entry;
-  struct volume_conf *conf = text == NULL
+  CLEANUP_CONF struct volume_conf *conf = text == NULL
     ? NULL
     : conf_parse_in_pair (path, json_string_value (text), wanted->pair_text,
                           error);
@@ -343,7 +343,6 @@ describe_volume (const struct wanted *wanted, const char *name)
     json_decref (entry);
     entry = json_pack ("{s:s}", "skipped", "its creation is not complete");
   }
-  conf_free (conf);
   json_decref (text);
   free (path);
   return entry;
@@ -479,9 +478,7 @@ survey_host (const json_t *request)
     survey = json_pack (
       "{s:s, s:b, s:O, s:o}", "node", node->name, "applying",
       task_exists (PAIR_NAME, TASK_APPLY), "files", wanted.changed_files,
-      "volumes",
-      describe_volumes (
-        &wanted, json_string_value (json_object_get (request, "volume"))));
+      "volumes", describe_volumes (&wanted, string_at (request, "volume")));
   conf_free (wanted.pair);
   json_decref (wanted.changed_files);
   free (path);

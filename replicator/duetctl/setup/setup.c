@@ -160,8 +160,7 @@ static int
 change_pair (const struct setup *setup, const struct command_line *line)
 {
   const char *witness = line->options[OPTION_WITNESS];
-  const char *via = json_string_value (
-    json_object_get (setup->settings, "peer-via"));
+  const char *via = string_at (setup->settings, "peer-via");
   struct command_line next = { .words = { witness }, .peer_via = setup->via };
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   int status;
