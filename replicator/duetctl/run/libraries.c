@@ -205,11 +205,13 @@ FORWARD (LIBCURL, CURLUcode, curl_url_set,
          (CURLU * handle, CURLUPart what, const char *part, unsigned int flags),
          (handle, what, part, flags))
 
-#undef curl_easy_getinfo
-#undef curl_easy_setopt
+CURLcode libraries_getinfo (CURL *easy, CURLINFO info,
+                            ...) __asm__("curl_easy_getinfo");
+CURLcode libraries_setopt (CURL *easy, CURLoption option,
+                           ...) __asm__("curl_easy_setopt");
 
 CURLcode
-curl_easy_getinfo (CURL *easy, CURLINFO info, ...)
+libraries_getinfo (CURL *easy, CURLINFO info, ...)
 {
   va_list list;
   CURLcode result;
@@ -223,7 +225,7 @@ curl_easy_getinfo (CURL *easy, CURLINFO info, ...)
 
 /* The number of an option shows the type of its value. */
 CURLcode
-curl_easy_setopt (CURL *easy, CURLoption option, ...)
+libraries_setopt (CURL *easy, CURLoption option, ...)
 {
   va_list list;
   CURLcode result;
