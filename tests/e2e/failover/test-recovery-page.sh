@@ -56,7 +56,7 @@ duetctl_at beta snapshot list disk --json
 at alpha \
   'dd if=/var/lib/duet/disk.img of=/dev/null bs=1M conv=noerror iflag=direct'
 
-# No client can choose a node.  The forced node makes the copies diverge.
+# Serve without the peer.  The forced node makes the copies diverge.
 at beta 'systemctl stop duet@disk'
 use alpha 'write -P 4 0 1M'
 at alpha 'systemctl stop duet@disk'
