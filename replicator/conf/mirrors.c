@@ -184,7 +184,8 @@ has_file (const struct files *files, const char *file)
     errno != ENOENT;
 }
 
-/* Returns FILE if it has KEY.  Otherwise sets files->error, and returns NULL. */
+/* Returns FILE if it has KEY.  Otherwise sets files->error, and returns NULL.
+ */
 static json_t *
 load (struct files *files, const char *file, const char *key)
 {

@@ -26,10 +26,7 @@ def add_again(world, options=""):
 
 def write_some(world):
     for guest in world.guests:
-        with guest.stopped():
-            for _ in range(3):
-                guest.one_request()
-            guest.disconnect()
+        guest.write_each_disk()
 
 
 # ------------------------------------------------------ the mirror's machine
@@ -203,8 +200,7 @@ def delete_volume(world):
     with world.calm():
         world.sites.create(name, MIB)
         world.deleted.append(guest)
-        guest.one_request()
-        guest.disconnect()
+        guest.write_each_disk()
         world.run_round()
         world.check(reads_all=False)
         world.retry(world.sites.alpha,
@@ -269,8 +265,7 @@ def promote_and_undo(world):
     guest = world.random.choice(world.guests)
     trial = Guest(guest.names, 0, world.sites.gamma, world.random.random())
     trial.disks = promote(world, guest)
-    trial.one_request()
-    trial.disconnect()
+    trial.write_each_disk()
     world.retry(world.sites.gamma, "mirror promote offsite --undo --yes")
 
 

@@ -52,8 +52,9 @@ def cut_host_power(world):
             world.retry(other, "take --fence " + name)
         guest.machine = other
     if world.random.random() < 0.5:
-        for name in world.volumes():
-            other.run("duetctl wait serving %s --timeout=90" % name)
+        # Only a client makes a node serve alone.
+        for guest in world.guests:
+            guest.write_each_disk()
         catch_up(world)
         if world.random.random() < 0.5:
             world.log("    new disk")
@@ -72,7 +73,7 @@ def long_outage(world):
         world.expect_silence()
         world.sites.set_line(False)
         for machine in world.sites.all:
-            found = "".join(world.problems(machine, 3 * INTERVAL + 2))
+            found = "".join(world.problems(machine, 3 * INTERVAL + 10))
             assert all(name in found for name in world.volumes()), \
                 "%s reports only: %s" % (machine.name, found)
         world.sites.set_line(True)

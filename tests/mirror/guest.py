@@ -113,8 +113,7 @@ class Guest:
                 self.handles.clear()
                 time.sleep(0.1)
 
-    def one_request(self):
-        index = self.random.randrange(len(self.disks))
+    def one_request(self, index):
         disk = self.disks[index]
         is_zero = not self.burst and self.random.random() < 0.3
         blocks = 64 if self.burst or is_zero else self.random.randint(1, 8)
@@ -129,12 +128,18 @@ class Guest:
                          else one.pwrite(data, offset))
         self.burst -= self.burst > 0
 
+    def write_each_disk(self):
+        with self.busy:
+            for index in range(len(self.disks)):
+                self.one_request(index)
+            self.disconnect()
+
     def run(self):
         try:
             while True:
                 time.sleep(0.002 if self.burst else 0.25)
                 with self.busy:
-                    self.one_request()
+                    self.one_request(self.random.randrange(len(self.disks)))
         except (nbd.Error, AssertionError) as error:
             self.error = "guest of %s: %s" % (self.names, error)
 

@@ -20,7 +20,7 @@ DIFFERENT = 5                   # the exit status for damaged data
 class World:
     def __init__(self, seed, file_system, pause):
         self.random = random.Random(seed)
-        self.sites = Sites("dead=8000", "proxy-timeout=8000", disk_mib=512,
+        self.sites = Sites("dead=8000", "proxy-timeout=8000", disk_mib=768,
                            file_system=file_system)
         self.pause = pause              # scales all times without a step
         self.guests = []
@@ -53,18 +53,16 @@ class World:
     def pulls(self):
         return self.starters == [self.sites.gamma]
 
-    def sync(self, command="sync"):
-        return random.choice(self.starters).run(
-            "duetctl mirror %s offsite" % command, check=False,
-            timeout=PATIENCE)
+    def running_starters(self):
+        return [one for one in self.starters if one.process.poll() is None]
 
     def run_rounds(self):
         while True:
             time.sleep(12 * random.random())
-            # The assertion fails if a host is off.
+            # A fault can make the round fail.
             with self.in_round, contextlib.suppress(AssertionError):
-                if not self.is_calm:
-                    self.sync()
+                if not self.is_calm and (machines := self.running_starters()):
+                    duetctl(random.choice(machines), "mirror sync offsite")
 
     def wait(self, seconds):
         time.sleep(seconds * self.pause)
@@ -132,8 +130,7 @@ class World:
             assert not guest.error, guest.error
 
     def run_round(self, command="sync"):
-        self.retry(self.random.choice([one for one in self.starters
-                                       if one.process.poll() is None]),
+        self.retry(self.random.choice(self.running_starters()),
                    "mirror %s offsite" % command)
 
     # ---------------------------------------------------------------- states

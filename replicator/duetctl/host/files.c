@@ -132,7 +132,8 @@ files_save_text (const char *path, const char *text, mode_t mode)
     complain (
       "%s: %s", path,
       errno == ENOTDIR || errno == ELOOP
-        ? "a symbolic link or a file stands in the place of its folder.  Remove that."
+        ? "a symbolic link or a file stands in the place of its folder.  "
+          "Remove that."
         : fileio_error (errno, path));
   close_quietly (folder);
   return saved;

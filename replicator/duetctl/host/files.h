@@ -3,8 +3,8 @@
  * files.h: small files that duetctl keeps.  A function that fails prints an
  * error, unless its comment says otherwise.
  *
- * DATA_FOLDER belongs to the user duet, and duetctl runs as root.  So below that
- * folder, no read, change or deletion follows a symbolic link.
+ * DATA_FOLDER belongs to the user duet, and duetctl runs as root.  So below
+ * that folder, no read, change or deletion follows a symbolic link.
  */
 #ifndef DUET_DUETCTL_FILES_H
 #define DUET_DUETCTL_FILES_H

@@ -19,8 +19,8 @@ access_key (const char *name, json_t **public_key)
                            "-C",         "",   "-f", path,      NULL };
   const char *derive[] = { "ssh-keygen", "-y", "-f", path, NULL };
 
-  /* A power cut can leave a damaged key.  ssh-keygen needs the folder, and would
-   * ask before it overwrites.
+  /* A power cut can leave a damaged key.  ssh-keygen needs the folder, and
+   * would ask before it overwrites.
    */
   if (run_quietly (derive) != 0 && files_save_text (path, "", 0600) &&
       unlink (path) == 0)

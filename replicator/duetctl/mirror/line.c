@@ -8,7 +8,6 @@
  * notices a dead line within SILENCE_MS, even while the other side waits for a
  * slow disk.  sshd alone would notice it only after hours.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
@@ -16,7 +15,6 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-#include <unistd.h>
 #include <zstd.h>
 
 #include "base/clock.h"

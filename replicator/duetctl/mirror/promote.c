@@ -41,10 +41,9 @@ save_steps (const struct mirror *mirror)
 static bool
 set_step (const struct mirror *mirror, json_t *entry, const char *step)
 {
+  json_object_del (entry, "step");
   if (step != NULL)
     json_object_set_new (entry, "step", json_string (step));
-  else
-    json_object_del (entry, "step");
   return save_steps (mirror);
 }
 

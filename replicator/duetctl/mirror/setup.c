@@ -299,8 +299,8 @@ install_all (const char *name, json_t *hosts, json_t *order)
   return done && install (name, order, true);
 }
 
-/* Returns the hosts to which this machine connects, and sets *IS_MIRROR.  Stored
- * names are checked too, because the user duet can replace the catalog.
+/* Returns the hosts to which this machine connects, and sets *IS_MIRROR.
+ * Stored names are checked too, because the user duet can replace the catalog.
  */
 static json_t *
 read_hosts (const struct command_line *line, bool *is_mirror)

@@ -27,9 +27,9 @@ struct source {
 json_t *source_serve (struct source *source, enum round_mode mode);
 void source_end (struct source *source);
 
-/* Describes the volume NAME with the keys "volume", "id", "settings" and "group".  The id
- * is null if the node does not answer.  If GROUP is NULL, the disks of a guest
- * of Proxmox VE form a group.
+/* Describes the volume NAME with the keys "volume", "id", "settings" and
+ * "group".  The id is null if the node does not answer.  If GROUP is NULL, the
+ * disks of a guest of Proxmox VE form a group.
  */
 json_t *source_volume (const char *name, const char *group);
 /* Lists the volumes that a mirror covers, on the pair.  If MIRROR has no

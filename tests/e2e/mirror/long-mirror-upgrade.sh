@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: BSD-3-Clause
-# A pair and a mirror of the release dabd9366 are upgraded one machine at a time,
-# in both orders, and keep all states.  Each side connects in turn.
+# A pair and a mirror of the release dabd9366 are upgraded one machine at a
+# time, in both orders, and keep all states.  Each side connects in turn.
 . "$(dirname "$0")/../lib/functions.sh"
 . tests/e2e/lib/mirror-functions.sh
 . tests/e2e/lib/release-functions.sh

@@ -6,7 +6,8 @@
 
 [ -z "$SAN" ] || skip 'the installed units cannot load a sanitized plugin'
 require_root
-require_command faketime vde_switch wirefilter /lib/systemd/systemd /usr/sbin/sshd
+require_command faketime vde_switch wirefilter /lib/systemd/systemd \
+  /usr/sbin/sshd
 [ -c /dev/net/tun ] || skip 'no /dev/net/tun here'
 findmnt -t cgroup2 > /dev/null || skip 'no cgroup2 here'
 
