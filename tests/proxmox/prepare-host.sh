@@ -36,10 +36,13 @@ create ()
   cp "$key.pub" "$here/home/.ssh/authorized_keys"
   cp "$key" "$upper/etc/ssh/ssh_host_ed25519_key"
   cp "$key.pub" "$upper/etc/ssh/ssh_host_ed25519_key.pub"
-  # The default key exchange takes several times as long.
+  # With -r, sshd does not load its libraries again for each connection.
+  mkdir -p "$upper/etc/default"
+  echo SSHD_OPTS=-r > "$upper/etc/default/ssh"
+  # The default key exchange and cipher need more processor time.
   printf '%s\n' 'HostKey /etc/ssh/ssh_host_ed25519_key' \
-    'KexAlgorithms curve25519-sha256' 'PasswordAuthentication no' \
-    'MaxStartups 100' 'PidFile /run/host-is-up' \
+    'KexAlgorithms curve25519-sha256' 'Ciphers aes128-gcm@openssh.com' \
+    'PasswordAuthentication no' 'MaxStartups 100' 'PidFile /run/host-is-up' \
     'Subsystem sftp internal-sftp' > "$upper/etc/ssh/sshd_config"
 }
 
