@@ -239,14 +239,6 @@ def state_on(member: Member, step: Step) -> Optional[Volume]:
     return volume_on(member, found.popitem()[0]) if found else None
 
 
-def repeat_interrupted_rollback(world: World, step: Step) -> None:
-    """The manual asks for this, and the nodes refuse clients until then."""
-    at = step.guest.owner
-    if "rollback was interrupted" in at.status(step.guest.volume())["reason"]:
-        world.log("    the rollback is repeated")
-        at.call(*step.call)
-
-
 def wait_for_result(world: World, step: Step, has_succeeded: bool) -> bool:
     """Returns true if the step has taken effect."""
     allowed = [step.after] if has_succeeded else [step.after, step.before]
@@ -256,8 +248,6 @@ def wait_for_result(world: World, step: Step, has_succeeded: bool) -> bool:
         try:
             if text := faults.task_problem(world):
                 return text
-            if step.call[0] == "volume_snapshot_rollback" and not has_succeeded:
-                repeat_interrupted_rollback(world, step)
             found[:] = [state_on(one, step) for one in world.cluster.members]
             assert found[0] == found[1] and found[0] in allowed, \
                 "the hosts have %s instead of one of %s" % (found, allowed)
