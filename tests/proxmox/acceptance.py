@@ -189,7 +189,8 @@ def _() -> None:
     for at in beta, alpha:
         one = call(at, "storage_info")[STORE]
         assert one["active"], one
-        same(one["total"], DISK_MIB * MIB)
+        size = beta.run("df -B1 --output=size /var/lib/duet").stdout.split()[1]
+        same(one["total"], int(size))
         assert one["avail"] < (DISK_MIB - 300) * MIB, one
         assert one["avail"] + one["used"] <= one["total"], one
     beta.run("rm /var/lib/duet/other")
