@@ -65,10 +65,10 @@ on_machine beta duetctl status vm --json | jq -e .arbiter.reached
 echo '--- a second run keeps all, also what the user has changed'
 on_machine alpha sed -i 's/^when-full=.*/when-full=drop-snapshots # mine/' \
   /etc/duet/pair.conf
-files='cat /etc/duet/pair.{conf,psk,nbd.psk} .ssh/{known_hosts,authorized_keys}'
-on_machine alpha bash -c "$files" > "$dir/before"
+print_files='cat /etc/duet/pair.{conf,*psk} .ssh/{known_hosts,authorized_keys}'
+on_machine alpha bash -c "$print_files" > "$dir/before"
 succeeds 'Volumes in sync: 1'
-on_machine alpha bash -c "$files" | diff "$dir/before" -
+on_machine alpha bash -c "$print_files" | diff "$dir/before" -
 
 echo '--- beta is reinstalled'
 reinstall beta
