@@ -63,8 +63,8 @@ bool prepare_survey (struct setup *setup);
  */
 char *prepare_plan_space (const struct setup *setup, enum host host);
 bool prepare_space (const struct setup *setup);
-/* Installs setup->packages on the other host.  If that host keeps an older duet,
- * drops each setting with which its nodes would not start.
+/* Installs setup->packages on the other host.  If that host keeps an older
+ * duet, drops each setting with which its nodes would not start.
  */
 bool prepare_packages (struct setup *setup);
 /* Lets root of each host log in on the other one, and tests that. */
