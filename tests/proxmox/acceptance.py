@@ -535,7 +535,8 @@ def _() -> None:
         call(at, "storage_info")    # broadcasts this host's free space
     for at in both:
         used = call(at, "storage_info")[STORE]["used"]
-        assert used < 8 * MIB, "%s: %d bytes are used" % (at.name, used)
+        # An empty ext4 reserves 16 MiB.
+        assert used < 24 * MIB, "%s: %d bytes are used" % (at.name, used)
     alpha.run("duet-proxmox remove --storage=%s --yes" % STORE)
     for at in both:
         assert STORE not in call(at, "config")["ids"]
