@@ -7,7 +7,7 @@
 #include <glob.h>
 
 #include "check-etcd-client.h"
-#include "arbiter/etcd.h"
+#include "arbiter/arbiter.h"
 
 #define KEY    "/duet/0123456789abcdef"
 /* KEY in base64. */
@@ -570,6 +570,40 @@ START_TEST (another_cluster_is_refused)
 }
 END_TEST
 
+/* A key with a generation of its volume, in base64. */
+#define GENERATION_AT(revision)                                               \
+  FAKE_OK ("{" HEADER ",\"kvs\":[{\"key\":\"" KEY64                           \
+           "\",\"mod_revision\":\"" revision "\",\"value\":\""                \
+           "eyJkdWV0IjoxLCJ2b2x1bWUiOiIwMTIzNDU2Nzg5YWJjZGVmIiwiZ2VuZXJhdGlv" \
+           "biI6eyJlcG9jaCI6NywiaWQiOiIwMTIzNDU2Nzg5YWJjZGVmIn0sInBhcmVudCI6" \
+           "bnVsbCwia2luZCI6InNvbG8iLCJtYWtlciI6IjAxMjM0NTY3ODlhYmNkZWYiLCJw" \
+           "cmltYXJ5IjpudWxsLCJtZW1iZXJzIjpbIjAxMjM0NTY3ODlhYmNkZWYiXX0="     \
+           "\"}],\"count\":\"1\"}")
+
+/* After a restore, other keys have raised the cluster's revision again. */
+START_TEST (an_older_key_is_refused)
+{
+  struct fake fake = { .range.text = GENERATION_AT ("4") };
+  const uint64_t volume = 0x0123456789abcdef;
+  struct arbiter_answer answer;
+  char error[ETCD_REASON_MAX];
+
+  fake_start (&fake);
+  struct arbiter_config config = { .etcd.urls = fake.url, .prefix = "/duet/" };
+  struct arbiter *arbiter = arbiter_new (&config, error, sizeof error);
+  arbiter_read (arbiter, volume, &answer);
+  ck_assert (answer.understood && !arbiter_has_lost_data (arbiter));
+  fake.range.text = GENERATION_AT ("3");
+  arbiter_read (arbiter, volume, &answer);
+  ck_assert_int_eq (answer.result, ARBITER_UNREACHABLE);
+  arbiter_forget (arbiter);
+  arbiter_read (arbiter, volume, &answer);
+  ck_assert (answer.understood && arbiter_has_lost_data (arbiter));
+  arbiter_free (arbiter);
+  fake_stop (&fake);
+}
+END_TEST
+
 START_TEST (bad_token)
 {
   static const char *const bad[] = {
@@ -703,6 +737,7 @@ main (void)
   tcase_add_test (false_one, refused_writes_are_noticed);
   tcase_add_test (false_one, unknown_becomes_known);
   tcase_add_test (false_one, another_cluster_is_refused);
+  tcase_add_test (false_one, an_older_key_is_refused);
   tcase_add_loop_test (false_one, bad_token, 0, 4);
   tcase_add_test (false_one, stop_ends_a_call);
   tcase_add_test (false_one, urls);
