@@ -586,7 +586,6 @@ START_TEST (an_older_key_is_refused)
   struct fake fake = { .range.text = GENERATION_AT ("4") };
   const uint64_t volume = 0x0123456789abcdef;
   struct arbiter_answer answer;
-  char error[ETCD_REASON_MAX];
 
   fake_start (&fake);
   struct arbiter_config config = { .etcd.urls = fake.url, .prefix = "/duet/" };
