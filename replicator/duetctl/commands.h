@@ -173,7 +173,7 @@ static inline bool
 commands_needs_text (const struct command_line *line, const json_t *answer)
 {
   if (answer != NULL && is_given (line, OPTION_JSON))
-    duetctl_show_json (answer);
+    terminal_show_json (answer);
   return answer != NULL && !is_given (line, OPTION_JSON);
 }
 

@@ -64,7 +64,7 @@ run_at_node (struct command_line *line)
   if (line->socket != NULL)
     return run_at_socket (line);
   if (line->volume == NULL && strcmp (line->command->name, "status") == 0 &&
-      !is_given (line, OPTION_WATCH) && has_several_volumes ())
+      !is_given (line, OPTION_WATCH) && volumes_are_several ())
     return list_volumes (NULL, is_given (line, OPTION_JSON));
   found = scope == SCOPE_FUTURE_NODE ? find_future_node (line->volume, volume)
                                      : find_node (line->volume, volume);
@@ -109,7 +109,7 @@ run_command (struct command_line *line, int count, char **words)
   if (line->command->scope == SCOPE_ANY)
     return line->command->run (line);
   if (line->command->scope == SCOPE_VOLUMES)
-    return check_access () ? line->command->run (line) : EXIT_REFUSED;
+    return volumes_check_access () ? line->command->run (line) : EXIT_REFUSED;
   return run_at_node (line);
 }
 

@@ -25,8 +25,7 @@ ESTABLISHED = {
     "replicator/core/structures/range-locks.c": ["ranges"],
     "replicator/duetctl": ["run"],  # run_NAME is the command NAME
     "replicator/duetctl/host/find-node.c": ["find_future_node"],
-    "replicator/duetctl/status/list.c": ["has_several_volumes"],
-    "replicator/duetctl/volume/volumes.c": ["check_access", "is_volume"],
+    "replicator/duetctl/host/volumes.c": ["is_volume"],
     "replicator/format/generation.c": ["gen"],
     "replicator/store/change-detector.c": ["detector"],
     "replicator/store/disk-identity.c": ["identity"],

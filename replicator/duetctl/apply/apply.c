@@ -37,7 +37,7 @@ load_pair (struct apply *apply, struct volume_conf *pair)
 
   conf_free (apply->pair);
   apply->pair = pair;
-  if (pair == NULL || !new_conf_check_pair (pair))
+  if (pair == NULL || !conf_files_check_pair (pair))
     return false;
   me = conf_this_node (pair, host);
   if (me == -1) {
@@ -80,7 +80,7 @@ prepare (struct apply *apply, apply_editor *edit, const void *context)
 {
   enum peer_answer peer;
 
-  if (!load_pair (apply, new_conf_read_pair ()))
+  if (!load_pair (apply, conf_files_read_pair ()))
     return EXIT_REFUSED;
   if (edit != NULL) {
     CLEANUP_FREE char *text = edit (
@@ -95,7 +95,7 @@ prepare (struct apply *apply, apply_editor *edit, const void *context)
               apply->pair->path);
     return EXIT_REFUSED;
   }
-  peer = run_reach_peer (apply->peer_via, apply->nodes[THERE]);
+  peer = remote_reach (apply->peer_via, apply->nodes[THERE]);
   if (peer == PEER_AWAY)
     complain ("%s cannot be reached at %s.  This command needs both hosts.",
               apply->nodes[THERE]->name, apply->nodes[THERE]->address);
@@ -315,7 +315,7 @@ apply_carry_out (struct apply *apply, const struct command_line *line)
   if (status != EXIT_OK)
     return report_unchanged (apply, status);
   if (plan_show (apply) && !is_given (line, OPTION_YES) &&
-      !duetctl_confirm ("Apply this plan?"))
+      !terminal_confirm ("Apply this plan?"))
     return report_unchanged (apply, EXIT_REFUSED);
   if (!shared_files_commit (apply->files) || !write_task (apply))
     return report_unchanged (apply, EXIT_REFUSED);
@@ -377,7 +377,7 @@ static int
 apply_file (struct apply *apply, const struct command_line *line)
 {
   const char *path = line->options[OPTION_FROM];
-  json_auto_t *text = path != NULL ? shared_files_text (path) : NULL;
+  json_auto_t *text = path != NULL ? conf_files_text (path) : NULL;
   bool ready = path == NULL ||
     (text != NULL && apply_use_pair (apply, json_string_value (text)));
 

@@ -58,8 +58,8 @@ ask_status (const struct work *work)
 static bool
 needs_operator (const json_t *status)
 {
-  return node_commands_status_is (status, "diverged") ||
-    node_commands_status_is (status, "failed") ||
+  return format_status_is (status, "diverged") ||
+    format_status_is (status, "failed") ||
     json_is_object (json_object_get (status, "diverged")) ||
     is_true (status, "paused");
 }
@@ -69,7 +69,7 @@ is_resyncing (const json_t *status)
 {
   return is_true (json_object_get (status, "peer"), "connected") &&
     (json_is_object (json_object_get (status, "resync")) ||
-     node_commands_status_is (status, "syncing"));
+     format_status_is (status, "syncing"));
 }
 
 /* A volume without a client does not resync a blank node, because the lost copy
@@ -122,7 +122,7 @@ wait_in_sync (const struct work *work)
     uint64_t before = snapshots;
 
     status = ask_status (work);
-    in_sync = node_commands_status_is (status, "insync");
+    in_sync = format_status_is (status, "insync");
     snapshots = in_sync ? missing_snapshots (work, status) : 0;
     if (snapshots != before)
       until_ms = clock_ms () + (in_sync ? SNAPSHOT_MS : CONNECT_MS);
@@ -134,9 +134,9 @@ wait_in_sync (const struct work *work)
     refusals += !confirm_copy (work, status);
     progress_show_waiting (&progress, status);
     json_decref (status);
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   }
-  progress_clear_line ();
+  terminal_clear_line ();
   if (!in_sync)
     report_state (work, "not in sync", status);
   else if (snapshots > 0)
@@ -219,8 +219,8 @@ is_primary (const struct work *work, enum host host)
 {
   json_auto_t *node = ask_status (work);
 
-  return node_commands_status_is (
-    host == HERE ? node : json_object_get (node, "peer"), "primary");
+  return format_status_is (host == HERE ? node : json_object_get (node, "peer"),
+                           "primary");
 }
 
 /* Makes HOST the primary, if the other host is.  Just after a restart, a node
@@ -242,7 +242,7 @@ switch_to (const struct work *work, enum host host)
       break;
     }
     json_decref (answer);
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   }
   return status == EXIT_OK;
 }

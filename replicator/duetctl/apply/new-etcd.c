@@ -65,7 +65,7 @@ act_on_key (const struct apply *apply, const char *name,
     arbiter = survey_open_etcd (conf, error, sizeof error);
   while (arbiter != NULL && !(done = action (arbiter, id)) &&
          clock_ms () < until_ms)
-    duetctl_sleep_ms (RETRY_MS);
+    run_sleep_ms (RETRY_MS);
   if (!done && problem != NULL)
     complain ("%s: %s.  Check %s, and run the command again.", name, problem,
               conf_value (conf, "etcd"));

@@ -33,7 +33,7 @@ shared_files_is_key (const struct conf_line *line)
 static bool
 add_file (json_t *files, const char *path)
 {
-  if (json_object_set_new (files, path, shared_files_text (path)) == 0)
+  if (json_object_set_new (files, path, conf_files_text (path)) == 0)
     return true;
   complain ("%s: %s.", path,
             access (path, R_OK) == -1 ? strerror (errno)
@@ -64,11 +64,11 @@ shared_files_read (const struct volume_conf *pair)
 {
   json_auto_t *files = json_object ();
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  bool good = add_keys (files, pair, NULL) && list_read_volumes (&volumes);
+  bool good = add_keys (files, pair, NULL) && volumes_list (&volumes);
 
   for (size_t i = 0; good && i < volumes.count; i++) {
     const struct volume_conf *conf = volumes.list[i].conf;
-    json_auto_t *text = conf != NULL ? shared_files_text (conf->path) : NULL;
+    json_auto_t *text = conf != NULL ? conf_files_text (conf->path) : NULL;
 
     if (text != NULL &&
         inherit_is_of_pair (conf, json_string_value (text), pair))

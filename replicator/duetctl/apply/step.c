@@ -26,7 +26,7 @@ store_files (const json_t *request)
 
   json_object_foreach (json_object_get (request, "files"), path, text)
     if (!json_is_string (text) ||
-        !shared_files_write (path, json_string_value (text)))
+        !conf_files_write (path, json_string_value (text)))
       return false;
   return true;
 }
@@ -45,9 +45,9 @@ check_ports (const char *name, const char *path, const char *text)
 
   if (conf == NULL)
     complain ("%s", error);
-  if (conf == NULL || !list_read_volumes (&volumes))
+  if (conf == NULL || !volumes_list (&volumes))
     return false;
-  taken = new_conf_port_taken (&volumes, name, conf, 0);
+  taken = ports_find_taken (&volumes, name, conf, 0);
   if (taken != 0)
     complain ("%s: its port %u is in use on the host that lacks the volume.\n"
               "If a rename was interrupted, run duetctl finish on both hosts.",
@@ -63,7 +63,7 @@ store_conf (const json_t *request)
   CLEANUP_FREE char *path = conf_path (name);
 
   return path != NULL && (is_volume (name) || check_ports (name, path, text)) &&
-    shared_files_write (path, text);
+    conf_files_write (path, text);
 }
 
 static bool
@@ -159,7 +159,7 @@ step_answer (void)
   json_auto_t *answer = carry_out (request);
 
   /* A failed step is an answer too, so that it differs from a failed ssh. */
-  duetctl_show_json (answer != NULL ? answer : json_false ());
+  terminal_show_json (answer != NULL ? answer : json_false ());
   return EXIT_OK;
 }
 
@@ -168,8 +168,7 @@ ask_peer (struct apply *apply, const json_t *request)
 {
   const char *words[] = { "apply", "--second", NULL };
   const struct conf_node *peer = apply->nodes[THERE];
-  json_t *answer = run_on_peer_with_input (apply->peer_via, peer, words,
-                                           request);
+  json_t *answer = remote_send (apply->peer_via, peer, words, request);
 
   if (json_is_object (answer))
     return answer;

@@ -317,7 +317,7 @@ static json_t *
 describe_volume (const struct wanted *wanted, const char *name)
 {
   char error[CONF_ERROR], *path = conf_path (name);
-  json_t *text = path != NULL ? shared_files_text (path) : NULL, *entry;
+  json_t *text = path != NULL ? conf_files_text (path) : NULL, *entry;
   CLEANUP_CONF struct volume_conf *conf = text == NULL
     ? NULL
     : conf_parse_in_pair (path, json_string_value (text), wanted->pair_text,
@@ -358,7 +358,7 @@ describe_volumes (const struct wanted *wanted, const char *only)
   enum task_kind kind;
   DIR *folder;
 
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return NULL;
   entries = json_object ();
   for (size_t i = 0; i < volumes.count; i++) {
@@ -449,7 +449,7 @@ changed_files (json_t *files)
   const char *path;
 
   json_object_foreach (files, path, text) {
-    json_auto_t *stored = shared_files_text (path);
+    json_auto_t *stored = conf_files_text (path);
 
     if (!json_equal (stored, text))
       json_object_set_new (changed, path, json_true ());

@@ -150,7 +150,7 @@ limit_rate (const struct backup *backup)
   due_ms = backup->copied * 1000 / rate;
   passed_ms = clock_ms () - backup->began_ms;
   if (due_ms > passed_ms)
-    duetctl_sleep_ms (due_ms - passed_ms);
+    run_sleep_ms (due_ms - passed_ms);
 }
 
 static void

@@ -53,7 +53,7 @@ qcow2_await_unlock (const char *file)
   if (fd == -1)
     return true;
   while ((locked = has_lock (fd)) && clock_ms () - began_ms < ENDING_MS)
-    duetctl_sleep_ms (RETRY_MS);
+    run_sleep_ms (RETRY_MS);
   close (fd);
   return !locked;
 }

@@ -136,8 +136,7 @@ complain_of_clients (const json_t *names)
 static json_t *
 ask_without_clients (const struct rollback *rollback, int *status)
 {
-  for (uint64_t until_ms = clock_ms () + LEAVE_MS;;
-       duetctl_sleep_ms (POLL_MS)) {
+  for (uint64_t until_ms = clock_ms () + LEAVE_MS;; run_sleep_ms (POLL_MS)) {
     json_auto_t *node = ask_for_status (rollback->socket, status);
 
     if (rollback->force || format_get_connections (node) == 0 ||
@@ -453,15 +452,15 @@ resume (struct rollback_request *request, const json_t *task)
   json_auto_t *node = NULL;
   int status;
 
-  while (!node_commands_status_is (node, "insync") &&
-         !node_commands_status_is (node, "solo")) {
+  while (!format_status_is (node, "insync") &&
+         !format_status_is (node, "solo")) {
     if (clock_ms () > until_ms) {
       complain ("%s: the rollback waits until this copy is known to be "
                 "current.  See: duetctl status %s",
                 request->volume, request->volume);
       return EXIT_UNREACHABLE;
     }
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
     json_decref (node);
     node = ask_status_quietly (request->socket);
   }
@@ -540,7 +539,7 @@ check_room (const struct rollback_request *request, const char *volumes,
   CLEANUP_FREE char *file = volume_file (request->volume, conf);
   json_auto_t *sockets = snapshot_group_sockets (volumes);
   json_auto_t *node = via != NULL && peer != NULL
-    ? run_on_peer_for_json (via, peer, words)
+    ? remote_ask (via, peer, words)
     : NULL;
   json_t *socket, *there = json_object_get (node, "space");
   struct free_space here;
@@ -573,7 +572,7 @@ rollback_check (const struct rollback_request *request, const char *volumes,
     status = snapshot_check_readable (request->socket, volume, name);
   if (status != EXIT_OK)
     return status;
-  if (node_commands_status_is (node, "syncing")) {
+  if (format_status_is (node, "syncing")) {
     complain ("%s: the copy of this host is being resynced.  Repeat the "
               "rollback after: duetctl wait insync %s",
               volume, volume);

@@ -220,7 +220,7 @@ run_group_delete (const struct command_line *line)
   if (first == EXIT_OK && json_array_size (done) == 0)
     return refuse_missing (name);
   if (first == EXIT_OK && is_given (line, OPTION_JSON))
-    duetctl_show_json (result);
+    terminal_show_json (result);
   return first;
 }
 

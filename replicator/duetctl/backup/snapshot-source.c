@@ -115,7 +115,7 @@ open_again (struct snapshot_source *source)
   while (!open_from (source, source->node + 1, false)) {
     if (clock_ms () - began_ms > TIMEOUT_MS)
       return false;
-    duetctl_sleep_ms (RETRY_MS);
+    run_sleep_ms (RETRY_MS);
   }
   return true;
 }

@@ -140,8 +140,8 @@ delete_there (const char *via, const char *volume, const char *what,
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   const struct conf_node *peer = volume_other_node (conf);
 
-  if (peer != NULL && run_reach_peer (via, peer) == PEER_READY)
-    return run_on_peer_quietly (via, peer, words) == EXIT_OK;
+  if (peer != NULL && remote_reach (via, peer) == PEER_READY)
+    return remote_run_quietly (via, peer, words) == EXIT_OK;
   if (peer != NULL)
     complain ("%s cannot be reached.  Its node will %s the snapshot when the "
               "nodes\nare connected again.",

@@ -11,7 +11,7 @@
 #include "host.h"
 
 struct volume_conf *
-new_conf_read_pair (void)
+conf_files_read_pair (void)
 {
   CLEANUP_FREE char *path = conf_path (PAIR_NAME);
   char error[CONF_ERROR] = "out of memory";
@@ -28,7 +28,7 @@ new_conf_read_pair (void)
 }
 
 bool
-new_conf_check_pair (const struct volume_conf *pair)
+conf_files_check_pair (const struct volume_conf *pair)
 {
   for (size_t i = 0; i < pair->count; i++) {
     const struct conf_line *line = &pair->lines[i];
@@ -45,7 +45,7 @@ new_conf_check_pair (const struct volume_conf *pair)
 }
 
 json_t *
-shared_files_text (const char *path)
+conf_files_text (const char *path)
 {
   struct textfile file;
   json_t *text;
@@ -58,9 +58,9 @@ shared_files_text (const char *path)
 }
 
 bool
-shared_files_write (const char *path, const char *text)
+conf_files_write (const char *path, const char *text)
 {
-  json_auto_t *old = shared_files_text (path);
+  json_auto_t *old = conf_files_text (path);
   bool same = old != NULL && strcmp (json_string_value (old), text) == 0;
   struct stat folder;
 

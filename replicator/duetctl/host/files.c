@@ -142,14 +142,12 @@ files_save_text (const char *path, const char *text, mode_t mode)
 static bool
 save_json (const char *path, const json_t *content, mode_t mode)
 {
-  char *text = json_dumps (content, JSON_COMPACT | JSON_ENCODE_ANY);
-  bool saved;
+  CLEANUP_FREE char *text = json_dumps (content,
+                                        JSON_COMPACT | JSON_ENCODE_ANY);
 
   if (text == NULL && content != NULL)
     abort ();
-  saved = files_save_text (path, text, mode);
-  free (text);
-  return saved;
+  return files_save_text (path, text, mode);
 }
 
 bool

@@ -134,7 +134,7 @@ find_only_node (char name[CONF_VOLUME])
 char *
 find_node (const char *volume, char name[CONF_VOLUME])
 {
-  if (!check_access ())
+  if (!volumes_check_access ())
     return NULL;
   return volume != NULL ? find_named_node (volume, name)
                         : find_only_node (name);

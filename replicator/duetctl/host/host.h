@@ -23,14 +23,14 @@ bool is_volume (const char *name);
 /* Can this user read the folder of the volumes?  Returns false after printing
  * an error.
  */
-bool check_access (void);
+bool volumes_check_access (void);
 /* Reports that WORD is not a volume, and suggests a similar name. */
 void volume_report_missing (const char *word);
 
 /* Does this machine have more than one volume? */
-bool has_several_volumes (void);
+bool volumes_are_several (void);
 /* Finds the volumes of this machine.  Returns false after printing an error. */
-bool list_read_volumes (struct volumes *volumes);
+bool volumes_list (struct volumes *volumes);
 /* Returns the content of NAME.conf, or NULL if it is missing or invalid. */
 struct volume_conf *volume_read_conf (const char *name);
 /* Returns the status of the volume's node on this machine, or NULL if the node
@@ -60,17 +60,17 @@ bool names_is_holder (const char *host, const char *holder);
 /* ------------------------------------------------------------- conf-files.c */
 
 /* Returns the content of pair.conf, or NULL after printing an error. */
-struct volume_conf *new_conf_read_pair (void);
+struct volume_conf *conf_files_read_pair (void);
 /* Checks that pair.conf has no per-volume key, such as file= or size=.  Returns
  * false after printing an error.
  */
-bool new_conf_check_pair (const struct volume_conf *pair);
+bool conf_files_check_pair (const struct volume_conf *pair);
 /* Returns the text of the file PATH, or NULL if it cannot be read. */
-json_t *shared_files_text (const char *path);
+json_t *conf_files_text (const char *path);
 /* Gives the file PATH the content TEXT, durably.  A file that has this content
  * keeps its timestamp.  Returns false after printing an error.
  */
-bool shared_files_write (const char *path, const char *text);
+bool conf_files_write (const char *path, const char *text);
 
 /* ------------------------------------------------------------------ ports.c */
 
@@ -80,14 +80,14 @@ enum { NUMBER_MAX = 999 };
  * Returns one that another volume or a program uses on this node, or 0 if all
  * are free.  PAIR is the content of pair.conf.
  */
-unsigned new_conf_port_taken (const struct volumes *volumes, const char *name,
-                              const struct volume_conf *pair, long number);
+unsigned ports_find_taken (const struct volumes *volumes, const char *name,
+                           const struct volume_conf *pair, long number);
 /* Looks up a base port in PAIR, and returns that port plus NUMBER.  KEY selects
  * the port: "link-port", "nbd-port", "http" or "proxy-http".  Returns 0 if KEY
  * is not set.
  */
-unsigned new_conf_port_of_number (const struct volume_conf *pair,
-                                  const char *key, long number);
+unsigned ports_of_number (const struct volume_conf *pair, const char *key,
+                          long number);
 
 /* ------------------------------------------------------------------ units.c */
 

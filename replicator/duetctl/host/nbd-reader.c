@@ -196,7 +196,7 @@ nbd_reader_check_snapshot (const struct nbd_reader_backup_options *options)
    */
   while (!(same = is_one_snapshot (options, export, why)) &&
          clock_ms () - began_ms < CATCH_UP_MS)
-    duetctl_sleep_ms (RETRY_MS);
+    run_sleep_ms (RETRY_MS);
   if (!same)
     complain ("%s: %s.", options->name,
               why[0] != '\0'

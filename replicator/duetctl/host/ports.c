@@ -42,8 +42,7 @@ port_of_conf (const struct volume_conf *conf, const char *key)
 }
 
 unsigned
-new_conf_port_of_number (const struct volume_conf *pair, const char *key,
-                         long number)
+ports_of_number (const struct volume_conf *pair, const char *key, long number)
 {
   unsigned base = port_of_conf (pair, key);
 
@@ -84,11 +83,11 @@ is_listened_on (sa_family_t family, unsigned port)
 }
 
 unsigned
-new_conf_port_taken (const struct volumes *volumes, const char *name,
-                     const struct volume_conf *pair, long number)
+ports_find_taken (const struct volumes *volumes, const char *name,
+                  const struct volume_conf *pair, long number)
 {
   for (size_t k = 0; k < KEYS; k++) {
-    unsigned port = new_conf_port_of_number (pair, keys[k], number);
+    unsigned port = ports_of_number (pair, keys[k], number);
 
     if (port == 0)
       continue;

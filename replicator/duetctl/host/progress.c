@@ -32,7 +32,7 @@ progress_watch_interrupt (void)
 {
   struct sigaction action = { .sa_handler = on_interrupt };
 
-  if (progress_on_terminal ())
+  if (terminal_is_used ())
     sigaction (SIGINT, &action, NULL);
 }
 
@@ -41,7 +41,7 @@ progress_check_interrupt (const char *message)
 {
   if (!interrupted)
     return;
-  progress_clear_line ();
+  terminal_clear_line ();
   complain ("%s", message);
   signal (SIGINT, SIG_DFL);
   raise (SIGINT);
@@ -68,10 +68,10 @@ progress_show (struct progress *progress, const char *name)
     progress->since_ms = now_ms;
     progress->from_bytes = done;
   }
-  progress_clear_line ();
-  if (!progress_on_terminal ())
+  terminal_clear_line ();
+  if (!terminal_is_used ())
     return;
-  status_show_bar (stdout, name, done, total);
+  terminal_show_bar (stdout, name, done, total);
   printf ("of %s", format_size (total, size));
   if (progress->speed > 0)
     printf (", %s left", format_clock (progress_left_s (progress), rest));
@@ -89,8 +89,8 @@ progress_show_waiting (struct progress *progress, const json_t *status)
     return;
   }
   *progress = (struct progress){ .since_ms = 0 };
-  progress_clear_line ();
-  if (progress_on_terminal () && status != NULL)
+  terminal_clear_line ();
+  if (terminal_is_used () && status != NULL)
     printf ("%s: %.60s", format_get_text (status, "state"),
             format_get_text (status, "reason"));
   fflush (stdout);
@@ -110,7 +110,7 @@ progress_follow_resync (const char *path)
 {
   struct progress progress = { .since_ms = 0 };
   uint64_t linked_ms = clock_ms ();
-  bool over = !progress_on_terminal ();
+  bool over = !terminal_is_used ();
 
   progress_watch_interrupt ();
   while (!over) {
@@ -122,7 +122,7 @@ progress_follow_resync (const char *path)
       linked_ms = clock_ms ();
     over = is_in_sync (status) || clock_ms () > linked_ms + TIMEOUT_MS;
     if (over) {
-      progress_clear_line ();
+      terminal_clear_line ();
       printf ("%s\n",
               is_in_sync (status)
                 ? "both copies are the same"
@@ -132,6 +132,6 @@ progress_follow_resync (const char *path)
       "the nodes continue in the background: duetctl status shows the "
       "progress.");
     if (!over)
-      duetctl_sleep_ms (FOLLOW_MS);
+      run_sleep_ms (FOLLOW_MS);
   }
 }

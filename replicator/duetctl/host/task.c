@@ -105,13 +105,10 @@ task_has_port (unsigned port)
   bool has = false;
 
   while (folder != NULL && !has && task_next (folder, volume, &kind)) {
-    json_t *task = kind == TASK_DELETE ? task_read (volume, kind) : NULL;
-    const json_t *one;
-    size_t i;
+    json_auto_t *task = kind == TASK_DELETE ? task_read (volume, kind) : NULL;
 
-    json_array_foreach (json_object_get (task, "ports"), i, one)
+    list_foreach (one, json_object_get (task, "ports"))
       has = has || json_integer_value (one) == (json_int_t) port;
-    json_decref (task);
   }
   if (folder != NULL)
     closedir (folder);
@@ -132,7 +129,7 @@ task_lock (const char *volume, bool first)
   fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   while (fd != -1 && (locked = flock (fd, LOCK_EX | LOCK_NB)) == -1 &&
          errno == EWOULDBLOCK && clock_ms () < until_ms && !run_timed_out ())
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   if (locked == -1) {
     if (fd != -1 && errno == EWOULDBLOCK)
       complain ("%s: another duetctl is still working on this volume: fuser %s "

@@ -13,7 +13,7 @@
 #include "host.h"
 
 bool
-check_access (void)
+volumes_check_access (void)
 {
   const char *path = conf_folder ();
 
@@ -135,13 +135,13 @@ volume_is_on_peer (const char *via, const struct conf_node *peer,
                    const char *name, bool fallback)
 {
   const char *words[] = { "list", "--json", NULL };
-  json_auto_t *list = run_on_peer_for_json (via, peer, words);
+  json_auto_t *list = remote_ask (via, peer, words);
 
   return list != NULL ? list_find (list, "volume", name) != NULL : fallback;
 }
 
 bool
-list_read_volumes (struct volumes *volumes)
+volumes_list (struct volumes *volumes)
 {
   char error[CONF_ERROR];
   bool read = volumes_read (volumes, error);
@@ -152,7 +152,7 @@ list_read_volumes (struct volumes *volumes)
 }
 
 bool
-has_several_volumes (void)
+volumes_are_several (void)
 {
   CLEANUP_VOLUMES struct volumes volumes = read_quietly ();
 

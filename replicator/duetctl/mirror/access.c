@@ -27,7 +27,7 @@ access_key (const char *name, json_t **public_key)
     run_program (create);
   *public_key = fileio_commit (path) == 0 ? run_for_text (derive, "", 0) : NULL;
   if (*public_key != NULL)
-    return shared_files_text (path);
+    return conf_files_text (path);
   complain ("%s cannot be created.  Install openssh-client.", path);
   return NULL;
 }
@@ -81,7 +81,7 @@ access_host_keys (void)
   json_auto_t *paths = files_glob ("/etc/ssh/ssh_host_*_key.pub");
 
   list_foreach (path, paths)
-    json_array_append_new (keys, shared_files_text (json_string_value (path)));
+    json_array_append_new (keys, conf_files_text (json_string_value (path)));
   return keys;
 }
 

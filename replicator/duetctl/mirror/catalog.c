@@ -323,7 +323,7 @@ catalog_name_state (const struct mirror *mirror, const json_t *group,
 
   while (now = (uint64_t) time (NULL),
          (name = free_name (group, now)) == now + 1)
-    duetctl_sleep_ms (50);
+    run_sleep_ms (50);
   if (name != now && pair_time != 0 && pair_time <= UINT32_MAX &&
       free_name (group, pair_time) == pair_time)
     name = pair_time;

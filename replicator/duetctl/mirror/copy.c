@@ -28,7 +28,7 @@ describe_node (char text[PATH_MAX], const char *more)
   files_format (text, "node=%s 127.0.0.1\nnbd-tls-psk=%s\n%s", host, path,
                 more);
   return files_exists (path) ||
-    shared_files_write (path, json_string_value (key));
+    conf_files_write (path, json_string_value (key));
 }
 
 static struct volume_conf *
@@ -52,7 +52,7 @@ bool
 copy_configure (const char *name, uint64_t size, bool is_copy)
 {
   CLEANUP_CONF struct volume_conf *pair = is_copy ? copy_settings ()
-                                                  : new_conf_read_pair ();
+                                                  : conf_files_read_pair ();
   char host[CONF_HOST], bytes[VALUES_TEXT];
   const struct volume_request request = { name, bytes, .number = -1 };
   struct creation creation = { &request, pair,
@@ -96,8 +96,9 @@ copy_prepare_pair (void)
   const char *path = files_text ("%s/" PAIR_NAME ".conf", conf_folder ());
   char text[PATH_MAX], host[CONF_HOST];
   bool exists = is_volume (PAIR_NAME) ||
-    (describe_node (text, KEEP_LINE) && shared_files_write (path, text));
-  CLEANUP_CONF struct volume_conf *pair = exists ? new_conf_read_pair () : NULL;
+    (describe_node (text, KEEP_LINE) && conf_files_write (path, text));
+  CLEANUP_CONF struct volume_conf *pair = exists ? conf_files_read_pair ()
+                                                 : NULL;
   bool is_node = pair != NULL && conf_this_node (pair, host) != -1;
 
   if (pair != NULL && !is_node)

@@ -149,7 +149,7 @@ end_ssh (struct line *line)
   while (line->ssh != 0 && waitpid (line->ssh, NULL, WNOHANG) == 0) {
     if (clock_ms () >= until_ms)
       kill (line->ssh, SIGKILL);
-    duetctl_sleep_ms (5);
+    run_sleep_ms (5);
   }
   line->ssh = 0;
 }
@@ -298,7 +298,7 @@ pace (struct line *line, size_t count)
     line->due_us = now_us - slice_us;
   line->due_us += count * 1000000 / line->rate;
   if (line->due_us > now_us)
-    duetctl_sleep_ms ((line->due_us - now_us) / 1000);
+    run_sleep_ms ((line->due_us - now_us) / 1000);
 }
 
 static bool

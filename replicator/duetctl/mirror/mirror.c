@@ -99,10 +99,10 @@ mirror_lock (struct mirror *mirror, bool wait)
   if (!try_lock (mirror) && wait) {
     FILE *wanted = files_lock (mirror_path (mirror->name, "wanted"), LOCK_SH);
 
-    if (progress_on_terminal ())
+    if (terminal_is_used ())
       printf ("%s: waiting for the running round to stop\n", mirror->name);
     for (int ms = 0; ms < LOCK_MS && !try_lock (mirror); ms += POLL_MS)
-      duetctl_sleep_ms (POLL_MS);
+      run_sleep_ms (POLL_MS);
     if (mirror->lock == NULL)
       complain (
         "%s: another duetctl still works on the mirror: fuser %s shows it.",

@@ -57,7 +57,7 @@ static bool
 tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t spared)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
-  bool done = list_read_volumes (&volumes);
+  bool done = volumes_list (&volumes);
 
   for (size_t i = 0; i < volumes.count; i++)
     if (volumes.list[i].conf != NULL &&

@@ -387,7 +387,7 @@ run_mirror_promote (const struct command_line *line)
     return EXIT_USAGE;
   }
   if (is_given (line, OPTION_UNDO) && !is_given (line, OPTION_YES) &&
-      !duetctl_confirm ("All writes to the promoted volumes are discarded."))
+      !terminal_confirm ("All writes to the promoted volumes are discarded."))
     return EXIT_REFUSED;
   return promote_or_hold (line, false);
 }

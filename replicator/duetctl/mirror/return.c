@@ -44,7 +44,7 @@ static void
 note_return (struct mirror *mirror, const struct sending *sending,
              const json_t *returned)
 {
-  const char *id = json_string_value (json_object_get (returned, sending->id));
+  const char *id = string_at (returned, sending->id);
   const char *name = sending->volume;
   json_t *entry = catalog_find (mirror, "promoted", name);
 
@@ -72,7 +72,7 @@ send_volumes (struct mirror *mirror, struct line *line)
   bool done;
 
   result = source_serve (&source, ROUND_NOW);
-  progress_clear_line ();
+  terminal_clear_line ();
   for (struct sending *one = source.sendings; one != NULL; one = one->next)
     note_return (mirror, one, json_object_get (result, "returned"));
   source_end (&source);
@@ -132,7 +132,7 @@ receive_volume (struct transfer *transfer, json_t *settings, const char *via)
     while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
       ;
   transfer_end (transfer);
-  progress_clear_line ();
+  terminal_clear_line ();
   if (result != TRANSFER_DONE) {
     complain ("%s was not returned.  Fix the error, and run the same command "
               "again.",
@@ -230,7 +230,7 @@ run_mirror_return (const struct command_line *line)
       (!is_second && !access_check_host (host)))
     return EXIT_USAGE;
   if (!is_second && !is_given (line, OPTION_YES) &&
-      !duetctl_confirm (
+      !terminal_confirm (
         "The promoted volumes replace the pair's volumes of the "
         "same names."))
     return EXIT_REFUSED;

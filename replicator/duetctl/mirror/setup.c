@@ -74,7 +74,7 @@ find_peer (struct volume_conf **conf)
 
   *conf = volume_read_conf (PAIR_NAME);
   if (*conf == NULL)
-    list_read_volumes (&volumes);
+    volumes_list (&volumes);
   for (size_t i = 0; i < volumes.count && *conf == NULL; i++)
     if (volume_other_node (volumes.list[i].conf) != NULL)
       *conf = volume_read_conf (volumes.list[i].name);
@@ -200,9 +200,7 @@ save_order (struct mirror *mirror, const json_t *order)
           (disk_save_catalog (mirror) && disk_save_role (mirror))) &&
     (key == NULL ||
      access_save (mirror->name, key, json_object_get (order, "host_keys"))) &&
-    access_authorize (
-           mirror->name,
-           json_string_value (json_object_get (order, "public_key"))) &&
+    access_authorize (mirror->name, string_at (order, "public_key")) &&
     set_timer (mirror->name, true) &&
     files_publish (mirror_path (mirror->name, MIRRORS_SETTINGS),
                    mirror->settings) &&
@@ -226,7 +224,7 @@ install_at (const char *name, const char *via, const struct conf_node *host,
             const json_t *order)
 {
   const char *words[] = { "mirror", "add", name, "--second", NULL };
-  json_t *keys = run_on_peer_with_input (via, host, words, order);
+  json_t *keys = remote_send (via, host, words, order);
 
   if (keys == NULL)
     complain ("%s: not set up on %s.  If no reason is shown, check that \"%s "
@@ -252,7 +250,7 @@ add_second (const char *name)
                  ? NULL
                  : source_list_pair (&(struct mirror){ .name = name })));
   if (installed)
-    duetctl_show_json (keys);
+    terminal_show_json (keys);
   return installed ? EXIT_OK : EXIT_REFUSED;
 }
 
@@ -428,7 +426,7 @@ remove_at (const char *name, const char *via, const struct conf_node *host)
 {
   const char *words[] = { "mirror", "remove", name, "--second", NULL };
 
-  if (run_on_peer (via, host, words) == EXIT_OK)
+  if (remote_run (via, host, words) == EXIT_OK)
     return true;
   complain ("%s: not removed on %s.  Run this there: duetctl mirror remove %s",
             name, host->name, name);
@@ -449,7 +447,7 @@ remove_on_pair (const struct mirror *mirror, const struct command_line *line)
   complain_silence (false);
   /* A round may still read its snapshots until its next survey. */
   if (!is_clean)
-    duetctl_sleep_ms (2 * MIRROR_STEP_MS);
+    run_sleep_ms (2 * MIRROR_STEP_MS);
   if (is_clean || own_delete_all (mirror))
     return files_remove (files_text (MIRRORS_FOLDER "/%s", mirror->name)) &&
       at_peer;
@@ -499,7 +497,7 @@ run_mirror_remove (const struct command_line *line)
     return EXIT_USAGE;
   }
   if (with_data && !is_given (line, OPTION_YES) &&
-      !duetctl_confirm ("Delete all states of this mirror?"))
+      !terminal_confirm ("Delete all states of this mirror?"))
     return EXIT_REFUSED;
   task_end (name, TASK_MIRROR);
   if (with_data)

@@ -37,7 +37,7 @@ run_mirror_list (const struct command_line *line)
   json_auto_t *list = mirrors_list ();
 
   if (is_given (line, OPTION_JSON))
-    duetctl_show_json (list);
+    terminal_show_json (list);
   else if (json_array_size (list) == 0)
     printf ("No volume has a mirror: duetctl mirror add --help\n"
             "For the disk of an earlier mirror: duetctl mirror states NAME\n");
@@ -110,7 +110,7 @@ run_mirror_states (const struct command_line *line)
         (names == NULL || list_has_text (names, text_at (entry, "volume"))))
       done &= add_states (&mirror, list, entry);
   if (is_given (line, OPTION_JSON))
-    duetctl_show_json (list);
+    terminal_show_json (list);
   else if (json_array_size (list) > 0)
     show_states (list);
   else

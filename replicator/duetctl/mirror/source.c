@@ -75,7 +75,7 @@ source_list_pair (struct mirror *mirror)
     complain ("the pair has removed this mirror.");
     return NULL;
   }
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return NULL;
   list = json_array ();
   for (size_t i = 0; i < volumes.count; i++) {

@@ -39,7 +39,7 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
                                    : EXIT_OK;
   char size[SIZE_TEXT];
 
-  progress_clear_line ();
+  terminal_clear_line ();
   list_foreach (error, errors) {
     json_auto_t *text = text_json (
       json_is_string (error) ? json_string_value (error) : "");

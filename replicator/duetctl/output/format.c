@@ -25,22 +25,16 @@ format_text (const char *format, ...)
 }
 
 uint64_t
-format_get_number (const json_t *object, const char *key)
-{
-  return number_at (object, key);
-}
-
-uint64_t
 format_get_connections (const json_t *status)
 {
-  return format_get_number (status, "connections") -
-    format_get_number (status, "idle_connections");
+  return number_at (status, "connections") -
+    number_at (status, "idle_connections");
 }
 
 const char *
 format_get_text (const json_t *object, const char *key)
 {
-  const char *value = json_string_value (json_object_get (object, key));
+  const char *value = string_at (object, key);
 
   return value != NULL ? value : "-";
 }
@@ -64,10 +58,10 @@ format_get_resync (const json_t *status, uint64_t *done, uint64_t *total)
   const json_t *resync = json_object_get (status, "resync");
   bool source = json_is_object (resync);
 
-  *done = source ? format_get_number (resync, "done_bytes")
-                 : format_get_number (status, "filling_done_bytes");
-  *total = source ? format_get_number (resync, "total_bytes")
-                  : format_get_number (status, "filling_total_bytes");
+  *done = source ? number_at (resync, "done_bytes")
+                 : number_at (status, "filling_done_bytes");
+  *total = source ? number_at (resync, "total_bytes")
+                  : number_at (status, "filling_total_bytes");
   return *total > 0;
 }
 
@@ -142,14 +136,14 @@ format_date (uint64_t seconds, char buffer[SIZE_TEXT])
 const char *
 format_holder (const json_t *holder, char buffer[HOLDER_TEXT])
 {
-  const char *fenced = json_string_value (json_object_get (holder, "fenced"));
+  const char *fenced = string_at (holder, "fenced");
   char since[SIZE_TEXT];
 
   if (!json_is_object (holder))
     return "-";
   snprintf (buffer, HOLDER_TEXT, "%s since %s",
             format_get_text (holder, "host"),
-            format_date (format_get_number (holder, "since"), since));
+            format_date (number_at (holder, "since"), since));
   if (fenced != NULL)
     snprintf (buffer + strlen (buffer), HOLDER_TEXT - strlen (buffer),
               "; %s is refused", fenced);
@@ -170,16 +164,16 @@ format_has_reason (const json_t *status, enum reason reason)
 }
 
 bool
-node_commands_status_is (const json_t *status, const char *word)
+format_status_is (const json_t *status, const char *word)
 {
   const char *state = format_get_text (status, "state");
   const json_t *peer = json_object_get (status, "peer");
   bool member = strcmp (state, "primary") == 0 || strcmp (state, "backup") == 0;
 
   if (strcmp (word, "serving") == 0)
-    return json_is_true (json_object_get (status, "serving"));
+    return is_true (status, "serving");
   if (strcmp (word, "insync") == 0)
-    return member && json_is_true (json_object_get (peer, "connected")) &&
+    return member && is_true (peer, "connected") &&
       !json_is_object (json_object_get (status, "resync"));
   return strcmp (state, word) == 0;
 }

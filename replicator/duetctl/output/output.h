@@ -46,10 +46,6 @@ json_t *complain_take (void);
 /* Explains why a connection to PATH has failed with the errno FAILED. */
 void complain_connect (const char *path, int failed);
 
-/* Returns the number at KEY, or 0 if KEY is missing.  Nodes of other versions
- * do not send all keys.
- */
-uint64_t format_get_number (const json_t *object, const char *key);
 /* Returns the number of connections of clients in a node's status.  Does not
  * count proxies that have no client.
  */
@@ -86,16 +82,16 @@ const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
 const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
 
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */
-bool node_commands_status_is (const json_t *status, const char *word);
+bool format_status_is (const json_t *status, const char *word);
 
 /* Prints an answer as --json does. */
-void duetctl_show_json (const json_t *answer);
+void terminal_show_json (const json_t *answer);
 /* Asks the user to confirm by typing "yes". */
-bool duetctl_confirm (const char *question);
-bool progress_on_terminal (void);
-void progress_clear_line (void);
+bool terminal_confirm (const char *question);
+bool terminal_is_used (void);
+void terminal_clear_line (void);
 /* Shows the progress in percent, rounded down, so that 100 % means complete. */
-void status_show_bar (FILE *out, const char *name, uint64_t done,
-                      uint64_t total);
+void terminal_show_bar (FILE *out, const char *name, uint64_t done,
+                        uint64_t total);
 
 #endif /* DUET_DUETCTL_OUTPUT_H */

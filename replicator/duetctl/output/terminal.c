@@ -8,7 +8,7 @@
 #include "output.h"
 
 void
-duetctl_show_json (const json_t *answer)
+terminal_show_json (const json_t *answer)
 {
   json_dumpf (answer, stdout,
               JSON_INDENT (2) | JSON_ENCODE_ANY | JSON_PRESERVE_ORDER);
@@ -16,7 +16,7 @@ duetctl_show_json (const json_t *answer)
 }
 
 bool
-duetctl_confirm (const char *question)
+terminal_confirm (const char *question)
 {
   char line[16];
 
@@ -27,22 +27,22 @@ duetctl_confirm (const char *question)
 }
 
 bool
-progress_on_terminal (void)
+terminal_is_used (void)
 {
   return isatty (STDOUT_FILENO) != 0;
 }
 
 void
-progress_clear_line (void)
+terminal_clear_line (void)
 {
-  if (progress_on_terminal ()) {
+  if (terminal_is_used ()) {
     printf ("\r\033[K");
     fflush (stdout);
   }
 }
 
 void
-status_show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
+terminal_show_bar (FILE *out, const char *name, uint64_t done, uint64_t total)
 {
   enum { WIDTH = 20 };
   double part = total > 0 ? (double) done / (double) total : 1;

@@ -50,7 +50,7 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
   int first = EXIT_OK;
   size_t failed = 0;
 
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return EXIT_REFUSED;
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];
@@ -186,7 +186,7 @@ discard_refusal (const json_t *node)
 static bool
 is_diverged (const json_t *node)
 {
-  return node_commands_status_is (node, "diverged") ||
+  return format_status_is (node, "diverged") ||
     json_is_object (json_object_get (node, "diverged"));
 }
 
@@ -255,7 +255,7 @@ run_discard_all (const struct command_line *line)
     for_each_volume (&target, show_one);
   }
   if (json_object_size (target.shown) == 0 ||
-      duetctl_confirm ("Discard these copies of this host?"))
+      terminal_confirm ("Discard these copies of this host?"))
     status = for_each_volume (&target, discard_one);
   else
     complain ("nothing was changed.");
@@ -275,7 +275,7 @@ verify_skip_reason (const struct target *target, const json_t *node)
   uint64_t now_s = (uint64_t) time (NULL);
 
   if (is_true (json_object_get (node, "peer"), "serving") ||
-      node_commands_status_is (node, "backup"))
+      format_status_is (node, "backup"))
     return "this node is not primary";
   if (is_given (target->line, OPTION_SCHEDULED) && compared_s <= now_s &&
       now_s - compared_s < RECENT_S)

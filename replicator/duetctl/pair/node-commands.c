@@ -88,7 +88,7 @@ confirm_and_resync (const struct command_line *line, const char *question,
 {
   int status;
 
-  if (!is_given (line, OPTION_YES) && !duetctl_confirm (question)) {
+  if (!is_given (line, OPTION_YES) && !terminal_confirm (question)) {
     complain ("nothing was changed.");
     json_decref (request);
     return EXIT_REFUSED;
@@ -265,7 +265,7 @@ report_timeout (const json_t *status, const char *word)
 
   if (status == NULL)
     complain ("gave up waiting for %s: the node cannot be reached.", word);
-  else if (!node_commands_status_is (status, word))
+  else if (!format_status_is (status, word))
     complain ("gave up waiting for %s: the node is %s: %s.", word,
               format_get_text (status, "state"),
               format_get_text (status, "reason"));
@@ -290,7 +290,7 @@ run_wait (const struct command_line *line)
   for (;;) {
     json_auto_t *status = ask_status_quietly (line->socket);
     bool reached = status != NULL &&
-      node_commands_status_is (status, line->words[0]) &&
+      format_status_is (status, line->words[0]) &&
       (!is_given (line, OPTION_SNAPSHOTS) || has_replicated_snapshots (status));
 
     if (status == NULL && access (line->socket, W_OK) == -1 &&
@@ -301,12 +301,12 @@ run_wait (const struct command_line *line)
     if (reached ||
         (is_given (line, OPTION_TIMEOUT) &&
          clock_ms () - began_ms >= line->timeout_ms)) {
-      progress_clear_line ();
+      terminal_clear_line ();
       if (!reached)
         report_timeout (status, line->words[0]);
       return reached ? EXIT_OK : EXIT_TIMEOUT;
     }
     progress_show_waiting (&progress, status);
-    duetctl_sleep_ms (WAIT_POLL_MS);
+    run_sleep_ms (WAIT_POLL_MS);
   }
 }

@@ -38,7 +38,7 @@ static void
 await_result (const char *path, bool here, json_t *answer)
 {
   for (uint64_t until_ms = clock_ms () + RESULT_MS; clock_ms () < until_ms;
-       duetctl_sleep_ms (RESULT_POLL_MS)) {
+       run_sleep_ms (RESULT_POLL_MS)) {
     json_auto_t *node = ask_status_quietly (path);
     const json_t *peer = json_object_get (node, "peer");
     bool has_succeeded = is_true (here ? node : peer, "serving");
@@ -49,7 +49,7 @@ await_result (const char *path, bool here, json_t *answer)
       json_object_set (answer, "status", node);
     }
     /* If the old primary continues alone, the switchover has failed. */
-    if (has_succeeded || node_commands_status_is (here ? peer : node, "solo")) {
+    if (has_succeeded || format_status_is (here ? peer : node, "solo")) {
       json_object_del (answer, "undecided");
       return;
     }
@@ -62,7 +62,7 @@ switchover_ask (const char *path, const char *to, bool end_plain)
   uint64_t began_us = clock_us ();
   json_t *answer, *node = ask (path, json_pack ("{s:s}", "command", "status"));
   bool here = strcmp (to, "this") == 0 ||
-    (strcmp (to, "other") == 0 && !node_commands_status_is (node, "primary"));
+    (strcmp (to, "other") == 0 && !format_status_is (node, "primary"));
 
   if (node == NULL)
     return NULL;
@@ -83,7 +83,7 @@ switchover_here (const char *path, const json_t *node)
 {
   int status = EXIT_OK;
 
-  if (!is_true (node, "serving") || node_commands_status_is (node, "primary"))
+  if (!is_true (node, "serving") || format_status_is (node, "primary"))
     json_decref (
       ask_check_answer (switchover_ask (path, "this", false), &status));
   return status;

@@ -57,7 +57,7 @@ read_choice (const char *option, const char *value, const char *const words[3])
 static int
 refresh (const struct takeover_request *request, const char *list)
 {
-  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   char host[CONF_HOST];
   int me = pair != NULL ? conf_this_node (pair, host) : -1, status = EXIT_OK;
   json_auto_t *volumes = NULL, *names = list != NULL ? list_split (list) : NULL;
@@ -110,6 +110,6 @@ run_takeover (const struct command_line *line)
     &request, line->words[0],
     request.dry_run || is_given (line, OPTION_JSON) ? &result : NULL);
   if (result != NULL)
-    duetctl_show_json (result);
+    terminal_show_json (result);
   return status;
 }

@@ -118,7 +118,7 @@ bool
 take_has_client (const char *volume, uint64_t leave_ms)
 {
   for (uint64_t until_ms = clock_ms () + leave_ms;
-       clients_count_here (volume) > 0; duetctl_sleep_ms (POLL_MS))
+       clients_count_here (volume) > 0; run_sleep_ms (POLL_MS))
     if (clock_ms () > until_ms)
       return true;
   return false;

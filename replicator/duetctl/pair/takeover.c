@@ -97,7 +97,7 @@ is_outdated (const struct takeover *takeover)
 static bool
 is_state (const struct takeover *takeover, const char *state)
 {
-  return node_commands_status_is (takeover->status, state);
+  return format_status_is (takeover->status, state);
 }
 
 /* Returns the record that this host needs now, or NULL for none. */
@@ -306,7 +306,7 @@ examine_patiently (struct takeover *takeover)
     takeover->request->records != NULL && clock_ms () < until_ms &&
     !is_state (takeover, "failed") &&
     (is_online ? takeover->action != ACTION_NONE : is_connected (takeover)))
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   return status;
 }
 
@@ -381,7 +381,7 @@ check_unused_there (const struct takeover *takeover)
   if (takeover->request->other != OTHER_ONLINE || via == NULL)
     return true;
 
-  json_auto_t *hosts = run_on_peer_for_json_quietly (
+  json_auto_t *hosts = remote_ask_quietly (
     via, volume_other_node (takeover->conf), words);
   if (number_at (json_array_get (hosts, 0), "proxy_connections") > 0)
     complain ("%s is in use on %s.  Stop its guest first.", name, other);
@@ -462,8 +462,7 @@ find_problems (const struct takeover *takeover)
   const struct takeover_request *request = takeover->request;
   size_t count = request->snapshot != NULL ? 2 : sizeof kinds / sizeof *kinds;
 
-  for (uint64_t until_ms = clock_ms () + PROBLEM_MS;;
-       duetctl_sleep_ms (POLL_MS)) {
+  for (uint64_t until_ms = clock_ms () + PROBLEM_MS;; run_sleep_ms (POLL_MS)) {
     json_auto_t *status = ask_status_quietly (takeover->socket);
     json_auto_t *all = status != NULL ? problems_of_status (status) : NULL;
     json_auto_t *problems = json_array ();

@@ -44,17 +44,16 @@ is_outdated (const json_t *status)
 static int
 wait_insync (const char *path, const char *volume)
 {
-  for (uint64_t until_ms = clock_ms () + START_MS;;
-       duetctl_sleep_ms (POLL_MS)) {
+  for (uint64_t until_ms = clock_ms () + START_MS;; run_sleep_ms (POLL_MS)) {
     json_auto_t *node = ask_status_quietly (path);
 
-    if (node_commands_status_is (node, "insync")) {
+    if (format_status_is (node, "insync")) {
       printf ("%s: runs %s, in sync\n", volume,
               format_get_text (node, "version"));
       return EXIT_OK;
     }
     /* A resync may take hours, so the time limit does not apply to it. */
-    if (clock_ms () > until_ms && !node_commands_status_is (node, "syncing")) {
+    if (clock_ms () > until_ms && !format_status_is (node, "syncing")) {
       complain ("%s: restarted, but not in sync: %s: %s.", volume,
                 format_get_text (node, "state"),
                 format_get_text (node, "reason"));
@@ -68,14 +67,14 @@ restart_member (const char *path, const char *volume, const json_t *node)
 {
   int status = EXIT_OK;
 
-  if (!node_commands_status_is (node, "insync")) {
+  if (!format_status_is (node, "insync")) {
     complain ("%s: not restarted, because the pair is not in sync: %s: %s.\n"
               "When it is (duetctl wait insync), run this command again.",
               volume, format_get_text (node, "state"),
               format_get_text (node, "reason"));
     return EXIT_REFUSED;
   }
-  if (node_commands_status_is (node, "primary"))
+  if (format_status_is (node, "primary"))
     status = ask_to (
       path, json_pack ("{s:s, s:s}", "command", "switchover", "to", "peer"));
   if (status != EXIT_OK)
@@ -90,9 +89,8 @@ restart_member (const char *path, const char *volume, const json_t *node)
 static bool
 is_out_of_service (const json_t *node)
 {
-  return node_commands_status_is (node, "failed") ||
-    node_commands_status_is (node, "waiting") ||
-    node_commands_status_is (node, "candidate");
+  return format_status_is (node, "failed") ||
+    format_status_is (node, "waiting") || format_status_is (node, "candidate");
 }
 
 static int
@@ -178,7 +176,7 @@ restart_given (const struct command_line *line, bool always)
     restart_node (&all, path, name);
     free (path);
   }
-  else if (line->socket == NULL && !check_access ())
+  else if (line->socket == NULL && !volumes_check_access ())
     return EXIT_REFUSED;
   else
     restart_running (&all, line->socket);

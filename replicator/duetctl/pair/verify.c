@@ -16,10 +16,10 @@ show_comparison (const json_t *verify, bool active)
   uint64_t speed = number_at (verify, "bytes_per_second");
   char size[SIZE_TEXT], rate[SIZE_TEXT], rest[SIZE_TEXT];
 
-  progress_clear_line ();
-  if (!active || !progress_on_terminal ())
+  terminal_clear_line ();
+  if (!active || !terminal_is_used ())
     return;
-  status_show_bar (stdout, "verify", checked, total);
+  terminal_show_bar (stdout, "verify", checked, total);
   printf ("of %s, %s/s", format_size (total, size), format_size (speed, rate));
   if (speed > 0 && total > checked)
     printf (", %s left", format_clock ((total - checked) / speed, rest));
@@ -70,7 +70,7 @@ run_verify (const struct command_line *line)
     progress_watch_interrupt ();
   while (active) {
     json_decref (answer);
-    duetctl_sleep_ms (PROGRESS_MS);
+    run_sleep_ms (PROGRESS_MS);
     if (run_was_interrupted ()) /* only verify --all catches signals */
       json_decref (ask_quietly (
         path, json_pack ("{s:s, s:b}", "command", "verify", "stop", 1)));

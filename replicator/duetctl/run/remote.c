@@ -122,15 +122,15 @@ run_there (const char *peer_via, const struct conf_node *node,
 }
 
 int
-run_on_peer (const char *peer_via, const struct conf_node *node,
-             const char *const *words)
+remote_run (const char *peer_via, const struct conf_node *node,
+            const char *const *words)
 {
   return run_there (peer_via, node, words, RUN_ALL, COMMAND_MS);
 }
 
 int
-run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
-                     const char *const *words)
+remote_run_quietly (const char *peer_via, const struct conf_node *node,
+                    const char *const *words)
 {
   return run_there (peer_via, node, words, RUN_SILENT, COMMAND_MS);
 }
@@ -176,23 +176,22 @@ ask_there (const char *peer_via, const struct conf_node *node,
 }
 
 json_t *
-run_on_peer_for_json (const char *peer_via, const struct conf_node *node,
-                      const char *const *words)
+remote_ask (const char *peer_via, const struct conf_node *node,
+            const char *const *words)
 {
   return ask_there (peer_via, node, words, "", false);
 }
 
 json_t *
-run_on_peer_for_json_quietly (const char *peer_via,
-                              const struct conf_node *node,
-                              const char *const *words)
+remote_ask_quietly (const char *peer_via, const struct conf_node *node,
+                    const char *const *words)
 {
   return ask_there (peer_via, node, words, "", true);
 }
 
 json_t *
-run_on_peer_with_input (const char *peer_via, const struct conf_node *node,
-                        const char *const *words, const json_t *input)
+remote_send (const char *peer_via, const struct conf_node *node,
+             const char *const *words, const json_t *input)
 {
   CLEANUP_FREE char *text = json_dumps (input, JSON_COMPACT);
 
@@ -216,7 +215,7 @@ has_ssh (const char *peer_via, const struct conf_node *node)
 }
 
 enum peer_answer
-run_reach_peer (const char *peer_via, const struct conf_node *node)
+remote_reach (const char *peer_via, const struct conf_node *node)
 {
   const char *words[] = { "--version", NULL };
   int status = run_there (peer_via, node, words, RUN_ERRORS,

@@ -23,32 +23,29 @@ enum peer_answer {
 };
 
 /* Can duetctl run on NODE?  PEER_VIA is the program that connects, like ssh. */
-enum peer_answer run_reach_peer (const char *peer_via,
-                                 const struct conf_node *node);
+enum peer_answer remote_reach (const char *peer_via,
+                               const struct conf_node *node);
 
 enum { PEER_LOST = 255 }; /* exit status of ssh if the connection fails */
 
 /* Runs duetctl with WORDS on NODE.  Returns its exit status, or PEER_LOST. */
-int run_on_peer (const char *peer_via, const struct conf_node *node,
-                 const char *const *words);
-/* Like run_on_peer, but discards the output. */
-int run_on_peer_quietly (const char *peer_via, const struct conf_node *node,
-                         const char *const *words);
-/* Like run_on_peer, but returns the output as JSON, or NULL after an error. */
-json_t *run_on_peer_for_json (const char *peer_via,
-                              const struct conf_node *node,
-                              const char *const *words);
-/* Like run_on_peer_for_json, but discards error messages. */
-json_t *run_on_peer_for_json_quietly (const char *peer_via,
-                                      const struct conf_node *node,
-                                      const char *const *words);
-/* Like run_on_peer_for_json, with the time limit of run_on_peer.  INPUT is sent
+int remote_run (const char *peer_via, const struct conf_node *node,
+                const char *const *words);
+/* Like remote_run, but discards the output. */
+int remote_run_quietly (const char *peer_via, const struct conf_node *node,
+                        const char *const *words);
+/* Like remote_run, but returns the output as JSON, or NULL after an error. */
+json_t *remote_ask (const char *peer_via, const struct conf_node *node,
+                    const char *const *words);
+/* Like remote_ask, but discards error messages. */
+json_t *remote_ask_quietly (const char *peer_via, const struct conf_node *node,
+                            const char *const *words);
+/* Like remote_ask, with the time limit of remote_run.  INPUT is sent
  * as standard input, so it may contain secrets.
  */
-json_t *run_on_peer_with_input (const char *peer_via,
-                                const struct conf_node *node,
-                                const char *const *words, const json_t *input);
-/* Like run_on_peer, with the user's standard input and without a time limit. */
+json_t *remote_send (const char *peer_via, const struct conf_node *node,
+                     const char *const *words, const json_t *input);
+/* Like remote_run, with the user's standard input and without a time limit. */
 int remote_forward (const char *peer_via, const struct conf_node *node,
                     const char *const *words);
 

@@ -81,7 +81,7 @@ run_release_signals (void)
 }
 
 void
-duetctl_sleep_ms (uint64_t ms)
+run_sleep_ms (uint64_t ms)
 {
   struct timespec pause = { .tv_sec = (time_t) (ms / 1000),
                             .tv_nsec = (long) (ms % 1000) * 1000000 };

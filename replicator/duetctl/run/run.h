@@ -57,6 +57,6 @@ bool run_timed_out (void);
 bool run_was_interrupted (void);
 /* From now on, SIGINT, SIGTERM and SIGHUP end duetctl at once. */
 void run_release_signals (void);
-void duetctl_sleep_ms (uint64_t ms);
+void run_sleep_ms (uint64_t ms);
 
 #endif /* DUET_DUETCTL_RUN_H */

@@ -135,7 +135,7 @@ create_key (const char *name)
   CLEANUP_FREE char *path = format_text ("%s/%s", conf_folder (), name);
 
   return access (path, F_OK) == 0 ||
-    shared_files_write (path, json_string_value (key));
+    conf_files_write (path, json_string_value (key));
 }
 
 bool
@@ -144,5 +144,5 @@ pair_text_create (const struct setup *setup)
   CLEANUP_FREE char *text = pair_text_edit (NULL, "", setup);
 
   return create_key ("pair.psk") && create_key ("pair.nbd.psk") &&
-    shared_files_write (setup->path, text);
+    conf_files_write (setup->path, text);
 }

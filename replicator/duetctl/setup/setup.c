@@ -167,7 +167,7 @@ change_pair (const struct setup *setup, const struct command_line *line)
 
   if (via != NULL && !is_given (line, OPTION_PEER_VIA))
     next.peer_via = strchr (via, '=') + 1;
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return EXIT_REFUSED;
   /* At a terminal, the user also confirms the plan for existing volumes. */
   if (is_given (line, OPTION_YES) || volumes.count == 0 ||
@@ -202,7 +202,7 @@ set_up (struct setup *setup, const struct command_line *line)
 
   if (!prepare_survey (setup) || !make_plan (setup) ||
       !show_plan (setup, line->options[OPTION_WITNESS]) ||
-      !(is_given (line, OPTION_YES) || duetctl_confirm ("Continue?"))) {
+      !(is_given (line, OPTION_YES) || terminal_confirm ("Continue?"))) {
     complain ("the pair with %s was not set up or changed.",
               setup->destination);
     return EXIT_REFUSED;

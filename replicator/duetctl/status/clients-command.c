@@ -22,7 +22,7 @@ run_clients (const struct command_line *line)
   if (is_given (line, OPTION_JSON)) {
     json_auto_t *hosts = clients_find (&query);
 
-    duetctl_show_json (hosts);
+    terminal_show_json (hosts);
   }
   else
     clients_show (&query);

@@ -85,15 +85,14 @@ other_host (const struct client_query *query)
 
   if (query->peer_via == NULL)
     return host_json (query->peer->name, NULL, NULL);
-  answer = run_on_peer_for_json_quietly (query->peer_via, query->peer, clients);
+  answer = remote_ask_quietly (query->peer_via, query->peer, clients);
   host = json_incref (json_array_get (answer, 0));
   if (host != NULL)
     json_object_set_new (host, "host", json_string (query->peer->name));
   else {
     /* An older duetctl does not have the command "clients". */
     json_decref (answer);
-    answer = run_on_peer_for_json_quietly (query->peer_via, query->peer,
-                                           status);
+    answer = remote_ask_quietly (query->peer_via, query->peer, status);
     host = host_json (query->peer->name, NULL, answer);
   }
   json_decref (answer);
@@ -193,7 +192,7 @@ clients_check_none (const struct client_query *query)
   /* A client that has just disconnected is still counted briefly. */
   while (has_clients (hosts) && clock_ms () < until_ms) {
     json_decref (hosts);
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
     hosts = clients_find (query);
   }
   if (has_clients (hosts)) {

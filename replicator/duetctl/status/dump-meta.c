@@ -490,7 +490,7 @@ run_dump_meta (const struct command_line *line)
   if (dump == NULL || (!json && complain_data_file (path, reason)))
     return EXIT_REFUSED;
   if (json)
-    duetctl_show_json (dump);
+    terminal_show_json (dump);
   else
     show_meta (dump);
   if (reason != META_OK)

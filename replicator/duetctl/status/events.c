@@ -112,7 +112,7 @@ run_events (const struct command_line *line)
     json_decref (answer);
     if (is_given (line, OPTION_ONCE) || ferror (stdout) || is_pipe_closed ())
       return EXIT_OK;
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
     answer = ask_quietly (path,
                           json_pack ("{s:s, s:I}", "command", "events", "after",
                                      (json_int_t) seen.number));

@@ -111,7 +111,7 @@ show_json (json_t *list, const struct volumes *volumes, const char *peer_via)
       json_array_append_new (warnings, json_string (exposure_warning));
     json_object_set (volume, "hosts", hosts);
   }
-  duetctl_show_json (list);
+  terminal_show_json (list);
 }
 
 static void
@@ -143,7 +143,7 @@ list_volumes (const char *peer_via, bool json)
   struct settings settings;
   CLEANUP_VOLUMES struct volumes volumes = { 0 };
 
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return EXIT_REFUSED;
   list = volumes_json (&volumes, -1);
   if (list == NULL)
@@ -192,9 +192,8 @@ static json_t *
 other_host (const char *peer_via, const struct conf_node *peer)
 {
   const char *words[] = { "list", "--hosts", "--json", NULL };
-  json_auto_t *list = peer_via != NULL
-    ? run_on_peer_for_json (peer_via, peer, words)
-    : NULL;
+  json_auto_t *list = peer_via != NULL ? remote_ask (peer_via, peer, words)
+                                       : NULL;
   json_t *host = json_array_get (list, 0), *found;
 
   found = json_pack ("{s:s, s:O?, s:O?}", "host", peer->name, "free_bytes",
@@ -207,7 +206,7 @@ json_t *
 list_hosts_json (const char *peer_via)
 {
   char host[CONF_HOST];
-  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   json_t *hosts = json_array ();
   int me = pair != NULL ? conf_this_node (pair, host) : -1;
 
@@ -228,7 +227,7 @@ list_hosts (const char *peer_via, bool json)
   int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
 
   if (json)
-    duetctl_show_json (hosts);
+    terminal_show_json (hosts);
   else if (status == EXIT_OK)
     printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
   list_foreach (host, json ? NULL : hosts) {

@@ -196,7 +196,7 @@ show_resync (FILE *out, const json_t *status)
   }
   if (done > total)
     done = total;
-  status_show_bar (out, "resync", done, total);
+  terminal_show_bar (out, "resync", done, total);
   fprintf (out, "%s of %s", size_text (done), size_text (total));
   if (is_true (resync, "waiting"))
     fprintf (out, ", waiting as number %" PRIu64,
@@ -439,7 +439,7 @@ status_watch (const char *path, uint64_t times)
 
   for (uint64_t i = 0; times == 0 || i < times; i++) {
     if (i > 0)
-      duetctl_sleep_ms (WATCH_MS);
+      run_sleep_ms (WATCH_MS);
 
     json_auto_t *status = ask_quietly (
       path, json_pack ("{s:s}", "command", "status"));

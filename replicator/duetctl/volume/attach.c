@@ -125,7 +125,7 @@ await_device (const char *volume, const char *name)
                 "volume\nis attached later.",
                 volume);
     }
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   }
   return index;
 }
@@ -138,7 +138,7 @@ show_device (const char *volume, const char *name, int index)
 
   snprintf (link, sizeof link, "/dev/%s", name);
   while (access (link, F_OK) == -1 && clock_ms () < until_ms)
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   if (access (link, F_OK) == -1) {
     complain ("%s is attached as /dev/nbd%d, but udev has not made %s.", volume,
               index, link);

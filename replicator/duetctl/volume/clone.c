@@ -116,13 +116,13 @@ copy_plan (const struct image *image, const struct plan *plan, int to)
   for (size_t i = 0; i < plan->count && copied; i++) {
     copied = copy_extent (image->nbd, to, &plan->list[i], buffer);
     done += plan->list[i].length;
-    if (progress_on_terminal ()) {
-      progress_clear_line ();
-      status_show_bar (stdout, "copy", done, plan->total);
+    if (terminal_is_used ()) {
+      terminal_clear_line ();
+      terminal_show_bar (stdout, "copy", done, plan->total);
       fflush (stdout);
     }
   }
-  progress_clear_line ();
+  terminal_clear_line ();
   free (buffer);
   return copied;
 }

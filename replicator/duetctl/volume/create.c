@@ -142,10 +142,10 @@ await_peer (const struct creation *creation)
     json_decref (status);
     status = volume_ask_status (name, NULL);
     ready = status != NULL &&
-      (node_commands_status_is (status, "insync") ||
-       node_commands_status_is (status, "solo"));
+      (format_status_is (status, "insync") ||
+       format_status_is (status, "solo"));
     if (!ready)
-      duetctl_sleep_ms (POLL_MS);
+      run_sleep_ms (POLL_MS);
   }
   if (ready && creation->pair->node_count == CONF_NODES && !creation->alone) {
     use_once (name);
@@ -224,7 +224,7 @@ create_on_peer (const struct creation *creation, bool attempt)
   status = delete_resume (request->name, true);
   if (status != EXIT_OK)
     return status;
-  status = run_on_peer (request->peer_via, peer, words);
+  status = remote_run (request->peer_via, peer, words);
   if (status != EXIT_OK && status != EXIT_TAKEN && status != PEER_LOST)
     complain ("%s: not created on %s (%s %s).", request->name, peer->name,
               request->peer_via, reach_address (peer));
@@ -458,7 +458,7 @@ finish_on_peer (struct creation *creation)
   while (status != EXIT_OK && status != PEER_LOST && clock_ms () < until_ms) {
     if (units_is_connected (name))
       return EXIT_OK;
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   }
   return status == EXIT_TAKEN ? EXIT_REFUSED : status;
 }
@@ -504,14 +504,14 @@ let_peer_finish (struct creation *creation)
 
   if (!is_on_peer (creation))
     return true;
-  peer = run_reach_peer (request->peer_via, peer_of (creation));
+  peer = remote_reach (request->peer_via, peer_of (creation));
   creation->peer_is_away = peer == PEER_AWAY;
   /* Skip this step in "duetctl finish", or each node would wait for the other.
    */
   if (peer == PEER_READY && !task_is_finishing ())
-    creation->peer_has_finished = run_on_peer_quietly (request->peer_via,
-                                                       peer_of (creation),
-                                                       words) == EXIT_OK;
+    creation->peer_has_finished = remote_run_quietly (request->peer_via,
+                                                      peer_of (creation),
+                                                      words) == EXIT_OK;
   return peer != PEER_REFUSES;
 }
 
@@ -591,7 +591,7 @@ create_volume (const struct volume_request *request)
   if (!check_request (request))
     return EXIT_USAGE;
   run_set_timeout (request->timeout_ms);
-  creation.pair = new_conf_read_pair ();
+  creation.pair = conf_files_read_pair ();
   if (creation.pair == NULL)
     return status;
   creation.me = conf_this_node (creation.pair, host);
@@ -601,7 +601,7 @@ create_volume (const struct volume_request *request)
   if (creation.me == -1)
     complain ("%s", nodes_explain_unlisted (creation.pair, why));
   else if (creation.path != NULL && creation.file != NULL &&
-           new_conf_check_pair (creation.pair) && prepare_pool (&creation))
+           conf_files_check_pair (creation.pair) && prepare_pool (&creation))
     status = create (&creation);
   image_close (&creation.image);
   conf_free (creation.pair);

@@ -27,10 +27,9 @@ add_volume (json_t *task, const struct volume_conf *conf, const char *file)
   char id[ID_TEXT];
 
   for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-    if (new_conf_port_of_number (conf, keys[i], 0) != 0)
-      json_array_append_new (
-        json_object_get (task, "ports"),
-        json_integer (new_conf_port_of_number (conf, keys[i], 0)));
+    if (ports_of_number (conf, keys[i], 0) != 0)
+      json_array_append_new (json_object_get (task, "ports"),
+                             json_integer (ports_of_number (conf, keys[i], 0)));
   if (existing_volume_id (conf, file, id))
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
 }
@@ -109,15 +108,15 @@ delete_on_peer (const char *name, const json_t *task)
     words[count++] = "--unused";
   if (is_true (task, "if_unused"))
     words[count++] = "--if-unused";
-  status = run_on_peer (via, &peer, words);
+  status = remote_run (via, &peer, words);
   /* An older duetctl does not know --if-unused, or even --ids. */
   if (status == EXIT_USAGE && is_true (task, "if_unused")) {
     words[--count] = NULL;
-    status = run_on_peer (via, &peer, words);
+    status = remote_run (via, &peer, words);
   }
   if (status == EXIT_USAGE && !is_true (task, "unused")) {
     words[older] = NULL;
-    status = run_on_peer (via, &peer, words);
+    status = remote_run (via, &peer, words);
   }
   if (status == EXIT_REFUSED && !volume_is_on_peer (via, &peer, name, true))
     status = EXIT_OK;
@@ -197,13 +196,12 @@ delete_plan_on_peer (const struct creation *creation, const char *id)
   /* A creation reaches the other node only after an earlier deletion. */
   if (task_exists (request->name, TASK_DELETE))
     return false;
-  task = json_pack ("{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[]}", "here", 0,
-                    "data", !creation->keeps_data, "unused", id == NULL,
-                    "peer_via", request->peer_via, "peer", peer->name,
-                    "address", peer->address, "ports",
-                    (int) new_conf_port_of_number (creation->pair, "link-port",
-                                                   creation->number),
-                    "ids");
+  task = json_pack (
+    "{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[]}", "here", 0, "data",
+    !creation->keeps_data, "unused", id == NULL, "peer_via", request->peer_via,
+    "peer", peer->name, "address", peer->address, "ports",
+    (int) ports_of_number (creation->pair, "link-port", creation->number),
+    "ids");
   if (id != NULL)
     json_array_append_new (json_object_get (task, "ids"), json_string (id));
   written = task != NULL && task_write (request->name, TASK_DELETE, task);

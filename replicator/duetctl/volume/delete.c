@@ -198,7 +198,7 @@ may_delete (const struct volume_request *request,
     return false;
   if (!request->confirmed) {
     show_volume (request, clients);
-    if (!duetctl_confirm ("Delete it?"))
+    if (!terminal_confirm ("Delete it?"))
       return false;
   }
   return !request->if_unused || clients_check_none (clients);
@@ -214,7 +214,7 @@ delete_first (const struct volume_request *request,
   int status = EXIT_REFUSED;
 
   if (request->peer_via != NULL && peer != NULL)
-    answer = run_reach_peer (request->peer_via, peer);
+    answer = remote_reach (request->peer_via, peer);
   if (answer == PEER_READY)
     clients.peer_via = request->peer_via;
   if (answer == PEER_REFUSES || !may_delete (request, &clients)) {
@@ -250,12 +250,11 @@ delete_there (const struct volume_request *request,
                           request->data ? "--data" : NULL,
                           NULL };
   bool ready = peer != NULL && request->peer_via != NULL &&
-    request->confirmed &&
-    run_reach_peer (request->peer_via, peer) == PEER_READY;
+    request->confirmed && remote_reach (request->peer_via, peer) == PEER_READY;
 
   if (ready && !may_delete (request, &clients))
     return EXIT_REFUSED;
-  if (!ready || run_on_peer (request->peer_via, peer, words) != EXIT_OK) {
+  if (!ready || remote_run (request->peer_via, peer, words) != EXIT_OK) {
     volume_report_missing (request->name);
     return EXIT_NO_VOLUME;
   }

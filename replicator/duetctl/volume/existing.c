@@ -27,7 +27,7 @@ owner_of (const char *file)
   struct volumes volumes;
   char *owner = NULL;
 
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return NULL;
   for (size_t i = 0; i < volumes.count && owner == NULL; i++) {
     CLEANUP_FREE char *data_file = volume_file (volumes.list[i].name,
@@ -208,8 +208,7 @@ existing_is_unfinished (const struct creation *creation,
     return found->begun ||
       (request->second &&
        found->conf->link_port ==
-         new_conf_port_of_number (creation->pair, "link-port",
-                                  creation->number));
+         ports_of_number (creation->pair, "link-port", creation->number));
   /* If a command of the other node arrives late, it must not delete a volume
    * that works.
    */

@@ -11,7 +11,7 @@
 
 /* Each returns the exit status, or PEER_LOST. */
 static int (*const resume[TASK_KINDS]) (const char *name) = {
-  [TASK_RENAME] = rename_finish,     [TASK_POOL] = pool_finish,
+  [TASK_RENAME] = rename_finish,     [TASK_POOL] = pool_task_finish,
   [TASK_DELETE] = delete_finish,     [TASK_CREATE] = create_finish,
   [TASK_APPLY] = apply_finish,       [TASK_WITNESS] = apply_finish_witness,
   [TASK_MIRROR] = mirror_finish_add, [TASK_PROMOTE] = mirror_finish_promote,

@@ -300,7 +300,7 @@ copy_image (const struct image *image, const char *to)
 {
   const char *words[] = { "qemu-img",
                           "convert",
-                          progress_on_terminal () ? "-p" : "-q",
+                          terminal_is_used () ? "-p" : "-q",
                           "-f",
                           image->format,
                           "-Oraw",

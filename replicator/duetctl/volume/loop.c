@@ -128,7 +128,7 @@ static bool
 wait_until (bool (*condition) (struct mapping *), struct mapping *mapping)
 {
   for (uint64_t until_ms = clock_ms () + WAIT_MS; !condition (mapping);
-       duetctl_sleep_ms (POLL_MS))
+       run_sleep_ms (POLL_MS))
     if (clock_ms () > until_ms)
       return false;
   return true;

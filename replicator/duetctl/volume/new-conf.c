@@ -57,7 +57,7 @@ print_conf (FILE *out, const struct creation *creation)
     print_value (out, "in-pool", creation->request->pool);
   for (size_t i = 0; i < 2; i++)
     fprintf (out, "%s=%u\n", ports[i],
-             new_conf_port_of_number (pair, ports[i], creation->number));
+             ports_of_number (pair, ports[i], creation->number));
   if (conf_find (pair, "clients") == NULL)
     print_value (out, "clients", "one");
   /* Without existing=yes, a new node refuses data that looks like an image. */
@@ -71,13 +71,13 @@ print_conf (FILE *out, const struct creation *creation)
         strcmp (line->key, ports[1]) == 0 || is_for_arbiter (line) ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
-    if (new_conf_port_of_number (pair, line->key, creation->number) != 0 &&
+    if (ports_of_number (pair, line->key, creation->number) != 0 &&
         colon != NULL &&
         (strcmp (line->key, "http") == 0 ||
          strcmp (line->key, "proxy-http") == 0))
       fprintf (out, "%s=%.*s:%u\n", line->key, (int) (colon - line->value),
                line->value,
-               new_conf_port_of_number (pair, line->key, creation->number));
+               ports_of_number (pair, line->key, creation->number));
     else
       print_value (out, line->key, line->value);
   }
@@ -96,7 +96,7 @@ write_conf (const struct creation *creation)
   print_conf (out, creation);
   if (fclose (out) != 0)
     abort ();
-  return shared_files_write (creation->path, text);
+  return conf_files_write (creation->path, text);
 }
 
 void
@@ -136,8 +136,8 @@ find_number (struct creation *creation, const struct volumes *volumes)
   unsigned taken = 0;
 
   for (; creation->number <= NUMBER_MAX; creation->number++) {
-    taken = new_conf_port_taken (volumes, request->name, creation->pair,
-                                 creation->number);
+    taken = ports_find_taken (volumes, request->name, creation->pair,
+                              creation->number);
     if (taken == 0 || request->number >= 0)
       break;
   }
@@ -150,7 +150,7 @@ new_conf_write (struct creation *creation)
   CLEANUP_CLOSE int folder = lock_folder ();
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 
-  if (folder == -1 || !list_read_volumes (&volumes))
+  if (folder == -1 || !volumes_list (&volumes))
     return EXIT_REFUSED;
   if (!creation->conf_written && access (creation->path, F_OK) == 0) {
     new_conf_report_volume_exists (creation);

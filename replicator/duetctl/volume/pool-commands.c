@@ -73,7 +73,7 @@ describe_all (const struct volume_conf *pair, const char *peer_via)
   const char *words[] = { "pool", "list", "--json", NULL };
   const struct conf_node *peer = volume_other_node (pair);
   json_auto_t *peer_list = peer != NULL && peer_via != NULL
-    ? run_on_peer_for_json (peer_via, peer, words)
+    ? remote_ask (peer_via, peer, words)
     : NULL;
   json_t *list = json_pack ("[o]", describe (pair, POOL_DEFAULT, peer_list));
   char name[POOL_NAME];
@@ -116,7 +116,7 @@ show_pools (const json_t *list)
 int
 run_pool_list (const struct command_line *line)
 {
-  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   json_auto_t *list = NULL;
 
   if (pair == NULL)
@@ -175,7 +175,7 @@ change_both (const struct command_line *line, const struct volume_conf *pair,
   const struct conf_node *peer = volume_other_node (pair);
   const char *peer_via = line->peer_via;
 
-  if (!pool_change (pair, line->words[0], peer_via, words, text))
+  if (!pool_task_change (pair, line->words[0], peer_via, words, text))
     return EXIT_REFUSED;
   if (peer != NULL && peer_via == NULL && !is_given (line, OPTION_SECOND))
     printf ("Run the same command on %s.\n", peer->name);
@@ -204,7 +204,7 @@ run_pool_add (const struct command_line *line)
   const char *name = line->words[0], *second = line->words[2];
   const char *words[] = { "pool",         "add",  "--second", name,
                           line->words[1], second, NULL };
-  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   const struct conf_line *old;
   CLEANUP_FREE char *text = NULL;
   CLEANUP_FREE char *value = format_text ("%s %s%s%s", name, line->words[1],
@@ -230,7 +230,7 @@ check_empty (const char *pool)
   struct volumes volumes;
   bool empty = true;
 
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return false;
   for (size_t i = 0; i < volumes.count; i++)
     if (strcmp (pools_of_volume (volumes.list[i].conf), pool) == 0) {
@@ -247,7 +247,7 @@ run_pool_remove (const struct command_line *line)
 {
   const char *name = line->words[0];
   const char *words[] = { "pool", "remove", "--second", name, NULL };
-  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   const struct conf_line *old = pair != NULL ? pools_find (pair, name) : NULL;
   CLEANUP_FREE char *text = NULL;
 

@@ -38,7 +38,7 @@ match_peer (const struct volume_conf *pair, const json_t *task)
   for (size_t i = 3; i < WORDS - 1; i++)
     words[i] = strtok_r (i == 3 ? value : NULL, " \t", &rest);
   if (peer != NULL)
-    status = run_on_peer (format_get_text (task, "peer_via"), peer, words);
+    status = remote_run (format_get_text (task, "peer_via"), peer, words);
   free (value);
   return status;
 }
@@ -53,7 +53,7 @@ resume (void)
 
   if (task == NULL)
     return EXIT_OK;
-  pair = new_conf_read_pair ();
+  pair = conf_files_read_pair ();
   status = pair != NULL ? match_peer (pair, task) : EXIT_REFUSED;
   if (status == EXIT_OK)
     task_end (PAIR_NAME, TASK_POOL);
@@ -62,7 +62,7 @@ resume (void)
 }
 
 int
-pool_finish (const char *name)
+pool_task_finish (const char *name)
 {
   CLEANUP_CLOSE int lock = task_lock (LOCK, true);
 
@@ -96,7 +96,7 @@ change_peer (const struct conf_node *peer, const char *pool,
 
   if (status != PEER_LOST)
     status = task_write (PAIR_NAME, TASK_POOL, task)
-      ? run_on_peer (peer_via, peer, words)
+      ? remote_run (peer_via, peer, words)
       : EXIT_REFUSED;
   if (status != EXIT_OK && status != PEER_LOST)
     task_end (PAIR_NAME, TASK_POOL);
@@ -108,8 +108,9 @@ change_peer (const struct conf_node *peer, const char *pool,
 }
 
 bool
-pool_change (const struct volume_conf *pair, const char *pool,
-             const char *peer_via, const char *const *words, const char *text)
+pool_task_change (const struct volume_conf *pair, const char *pool,
+                  const char *peer_via, const char *const *words,
+                  const char *text)
 {
   const struct conf_node *peer = volume_other_node (pair);
   bool done;

@@ -215,7 +215,7 @@ undo_on_peer (const char *name, const json_t *task)
   const char *via = format_get_text (task, "peer_via");
   const char *words[] = { "rename", format_get_text (task, "new_name"), name,
                           "--second", NULL };
-  int status = run_on_peer (via, &peer, words);
+  int status = remote_run (via, &peer, words);
 
   /* The other node may have refused, because another volume has the name. */
   if (status == EXIT_NO_VOLUME ||
@@ -328,7 +328,7 @@ check_unused (const struct volume_request *request,
   struct client_query clients = { request->name, conf, peer,
                                   request->peer_via };
   enum peer_answer answer = peer != NULL
-    ? run_reach_peer (request->peer_via, peer)
+    ? remote_reach (request->peer_via, peer)
     : PEER_READY;
 
   if (answer == PEER_AWAY)
@@ -344,7 +344,7 @@ rename_there (const struct volume_request *request,
 {
   const char *words[] = { "rename", request->name, request->new_name,
                           "--second", NULL };
-  int status = run_on_peer (request->peer_via, peer, words);
+  int status = remote_run (request->peer_via, peer, words);
 
   if (status == PEER_LOST)
     complain ("%s: the connection to %s was lost.  When that host is back, run "
@@ -405,7 +405,7 @@ has_two_copies (const char *name)
 {
   json_auto_t *node = volume_ask_status (name, NULL);
 
-  return node_commands_status_is (node, "insync") &&
+  return format_status_is (node, "insync") &&
     number_at (json_object_get (node, "snapshots"), "one_copy") == 0;
 }
 
@@ -434,7 +434,7 @@ rename_checked (const struct volume_request *request,
   for (uint64_t until_ms = clock_ms () + CONNECT_MS; status == EXIT_OK &&
        was_healthy && clock_ms () < until_ms &&
        !has_two_copies (request->new_name);)
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
   if (status == EXIT_OK && !request->second) {
     printf ("%s: its name is %s now\n", request->name, request->new_name);
     if (other != NULL && peer == NULL)

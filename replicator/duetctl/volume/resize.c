@@ -13,7 +13,7 @@ static json_t *
 wait_for_end (const char *path, int *status)
 {
   for (;;) {
-    duetctl_sleep_ms (RESIZE_POLL_MS);
+    run_sleep_ms (RESIZE_POLL_MS);
 
     json_auto_t *node = ask_for_status (path, status);
     if (!is_true (json_object_get (node, "resize"), "active"))

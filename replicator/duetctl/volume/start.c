@@ -180,7 +180,7 @@ run_check (const struct command_line *line)
   bool good = true;
   DIR *folder;
 
-  if (!check_access ())
+  if (!volumes_check_access ())
     return EXIT_REFUSED;
   if (line->volume != NULL)
     return check_volume (line->volume) ? EXIT_OK : EXIT_REFUSED;

@@ -67,13 +67,13 @@ json_t *list_hosts_json (const char *peer_via);
  * stores TEXT as pair.conf of this host.  Returns false after printing an
  * error.
  */
-bool pool_change (const struct volume_conf *pair, const char *pool,
-                  const char *peer_via, const char *const *words,
-                  const char *text);
-/* Resumes the task (task.h) of pool_change.  Returns the exit status, or
+bool pool_task_change (const struct volume_conf *pair, const char *pool,
+                       const char *peer_via, const char *const *words,
+                       const char *text);
+/* Resumes the task (task.h) of pool_task_change.  Returns the exit status, or
  * PEER_LOST.
  */
-int pool_finish (const char *name);
+int pool_task_finish (const char *name);
 
 /* Removes the loop device of VOLUME, and those of its snapshots that are not
  * mounted.  Returns the exit status.

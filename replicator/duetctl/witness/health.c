@@ -63,7 +63,7 @@ health_check_host (const struct volume_conf *pair)
   struct volumes volumes;
   bool good = true;
 
-  if (!survey_check_etcd (pair) || !list_read_volumes (&volumes))
+  if (!survey_check_etcd (pair) || !volumes_list (&volumes))
     return false;
   for (size_t i = 0; i < volumes.count; i++) {
     const struct volume *volume = &volumes.list[i];

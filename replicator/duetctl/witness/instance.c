@@ -66,7 +66,7 @@ instance_read (const char *path, struct instance *instance)
     return false;
   snprintf (instance->id, INSTANCE_ID, "%.8s", name + sizeof PREFIX);
   path_of (instance->id, instance->path);
-  text = strcmp (path, instance->path) == 0 ? shared_files_text (path) : NULL;
+  text = strcmp (path, instance->path) == 0 ? conf_files_text (path) : NULL;
   if (text == NULL)
     return false;
   copy_line (json_string_value (text), "ssh=", instance->destination);
@@ -266,7 +266,7 @@ instance_remove_unused (struct apply *apply, bool only_incomplete)
   glob_t found = { 0 };
   bool done = true;
 
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return false;
   path_of ("*", pattern);
   glob (pattern, 0, NULL, &found);

@@ -34,8 +34,7 @@ is_blocked (const json_t *status)
 static bool
 is_available (const json_t *status)
 {
-  return is_true (status, "serving") ||
-    node_commands_status_is (status, "insync");
+  return is_true (status, "serving") || format_status_is (status, "insync");
 }
 
 /* The proxy refuses a copy that is older than the data that it has seen.  Its
@@ -116,7 +115,7 @@ wait_available (const char *name, const struct volume_conf *conf)
 
   while (!(available = is_available (status)) && clock_ms () < until_ms) {
     json_decref (status);
-    duetctl_sleep_ms (POLL_MS);
+    run_sleep_ms (POLL_MS);
     status = volume_ask_status (name, conf);
   }
   if (available)
@@ -171,7 +170,7 @@ confirm (const struct command_line *line, const json_t *blocked)
   format_names (stdout, blocked);
   printf ("\n");
   return is_given (line, OPTION_YES) ||
-    duetctl_confirm ("Is the other copy lost permanently?");
+    terminal_confirm ("Is the other copy lost permanently?");
 }
 
 int
@@ -187,7 +186,7 @@ run_witness_recover (const struct command_line *line)
     volume_report_missing (only);
     return EXIT_NO_VOLUME;
   }
-  if (!list_read_volumes (&volumes))
+  if (!volumes_list (&volumes))
     return EXIT_REFUSED;
   blocked = json_array ();
   for (i = 0; i < volumes.count; i++) {

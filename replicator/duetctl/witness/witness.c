@@ -176,7 +176,7 @@ run_witness_remove (const struct command_line *line)
 int
 run_witness_show (const struct command_line *line)
 {
-  CLEANUP_CONF struct volume_conf *pair = new_conf_read_pair ();
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
   struct instance current;
   int status = EXIT_OK;
 
