@@ -25,7 +25,10 @@ enum {
 
 static const char label_start[] = "duet-";
 
-char *
+/* Returns PATH in a form that is safe for QEMU, which treats "NAME:" at the
+ * start of a relative path as a protocol.  The caller frees the result.
+ */
+static char *
 qcow2_path (const char *path)
 {
   return format_text ("%s%s", path[0] == '/' ? "" : "./", path);

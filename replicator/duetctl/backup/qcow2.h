@@ -14,11 +14,6 @@
 /* Size of a label: "duet-" and the id of a snapshot. */
 enum { QCOW2_LABEL = 32 };
 
-/* Returns PATH in a form that is safe for QEMU, which treats "NAME:" at the
- * start of a relative path as a protocol.  The caller frees the result.
- */
-char *qcow2_path (const char *path);
-
 /* Waits a few seconds until no process has FILE locked, because the qemu-nbd of
  * a killed backup may still be exiting.  Returns false if FILE stays locked.
  */

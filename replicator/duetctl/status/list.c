@@ -91,6 +91,84 @@ is_in_table (const json_t *list, const json_t *problem)
   return list_find (list, "problem", text_at (problem, "text")) != NULL;
 }
 
+/* -------------------------------------------------------------------- hosts */
+
+/* Returns this host's free and total disk space for volumes.  Measures /var/lib
+ * if the data folder does not exist yet.
+ */
+static json_t *
+this_host (const char *name)
+{
+  struct free_space space;
+
+  thin_status_renew ();
+  if (!free_space_of_path (DATA_FOLDER, &space) &&
+      !free_space_of_path ("/var/lib", &space))
+    return json_pack ("{s:s, s:n, s:n}", "host", name, "free_bytes",
+                      "total_bytes");
+  return json_pack ("{s:s, s:I, s:I}", "host", name, "free_bytes",
+                    (json_int_t) space.free_bytes, "total_bytes",
+                    (json_int_t) space.total_bytes);
+}
+
+/* Asks PEER for its disk space.  The sizes are null if it cannot be reached or
+ * has an older duetctl.
+ */
+static json_t *
+other_host (const char *peer_via, const struct conf_node *peer)
+{
+  const char *words[] = { "list", "--hosts", "--json", NULL };
+  json_auto_t *list = peer_via != NULL ? remote_ask (peer_via, peer, words)
+                                       : NULL;
+  json_t *host = json_array_get (list, 0), *found;
+
+  found = json_pack ("{s:s, s:O?, s:O?}", "host", peer->name, "free_bytes",
+                     json_object_get (host, "free_bytes"), "total_bytes",
+                     json_object_get (host, "total_bytes"));
+  return found;
+}
+
+/* Returns an array with an object for each host, this host first.  Each object
+ * has the keys "host", "free_bytes" and "total_bytes".
+ */
+static json_t *
+list_hosts_json (const char *peer_via)
+{
+  char host[CONF_HOST];
+  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
+  json_t *hosts = json_array ();
+  int me = pair != NULL ? conf_this_node (pair, host) : -1;
+
+  if (me != -1) {
+    json_array_append_new (hosts, this_host (pair->nodes[me].name));
+    if (pair->node_count == CONF_NODES)
+      json_array_append_new (hosts,
+                             other_host (peer_via, &pair->nodes[1 - me]));
+  }
+  return hosts;
+}
+
+static int
+list_hosts (const char *peer_via, bool json)
+{
+  json_auto_t *hosts = list_hosts_json (peer_via);
+  char free_text[SIZE_TEXT], total[SIZE_TEXT];
+  int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
+
+  if (json)
+    terminal_show_json (hosts);
+  else if (status == EXIT_OK)
+    printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
+  list_foreach (host, json ? NULL : hosts) {
+    printf ("%-16s  %10s  %10s\n", format_get_text (host, "host"),
+            bytes_text (host, "free_bytes", free_text),
+            bytes_text (host, "total_bytes", total));
+  }
+  return status;
+}
+
+/* ------------------------------------------------------------------ volumes */
+
 /* Each object also gets the disk space of both hosts, so that it is
  * self-contained.  LIST is in the order of VOLUMES.
  */
@@ -163,79 +241,6 @@ list_volumes (const char *peer_via, bool json)
   show_problems (list, problems);
   show_exposure_warning (&volumes);
   return EXIT_OK;
-}
-
-/* -------------------------------------------------------------------- hosts */
-
-/* Returns this host's free and total disk space for volumes.  Measures /var/lib
- * if the data folder does not exist yet.
- */
-static json_t *
-this_host (const char *name)
-{
-  struct free_space space;
-
-  thin_status_renew ();
-  if (!free_space_of_path (DATA_FOLDER, &space) &&
-      !free_space_of_path ("/var/lib", &space))
-    return json_pack ("{s:s, s:n, s:n}", "host", name, "free_bytes",
-                      "total_bytes");
-  return json_pack ("{s:s, s:I, s:I}", "host", name, "free_bytes",
-                    (json_int_t) space.free_bytes, "total_bytes",
-                    (json_int_t) space.total_bytes);
-}
-
-/* Asks PEER for its disk space.  The sizes are null if it cannot be reached or
- * has an older duetctl.
- */
-static json_t *
-other_host (const char *peer_via, const struct conf_node *peer)
-{
-  const char *words[] = { "list", "--hosts", "--json", NULL };
-  json_auto_t *list = peer_via != NULL ? remote_ask (peer_via, peer, words)
-                                       : NULL;
-  json_t *host = json_array_get (list, 0), *found;
-
-  found = json_pack ("{s:s, s:O?, s:O?}", "host", peer->name, "free_bytes",
-                     json_object_get (host, "free_bytes"), "total_bytes",
-                     json_object_get (host, "total_bytes"));
-  return found;
-}
-
-json_t *
-list_hosts_json (const char *peer_via)
-{
-  char host[CONF_HOST];
-  CLEANUP_CONF struct volume_conf *pair = conf_files_read_pair ();
-  json_t *hosts = json_array ();
-  int me = pair != NULL ? conf_this_node (pair, host) : -1;
-
-  if (me != -1) {
-    json_array_append_new (hosts, this_host (pair->nodes[me].name));
-    if (pair->node_count == CONF_NODES)
-      json_array_append_new (hosts,
-                             other_host (peer_via, &pair->nodes[1 - me]));
-  }
-  return hosts;
-}
-
-int
-list_hosts (const char *peer_via, bool json)
-{
-  json_auto_t *hosts = list_hosts_json (peer_via);
-  char free_text[SIZE_TEXT], total[SIZE_TEXT];
-  int status = json_array_size (hosts) > 0 ? EXIT_OK : EXIT_REFUSED;
-
-  if (json)
-    terminal_show_json (hosts);
-  else if (status == EXIT_OK)
-    printf ("%-16s  %10s  %10s\n", "HOST", "FREE", "TOTAL");
-  list_foreach (host, json ? NULL : hosts) {
-    printf ("%-16s  %10s  %10s\n", format_get_text (host, "host"),
-            bytes_text (host, "free_bytes", free_text),
-            bytes_text (host, "total_bytes", total));
-  }
-  return status;
 }
 
 int

@@ -41,7 +41,7 @@ enum {
 
 /* ------------------------------------------------------------------- checks */
 
-uint64_t
+static uint64_t
 create_get_size (const struct creation *creation)
 {
   uint64_t size = 0;

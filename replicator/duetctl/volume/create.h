@@ -36,8 +36,6 @@ struct creation {
   bool alone; /* the configuration names only this node, for its first start */
 };
 
-uint64_t create_get_size (const struct creation *creation);
-
 /* --------------------------------------------------------- configuration */
 
 /* Writes the volume's configuration.  Its ports are those of pair.conf plus an

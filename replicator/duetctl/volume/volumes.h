@@ -53,15 +53,10 @@ int rename_volume (const struct volume_request *request);
  * status, or PEER_LOST.
  */
 int rename_undo (const char *name, bool on_peer);
-/* Print the volumes, or the disk space of the hosts.  The other host is queried
- * only if PEER_VIA is not NULL.  Return the exit status.
+/* Prints the volumes.  The other host is queried only if PEER_VIA is not NULL.
+ * Returns the exit status.
  */
 int list_volumes (const char *peer_via, bool json);
-int list_hosts (const char *peer_via, bool json);
-/* Returns an array with an object for each host, this host first.  Each object
- * has the keys "host", "free_bytes" and "total_bytes".
- */
-json_t *list_hosts_json (const char *peer_via);
 
 /* Runs the pool command WORDS on the other host, unless PEER_VIA is NULL.  Then
  * stores TEXT as pair.conf of this host.  Returns false after printing an

@@ -199,7 +199,10 @@ instance_start (const struct instance *instance, bool *runs)
   return true;
 }
 
-bool
+/* Removes the instance and its files.  If its machine does not answer, only the
+ * files are removed.  Returns false after printing an error.
+ */
+static bool
 instance_remove (struct apply *apply, const struct instance *instance)
 {
   json_auto_t *output = run_script (instance, "remove", NULL);

@@ -43,10 +43,6 @@ bool instance_undo (struct apply *apply, const char *id);
  * false after printing an error.
  */
 bool instance_start (const struct instance *instance, bool *runs);
-/* Removes the instance and its files.  If its machine does not answer, only the
- * files are removed.  Returns false after printing an error.
- */
-bool instance_remove (struct apply *apply, const struct instance *instance);
 /* Removes the instances that no configuration names.  Call this only if all
  * nodes match pair.conf, or with ONLY_INCOMPLETE.  Returns false after printing
  * an error.
