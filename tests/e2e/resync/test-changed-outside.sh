@@ -32,8 +32,9 @@ expect_notices ()
 change ()
 {
   touch -r "$dir/$1.img" "$dir/time"
-  printf '\x77' | dd of="$dir/$1.img" bs=1 seek=$((1024 + 52)) conv=notrunc \
-    status=none
+  # The superblock may have random bytes, so a single one could stay the same.
+  head -c 4 /dev/urandom |
+    dd of="$dir/$1.img" bs=1 seek=$((1024 + 52)) conv=notrunc status=none
   printf 'outside' | dd of="$dir/$1.img" bs=1 seek=50000000 conv=notrunc \
     status=none
   touch -r "$dir/time" "$dir/$1.img"
