@@ -51,8 +51,8 @@ conf_warns no "${nodes[@]}" "nbd-tls-certificates=$dir"
 conf_warns no 'node=alpha 127.0.0.1' 'node=beta ::1'
 
 ! "$DUETCTL" create new 1M 2> "$dir/out" || fail 'created without pair.conf'
-mapfile -t proposed < <(sed -n "s|/etc/duet/.*|$dir/psk|; s/^  //p" "$dir/out")
-conf_warns no "${proposed[@]}"
+grep -q 'duetctl setup' "$dir/out" || fail "$(cat "$dir/out")"
+conf_warns no "${nodes[@]}" "nbd-tls-psk=$dir/psk"
 
 # ----------------------------------------------------------------- servers
 
