@@ -432,8 +432,8 @@ status_json (const struct engine_status *status)
                     status->warnings[i]);
   /* problems_of_status adds those that follow from the other keys. */
   json_object_set_new (json, "problems", known);
-  json_object_set_new (json, "problems", problems_of_status (json));
   json_object_set_new (json, "reason_id",
                        json_pack ("s?", reason_name (status->view.reason)));
+  json_object_set_new (json, "problems", problems_of_status (json));
   return json;
 }

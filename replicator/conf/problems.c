@@ -62,10 +62,23 @@ problems_add (json_t *problems, const char *kind, const char *subject,
 
 /* ------------------------------------------------------------------ status */
 
+enum reason
+problems_reason (const json_t *status)
+{
+  bool is_refusal = json_object_get (status, "error") != NULL;
+  const char *id = text_at (status, is_refusal ? "error_id" : "reason_id");
+
+  for (enum reason reason = REASON_NONE + 1; reason < REASON_COUNT; reason++)
+    if (strcmp (id, reason_name (reason)) == 0)
+      return reason;
+  /* A node of an older release sends only the sentence. */
+  return reason_of_text (text_at (status, is_refusal ? "error" : "reason"));
+}
+
 static bool
 is_degraded (const json_t *status)
 {
-  switch (reason_of_text (text_at (status, "reason"))) {
+  switch (problems_reason (status)) {
   /* Both copies are current.  A node is briefly unhealthy in these states while
    * the roles change.  If a disk or the peer hangs, the reason changes.
    */
@@ -185,7 +198,7 @@ problems_of_status (const json_t *status)
   check_copies (problems, status);
   check_snapshots (problems, name, json_object_get (status, "snapshots"));
   check_paths (problems, json_object_get (status, "peer"));
-  if (reason_of_text (text_at (status, "reason")) == REASON_ETCD_BOTH_BEHIND)
+  if (problems_reason (status) == REASON_ETCD_BOTH_BEHIND)
     problems_add (problems, PROBLEM_ETCD, "", "%s", text_at (status, "reason"));
   check_arbiter (problems, json_object_get (status, "arbiter"));
   problems_add_mirrors (problems, json_object_get (status, "mirrors"));

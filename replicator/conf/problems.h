@@ -17,6 +17,7 @@
 #include <jansson.h>
 
 #include "base/problem-kinds.h"
+#include "format/reasons.h"
 
 /* Adds a problem, unless PROBLEMS has one of this KIND and SUBJECT. */
 void problems_add (json_t *problems, const char *kind, const char *subject,
@@ -33,5 +34,8 @@ void problems_add_mirrors (json_t *problems, const json_t *mirrors);
  * run any release.
  */
 json_t *problems_of_status (const json_t *status);
+
+/* Returns the reason in a node's STATUS, or in its refusal of a request. */
+enum reason problems_reason (const json_t *status);
 
 #endif /* DUET_PROBLEMS_H */

@@ -147,7 +147,7 @@ volume_json (const struct query *query, const json_t *status)
   json_t *problems = status != NULL ? problems_of_status (status)
                                     : problems_without_node (query);
   const char *problem = main_problem (volume, status, problems);
-  enum reason reason = reason_of_text (text_at (status, "reason"));
+  enum reason reason = problems_reason (status);
 
   if (volume->conf != NULL) {
     state = query->me == -1 && problem == NULL ? "client" : NULL;

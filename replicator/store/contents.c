@@ -29,7 +29,7 @@ static const struct {
   { "a VMDK image", 0, MAGIC ("COWD") },
   { "the description of a VMDK image", 0, MAGIC ("# Disk DescriptorFile") },
   { "a VHDX image", 0, MAGIC ("vhdxfile") },
-  { "a VHD image", 0, MAGIC ("conectix") },
+  { CONTENTS_VHD, 0, MAGIC ("conectix") },
   { "a VDI image", 64, MAGIC ("\x7f\x10\xda\xbe") },
   { "a Parallels image", 0, MAGIC ("WithoutFreeSpace") },
   { "a Parallels image", 0, MAGIC ("WithouFreSpacExt") },
@@ -106,7 +106,7 @@ contents_probe (int fd, uint64_t size, struct contents *contents)
     }
   if (has_vhd_footer (fd, size)) {
     contents->wrapped = true;
-    snprintf (contents->what, sizeof contents->what, "a VHD image");
+    snprintf (contents->what, sizeof contents->what, CONTENTS_VHD);
     return 0;
   }
 

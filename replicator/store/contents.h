@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define CONTENTS_VHD "a VHD image"
+
 struct contents {
   bool wrapped; /* the content is an archive, or a disk image that is not raw */
   char what[64]; /* for example "a file system (ext4)"; "": unknown */

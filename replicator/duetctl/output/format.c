@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "output.h"
-#include "base/json-values.h"
+#include "conf/problems.h"
 #include "base/values.h"
 
 char *
@@ -153,14 +153,7 @@ format_holder (const json_t *holder, char buffer[HOLDER_TEXT])
 bool
 format_has_reason (const json_t *status, enum reason reason)
 {
-  bool is_refusal = json_object_get (status, "error") != NULL;
-  const char *id = text_at (status, is_refusal ? "error_id" : "reason_id");
-
-  if (id[0] != '\0')
-    return strcmp (id, reason_name (reason)) == 0;
-  /* A node of an older release sends only the sentence. */
-  return reason_of_text (text_at (status, is_refusal ? "error" : "reason")) ==
-    reason;
+  return problems_reason (status) == reason;
 }
 
 bool

@@ -204,7 +204,7 @@ is_fixed_vhd (const char *path)
 {
   char what[IMAGE_CONTENTS];
 
-  return image_is_wrapped (path, what) && strcmp (what, "a VHD image") == 0;
+  return image_is_wrapped (path, what) && strcmp (what, CONTENTS_VHD) == 0;
 }
 
 /* Runs "qemu-img info" on image->path, and fills in the format and virtual size
