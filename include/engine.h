@@ -355,8 +355,9 @@ enum {
   ENGINE_CLIENTS = 8,
 };
 
-#define ENGINE_PATH_DOWN \
-  "the path to %s is down: check its cable, switch and firewall, and that the peer has this address"
+#define ENGINE_PATH_DOWN                                               \
+  "the path to %s is down: check its cable, switch and firewall, and " \
+  "that the peer has this address"
 
 struct engine_status {
   struct core_view view;

@@ -162,6 +162,7 @@ queue=$(gcc -E -M -x c - <<< '#include <sys/queue.h>' |
     --suppress='*:replicator/admin/http.c' --suppress=varFuncNullUB \
     --template='{file}:{line}: {message} ({id})' \
     --include="$queue" -D_GNU_SOURCE \
+    '-Djson_object_foreach(o,k,v)=while(next(o,&k,&v))' \
     -Iinclude -Ireplicator -Itests "${new_c[@]}" 2>&1)
 # Variables go to and from the functions that tests source, and wait_for.
 [ ${#new_scripts[@]} -eq 0 ] || complain_lines < <(

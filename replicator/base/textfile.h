@@ -64,8 +64,8 @@ struct textfile_setting {
   const char *wrong; /* NULL, or what is wrong with the line */
 };
 
-/* Reads the next setting from setting->rest, which is changed.  Skips empty lines
- * and comments.  Returns false at the end of the text.
+/* Reads the next setting from setting->rest, which is changed.  Skips empty
+ * lines and comments.  Returns false at the end of the text.
  */
 bool textfile_next_setting (struct textfile_setting *setting);
 

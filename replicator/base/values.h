@@ -18,8 +18,9 @@ enum { VALUES_TEXT = 32 };
  */
 const char *values_size (const char *text, uint64_t *bytes);
 
-/* Parses a rate, in bytes per second.  "20M" and "20MB/s" are sizes.  "100Mbit",
- * "100Mb/s" and "1Gbps" are bits, in multiples of 1000 as for networks.
+/* Parses a rate, in bytes per second.  "20M" and "20MB/s" are sizes.
+ * "100Mbit", "100Mb/s" and "1Gbps" are bits, in multiples of 1000 as for
+ * networks.
  */
 const char *values_rate (const char *text, uint64_t *bytes);
 

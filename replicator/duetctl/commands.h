@@ -139,7 +139,8 @@ struct command_line {
   const char *words[WORDS_MAX]; /* the arguments; NULL: not given */
   const char *volume;           /* the argument [VOLUME] */
   const char *socket;
-  /* From --peer-via or pair.conf.  NULL: the command works only on this host. */
+  /* From --peer-via or pair.conf.  NULL: the command works only on this host.
+   */
   const char *peer_via;
   const char *from[BACKUP_NODES]; /* values of each --from */
   unsigned from_count;

@@ -149,9 +149,9 @@ REASON (SERVE_FORCE,
 REASON (SERVE_RECOVER,
         "; if the other copy is lost permanently, run duetctl witness recover")
 
-REASON (
-  SERVE_NO_WITNESS,
-  "; start one of them, or see \"If the witness and a host are down\" in docs/failover.md")
+REASON (SERVE_NO_WITNESS,
+        "; start one of them, or see \"If the witness and a host are down\" "
+        "in docs/failover.md")
 
 /* A disk was replaced while no client was connected. **Lost:** writes that only
  * the old disk had.

@@ -76,7 +76,8 @@ START_TEST (a_reason_with_other_advice_is_recognized)
 {
   ck_assert_int_eq (
     reason_of_text (
-      "the peer is blank, and this node does not know whether its copy is current: ask"),
+      "the peer is blank, and this node does not know whether its "
+      "copy is current: ask"),
     REASON_BLANK_THERE_NOT_CHOSEN);
   ck_assert_int_eq (reason_of_text ("unknown"), REASON_NONE);
   for (enum reason reason = REASON_NONE + 1; reason < REASON_COUNT; reason++)

@@ -197,7 +197,8 @@ enum core_state
 status_view_state (const struct core *core, enum reason *reason)
 {
   enum core_state state = state_without_etcd (core, reason);
-  /* If etcd blocks this copy, a blank peer is not what keeps it from serving. */
+  /* If etcd blocks this copy, a blank peer is not what keeps it from serving.
+   */
   bool is_blocked = core->peer.refused == REASON_BLANK_THERE_NOT_CHOSEN &&
     core_uses_etcd (core) && etcd_refuses (core);
   enum reason etcd = core->peer.refused == REASON_NONE || is_blocked

@@ -18,10 +18,10 @@ conf_files_read_pair (void)
   struct volume_conf *pair = path != NULL ? conf_read (path, error) : NULL;
 
   if (path != NULL && access (path, F_OK) == -1)
-    complain (
-      "%s: %s\n"
-      "It describes the two nodes.  To create it, run: duetctl setup OTHER-HOST",
-      path, strerror (errno));
+    complain ("%s: %s\n"
+              "It describes the two nodes.  To create it, run: "
+              "duetctl setup OTHER-HOST",
+              path, strerror (errno));
   else if (pair == NULL)
     complain ("%s", error);
   return pair;

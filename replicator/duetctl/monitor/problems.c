@@ -253,8 +253,8 @@ check_volume (struct search *search, const struct volume *volume, json_t *entry)
 
 /* ---------------------------------------------------------------- the host */
 
-/* Finds the commands that are not complete on both hosts.  A running command can
- * take hours, and causes no mail.
+/* Finds the commands that are not complete on both hosts.  A running command
+ * can take hours, and causes no mail.
  */
 static void
 check_tasks (struct search *search)

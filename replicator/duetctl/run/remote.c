@@ -65,8 +65,8 @@ is_ssh (const char *via)
   return strcmp (via, "ssh") == 0 || strncmp (via, "ssh ", 4) == 0;
 }
 
-/* Returns the command "VIA OPTIONS HOST PROGRAM WORDS", which is valid until the
- * next call.  Returns NULL after printing an error.
+/* Returns the command "VIA OPTIONS HOST PROGRAM WORDS", which is valid until
+ * the next call.  Returns NULL after printing an error.
  */
 static const char *const *
 build (const char *via, const char *const *options, const char *host,

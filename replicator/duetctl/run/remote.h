@@ -11,8 +11,8 @@
 #include "conf/conf.h"
 #include "run.h"
 
-/* Returns peer-via= of pair.conf.  Returns NULL if it is not set, or if the other
- * host has started this duetctl.
+/* Returns peer-via= of pair.conf.  Returns NULL if it is not set, or if the
+ * other host has started this duetctl.
  */
 const char *remote_default_via (void);
 
@@ -49,8 +49,8 @@ json_t *remote_send (const char *peer_via, const struct conf_node *node,
 int remote_forward (const char *peer_via, const struct conf_node *node,
                     const char *const *words);
 
-/* Like run_start, for duetctl at the ssh destination HOST.  OPTIONS are for ssh,
- * and may be NULL.  The output can begin with the text of a login script.
+/* Like run_start, for duetctl at the ssh destination HOST.  OPTIONS are for
+ * ssh, and may be NULL.  The output can begin with the text of a login script.
  */
 pid_t remote_start (const char *const *options, const char *host,
                     const char *const *words, int socket, int errors);

@@ -219,7 +219,9 @@ map_json (int fd, const struct gen_record *record)
                     number_json (bytes < record->size ? bytes : record->size));
 }
 
-/* Reads the whole file, and sets *REASON to the state of its superblock.  Returns NULL after printing an error. */
+/* Reads the whole file, and sets *REASON to the state of its superblock.
+ * Returns NULL after printing an error.
+ */
 static json_t *
 read_meta (const char *path, enum meta_reason *reason)
 {

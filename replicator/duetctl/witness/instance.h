@@ -39,8 +39,8 @@ bool instance_install (struct apply *apply, const char *destination,
  * error.
  */
 bool instance_undo (struct apply *apply, const char *id);
-/* Starts the instance if it can, and sets *RUNS.  If its machine does not answer, returns
- * false after printing an error.
+/* Starts the instance if it can, and sets *RUNS.  If its machine does not
+ * answer, returns false after printing an error.
  */
 bool instance_start (const struct instance *instance, bool *runs);
 /* Removes the instances that no configuration names.  Call this only if all
