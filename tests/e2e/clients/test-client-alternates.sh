@@ -11,8 +11,7 @@ start_nodes takeover=manual
 start_proxy state="$dir/state"
 start_paced_writer area=$((16 << 20))
 wait_written 20
-kill_node a
-kill_node b
+kill_nodes
 start_node b takeover=manual
 
 # Both are asked again and again: b refuses, a is not there.

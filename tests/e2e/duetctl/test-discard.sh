@@ -78,8 +78,7 @@ sent=$(($(node_status b .link.bytes_sent) - sent))
 diverge
 kill_node a STOP
 discard b --yes || fail "$(cat "$dir/says")"
-kill_node b
-kill_node a
+kill_nodes
 start_node b takeover=any
 wait_state b syncing
 node_status b .reason | grep -q 'outdated\|discarded\|up to date' ||

@@ -31,8 +31,7 @@ kill_failed_nodes ()
     wait_for 30 "$DUETCTL dump-meta '$dir/$name.img.duet' --json |
       jq -e '.record.data == \"failed\"'" || fail "$name has not failed"
   done
-  kill_node a
-  kill_node b
+  kill_nodes
 }
 
 has_returned ()

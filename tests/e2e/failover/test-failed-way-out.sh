@@ -71,8 +71,7 @@ identical
 
 # In a new pair, the backup's disk fails, and then the primary is lost.
 kill_nbdkit proxy
-kill_node a
-kill_node b
+kill_nodes
 rm "$dir"/[ab].img* "$dir/proxy.state"
 start_fragile_node a
 start_fragile_node b
@@ -83,8 +82,7 @@ wait_primary
 break_disk "$second" fdatasync
 nbdsh "$proxy_uri" 'h.pwrite(b"6" * 4096, 9 << 20)'
 wait_state "$first" solo
-kill_node "$first"
-kill_node "$second"
+kill_nodes
 start_node "$second"
 ctl_refused 'add --yes' "$second" promote --force
 ctl "$second" promote --force --yes --json || fail "$(cat "$dir/says")"

@@ -12,8 +12,7 @@ wait_resyncing a
 kill_node b
 start_node b
 wait_resyncing a
-kill_node b
-kill_node a
+kill_nodes
 start_node b
 [ "$(node_state b)" = syncing ] || fail "b is '$(node_state b)'"
 start_node a

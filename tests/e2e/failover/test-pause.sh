@@ -85,8 +85,7 @@ sent=$(($(node_status "$first" .link.bytes_sent) - sent))
 # Paused, both killed: a pause does not outlive the process.
 ctl "$first" pause || fail "$(cat "$dir/says")"
 nbdsh "$proxy_uri" 'h.pwrite(b"p" * 4096, 200 << 20)'
-kill_node "$first"
-kill_node "$second"
+kill_nodes
 start_node a
 start_node b
 wait_insync

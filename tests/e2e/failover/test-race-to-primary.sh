@@ -33,8 +33,7 @@ for ((round = 1; round <= 20; round++)); do
   esac
   all+="${served:--}"
   identical
-  kill_node a
-  kill_node b
+  kill_nodes
   [[ $round -lt $rounds || $all != *[ab]* ]] || break
 done
 echo "served: $all"

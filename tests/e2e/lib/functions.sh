@@ -408,6 +408,14 @@ start_node ()
 stop_node () { stop_nbdkit "$@"; }
 kill_node () { kill_nbdkit "$@"; }
 
+# Kills both nodes, so that neither takes over in between.
+kill_nodes ()
+{
+  kill_node b STOP
+  kill_node a
+  kill_node b
+}
+
 # start_proxy [PARAMETER...]: a proxy to both nodes on $proxy_uri.
 start_proxy ()
 {

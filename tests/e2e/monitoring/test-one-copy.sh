@@ -14,6 +14,8 @@ start_node b
 wait_insync
 choose_primary a
 start_proxy
+# Only a proxy that has been served can fail over.
+nbdsh "$proxy_uri" 'h.pread (1, 0)'
 kill_node b
 nbdsh "$proxy_uri" 'h.pwrite (os.urandom (32 << 20), 0)
 h.pwrite (os.urandom (32 << 20), 32 << 20)'
@@ -43,9 +45,7 @@ for node in a b; do
 done
 
 # Restart both nodes without the limit.
-for node in b a; do
-  kill_node $node
-done
+kill_nodes
 for node in a b; do
   start_node $node "$(http_of $node)"
 done

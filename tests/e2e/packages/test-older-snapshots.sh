@@ -76,8 +76,7 @@ use_older_release ()
   # The slow disk keeps the node from merging the deleted snapshot's file.
   echo 700 > "$dir/delay"
   snapshot a delete deleted
-  kill_node a
-  kill_node b
+  kill_nodes
   [ "$(count_files a)" = 5 ] || fail 'the deletion has finished too early'
 }
 

@@ -35,8 +35,7 @@ done
 
 # While no node serves, waiting requests are passed on to the new program.
 wait_primary
-kill_node "$first"
-kill_node "$second"
+kill_nodes
 upgrade
 upgrade
 start_node a

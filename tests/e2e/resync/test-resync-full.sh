@@ -59,8 +59,7 @@ choose_primary a
 first=a second=b
 spoil 268431360
 resync a --full --yes --json || fail "$(cat "$dir/says")"
-kill_node a
-kill_node b
+kill_nodes
 # What both have as holes is settled as soon as the peer is back.
 jq -e '.status.state == "solo" and (.status.resync.active or
   .status.dirty_bytes > 200 * 1048576)' \

@@ -115,8 +115,7 @@ is_interrupted ()
 is_interrupted a
 start_node b
 wait_insync
-kill_node a
-kill_node b
+kill_nodes
 start_node a
 start_node b
 wait_insync

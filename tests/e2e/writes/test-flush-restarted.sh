@@ -33,8 +33,7 @@ wait_insync
 nbdsh "$proxy_uri" "$write"
 
 # Both were killed, and one is back with its page cache.
-kill_node a
-kill_node b
+kill_nodes
 start_node "$first" durability=flush
 nbdsh "$proxy_uri" "assert h.pread(5000, 0) == b'x' * 5000; $write"
 wait_state "$first" solo
@@ -42,8 +41,7 @@ start_node "$second" durability=flush
 wait_insync
 
 # Both were killed, and one is back after a reboot.
-kill_node a
-kill_node b
+kill_nodes
 start_lossy_node "$first"
 wait_for 20 '[[ $(node_status $first .reason) == *"unflushed writes"* ]]'
 ! nbdsh "$(node_uri "$first")" pass 2> "$dir/refused" ||
