@@ -37,8 +37,10 @@ store_events_on_synced (struct core *core, const struct core_event *event)
 void
 store_events_on_flushed (struct core *core, const struct core_event *event)
 {
-  if (event->error != 0)
+  if (event->error != 0) {
+    flush_store_failed (core, event->version);
     disk_failure_begin (core, event->error, REASON_DATA_NOT_DURABLE);
+  }
   else
     flush_store_done (core, event->version);
 }

@@ -359,6 +359,14 @@ do_fill (struct sim *sim, const struct step_arguments *arguments)
 }
 
 static void
+do_fill_pool (struct sim *sim, const struct step_arguments *arguments)
+{
+  struct disk *disk = break_disk (sim, arguments);
+
+  disk->fail_space = disk->fail_sync = disk->thin = true;
+}
+
+static void
 do_slow (struct sim *sim, const struct step_arguments *arguments)
 {
   sim->nodes[arguments->node].disk.slow_us = DISK_SLOW_US;
@@ -377,7 +385,7 @@ do_repair (struct sim *sim, const struct step_arguments *arguments)
   struct disk *disk = &sim->nodes[arguments->node].disk;
 
   disk->fail_read = disk->fail_write = false;
-  disk->fail_space = disk->fail_sync = false;
+  disk->fail_space = disk->fail_sync = disk->thin = false;
   disk->slow_us = 0;
   if (sim->nodes[arguments->node].alive)
     node_poll_room (sim, &sim->nodes[arguments->node]);
@@ -621,6 +629,7 @@ static const struct step steps[] = {
   { "NODE's version is older", do_downgrade, true },
   { "NODE's disk fails syncs", do_fail_syncs, false },
   { "NODE's disk is full", do_fill, false },
+  { "NODE's thin pool is full", do_fill_pool, false },
   { "NODE's disk is slow", do_slow, false },
   { "NODE's disk hangs", do_hang, false },
   { "NODE's disk is well again", do_repair, false },

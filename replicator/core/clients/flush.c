@@ -325,6 +325,16 @@ flush_store_done (struct core *core, uint64_t version)
   }
 }
 
+/* Called when that action has failed.  The copy can recover without a restart
+ * and without a link, and must not wait for this flush then.
+ */
+void
+flush_store_failed (struct core *core, uint64_t version)
+{
+  if (core->flush.local_version == version)
+    own (core)->running = false;
+}
+
 /* ----------------------------------------------------- after each event */
 
 void

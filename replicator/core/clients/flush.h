@@ -68,6 +68,7 @@ bool flush_holds_back (const struct core *core);
 
 void flush_on_request (struct core *core, uint64_t number);
 void flush_store_done (struct core *core, uint64_t version);
+void flush_store_failed (struct core *core, uint64_t version);
 
 void flush_advance (struct core *core);
 uint64_t flush_deadline (const struct core *core);
