@@ -11,20 +11,27 @@
 #include "host.h"
 
 struct volume_conf *
+conf_files_read (const char *name)
+{
+  CLEANUP_FREE char *path = conf_path (name);
+  char error[CONF_ERROR] = "this is not a valid volume name";
+  struct volume_conf *conf = path != NULL ? conf_read (path, error) : NULL;
+
+  return conf != NULL ? conf : fail_with (NULL, "%s", error);
+}
+
+struct volume_conf *
 conf_files_read_pair (void)
 {
   CLEANUP_FREE char *path = conf_path (PAIR_NAME);
-  char error[CONF_ERROR] = "out of memory";
-  struct volume_conf *pair = path != NULL ? conf_read (path, error) : NULL;
 
   if (path != NULL && access (path, F_OK) == -1)
-    complain ("%s: %s\n"
-              "It describes the two nodes.  To create it, run: "
-              "duetctl setup OTHER-HOST",
-              path, strerror (errno));
-  else if (pair == NULL)
-    complain ("%s", error);
-  return pair;
+    return fail_with (NULL,
+                      "%s: %s\n"
+                      "It describes the two nodes.  To create it, run: "
+                      "duetctl setup OTHER-HOST",
+                      path, strerror (errno));
+  return conf_files_read (PAIR_NAME);
 }
 
 bool

@@ -96,6 +96,22 @@ task_next (DIR *folder, char volume[CONF_VOLUME], enum task_kind *kind)
   return false;
 }
 
+json_t *
+task_list (enum task_kind kind)
+{
+  json_auto_t *paths = files_glob (task_path ("*", kind));
+  json_t *names = json_array ();
+
+  list_foreach (path, paths) {
+    char *name = files_text ("%s", basename (json_string_value (path)));
+
+    *strrchr (name, '.') = '\0';
+    if (conf_is_volume (name))
+      json_array_append_new (names, json_string (name));
+  }
+  return names;
+}
+
 bool
 task_has_port (unsigned port)
 {

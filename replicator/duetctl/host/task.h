@@ -53,6 +53,8 @@ void task_end (const char *volume, enum task_kind kind);
 /* Does PORT belong to a volume whose deletion is pending on the other node? */
 bool task_has_port (unsigned port);
 
+/* Returns an array with the names that have a task of KIND. */
+json_t *task_list (enum task_kind kind);
 /* Finds the next volume in FOLDER with a task file.  Returns false after the
  * last one.
  */

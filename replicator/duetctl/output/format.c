@@ -24,6 +24,19 @@ format_text (const char *format, ...)
   return text;
 }
 
+void
+format_append (char **text, const char *format, ...)
+{
+  CLEANUP_FREE char *begin = *text, *end = NULL;
+  va_list arguments;
+
+  va_start (arguments, format);
+  if (vasprintf (&end, format, arguments) == -1)
+    abort ();
+  va_end (arguments);
+  *text = format_text ("%s%s", begin != NULL ? begin : "", end);
+}
+
 uint64_t
 format_get_connections (const json_t *status)
 {

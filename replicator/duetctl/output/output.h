@@ -30,9 +30,14 @@ enum { SIZE_TEXT = 32, RATE_TEXT = 80, HOLDER_TEXT = 128 };
 /* Returns the formatted text, which the caller frees.  Never fails. */
 char *format_text (const char *format, ...)
   __attribute__ ((format (printf, 1, 2), returns_nonnull));
+/* Appends to *TEXT, which is NULL at first, and which the caller frees. */
+void format_append (char **text, const char *format, ...)
+  __attribute__ ((format (printf, 2, 3)));
 
 /* Prints a message to the user on stderr. */
 void complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
+/* Prints a message, and has the value RESULT, for a return statement. */
+#define fail_with(result, ...) (complain (__VA_ARGS__), result)
 
 /* From now on, each message begins with VOLUME, unless VOLUME is NULL. */
 void complain_about (const char *volume);
