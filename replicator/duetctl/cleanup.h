@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
  * cleanup.h: releases a variable at the end of its scope, as json_auto_t does.
- * The variable needs an initial value.
+ * The variable needs an initial value.  Closing a file does not change errno.
  */
 #ifndef DUET_DUETCTL_CLEANUP_H
 #define DUET_DUETCTL_CLEANUP_H
 
+#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -25,8 +26,11 @@ cleanup_free (void *pointer)
 static inline void
 cleanup_close (const int *fd)
 {
+  int error = errno;
+
   if (*fd != -1)
     close (*fd);
+  errno = error;
 }
 
 static inline void

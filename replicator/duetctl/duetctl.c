@@ -10,13 +10,8 @@
 
 #include "commands.h"
 #include "duetctl/volume/volumes.h"
-#include "duetctl.h"
-#include "base/values.h"
+#include "host/files.h"
 #include "version.h"
-
-enum { TYPED = 128 };
-
-/* ------------------------------------------------------------ the command */
 
 /* Runs the command on the other host, if that host is the primary and may be
  * called.  Returns the exit status, or -1 if the command belongs here.
@@ -84,12 +79,9 @@ run_at_node (struct command_line *line)
 static int
 show_help_on (int count, char **words)
 {
-  char typed[TYPED] = "";
-
-  if (count > 1)
-    snprintf (typed, sizeof typed, "%s %s", words[0], words[1]);
-  if (count == 0 ||
-      (!help_show_command (typed) && !help_show_command (words[0])))
+  if (count > 1 && help_show_command (files_text ("%s %s", words[0], words[1])))
+    return EXIT_OK;
+  if (count == 0 || !help_show_command (words[0]))
     help_show ();
   return EXIT_OK;
 }
@@ -132,18 +124,12 @@ static int
 show_versions (const char *socket)
 {
   int status = EXIT_OK;
-  json_auto_t *answer = NULL;
 
   printf ("duetctl %s\n", duet_version);
-  if (socket != NULL) {
-    answer = ask_and_check (socket, json_pack ("{s:s}", "command", "status"),
-                            &status);
-    if (answer != NULL)
-      printf ("node    %s\n",
-              json_object_get (answer, "version") != NULL
-                ? format_get_text (answer, "version")
-                : "of the first release");
-  }
+  json_auto_t *node = socket != NULL ? ask_for_status (socket, &status) : NULL;
+  const char *version = string_at (node, "version");
+  if (node != NULL)
+    printf ("node    %s\n", version != NULL ? version : "of the first release");
   return status;
 }
 

@@ -8,7 +8,6 @@
 #include <strings.h>
 
 #include "commands.h"
-#include "duetctl.h"
 #include "base/suggest.h"
 
 enum { COMMANDS_MAX = 96, OPTION_WIDTH = 17 };

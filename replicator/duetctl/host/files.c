@@ -55,17 +55,6 @@ flags_for (const char *path, size_t length)
   return O_RDONLY | O_CLOEXEC | O_NONBLOCK | (is_below ? O_NOFOLLOW : 0);
 }
 
-/* Accepts -1, and does not change errno. */
-static void
-close_quietly (int fd)
-{
-  int error = errno;
-
-  if (fd != -1)
-    close (fd);
-  errno = error;
-}
-
 /* Nodes must be able to enter the new folder.  A chmod could follow a link. */
 static bool
 make_folder (int parent, const char *name)
@@ -87,14 +76,13 @@ open_folder (const char *path, bool creates)
   for (const char *at = path; folder != -1 && (end = strchr (at, '/')) != NULL;
        at = end + 1) {
     const char *name = files_text ("./%.*s", (int) (end - at), at);
-    int parent = folder;
+    CLEANUP_CLOSE int parent = folder;
     int flags = flags_for (path, (size_t) (end - path)) | O_DIRECTORY | O_PATH;
 
     folder = openat (parent, name, flags);
     if (folder == -1 && errno == ENOENT && creates &&
         make_folder (parent, name))
       folder = openat (parent, name, flags);
-    close_quietly (parent);
   }
   return folder;
 }
@@ -102,16 +90,15 @@ open_folder (const char *path, bool creates)
 json_t *
 files_load (const char *path)
 {
-  int folder = open_folder (path, false);
+  CLEANUP_CLOSE int folder = open_folder (path, false);
   int fd = folder != -1
     ? openat (folder, basename (path), flags_for (path, strlen (path)))
     : -1;
   FILE *file = fd != -1 ? fdopen (fd, "r") : NULL;
   json_t *content = NULL;
 
-  close_quietly (folder);
   if (file == NULL)
-    close_quietly (fd);
+    cleanup_close (&fd);
   else {
     content = json_loadf (file, JSON_DECODE_ANY, NULL);
     fclose (file);
@@ -122,7 +109,7 @@ files_load (const char *path)
 bool
 files_save_text (const char *path, const char *text, mode_t mode)
 {
-  int folder = open_folder (path, text != NULL);
+  CLEANUP_CLOSE int folder = open_folder (path, text != NULL);
   bool saved = folder == -1
     ? text == NULL && errno == ENOENT
     : fileio_replace (path_in (folder, basename (path)), text, mode,
@@ -135,7 +122,6 @@ files_save_text (const char *path, const char *text, mode_t mode)
         ? "a symbolic link or a file stands in the place of its folder.  "
           "Remove that."
         : fileio_error (errno, path));
-  close_quietly (folder);
   return saved;
 }
 
@@ -165,28 +151,26 @@ files_publish (const char *path, const json_t *content)
 bool
 files_remove (const char *path)
 {
-  int folder = open_folder (path, false);
+  CLEANUP_CLOSE int folder = open_folder (path, false);
   const char *words[] = { "rm", "-rf",
                           files_text ("/proc/%d/fd/%d/%s", (int) getpid (),
                                       folder, basename (path)),
                           NULL };
   bool removed = folder == -1 || run_program (words) == 0;
 
-  close_quietly (folder);
   return removed && files_save (path, NULL);
 }
 
 FILE *
 files_lock (const char *path, int operation)
 {
-  int folder = open_folder (path, true);
+  CLEANUP_CLOSE int folder = open_folder (path, true);
   int flags = flags_for (path, strlen (path)) | O_CREAT;
   int fd = folder != -1 ? openat (folder, basename (path), flags, 0600) : -1;
   FILE *lock = fd != -1 && flock (fd, operation) == 0 ? fdopen (fd, "r") : NULL;
 
-  close_quietly (folder);
   if (lock == NULL)
-    close_quietly (fd);
+    cleanup_close (&fd);
   if (lock == NULL && errno != EWOULDBLOCK)
     complain ("%s: %s", path, strerror (errno));
   return lock;

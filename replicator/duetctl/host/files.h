@@ -18,6 +18,11 @@
 char *files_format (char text[PATH_MAX], const char *format, ...)
   __attribute__ ((format (printf, 2, 3)));
 
+#define NODE_UNIT(name)   files_text ("duet@%s.service", name)
+#define PROXY_UNIT(name)  files_text ("duetproxy@%s.service", name)
+#define SOCKET_UNIT(name) files_text ("duetproxy@%s.socket", name)
+#define ATTACH_UNIT(name) files_text ("duet-attach@%s.service", name)
+
 bool files_exists (const char *path);
 /* Returns an array with the paths that match PATTERN. */
 json_t *files_glob (const char *pattern);

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "host.h"
 #include "running-nodes.h"
@@ -47,29 +46,28 @@ has_name (const struct running_node *node)
 static void
 report_no_node (const char *volume)
 {
-  char error[CONF_ERROR], host[CONF_HOST], *path = conf_path (volume);
-  CLEANUP_CONF struct volume_conf *conf = path != NULL ? conf_read (path, error)
-                                                       : NULL;
-  int me = conf != NULL ? conf_this_node (conf, host) : -1;
-  bool two = conf != NULL && conf->node_count == CONF_NODES;
+  char error[CONF_ERROR], host[CONF_HOST];
+  CLEANUP_CONF struct volume_conf *conf = NULL;
 
-  if (me != -1)
+  if (is_volume (volume))
+    conf = conf_files_read (volume);
+  else
+    volume_report_missing (volume);
+  if (conf == NULL)
+    return;
+  bool two = conf->node_count == CONF_NODES;
+  if (conf_this_node (conf, host) != -1)
     complain (
       "%s: the node of this volume is not running: systemctl status duet@%s "
       "shows why.",
       volume, volume);
-  else if (conf != NULL && nodes_is_enabled (volume))
+  else if (nodes_is_enabled (volume))
     complain ("%s", nodes_explain_unlisted (conf, error));
-  else if (conf != NULL)
+  else
     complain (
       "%s: its nodes are %s%s%s, and this is %s: run the command on a node.",
       volume, conf->nodes[0].name, two ? " and " : "",
       two ? conf->nodes[1].name : "", host);
-  else if (path != NULL && access (path, F_OK) == 0)
-    complain ("%s", error);
-  else
-    volume_report_missing (volume);
-  free (path);
 }
 
 /* Explains why no node could be chosen by default: either none is running on

@@ -17,10 +17,8 @@ nbd_device_open_driver (struct driver *driver)
   static const char *const load[] = { "modprobe", "nbd", NULL };
   int status;
 
-  if (geteuid () != 0) {
-    complain ("only root can attach and detach devices.");
-    return false;
-  }
+  if (geteuid () != 0)
+ return fail_with (false, "only root can attach and detach devices.");
   status = driver_open (driver);
   if (status == ENOENT && run_program (load) == 0)
     status = driver_open (driver);

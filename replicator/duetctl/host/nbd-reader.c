@@ -240,11 +240,9 @@ add_extents (void *opaque, const char *context, uint64_t offset,
   (void) offset;
   (void) error;
   for (size_t i = 0; i + 1 < count; i += 2) {
-    uint64_t length = entries[i], left = plan->size - answer->next;
+    uint64_t length = least (entries[i], plan->size - answer->next);
     uint32_t flags = entries[i + 1];
 
-    if (length > left)
-      length = left;
     if (length > 0 && is_planned (answer->kind, flags)) {
       if (plan->count == plan->room) {
         plan->room = plan->room * 2 + 1024;
@@ -275,12 +273,10 @@ nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
     uint64_t left = plan->size - answer.next, before = answer.next;
 
     if (nbd_block_status (source,
-                          left < BLOCK_STATUS_BYTES ? left : BLOCK_STATUS_BYTES,
+                          least (left, BLOCK_STATUS_BYTES),
                           before, add, 0) == -1 ||
-        answer.next == before) {
-      complain ("%s", nbd_get_error ());
-      return false;
-    }
+        answer.next == before)
+ return fail_with (false, "%s", nbd_get_error ());
   }
   return true;
 }
@@ -322,47 +318,36 @@ static void
 add_configured (struct nbd_reader_backup_options *options, const char *volume)
 {
   static const char key[] = "node=";
-  char error[CONF_ERROR], *path = conf_path (volume);
-  CLEANUP_CONF struct volume_conf *conf = path != NULL ? conf_read (path, error)
-                                                       : NULL;
-  struct command *command = conf != NULL
-    ? server_command_new (conf, volume, true)
-    : NULL;
+  CLEANUP_CONF struct volume_conf *conf = conf_files_read (volume);
 
   if (conf == NULL)
-    complain ("%s", path != NULL ? error : "this is not a valid volume name");
-  else if (command->error != NULL)
+    return;
+  struct command *command = server_command_new (conf, volume, true);
+  if (command->error != NULL)
     complain ("%s", command->error);
   else
     for (size_t i = 0; i < command->count; i++)
       if (strncmp (command->words[i], key, strlen (key)) == 0)
         add_node (options, command->words[i] + strlen (key));
-  if (command != NULL)
-    server_command_free (command);
-  free (path);
+  server_command_free (command);
 }
 
 static int
 add_reported (struct nbd_reader_backup_options *options, const char *socket)
 {
   int status;
-  json_t *uri,
-    *answer = ask_and_check (socket, json_pack ("{s:s}", "command", "status"),
-                             &status);
+  json_auto_t *answer = ask_for_status (socket, &status);
   const char *volume = string_at (answer, "volume_name");
-  size_t i;
 
   if (volume != NULL && is_volume (volume))
     add_configured (options, volume);
   if (options->from_count == 0)
-    json_array_foreach (json_object_get (answer, "nbd"), i, uri) {
+    list_foreach (uri, json_object_get (answer, "nbd"))
       add_node (options, json_string_value (uri));
-    }
   if (answer != NULL && options->from_count == 0)
     complain ("the node on %s does not report where it serves NBD: use\n"
               "--from=URI, such as --from=nbd://192.0.2.1.",
               socket);
-  json_decref (answer);
   return status;
 }
 

@@ -9,7 +9,6 @@
  */
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "host.h"
 #include "task.h"

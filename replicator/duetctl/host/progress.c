@@ -114,8 +114,7 @@ progress_follow_resync (const char *path)
 
   progress_watch_interrupt ();
   while (!over) {
-    json_auto_t *status = ask_quietly (
-      path, json_pack ("{s:s}", "command", "status"));
+    json_auto_t *status = ask_status_quietly (path);
 
     progress_show_waiting (&progress, status);
     if (is_true (json_object_get (status, "peer"), "connected"))

@@ -3,8 +3,6 @@
  * running-nodes.c: finds nodes by their control sockets.  It does not connect
  * to them, so it also lists a node that has died and left its socket behind.
  */
-#include <glob.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -115,50 +114,40 @@ task_list (enum task_kind kind)
 bool
 task_has_port (unsigned port)
 {
-  DIR *folder = opendir (conf_folder ());
-  char volume[CONF_VOLUME];
-  enum task_kind kind;
-  bool has = false;
+  json_auto_t *names = task_list (TASK_DELETE);
 
-  while (folder != NULL && !has && task_next (folder, volume, &kind)) {
-    json_auto_t *task = kind == TASK_DELETE ? task_read (volume, kind) : NULL;
+  list_foreach (name, names) {
+    json_auto_t *task = task_read (json_string_value (name), TASK_DELETE);
 
-    list_foreach (one, json_object_get (task, "ports"))
-      has = has || json_integer_value (one) == (json_int_t) port;
+    if (list_has_number (json_object_get (task, "ports"), port))
+      return true;
   }
-  if (folder != NULL)
-    closedir (folder);
-  return has;
+  return false;
 }
 
 int
 task_lock (const char *volume, bool first)
 {
   uint64_t until_ms = clock_ms () + (first ? FIRST_MS : SECOND_MS);
-  char *path;
-  int fd = -1, locked = -1;
+  const char *path = files_text ("/run/duetctl-%s.lock", volume);
+  int fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600), locked;
 
+  if (fd == -1)
+    return fail_with (-1, "%s: %s", path, strerror (errno));
   if (strcmp (volume, PAIR_NAME) == 0)
     until_ms = UINT64_MAX;
-  if (asprintf (&path, "/run/duetctl-%s.lock", volume) == -1)
-    return -1;
-  fd = open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  while (fd != -1 && (locked = flock (fd, LOCK_EX | LOCK_NB)) == -1 &&
+  while ((locked = flock (fd, LOCK_EX | LOCK_NB)) == -1 &&
          errno == EWOULDBLOCK && clock_ms () < until_ms && !run_timed_out ())
     run_sleep_ms (POLL_MS);
-  if (locked == -1) {
-    if (fd != -1 && errno == EWOULDBLOCK)
-      complain ("%s: another duetctl is still working on this volume: fuser %s "
-                "shows it.",
-                volume, path);
-    else
-      complain ("%s: %s", path, strerror (errno));
-    if (fd != -1)
-      close (fd);
-    fd = -1;
-  }
-  free (path);
-  return fd;
+  if (locked == 0)
+    return fd;
+  if (errno == EWOULDBLOCK)
+    complain ("%s: another duetctl is still working on this volume: fuser %s "
+                "shows it.", volume, path);
+  else
+    complain ("%s: %s", path, strerror (errno));
+  close (fd);
+  return -1;
 }
 
 /* ----------------------------------------------------------- duetctl finish */

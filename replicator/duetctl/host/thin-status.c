@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "base/free-space.h"
-#include "duetctl/run/run.h"
+#include "host.h"
 
 #define NEW_STATUS FREE_SPACE_THIN_STATUS ".new"
 #define ERRORS     FREE_SPACE_THIN_STATUS ".errors"
@@ -48,17 +48,12 @@ void
 thin_status_renew (void)
 {
   const int flags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC;
-  int errors, output = -1;
+  CLEANUP_CLOSE int errors = -1, output = -1;
 
-  if (access ("/sys/module/dm_thin_pool", F_OK) == -1 ||
-      (errors = open (ERRORS, flags, 0600)) == -1)
-    return;
-  if (flock (errors, LOCK_EX | LOCK_NB) == 0)
+  if (access ("/sys/module/dm_thin_pool", F_OK) == 0)
+    errors = open (ERRORS, flags, 0600);
+  if (errors != -1 && flock (errors, LOCK_EX | LOCK_NB) == 0)
     output = open (NEW_STATUS, flags, 0600);
-  if (output != -1) {
-    if (fchmod (output, 0644) == 0 && run_dmsetup (output, errors))
-      rename (NEW_STATUS, FREE_SPACE_THIN_STATUS);
-    close (output);
-  }
-  close (errors);
+  if (output != -1 && fchmod (output, 0644) == 0 && run_dmsetup (output, errors))
+    rename (NEW_STATUS, FREE_SPACE_THIN_STATUS);
 }

@@ -3,24 +3,15 @@
  * units.c: starts and stops the systemd units of a volume on this machine.
  */
 #include <assert.h>
-#include <glob.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "files.h"
 #include "base/fileio.h"
-#include "conf/volumes.h"
 #include "pool.h"
-#include "host.h"
 
 #define UNIT_FOLDER "/etc/systemd/system"
-
-#define NODE_UNIT(name)   files_text ("duet@%s.service", name)
-#define PROXY_UNIT(name)  files_text ("duetproxy@%s.service", name)
-#define SOCKET_UNIT(name) files_text ("duetproxy@%s.socket", name)
 
 enum {
   UNITS_MAX = 4,            /* units in one call of systemctl */
@@ -53,18 +44,12 @@ units_is_active (const char *unit)
 static bool
 sync_links (void)
 {
-  glob_t folders = { 0 };
-  bool synced = true;
+  json_auto_t *folders = files_glob (UNIT_FOLDER "/{,*.wants/,*.requires/}");
 
-  glob (UNIT_FOLDER "/{,*.wants/,*.requires/}", GLOB_BRACE, NULL, &folders);
-  for (size_t i = 0; synced && i < folders.gl_pathc; i++) {
-    synced = fileio_sync_folder (folders.gl_pathv[i]) == 0 || errno == ENOENT;
-    if (!synced)
-      complain ("%s cannot be synced: %s", folders.gl_pathv[i],
-                strerror (errno));
-  }
-  globfree (&folders);
-  return synced;
+  list_foreach (folder, folders)
+    if (fileio_sync_folder (json_string_value (folder)) != 0 && errno != ENOENT)
+      return fail_with (false, "%s cannot be synced: %s", json_string_value (folder), strerror (errno));
+  return true;
 }
 
 bool
@@ -126,9 +111,8 @@ run_and_report (const char *verb, const char *unit)
 {
   if (run_job (verb, unit) == 0)
     return true;
-  complain ("systemctl %s %s has failed: journalctl -u %s shows why.", verb,
+ return fail_with (false, "systemctl %s %s has failed: journalctl -u %s shows why.", verb,
             unit, unit);
-  return false;
 }
 
 bool
@@ -217,8 +201,7 @@ commit_file (const char *path)
 {
   if (fileio_commit (path) == 0 || errno == ENOENT)
     return true;
-  complain ("%s cannot be synced: %s", path, strerror (errno));
-  return false;
+ return fail_with (false, "%s cannot be synced: %s", path, strerror (errno));
 }
 
 /* A user may have written the configuration or a key just before.  Returns
@@ -268,7 +251,7 @@ bool
 units_stop (const char *name)
 {
   enum { NOT_INSTALLED = 5 }; /* an exit status of systemctl */
-  const char *units[] = { files_text ("duet-attach@%s.service", name),
+  const char *units[] = { ATTACH_UNIT (name),
                           SOCKET_UNIT (name), PROXY_UNIT (name),
                           NODE_UNIT (name), NULL };
   int status = -1;
@@ -278,12 +261,10 @@ units_stop (const char *name)
   units_set_enabled (units, false);
   for (size_t i = 0; units[i] != NULL; i++)
     status = run_job ("stop", units[i]);
-  if (status != 0 && status != NOT_INSTALLED && units_has_systemd ()) {
-    complain ("%s: systemd did not stop the node.  Check systemctl status "
+  if (status != 0 && status != NOT_INSTALLED && units_has_systemd ())
+ return fail_with (false, "%s: systemd did not stop the node.  Check systemctl status "
               "duet@%s, and run the same command again.",
               name, name);
-    return false;
-  }
   pool_remove_from_unit (name);
   /* systemd leaves the file of a stopped socket unit. */
   unlink (files_text (PROXY_SOCKET, name));

@@ -3,9 +3,7 @@
  * volumes.c: looks up a volume of this machine by its name.  If there is no
  * such volume, explains why, and suggests a similar name.
  */
-#include <dirent.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -19,10 +17,9 @@ volumes_check_access (void)
 
   if (access (path, R_OK | X_OK) == 0 || errno != EACCES)
     return true;
-  complain ("%s: %s.\n"
+ return fail_with (false, "%s: %s.\n"
             "Run the command as root, for example with sudo.",
             path, strerror (errno));
-  return false;
 }
 
 /* Returns the name in VOLUMES that resembles WORD, or NULL. */
@@ -113,11 +110,8 @@ json_t *
 volume_ask_status (const char *name, const struct volume_conf *conf)
 {
   CLEANUP_FREE char *control = volume_control (name, conf);
-  json_t *status = control == NULL
-    ? NULL
-    : ask_quietly (control, json_pack ("{s:s}", "command", "status"));
 
-  return status;
+  return control != NULL ? ask_status_quietly (control) : NULL;
 }
 
 const struct conf_node *
@@ -144,11 +138,8 @@ bool
 volumes_list (struct volumes *volumes)
 {
   char error[CONF_ERROR];
-  bool read = volumes_read (volumes, error);
 
-  if (!read)
-    complain ("%s", error);
-  return read;
+  return volumes_read (volumes, error) || fail_with (false, "%s", error);
 }
 
 bool

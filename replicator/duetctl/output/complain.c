@@ -88,7 +88,7 @@ complain_file (const char *path)
 
   if (stat (path, &st) == -1 || S_ISSOCK (st.st_mode))
     return false;
-  complain (
+ return fail_with (true, 
     "%s: this is a %s, not a socket.\n"
     "%s",
     path,
@@ -98,7 +98,6 @@ complain_file (const char *path)
     S_ISDIR (st.st_mode)
       ? "Give the control socket in it."
       : "Use the socket that the node was started with: control=SOCKET.");
-  return true;
 }
 
 void

@@ -41,21 +41,21 @@ remote_default_via (void)
 
 /* ------------------------------------------------------- the command line */
 
-/* Prints each of WORDS after a blank, so that it passes unchanged through as
+/* Appends each of WORDS after a blank, so that it passes unchanged through as
  * many SHELLS.  WORDS may be NULL.
  */
 static void
-print_words (FILE *out, const char *const *words, int shells)
+append_words (char **text, const char *const *words, int shells)
 {
   for (; words != NULL && *words != NULL; words++) {
-    fputs (**words != '\0' ? " " : shells == 1 ? " ''" : " \"''\"", out);
+    format_append (text, **words != '\0' ? " " : shells == 1 ? " ''" : " \"''\"");
     for (const char *at = *words; *at != '\0'; at++)
       if (*at == '\n')
-        fputs (shells == 1 ? "'\n'" : "\"'\n'\"", out);
+        format_append (text, shells == 1 ? "'\n'" : "\"'\n'\"");
       else if (strchr (" \t'\"\\|&;()<>!{}*[]?^$`~#", *at) != NULL)
-        fprintf (out, "%s%c", shells == 1 ? "\\" : "\\\\\\", *at);
+        format_append (text, "%s%c", shells == 1 ? "\\" : "\\\\\\", *at);
       else
-        fputc (*at, out);
+        format_append (text, "%c", *at);
   }
 }
 
@@ -73,29 +73,22 @@ build (const char *via, const char *const *options, const char *host,
        const char *program, const char *const *words)
 {
   static wordexp_t command;
-  CLEANUP_FREE char *text = NULL;
-  size_t size;
-  FILE *out = open_memstream (&text, &size);
+  CLEANUP_FREE char *text = format_text ("%s", via);
 
-  if (out == NULL)
-    abort ();
-  fputs (via, out);
-  print_words (out, options, 1);
+  append_words (&text, options, 1);
   /* For ssh, the first value of an option counts. */
   if (is_ssh (via))
-    fputs (" -T -oConnectTimeout=10 -oServerAliveInterval=10 --", out);
-  print_words (out, (const char *[]){ host, NULL }, 1);
-  fprintf (out, " %s", program);
-  print_words (out, words, 2);
-  fclose (out);
+    format_append (&text, " -T -oConnectTimeout=10 -oServerAliveInterval=10 --");
+  append_words (&text, (const char *[]){ host, NULL }, 1);
+  format_append (&text, " %s", program);
+  append_words (&text, words, 2);
   wordfree (&command);
   if (via[strspn (via, " \t")] != '\0' &&
       wordexp (text, &command, WRDE_NOCMD) == 0)
     return (const char *const *) command.we_wordv;
-  complain ("peer-via=%s: this is not a command.  Give ssh with its options: "
+ return fail_with (NULL, "peer-via=%s: this is not a command.  Give ssh with its options: "
             "peer-via='ssh -i KEY'.",
             via);
-  return NULL;
 }
 
 static const char *const *
@@ -197,8 +190,7 @@ remote_send (const char *peer_via, const struct conf_node *node,
 
   if (text != NULL)
     return ask_there (peer_via, node, words, text, false);
-  complain ("the request to %s cannot be encoded.", node->name);
-  return NULL;
+ return fail_with (NULL, "the request to %s cannot be encoded.", node->name);
 }
 
 /* Is the port of NODE's ssh server open?  It also is if the server has blocked

@@ -6,25 +6,19 @@
  * the device connected (kernel/attachment.h).  Without that option, the command
  * starts the unit and waits for the device.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "duetctl/host/files.h"
 #include "base/clock.h"
-#include "delete.h"
 #include "duetctl/commands.h"
 #include "kernel/attachment.h"
-#include "volumes.h"
-#include "duetctl/duetctl.h"
 
 /* A file in this folder tells the unit which /dev/nbdN the user has chosen. */
 #define DEVICE_FOLDER "/run/duet-attach"
-#define UNIT(volume)  files_text ("duet-attach@%s.service", volume)
 
 enum {
   POLL_MS = 100,
@@ -45,9 +39,8 @@ read_device (const char *text)
   if (sscanf (name, "nbd%5d%n", &index, &length) == 1 && index >= 0 &&
       name[length] == '\0')
     return index;
-  complain ("%s: this is not an NBD device of the kernel, such as /dev/nbd0.",
+ return fail_with (DEVICE_NONE, "%s: this is not an NBD device of the kernel, such as /dev/nbd0.",
             text);
-  return DEVICE_NONE;
 }
 
 /* ---------------------------------------------------------- in this process */
@@ -114,11 +107,9 @@ await_device (const char *volume, const char *name)
   int index;
 
   while ((index = device_find (DEVICES, name)) == DEVICE_NONE) {
-    if (!units_is_active (UNIT (volume))) {
-      complain ("%s is not attached: journalctl -u duet-attach@%s shows why.",
+    if (!units_is_active (ATTACH_UNIT (volume)))
+ return fail_with (DEVICE_NONE, "%s is not attached: journalctl -u duet-attach@%s shows why.",
                 volume, volume);
-      return DEVICE_NONE;
-    }
     if (!reported && clock_ms () >= began_ms + REPORT_MS) {
       reported = true;
       complain ("waiting until a node serves %s.  If you press ctrl-C, the "
@@ -133,17 +124,15 @@ await_device (const char *volume, const char *name)
 static int
 show_device (const char *volume, const char *name, int index)
 {
-  char link[ATTACHMENT_NAME + 8], size[SIZE_TEXT];
+  const char *link = files_text ("/dev/%s", name);
+  char size[SIZE_TEXT];
   uint64_t until_ms = clock_ms () + LINK_MS;
 
-  snprintf (link, sizeof link, "/dev/%s", name);
   while (access (link, F_OK) == -1 && clock_ms () < until_ms)
     run_sleep_ms (POLL_MS);
-  if (access (link, F_OK) == -1) {
-    complain ("%s is attached as /dev/nbd%d, but udev has not made %s.", volume,
+  if (access (link, F_OK) == -1)
+ return fail_with (EXIT_TIMEOUT, "%s is attached as /dev/nbd%d, but udev has not made %s.", volume,
               index, link);
-    return EXIT_TIMEOUT;
-  }
   printf ("%s is /dev/nbd%d, %s\n", link, index,
           format_size (device_size (DEVICES, index), size));
   return EXIT_OK;
@@ -168,20 +157,16 @@ run_attach (const struct command_line *line)
   }
   if (is_given (line, OPTION_FOREGROUND))
     return keep_attached (volume, index);
-  if (!units_has_systemd ()) {
-    complain ("systemd does not run here.  With --foreground, this command "
+  if (!units_has_systemd ())
+ return fail_with (EXIT_USAGE, "systemd does not run here.  With --foreground, this command "
               "attaches\nthe volume, and keeps it attached until it ends.");
-    return EXIT_USAGE;
-  }
   attachment_name (volume, name);
   found = device_find (DEVICES, name);
-  if (found != DEVICE_NONE && index != DEVICE_NONE && found != index) {
-    complain ("%s is attached already, as /dev/nbd%d.", volume, found);
-    return EXIT_REFUSED;
-  }
+  if (found != DEVICE_NONE && index != DEVICE_NONE && found != index)
+ return fail_with (EXIT_REFUSED, "%s is attached already, as /dev/nbd%d.", volume, found);
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
-  if (!save_device (volume, index) || !units_start_if_inactive (UNIT (volume)))
+  if (!save_device (volume, index) || !units_start_if_inactive (ATTACH_UNIT (volume)))
     return EXIT_REFUSED;
   found = await_device (volume, name);
   return found != DEVICE_NONE ? show_device (volume, name, found)
@@ -194,15 +179,13 @@ int
 run_detach (const struct command_line *line)
 {
   const char *volume = line->words[0];
-  const char *stop[] = { "systemctl", "stop", "--no-block", UNIT (volume),
+  const char *stop[] = { "systemctl", "stop", "--no-block", ATTACH_UNIT (volume),
                          NULL };
   int status = nbd_device_detach (volume, is_given (line, OPTION_FORCE));
 
   if (status == EXIT_NO_VOLUME &&
-      (!units_has_systemd () || !units_is_active (UNIT (volume)))) {
-    complain ("%s is not attached.", volume);
-    return EXIT_REFUSED;
-  }
+      (!units_has_systemd () || !units_is_active (ATTACH_UNIT (volume))))
+ return fail_with (EXIT_REFUSED, "%s is not attached.", volume);
   if (status == EXIT_REFUSED)
     return status;
   /* The unit exits by itself unless it is still waiting for a node, so stop it

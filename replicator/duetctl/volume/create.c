@@ -19,7 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "duetctl/host/files.h"
 #include "base/clock.h"
@@ -29,7 +28,6 @@
 #include "duetctl/host/pool.h"
 #include "duetctl/run/reach.h"
 #include "duetctl/host/task.h"
-#include "duetctl/duetctl.h"
 #include "base/values.h"
 
 enum {
@@ -61,8 +59,7 @@ check_request (const struct volume_request *request)
     return false;
   if (option_parse (size, request->size, &bytes, why))
     return true;
-  complain ("%s: %s; for example 256G.", request->size, why);
-  return false;
+ return fail_with (false, "%s: %s; for example 256G.", request->size, why);
 }
 
 /* Returns false after printing an error. */
@@ -72,9 +69,8 @@ prepare_pool (const struct creation *creation)
   if (strcmp (creation->pool, POOL_DEFAULT) == 0 ||
       pools_find (creation->pair, creation->pool) != NULL)
     return pool_prepare_folder (creation->pair, creation->pool);
-  complain ("--pool=%s: %s has no such pool.  See: duetctl pool list",
+ return fail_with (false, "--pool=%s: %s has no such pool.  See: duetctl pool list",
             creation->pool, creation->pair->path);
-  return false;
 }
 
 /* Returns false after printing an error. */
@@ -91,10 +87,9 @@ open_image (struct creation *creation)
     return false;
   if (image->size <= create_get_size (creation))
     return true;
-  complain (
+ return fail_with (false, 
     "--from=%s holds a disk of %s: make the volume as large, or larger.",
     request->from, values_size_text (image->size, text));
-  return false;
 }
 
 /* ---------------------------------------------------------- the first start */
@@ -558,7 +553,8 @@ create (struct creation *creation)
 {
   const struct volume_request *request = creation->request;
   struct existing before = existing_find_volume (creation);
-  int status = EXIT_REFUSED, lock = -1;
+  CLEANUP_CLOSE int lock = -1;
+  int status = EXIT_REFUSED;
 
   /* Take the lock only after let_peer_finish: the other node may run duetctl on
    * this node, and that process needs the lock.
@@ -571,8 +567,6 @@ create (struct creation *creation)
     status = EXIT_OK;
   else if (lock != -1)
     status = create_locked (creation, &before);
-  if (lock != -1)
-    close (lock);
   conf_free (before.conf);
   return status;
 }

@@ -4,16 +4,10 @@
  * nodes.
  */
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 
 #include "create.h"
 #include "delete.h"
 #include "duetctl/host/task.h"
-#include "duetctl/duetctl.h"
-
-enum { IDS_TEXT = 256 };
 
 /* Adds the ports and the id of the local volume to TASK.  Existing entries are
  * kept.  They belong to an older volume of this name, which the other node has
@@ -49,10 +43,10 @@ delete_make_task (const struct volume_request *request,
     peer != NULL ? peer->name : NULL, "address",
     peer != NULL ? peer->address : NULL, "ports", "ids");
 
-  if (conf == NULL && json_is_string (json_object_get (before, "file")))
+  if (conf == NULL && string_at (before, "file") != NULL)
     json_object_set (task, "file", json_object_get (before, "file"));
   if (request->peer_via == NULL &&
-      json_is_string (json_object_get (before, "peer_via"))) {
+      string_at (before, "peer_via") != NULL) {
     json_object_set (task, "peer_via", json_object_get (before, "peer_via"));
     json_object_set (task, "peer", json_object_get (before, "peer"));
     json_object_set (task, "address", json_object_get (before, "address"));
@@ -68,21 +62,6 @@ delete_make_task (const struct volume_request *request,
 
 /* -------------------------------------------------------------- both nodes */
 
-/* Writes "--ids=ID,ID" to OPTION.  Returns false if there is no id. */
-static bool
-join_ids (const json_t *task, char option[IDS_TEXT])
-{
-  const json_t *ids = json_object_get (task, "ids"), *id;
-  size_t i;
-  int length = snprintf (option, IDS_TEXT, "--ids=");
-
-  json_array_foreach (ids, i, id)
-    if (length < IDS_TEXT)
-      length += snprintf (option + length, (size_t) (IDS_TEXT - length), "%s%s",
-                          i > 0 ? "," : "", json_string_value (id));
-  return json_array_size (ids) > 0;
-}
-
 /* Deletes the volume on the other node.  Returns the exit status, or PEER_LOST.
  */
 static int
@@ -90,7 +69,7 @@ delete_on_peer (const char *name, const json_t *task)
 {
   struct conf_node peer = { .name = format_get_text (task, "peer"),
                             .address = format_get_text (task, "address") };
-  char ids[IDS_TEXT];
+  CLEANUP_FREE char *ids = NULL;
   const char *via = format_get_text (task, "peer_via");
   const char *words[9] = { "delete", name, "--yes", "--second" };
   size_t count = 4, older;
@@ -102,7 +81,9 @@ delete_on_peer (const char *name, const json_t *task)
   if (is_true (task, "data"))
     words[count++] = "--data";
   older = count;
-  if (join_ids (task, ids))
+  list_foreach (id, json_object_get (task, "ids"))
+    format_append (&ids, "%s%s", ids != NULL ? "," : "--ids=", json_string_value (id));
+  if (ids != NULL)
     words[count++] = ids;
   if (is_true (task, "unused"))
     words[count++] = "--unused";
@@ -146,7 +127,7 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
   int status = carry_out_here (name, task);
 
   if (status == EXIT_OK &&
-      json_is_string (json_object_get (task, "peer_via"))) {
+      string_at (task, "peer_via") != NULL) {
     status = peer_is_away ? PEER_LOST : delete_on_peer (name, task);
     if (status == PEER_LOST) {
       printf (
@@ -190,21 +171,15 @@ delete_plan_on_peer (const struct creation *creation, const char *id)
 {
   const struct volume_request *request = creation->request;
   const struct conf_node *peer = &creation->pair->nodes[1 - creation->me];
-  json_t *task;
-  bool written;
 
   /* A creation reaches the other node only after an earlier deletion. */
   if (task_exists (request->name, TASK_DELETE))
     return false;
-  task = json_pack (
-    "{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[]}", "here", 0, "data",
+  json_auto_t *task = json_pack (
+    "{s:b, s:b, s:b, s:s, s:s, s:s, s:[i], s:[s*]}", "here", 0, "data",
     !creation->keeps_data, "unused", id == NULL, "peer_via", request->peer_via,
     "peer", peer->name, "address", peer->address, "ports",
     (int) ports_of_number (creation->pair, "link-port", creation->number),
-    "ids");
-  if (id != NULL)
-    json_array_append_new (json_object_get (task, "ids"), json_string (id));
-  written = task != NULL && task_write (request->name, TASK_DELETE, task);
-  json_decref (task);
-  return written;
+"ids", id);
+  return task != NULL && task_write (request->name, TASK_DELETE, task);
 }

@@ -11,7 +11,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -22,8 +21,6 @@
 #include "delete.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
-#include "volumes.h"
-#include "duetctl/duetctl.h"
 
 /* Shows what is about to be deleted, before the user is asked to confirm. */
 static void
@@ -56,8 +53,7 @@ delete_file (const char *start, const char *end)
   if (start == NULL || strncmp (start, "/dev/", 5) == 0 ||
       fileio_remove (files_text ("%s%s", start, end)) == 0)
     return true;
-  complain ("%s%s: %s", start, end, strerror (errno));
-  return false;
+ return fail_with (false, "%s%s: %s", start, end, strerror (errno));
 }
 
 bool
@@ -210,27 +206,23 @@ delete_first (const struct volume_request *request,
 {
   struct client_query clients = { request->name, conf, peer, NULL };
   enum peer_answer answer = PEER_READY;
-  json_t *task;
   int status = EXIT_REFUSED;
 
   if (request->peer_via != NULL && peer != NULL)
     answer = remote_reach (request->peer_via, peer);
   if (answer == PEER_READY)
     clients.peer_via = request->peer_via;
-  if (answer == PEER_REFUSES || !may_delete (request, &clients)) {
-    complain ("%s: nothing was changed.", request->name);
-    return status;
-  }
-  task = delete_make_task (request, conf, peer);
+  if (answer == PEER_REFUSES || !may_delete (request, &clients))
+ return fail_with (status, "%s: nothing was changed.", request->name);
+  json_auto_t *task = delete_make_task (request, conf, peer);
   /* The other host checks its own clients when it is back. */
   if (request->if_unused && answer == PEER_AWAY)
     json_object_set_new (task, "if_unused", json_true ());
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
   if (status == EXIT_OK && peer != NULL &&
-      !json_is_string (json_object_get (task, "peer_via")))
+      string_at (task, "peer_via") == NULL)
     printf ("Run the same command on %s.\n", peer->name);
-  json_decref (task);
   return status == PEER_LOST ? EXIT_OK : status;
 }
 
@@ -284,19 +276,15 @@ delete_volume (const struct volume_request *request)
    * node, which passes --second, needs a separate exit status for it.
    */
   int absent = request->second ? EXIT_NO_VOLUME : EXIT_REFUSED;
-  int status = EXIT_REFUSED, lock;
 
   if (!conf_is_volume (request->name) ||
       strcmp (request->name, PAIR_NAME) == 0) {
     volume_report_missing (request->name);
     return absent;
   }
-  lock = task_lock (request->name, !request->second);
-  if (lock != -1) {
-    status = rename_undo (request->name, false);
-    if (status == EXIT_OK)
-      status = delete_locked (request);
-    close (lock);
-  }
+  CLEANUP_CLOSE int lock = task_lock (request->name, !request->second);
+  int status = lock != -1 ? rename_undo (request->name, false) : EXIT_REFUSED;
+  if (status == EXIT_OK)
+    status = delete_locked (request);
   return status == EXIT_NO_VOLUME ? absent : status;
 }

@@ -5,8 +5,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,7 +12,6 @@
 #include "format/meta.h"
 #include "create.h"
 #include "duetctl/host/task.h"
-#include "duetctl/duetctl.h"
 #include "base/fileio.h"
 #include "store/metafile.h"
 
@@ -24,20 +21,16 @@
 static char *
 owner_of (const char *file)
 {
-  struct volumes volumes;
-  char *owner = NULL;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
 
-  if (!volumes_list (&volumes))
-    return NULL;
-  for (size_t i = 0; i < volumes.count && owner == NULL; i++) {
-    CLEANUP_FREE char *data_file = volume_file (volumes.list[i].name,
-                                                volumes.list[i].conf);
+  volumes_list (&volumes);
+  for (size_t i = 0; i < volumes.count; i++) {
+    CLEANUP_FREE char *data_file = volume_file (volumes.list[i].name, volumes.list[i].conf);
 
     if (data_file != NULL && strcmp (data_file, file) == 0)
-      owner = strdup (volumes.list[i].name);
+      return strdup (volumes.list[i].name);
   }
-  volumes_free (&volumes);
-  return owner;
+  return NULL;
 }
 
 bool
@@ -67,36 +60,6 @@ existing_check_free (const struct creation *creation)
 
 /* -------------------------------------------------------------------- use */
 
-/* Reads the record in the metadata.  Returns false and sets errno after an
- * error.  errno is ENOENT if there is no metadata.
- */
-static bool
-read_record (const char *path, struct gen_record *record)
-{
-  uint8_t slots[META_SLOTS * META_SLOT] = { 0 };
-  uint64_t sequence;
-  unsigned newest;
-  int fd = open (path, O_RDONLY | O_CLOEXEC);
-  bool read = false;
-
-  if (fd == -1)
-    return false;
-  errno = EIO;
-  if (fileio_read_up_to (fd, slots, sizeof slots, 0) != -1) {
-    enum meta_reason reason = meta_newest (slots, record, &sequence, &newest);
-
-    read = reason == META_OK;
-    /* Treat empty metadata as missing.  It is left by a node that was stopped
-     * during its first start, and the node will create it again.
-     */
-    errno = reason == META_EMPTY ? ENOENT : EINVAL;
-  }
-  int saved = errno;
-  close (fd);
-  errno = saved;
-  return read;
-}
-
 static bool
 has_data (const char *file)
 {
@@ -121,17 +84,24 @@ use_of_record (const struct gen_record *record)
     : USE_SERVED;
 }
 
-/* Like read_record, for the metadata that belongs to the data FILE.  errno is
- * ENOENT if no node was ever started with FILE.
- */
+/* Sets errno after an error.  It is ENOENT if no node was ever started. */
 bool
-existing_read_metadata (const struct volume_conf *conf, const char *file,
-                        struct gen_record *record)
+existing_read_metadata (const struct volume_conf *conf, const char *file, struct gen_record *record)
 {
   const char *meta = conf != NULL ? conf_value (conf, "meta") : NULL;
+  CLEANUP_CLOSE int fd = open (meta != NULL ? meta : files_text ("%s.duet", file), O_RDONLY | O_CLOEXEC);
+  uint8_t slots[META_SLOTS * META_SLOT] = { 0 };
+  uint64_t sequence;
+  unsigned newest;
 
-  return read_record (meta != NULL ? meta : files_text ("%s.duet", file),
-                      record);
+  if (fd == -1 || fileio_read_up_to (fd, slots, sizeof slots, 0) == -1)
+    return false;
+  enum meta_reason reason = meta_newest (slots, record, &sequence, &newest);
+  /* Treat empty metadata as missing.  It is left by a node that was stopped
+   * during its first start, and the node will create it again.
+   */
+  errno = reason == META_EMPTY ? ENOENT : EINVAL;
+  return reason == META_OK;
 }
 
 enum existing_data_use
@@ -167,27 +137,23 @@ struct existing
 existing_find_volume (const struct creation *creation)
 {
   const char *name = creation->request->name;
-  char error[CONF_ERROR];
   json_auto_t *task = task_read (name, TASK_CREATE);
   struct existing found = {
     .exists = is_volume (name),
     .begun = task != NULL,
     .keep = is_true (task, "keep"),
+    .conf = volume_read_conf (name),
     .use = USE_SERVED,
   };
   const char *pool = string_at (task, "pool");
-  char *file;
+  CLEANUP_FREE char *file = volume_file (name, found.conf);
 
-  if (found.exists)
-    found.conf = conf_read (creation->path, error);
   if (found.conf != NULL || pool == NULL)
     pool = pools_of_volume (found.conf);
   found.in_other_pool = (found.conf != NULL || found.begun) &&
     strcmp (pool, creation->pool) != 0;
-  file = volume_file (name, found.conf);
   if (file != NULL)
     found.use = existing_data_use (found.conf, file);
-  free (file);
   return found;
 }
 

@@ -18,27 +18,14 @@ static int (*const resume[TASK_KINDS]) (const char *name) = {
   [TASK_ROLLBACK] = rollback_finish,
 };
 
-/* Works on the tasks of KIND, for VOLUME or for all names if it is NULL. */
 static int
-finish_kind (enum task_kind kind, const char *volume)
+finish_task (enum task_kind kind, const char *name)
 {
-  DIR *folder = opendir (conf_folder ());
-  char name[CONF_VOLUME];
-  enum task_kind found;
-  int status = EXIT_OK;
-
-  while (folder != NULL && task_next (folder, name, &found)) {
-    if (found != kind || (volume != NULL && strcmp (volume, name) != 0))
-      continue;
-    int one = resume[kind](name);
-
-    if (one == PEER_LOST || (one == EXIT_OK && task_exists (name, kind)))
-      one = EXIT_UNREACHABLE;
-    if (one != EXIT_OK)
-      status = one;
-  }
-  if (folder != NULL)
-    closedir (folder);
+  if (!conf_is_volume (name) || !task_exists (name, kind))
+    return EXIT_OK;
+  int status = resume[kind](name);
+  if (status == PEER_LOST || (status == EXIT_OK && task_exists (name, kind)))
+    return EXIT_UNREACHABLE;
   return status;
 }
 
@@ -49,10 +36,14 @@ run_finish (const struct command_line *line)
 
   task_begin_finishing ();
   for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
-    int one = finish_kind (kind, line->volume);
+    json_auto_t *names = line->volume != NULL ? json_pack ("[s]", line->volume) : task_list (kind);
 
-    if (one != EXIT_OK)
-      status = one;
+    list_foreach (name, names) {
+      int one = finish_task (kind, json_string_value (name));
+
+      if (one != EXIT_OK)
+        status = one;
+    }
   }
   return status;
 }

@@ -14,7 +14,6 @@
 
 #include "image.h"
 #include "volumes.h"
-#include "duetctl/duetctl.h"
 #include "store/contents.h"
 
 enum {
@@ -47,7 +46,7 @@ bool
 image_is_being_written (const char *path)
 {
   struct stat stat;
-  int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  CLEANUP_CLOSE int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   bool in_use = false;
 
   if (fd == -1)
@@ -57,17 +56,14 @@ image_is_being_written (const char *path)
    * mounted or belongs to another device (md, LVM).
    */
   if (fstat (fd, &stat) == 0 && S_ISBLK (stat.st_mode)) {
-    int alone = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
+    CLEANUP_CLOSE int alone = open (path, O_RDONLY | O_EXCL | O_CLOEXEC);
 
     in_use = alone == -1 && errno == EBUSY;
-    if (alone != -1)
-      close (alone);
   }
   else if (is_local (fd)) {
     in_use = fcntl (fd, F_SETLEASE, F_RDLCK) == -1 && errno == EAGAIN;
     fcntl (fd, F_SETLEASE, F_UNLCK);
   }
-  close (fd);
   return in_use;
 }
 
@@ -85,15 +81,13 @@ bool
 image_is_wrapped (const char *path, char what[IMAGE_CONTENTS])
 {
   struct contents contents;
-  int fd = open (path, O_RDONLY | O_CLOEXEC);
+  CLEANUP_CLOSE int fd = open (path, O_RDONLY | O_CLOEXEC);
   off_t size = fd != -1 ? lseek (fd, 0, SEEK_END) : -1;
   bool wrapped = size > 0 &&
     contents_probe (fd, (uint64_t) size, &contents) == 0 && contents.wrapped;
 
   if (wrapped)
     snprintf (what, IMAGE_CONTENTS, "%s", contents.what);
-  if (fd != -1)
-    close (fd);
   return wrapped;
 }
 
@@ -127,21 +121,17 @@ check_raw_disk (const char *from, const char *path)
   char what[IMAGE_CONTENTS];
   struct stat stat;
 
-  if (image_is_wrapped (path, what)) {
-    complain (
+  if (image_is_wrapped (path, what))
+ return fail_with (false, 
       "--from=%s is %s: unpack or convert it first.  If a disk really looks "
       "like this, use --format=raw.",
       from, what);
-    return false;
-  }
   if (lstat (path, &stat) == 0 && S_ISREG (stat.st_mode) &&
-      (stat.st_size == 0 || stat.st_size % SECTOR != 0)) {
-    complain (
+      (stat.st_size == 0 || stat.st_size % SECTOR != 0))
+ return fail_with (false, 
       "--from=%s has %jd bytes, and a disk consists of sectors of %d: was it "
       "copied completely?  If it is a disk, use --format=raw.",
       from, (intmax_t) stat.st_size, SECTOR);
-    return false;
-  }
   return true;
 }
 
@@ -158,22 +148,18 @@ check_found_format (const char *from, const struct image *image,
 
   if (strcmp (image->format, "raw") == 0)
     return check_raw_disk (from, image->path);
-  if (needed != NULL) {
-    complain (
+  if (needed != NULL)
+ return fail_with (false, 
       "--from=%s needs another file, %s, which would be copied, too.  In this "
       "way, an untrusted image\n"
       "could read any file of this machine.  If you trust it, use --format=%s.",
       from, needed, image->format);
-    return false;
-  }
   if (ends_with (image->path, ".raw") ||
-      (lstat (image->path, &stat) == 0 && S_ISBLK (stat.st_mode))) {
-    complain (
+      (lstat (image->path, &stat) == 0 && S_ISBLK (stat.st_mode)))
+ return fail_with (false, 
       "--from=%s should be raw, and has the content of a %s image.  Give its "
       "format: --format=raw or --format=%s.",
       from, image->format, image->format);
-    return false;
-  }
   return true;
 }
 
@@ -189,11 +175,10 @@ check_complete (const char *from, const struct image *image)
   status = run_quietly (check);
   if (status == 0 || status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
     return true;
-  complain (
+ return fail_with (false, 
     "--from=%s is damaged, or was not copied completely: run qemu-img check "
     "-f %s on it.",
     from, image->format);
-  return false;
 }
 
 /* Is this a VHD of fixed size?  qemu-img treats it as raw, because its header
@@ -238,8 +223,7 @@ ask_qemu (const char *from, const char *format, struct image *image)
     if (format == NULL && strcmp (found, "luks") == 0)
       found = "raw";
     snprintf (image->format, sizeof image->format, "%s", found);
-    image->size = (uint64_t) json_integer_value (
-      json_object_get (info, "virtual-size"));
+    image->size = number_at (info, "virtual-size");
     if (strcmp (image->format, "raw") != 0 && is_true (info, "encrypted"))
       complain ("--from=%s is encrypted: decrypt it with qemu-img convert "
                 "-f %s.",
@@ -320,10 +304,9 @@ copy_image (const struct image *image, const char *to)
     return false;
   if (!image_is_being_written (image->path))
     return true;
-  complain ("%s was opened for writing while it was copied: the copy would mix "
+ return fail_with (false, "%s was opened for writing while it was copied: the copy would mix "
             "old and new data.",
             image->path);
-  return false;
 }
 
 /* Extends the data file to the size of the volume.  The new part reads as
@@ -333,7 +316,7 @@ static bool
 extend_file (const char *file, uint64_t size)
 {
   const struct passwd *user = getpwnam ("duet");
-  int fd = open (file, O_RDWR | O_CLOEXEC);
+  CLEANUP_CLOSE int fd = open (file, O_RDWR | O_CLOEXEC);
   bool fits = fd != -1 && ftruncate (fd, (off_t) size) == 0 &&
     fchmod (fd, 0600) == 0 &&
     (user == NULL || fchown (fd, user->pw_uid, user->pw_gid) == 0) &&
@@ -341,8 +324,6 @@ extend_file (const char *file, uint64_t size)
 
   if (!fits)
     complain ("%s: %s", file, strerror (errno));
-  if (fd != -1)
-    close (fd);
   return fits;
 }
 

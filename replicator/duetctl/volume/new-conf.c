@@ -5,21 +5,16 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "conf/inherit.h"
 #include "create.h"
-#include "volumes.h"
-#include "duetctl/duetctl.h"
 
-/* Prints KEY=VALUE, with quotes if the value needs them. */
+/* Appends KEY=VALUE, with quotes if the value needs them. */
 static void
-print_value (FILE *out, const char *key, const char *value)
+append_value (char **text, const char *key, const char *value)
 {
   const char *quote = "";
 
@@ -27,7 +22,7 @@ print_value (FILE *out, const char *key, const char *value)
     quote = "\"";
   if (strchr (value, '"') != NULL)
     quote = "'";
-  fprintf (out, "%s=%s%s%s\n", key, quote, value, quote);
+  format_append (text, "%s=%s%s%s\n", key, quote, value, quote);
 }
 
 /* A node without a peer refuses these settings. */
@@ -40,62 +35,50 @@ is_for_arbiter (const struct conf_line *line)
     (needs != NULL && strcmp (needs, "arbiter=etcd") == 0);
 }
 
-static void
-print_conf (FILE *out, const struct creation *creation)
+/* Returns false after printing an error. */
+static bool
+write_conf (const struct creation *creation)
 {
   static const char *const ports[] = { "link-port", "nbd-port" };
   const struct volume_conf *pair = creation->pair;
+  CLEANUP_FREE char *text = NULL;
 
   /* A file with a node= line inherits nothing, so it needs all settings. */
   if (creation->alone)
-    fprintf (out, "node=%s %s\n", pair->nodes[creation->me].name,
+    format_append (&text, "node=%s %s\n", pair->nodes[creation->me].name,
              pair->nodes[creation->me].address);
   else
-    fputs (INHERIT_COMMENT, out);
-  print_value (out, "size", creation->request->size);
+    format_append (&text, "%s", INHERIT_COMMENT);
+  append_value (&text, "size", creation->request->size);
   if (creation->request->pool != NULL)
-    print_value (out, "in-pool", creation->request->pool);
+    append_value (&text, "in-pool", creation->request->pool);
   for (size_t i = 0; i < 2; i++)
-    fprintf (out, "%s=%u\n", ports[i],
+    format_append (&text, "%s=%u\n", ports[i],
              ports_of_number (pair, ports[i], creation->number));
   if (conf_find (pair, "clients") == NULL)
-    print_value (out, "clients", "one");
+    append_value (&text, "clients", "one");
   /* Without existing=yes, a new node refuses data that looks like an image. */
   if (creation->wrapped)
-    print_value (out, "existing", "yes");
+    append_value (&text, "existing", "yes");
   for (size_t i = 0; i < pair->count; i++) {
     const struct conf_line *line = &pair->lines[i];
     const char *colon = strrchr (line->value, ':');
+    unsigned port = ports_of_number (pair, line->key, creation->number);
 
     if (strcmp (line->key, "node") == 0 || strcmp (line->key, ports[0]) == 0 ||
         strcmp (line->key, ports[1]) == 0 || is_for_arbiter (line) ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
-    if (ports_of_number (pair, line->key, creation->number) != 0 &&
+    if (port != 0 &&
         colon != NULL &&
         (strcmp (line->key, "http") == 0 ||
          strcmp (line->key, "proxy-http") == 0))
-      fprintf (out, "%s=%.*s:%u\n", line->key, (int) (colon - line->value),
+      format_append (&text, "%s=%.*s:%u\n", line->key, (int) (colon - line->value),
                line->value,
-               ports_of_number (pair, line->key, creation->number));
+            port);
     else
-      print_value (out, line->key, line->value);
+      append_value (&text, line->key, line->value);
   }
-}
-
-/* Returns false after printing an error. */
-static bool
-write_conf (const struct creation *creation)
-{
-  CLEANUP_FREE char *text = NULL;
-  size_t size;
-  FILE *out = open_memstream (&text, &size);
-
-  if (out == NULL)
-    abort ();
-  print_conf (out, creation);
-  if (fclose (out) != 0)
-    abort ();
   return conf_files_write (creation->path, text);
 }
 

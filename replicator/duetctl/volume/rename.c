@@ -8,9 +8,7 @@
  * an interrupted rename is undone.
  */
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -18,12 +16,11 @@
 #include "delete.h"
 #include "duetctl/host/pool.h"
 #include "duetctl/host/task.h"
-#include "duetctl/duetctl.h"
+#include "duetctl/host/files.h"
 #include "base/clock.h"
 #include "base/fileio.h"
-#include "base/json-values.h"
 
-enum { UNIT_NAME = CONF_VOLUME + 32, CONNECT_MS = 10000, POLL_MS = 50 };
+enum { CONNECT_MS = 10000, POLL_MS = 50 };
 
 /* Renames one of the volume's files in FOLDER from request->name to
  * request->new_name.  END is the suffix of both names, for example ".conf".
@@ -32,17 +29,15 @@ enum { UNIT_NAME = CONF_VOLUME + 32, CONNECT_MS = 10000, POLL_MS = 50 };
 static bool
 move (const char *folder, const char *end, const struct volume_request *request)
 {
-  CLEANUP_FREE char *from = format_text ("%s/%s%s", folder, request->name, end);
-  CLEANUP_FREE char *to = format_text ("%s/%s%s", folder, request->new_name,
-                                       end);
+  const char *from = files_text ("%s/%s%s", folder, request->name, end);
+  const char *to = files_text ("%s/%s%s", folder, request->new_name, end);
 
   if (access (from, F_OK) == -1 ||
       (access (to, F_OK) == -1 && fileio_rename (from, to) == 0))
     return true;
-  complain ("cannot rename %s to %s: %s", from, to,
+ return fail_with (false, "cannot rename %s to %s: %s", from, to,
             access (to, F_OK) == 0 ? "the file already exists"
                                    : strerror (errno));
-  return false;
 }
 
 /* A dry run of move(): if the file exists under its old name, checks that the
@@ -52,14 +47,12 @@ static bool
 check_target (const char *folder, const char *end,
               const struct volume_request *request)
 {
-  char from[PATH_MAX], to[PATH_MAX];
+  const char *from = files_text ("%s/%s%s", folder, request->name, end);
+  const char *to = files_text ("%s/%s%s", folder, request->new_name, end);
 
-  snprintf (from, sizeof from, "%s/%s%s", folder, request->name, end);
-  snprintf (to, sizeof to, "%s/%s%s", folder, request->new_name, end);
   if (access (from, F_OK) == -1 || access (to, F_OK) == -1)
     return true;
-  complain ("%s already exists: remove it, or choose another name.", to);
-  return false;
+ return fail_with (false, "%s already exists: remove it, or choose another name.", to);
 }
 
 /* Calls ACTION for each data or state file whose path depends on the volume's
@@ -112,10 +105,9 @@ check_no_task (const char *name, enum task_kind kind)
 {
   if (!task_exists (name, kind))
     return true;
-  complain ("%s%s %s: run duetctl finish %s first.", name,
+ return fail_with (false, "%s%s %s: run duetctl finish %s first.", name,
             kind == TASK_RENAME || kind == TASK_ROLLBACK ? ":" : " is",
             task_describe (kind), name);
-  return false;
 }
 
 /* The same rename may replace its own task. */
@@ -142,11 +134,9 @@ static bool
 check_here (const struct volume_request *request,
             const struct volume_conf *conf)
 {
-  if (is_volume (request->new_name)) {
-    complain ("%s: there is a volume of this name: choose another one.",
+  if (is_volume (request->new_name))
+ return fail_with (false, "%s: there is a volume of this name: choose another one.",
               request->new_name);
-    return false;
-  }
   return check_no_tasks (request) &&
     pool_check_mounted (conf, pools_of_volume (conf)) &&
     for_each_file (request, conf, check_target);
@@ -162,19 +152,11 @@ check_here (const struct volume_request *request,
  *   runs, attaches           the node, and duet-attach@, must be enabled again
  */
 
-static const char *
-unit_of (const char *program, const char *name, char unit[UNIT_NAME])
-{
-  snprintf (unit, UNIT_NAME, "%s@%s.service", program, name);
-  return unit;
-}
-
 /* A node that is enabled and fails to start has a problem of its own. */
 static bool
 restore_units (const char *name, const json_t *task)
 {
-  char unit[UNIT_NAME];
-  const char *attach[] = { unit_of ("duet-attach", name, unit), NULL };
+  const char *attach[] = { ATTACH_UNIT (name), NULL };
 
   if (is_true (task, "runs") && units_start (name) != EXIT_OK &&
       !units_are_enabled (name))
@@ -193,12 +175,10 @@ undo_here (const char *name, json_t *task)
   if (!is_true (task, "here"))
     return true;
   conf = volume_read_conf (is_volume (name) ? name : back.name);
-  if (conf == NULL || (is_volume (name) && is_volume (back.name))) {
-    complain ("%s: its rename to %s cannot be undone.  Exactly one of these "
+  if (conf == NULL || (is_volume (name) && is_volume (back.name)))
+ return fail_with (false, "%s: its rename to %s cannot be undone.  Exactly one of these "
               "names must have a valid configuration: duetctl check",
               name, back.name);
-    return false;
-  }
   done = pool_check_mounted (conf, pools_of_volume (conf)) &&
     units_stop (back.name) && move_volume (&back, conf) &&
     restore_units (name, task);
@@ -232,7 +212,7 @@ undo (const char *name, json_t *task, bool on_peer)
   int status = undo_here (name, task) ? EXIT_OK : EXIT_REFUSED;
 
   if (status == EXIT_OK &&
-      json_is_string (json_object_get (task, "peer_via"))) {
+      string_at (task, "peer_via") != NULL) {
     if (!on_peer)
       return status;
     status = undo_on_peer (name, task);
@@ -245,22 +225,17 @@ undo (const char *name, json_t *task, bool on_peer)
 int
 rename_undo (const char *name, bool on_peer)
 {
-  DIR *folder = opendir (conf_folder ());
-  char old[CONF_VOLUME];
-  enum task_kind kind;
+  json_auto_t *names = task_list (TASK_RENAME);
   int status = EXIT_OK;
 
-  while (folder != NULL && status == EXIT_OK &&
-         task_next (folder, old, &kind)) {
-    json_auto_t *task = kind == TASK_RENAME ? task_read (old, kind) : NULL;
+  list_foreach (one, names) {
+    const char *old = json_string_value (one);
+    json_auto_t *task = task_read (old, TASK_RENAME);
 
-    if (task != NULL &&
-        (strcmp (old, name) == 0 ||
-         strcmp (format_get_text (task, "new_name"), name) == 0))
+    if (status == EXIT_OK && task != NULL &&
+        (strcmp (old, name) == 0 || strcmp (text_at (task, "new_name"), name) == 0))
       status = undo (old, task, on_peer);
   }
-  if (folder != NULL)
-    closedir (folder);
   return status;
 }
 
@@ -302,16 +277,9 @@ rename_here (const struct volume_request *request,
              const struct volume_conf *conf, json_t *task)
 {
   const char *name = request->name;
-  char unit[UNIT_NAME];
+  bool runs = units_is_enabled (NODE_UNIT (name)) || units_is_active (NODE_UNIT (name));
 
-  unit_of ("duet", name, unit);
-  json_object_set_new (task, "here", json_true ());
-  json_object_set_new (
-    task, "runs",
-    json_boolean (units_is_enabled (unit) || units_is_active (unit)));
-  json_object_set_new (
-    task, "attaches",
-    json_boolean (units_is_enabled (unit_of ("duet-attach", name, unit))));
+  json_object_update_new (task, json_pack ("{s:b, s:b, s:b}", "here", true, "runs", runs, "attaches", units_is_enabled (ATTACH_UNIT (name))));
   return task_write (name, TASK_RENAME, task) && units_stop (name) &&
       move_volume (request, conf)
     ? units_start (request->new_name)

@@ -12,9 +12,8 @@
 
 #include "duetctl/commands.h"
 #include "conf/exposure.h"
-#include "conf/volumes.h"
+#include "duetctl/host/files.h"
 #include "conf/server-command.h"
-#include "duetctl/duetctl.h"
 
 static int
 refuse_start (const char *error)
@@ -54,33 +53,22 @@ int
 start_main (int count, char **words)
 {
   bool print = count > 1 && strcmp (words[1], "--print") == 0;
-  struct volume_conf *conf;
   char error[CONF_ERROR];
-  const char *role, *volume;
-  char *path;
-  int status;
 
   words += 1 + print;
   count -= 1 + print;
   if (count != 2 ||
       (strcmp (words[0], "node") != 0 && strcmp (words[0], "proxy") != 0))
     return refuse_start ("usage: duet-start [--print] node|proxy VOLUME");
-  role = words[0];
-  volume = words[1];
-  path = conf_path (volume);
-  if (path == NULL) {
-    snprintf (error, sizeof error,
-              "%.200s: a volume's name consists of letters, digits, _ . and -",
-              volume);
+  const char *role = words[0], *volume = words[1];
+  CLEANUP_FREE char *path = conf_path (volume);
+  if (path == NULL)
+    return refuse_start (files_text (
+      "%.200s: a volume's name consists of letters, digits, _ . and -", volume));
+  CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
+  if (conf == NULL)
     return refuse_start (error);
-  }
-  conf = conf_read (path, error);
-  status = conf != NULL
-    ? start (conf, volume, strcmp (role, "proxy") == 0, print)
-    : refuse_start (error);
-  conf_free (conf);
-  free (path);
-  return status;
+  return start (conf, volume, strcmp (role, "proxy") == 0, print);
 }
 
 /* ------------------------------------------------------------ duetctl check */
@@ -141,10 +129,8 @@ check_volume (const char *volume)
     return false;
   }
   CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
-  if (conf == NULL) {
-    complain ("%s", error);
-    return false;
-  }
+  if (conf == NULL)
+ return fail_with (false, "%s", error);
   me = conf_this_node (conf, host);
   if (volume_is_pair_conf (volume, conf))
     printf ("%s: settings for all volumes\n", conf->path);
@@ -185,12 +171,10 @@ run_check (const struct command_line *line)
   if (line->volume != NULL)
     return check_volume (line->volume) ? EXIT_OK : EXIT_REFUSED;
   folder = opendir (path);
-  if (folder == NULL) {
-    complain ("%s: %s\n"
+  if (folder == NULL)
+ return fail_with (EXIT_REFUSED, "%s: %s\n"
               "Each volume needs such a file: see duet-start(1).",
               path, strerror (errno));
-    return EXIT_REFUSED;
-  }
   while (conf_next (folder, found)) {
     if (count++ > 0)
       printf ("\n");

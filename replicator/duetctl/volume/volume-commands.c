@@ -42,8 +42,7 @@ read_number (const char *text, long *number)
   *number = strtol (text, &end, 10);
   if (end != text && *end == '\0' && *number >= 0 && *number <= NUMBER_MAX)
     return true;
-  complain ("--number=%s: the number must be from 0 to %d.", text, NUMBER_MAX);
-  return false;
+ return fail_with (false, "--number=%s: the number must be from 0 to %d.", text, NUMBER_MAX);
 }
 
 int
@@ -55,18 +54,12 @@ run_create (const struct command_line *line)
   request.size = line->words[1];
   if (number != NULL && !read_number (number, &request.number))
     return EXIT_USAGE;
-  if (is_given (line, OPTION_TIMEOUT) && request.timeout_ms == 0) {
-    complain ("--timeout must be greater than 0.");
-    return EXIT_USAGE;
-  }
-  if (request.second && number == NULL) {
-    complain ("--second needs the --number that the other node has printed.");
-    return EXIT_USAGE;
-  }
-  if (request.from != NULL && (request.second || request.keep)) {
-    complain ("--from is only for a new volume, on its first node.");
-    return EXIT_USAGE;
-  }
+  if (is_given (line, OPTION_TIMEOUT) && request.timeout_ms == 0)
+ return fail_with (EXIT_USAGE, "--timeout must be greater than 0.");
+  if (request.second && number == NULL)
+ return fail_with (EXIT_USAGE, "--second needs the --number that the other node has printed.");
+  if (request.from != NULL && (request.second || request.keep))
+ return fail_with (EXIT_USAGE, "--from is only for a new volume, on its first node.");
   return create_volume (&request);
 }
 
