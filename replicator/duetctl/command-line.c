@@ -15,7 +15,8 @@ read_timeout (struct command_line *line, const char *text)
 {
   if (values_time (text, 1000, &line->timeout_ms) == NULL)
     return true;
- return fail_with (false, "--timeout=%s: this is not a number of seconds.", text);
+  return fail_with (false, "--timeout=%s: this is not a number of seconds.",
+                    text);
 }
 
 static bool
@@ -26,8 +27,9 @@ read_times (struct command_line *line, const char *text)
   line->times = strtoul (text, &end, 10);
   if (text[0] == '\0' || (line->times > 0 && *end == '\0' && text[0] != '-'))
     return true;
- return fail_with (false, "--watch=%s: give a count, such as --watch=10, or just --watch.",
-            text);
+  return fail_with (
+    false, "--watch=%s: give a count, such as --watch=10, or just --watch.",
+    text);
 }
 
 static bool
@@ -37,9 +39,11 @@ read_rate (struct command_line *line, const char *text)
   if (strcmp (text, "none") == 0 ||
       (values_rate (text, &line->rate) == NULL && line->rate > 0))
     return true;
- return fail_with (false, "--rate=%s: this is not a number of bytes or bits per second, "
-            "such as 20MB/s or 100Mbit.",
-            text);
+  return fail_with (
+    false,
+    "--rate=%s: this is not a number of bytes or bits per second, "
+    "such as 20MB/s or 100Mbit.",
+    text);
 }
 
 static const char *
@@ -85,7 +89,8 @@ read_option (struct command_line *line, enum option_id option,
   case OPTION_RATE: return read_rate (line, value);
   case OPTION_FROM:
     if (line->from_count == BACKUP_NODES)
- return fail_with (false, "--from can be given at most %d times.", BACKUP_NODES);
+      return fail_with (false, "--from can be given at most %d times.",
+                        BACKUP_NODES);
     line->from[line->from_count++] = value;
     return true;
   default: return true;
@@ -142,8 +147,8 @@ check_options (const struct command_line *line)
     if (is_given (line, option->id) &&
         !commands_takes_option (command, option->name) &&
         (option->id != OPTION_SOCKET || command->scope == SCOPE_VOLUMES))
- return fail_with (false, "%s: --%s is not an option of this command.", command->name,
-                option->name);
+      return fail_with (false, "%s: --%s is not an option of this command.",
+                        command->name, option->name);
   if (line->from_count > 1 && command->run != run_backup &&
       command->run != run_rollback && command->run != run_mirror_add)
     warn_repeated (OPTION_FROM, line->options[OPTION_FROM]);
@@ -309,7 +314,8 @@ read_arguments (struct command_line *line, int count, char **words)
        command->scope == SCOPE_PRIMARY))
     allowed--; /* -s names the node already */
   if (count > allowed && is_group (command))
-    return help_refuse_command (files_text ("%s %s", command->name, words[0]), words[0]);
+    return help_refuse_command (files_text ("%s %s", command->name, words[0]),
+                                words[0]);
   if (count > allowed)
     complain ("\"%s\": too many arguments.", words[allowed]);
   else if (count < least)

@@ -24,8 +24,7 @@ forward_to_primary (const struct command_line *line)
   json_auto_t *node = volume_ask_status (line->volume, conf);
   int status = -1;
 
-  if (peer != NULL && !is_true (node, "serving") &&
-      is_true (json_object_get (node, "peer"), "serving"))
+  if (peer != NULL && !is_true (node, "serving") && peer_is (node, "serving"))
     status = command_line_forward (line, peer);
   if (status == PEER_LOST) {
     complain ("the connection to the primary, %s, has failed.  Check duetctl "

@@ -86,7 +86,7 @@ is_query (const json_t *request)
                                          "changes" };
 
   for (size_t i = 0; i < sizeof queries / sizeof queries[0]; i++)
-    if (strcmp (format_get_text (request, "command"), queries[i]) == 0)
+    if (text_is (request, "command", queries[i]))
       return true;
   return false;
 }
@@ -111,7 +111,7 @@ json_t *
 ask (const char *path, json_t *request)
 {
   /* The node cancels a pause that fails. */
-  bool cancels = strcmp (format_get_text (request, "command"), "pause") == 0;
+  bool cancels = text_is (request, "command", "pause");
   json_t *status, *answer;
 
   if (is_query (request))

@@ -76,5 +76,5 @@ conf_files_write (const char *path, const char *text)
            : stat (conf_folder (), &folder) == 0 &&
           fileio_replace (path, text, 0640, folder.st_gid) == 0)
     return true;
- return fail_with (false, "%s: %s", path, fileio_error (errno, path));
+  return fail_with (false, "%s: %s", path, fileio_error (errno, path));
 }

@@ -152,11 +152,10 @@ bool
 files_remove (const char *path)
 {
   CLEANUP_CLOSE int folder = open_folder (path, false);
-  const char *words[] = { "rm", "-rf",
-                          files_text ("/proc/%d/fd/%d/%s", (int) getpid (),
-                                      folder, basename (path)),
-                          NULL };
-  bool removed = folder == -1 || run_program (words) == 0;
+  bool removed = folder == -1 ||
+    run_program (WORDS ("rm", "-rf",
+                        files_text ("/proc/%d/fd/%d/%s", (int) getpid (),
+                                    folder, basename (path)))) == 0;
 
   return removed && files_save (path, NULL);
 }

@@ -47,12 +47,10 @@ static void
 report_no_node (const char *volume)
 {
   char error[CONF_ERROR], host[CONF_HOST];
-  CLEANUP_CONF struct volume_conf *conf = NULL;
+  CLEANUP_CONF struct volume_conf *conf = volume_check_exists (volume)
+    ? conf_files_read (volume)
+    : NULL;
 
-  if (is_volume (volume))
-    conf = conf_files_read (volume);
-  else
-    volume_report_missing (volume);
   if (conf == NULL)
     return;
   bool two = conf->node_count == CONF_NODES;

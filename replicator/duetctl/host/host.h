@@ -20,6 +20,8 @@
 char *volume_only_name (void);
 /* Does a volume of this name have a configuration file here? */
 bool is_volume (const char *name);
+/* Like is_volume, but returns false after printing an error. */
+bool volume_check_exists (const char *name);
 /* Can this user read the folder of the volumes?  Returns false after printing
  * an error.
  */

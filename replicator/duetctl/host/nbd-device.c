@@ -18,7 +18,7 @@ nbd_device_open_driver (struct driver *driver)
   int status;
 
   if (geteuid () != 0)
- return fail_with (false, "only root can attach and detach devices.");
+    return fail_with (false, "only root can attach and detach devices.");
   status = driver_open (driver);
   if (status == ENOENT && run_program (load) == 0)
     status = driver_open (driver);

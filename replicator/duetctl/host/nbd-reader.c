@@ -272,11 +272,10 @@ nbd_reader_make_plan (struct plan *plan, struct nbd_handle *source,
   while (answer.next < plan->size) {
     uint64_t left = plan->size - answer.next, before = answer.next;
 
-    if (nbd_block_status (source,
-                          least (left, BLOCK_STATUS_BYTES),
-                          before, add, 0) == -1 ||
+    if (nbd_block_status (source, least (left, BLOCK_STATUS_BYTES), before, add,
+                          0) == -1 ||
         answer.next == before)
- return fail_with (false, "%s", nbd_get_error ());
+      return fail_with (false, "%s", nbd_get_error ());
   }
   return true;
 }

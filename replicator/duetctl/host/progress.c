@@ -117,7 +117,7 @@ progress_follow_resync (const char *path)
     json_auto_t *status = ask_status_quietly (path);
 
     progress_show_waiting (&progress, status);
-    if (is_true (json_object_get (status, "peer"), "connected"))
+    if (peer_is (status, "connected"))
       linked_ms = clock_ms ();
     over = is_in_sync (status) || clock_ms () > linked_ms + TIMEOUT_MS;
     if (over) {

@@ -143,7 +143,8 @@ task_lock (const char *volume, bool first)
     return fd;
   if (errno == EWOULDBLOCK)
     complain ("%s: another duetctl is still working on this volume: fuser %s "
-                "shows it.", volume, path);
+              "shows it.",
+              volume, path);
   else
     complain ("%s: %s", path, strerror (errno));
   close (fd);

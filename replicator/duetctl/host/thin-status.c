@@ -29,9 +29,9 @@ static bool
 run_dmsetup (int output, int errors)
 {
   /* Without --noflush, each pool would commit its metadata. */
-  const char *words[] = { "/sbin/dmsetup", "status",    "--noflush",
-                          "--target",      "thin-pool", NULL };
-  pid_t child = run_start (words, output, errors);
+  pid_t child = run_start (
+    WORDS ("/sbin/dmsetup", "status", "--noflush", "--target", "thin-pool"),
+    output, errors);
   int status = -1;
 
   if (child == -1)
@@ -54,6 +54,7 @@ thin_status_renew (void)
     errors = open (ERRORS, flags, 0600);
   if (errors != -1 && flock (errors, LOCK_EX | LOCK_NB) == 0)
     output = open (NEW_STATUS, flags, 0600);
-  if (output != -1 && fchmod (output, 0644) == 0 && run_dmsetup (output, errors))
+  if (output != -1 && fchmod (output, 0644) == 0 &&
+      run_dmsetup (output, errors))
     rename (NEW_STATUS, FREE_SPACE_THIN_STATUS);
 }

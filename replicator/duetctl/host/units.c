@@ -27,17 +27,13 @@ units_has_systemd (void)
 bool
 units_is_enabled (const char *unit)
 {
-  const char *words[] = { "systemctl", "is-enabled", unit, NULL };
-
-  return run_quietly (words) == 0;
+  return run_quietly (WORDS ("systemctl", "is-enabled", unit)) == 0;
 }
 
 bool
 units_is_active (const char *unit)
 {
-  const char *words[] = { "systemctl", "is-active", unit, NULL };
-
-  return run_quietly (words) == 0;
+  return run_quietly (WORDS ("systemctl", "is-active", unit)) == 0;
 }
 
 /* systemctl does not sync the links that it creates and deletes. */
@@ -48,7 +44,8 @@ sync_links (void)
 
   list_foreach (folder, folders)
     if (fileio_sync_folder (json_string_value (folder)) != 0 && errno != ENOENT)
-      return fail_with (false, "%s cannot be synced: %s", json_string_value (folder), strerror (errno));
+      return fail_with (false, "%s cannot be synced: %s",
+                        json_string_value (folder), strerror (errno));
   return true;
 }
 
@@ -75,11 +72,8 @@ units_set_enabled (const char *const *units, bool enabled)
 static int
 run_job (const char *verb, const char *unit)
 {
-  const char *words[] = { "systemctl", verb,
-                          "--quiet",   "--job-mode=ignore-dependencies",
-                          unit,        NULL };
-
-  return run_program (words);
+  return run_program (WORDS ("systemctl", verb, "--quiet",
+                             "--job-mode=ignore-dependencies", unit));
 }
 
 /* Enables and starts both units.  "duetctl finish" retries as long as the peer
@@ -111,8 +105,9 @@ run_and_report (const char *verb, const char *unit)
 {
   if (run_job (verb, unit) == 0)
     return true;
- return fail_with (false, "systemctl %s %s has failed: journalctl -u %s shows why.", verb,
-            unit, unit);
+  return fail_with (false,
+                    "systemctl %s %s has failed: journalctl -u %s shows why.",
+                    verb, unit, unit);
 }
 
 bool
@@ -155,11 +150,9 @@ units_start_proxy (const char *name)
 static bool
 is_shutdown (void)
 {
-  const char *words[] = { "sh", "-c",
-                          "[ \"$(systemctl is-system-running)\" = stopping ]",
-                          NULL };
-
-  return run_quietly (words) == 0;
+  return run_quietly (WORDS (
+           "sh", "-c", "[ \"$(systemctl is-system-running)\" = stopping ]")) ==
+    0;
 }
 
 /* During a shutdown, the proxy has to wait for its turn, because its unit then
@@ -176,8 +169,8 @@ long
 units_main_pid (const char *program, const char *name)
 {
   const char *unit = files_text ("%s@%s.service", program, name);
-  const char *words[] = { "systemctl", "show", "-P", "MainPID", unit, NULL };
-  json_auto_t *answer = run_for_json (words);
+  json_auto_t *answer = run_for_json (
+    WORDS ("systemctl", "show", "-P", "MainPID", unit));
 
   return (long) json_integer_value (answer);
 }
@@ -201,7 +194,7 @@ commit_file (const char *path)
 {
   if (fileio_commit (path) == 0 || errno == ENOENT)
     return true;
- return fail_with (false, "%s cannot be synced: %s", path, strerror (errno));
+  return fail_with (false, "%s cannot be synced: %s", path, strerror (errno));
 }
 
 /* A user may have written the configuration or a key just before.  Returns
@@ -244,16 +237,15 @@ units_is_connected (const char *name)
 {
   json_auto_t *status = volume_ask_status (name, NULL);
 
-  return is_true (json_object_get (status, "peer"), "connected");
+  return peer_is (status, "connected");
 }
 
 bool
 units_stop (const char *name)
 {
   enum { NOT_INSTALLED = 5 }; /* an exit status of systemctl */
-  const char *units[] = { ATTACH_UNIT (name),
-                          SOCKET_UNIT (name), PROXY_UNIT (name),
-                          NODE_UNIT (name), NULL };
+  const char *units[] = { ATTACH_UNIT (name), SOCKET_UNIT (name),
+                          PROXY_UNIT (name), NODE_UNIT (name), NULL };
   int status = -1;
 
   /* Without the proxy, programs that use the device would wait forever. */
@@ -262,9 +254,11 @@ units_stop (const char *name)
   for (size_t i = 0; units[i] != NULL; i++)
     status = run_job ("stop", units[i]);
   if (status != 0 && status != NOT_INSTALLED && units_has_systemd ())
- return fail_with (false, "%s: systemd did not stop the node.  Check systemctl status "
-              "duet@%s, and run the same command again.",
-              name, name);
+    return fail_with (
+      false,
+      "%s: systemd did not stop the node.  Check systemctl status "
+      "duet@%s, and run the same command again.",
+      name, name);
   pool_remove_from_unit (name);
   /* systemd leaves the file of a stopped socket unit. */
   unlink (files_text (PROXY_SOCKET, name));

@@ -17,9 +17,10 @@ volumes_check_access (void)
 
   if (access (path, R_OK | X_OK) == 0 || errno != EACCES)
     return true;
- return fail_with (false, "%s: %s.\n"
-            "Run the command as root, for example with sudo.",
-            path, strerror (errno));
+  return fail_with (false,
+                    "%s: %s.\n"
+                    "Run the command as root, for example with sudo.",
+                    path, strerror (errno));
 }
 
 /* Returns the name in VOLUMES that resembles WORD, or NULL. */
@@ -89,6 +90,15 @@ volume_report_missing (const char *word)
     complain ("%s: there is no such volume here: duetctl list.", word);
 }
 
+bool
+volume_check_exists (const char *name)
+{
+  if (is_volume (name))
+    return true;
+  volume_report_missing (name);
+  return false;
+}
+
 char *
 volume_only_name (void)
 {
@@ -128,8 +138,7 @@ bool
 volume_is_on_peer (const char *via, const struct conf_node *peer,
                    const char *name, bool fallback)
 {
-  const char *words[] = { "list", "--json", NULL };
-  json_auto_t *list = remote_ask (via, peer, words);
+  json_auto_t *list = remote_ask (via, peer, WORDS ("list", "--json"));
 
   return list != NULL ? list_find (list, "volume", name) != NULL : fallback;
 }

@@ -88,7 +88,8 @@ complain_file (const char *path)
 
   if (stat (path, &st) == -1 || S_ISSOCK (st.st_mode))
     return false;
- return fail_with (true, 
+  return fail_with (
+    true,
     "%s: this is a %s, not a socket.\n"
     "%s",
     path,

@@ -76,6 +76,9 @@ bool format_get_resync (const json_t *status, uint64_t *done, uint64_t *total);
 const char *format_size (uint64_t bytes, char buffer[SIZE_TEXT]);
 const char *format_duration (uint64_t us, char buffer[SIZE_TEXT]);
 const char *format_clock (uint64_t seconds, char buffer[SIZE_TEXT]);
+/* These texts are valid until the end of the enclosing block. */
+#define SIZE_OF(bytes)       format_size (bytes, (char[SIZE_TEXT]){ "" })
+#define SIZE_AT(object, key) SIZE_OF (number_at (object, key))
 /* Formats bytes per second as "1.2 MiB/s (10.0 Mbit/s)". */
 const char *format_rate (uint64_t rate, char buffer[RATE_TEXT]);
 /* Formats a Unix time as local "YYYY-MM-DD HH:MM", with or without seconds. */
@@ -86,6 +89,8 @@ const char *format_date (uint64_t seconds, char buffer[SIZE_TEXT]);
  */
 const char *format_holder (const json_t *holder, char buffer[HOLDER_TEXT]);
 
+/* Is KEY true for the peer in a node's STATUS? */
+#define peer_is(status, key) is_true (json_object_get (status, "peer"), key)
 /* Does STATUS fulfil the condition WORD of `duetctl wait`? */
 bool format_status_is (const json_t *status, const char *word);
 

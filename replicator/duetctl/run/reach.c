@@ -73,9 +73,11 @@ reach_check_port (const struct conf_node *node, unsigned port)
   paths_split (node->address, &list);
   for (size_t i = 0; i < list.count; i++)
     if (probe (list.items[i], port, PORT_S) == SILENT)
- return fail_with (false, "%s cannot be reached at %s, port %u.  Check the network and "
-                "the firewall.",
-                node->name, list.items[i], port);
+      return fail_with (
+        false,
+        "%s cannot be reached at %s, port %u.  Check the network and "
+        "the firewall.",
+        node->name, list.items[i], port);
   return true;
 }
 

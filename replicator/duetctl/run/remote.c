@@ -48,7 +48,10 @@ static void
 append_words (char **text, const char *const *words, int shells)
 {
   for (; words != NULL && *words != NULL; words++) {
-    format_append (text, **words != '\0' ? " " : shells == 1 ? " ''" : " \"''\"");
+    format_append (text,
+                   **words != '\0' ? " "
+                     : shells == 1 ? " ''"
+                                   : " \"''\"");
     for (const char *at = *words; *at != '\0'; at++)
       if (*at == '\n')
         format_append (text, shells == 1 ? "'\n'" : "\"'\n'\"");
@@ -78,17 +81,20 @@ build (const char *via, const char *const *options, const char *host,
   append_words (&text, options, 1);
   /* For ssh, the first value of an option counts. */
   if (is_ssh (via))
-    format_append (&text, " -T -oConnectTimeout=10 -oServerAliveInterval=10 --");
-  append_words (&text, (const char *[]){ host, NULL }, 1);
+    format_append (&text,
+                   " -T -oConnectTimeout=10 -oServerAliveInterval=10 --");
+  append_words (&text, WORDS (host), 1);
   format_append (&text, " %s", program);
   append_words (&text, words, 2);
   wordfree (&command);
   if (via[strspn (via, " \t")] != '\0' &&
       wordexp (text, &command, WRDE_NOCMD) == 0)
     return (const char *const *) command.we_wordv;
- return fail_with (NULL, "peer-via=%s: this is not a command.  Give ssh with its options: "
-            "peer-via='ssh -i KEY'.",
-            via);
+  return fail_with (
+    NULL,
+    "peer-via=%s: this is not a command.  Give ssh with its options: "
+    "peer-via='ssh -i KEY'.",
+    via);
 }
 
 static const char *const *
@@ -190,7 +196,7 @@ remote_send (const char *peer_via, const struct conf_node *node,
 
   if (text != NULL)
     return ask_there (peer_via, node, words, text, false);
- return fail_with (NULL, "the request to %s cannot be encoded.", node->name);
+  return fail_with (NULL, "the request to %s cannot be encoded.", node->name);
 }
 
 /* Is the port of NODE's ssh server open?  It also is if the server has blocked
@@ -209,8 +215,7 @@ has_ssh (const char *peer_via, const struct conf_node *node)
 enum peer_answer
 remote_reach (const char *peer_via, const struct conf_node *node)
 {
-  const char *words[] = { "--version", NULL };
-  int status = run_there (peer_via, node, words, RUN_ERRORS,
+  int status = run_there (peer_via, node, WORDS ("--version"), RUN_ERRORS,
                           isatty (STDIN_FILENO) != 0 ? PASSWORD_MS : REACH_MS);
 
   if (status == 0)
@@ -253,6 +258,19 @@ remote_script (const char *peer_via, const char *host, const char *script,
   const char *begin = text != NULL ? strstr (text, BEGIN) : NULL;
 
   return begin != NULL ? text_json (begin + strlen (BEGIN)) : NULL;
+}
+
+bool
+remote_test_login (const char *peer_via, const char *host, const char *address,
+                   const char *port)
+{
+  const char *options[] = { "-oBatchMode=yes", "-oIdentityAgent=none", "-p",
+                            port, NULL };
+  const char *const *login = build ("ssh", options, address, "true", NULL);
+
+  if (login != NULL && host != NULL)
+    login = build (peer_via, NULL, host, "", login);
+  return login != NULL && run_limited (login, RUN_ERRORS, PASSWORD_MS) == 0;
 }
 
 unsigned

@@ -60,6 +60,11 @@ pid_t remote_start (const char *const *options, const char *host,
 json_t *remote_script (const char *peer_via, const char *host,
                        const char *script, const char *const *words,
                        uint64_t limit_ms);
+/* Can HOST log in at ADDRESS as duet's units do, without a terminal or an
+ * agent?  If HOST is NULL, this host logs in.
+ */
+bool remote_test_login (const char *peer_via, const char *host,
+                        const char *address, const char *port);
 /* Finds the ADDRESS that ssh uses for HOST.  Returns the port, or 0 after an
  * error.
  */

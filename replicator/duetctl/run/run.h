@@ -15,6 +15,9 @@ enum {
   RUN_TIMEOUT = 253, /* the program was ended at its time limit */
 };
 
+/* A list of words that ends with NULL. */
+#define WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
 enum run_output { RUN_ALL, RUN_ERRORS, RUN_SILENT };
 
 /* Runs the program WORDS, a list that ends with NULL.  Returns its exit status,

@@ -39,8 +39,9 @@ read_device (const char *text)
   if (sscanf (name, "nbd%5d%n", &index, &length) == 1 && index >= 0 &&
       name[length] == '\0')
     return index;
- return fail_with (DEVICE_NONE, "%s: this is not an NBD device of the kernel, such as /dev/nbd0.",
-            text);
+  return fail_with (
+    DEVICE_NONE,
+    "%s: this is not an NBD device of the kernel, such as /dev/nbd0.", text);
 }
 
 /* ---------------------------------------------------------- in this process */
@@ -108,8 +109,10 @@ await_device (const char *volume, const char *name)
 
   while ((index = device_find (DEVICES, name)) == DEVICE_NONE) {
     if (!units_is_active (ATTACH_UNIT (volume)))
- return fail_with (DEVICE_NONE, "%s is not attached: journalctl -u duet-attach@%s shows why.",
-                volume, volume);
+      return fail_with (
+        DEVICE_NONE,
+        "%s is not attached: journalctl -u duet-attach@%s shows why.", volume,
+        volume);
     if (!reported && clock_ms () >= began_ms + REPORT_MS) {
       reported = true;
       complain ("waiting until a node serves %s.  If you press ctrl-C, the "
@@ -125,16 +128,16 @@ static int
 show_device (const char *volume, const char *name, int index)
 {
   const char *link = files_text ("/dev/%s", name);
-  char size[SIZE_TEXT];
   uint64_t until_ms = clock_ms () + LINK_MS;
 
   while (access (link, F_OK) == -1 && clock_ms () < until_ms)
     run_sleep_ms (POLL_MS);
   if (access (link, F_OK) == -1)
- return fail_with (EXIT_TIMEOUT, "%s is attached as /dev/nbd%d, but udev has not made %s.", volume,
-              index, link);
+    return fail_with (EXIT_TIMEOUT,
+                      "%s is attached as /dev/nbd%d, but udev has not made %s.",
+                      volume, index, link);
   printf ("%s is /dev/nbd%d, %s\n", link, index,
-          format_size (device_size (DEVICES, index), size));
+          SIZE_OF (device_size (DEVICES, index)));
   return EXIT_OK;
 }
 
@@ -150,23 +153,25 @@ run_attach (const struct command_line *line)
     if (index == DEVICE_NONE)
       return EXIT_USAGE;
   }
-  if (!is_volume (volume) &&
-      !files_exists (files_text (PROXY_SOCKET, volume))) {
-    volume_report_missing (volume);
+  if (!files_exists (files_text (PROXY_SOCKET, volume)) &&
+      !volume_check_exists (volume))
     return EXIT_NO_VOLUME;
-  }
   if (is_given (line, OPTION_FOREGROUND))
     return keep_attached (volume, index);
   if (!units_has_systemd ())
- return fail_with (EXIT_USAGE, "systemd does not run here.  With --foreground, this command "
-              "attaches\nthe volume, and keeps it attached until it ends.");
+    return fail_with (
+      EXIT_USAGE,
+      "systemd does not run here.  With --foreground, this command "
+      "attaches\nthe volume, and keeps it attached until it ends.");
   attachment_name (volume, name);
   found = device_find (DEVICES, name);
   if (found != DEVICE_NONE && index != DEVICE_NONE && found != index)
- return fail_with (EXIT_REFUSED, "%s is attached already, as /dev/nbd%d.", volume, found);
+    return fail_with (EXIT_REFUSED, "%s is attached already, as /dev/nbd%d.",
+                      volume, found);
   /* If the proxy fails now, the unit waits for it. */
   units_start_proxy (volume);
-  if (!save_device (volume, index) || !units_start_if_inactive (ATTACH_UNIT (volume)))
+  if (!save_device (volume, index) ||
+      !units_start_if_inactive (ATTACH_UNIT (volume)))
     return EXIT_REFUSED;
   found = await_device (volume, name);
   return found != DEVICE_NONE ? show_device (volume, name, found)
@@ -179,13 +184,13 @@ int
 run_detach (const struct command_line *line)
 {
   const char *volume = line->words[0];
-  const char *stop[] = { "systemctl", "stop", "--no-block", ATTACH_UNIT (volume),
-                         NULL };
+  const char *stop[] = { "systemctl", "stop", "--no-block",
+                         ATTACH_UNIT (volume), NULL };
   int status = nbd_device_detach (volume, is_given (line, OPTION_FORCE));
 
   if (status == EXIT_NO_VOLUME &&
       (!units_has_systemd () || !units_is_active (ATTACH_UNIT (volume))))
- return fail_with (EXIT_REFUSED, "%s is not attached.", volume);
+    return fail_with (EXIT_REFUSED, "%s is not attached.", volume);
   if (status == EXIT_REFUSED)
     return status;
   /* The unit exits by itself unless it is still waiting for a node, so stop it

@@ -59,7 +59,7 @@ check_request (const struct volume_request *request)
     return false;
   if (option_parse (size, request->size, &bytes, why))
     return true;
- return fail_with (false, "%s: %s; for example 256G.", request->size, why);
+  return fail_with (false, "%s: %s; for example 256G.", request->size, why);
 }
 
 /* Returns false after printing an error. */
@@ -69,8 +69,9 @@ prepare_pool (const struct creation *creation)
   if (strcmp (creation->pool, POOL_DEFAULT) == 0 ||
       pools_find (creation->pair, creation->pool) != NULL)
     return pool_prepare_folder (creation->pair, creation->pool);
- return fail_with (false, "--pool=%s: %s has no such pool.  See: duetctl pool list",
-            creation->pool, creation->pair->path);
+  return fail_with (false,
+                    "--pool=%s: %s has no such pool.  See: duetctl pool list",
+                    creation->pool, creation->pair->path);
 }
 
 /* Returns false after printing an error. */
@@ -87,8 +88,8 @@ open_image (struct creation *creation)
     return false;
   if (image->size <= create_get_size (creation))
     return true;
- return fail_with (false, 
-    "--from=%s holds a disk of %s: make the volume as large, or larger.",
+  return fail_with (
+    false, "--from=%s holds a disk of %s: make the volume as large, or larger.",
     request->from, values_size_text (image->size, text));
 }
 

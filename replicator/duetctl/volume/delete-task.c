@@ -45,8 +45,7 @@ delete_make_task (const struct volume_request *request,
 
   if (conf == NULL && string_at (before, "file") != NULL)
     json_object_set (task, "file", json_object_get (before, "file"));
-  if (request->peer_via == NULL &&
-      string_at (before, "peer_via") != NULL) {
+  if (request->peer_via == NULL && string_at (before, "peer_via") != NULL) {
     json_object_set (task, "peer_via", json_object_get (before, "peer_via"));
     json_object_set (task, "peer", json_object_get (before, "peer"));
     json_object_set (task, "address", json_object_get (before, "address"));
@@ -82,7 +81,8 @@ delete_on_peer (const char *name, const json_t *task)
     words[count++] = "--data";
   older = count;
   list_foreach (id, json_object_get (task, "ids"))
-    format_append (&ids, "%s%s", ids != NULL ? "," : "--ids=", json_string_value (id));
+    format_append (&ids, "%s%s",
+                   ids != NULL ? "," : "--ids=", json_string_value (id));
   if (ids != NULL)
     words[count++] = ids;
   if (is_true (task, "unused"))
@@ -126,8 +126,7 @@ delete_carry_out (const char *name, json_t *task, bool peer_is_away)
 {
   int status = carry_out_here (name, task);
 
-  if (status == EXIT_OK &&
-      string_at (task, "peer_via") != NULL) {
+  if (status == EXIT_OK && string_at (task, "peer_via") != NULL) {
     status = peer_is_away ? PEER_LOST : delete_on_peer (name, task);
     if (status == PEER_LOST) {
       printf (
@@ -180,6 +179,6 @@ delete_plan_on_peer (const struct creation *creation, const char *id)
     !creation->keeps_data, "unused", id == NULL, "peer_via", request->peer_via,
     "peer", peer->name, "address", peer->address, "ports",
     (int) ports_of_number (creation->pair, "link-port", creation->number),
-"ids", id);
+    "ids", id);
   return task != NULL && task_write (request->name, TASK_DELETE, task);
 }

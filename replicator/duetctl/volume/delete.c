@@ -29,11 +29,9 @@ show_volume (const struct volume_request *request,
 {
   CLEANUP_FREE char *file = volume_file (request->name, clients->conf);
   json_auto_t *status = volume_ask_status (request->name, clients->conf);
-  char size[SIZE_TEXT];
 
   if (status != NULL)
-    printf ("%s: %s, %s\n", request->name,
-            format_size (number_at (status, "size_bytes"), size),
+    printf ("%s: %s, %s\n", request->name, SIZE_AT (status, "size_bytes"),
             format_get_text (status, "state"));
   else
     printf ("%s: does not run here\n", request->name);
@@ -53,7 +51,7 @@ delete_file (const char *start, const char *end)
   if (start == NULL || strncmp (start, "/dev/", 5) == 0 ||
       fileio_remove (files_text ("%s%s", start, end)) == 0)
     return true;
- return fail_with (false, "%s%s: %s", start, end, strerror (errno));
+  return fail_with (false, "%s%s: %s", start, end, strerror (errno));
 }
 
 bool
@@ -213,15 +211,14 @@ delete_first (const struct volume_request *request,
   if (answer == PEER_READY)
     clients.peer_via = request->peer_via;
   if (answer == PEER_REFUSES || !may_delete (request, &clients))
- return fail_with (status, "%s: nothing was changed.", request->name);
+    return fail_with (status, "%s: nothing was changed.", request->name);
   json_auto_t *task = delete_make_task (request, conf, peer);
   /* The other host checks its own clients when it is back. */
   if (request->if_unused && answer == PEER_AWAY)
     json_object_set_new (task, "if_unused", json_true ());
   if (task != NULL && task_write (request->name, TASK_DELETE, task))
     status = delete_carry_out (request->name, task, answer == PEER_AWAY);
-  if (status == EXIT_OK && peer != NULL &&
-      string_at (task, "peer_via") == NULL)
+  if (status == EXIT_OK && peer != NULL && string_at (task, "peer_via") == NULL)
     printf ("Run the same command on %s.\n", peer->name);
   return status == PEER_LOST ? EXIT_OK : status;
 }

@@ -25,7 +25,8 @@ owner_of (const char *file)
 
   volumes_list (&volumes);
   for (size_t i = 0; i < volumes.count; i++) {
-    CLEANUP_FREE char *data_file = volume_file (volumes.list[i].name, volumes.list[i].conf);
+    CLEANUP_FREE char *data_file = volume_file (volumes.list[i].name,
+                                                volumes.list[i].conf);
 
     if (data_file != NULL && strcmp (data_file, file) == 0)
       return strdup (volumes.list[i].name);
@@ -86,10 +87,12 @@ use_of_record (const struct gen_record *record)
 
 /* Sets errno after an error.  It is ENOENT if no node was ever started. */
 bool
-existing_read_metadata (const struct volume_conf *conf, const char *file, struct gen_record *record)
+existing_read_metadata (const struct volume_conf *conf, const char *file,
+                        struct gen_record *record)
 {
   const char *meta = conf != NULL ? conf_value (conf, "meta") : NULL;
-  CLEANUP_CLOSE int fd = open (meta != NULL ? meta : files_text ("%s.duet", file), O_RDONLY | O_CLOEXEC);
+  CLEANUP_CLOSE int fd = open (
+    meta != NULL ? meta : files_text ("%s.duet", file), O_RDONLY | O_CLOEXEC);
   uint8_t slots[META_SLOTS * META_SLOT] = { 0 };
   uint64_t sequence;
   unsigned newest;

@@ -36,7 +36,8 @@ run_finish (const struct command_line *line)
 
   task_begin_finishing ();
   for (enum task_kind kind = 0; kind < TASK_KINDS; kind++) {
-    json_auto_t *names = line->volume != NULL ? json_pack ("[s]", line->volume) : task_list (kind);
+    json_auto_t *names = line->volume != NULL ? json_pack ("[s]", line->volume)
+                                              : task_list (kind);
 
     list_foreach (name, names) {
       int one = finish_task (kind, json_string_value (name));

@@ -122,13 +122,15 @@ check_raw_disk (const char *from, const char *path)
   struct stat stat;
 
   if (image_is_wrapped (path, what))
- return fail_with (false, 
+    return fail_with (
+      false,
       "--from=%s is %s: unpack or convert it first.  If a disk really looks "
       "like this, use --format=raw.",
       from, what);
   if (lstat (path, &stat) == 0 && S_ISREG (stat.st_mode) &&
       (stat.st_size == 0 || stat.st_size % SECTOR != 0))
- return fail_with (false, 
+    return fail_with (
+      false,
       "--from=%s has %jd bytes, and a disk consists of sectors of %d: was it "
       "copied completely?  If it is a disk, use --format=raw.",
       from, (intmax_t) stat.st_size, SECTOR);
@@ -149,14 +151,16 @@ check_found_format (const char *from, const struct image *image,
   if (strcmp (image->format, "raw") == 0)
     return check_raw_disk (from, image->path);
   if (needed != NULL)
- return fail_with (false, 
+    return fail_with (
+      false,
       "--from=%s needs another file, %s, which would be copied, too.  In this "
       "way, an untrusted image\n"
       "could read any file of this machine.  If you trust it, use --format=%s.",
       from, needed, image->format);
   if (ends_with (image->path, ".raw") ||
       (lstat (image->path, &stat) == 0 && S_ISBLK (stat.st_mode)))
- return fail_with (false, 
+    return fail_with (
+      false,
       "--from=%s should be raw, and has the content of a %s image.  Give its "
       "format: --format=raw or --format=%s.",
       from, image->format, image->format);
@@ -175,7 +179,8 @@ check_complete (const char *from, const struct image *image)
   status = run_quietly (check);
   if (status == 0 || status == CHECK_LEAKS || status == CHECK_UNSUPPORTED)
     return true;
- return fail_with (false, 
+  return fail_with (
+    false,
     "--from=%s is damaged, or was not copied completely: run qemu-img check "
     "-f %s on it.",
     from, image->format);
@@ -304,9 +309,11 @@ copy_image (const struct image *image, const char *to)
     return false;
   if (!image_is_being_written (image->path))
     return true;
- return fail_with (false, "%s was opened for writing while it was copied: the copy would mix "
-            "old and new data.",
-            image->path);
+  return fail_with (
+    false,
+    "%s was opened for writing while it was copied: the copy would mix "
+    "old and new data.",
+    image->path);
 }
 
 /* Extends the data file to the size of the volume.  The new part reads as

@@ -46,7 +46,7 @@ write_conf (const struct creation *creation)
   /* A file with a node= line inherits nothing, so it needs all settings. */
   if (creation->alone)
     format_append (&text, "node=%s %s\n", pair->nodes[creation->me].name,
-             pair->nodes[creation->me].address);
+                   pair->nodes[creation->me].address);
   else
     format_append (&text, "%s", INHERIT_COMMENT);
   append_value (&text, "size", creation->request->size);
@@ -54,7 +54,7 @@ write_conf (const struct creation *creation)
     append_value (&text, "in-pool", creation->request->pool);
   for (size_t i = 0; i < 2; i++)
     format_append (&text, "%s=%u\n", ports[i],
-             ports_of_number (pair, ports[i], creation->number));
+                   ports_of_number (pair, ports[i], creation->number));
   if (conf_find (pair, "clients") == NULL)
     append_value (&text, "clients", "one");
   /* Without existing=yes, a new node refuses data that looks like an image. */
@@ -69,13 +69,11 @@ write_conf (const struct creation *creation)
         strcmp (line->key, ports[1]) == 0 || is_for_arbiter (line) ||
         (!creation->alone && !inherit_is_for_new_volumes (line->key)))
       continue;
-    if (port != 0 &&
-        colon != NULL &&
+    if (port != 0 && colon != NULL &&
         (strcmp (line->key, "http") == 0 ||
          strcmp (line->key, "proxy-http") == 0))
-      format_append (&text, "%s=%.*s:%u\n", line->key, (int) (colon - line->value),
-               line->value,
-            port);
+      format_append (&text, "%s=%.*s:%u\n", line->key,
+                     (int) (colon - line->value), line->value, port);
     else
       append_value (&text, line->key, line->value);
   }

@@ -35,9 +35,9 @@ move (const char *folder, const char *end, const struct volume_request *request)
   if (access (from, F_OK) == -1 ||
       (access (to, F_OK) == -1 && fileio_rename (from, to) == 0))
     return true;
- return fail_with (false, "cannot rename %s to %s: %s", from, to,
-            access (to, F_OK) == 0 ? "the file already exists"
-                                   : strerror (errno));
+  return fail_with (false, "cannot rename %s to %s: %s", from, to,
+                    access (to, F_OK) == 0 ? "the file already exists"
+                                           : strerror (errno));
 }
 
 /* A dry run of move(): if the file exists under its old name, checks that the
@@ -52,7 +52,8 @@ check_target (const char *folder, const char *end,
 
   if (access (from, F_OK) == -1 || access (to, F_OK) == -1)
     return true;
- return fail_with (false, "%s already exists: remove it, or choose another name.", to);
+  return fail_with (
+    false, "%s already exists: remove it, or choose another name.", to);
 }
 
 /* Calls ACTION for each data or state file whose path depends on the volume's
@@ -105,9 +106,9 @@ check_no_task (const char *name, enum task_kind kind)
 {
   if (!task_exists (name, kind))
     return true;
- return fail_with (false, "%s%s %s: run duetctl finish %s first.", name,
-            kind == TASK_RENAME || kind == TASK_ROLLBACK ? ":" : " is",
-            task_describe (kind), name);
+  return fail_with (false, "%s%s %s: run duetctl finish %s first.", name,
+                    kind == TASK_RENAME || kind == TASK_ROLLBACK ? ":" : " is",
+                    task_describe (kind), name);
 }
 
 /* The same rename may replace its own task. */
@@ -115,8 +116,7 @@ static bool
 check_no_tasks (const struct volume_request *request)
 {
   json_auto_t *task = task_read (request->name, TASK_RENAME);
-  bool is_repeated = strcmp (format_get_text (task, "new_name"),
-                             request->new_name) == 0;
+  bool is_repeated = text_is (task, "new_name", request->new_name);
 
   return (is_repeated || check_no_task (request->name, TASK_RENAME)) &&
     check_no_task (request->name, TASK_CREATE) &&
@@ -135,8 +135,9 @@ check_here (const struct volume_request *request,
             const struct volume_conf *conf)
 {
   if (is_volume (request->new_name))
- return fail_with (false, "%s: there is a volume of this name: choose another one.",
-              request->new_name);
+    return fail_with (false,
+                      "%s: there is a volume of this name: choose another one.",
+                      request->new_name);
   return check_no_tasks (request) &&
     pool_check_mounted (conf, pools_of_volume (conf)) &&
     for_each_file (request, conf, check_target);
@@ -176,9 +177,11 @@ undo_here (const char *name, json_t *task)
     return true;
   conf = volume_read_conf (is_volume (name) ? name : back.name);
   if (conf == NULL || (is_volume (name) && is_volume (back.name)))
- return fail_with (false, "%s: its rename to %s cannot be undone.  Exactly one of these "
-              "names must have a valid configuration: duetctl check",
-              name, back.name);
+    return fail_with (
+      false,
+      "%s: its rename to %s cannot be undone.  Exactly one of these "
+      "names must have a valid configuration: duetctl check",
+      name, back.name);
   done = pool_check_mounted (conf, pools_of_volume (conf)) &&
     units_stop (back.name) && move_volume (&back, conf) &&
     restore_units (name, task);
@@ -193,9 +196,9 @@ undo_on_peer (const char *name, const json_t *task)
   struct conf_node peer = { .name = format_get_text (task, "peer"),
                             .address = format_get_text (task, "address") };
   const char *via = format_get_text (task, "peer_via");
-  const char *words[] = { "rename", format_get_text (task, "new_name"), name,
-                          "--second", NULL };
-  int status = remote_run (via, &peer, words);
+  int status = remote_run (
+    via, &peer,
+    WORDS ("rename", format_get_text (task, "new_name"), name, "--second"));
 
   /* The other node may have refused, because another volume has the name. */
   if (status == EXIT_NO_VOLUME ||
@@ -211,8 +214,7 @@ undo (const char *name, json_t *task, bool on_peer)
 {
   int status = undo_here (name, task) ? EXIT_OK : EXIT_REFUSED;
 
-  if (status == EXIT_OK &&
-      string_at (task, "peer_via") != NULL) {
+  if (status == EXIT_OK && string_at (task, "peer_via") != NULL) {
     if (!on_peer)
       return status;
     status = undo_on_peer (name, task);
@@ -233,7 +235,7 @@ rename_undo (const char *name, bool on_peer)
     json_auto_t *task = task_read (old, TASK_RENAME);
 
     if (status == EXIT_OK && task != NULL &&
-        (strcmp (old, name) == 0 || strcmp (text_at (task, "new_name"), name) == 0))
+        (strcmp (old, name) == 0 || text_is (task, "new_name", name)))
       status = undo (old, task, on_peer);
   }
   return status;
@@ -277,9 +279,13 @@ rename_here (const struct volume_request *request,
              const struct volume_conf *conf, json_t *task)
 {
   const char *name = request->name;
-  bool runs = units_is_enabled (NODE_UNIT (name)) || units_is_active (NODE_UNIT (name));
+  bool runs = units_is_enabled (NODE_UNIT (name)) ||
+    units_is_active (NODE_UNIT (name));
 
-  json_object_update_new (task, json_pack ("{s:b, s:b, s:b}", "here", true, "runs", runs, "attaches", units_is_enabled (ATTACH_UNIT (name))));
+  json_object_update_new (task,
+                          json_pack ("{s:b, s:b, s:b}", "here", true, "runs",
+                                     runs, "attaches",
+                                     units_is_enabled (ATTACH_UNIT (name))));
   return task_write (name, TASK_RENAME, task) && units_stop (name) &&
       move_volume (request, conf)
     ? units_start (request->new_name)
@@ -310,9 +316,9 @@ static int
 rename_there (const struct volume_request *request,
               const struct conf_node *peer)
 {
-  const char *words[] = { "rename", request->name, request->new_name,
-                          "--second", NULL };
-  int status = remote_run (request->peer_via, peer, words);
+  int status = remote_run (
+    request->peer_via, peer,
+    WORDS ("rename", request->name, request->new_name, "--second"));
 
   if (status == PEER_LOST)
     complain ("%s: the connection to %s was lost.  When that host is back, run "

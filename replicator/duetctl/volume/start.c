@@ -64,7 +64,8 @@ start_main (int count, char **words)
   CLEANUP_FREE char *path = conf_path (volume);
   if (path == NULL)
     return refuse_start (files_text (
-      "%.200s: a volume's name consists of letters, digits, _ . and -", volume));
+      "%.200s: a volume's name consists of letters, digits, _ . and -",
+      volume));
   CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
   if (conf == NULL)
     return refuse_start (error);
@@ -130,7 +131,7 @@ check_volume (const char *volume)
   }
   CLEANUP_CONF struct volume_conf *conf = conf_read (path, error);
   if (conf == NULL)
- return fail_with (false, "%s", error);
+    return fail_with (false, "%s", error);
   me = conf_this_node (conf, host);
   if (volume_is_pair_conf (volume, conf))
     printf ("%s: settings for all volumes\n", conf->path);
@@ -172,9 +173,10 @@ run_check (const struct command_line *line)
     return check_volume (line->volume) ? EXIT_OK : EXIT_REFUSED;
   folder = opendir (path);
   if (folder == NULL)
- return fail_with (EXIT_REFUSED, "%s: %s\n"
-              "Each volume needs such a file: see duet-start(1).",
-              path, strerror (errno));
+    return fail_with (EXIT_REFUSED,
+                      "%s: %s\n"
+                      "Each volume needs such a file: see duet-start(1).",
+                      path, strerror (errno));
   while (conf_next (folder, found)) {
     if (count++ > 0)
       printf ("\n");

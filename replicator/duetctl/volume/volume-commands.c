@@ -42,7 +42,8 @@ read_number (const char *text, long *number)
   *number = strtol (text, &end, 10);
   if (end != text && *end == '\0' && *number >= 0 && *number <= NUMBER_MAX)
     return true;
- return fail_with (false, "--number=%s: the number must be from 0 to %d.", text, NUMBER_MAX);
+  return fail_with (false, "--number=%s: the number must be from 0 to %d.",
+                    text, NUMBER_MAX);
 }
 
 int
@@ -55,11 +56,14 @@ run_create (const struct command_line *line)
   if (number != NULL && !read_number (number, &request.number))
     return EXIT_USAGE;
   if (is_given (line, OPTION_TIMEOUT) && request.timeout_ms == 0)
- return fail_with (EXIT_USAGE, "--timeout must be greater than 0.");
+    return fail_with (EXIT_USAGE, "--timeout must be greater than 0.");
   if (request.second && number == NULL)
- return fail_with (EXIT_USAGE, "--second needs the --number that the other node has printed.");
+    return fail_with (
+      EXIT_USAGE,
+      "--second needs the --number that the other node has printed.");
   if (request.from != NULL && (request.second || request.keep))
- return fail_with (EXIT_USAGE, "--from is only for a new volume, on its first node.");
+    return fail_with (EXIT_USAGE,
+                      "--from is only for a new volume, on its first node.");
   return create_volume (&request);
 }
 
