@@ -8,6 +8,7 @@
  *
  * run keeps connections= times depth= requests in flight until SIGTERM, or
  * for seconds=, or until count= are answered; then it waits for the rest.
+ * With rate=, it sends bursts that add up to so many requests a second.
  * They overlap on purpose.  Each process has a client= of its own, and
  * FILE, whose lines linear-text.c describes, is its own too.  A process
  * may be killed at any moment: what was not answered stays so in FILE.
@@ -62,7 +63,7 @@ struct slot {
 
 static struct {
   uint64_t client, connections, depth, seconds, count, seed, islands;
-  uint64_t reads, zeros, patience;
+  uint64_t reads, zeros, patience, rate;
 } option = {
   .client = 1,
   .connections = 2,
@@ -367,6 +368,14 @@ connect_all (const char *uri)
     slots[i].buffer = linear_alloc (CELLS, CELL_MIN + CELL_SPREAD);
 }
 
+static bool
+is_due (int64_t start_ns)
+{
+  uint64_t ms = (uint64_t) (now_ns () - start_ns) / 1000000;
+
+  return option.rate == 0 || begun <= ms * option.rate / 1000;
+}
+
 static int
 run (const char *uri)
 {
@@ -386,7 +395,7 @@ run (const char *uri)
     for (i = 0; more && i < option.connections * option.depth; i++)
       if (option.count > 0 && begun == option.count)
         more = false;
-      else if (!slots[i].busy)
+      else if (!slots[i].busy && is_due (start))
         begin (i);
     turn ();
   }
@@ -463,6 +472,7 @@ set_option (const char *text)
     { "depth", &option.depth, 1, DEPTH_MAX },
     { "seconds", &option.seconds, 1, 86400 },
     { "count", &option.count, 1, LINEAR_NUMBER_MAX },
+    { "rate", &option.rate, 0, UINT32_MAX },
     { "seed", &option.seed, 0, UINT64_MAX },
     { "islands", &option.islands, 1, ISLANDS_MAX },
     { "reads", &option.reads, 0, 100 },

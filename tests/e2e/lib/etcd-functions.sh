@@ -232,8 +232,8 @@ start_pair_with_clients ()
   wait_insync
   at c1 start_proxy state="$dir/proxy.state"
   at c2 start_second_proxy
-  start_load "$proxy_uri"
-  start_load "$proxy2_uri"
+  start_load "$proxy_uri" rate="$(short_or_long 150 0)"
+  start_load "$proxy2_uri" rate="$(short_or_long 150 0)"
   wait_answered "$pause"
 }
 
