@@ -10,6 +10,7 @@ Each disk is a file system on a loop device, whose image is in memory.  The
 system disk is mounted at FOLDER/system, and the data disk at FOLDER/disk.  Both
 are mounted also while the host is off.  With KEEP=1, "remove" leaves the images
 in FOLDER."""
+import errno
 import fcntl
 import os
 import select
@@ -26,6 +27,7 @@ POOL_RESERVE = 256 << 10        # bytes that are left when a pool gets full
 PATIENCE = 120
 # ext4 and XFS share this ioctl.  With the flag, it writes neither data nor log.
 FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2
+LOOP_CLR_FD = 0x4C01
 MKFS = {
     "ext4": "mkfs.ext4 -q -m 0 -b 4096 -I 256 -i 65536 -J size=4 "
             "-O ^resize_inode,sparse_super2 "
@@ -143,7 +145,24 @@ def create(folder: str, mib: int = DATA_MIB, kind: str = "ext4") -> None:
     data.create(mib, kind)
 
 
+def detach_loop(name: str, sequence: str) -> None:
+    """If the device was detached meanwhile, it has another sequence number, and
+    may belong to another test.  While it is open, its owner cannot change."""
+    number = "/sys/block/%s/diskseq" % name
+    if read(number) == sequence:
+        with open("/dev/" + name, "rb", buffering=0) as device:
+            if read(number) == sequence:
+                fcntl.ioctl(device, LOOP_CLR_FD)
+
+
 def remove(folder: str) -> None:
+    """Also detaches the loop devices that losetup.sh has recorded."""
+    for line in read(folder + "/journal/loop-devices").splitlines():
+        try:
+            detach_loop(*line.split())
+        except OSError as error:
+            if error.errno != errno.ENXIO:      # it is being detached
+                raise
     for disk in disks_of(folder):
         disk.remove()
 

@@ -27,6 +27,10 @@ create ()
   mkdir -p "$here"/{root,journal,system/{upper,work,home/.ssh}}
   ln -sf system/{upper,work,home} "$here"
   empty_folder /etc/ssh
+  # A host reaches no archive, and apt needs seconds to read the lists.
+  empty_folder /var/lib/apt/lists
+  install -D /sbin/losetup "$upper/usr/lib/losetup"
+  install -D "$(dirname "$0")/losetup.sh" "$upper/usr/sbin/losetup"
   # duet may be in use on this machine.
   for folder in /etc/duet /var/lib/duetproxy; do
     [ ! -d $folder ] || empty_folder $folder
