@@ -24,15 +24,15 @@ unset MAKEFLAGS MFLAGS MAKELEVEL
 # Seconds for each test.  This limit ends a test that hangs, not a slow one.
 TIMEOUT=${TIMEOUT:-$([ -n "$SAN$LONG" ] && echo 3600 || echo 900)}
 # Most tests wait a lot.  free_port has ports for 16 tests.
-JOBS=${JOBS:-$(($(nproc) < 6 ? 3 * $(nproc) : 16))}
+JOBS=${JOBS:-$(($(nproc) < 4 ? 4 * $(nproc) : 16))}
 logs=$BUILD/logs
 # libcheck gives each check 4 seconds, which are too few on a busy machine.
 export CK_TIMEOUT_MULTIPLIER=${CK_TIMEOUT_MULTIPLIER:-25}
 
 # These patterns match the tests that take longest.
 slow='long-* packages dead-client memory-returned kernel-short older-* explore
-      daily sync-hangs hosts* witness* proxmox* volume-* page rollback-sparse
-      sim check-speed check-snapshot'
+      daily sync-hangs hosts* witness* proxmox* volume* page rollback-sparse
+      apply guide sim check-speed check-snapshot check-http snapshot-slow'
 
 exit_skipped=77
 exit_timeout=124
@@ -86,6 +86,18 @@ used_by_hosts ()
        END { printf "%d\n", us / 100000 }' "$1"
 }
 
+# in_own_mounts COMMAND...: its mounts and network namespaces end with its last
+# process, also if it is killed.  No other test can keep a copy of them.
+in_own_mounts ()
+{
+  if [ "$EUID" = 0 ] && unshare --mount true 2> /dev/null; then
+    unshare --mount --propagation slave sh -c \
+      'mount -t tmpfs -o X-mount.mkdir tmpfs /run/netns && exec "$@"' - "$@"
+  else
+    "$@"
+  fi
+}
+
 run_one ()
 {
   local test=$1 name log status=0 seconds all bad left_out
@@ -94,7 +106,8 @@ run_one ()
   log=$logs/$name.log
   # Linux shares the processors evenly among sessions.  So a test with many busy
   # threads cannot starve another test, or a backup that runs at nice 19.
-  { time setsid -w timeout -k 20 "$TIMEOUT" "$test" > "$log" 2>&1 < /dev/null
+  { time in_own_mounts setsid -w timeout -k 20 "$TIMEOUT" "$test" \
+      > "$log" 2>&1 < /dev/null
   } 2> "$logs/$name.time" || status=$?
   # In tenths.
   read -r wall user system < <(tail -n 1 "$logs/$name.time" | tr -d .,)
@@ -171,7 +184,7 @@ for test in "$@"; do
     alone+=("$test")
   elif is_slow "$test"; then
     longest+=("$test")
-  elif [[ $text =~ /(hosts|guide|mirror|proxmox|witness)-functions ]]; then
+  elif [[ $text =~ /(hosts|guide|mirror|proxmox|setup|witness)-functions ]]; then
     with_hosts+=("$test")
   elif [[ $test = *.sh ]]; then
     scripts+=("$test")
