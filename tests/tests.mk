@@ -92,7 +92,8 @@ deps-optional:
 	  $(MAKE) deps-kernel || true)
 	@$(if $(filter %/test-page.sh,$(E2E)),$(MAKE) deps-page || true)
 	@$(if $(filter %/test-metrics.sh %/test-alerts.sh,$(E2E)),\
-	  tests/tools/promtool-fetch.sh build-deps/promtool || true)
+	  tests/tools/fetch-program.sh promtool prometheus || true)
+	@$(if $(E2E),tests/tools/fetch-program.sh gojq || true)
 
 .PHONY: check-built
 check-built: all tests

@@ -57,5 +57,5 @@ for name in alpha beta; do
   done
 done
 read_cut
-cmp "$hosts_dir"/{alpha,beta}/disk/disk.img ||
+same_images "$hosts_dir"/{alpha,beta}/disk/disk.img ||
   fail 'the data files differ'

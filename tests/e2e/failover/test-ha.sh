@@ -27,5 +27,5 @@ start_these_hosts 'alpha beta gamma'
 on_machine alpha duetctl create disk 16M --peer-via=ssh
 run_blocks "$dir/ha"
 on_beta 'read -P 7 0 1M'
-cmp "$hosts_dir"/{alpha,beta}/disk/disk.img ||
+same_images "$hosts_dir"/{alpha,beta}/disk/disk.img ||
   fail 'the data files differ'

@@ -73,7 +73,7 @@ files_are_whole ()
     e2fsck -fn "$hosts_dir/$name/disk/vm.img" > "$dir/out" 2>&1 ||
       fail "$name: $(cat "$dir/out")"
   done
-  cmp "$dir/files.img" "$hosts_dir/alpha/disk/vm.img" ||
+  same_images "$dir/files.img" "$hosts_dir/alpha/disk/vm.img" ||
     fail 'the volume differs from the written data'
   same_data
 }

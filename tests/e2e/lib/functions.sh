@@ -39,6 +39,16 @@ declare -a first_aid=()    # commands of before_kills
 declare -A nbd_port=() link_port=()
 proxy_uri="nbd+unix:///?socket=$dir/proxy.sock"
 
+# jq 1.6 needs 30 ms to start, and gojq 5 ms.  Filters must work with both: gojq
+# sorts the keys of objects, and does not round large integers.
+if gojq=$(PATH=$PWD/build-deps/gojq:$PATH command -v gojq); then
+  jq ()
+  {
+    # It writes line by line, so "grep -q" can end it with SIGPIPE.
+    "$gojq" "$@" || return $(($? == 141 ? 0 : $?))
+  }
+fi
+
 # ------------------------------------------------------------ sanitizers
 
 # nbdkit is not sanitized, so the runtime must be there before it starts.
@@ -138,6 +148,7 @@ on_exit ()
 {
   local status=$? p reports
   trap - EXIT ERR
+  trap : TERM HUP INT # a signal must not interrupt the cleanup
   set +e
   exec >&"$test_log" 2>&1
   for p in "${first_aid[@]}"; do
@@ -173,7 +184,7 @@ on_exit ()
   exit "$status"
 }
 trap on_exit EXIT
-trap 'exit 143' TERM HUP INT
+trap 'trap : TERM HUP INT; exit 143' TERM HUP INT
 trap 'echo "failed: ${BASH_SOURCE[0]##*/}:$LINENO: $BASH_COMMAND" >&2' ERR
 
 skip ()
@@ -246,14 +257,17 @@ is_alive ()
 # free_port VARIABLE: a TCP port nobody listens on.  Below the range that
 # the kernel hands out for outgoing connections, so that it is still free
 # when a dead node comes back; every sixteenth, by the slot of the test.
+# A test never gets the same port twice.
+given_ports=
 free_port ()
 {
   local tried
   while :; do
     tried=$((20000 + RANDOM % 750 * 16 + ${DUET_SLOT:-$RANDOM} % 16))
-    [[ " ${nbd_port[*]} ${link_port[*]} " != *" $tried "* ]] || continue
+    [[ "$given_ports " != *" $tried "* ]] || continue
     (exec 3<> "/dev/tcp/127.0.0.1/$tried") 2> /dev/null || break
   done
+  given_ports+=" $tried"
   printf -v "$1" %s "$tried"
 }
 
@@ -438,7 +452,7 @@ ask_status ()
   fi
 }
 
-# print_scalar JSON PATH: like jq -r, which takes 40 ms to start.  JSON must be
+# print_scalar JSON PATH: like jq -r, but starts no process.  JSON must be
 # indented by two blanks.  False unless PATH is like .a.b and leads to an
 # integer, a boolean, null, or a string without escapes.
 print_scalar ()
@@ -525,8 +539,15 @@ wait_primary ()
   second=$(peer_of "$first")
 }
 
+# same_images FILE FILE: like cmp, but does not read the holes of equal files.
+same_images ()
+{
+  [[ -f $1 && -f $2 && $(stat -Lc %s "$1") = "$(stat -Lc %s "$2")" ]] &&
+    qemu-img compare -q -U -f raw -F raw "$1" "$2" || cmp "$1" "$2"
+}
+
 # The data files of both nodes, byte by byte.
 identical ()
 {
-  cmp "$dir/a.img" "$dir/b.img" || fail 'the data files differ'
+  same_images "$dir/a.img" "$dir/b.img" || fail 'the data files differ'
 }

@@ -31,7 +31,7 @@ holder_is ()
 # same_data: checks that both copies are equal.  No client may be writing.
 same_data ()
 {
-  cmp "$hosts_dir"/{alpha,beta}/disk/vm.img ||
+  same_images "$hosts_dir"/{alpha,beta}/disk/vm.img ||
     fail 'the data files differ'
 }
 

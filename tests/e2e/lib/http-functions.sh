@@ -7,8 +7,6 @@
 declare -A http_port=()
 for name in a b proxy; do
   free_port port
-  # Known to free_port from now on.
-  nbd_port[http-$name]=$port
   http_port[$name]=$port
 done
 unset name port
@@ -63,5 +61,5 @@ require_promtool ()
 {
   promtool=$(command -v promtool || echo build-deps/promtool/promtool)
   [ -x "$promtool" ] ||
-    skip 'no promtool here: tests/tools/promtool-fetch.sh could not get it'
+    skip 'no promtool here: tests/tools/fetch-program.sh could not get it'
 }

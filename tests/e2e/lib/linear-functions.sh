@@ -19,9 +19,7 @@ pause=$([ -n "$SAN" ] && echo 20 || echo 60)
 start_cable ()
 {
   free_port cable[b]
-  nbd_port[cable-b]=${cable[b]}
   free_port cable[a]
-  nbd_port[cable-a]=${cable[a]}
   set_cable pass
   "$BUILD/tests/tool-history-relay" "$dir/cable" \
     "${cable[b]}" "${link_port[b]}" "${cable[a]}" "${link_port[a]}" \

@@ -54,8 +54,9 @@ pass ()
 {
   local file=$dir/run/duet-monitor/state.json state
   [ "$1" = 0 ] || {
-    state=$(jq "(.mail_ms // empty, .alerts[][\"since_ms\", \"seen_ms\"])
-                  -= $1 * 60000" "$file")
+    # gojq would change the order of the alerts.
+    state=$(command jq "(.mail_ms // empty,
+              .alerts[][\"since_ms\", \"seen_ms\"]) -= $1 * 60000" "$file")
     echo "$state" > "$file"
   }
 }

@@ -4,6 +4,7 @@
 # and no less, in every state: before the peer has come, in sync, alone,
 # and in a resync.
 . "$(dirname "$0")/../lib/functions.sh"
+unset -f jq # this test depends on the order of keys
 . tests/e2e/lib/volume-functions.sh
 
 kinds='read write trim zero flush extents cache'
