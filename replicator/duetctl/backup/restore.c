@@ -17,10 +17,9 @@
  */
 #include <errno.h>
 #include <poll.h>
-#include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
 
-#include "duetctl/host/nbd-reader.h"
+#include "exportname.h"
 #include "format/zeros.h"
 #include "restore.h"
 
@@ -45,40 +44,22 @@ struct part {
 };
 
 struct restore {
-  struct nbd_handle *snapshot;
+  struct restore_job *job;
   struct nbd_handle *volume[CONNECTIONS]; /* the first is the caller's */
   unsigned connections;
-  restore_connect *connect; /* NULL: no more connections can be opened */
-  void *opaque;
+  bool may_connect; /* more connections can be opened */
   struct part parts[BATCH_PARTS];
   unsigned part_count;
   uint64_t buffered; /* bytes in use in each of the two buffers */
   struct request requests[2 * BATCH_PARTS];
   unsigned request_count;
-  uint64_t written;
   uint8_t old[BATCH_BYTES], now[BATCH_BYTES];
 };
 
 static bool
 complain_of_nbd (void)
 {
-  complain ("%s", nbd_reader_connect_error ());
-  return false;
-}
-
-struct restore *
-restore_new (struct nbd_handle *snapshot, struct nbd_handle *volume,
-             restore_connect *connect, void *opaque)
-{
-  struct restore *restore = calloc (1, sizeof *restore);
-
-  if (restore == NULL)
-    abort ();
-  restore->snapshot = snapshot;
-  restore->volume[restore->connections++] = volume;
-  restore->connect = nbd_can_multi_conn (volume) == 1 ? connect : NULL;
-  restore->opaque = opaque;
-  return restore;
+  return fail_with (false, "%s", nbd_reader_connect_error ());
 }
 
 /* ----------------------------------------------------- in-flight requests */
@@ -106,7 +87,7 @@ poll_entry (struct nbd_handle *nbd)
 static bool
 serve_connections (struct restore *restore)
 {
-  struct nbd_handle *all[CONNECTIONS + 1] = { restore->snapshot };
+  struct nbd_handle *all[CONNECTIONS + 1] = { restore->job->snapshot };
   struct pollfd polled[CONNECTIONS + 1];
   unsigned count = restore->connections + 1;
 
@@ -114,10 +95,8 @@ serve_connections (struct restore *restore)
     all[i] = restore->volume[i - 1];
   for (unsigned i = 0; i < count; i++)
     polled[i] = poll_entry (all[i]);
-  if (poll (polled, count, -1) == -1 && errno != EINTR) {
-    complain ("cannot wait for the nodes: %s", strerror (errno));
-    return false;
-  }
+  if (poll (polled, count, -1) == -1 && errno != EINTR)
+    return fail_with (false, "cannot wait for the nodes: %s", strerror (errno));
   for (unsigned i = 0; i < count; i++)
     if (polled[i].revents != 0 && nbd_poll (all[i], 0) == -1)
       return complain_of_nbd ();
@@ -148,14 +127,15 @@ await_requests (struct restore *restore)
 static void
 connect_for_batch (struct restore *restore)
 {
-  while (restore->connect != NULL &&
+  while (restore->may_connect &&
          restore->connections * PER_CONNECTION < restore->part_count) {
-    struct nbd_handle *nbd = restore->connect (restore->opaque);
+    struct nbd_handle *nbd = snapshot_open_at (
+      restore->job->uri, EXPORTNAME_ROLLBACK, restore->job->name);
 
     if (nbd != NULL)
       restore->volume[restore->connections++] = nbd;
     else
-      restore->connect = NULL;
+      restore->may_connect = false;
   }
 }
 
@@ -179,7 +159,7 @@ start_write (struct restore *restore, struct nbd_handle *nbd,
       (part->now != NULL ? memcmp (part->old, part->now, part->length) == 0
                          : zero))
     return true;
-  restore->written += part->length;
+  restore->job->written += part->length;
   return add_request (
     restore, nbd,
     zero
@@ -197,7 +177,7 @@ run_batch (struct restore *restore)
   for (unsigned i = 0; ok && i < restore->part_count; i++) {
     const struct part *part = &restore->parts[i];
 
-    ok = start_read (restore, restore->snapshot, part, part->old) &&
+    ok = start_read (restore, restore->job->snapshot, part, part->old) &&
       start_read (restore, restore->volume[i % restore->connections], part,
                   part->now);
   }
@@ -238,12 +218,6 @@ struct cursor {
   size_t next; /* the first extent that ends after the position */
 };
 
-static uint64_t
-grain_below (uint64_t offset)
-{
-  return offset - offset % GRAIN;
-}
-
 /* Moves to OFFSET, and returns true if there is data.  Lowers *END to where
  * that may change.
  */
@@ -252,10 +226,10 @@ has_data (struct cursor *cursor, uint64_t offset, uint64_t *end)
 {
   for (; cursor->next < cursor->plan.count; cursor->next++) {
     const struct extent *extent = &cursor->plan.list[cursor->next];
-    uint64_t from = grain_below (extent->offset);
-    uint64_t to = least (
-      grain_below (extent->offset + extent->length + GRAIN - 1),
-      cursor->plan.size);
+    uint64_t from = extent->offset - extent->offset % GRAIN;
+    uint64_t to = least (howmany (extent->offset + extent->length, GRAIN) *
+                           GRAIN,
+                         cursor->plan.size);
 
     if (offset < to) {
       *end = least (*end, offset < from ? from : to);
@@ -274,12 +248,13 @@ find_data (struct cursor *cursor, struct nbd_handle *nbd, uint64_t offset,
   return nbd_reader_make_plan (&cursor->plan, nbd, PLAN_DATA);
 }
 
-bool
-restore_range (struct restore *restore, uint64_t offset, uint64_t length)
+/* Adds a range, which may be empty.  Runs each batch that is full. */
+static bool
+add_range (struct restore *restore, uint64_t offset, uint64_t end)
 {
-  uint64_t end = offset + length, part_end;
+  uint64_t part_end;
   struct cursor old = { .next = 0 }, now = { .next = 0 };
-  bool ok = find_data (&old, restore->snapshot, offset, end) &&
+  bool ok = find_data (&old, restore->job->snapshot, offset, end) &&
     find_data (&now, restore->volume[0], offset, end);
 
   for (; ok && offset < end; offset = part_end) {
@@ -298,30 +273,40 @@ restore_range (struct restore *restore, uint64_t offset, uint64_t length)
   return ok;
 }
 
-/* The node allows several connections, so a flush on one covers all. */
+static bool
+add_ranges (struct restore *restore, const json_t *ranges)
+{
+  uint64_t old_size = (uint64_t) nbd_get_size (restore->job->snapshot);
+  uint64_t size = (uint64_t) nbd_get_size (restore->job->volume);
+  bool ok = ranges != NULL || add_range (restore, 0, old_size);
+
+  list_foreach (range, ranges) {
+    uint64_t offset = list_number_at (range, 0);
+    uint64_t end = least (offset + list_number_at (range, 1), old_size);
+
+    ok = ok && add_range (restore, offset, end);
+  }
+  return ok && add_range (restore, old_size, size);
+}
+
 bool
-restore_finish (struct restore *restore)
+restore_run (struct restore_job *job, const json_t *ranges)
 {
-  return run_batch (restore) &&
-    (nbd_flush (restore->volume[0], 0) == 0 || complain_of_nbd ());
-}
+  CLEANUP_FREE struct restore *restore = calloc (1, sizeof *restore);
+  bool ok;
 
-uint64_t
-restore_written (const struct restore *restore)
-{
-  return restore->written;
-}
-
-/* After an error, the caller's connections may still have requests in flight
- * that use the buffers.  The caller must only close these connections then.
- */
-void
-restore_free (struct restore *restore)
-{
+  if (restore == NULL)
+    abort ();
+  restore->job = job;
+  restore->volume[restore->connections++] = job->volume;
+  restore->may_connect = nbd_can_multi_conn (job->volume) == 1;
+  /* The node allows several connections, so a flush on one covers all. */
+  ok = add_ranges (restore, ranges) && run_batch (restore) &&
+    (nbd_flush (job->volume, 0) == 0 || complain_of_nbd ());
   for (unsigned i = 1; i < restore->connections; i++) {
     if (restore->request_count == 0)
       nbd_shutdown (restore->volume[i], 0);
     nbd_close (restore->volume[i]);
   }
-  free (restore);
+  return ok;
 }

@@ -5,33 +5,22 @@
 #ifndef DUET_DUETCTL_RESTORE_H
 #define DUET_DUETCTL_RESTORE_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "snapshot.h"
 
-#include <libnbd.h>
+struct restore_job {
+  struct nbd_handle *snapshot, *volume;
+  /* The node and the snapshot's name, for more connections to the volume. */
+  const char *uri, *name;
+  uint64_t written; /* bytes that were written or zeroed */
+};
 
-struct restore;
-
-/* Returns one more connection to the volume, or NULL. */
-typedef struct nbd_handle *restore_connect (void *opaque);
-
-/* The caller keeps SNAPSHOT and VOLUME open until restore_free. */
-struct restore *restore_new (struct nbd_handle *snapshot,
-                             struct nbd_handle *volume,
-                             restore_connect *connect, void *opaque);
-
-/* Makes this range of the volume equal to the snapshot, and zero beyond the end
- * of the snapshot.  The work may be left to a later call.  Returns false after
- * printing an error.
+/* Makes the RANGES of the volume equal to the snapshot, durably.  NULL means
+ * all data.  If the volume has grown since the snapshot, the added part is
+ * zeroed.
+ *
+ * Returns false after printing an error.  The job's connections may then have
+ * in-flight requests with freed buffers, so the caller must only close them.
  */
-bool restore_range (struct restore *restore, uint64_t offset, uint64_t length);
-
-/* Completes all ranges, durably.  Returns false after printing an error. */
-bool restore_finish (struct restore *restore);
-
-/* Returns how many bytes were written or zeroed. */
-uint64_t restore_written (const struct restore *restore);
-
-void restore_free (struct restore *restore);
+bool restore_run (struct restore_job *job, const json_t *ranges);
 
 #endif /* DUET_DUETCTL_RESTORE_H */

@@ -14,6 +14,7 @@
  * compares the data before it writes.
  */
 #include <fnmatch.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -40,11 +41,9 @@ enum {
 struct rollback {
   const char *socket;
   const struct nbd_reader_backup_options *options;
-  bool force;              /* run even if other clients are connected */
-  char id[SIZE_TEXT];      /* id of the snapshot at the node on SOCKET */
-  struct nbd_handle *from; /* the snapshot */
-  struct nbd_handle *to;   /* the volume */
-  const char *uri;         /* of the node at which an export was opened last */
+  bool force;         /* run even if other clients are connected */
+  char id[SIZE_TEXT]; /* id of the snapshot at the node on SOCKET */
+  struct restore_job job;
   /* Name of the safety snapshot, with which the rollback can be undone; "":
    * none.
    */
@@ -52,12 +51,12 @@ struct rollback {
   bool resumes;     /* continues an interrupted rollback */
   bool has_clients; /* other clients are connected, which --force allows */
   uint64_t size;    /* size of the volume before the rollback */
-  uint64_t written;
+  uint64_t snapshot_size;
 };
 
 /* ------------------------------------------------------------- the nodes */
 
-/* Like snapshot_open_at, at any node that has the export.  Sets rollback->uri.
+/* Like snapshot_open_at, at any node that has the export.  Sets job.uri.
  * If ID is not NULL, the export must be the snapshot with this id.
  */
 static struct nbd_handle *
@@ -70,7 +69,7 @@ open_export (struct rollback *rollback, const char *start, const char *id)
     struct nbd_handle *nbd = snapshot_open_at (options->from[i], start,
                                                options->name);
 
-    rollback->uri = options->from[i];
+    rollback->job.uri = options->from[i];
     if (nbd != NULL && (id == NULL || nbd_reader_is_snapshot (nbd, id)))
       return nbd;
     another |= nbd != NULL;
@@ -110,26 +109,6 @@ pending_name (const json_t *node)
   return string_at (json_object_get (node, "snapshots"), "rollback");
 }
 
-/* Tells the user to disconnect the clients in NAMES.  NAMES may be NULL,
- * because nodes of earlier releases do not report it.
- */
-static void
-complain_of_clients (const json_t *names)
-{
-  CLEANUP_FREE char *list = NULL;
-  size_t size;
-  FILE *out = open_memstream (&list, &size);
-
-  if (out == NULL)
-    abort ();
-  format_names (out, names);
-  fclose (out);
-  complain (
-    "clients are connected%s%s.  Unmount the volume and disconnect them,\n"
-    "or use --force.",
-    list[0] != '\0' ? ": " : "", list);
-}
-
 /* Returns the status of the node, after waiting up to LEAVE_MS for it to have
  * no clients.  A client that has just disconnected is still counted briefly.
  */
@@ -149,26 +128,32 @@ ask_without_clients (const struct rollback *rollback, int *status)
 static bool
 check_idle (struct rollback *rollback, int *status)
 {
-  json_auto_t *answer = ask_without_clients (rollback, status);
-  bool serving = is_true (answer, "serving");
-  json_t *names = json_object_get (answer, "active_clients");
-  uint64_t clients = format_get_connections (answer);
+  json_auto_t *node = ask_without_clients (rollback, status);
+  /* Nodes of earlier releases report only "clients", or no list. */
+  const char *key = has_key (node, "active_clients") ? "active_clients"
+                                                     : "clients";
+  bool has_clients = format_get_connections (node) > 0;
+  CLEANUP_FREE char *text = format_text ("clients are connected");
 
-  if (answer == NULL)
+  if (node == NULL)
     return false;
-  rollback->has_clients |= clients > 0;
-  rollback->resumes = pending_name (answer) != NULL;
-  *status = EXIT_REFUSED;
-  if (!serving)
-    complain ("run the command on the node that serves.  This one is %s: %s.",
-              format_get_text (answer, "state"),
-              format_get_text (answer, "reason"));
-  else if (clients > 0 && !rollback->force)
-    complain_of_clients (names != NULL ? names
-                                       : json_object_get (answer, "clients"));
+  rollback->has_clients |= has_clients;
+  rollback->resumes = pending_name (node) != NULL;
   if (rollback->size == 0)
-    rollback->size = number_at (answer, "size_bytes");
-  return serving && (clients == 0 || rollback->force);
+    rollback->size = number_at (node, "size_bytes");
+  *status = EXIT_REFUSED;
+  if (!is_true (node, "serving"))
+    return fail_with (
+      false, "run the command on the node that serves.  This one is %s: %s.",
+      format_get_text (node, "state"), format_get_text (node, "reason"));
+  if (!has_clients || rollback->force)
+    return true;
+  list_foreach (name, json_object_get (node, key))
+    format_append (&text, name_i == 0 ? ": %s" : ", %s",
+                   json_string_value (name));
+  complain ("%s.  Unmount the volume and disconnect them,\nor use --force.",
+            text);
+  return false;
 }
 
 /* Tells the node that a rollback to NAME has begun, or that it has ended if
@@ -180,30 +165,9 @@ send_rollback (const struct rollback *rollback, const char *name, uint64_t size,
 {
   json_t *request = snapshot_request ("rollback", name);
 
-  json_object_set_new (request, "size", number_json (size));
+  set_number (request, "size", size);
   *status = ask_to (rollback->socket, request);
   return *status == EXIT_OK;
-}
-
-/* Until the rollback has ended, the volume has the larger of its present size
- * and the snapshot's size.
- */
-static uint64_t
-larger_size (const struct rollback *rollback)
-{
-  uint64_t size = (uint64_t) nbd_get_size (rollback->from);
-
-  return size > rollback->size ? size : rollback->size;
-}
-
-/* Returns the size of the volume after the rollback.  This is the snapshot's
- * size, except that the volume does not shrink while clients are connected.
- */
-static uint64_t
-final_size (const struct rollback *rollback)
-{
-  return rollback->has_clients ? larger_size (rollback)
-                               : (uint64_t) nbd_get_size (rollback->from);
 }
 
 /* --------------------------------------------------- the safety snapshot */
@@ -266,7 +230,7 @@ check_unchanged (const struct rollback *rollback, int *status)
                                                rollback->safety, NULL, status);
   const json_t *first = json_array_get (json_object_get (changes, "ranges"), 0);
   uint64_t offset = list_number_at (first, 0);
-  bool only_added = larger_size (rollback) > rollback->size &&
+  bool only_added = rollback->snapshot_size > rollback->size &&
     offset + CHANGE_BYTES > rollback->size;
   bool same = changes != NULL && (first == NULL || only_added);
 
@@ -276,19 +240,20 @@ check_unchanged (const struct rollback *rollback, int *status)
 }
 
 /* Creates or finds the safety snapshot, and begins the rollback.  From now on,
- * the nodes serve no other client.
+ * the nodes serve no other client, and the volume has the larger of both sizes.
  */
 static bool
 begin (struct rollback *rollback, int *status)
 {
   const char *name = rollback->options->name;
+  uint64_t size = MAX (rollback->size, rollback->snapshot_size);
 
   if (rollback->resumes)
     return find_safety (rollback, status) &&
-      send_rollback (rollback, name, larger_size (rollback), status);
+      send_rollback (rollback, name, size, status);
   if (!make_safety (rollback, status))
     return false;
-  if (send_rollback (rollback, name, larger_size (rollback), status) &&
+  if (send_rollback (rollback, name, size, status) &&
       (rollback->force ||
        (check_idle (rollback, status) && check_unchanged (rollback, status))))
     return true;
@@ -300,69 +265,33 @@ begin (struct rollback *rollback, int *status)
 
 /* --------------------------------------------------------------- writing */
 
-static struct nbd_handle *
-connect_again (void *opaque)
+/* The volume does not shrink while clients are connected. */
+static uint64_t
+final_size (const struct rollback *rollback)
 {
-  const struct rollback *rollback = opaque;
-
-  return snapshot_open_at (rollback->uri, EXPORTNAME_ROLLBACK,
-                           rollback->options->name);
+  return MAX (rollback->snapshot_size,
+              rollback->has_clients ? rollback->size : 0);
 }
 
-/* Restores each range that was written since the snapshot, up to SIZE.  If this
- * node has no list of the changes, compares all data.
- */
 static bool
-restore_changes (const struct rollback *rollback, struct restore *restore,
-                 uint64_t size)
+restore_changes (struct rollback *rollback, int *status)
 {
-  int status;
   json_auto_t *changes = snapshot_ask_changes (
-    rollback->socket, rollback->options->name, NULL, &status);
-  bool done = true;
+    rollback->socket, rollback->job.name, NULL, status);
 
-  if (changes == NULL) {
+  if (changes == NULL)
     complain ("the changes are unknown: comparing the whole volume.");
-    return restore_range (restore, 0, size);
-  }
-  list_foreach (range, json_object_get (changes, "ranges")) {
-    uint64_t offset = list_number_at (range, 0);
-    uint64_t length = list_number_at (range, 1);
-
-    if (done && offset < size)
-      done = restore_range (restore, offset, least (length, size - offset));
-  }
-  return done;
-}
-
-/* If the volume has grown since the snapshot, the added part is zeroed. */
-static bool
-restore_all (struct rollback *rollback)
-{
-  uint64_t old_size = (uint64_t) nbd_get_size (rollback->from);
-  uint64_t size = (uint64_t) nbd_get_size (rollback->to);
-  struct restore *restore = restore_new (rollback->from, rollback->to,
-                                         connect_again, rollback);
-  bool done = restore_changes (rollback, restore, old_size) &&
-    (size <= old_size || restore_range (restore, old_size, size - old_size)) &&
-    restore_finish (restore);
-
-  rollback->written = restore_written (restore);
-  restore_free (restore);
-  return done;
+  if (!restore_run (&rollback->job, json_object_get (changes, "ranges")))
+    return false;
+  nbd_shutdown (rollback->job.volume, 0);
+  return send_rollback (rollback, "", final_size (rollback), status);
 }
 
 static bool
 roll_back (struct rollback *rollback, int *status)
 {
-  bool done;
-
-  rollback->to = open_export (rollback, EXPORTNAME_ROLLBACK, NULL);
-  done = rollback->to != NULL && restore_all (rollback);
-  if (done)
-    nbd_shutdown (rollback->to, 0);
-  done = done && send_rollback (rollback, "", final_size (rollback), status);
-  if (done)
+  rollback->job.volume = open_export (rollback, EXPORTNAME_ROLLBACK, NULL);
+  if (rollback->job.volume != NULL && restore_changes (rollback, status))
     return true;
   complain ("The rollback is incomplete.  Clients are refused\n"
             "until you run the same command again%s%s.",
@@ -376,16 +305,15 @@ static void
 report_done (const struct rollback *rollback, bool can_undo)
 {
   const char *name = rollback->options->name;
-  char size[SIZE_TEXT];
 
   printf ("the volume is as it was at %s; %s were written back.\n", name,
-          format_size (rollback->written, size));
+          SIZE_OF (rollback->job.written));
   if (final_size (rollback) < rollback->size)
     printf ("It has %s again, as at that time.\n",
-            format_size (final_size (rollback), size));
-  else if (final_size (rollback) > (uint64_t) nbd_get_size (rollback->from))
+            SIZE_OF (final_size (rollback)));
+  else if (final_size (rollback) > rollback->snapshot_size)
     printf ("It keeps its size of %s, because clients are connected.\n",
-            format_size (final_size (rollback), size));
+            SIZE_OF (final_size (rollback)));
   if (can_undo && rollback->safety[0] != '\0' &&
       strcmp (rollback->safety, name) != 0)
     printf ("To undo that: duetctl snapshot rollback %s\n", rollback->safety);
@@ -399,19 +327,22 @@ run_locked (struct rollback_request *request, const json_t *task)
 {
   struct rollback rollback = { .socket = request->socket,
                                .options = &request->options,
+                               .job.name = request->options.name,
                                .force = request->force };
   int status = nbd_reader_find_nodes (&request->options, request->socket,
                                       request->volume);
 
   if (status == EXIT_OK && check_idle (&rollback, &status) &&
       find_id (request->socket, request->options.name, rollback.id, &status))
-    rollback.from = open_export (&rollback, EXPORTNAME_SNAPSHOT, rollback.id);
-  if (rollback.from != NULL) {
+    rollback.job.snapshot = open_export (&rollback, EXPORTNAME_SNAPSHOT,
+                                         rollback.id);
+  if (rollback.job.snapshot != NULL) {
     /* Without room for the task, the rollback is still possible. */
     bool has_task = task != NULL &&
       task_write (request->volume, TASK_ROLLBACK, task);
     bool is_pending = rollback.resumes;
 
+    rollback.snapshot_size = (uint64_t) nbd_get_size (rollback.job.snapshot);
     if (begin (&rollback, &status))
       is_pending = !roll_back (&rollback, &status);
     if (status == EXIT_OK)
@@ -423,8 +354,8 @@ run_locked (struct rollback_request *request, const json_t *task)
     else if (has_task)
       task_end (request->volume, TASK_ROLLBACK);
   }
-  nbd_close (rollback.from);
-  nbd_close (rollback.to);
+  nbd_close (rollback.job.snapshot);
+  nbd_close (rollback.job.volume);
   nbd_reader_free_nodes (&request->options);
   return status;
 }
@@ -454,12 +385,11 @@ resume (struct rollback_request *request, const json_t *task)
 
   while (!format_status_is (node, "insync") &&
          !format_status_is (node, "solo")) {
-    if (clock_ms () > until_ms) {
-      complain ("%s: the rollback waits until this copy is known to be "
-                "current.  See: duetctl status %s",
-                request->volume, request->volume);
-      return EXIT_UNREACHABLE;
-    }
+    if (clock_ms () > until_ms)
+      return fail_with (EXIT_UNREACHABLE,
+                        "%s: the rollback waits until this copy is known to be "
+                        "current.  See: duetctl status %s",
+                        request->volume, request->volume);
     run_sleep_ms (POLL_MS);
     json_decref (node);
     node = ask_status_quietly (request->socket);
@@ -533,20 +463,19 @@ static bool
 check_room (const struct rollback_request *request, const char *volumes,
             const char *via)
 {
-  const char *volume, *words[] = { "status", request->volume, "--json", NULL };
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (request->volume);
   const struct conf_node *peer = volume_other_node (conf);
   CLEANUP_FREE char *file = volume_file (request->volume, conf);
   json_auto_t *sockets = snapshot_group_sockets (volumes);
   json_auto_t *node = via != NULL && peer != NULL
-    ? remote_ask (via, peer, words)
+    ? remote_ask (via, peer, WORDS ("status", request->volume, "--json"))
     : NULL;
-  json_t *socket, *there = json_object_get (node, "space");
+  json_t *there = json_object_get (node, "space");
   struct free_space here;
   uint64_t bytes = MIB;
   bool fits = sockets != NULL;
 
-  json_object_foreach (sockets, volume, socket)
+  object_foreach (volume, socket, sockets)
     bytes += needed_bytes (json_string_value (socket), request->options.name);
   thin_status_renew ();
   if (free_space_of_path (file, &here))
@@ -564,7 +493,7 @@ rollback_check (const struct rollback_request *request, const char *volumes,
   int status;
   json_auto_t *node = ask_status_quietly (request->socket);
   json_auto_t *all = snapshot_list (request->socket, NULL, &status);
-  bool connected = is_true (json_object_get (node, "peer"), "connected");
+  bool connected = peer_is (node, "connected");
   size_t here = 0, there = 0;
   char id[SIZE_TEXT];
 
