@@ -14,10 +14,6 @@
  * backup never gets the wrong backing file.
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -26,7 +22,6 @@
 #include "duetctl/commands.h"
 #include "format/zeros.h"
 #include "qcow2.h"
-#include "duetctl/host/nbd-reader.h"
 #include "snapshot-source.h"
 #include "base/fileio.h"
 
@@ -40,9 +35,13 @@ enum {
   SECTOR = 512,
 };
 
+#define RESUME "When that is fixed, run the same command again to resume."
+
 struct backup {
   const struct nbd_reader_backup_options *options;
-  char *part, *state, *base;
+  const char *part, *state;
+  char *base;
+  uint64_t base_size;
   struct snapshot_source source;
   struct nbd_handle *image;
   struct plan plan;
@@ -97,70 +96,30 @@ read_state (const struct backup *backup)
   return offset;
 }
 
-/* Flushes the image, and records that all data before OFFSET is durable. */
-static bool
-write_state (struct backup *backup, uint64_t offset)
-{
-  CLEANUP_FREE char *text = format_text ("%s\ncopied %" PRIu64 "\n",
-                                         backup->source.identity, offset);
-
-  return nbd_flush (backup->image, 0) == 0 &&
-    fileio_replace (backup->state, text, 0600, FILEIO_OWN_GROUP) == 0;
-}
-
-/* Creates a new backup file.  The state file of any earlier backup is durably
- * deleted first.  Otherwise the old state could reappear after a power failure,
- * and be mistaken for the state of the new backup.
- */
-static bool
-begin_image (const struct backup *backup)
-{
-  if (fileio_remove (backup->state) == -1) {
-    complain ("%s: %s", backup->state, strerror (errno));
-    return false;
-  }
-  return qcow2_create (backup->part, backup->base, backup->plan.size);
-}
-
 /* ----------------------------------------------------------------- copy */
 
 static void
 backup_progress (struct backup *backup)
 {
   uint64_t now_ms = clock_ms ();
-  char done[SIZE_TEXT], total[SIZE_TEXT];
 
   if (!isatty (STDERR_FILENO) || now_ms - backup->shown_ms < SHOW_MS)
     return;
   backup->shown_ms = now_ms;
-  fprintf (
-    stderr, "\r%3u %%  %s of %s   ",
-    (unsigned) (backup->plan.total > 0 ? backup->done * 100 / backup->plan.total
-                                       : 100),
-    format_size (backup->done, done), format_size (backup->plan.total, total));
+  fprintf (stderr, "\r%3u %%  %s of %s   ",
+           (unsigned) (backup->done * 100 / backup->plan.total),
+           SIZE_OF (backup->done), SIZE_OF (backup->plan.total));
 }
 
 static void
 limit_rate (const struct backup *backup)
 {
-  uint64_t rate = backup->options->rate, due_ms, passed_ms;
+  uint64_t rate = backup->options->rate;
+  uint64_t due_ms = rate != 0 ? backup->copied * 1000 / rate : 0;
+  uint64_t passed_ms = clock_ms () - backup->began_ms;
 
-  if (rate == 0)
-    return;
-  due_ms = backup->copied * 1000 / rate;
-  passed_ms = clock_ms () - backup->began_ms;
   if (due_ms > passed_ms)
     run_sleep_ms (due_ms - passed_ms);
-}
-
-static void
-complain_of_image (const struct backup *backup)
-{
-  int error = nbd_get_errno ();
-
-  complain ("%s: %s\n"
-            "When that is fixed, run the same command again to resume.",
-            backup->part, error != 0 ? strerror (error) : nbd_get_error ());
 }
 
 static bool
@@ -168,22 +127,20 @@ copy_piece (struct backup *backup, uint64_t offset, uint64_t length, bool zero)
 {
   static uint8_t buffer[PIECE];
 
-  if (!zero &&
-      !snapshot_source_read (&backup->source, buffer, length, offset)) {
-    complain ("When that is fixed, run the same command again to resume.");
-    return false;
-  }
+  if (!zero && !snapshot_source_read (&backup->source, buffer, length, offset))
+    return fail_with (false, RESUME);
   backup->copied += zero ? 0 : length;
   limit_rate (backup);
   if ((zero || is_zeros (buffer, length)
          ? nbd_zero (backup->image, length, offset, 0)
          : nbd_pwrite (backup->image, buffer, length, offset, 0)) == 0)
     return true;
-  complain_of_image (backup);
-  return false;
+  return fail_with (false, "%s: %s\n" RESUME, backup->part,
+                    nbd_get_errno () != 0 ? strerror (nbd_get_errno ())
+                                          : nbd_get_error ());
 }
 
-/* Records from time to time that all data before OFFSET was copied. */
+/* Records from time to time that all data before OFFSET is durable. */
 static bool
 save_progress (struct backup *backup, uint64_t offset)
 {
@@ -191,11 +148,14 @@ save_progress (struct backup *backup, uint64_t offset)
   if (backup->copied - backup->checkpoint < CHECKPOINT_BYTES)
     return true;
   backup->checkpoint = backup->copied;
-  if (write_state (backup, offset))
+
+  CLEANUP_FREE char *text = format_text ("%s\ncopied %" PRIu64 "\n",
+                                         backup->source.identity, offset);
+  if (nbd_flush (backup->image, 0) == 0 &&
+      fileio_replace (backup->state, text, 0600, FILEIO_OWN_GROUP) == 0)
     return true;
-  complain ("%s: cannot save the progress: %s", backup->state,
-            strerror (errno));
-  return false;
+  return fail_with (false, "%s: cannot save the progress: %s", backup->state,
+                    strerror (errno));
 }
 
 /* Only the backup's own plan counts as progress. */
@@ -256,16 +216,15 @@ copy_from (struct backup *backup, uint64_t from)
 
 /* ----------------------------------------------------------- entry points */
 
-/* Makes the label of a backup file from the snapshot id that follows KEY in the
- * export description IDENTITY.
+/* Returns the label for the snapshot id that follows KEY in the description of
+ * the export.  The caller frees it.
  */
-static void
-label_of (const char *identity, const char *key, char label[QCOW2_LABEL])
+static char *
+label_of (const struct backup *backup, const char *key)
 {
-  const char *id = strstr (identity, key);
+  const char *id = strstr (backup->source.identity, key);
 
-  snprintf (label, QCOW2_LABEL, "duet-%.16s",
-            id != NULL ? id + strlen (key) : "");
+  return format_text (QCOW2_LABEL "%.16s", id != NULL ? id + strlen (key) : "");
 }
 
 /* qemu-img rounds the size of an image up to whole sectors.  If the volume has
@@ -288,14 +247,11 @@ static bool
 finish (struct backup *backup, bool resumed)
 {
   const char *file = backup->options->file;
-  char label[QCOW2_LABEL];
+  CLEANUP_FREE char *label = label_of (backup, " id=");
 
-  label_of (backup->source.identity, " id=", label);
   if (!clear_padding (backup) || nbd_flush (backup->image, 0) == -1 ||
-      nbd_shutdown (backup->image, 0) == -1) {
-    complain ("%s: %s", backup->part, nbd_get_error ());
-    return false;
-  }
+      nbd_shutdown (backup->image, 0) == -1)
+    return fail_with (false, "%s: %s", backup->part, nbd_get_error ());
   nbd_close (backup->image);
   backup->image = NULL;
   if (!qcow2_finish (backup->part, label, resumed))
@@ -304,48 +260,10 @@ finish (struct backup *backup, bool resumed)
    * file must be durable by then.
    */
   if (fileio_commit (backup->part) == -1 ||
-      fileio_rename (backup->part, file) == -1) {
-    complain ("%s: %s", file, strerror (errno));
-    return false;
-  }
+      fileio_rename (backup->part, file) == -1)
+    return fail_with (false, "%s: %s", file, strerror (errno));
   fileio_replace (backup->state, NULL, 0, FILEIO_OWN_GROUP);
   return true;
-}
-
-static bool
-check_base (const struct backup *backup)
-{
-  const char *since = backup->options->since;
-  char label[QCOW2_LABEL], *which;
-  enum qcow2_state state;
-
-  label_of (backup->source.identity, " since=", label);
-  state = qcow2_check (backup->base, label, &which);
-  switch (state) {
-  case QCOW2_INTACT: break;
-  case QCOW2_OTHER:
-    complain ("%s is not a finished backup of this volume's snapshot %s.\n"
-              "Without --since all of the volume is copied.",
-              which, since);
-    break;
-  case QCOW2_CHANGED:
-    complain (
-      "%s was written to after it was finished, perhaps by a virtual machine\n"
-      "or a mount: it does not hold the snapshot any more, and an increment "
-      "on top\n"
-      "of it would be damaged.  Make a full backup, without --since.\n"
-      "To use a backup, write to a file on top of it:\n"
-      "qemu-img create -f qcow2 -F qcow2 -b BACKUP.qcow2 scratch.qcow2",
-      which);
-    break;
-  case QCOW2_UNREADABLE:
-    complain ("%s cannot be read, or a file that it needs: keep all files of a "
-              "chain\ntogether.  Without --since all of the volume is copied.",
-              which);
-    break;
-  }
-  free (which);
-  return state == QCOW2_INTACT;
 }
 
 /* Finds the file of the older snapshot, which must be in the same folder. */
@@ -353,16 +271,16 @@ static bool
 find_base (struct backup *backup)
 {
   const struct nbd_reader_backup_options *options = backup->options;
-  const char *slash = strrchr (options->file, '/');
-  int folder = slash != NULL ? (int) (slash + 1 - options->file) : 0;
+  int folder = (int) (basename (options->file) - options->file);
+  CLEANUP_FREE char *label = label_of (backup, " since=");
 
   backup->base = format_text ("%.*s%s.qcow2", folder, options->file,
                               options->since);
   if (access (backup->base, R_OK) == 0)
-    return check_base (backup);
-  complain ("%s: %s\nThis file has to be the backup of %s.", backup->base,
-            strerror (errno), options->since);
-  return false;
+    return qcow2_check (backup->base, label, options->since,
+                        &backup->base_size);
+  return fail_with (false, "%s: %s\nThis file has to be the backup of %s.",
+                    backup->base, strerror (errno), options->since);
 }
 
 /* Beyond the end of its backing file, an image reads as zeros.  So if the
@@ -394,19 +312,17 @@ make_backup (struct backup *backup)
   uint64_t from;
   int64_t size;
 
-  if (!qcow2_await_unlock (backup->part)) {
-    complain (
+  if (!qcow2_await_unlock (backup->part))
+    return fail_with (
+      false,
       "%s is in use: another duetctl backup is writing this file.  Wait until "
       "it has finished.",
       backup->part);
-    return false;
-  }
   /* After the wait, because the other backup may have finished the file. */
-  if (access (options->file, F_OK) == 0) {
-    complain ("%s already exists: choose another name, or remove it.",
-              options->file);
-    return false;
-  }
+  if (access (options->file, F_OK) == 0)
+    return fail_with (false,
+                      "%s already exists: choose another name, or remove it.",
+                      options->file);
   if (!nbd_reader_check_snapshot (options))
     return false;
   if (!snapshot_source_open (&backup->source)) {
@@ -420,13 +336,19 @@ make_backup (struct backup *backup)
                              options->since == NULL ? PLAN_DATA : PLAN_CHANGED))
     return false;
   if (backup->base != NULL)
-    skip_added_holes (&backup->plan, qcow2_size (backup->base));
+    skip_added_holes (&backup->plan, backup->base_size);
   /* An older release may have left a part that others can read.  Some file
    * systems have no permissions, so an error is ignored.
    */
   chmod (backup->part, S_IRUSR | S_IWUSR);
   from = access (backup->part, F_OK) == 0 ? read_state (backup) : 0;
-  if (from == 0 && !begin_image (backup))
+  /* An earlier state is deleted durably before a new file is created.
+   * Otherwise it could reappear after a power failure, and cause gaps.
+   */
+  if (from == 0 && fileio_remove (backup->state) == -1)
+    return fail_with (false, "%s: %s", backup->state, strerror (errno));
+  if (from == 0 &&
+      !qcow2_create (backup->part, backup->base, backup->plan.size))
     return false;
   backup->image = qcow2_open (backup->part);
   return backup->image != NULL && copy_from (backup, from) &&
@@ -452,8 +374,10 @@ int
 run_backup (const struct command_line *line)
 {
   struct nbd_reader_backup_options options = backup_options (line);
-  struct backup backup = { .options = &options, .source.nodes = &options };
-  char copied[SIZE_TEXT], size[SIZE_TEXT], took[SIZE_TEXT];
+  CLEANUP_FREE char *part = format_text ("%s.part", options.file);
+  CLEANUP_FREE char *state = format_text ("%s.state", part);
+  struct backup backup = { &options, part, state, .source.nodes = &options };
+  char took[SIZE_TEXT];
   uint64_t began_us = clock_us ();
   CLEANUP_FREE char *only = line->volume == NULL && line->socket == NULL
     ? volume_only_name ()
@@ -463,8 +387,6 @@ run_backup (const struct command_line *line)
 
   if (status != EXIT_OK)
     return status;
-  backup.part = format_text ("%s.part", options.file);
-  backup.state = format_text ("%s.part.state", options.file);
   snapshot_source_name (&backup.source, options.name, options.since);
   setpriority (PRIO_PROCESS, 0, NICE);
   /* Only the owner may read the backup.  qemu-img inherits the mask. */
@@ -475,11 +397,8 @@ run_backup (const struct command_line *line)
   nbd_close (backup.image);
   if (made)
     printf ("%s: %s of %s copied in %s\n", options.file,
-            format_size (backup.copied, copied),
-            format_size (backup.plan.size, size),
+            SIZE_OF (backup.copied), SIZE_OF (backup.plan.size),
             format_duration (clock_us () - began_us, took));
-  free (backup.part);
-  free (backup.state);
   free (backup.base);
   free (backup.plan.list);
   nbd_reader_free_nodes (&options);

@@ -12,27 +12,18 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "duetctl/host/host.h"
-#include "duetctl/host/nbd-reader.h"
+#include "duetctl/host/files.h"
 #include "qcow2.h"
 
 enum {
-  NUMBER = 32,
-  WORDS = 16,
   ENDING_MS = 5000, /* how long to wait for a killed qemu-nbd to exit */
   RETRY_MS = 50,
 };
 
-static const char label_start[] = "duet-";
-
 /* Returns PATH in a form that is safe for QEMU, which treats "NAME:" at the
- * start of a relative path as a protocol.  The caller frees the result.
+ * start of a relative path as a protocol.
  */
-static char *
-qcow2_path (const char *path)
-{
-  return format_text ("%s%s", path[0] == '/' ? "" : "./", path);
-}
+#define qemu_path(path) files_text ("%s%s", (path)[0] == '/' ? "" : "./", path)
 
 /* ------------------------------------------------------------------ in use */
 
@@ -49,16 +40,13 @@ has_lock (int fd)
 bool
 qcow2_await_unlock (const char *file)
 {
-  uint64_t began_ms = clock_ms ();
-  int fd = open (file, O_RDONLY | O_CLOEXEC);
-  bool locked;
+  CLEANUP_CLOSE int fd = open (file, O_RDONLY | O_CLOEXEC);
 
-  if (fd == -1)
-    return true;
-  while ((locked = has_lock (fd)) && clock_ms () - began_ms < ENDING_MS)
-    run_sleep_ms (RETRY_MS);
-  close (fd);
-  return !locked;
+  for (uint64_t until_ms = clock_ms () + ENDING_MS; fd != -1 && has_lock (fd);
+       run_sleep_ms (RETRY_MS))
+    if (clock_ms () >= until_ms)
+      return false;
+  return true;
 }
 
 /* ----------------------------------------------------------------- reading */
@@ -69,21 +57,8 @@ qcow2_await_unlock (const char *file)
 static json_t *
 read_chain (const char *file)
 {
-  CLEANUP_FREE char *path = qcow2_path (file);
-  const char *const words[] = { "qemu-img",        "info", "-U",
-                                "--backing-chain", "-f",   "qcow2",
-                                "--output=json",   path,   NULL };
-
-  return run_for_json (words);
-}
-
-uint64_t
-qcow2_size (const char *file)
-{
-  json_auto_t *chain = read_chain (file);
-  uint64_t size = number_at (json_array_get (chain, 0), "virtual-size");
-
-  return size != 0 ? size : UINT64_MAX;
+  return run_for_json (WORDS ("qemu-img", "info", "-U", "--backing-chain", "-f",
+                              "qcow2", "--output=json", qemu_path (file)));
 }
 
 /* Returns the bitmap of IMAGE whose name begins with START, or NULL. */
@@ -99,9 +74,9 @@ find_bitmap (const json_t *image, const char *start)
   return NULL;
 }
 
-/* Opens the file at PATH with qemu-nbd.  OPTIONS ends with NULL.  CONTEXT is
- * the metadata context for the block status.  After an error, returns NULL, and
- * libnbd knows the reason.
+/* Opens the file at PATH with qemu-nbd and the options MODE and EXTRA.
+ * CONTEXT is the metadata context for the block status.  After an error,
+ * returns NULL, and libnbd knows the reason.
  *
  * If this process is killed before it has connected, qemu-nbd would wait
  * forever and keep the file locked.  So setpriv tells the kernel to kill
@@ -111,32 +86,20 @@ find_bitmap (const json_t *image, const char *start)
  * SIGTERM during its start.
  */
 static struct nbd_handle *
-serve (const char *path, const char *context, const char *const *options)
+serve (const char *path, const char *mode, const char *extra,
+       const char *context)
 {
-  char parent[NUMBER];
-  const char *words[WORDS] = { "setpriv",
-                               "--pdeathsig=KILL",
-                               "sh",
-                               "-c",
-                               "[ \"$PPID\" = \"$0\" ] && exec \"$@\"",
-                               parent,
-                               "qemu-nbd",
-                               "--format=qcow2" };
-  size_t count = 8;
+  const char *const *words = WORDS (
+    "setpriv", "--pdeathsig=KILL", "sh", "-c",
+    "[ \"$PPID\" = \"$0\" ] && exec \"$@\"", files_text ("%d", getpid ()),
+    "qemu-nbd", "--format=qcow2", "--cache=writeback", mode, extra, path);
   struct nbd_handle *nbd = nbd_create ();
 
-  snprintf (parent, sizeof parent, "%d", (int) getpid ());
-  while (*options != NULL && count < WORDS - 2)
-    words[count++] = *options++;
-  words[count] = path;
-  if (nbd != NULL &&
-      (nbd_add_meta_context (nbd, context) == -1 ||
-       nbd_connect_systemd_socket_activation (
-         nbd, (char **) (uintptr_t) words) == -1)) {
-    nbd_close (nbd);
-    nbd = NULL;
-  }
-  return nbd;
+  if (nbd != NULL && nbd_add_meta_context (nbd, context) == 0 &&
+      nbd_connect_systemd_socket_activation (nbd, (char **) words) == 0)
+    return nbd;
+  nbd_close (nbd);
+  return NULL;
 }
 
 /* --------------------------------------------------------------- writing */
@@ -144,32 +107,25 @@ serve (const char *path, const char *context, const char *const *options)
 bool
 qcow2_create (const char *file, const char *base, uint64_t size)
 {
-  const char *slash = base != NULL ? strrchr (base, '/') : NULL;
-  CLEANUP_FREE char *path = qcow2_path (file);
-  CLEANUP_FREE char *number = format_text ("%" PRIu64, size);
+  const char *path = qemu_path (file), *bytes = files_text ("%" PRIu64, size);
+
+  if (base == NULL)
+    return run_program (WORDS ("qemu-img", "create", "-q", "-f", "qcow2", path,
+                               bytes)) == 0;
   /* QEMU searches for the backing file relative to the folder of FILE, so both
    * can be moved together.
    */
-  CLEANUP_FREE char *below = base != NULL
-    ? qcow2_path (slash != NULL ? slash + 1 : base)
-    : NULL;
-  const char *const whole[] = { "qemu-img", "create", "-q",   "-f",
-                                "qcow2",    path,     number, NULL };
-  const char *const part[] = {
-    "qemu-img", "create", "-q",  "-f", "qcow2", "-F",
-    "qcow2",    "-b",     below, path, number,  NULL
-  };
-
-  return run_program (base != NULL ? part : whole) == 0;
+  return run_program (WORDS ("qemu-img", "create", "-q", "-f", "qcow2", "-F",
+                             "qcow2", "-b", qemu_path (basename (base)), path,
+                             bytes)) == 0;
 }
 
 struct nbd_handle *
 qcow2_open (const char *file)
 {
-  const char *const options[] = { "--discard=unmap", "--cache=writeback",
-                                  "--allocation-depth", NULL };
-  CLEANUP_FREE char *path = qcow2_path (file);
-  struct nbd_handle *nbd = serve (path, "qemu:allocation-depth", options);
+  struct nbd_handle *nbd = serve (qemu_path (file), "--discard=unmap",
+                                  "--allocation-depth",
+                                  "qemu:allocation-depth");
 
   if (nbd == NULL)
     complain ("cannot write %s: %s\nIs qemu-nbd installed (qemu-utils), and "
@@ -181,7 +137,7 @@ qcow2_open (const char *file)
 bool
 qcow2_finish (const char *file, const char *label, bool resumed)
 {
-  CLEANUP_FREE char *path = qcow2_path (file);
+  const char *path = qemu_path (file);
   json_auto_t *chain = resumed ? read_chain (file) : NULL;
   /* An earlier run may have been interrupted after it had created the bitmap.
    */
@@ -198,79 +154,88 @@ qcow2_finish (const char *file, const char *label, bool resumed)
 
 /* -------------------------------------------------------------- checking */
 
-/* Returns QCOW2_CHANGED if a bit is set in the bitmap NAME of the file PATH. */
-static enum qcow2_state
-read_bitmap (const char *path, const char *name)
+/* Returns PATH as the user has typed it. */
+static const char *
+plain_path (const char *path)
 {
-  char option[QCOW2_LABEL + 16], context[QCOW2_LABEL + 32];
-  const char *const options[] = { "--read-only", option, NULL };
-  struct nbd_handle *nbd;
-  struct plan written = { .size = 0 };
-  enum qcow2_state state = QCOW2_UNREADABLE;
-
-  snprintf (option, sizeof option, "--bitmap=%s", name);
-  snprintf (context, sizeof context, "qemu:dirty-bitmap:%s", name);
-  nbd = serve (path, context, options);
-  if (nbd == NULL)
-    complain ("%s: %s", path, nbd_get_error ());
-  else {
-    written.size = (uint64_t) nbd_get_size (nbd);
-    if (nbd_reader_make_plan (&written, nbd, PLAN_FLAGGED))
-      state = written.count > 0 ? QCOW2_CHANGED : QCOW2_INTACT;
-  }
-  free (written.list);
-  nbd_close (nbd);
-  return state;
+  while (strncmp (path, "./", 2) == 0)
+    path += 2;
+  return path;
 }
 
 static bool
-has_flag (const json_t *bitmap, const char *name)
+refuse_unreadable (const char *path)
 {
-  list_foreach (flag, json_object_get (bitmap, "flags"))
-    if (strcmp (json_string_value (flag), name) == 0)
-      return true;
+  complain ("%s cannot be read, or a file that it needs: keep all files of a "
+            "chain\ntogether.  Without --since all of the volume is copied.",
+            plain_path (path));
   return false;
 }
 
-/* Uses the bitmap in IMAGE, one file of a backing chain, to check whether that
- * file was modified after the backup.
- */
-static enum qcow2_state
-check_image (const json_t *image)
+/* Sets *IS_DIRTY if a bit is set in the bitmap NAME of the file PATH. */
+static bool
+read_bitmap (const char *path, const char *name, bool *is_dirty)
 {
-  const json_t *bitmap = find_bitmap (image, label_start);
+  struct nbd_handle *nbd = serve (path, "--read-only",
+                                  files_text ("--bitmap=%s", name),
+                                  files_text ("qemu:dirty-bitmap:%s", name));
 
-  /* Accept a backing file without a bitmap: the user may have converted it. */
-  if (bitmap == NULL)
-    return QCOW2_INTACT;
-  /* A program has the file open for writing, or died without closing it. */
-  if (has_flag (bitmap, "in-use"))
-    return QCOW2_CHANGED;
-  if (!has_flag (bitmap, "auto"))
-    return QCOW2_INTACT;
-  return read_bitmap (format_get_text (image, "filename"),
-                      format_get_text (bitmap, "name"));
+  if (nbd == NULL)
+    return fail_with (false, "%s: %s", path, nbd_get_error ());
+
+  struct plan written = { .size = (uint64_t) nbd_get_size (nbd) };
+  bool is_read = nbd_reader_make_plan (&written, nbd, PLAN_FLAGGED);
+
+  *is_dirty = written.count > 0;
+  free (written.list);
+  nbd_close (nbd);
+  return is_read;
 }
 
-enum qcow2_state
-qcow2_check (const char *file, const char *label, char **which)
+/* Checks that IMAGE, one file of a backing chain, is unchanged since its
+ * backup.  A file without a bitmap passes: the user may have converted it.
+ */
+static bool
+check_image (const json_t *image)
+{
+  const char *path = text_at (image, "filename");
+  const json_t *bitmap = find_bitmap (image, QCOW2_LABEL);
+  const json_t *flags = json_object_get (bitmap, "flags");
+  /* A program has the file open for writing, or died without closing it. */
+  bool is_dirty = list_has_text (flags, "in-use");
+
+  if (!is_dirty && list_has_text (flags, "auto") &&
+      !read_bitmap (path, text_at (bitmap, "name"), &is_dirty))
+    return refuse_unreadable (path);
+  if (is_dirty)
+    complain (
+      "%s was written to after it was finished, perhaps by a virtual machine\n"
+      "or a mount: it does not hold the snapshot any more, and an increment "
+      "on top\n"
+      "of it would be damaged.  Make a full backup, without --since.\n"
+      "To use a backup, write to a file on top of it:\n"
+      "qemu-img create -f qcow2 -F qcow2 -b BACKUP.qcow2 scratch.qcow2",
+      plain_path (path));
+  return !is_dirty;
+}
+
+bool
+qcow2_check (const char *file, const char *label, const char *name,
+             uint64_t *size)
 {
   json_auto_t *chain = read_chain (file);
-  enum qcow2_state state = QCOW2_INTACT;
-  const char *at = file;
 
-  if (chain == NULL)
-    state = QCOW2_UNREADABLE;
-  else if (find_bitmap (json_array_get (chain, 0), label) == NULL)
-    state = QCOW2_OTHER;
-  list_foreach (image, chain) {
-    if (state != QCOW2_INTACT)
-      break;
-    state = check_image (image);
-    at = format_get_text (image, "filename");
+  *size = number_at (json_array_get (chain, 0), "virtual-size");
+  if (*size == 0)
+    return refuse_unreadable (file);
+  if (find_bitmap (json_array_get (chain, 0), label) == NULL) {
+    complain ("%s is not a finished backup of this volume's snapshot %s.\n"
+              "Without --since all of the volume is copied.",
+              plain_path (file), name);
+    return false;
   }
-  while (strncmp (at, "./", 2) == 0)
-    at += 2;
-  *which = format_text ("%s", at);
-  return state;
+  list_foreach (image, chain)
+    if (!check_image (image))
+      return false;
+  return true;
 }

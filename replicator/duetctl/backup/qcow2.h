@@ -6,13 +6,10 @@
 #ifndef DUET_DUETCTL_QCOW2_H
 #define DUET_DUETCTL_QCOW2_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "duetctl/host/nbd-reader.h"
 
-#include <libnbd.h>
-
-/* Size of a label: "duet-" and the id of a snapshot. */
-enum { QCOW2_LABEL = 32 };
+/* A label is this text, followed by the id of a snapshot. */
+#define QCOW2_LABEL "duet-"
 
 /* Waits a few seconds until no process has FILE locked, because the qemu-nbd of
  * a killed backup may still be exiting.  Returns false if FILE stays locked.
@@ -37,20 +34,10 @@ struct nbd_handle *qcow2_open (const char *file);
  */
 bool qcow2_finish (const char *file, const char *label, bool resumed);
 
-/* Returns the virtual size of FILE, or UINT64_MAX if it is unknown. */
-uint64_t qcow2_size (const char *file);
-
-enum qcow2_state {
-  QCOW2_INTACT,
-  QCOW2_OTHER, /* FILE has another label, or none */
-  /* FILE, or one of its backing files, has changed since it was completed. */
-  QCOW2_CHANGED,
-  QCOW2_UNREADABLE,
-};
-/* Does FILE still have the content of the snapshot that LABEL names?  If not,
- * *WHICH is the file of the chain that is wrong.  The caller frees it.
+/* Does FILE still have the content of the snapshot NAME, which has LABEL?  Sets
+ * *SIZE to its virtual size.  Returns false after printing an error.
  */
-enum qcow2_state qcow2_check (const char *file, const char *label,
-                              char **which);
+bool qcow2_check (const char *file, const char *label, const char *name,
+                  uint64_t *size);
 
 #endif /* DUET_DUETCTL_QCOW2_H */
