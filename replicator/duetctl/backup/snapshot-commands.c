@@ -6,17 +6,6 @@
 #include "duetctl/host/task.h"
 #include "snapshot.h"
 
-/* Ranks the states of a snapshot.  A lower rank means that more of the snapshot
- * is still available.
- */
-static unsigned
-rank (const char *state)
-{
-  return strcmp (state, "kept") == 0  ? 0
-    : strcmp (state, "released") == 0 ? 1
-                                      : 2;
-}
-
 /* Returns the node on which the snapshot is in the best state, and sets *STATE
  * to this state.  BESIDE describes the copy on the other node, if it is in a
  * worse state.
@@ -33,7 +22,9 @@ where_text (const json_t *snapshot, const char **state, char beside[SIZE_TEXT])
     return here ? "this node" : "the peer";
   if (strcmp (*state, peer) == 0)
     return "both nodes";
-  if (rank (*state) < rank (peer)) {
+  /* "kept" is better than "released", and that is better than the rest. */
+  if (strcmp (*state, "kept") == 0 ||
+      (strcmp (*state, "released") == 0 && strcmp (peer, "kept") != 0)) {
     snprintf (beside, SIZE_TEXT, "  (%s at the peer)", peer);
     return "this node";
   }
@@ -50,20 +41,9 @@ has_duplicate_name (const json_t *all, const json_t *snapshot)
 {
   list_foreach (other, all)
     if (other != snapshot &&
-        strcmp (format_get_text (other, "name"),
-                format_get_text (snapshot, "name")) == 0)
+        text_is (other, "name", text_at (snapshot, "name")))
       return true;
   return false;
-}
-
-/* Nodes of earlier releases do not count the copies. */
-static const char *
-copies_text (const json_t *snapshot, char buffer[SIZE_TEXT])
-{
-  if (json_object_get (snapshot, "copies") == NULL)
-    return "-";
-  snprintf (buffer, SIZE_TEXT, "%" PRIu64, number_at (snapshot, "copies"));
-  return buffer;
 }
 
 static void
@@ -84,20 +64,21 @@ warn_of_single_copies (const json_t *all)
 static void
 show_snapshot (const json_t *all, const json_t *snapshot)
 {
-  char when[SIZE_TEXT], changed[SIZE_TEXT], disk[SIZE_TEXT], beside[SIZE_TEXT];
-  char copies[SIZE_TEXT];
+  char when[SIZE_TEXT], beside[SIZE_TEXT];
+  /* Nodes of earlier releases do not count the copies. */
+  CLEANUP_FREE char *copies = json_dumps (json_object_get (snapshot, "copies"),
+                                          JSON_ENCODE_ANY);
   bool here = is_true (snapshot, "here");
   bool duplicate = has_duplicate_name (all, snapshot);
   const char *state, *where = where_text (snapshot, &state, beside);
 
-  printf (
-    "%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
-    format_time (number_at (snapshot, "time_ms") / 1000, when), where, state,
-    here ? format_size (number_at (snapshot, "changed_bytes"), changed) : "-",
-    here ? format_size (number_at (snapshot, "disk_bytes"), disk) : "-",
-    copies_text (snapshot, copies), format_get_text (snapshot, "name"),
-    duplicate ? "  id " : "", duplicate ? format_get_text (snapshot, "id") : "",
-    beside);
+  printf ("%-19s  %-10s  %-8s  %9s  %9s  %6s  %s%s%s%s\n",
+          format_time (number_at (snapshot, "time_ms") / 1000, when), where,
+          state, here ? SIZE_AT (snapshot, "changed_bytes") : "-",
+          here ? SIZE_AT (snapshot, "disk_bytes") : "-",
+          copies != NULL ? copies : "-", format_get_text (snapshot, "name"),
+          duplicate ? "  id " : "",
+          duplicate ? format_get_text (snapshot, "id") : "", beside);
 }
 
 int
@@ -124,7 +105,6 @@ run_snapshots (const struct command_line *line)
 int
 run_changes (const struct command_line *line)
 {
-  char size[SIZE_TEXT];
   int status;
   json_auto_t *answer = snapshot_ask_changes (line->socket, line->words[0],
                                               line->words[1], &status);
@@ -135,7 +115,7 @@ run_changes (const struct command_line *line)
     printf ("%" PRIu64 " %" PRIu64 "\n", list_number_at (range, 0),
             list_number_at (range, 1));
   fprintf (stderr, "%s in %zu ranges: offset and length in bytes\n",
-           format_size (snapshot_changed_bytes (answer), size),
+           SIZE_OF (snapshot_changed_bytes (answer)),
            json_array_size (json_object_get (answer, "ranges")));
   return status;
 }
@@ -195,14 +175,14 @@ int
 run_group_delete (const struct command_line *line)
 {
   const char *what = strchr (line->command->name, ' ') + 1;
-  const char *name = line->words[0], *volume;
+  const char *name = line->words[0];
   json_auto_t *sockets = snapshot_group_sockets (line->options[OPTION_VOLUMES]);
   json_auto_t *request = snapshot_request (what, name);
   json_auto_t *result = json_pack ("{s:s, s:[]}", "name", name, "volumes");
-  json_t *socket, *done = json_object_get (result, "volumes");
+  json_t *done = json_object_get (result, "volumes");
   int status, first = sockets != NULL ? EXIT_OK : EXIT_USAGE;
 
-  json_object_foreach (sockets, volume, socket) {
+  object_foreach (volume, socket, sockets) {
     complain_about (volume);
     json_auto_t *answer = snapshot_delete (json_string_value (socket), volume,
                                            request, line->peer_via, &status);

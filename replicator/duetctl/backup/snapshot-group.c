@@ -125,27 +125,12 @@ send_request (struct member *member, const json_t *request)
   member->awaited = true;
 }
 
+/* An answer that is not awaited confirms a cancellation. */
 static void
-report_refusal (const struct member *member, const json_t *answer)
-{
-  const char *name = member->name;
-
-  if (json_object_get (answer, "commands") != NULL)
-    complain ("%s: the node runs a version of duet that has no snapshots of "
-              "several\nvolumes.  Restart it with the new version: duetctl "
-              "upgrade.",
-              name);
-  else
-    complain ("%s: the node says: %s", name, format_get_text (answer, "error"));
-}
-
-/* Reads the node's answer.  CANCELLED: it is the answer to a cancellation. */
-static void
-receive_answer (struct group *group, struct member *member, bool cancelled)
+receive_answer (struct group *group, struct member *member)
 {
   json_t *answer;
 
-  member->awaited = false;
   member->query.length = 0;
   answer = control_query_receive (&member->query);
   if (answer == NULL) {
@@ -154,20 +139,21 @@ receive_answer (struct group *group, struct member *member, bool cancelled)
   }
   json_decref (member->answer);
   member->answer = answer;
-  if (json_object_get (answer, "error") == NULL)
-    return;
-  if (!cancelled)
-    report_refusal (member, answer);
-  drop (group, member, EXIT_REFUSED);
+  if (has_key (answer, "error")) {
+    if (member->awaited && has_key (answer, "commands"))
+      complain ("%s: the node runs a version of duet that has no snapshots of "
+                "several\nvolumes.  Restart it with the new version: duetctl "
+                "upgrade.",
+                member->name);
+    else if (member->awaited)
+      complain ("%s: the node says: %s", member->name,
+                format_get_text (answer, "error"));
+    drop (group, member, EXIT_REFUSED);
+  }
+  member->awaited = false;
 }
 
 /* ----------------------------------------------------------- all volumes */
-
-static bool
-is_cancelled (const struct group *group, const struct member *member)
-{
-  return group->status != EXIT_OK && member->query.fd != -1 && !member->awaited;
-}
 
 /* Fills POLLED with the connections on which an answer is due.  After a failure
  * it also cancels each volume that is between two steps, so that its clients do
@@ -180,7 +166,8 @@ list_awaited (const struct group *group, struct pollfd *polled)
 
   for (size_t i = 0; i < group->count; i++) {
     const struct member *member = &group->members[i];
-    bool cancelled = is_cancelled (group, member);
+    bool cancelled = group->status != EXIT_OK && member->query.fd != -1 &&
+      !member->awaited;
 
     if (cancelled)
       shutdown (member->query.fd, SHUT_WR);
@@ -199,7 +186,7 @@ list_awaited (const struct group *group, struct pollfd *polled)
 static bool
 await_answers (struct group *group)
 {
-  struct pollfd *polled = calloc (group->count, sizeof *polled);
+  CLEANUP_FREE struct pollfd *polled = calloc (group->count, sizeof *polled);
 
   if (polled == NULL)
     abort ();
@@ -207,9 +194,8 @@ await_answers (struct group *group)
     poll (polled, group->count, -1);
     for (size_t i = 0; i < group->count; i++)
       if (polled[i].revents != 0)
-        receive_answer (group, &group->members[i], !group->members[i].awaited);
+        receive_answer (group, &group->members[i]);
   }
-  free (polled);
   return group->status == EXIT_OK;
 }
 
@@ -276,7 +262,7 @@ report_failure (const struct group *group, const char *name)
   for (size_t i = 0; i < group->count; i++) {
     const struct member *member = &group->members[i];
 
-    if (json_object_get (member->answer, "not_deleted") != NULL)
+    if (has_key (member->answer, "not_deleted"))
       complain ("%s: its part of the snapshot could not be deleted: %s.\n"
                 "When that is fixed, run: duetctl snapshot delete %s %s",
                 member->name, format_get_text (member->answer, "not_deleted"),
@@ -313,9 +299,8 @@ snapshot_group_create (const char *names, const char *name, int *status)
 {
   uint64_t began_us = clock_us ();
   json_auto_t *sockets = snapshot_group_sockets (names);
-  const char *volume;
   struct group group = { .status = EXIT_OK };
-  json_t *socket, *result = NULL;
+  json_t *result = NULL;
 
   *status = EXIT_USAGE;
   if (sockets == NULL)
@@ -323,7 +308,7 @@ snapshot_group_create (const char *names, const char *name, int *status)
   group.members = calloc (json_object_size (sockets), sizeof *group.members);
   if (group.members == NULL)
     abort ();
-  json_object_foreach (sockets, volume, socket)
+  object_foreach (volume, socket, sockets)
     group.members[group.count++] = (struct member){
       .name = volume, .socket = json_string_value (socket), .query.fd = -1
     };

@@ -2,11 +2,8 @@
 /*
  * snapshot-source.c: chooses the node from which a snapshot is read.
  */
-#include <inttypes.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/clock.h"
 #include "exportname.h"
@@ -59,7 +56,7 @@ open_at (struct snapshot_source *source, const char *uri, bool only_backup)
 {
   struct nbd_handle *nbd = nbd_reader_connect (uri);
   bool is_backup = false;
-  char *identity = NULL;
+  CLEANUP_FREE char *identity = NULL;
   nbd_list_callback look = { .callback = look_for_backup,
                              .user_data = &is_backup };
 
@@ -78,7 +75,6 @@ open_at (struct snapshot_source *source, const char *uri, bool only_backup)
   }
   else
     nbd_close (nbd);
-  free (identity);
   return source->nbd != NULL;
 }
 
@@ -128,16 +124,13 @@ snapshot_source_read (struct snapshot_source *source, void *buffer,
 
   while (nbd_pread (source->nbd, buffer, length, offset, 0) == -1) {
     complain ("%s", nbd_get_error ());
-    if (--tries == 0) {
-      complain ("no node can read the snapshot at offset %" PRIu64
-                ".  See the logs of the nodes.",
-                offset);
-      return false;
-    }
-    if (!open_again (source)) {
-      complain ("no node that has the snapshot can be reached.");
-      return false;
-    }
+    if (--tries == 0)
+      return fail_with (false,
+                        "no node can read the snapshot at offset %" PRIu64
+                        ".  See the logs of the nodes.",
+                        offset);
+    if (!open_again (source))
+      return fail_with (false, "no node that has the snapshot can be reached.");
   }
   return true;
 }

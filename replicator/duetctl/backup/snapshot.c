@@ -20,8 +20,8 @@ snapshot_list (const char *path, const char *name, int *status)
   json_t *found = answer != NULL ? json_array () : NULL;
 
   list_foreach (snapshot, json_object_get (answer, "snapshots"))
-    if (name == NULL || strcmp (text_at (snapshot, "name"), name) == 0 ||
-        strcmp (text_at (snapshot, "id"), name) == 0)
+    if (name == NULL || text_is (snapshot, "name", name) ||
+        text_is (snapshot, "id", name))
       json_array_append (found, snapshot);
   return found;
 }
@@ -109,10 +109,9 @@ snapshot_check_readable (const char *path, const char *volume, const char *name)
   found = snapshot_list (path, name, &ignored);
   complain_silence (false);
   list_foreach (snapshot, found) {
-    if (is_true (snapshot, "here") &&
-        strcmp (text_at (snapshot, "state"), "kept") == 0)
+    if (is_true (snapshot, "here") && text_is (snapshot, "state", "kept"))
       return EXIT_OK;
-    is_there |= strcmp (text_at (snapshot, "peer"), "kept") == 0;
+    is_there |= text_is (snapshot, "peer", "kept");
   }
   if ((nbd = snapshot_open (volume, name)) != NULL) {
     nbd_shutdown (nbd, 0);
@@ -125,10 +124,9 @@ snapshot_check_readable (const char *path, const char *volume, const char *name)
   else if (is_there)
     advice = " on this host, and the other host does not serve it.  "
              "Allow the volume's NBD port in the firewall.";
-  complain ("%s has %s snapshot '%s'%s", volume,
-            json_array_size (found) > 0 && !is_there ? "lost its" : "no", name,
-            advice);
-  return EXIT_REFUSED;
+  return fail_with (
+    EXIT_REFUSED, "%s has %s snapshot '%s'%s", volume,
+    json_array_size (found) > 0 && !is_there ? "lost its" : "no", name, advice);
 }
 
 /* Returns true if the command has succeeded on the other host. */

@@ -5,15 +5,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
+#include <fnmatch.h>
 
 #include "format/zeros.h"
 #include "image.h"
 #include "duetctl/backup/snapshot.h"
-#include "duetctl/duetctl.h"
 #include "exportname.h"
 #include "base/fileio.h"
 
@@ -28,9 +24,7 @@ image_is_remote (const char *from)
 bool
 image_is_snapshot (const char *from)
 {
-  return strncmp (from, EXPORTNAME_SNAPSHOT, strlen (EXPORTNAME_SNAPSHOT)) ==
-    0 &&
-    strrchr (from, '@') != NULL;
+  return fnmatch (EXPORTNAME_SNAPSHOT "*@*", from, 0) == 0;
 }
 
 /* Opens the export in the URI. */
@@ -55,9 +49,8 @@ open_snapshot (const char *from)
   struct nbd_handle *nbd = NULL;
 
   *volume++ = '\0';
-  if (!is_volume (volume))
-    volume_report_missing (volume);
-  else if ((nbd = snapshot_open (volume, name)) == NULL)
+  if (volume_check_exists (volume) &&
+      (nbd = snapshot_open (volume, name)) == NULL)
     complain (
       "--from=%s: no node serves this snapshot: duetctl snapshot list %s", from,
       volume);
@@ -89,19 +82,15 @@ copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
   uint64_t end = extent->offset + extent->length, length;
 
   for (uint64_t at = extent->offset; at < end; at += length) {
-    length = end - at < PIECE ? end - at : PIECE;
+    length = least (end - at, PIECE);
     if (run_was_interrupted ())
       return false;
-    if (nbd_pread (from, buffer, length, at, 0) == -1) {
-      complain ("%s", nbd_get_error ());
-      return false;
-    }
+    if (nbd_pread (from, buffer, length, at, 0) == -1)
+      return fail_with (false, "%s", nbd_get_error ());
     /* Do not write zeros, so that holes stay holes. */
     if (!is_zeros (buffer, length) &&
-        fileio_write (to, buffer, length, at) == -1) {
-      complain ("%s", strerror (errno));
-      return false;
-    }
+        fileio_write (to, buffer, length, at) == -1)
+      return fail_with (false, "%s", strerror (errno));
   }
   return true;
 }
@@ -109,7 +98,7 @@ copy_extent (struct nbd_handle *from, int to, const struct extent *extent,
 static bool
 copy_plan (const struct image *image, const struct plan *plan, int to)
 {
-  uint8_t *buffer = malloc (PIECE);
+  CLEANUP_FREE uint8_t *buffer = malloc (PIECE);
   uint64_t done = 0;
   bool copied = buffer != NULL;
 
@@ -123,7 +112,6 @@ copy_plan (const struct image *image, const struct plan *plan, int to)
     }
   }
   terminal_clear_line ();
-  free (buffer);
   return copied;
 }
 
@@ -132,13 +120,12 @@ image_copy_remote (const struct image *image, const char *file)
 {
   struct plan plan = { .size = image->size };
   struct extent whole = { .length = image->size };
-  int to = open (file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  CLEANUP_CLOSE int to = open (file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                               0600);
   bool copied = false;
 
-  if (to == -1) {
-    complain ("%s: %s", file, strerror (errno));
-    return false;
-  }
+  if (to == -1)
+    return fail_with (false, "%s: %s", file, strerror (errno));
   /* If the server cannot report which ranges are zero, read the whole image. */
   if (nbd_can_meta_context (image->nbd, LIBNBD_CONTEXT_BASE_ALLOCATION) != 1)
     copied = copy_plan (
@@ -147,6 +134,5 @@ image_copy_remote (const struct image *image, const char *file)
   else if (nbd_reader_make_plan (&plan, image->nbd, PLAN_DATA))
     copied = copy_plan (image, &plan, to);
   free (plan.list);
-  close (to);
   return copied;
 }

@@ -9,17 +9,15 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <linux/loop.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "delete.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/files.h"
+#include "volumes.h"
 
 #define FOLDERS "/run/duet-files"
 /* A name with these characters is also valid in a unit name and in a URI. */
@@ -75,35 +73,25 @@ has_file (struct mapping *mapping)
 }
 
 static bool
-is_loop_of (const char *device, const struct stat *file)
-{
-  struct loop_info64 info;
-  int fd = open (device, O_RDONLY | O_CLOEXEC);
-  bool is = fd != -1 && ioctl (fd, LOOP_GET_STATUS64, &info) == 0 &&
-    info.lo_device == file->st_dev && info.lo_inode == file->st_ino;
-
-  if (fd != -1)
-    close (fd);
-  return is;
-}
-
-static bool
 has_device (struct mapping *mapping)
 {
   struct stat file;
-  glob_t devices;
-  bool has = false;
+  struct loop_info64 info;
 
-  if (stat (mapping->file, &file) == -1 ||
-      glob ("/dev/loop[0-9]*", 0, NULL, &devices) != 0)
+  if (stat (mapping->file, &file) == -1)
     return false;
+
   /* A partition has the same file, and comes after its device. */
-  for (size_t i = 0; i < devices.gl_pathc && !has; i++) {
-    snprintf (mapping->device, TEXT, "%s", devices.gl_pathv[i]);
-    has = is_loop_of (mapping->device, &file);
+  json_auto_t *devices = files_glob ("/dev/loop[0-9]*");
+  list_foreach (device, devices) {
+    snprintf (mapping->device, TEXT, "%s", json_string_value (device));
+
+    CLEANUP_CLOSE int fd = open (mapping->device, O_RDONLY | O_CLOEXEC);
+    if (fd != -1 && ioctl (fd, LOOP_GET_STATUS64, &info) == 0 &&
+        info.lo_device == file.st_dev && info.lo_inode == file.st_ino)
+      return true;
   }
-  globfree (&devices);
-  return has;
+  return false;
 }
 
 static bool
@@ -140,33 +128,24 @@ static bool
 mount_file (struct mapping *mapping)
 {
   const char *snapshot = mapping->snapshot;
-  char unit[TEXT], after[TEXT], unmount[TEXT], uri[TEXT];
-  const char *before = "--property=Before=pve-storage.target "
-                       "pve-ha-lrm.service pve-guests.service "
-                       "libvirt-guests.service";
-  const char *words[] = { "systemd-run", "--quiet",
-                          "--collect",   "--no-block",
-                          unit,          after,
-                          before,        unmount,
-                          "nbdfuse",     snapshot != NULL ? "--readonly" : "--",
-                          mapping->file, uri,
-                          NULL };
+  const char *export = snapshot != NULL ? files_text ("snapshot/%s", snapshot)
+                                        : "";
+  const char *const *words = WORDS (
+    "systemd-run", "--quiet", "--collect", "--no-block", "--unit",
+    mapping->unit,
+    files_text ("--property=After=duetproxy@%s.service", mapping->volume),
+    "--property=Before=pve-storage.target pve-ha-lrm.service",
+    "--property=Before=pve-guests.service libvirt-guests.service",
+    files_text ("--property=ExecStopPost=-/bin/umount --quiet --lazy %s",
+                mapping->folder),
+    "nbdfuse", snapshot != NULL ? "--readonly" : "--", mapping->file,
+    files_text ("nbd+unix:///%s?socket=" PROXY_SOCKET, export,
+                mapping->volume));
 
-  snprintf (unit, TEXT, "--unit=%s", mapping->unit);
-  snprintf (after, TEXT, "--property=After=duetproxy@%s.service",
-            mapping->volume);
-  snprintf (unmount, TEXT,
-            "--property=ExecStopPost=-/bin/umount --quiet --lazy %s",
-            mapping->folder);
-  snprintf (uri, TEXT, "nbd+unix:///%s%s?socket=" PROXY_SOCKET,
-            snapshot != NULL ? "snapshot/" : "",
-            snapshot != NULL ? snapshot : "", mapping->volume);
   if ((mkdir (FOLDERS, 0755) == -1 && errno != EEXIST) ||
-      (mkdir (mapping->folder, 0755) == -1 && errno != EEXIST)) {
-    complain ("%s: %s.  Run the command as root.", mapping->folder,
-              strerror (errno));
-    return false;
-  }
+      (mkdir (mapping->folder, 0755) == -1 && errno != EEXIST))
+    return fail_with (false, "%s: %s.  Run the command as root.",
+                      mapping->folder, strerror (errno));
   units_start_proxy (mapping->volume);
   if (run_program (words) == 0 && wait_until (has_file, mapping))
     return true;
@@ -179,9 +158,8 @@ mount_file (struct mapping *mapping)
 static bool
 add_device (struct mapping *mapping)
 {
-  const char *words[] = { "losetup", "--find",
-                          mapping->snapshot != NULL ? "--read-only" : "--",
-                          mapping->file, NULL };
+  const char *mode = mapping->snapshot != NULL ? "--read-only" : "--";
+  const char *words[] = { "losetup", "--find", mode, mapping->file, NULL };
 
   if (run_program (words) == 0 && has_device (mapping))
     return true;
@@ -208,10 +186,8 @@ run_loop_attach (const struct command_line *line)
 
   if (!describe (&mapping, line->words[0], line->words[1]))
     return EXIT_USAGE;
-  if (!is_volume (mapping.volume)) {
-    volume_report_missing (mapping.volume);
+  if (!volume_check_exists (mapping.volume))
     return EXIT_NO_VOLUME;
-  }
   if ((!has_file (&mapping) && !mount_file (&mapping)) ||
       (!has_device (&mapping) && !add_device (&mapping))) {
     remove_file (&mapping);
@@ -242,20 +218,15 @@ detach (struct mapping *mapping)
 static bool
 detach_unmounted_snapshots (const struct mapping *volume)
 {
-  char pattern[TEXT];
+  json_auto_t *folders = files_glob (files_text ("%s@*", volume->folder));
   struct mapping mapping;
-  glob_t folders;
   bool done = true;
 
-  snprintf (pattern, TEXT, "%s@*", volume->folder);
-  if (glob (pattern, 0, NULL, &folders) != 0)
-    return true;
-  for (size_t i = 0; i < folders.gl_pathc; i++)
+  list_foreach (folder, folders)
     if (describe (&mapping, volume->volume,
-                  strchr (folders.gl_pathv[i], '@') + 1) &&
+                  strchr (json_string_value (folder), '@') + 1) &&
         is_unmounted (&mapping))
       done &= detach (&mapping);
-  globfree (&folders);
   return done;
 }
 
@@ -278,9 +249,7 @@ run_loop_detach (const struct command_line *line)
 
   if (!describe (&mapping, line->words[0], line->words[1]))
     return EXIT_USAGE;
-  return (is_given (line, OPTION_SNAPSHOTS)
-            ? detach_unmounted_snapshots (&mapping)
-            : detach (&mapping))
-    ? EXIT_OK
-    : EXIT_REFUSED;
+  if (is_given (line, OPTION_SNAPSHOTS))
+    return detach_unmounted_snapshots (&mapping) ? EXIT_OK : EXIT_REFUSED;
+  return detach (&mapping) ? EXIT_OK : EXIT_REFUSED;
 }

@@ -15,10 +15,8 @@ run_proxy_attach (const struct command_line *line)
 {
   const char *volume = line->words[0];
 
-  if (!is_volume (volume)) {
-    volume_report_missing (volume);
+  if (!volume_check_exists (volume))
     return EXIT_NO_VOLUME;
-  }
   if (units_start_proxy (volume))
     return EXIT_OK;
   complain ("%s: its proxy does not start: journalctl -u duetproxy@%s shows "
@@ -32,10 +30,8 @@ run_proxy_detach (const struct command_line *line)
 {
   const char *volume = line->words[0];
 
-  if (!is_volume (volume)) {
-    volume_report_missing (volume);
+  if (!volume_check_exists (volume))
     return EXIT_NO_VOLUME;
-  }
   return take_has_client (volume, LEAVE_MS) || units_stop_proxy (volume)
     ? EXIT_OK
     : EXIT_REFUSED;

@@ -25,7 +25,6 @@ static void
 show_next_steps (const json_t *node, const json_t *resize)
 {
   bool alone = strcmp (format_get_text (node, "state"), "solo") == 0;
-  char before[SIZE_TEXT], now[SIZE_TEXT];
 
   printf (
     "the volume has %s now, %s; it had %s\n%s"
@@ -33,9 +32,8 @@ show_next_steps (const json_t *node, const json_t *resize)
     "keep the old size: docs/nbd-clients.md says how to change that.\n"
     "Then enlarge what is on the volume: partitions, LVM, resize2fs,\n"
     "xfs_growfs.\n",
-    format_size (number_at (resize, "to_bytes"), now),
-    alone ? "on this node" : "on both nodes",
-    format_size (number_at (resize, "from_bytes"), before),
+    SIZE_AT (resize, "to_bytes"), alone ? "on this node" : "on both nodes",
+    SIZE_AT (resize, "from_bytes"),
     alone ? "If there is a second node, its copy grows when it connects.\n"
           : "");
 }
@@ -47,10 +45,9 @@ run_resize (const struct command_line *line)
   uint64_t bytes;
   int status;
 
-  if (values_size (size, &bytes) != NULL || bytes == 0) {
-    complain ("resize %s: this is not a size, such as 512G or 1T.", size);
-    return EXIT_USAGE;
-  }
+  if (values_size (size, &bytes) != NULL || bytes == 0)
+    return fail_with (
+      EXIT_USAGE, "resize %s: this is not a size, such as 512G or 1T.", size);
   status = ask_to (
     line->socket,
     json_pack ("{s:s, s:I}", "command", "resize", "size", (json_int_t) bytes));
