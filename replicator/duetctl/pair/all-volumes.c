@@ -9,7 +9,6 @@
 #include "duetctl/commands.h"
 #include "duetctl/mirror/mirror.h"
 #include "duetctl/monitor/monitor.h"
-#include "duetctl/volume/volumes.h"
 
 /* The volume that a step works on. */
 struct target {
@@ -46,7 +45,7 @@ need_node (const struct target *target, int *status)
 static int
 for_each_volume (struct target *target, int (*step) (const struct target *))
 {
-  struct volumes volumes;
+  CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   int first = EXIT_OK;
   size_t failed = 0;
 
@@ -77,7 +76,6 @@ for_each_volume (struct target *target, int (*step) (const struct target *))
               target->line->command->name, failed, volumes.count);
   else if (volumes.count == 0)
     printf ("There is no volume here.\n");
-  volumes_free (&volumes);
   return first;
 }
 
@@ -88,10 +86,8 @@ take_one (const struct target *target)
 {
   struct command_line line = *target->line;
   const struct volume_conf *conf = target->volume->conf;
-  json_auto_t *node = volume_ask_status (target->volume->name,
-                                         target->volume->conf);
-  bool served = is_true (node, "serving") ||
-    is_true (json_object_get (node, "peer"), "serving");
+  json_auto_t *node = volume_ask_status (target->volume->name, conf);
+  bool served = is_true (node, "serving") || peer_is (node, "serving");
 
   if (!take_is_exclusive (conf, node))
     return skip (target, "it does not have clients=one");
@@ -110,32 +106,19 @@ run_take_all (const struct command_line *line)
 
 /* -------------------------------------------------------------- switchover */
 
-/* Does the node TO, which is "this", "peer" or "other", serve already? */
-static bool
-serves_already (const json_t *node, const char *to)
-{
-  bool here = is_true (node, "serving");
-  bool there = is_true (json_object_get (node, "peer"), "serving");
-
-  return here != there && strcmp (to, here ? "this" : "peer") == 0;
-}
-
 static int
 switch_to (const struct target *target, const char *to)
 {
   int status;
-  json_t *answer = switchover_ask (target->socket, to,
-                                   is_given (target->line, OPTION_END_PLAIN));
+  json_auto_t *answer = switchover_ask (
+    target->socket, to, is_given (target->line, OPTION_END_PLAIN));
 
-  if (format_has_reason (answer, REASON_NO_PRIMARY)) {
-    json_decref (answer);
+  if (format_has_reason (answer, REASON_NO_PRIMARY))
     return skip (target, "no node is primary yet");
-  }
   answer = ask_check_answer (answer, &status);
   if (answer != NULL)
     printf ("%s: this node is %s now\n", target->volume->name,
             format_get_text (json_object_get (answer, "status"), "state"));
-  json_decref (answer);
   return status;
 }
 
@@ -145,6 +128,7 @@ switch_one (const struct target *target)
   const char *to = target->line->options[OPTION_TO];
   int status;
   json_auto_t *node = need_node (target, &status);
+  bool here = is_true (node, "serving");
 
   if (node == NULL)
     return status;
@@ -153,14 +137,12 @@ switch_one (const struct target *target)
    */
   to = switchover_target (to != NULL ? to : "peer", node);
   if (to == NULL)
-    status = EXIT_USAGE;
-  else if (serves_already (node, to))
-    skip (target,
-          is_true (node, "serving") ? "this node serves already"
-                                    : "the peer serves already");
-  else
-    status = switch_to (target, to);
-  return status;
+    return EXIT_USAGE;
+  if (here != peer_is (node, "serving") &&
+      strcmp (to, here ? "this" : "peer") == 0)
+    return skip (target,
+                 here ? "this node serves already" : "the peer serves already");
+  return switch_to (target, to);
 }
 
 int
@@ -183,13 +165,6 @@ discard_refusal (const json_t *node)
   return NULL;
 }
 
-static bool
-is_diverged (const json_t *node)
-{
-  return format_status_is (node, "diverged") ||
-    json_is_object (json_object_get (node, "diverged"));
-}
-
 /* Shows what the volume would lose.  discard_one reports any error. */
 static int
 show_one (const struct target *target)
@@ -198,12 +173,11 @@ show_one (const struct target *target)
                                          target->volume->conf);
   const json_t *diverged = json_object_get (node, "diverged");
   uint64_t since = number_at (diverged, "since");
-  char size[SIZE_TEXT], when[SIZE_TEXT];
+  char when[SIZE_TEXT];
 
-  if (node != NULL && discard_refusal (node) == NULL) {
+  if (discard_refusal (node) == NULL) {
     printf ("%s: would lose at most %s, written since %s\n",
-            target->volume->name,
-            format_size (number_at (diverged, "dirty_bytes"), size),
+            target->volume->name, SIZE_AT (diverged, "dirty_bytes"),
             since != 0 ? format_date (since, when) : "an unknown time");
     json_object_set_new (target->shown, target->volume->name, json_true ());
   }
@@ -211,56 +185,40 @@ show_one (const struct target *target)
 }
 
 static int
-discard_copy (const struct target *target, const json_t *node)
-{
-  const char *name = target->volume->name, *why = discard_refusal (node);
-  char size[SIZE_TEXT];
-  int status;
-
-  if (why == NULL && target->shown != NULL && !is_true (target->shown, name))
-    why = "its state has changed meanwhile.  Run the command again";
-  if (why != NULL) {
-    complain ("not discarded: %s.", why);
-    return EXIT_REFUSED;
-  }
-  status = ask_to (target->socket, json_pack ("{s:s}", "command", "discard"));
-  if (status == EXIT_OK)
-    printf (
-      "%s: discarded, with at most %s of writes; the peer resyncs it\n", name,
-      format_size (
-        number_at (json_object_get (node, "diverged"), "dirty_bytes"), size));
-  return status;
-}
-
-static int
 discard_one (const struct target *target)
 {
   int status;
   json_auto_t *node = need_node (target, &status);
+  const json_t *diverged = json_object_get (node, "diverged");
+  const char *name = target->volume->name, *why = discard_refusal (node);
 
-  if (node != NULL)
-    status = is_diverged (node) ? discard_copy (target, node)
-                                : skip (target, "it has not diverged");
+  if (node == NULL)
+    return status;
+  if (!format_status_is (node, "diverged") && !json_is_object (diverged))
+    return skip (target, "it has not diverged");
+  if (why == NULL && target->shown != NULL && !is_true (target->shown, name))
+    why = "its state has changed meanwhile.  Run the command again";
+  if (why != NULL)
+    return fail_with (EXIT_REFUSED, "not discarded: %s.", why);
+  status = ask_to (target->socket, json_pack ("{s:s}", "command", "discard"));
+  if (status == EXIT_OK)
+    printf ("%s: discarded, with at most %s of writes; the peer resyncs it\n",
+            name, SIZE_AT (diverged, "dirty_bytes"));
   return status;
 }
 
 int
 run_discard_all (const struct command_line *line)
 {
-  struct target target = { .line = line };
-  int status = EXIT_REFUSED;
+  json_auto_t *shown = is_given (line, OPTION_YES) ? NULL : json_object ();
+  struct target target = { .line = line, .shown = shown };
 
-  if (!is_given (line, OPTION_YES)) {
-    target.shown = json_object ();
+  if (shown != NULL)
     for_each_volume (&target, show_one);
-  }
-  if (json_object_size (target.shown) == 0 ||
-      terminal_confirm ("Discard these copies of this host?"))
-    status = for_each_volume (&target, discard_one);
-  else
-    complain ("nothing was changed.");
-  json_decref (target.shown);
-  return status;
+  if (json_object_size (shown) > 0 &&
+      !terminal_confirm ("Discard these copies of this host?"))
+    return fail_with (EXIT_REFUSED, "nothing was changed.");
+  return for_each_volume (&target, discard_one);
 }
 
 /* ------------------------------------------------------------------ verify */
@@ -274,8 +232,7 @@ verify_skip_reason (const struct target *target, const json_t *node)
   uint64_t compared_s = problems_compared_s (target->volume, node);
   uint64_t now_s = (uint64_t) time (NULL);
 
-  if (is_true (json_object_get (node, "peer"), "serving") ||
-      format_status_is (node, "backup"))
+  if (peer_is (node, "serving") || format_status_is (node, "backup"))
     return "this node is not primary";
   if (is_given (target->line, OPTION_SCHEDULED) && compared_s <= now_s &&
       now_s - compared_s < RECENT_S)

@@ -120,7 +120,7 @@ show_loss (const json_t *status)
 {
   const json_t *diverged = json_object_get (status, "diverged");
   uint64_t since = number_at (diverged, "since");
-  char size[SIZE_TEXT], when[SIZE_TEXT];
+  char when[SIZE_TEXT];
 
   printf ("Both copies were written independently.\n"
           "This copy, at node %s, was changed since %s,\n"
@@ -129,7 +129,7 @@ show_loss (const json_t *status)
           format_node_name (status, format_get_text (status, "node")),
           since != 0 ? format_time (since, when) : "an unknown time",
           number_at (diverged, "dirty_blocks"),
-          format_size (number_at (diverged, "dirty_bytes"), size));
+          SIZE_AT (diverged, "dirty_bytes"));
 }
 
 int
@@ -151,22 +151,17 @@ run_discard (const struct command_line *line)
                              json_pack ("{s:s}", "command", "discard"));
 }
 
+/* Sends the request that has the name of the command. */
 int
-run_pause (const struct command_line *line)
+run_request (const struct command_line *line)
 {
-  return send_command (line, json_pack ("{s:s}", "command", "pause"));
-}
-
-int
-run_resume (const struct command_line *line)
-{
-  return send_command (line, json_pack ("{s:s}", "command", "resume"));
+  return send_command (line,
+                       json_pack ("{s:s}", "command", line->command->name));
 }
 
 static void
 show_resync_plan (const json_t *status)
 {
-  char size[SIZE_TEXT];
   const json_t *peer = json_object_get (status, "peer");
 
   printf ("All of the peer's copy, at node %s,\n"
@@ -174,7 +169,7 @@ show_resync_plan (const json_t *status)
           "sent.  Until that ends, the peer is not in sync: it cannot take\n"
           "over, and this node serves alone.\n",
           format_node_name (status, format_get_text (peer, "node")),
-          format_size (number_at (status, "size_bytes"), size));
+          SIZE_AT (status, "size_bytes"));
 }
 
 int
@@ -182,21 +177,19 @@ run_resync (const struct command_line *line)
 {
   int status;
 
-  if (!is_given (line, OPTION_FULL)) {
-    complain ("known differences are sent automatically.\n"
-              "To compare all data and send what differs, use --full.");
-    return EXIT_USAGE;
-  }
+  if (!is_given (line, OPTION_FULL))
+    return fail_with (EXIT_USAGE,
+                      "known differences are sent automatically.\n"
+                      "To compare all data and send what differs, use --full.");
   if (!is_given (line, OPTION_YES)) {
     json_auto_t *node = ask_for_status (line->socket, &status);
 
     if (node == NULL)
       return status;
-    if (!is_true (node, "serving")) {
-      complain ("this node is %s, and cannot be the source of a resync.",
-                format_get_text (node, "state"));
-      return EXIT_REFUSED;
-    }
+    if (!is_true (node, "serving"))
+      return fail_with (
+        EXIT_REFUSED, "this node is %s, and cannot be the source of a resync.",
+        format_get_text (node, "state"));
     show_resync_plan (node);
   }
   return confirm_and_resync (
@@ -218,32 +211,32 @@ run_verify_stop (const struct command_line *line)
 static const char *const wait_conditions[] = {
   CORE_STATES (STATE_WORD) "insync", "serving"
 };
+enum { CONDITIONS = sizeof wait_conditions / sizeof wait_conditions[0] };
 
 bool
 node_commands_is_wait_condition (const char *word)
 {
-  for (size_t i = 0; i < sizeof wait_conditions / sizeof wait_conditions[0];
-       i++)
+  for (size_t i = 0; i < CONDITIONS; i++)
     if (strcmp (word, wait_conditions[i]) == 0)
       return true;
   return false;
 }
 
-static void
-report_unknown_state (const char *word)
+static int
+refuse_state (const char *word)
 {
-  enum { COUNT = sizeof wait_conditions / sizeof wait_conditions[0] };
-  const char *meant = suggest (word, wait_conditions, COUNT);
+  const char *meant = suggest (word, wait_conditions, CONDITIONS);
+  CLEANUP_FREE char *all = NULL;
 
-  if (meant != NULL) {
+  for (size_t i = 0; i < CONDITIONS; i++)
+    format_append (&all, " %s", wait_conditions[i]);
+  if (meant != NULL)
     complain ("wait %s: there is no such state; do you mean \"%s\"?", word,
               meant);
-    return;
-  }
-  complain ("wait %s: there is no such state.  The states are:", word);
-  for (size_t i = 0; i < COUNT; i++)
-    fprintf (stderr, " %s", wait_conditions[i]);
-  fprintf (stderr, "\n");
+  else
+    complain ("wait %s: there is no such state.  The states are:\n%s", word,
+              all);
+  return EXIT_USAGE;
 }
 
 /* Is every snapshot that still exists on both nodes?  Nodes of older releases
@@ -253,7 +246,7 @@ static bool
 has_replicated_snapshots (const json_t *status)
 {
   const json_t *snapshots = json_object_get (status, "snapshots");
-  bool is_reported = json_object_get (snapshots, "one_copy") != NULL;
+  bool is_reported = has_key (snapshots, "one_copy");
 
   return number_at (snapshots, is_reported ? "one_copy" : "count") == 0;
 }
@@ -283,10 +276,8 @@ run_wait (const struct command_line *line)
   uint64_t began_ms = clock_ms ();
   struct progress progress = { .since_ms = 0 };
 
-  if (!node_commands_is_wait_condition (line->words[0])) {
-    report_unknown_state (line->words[0]);
-    return EXIT_USAGE;
-  }
+  if (!node_commands_is_wait_condition (line->words[0]))
+    return refuse_state (line->words[0]);
   for (;;) {
     json_auto_t *status = ask_status_quietly (line->socket);
     bool reached = status != NULL &&

@@ -4,7 +4,6 @@
  */
 #include "duetctl/commands.h"
 #include "exportname.h"
-#include "pair.h"
 
 int
 run_take (const struct command_line *line)
@@ -61,18 +60,15 @@ refresh (const struct takeover_request *request, const char *list)
   char host[CONF_HOST];
   int me = pair != NULL ? conf_this_node (pair, host) : -1, status = EXIT_OK;
   json_auto_t *volumes = NULL, *names = list != NULL ? list_split (list) : NULL;
-  const char *volume;
-  json_t *record;
 
-  if (me == -1 || request->records == NULL) {
-    complain ("--refresh needs --records, and this host in pair.conf.");
-    return EXIT_USAGE;
-  }
+  if (me == -1 || request->records == NULL)
+    return fail_with (EXIT_USAGE,
+                      "--refresh needs --records, and this host in pair.conf.");
   if (!request->no_quorum)
     volumes = records_read (request->records, pair->nodes[me].name);
   list_foreach (name, names)
     json_object_set (volumes, json_string_value (name), name);
-  json_object_foreach (volumes, volume, record)
+  object_foreach (volume, record, volumes)
     if (takeover_refresh (request, pair->nodes[me].name, volume) != EXIT_OK)
       status = EXIT_REFUSED;
   return status;

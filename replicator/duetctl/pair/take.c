@@ -3,8 +3,6 @@
  * take.c: changes which host may write to a volume with clients=one.  The proxy
  * of this host sends the request to the nodes.
  */
-#include <libnbd.h>
-
 #include "base/clock.h"
 #include "duetctl/host/nbd-reader.h"
 #include "duetctl/status/clients.h"
@@ -47,10 +45,8 @@ take_ask (const char *volume, const char *request,
   CLEANUP_FREE char *answer = NULL;
   bool known;
 
-  if (!is_volume (volume)) {
-    volume_report_missing (volume);
+  if (!volume_check_exists (volume))
     return EXIT_NO_VOLUME;
-  }
   units_start_proxy (volume);
   answer = ask_proxy (volume, request);
   if (answer == NULL)
@@ -109,8 +105,7 @@ take_release_if_held (const char *volume)
               "duetctl status %s",
               volume, volume);
   else if (take_is_held_here (conf, status) &&
-           (is_true (status, "serving") ||
-            is_true (json_object_get (status, "peer"), "connected")))
+           (is_true (status, "serving") || peer_is (status, "connected")))
     take_ask (volume, EXPORTNAME_RELEASE, &holder);
 }
 
@@ -132,7 +127,6 @@ take_is_abandoned (const char *volume, const char *other_host)
     return false;
 
   json_auto_t *status = volume_ask_status (volume, NULL);
-  return status != NULL &&
-    !is_true (json_object_get (status, "peer"), "connected") &&
+  return status != NULL && !peer_is (status, "connected") &&
     clients_count_here (volume) == 0;
 }

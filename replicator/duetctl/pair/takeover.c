@@ -48,7 +48,7 @@ struct takeover {
   /* Set by examine: */
   json_t *status;                                /* of the node on this host */
   char own_record[RECORD], other_record[RECORD]; /* "": none */
-  bool has_quorum, is_free, is_held_here, is_held_there;
+  bool has_quorum, is_connected, is_free, is_held_here, is_held_there;
   bool is_outdated; /* according to the other host's record */
   enum action action;
   /* Set by refuse: */
@@ -63,14 +63,14 @@ static bool
 has_generation (const char *name, const struct volume_conf *conf,
                 const char *generation)
 {
-  char *file = volume_file (name, conf), id[ID_TEXT];
+  CLEANUP_FREE char *file = volume_file (name, conf);
+  char id[ID_TEXT];
   struct gen_record record;
   bool has = false;
 
   if (file != NULL && existing_read_metadata (conf, file, &record))
     for (uint32_t i = 0; i < record.history_count; i++)
       has |= strcmp (id_text (record.history[i].gen.id, id), generation) == 0;
-  free (file);
   return has;
 }
 
@@ -136,19 +136,13 @@ refuse (struct takeover *takeover, const char *cause, const char *format, ...)
   return ACTION_REFUSE;
 }
 
-static bool
-is_connected (const struct takeover *takeover)
-{
-  return is_true (json_object_get (takeover->status, "peer"), "connected");
-}
-
 /* Returns what this host has to do before it uses its own, current copy. */
 static enum action
 use_own_copy (const struct takeover *takeover)
 {
   bool serves = is_state (takeover, "serving");
 
-  if (takeover->request->other == OTHER_FENCED && !is_connected (takeover) &&
+  if (takeover->request->other == OTHER_FENCED && !takeover->is_connected &&
       (!serves || takeover->is_held_there))
     return ACTION_FENCE;
   return serves ? ACTION_NONE : ACTION_TAKE;
@@ -236,7 +230,7 @@ decide (struct takeover *takeover)
   /* Connected nodes know which copy is current.  If this copy is being resynced
    * or has failed, the proxy uses the other host's node.
    */
-  if ((is_connected (takeover) && !has_diverged) ||
+  if ((takeover->is_connected && !has_diverged) ||
       (has_failed && takeover->request->other == OTHER_ONLINE))
     return ACTION_NONE;
   if (has_failed || is_state (takeover, "syncing"))
@@ -279,6 +273,7 @@ examine (struct takeover *takeover)
   json_decref (takeover->status);
   takeover->status = ask_for_status (takeover->socket, &status);
   holder = text_at (json_object_get (takeover->status, "holder"), "host");
+  takeover->is_connected = peer_is (takeover->status, "connected");
   takeover->is_free = holder[0] == '\0';
   takeover->is_held_here = take_is_held_here (takeover->conf, takeover->status);
   takeover->is_held_there = names_is_holder (takeover->other_name, holder);
@@ -301,11 +296,10 @@ examine_patiently (struct takeover *takeover)
   uint64_t until_ms = clock_ms () + (is_online ? CONNECT_MS : NOTICE_MS);
   int status;
 
-  while (
-    (status = examine (takeover)) == EXIT_OK &&
-    takeover->request->records != NULL && clock_ms () < until_ms &&
-    !is_state (takeover, "failed") &&
-    (is_online ? takeover->action != ACTION_NONE : is_connected (takeover)))
+  while ((status = examine (takeover)) == EXIT_OK &&
+         takeover->request->records != NULL && clock_ms () < until_ms &&
+         !is_state (takeover, "failed") &&
+         (is_online ? takeover->action != ACTION_NONE : takeover->is_connected))
     run_sleep_ms (POLL_MS);
   return status;
 }
@@ -345,7 +339,7 @@ static bool
 is_taking_over (const struct takeover *takeover)
 {
   return strcmp (takeover->own_record, takeover->name) == 0 &&
-    !is_connected (takeover) && is_state (takeover, "candidate");
+    !takeover->is_connected && is_state (takeover, "candidate");
 }
 
 /* Examines the volume again, and stores its records.  A healthy volume, or a
@@ -426,11 +420,10 @@ carry_out (struct takeover *takeover)
   bool takes_over = takeover->action != ACTION_NONE;
   int status = EXIT_OK;
 
-  if (request->if_unused && take_has_client (takeover->name, NOTICE_MS)) {
-    complain ("%s is in use on this host.  Stop its guest first.",
-              takeover->name);
-    return EXIT_REFUSED;
-  }
+  if (request->if_unused && take_has_client (takeover->name, NOTICE_MS))
+    return fail_with (EXIT_REFUSED,
+                      "%s is in use on this host.  Stop its guest first.",
+                      takeover->name);
   if ((takes_over || request->if_unused) && !check_unused_there (takeover))
     return EXIT_REFUSED;
   /* The record comes first, in case this host fails during the takeover. */
@@ -484,8 +477,7 @@ begin (struct takeover *takeover)
   const struct conf_node *other;
   char host[CONF_HOST];
 
-  if (!is_volume (takeover->name)) {
-    volume_report_missing (takeover->name);
+  if (!volume_check_exists (takeover->name)) {
     complain ("a volume that was created while this host was away arrives"
               " within a minute after both hosts are running.");
     return EXIT_NO_VOLUME;
@@ -528,10 +520,8 @@ make_usable (struct takeover *takeover)
   if (snapshot == NULL && takeover->cause == NULL &&
       (status = carry_out (takeover)) != EXIT_OK)
     return status;
-  if (takeover->cause != NULL) {
-    complain ("%s: %s", name, takeover->message);
-    return EXIT_REFUSED;
-  }
+  if (takeover->cause != NULL)
+    return fail_with (EXIT_REFUSED, "%s: %s", name, takeover->message);
   return access (proxy, F_OK) == 0 || units_start_proxy (name) ? EXIT_OK
                                                                : EXIT_REFUSED;
 }

@@ -7,6 +7,7 @@
  */
 #include "base/clock.h"
 #include "duetctl/commands.h"
+#include "duetctl/host/files.h"
 #include "duetctl/host/running-nodes.h"
 
 enum {
@@ -19,25 +20,12 @@ enum {
 static bool
 restart_unit (const char *volume, const char *note)
 {
-  CLEANUP_FREE char *unit = format_text ("duet@%s.service", volume);
-  const char *words[] = { "systemctl", "restart", unit, NULL };
-
-  if (run_program (words) == 0)
+  if (run_program (WORDS ("systemctl", "restart", NODE_UNIT (volume))) == 0)
     return true;
   complain ("%s: systemctl restart duet@%s has failed%s.\n"
             "journalctl -u duet@%s shows why.",
             volume, volume, note, volume);
   return false;
-}
-
-/* Does the node run an older version than the installed one?  The first release
- * does not report its version.
- */
-static bool
-is_outdated (const json_t *status)
-{
-  return json_object_get (status, "version") == NULL ||
-    is_true (status, "replaced");
 }
 
 /* Waits until both copies are in sync.  Returns the exit status. */
@@ -53,12 +41,10 @@ wait_insync (const char *path, const char *volume)
       return EXIT_OK;
     }
     /* A resync may take hours, so the time limit does not apply to it. */
-    if (clock_ms () > until_ms && !format_status_is (node, "syncing")) {
-      complain ("%s: restarted, but not in sync: %s: %s.", volume,
-                format_get_text (node, "state"),
-                format_get_text (node, "reason"));
-      return EXIT_TIMEOUT;
-    }
+    if (clock_ms () > until_ms && !format_status_is (node, "syncing"))
+      return fail_with (EXIT_TIMEOUT, "%s: restarted, but not in sync: %s: %s.",
+                        volume, format_get_text (node, "state"),
+                        format_get_text (node, "reason"));
   }
 }
 
@@ -101,7 +87,8 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
 
   if (node == NULL)
     return status;
-  if (!always && !is_outdated (node))
+  /* The first release does not report its version. */
+  if (!always && has_key (node, "version") && !is_true (node, "replaced"))
     printf ("%s: runs the installed version, %s\n", volume,
             format_get_text (node, "version"));
   else if (!always || !is_out_of_service (node)) {
@@ -116,88 +103,62 @@ upgrade_node (const char *path, const char *volume, bool always, bool *done)
   return status;
 }
 
-/* The result of restarting one or more nodes. */
-struct restarts {
-  bool always;    /* also restart nodes that run the installed version */
-  unsigned count; /* of nodes found */
-  bool done;      /* a node was restarted, and is in sync again */
-  int status;     /* of the first node that has failed, or EXIT_OK */
-};
-
-static void
-restart_node (struct restarts *all, const char *path, const char *volume)
-{
-  int status = EXIT_USAGE;
-
-  if (volume == NULL)
-    complain ("%s: no unit duet@VOLUME has started this node: restart it "
-              "yourself, when its peer serves.",
-              path);
-  else
-    status = upgrade_node (path, volume, all->always, &all->done);
-  if (all->status == EXIT_OK)
-    all->status = status;
-  all->count++;
-}
-
 /* Restarts the nodes whose control sockets match PATTERN, or all nodes if
- * PATTERN is NULL.
+ * PATTERN is NULL.  Returns the exit status of the first node that has failed.
  */
-static void
-restart_running (struct restarts *all, const char *pattern)
+static int
+restart_running (const char *pattern, bool always, bool *done)
 {
   struct running_nodes nodes;
   char error[CONF_ERROR];
-  bool complete = running_nodes_list (&nodes, pattern, error);
+  bool complete = running_nodes_list (&nodes, pattern, error), found = false;
+  int first = EXIT_OK;
 
-  for (size_t i = 0; i < nodes.count; i++)
-    if (!nodes.list[i].is_alias)
-      restart_node (all, nodes.list[i].socket, nodes.list[i].volume);
-  running_nodes_free (&nodes);
-  if (!complete) {
-    complain ("%s", error);
-    all->status = EXIT_REFUSED;
+  for (size_t i = 0; i < nodes.count; i++) {
+    const struct running_node *node = &nodes.list[i];
+    int status = EXIT_USAGE;
+
+    if (node->is_alias)
+      continue;
+    if (node->volume != NULL)
+      status = upgrade_node (node->socket, node->volume, always, done);
+    else
+      complain ("%s: no unit duet@VOLUME has started this node: restart it "
+                "yourself, when its peer serves.",
+                node->socket);
+    first = first != EXIT_OK ? first : status;
+    found = true;
   }
+  running_nodes_free (&nodes);
+  if (!complete)
+    first = fail_with (EXIT_REFUSED, "%s", error);
+  if (!found)
+    return fail_with (EXIT_UNREACHABLE, "%s: no node runs here.",
+                      pattern != NULL ? pattern : RUN_FOLDER);
+  return first;
 }
 
 /* Restarts the node that VOLUME or -s selects.  If neither is given, restarts
- * all nodes on this machine.
+ * all nodes on this machine.  "upgrade" skips those with the installed version.
  */
-static int
-restart_given (const struct command_line *line, bool always)
-{
-  struct restarts all = { .always = always, .status = EXIT_OK };
-  char name[CONF_VOLUME], *path;
-
-  if (line->volume != NULL) {
-    path = find_node (line->volume, name);
-    if (path == NULL)
-      return EXIT_UNREACHABLE;
-    restart_node (&all, path, name);
-    free (path);
-  }
-  else if (line->socket == NULL && !volumes_check_access ())
-    return EXIT_REFUSED;
-  else
-    restart_running (&all, line->socket);
-  if (all.count == 0) {
-    complain ("%s: no node runs here.",
-              line->socket != NULL ? line->socket : RUN_FOLDER);
-    return EXIT_UNREACHABLE;
-  }
-  if (all.done)
-    printf ("Now run the same command on the other node.\n");
-  return all.status;
-}
-
 int
 run_restart (const struct command_line *line)
 {
-  return restart_given (line, true);
-}
+  bool always = commands_is_of (line->command, "restart");
+  bool done = false; /* a node was restarted, and is in sync again */
+  int status = EXIT_REFUSED;
 
-int
-run_upgrade (const struct command_line *line)
-{
-  return restart_given (line, false);
+  if (line->volume != NULL) {
+    char name[CONF_VOLUME];
+    CLEANUP_FREE char *path = find_node (line->volume, name);
+
+    if (path == NULL)
+      return EXIT_UNREACHABLE;
+    status = upgrade_node (path, name, always, &done);
+  }
+  else if (line->socket != NULL || volumes_check_access ())
+    status = restart_running (line->socket, always, &done);
+  if (done)
+    printf ("Now run the same command on the other node.\n");
+  return status;
 }

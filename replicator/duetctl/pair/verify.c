@@ -14,13 +14,13 @@ show_comparison (const json_t *verify, bool active)
   uint64_t checked = number_at (verify, "checked_bytes");
   uint64_t total = number_at (verify, "total_bytes");
   uint64_t speed = number_at (verify, "bytes_per_second");
-  char size[SIZE_TEXT], rate[SIZE_TEXT], rest[SIZE_TEXT];
+  char rest[SIZE_TEXT];
 
   terminal_clear_line ();
   if (!active || !terminal_is_used ())
     return;
   terminal_show_bar (stdout, "verify", checked, total);
-  printf ("of %s, %s/s", format_size (total, size), format_size (speed, rate));
+  printf ("of %s, %s/s", SIZE_OF (total), SIZE_OF (speed));
   if (speed > 0 && total > checked)
     printf (", %s left", format_clock ((total - checked) / speed, rest));
   printf (", %" PRIu64 " differ", number_at (verify, "different_blocks"));
@@ -33,13 +33,11 @@ show_result (const json_t *verify)
   const json_t *list = json_object_get (verify, "differences");
   uint64_t blocks = number_at (verify, "different_blocks");
   const char *ended = string_at (verify, "ended");
-  char size[SIZE_TEXT];
 
   list_foreach (range, list)
     printf ("differs: %" PRIu64 " bytes at %" PRIu64 "\n",
             list_number_at (range, 1), list_number_at (range, 0));
-  printf ("%s compared: ",
-          format_size (number_at (verify, "checked_bytes"), size));
+  printf ("%s compared: ", SIZE_AT (verify, "checked_bytes"));
   if (blocks == 0)
     printf ("both copies are the same\n");
   else if (is_true (verify, "repair"))
