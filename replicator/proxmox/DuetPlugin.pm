@@ -11,7 +11,7 @@ use v5.36;
 
 use IO::Socket::UNIX;
 use JSON;
-use List::Util qw(first max min);
+use List::Util qw(any first max min);
 use POSIX qw(ceil);
 use PVE::Cluster;
 use PVE::INotify;
@@ -39,10 +39,7 @@ push @PVE::Storage::Plugin::SHARED_STORAGE, 'duet';
 # ------------------------------------------------------------- configuration
 
 # Proxmox VE warns about a plugin whose version differs from its own.
-sub api {
-    my $version = PVE::Storage->can('APIVER') or return API_NEWEST;
-    return max(API_OLDEST, min(API_NEWEST, $version->()));
-}
+sub api { return max(API_OLDEST, min(API_NEWEST, PVE::Storage::APIVER())) }
 
 sub type { return 'duet' }
 
@@ -233,14 +230,10 @@ sub parse_volname($class, $volname, @) {
     return ('images', @$disk{qw(name vmid base base_vmid is_base format)});
 }
 
-sub path($class, $scfg, $volname, $storeid = undef, $snap = undef, @) {
+sub filesystem_path($class, $scfg, $volname, $snap = undef, @) {
     my $path = 'nbd:unix:' . disk($volname)->{socket};
     $path .= ":exportname=snapshot/$snap" if defined($snap);
     return wantarray ? ($path, disk($volname)->{vmid}, 'images') : $path;
-}
-
-sub filesystem_path($class, $scfg, $volname, $snap = undef, @) {
-    return $class->path($scfg, $volname, undef, $snap);
 }
 
 sub qemu_blockdev_options($class, $scfg, $storeid, $volname, $, $options, @) {
@@ -348,25 +341,20 @@ sub rename_volume($class, $scfg, $storeid, $volname, $vmid, $new = undef, @) {
     return "$storeid:$new";
 }
 
-my $features = {
-    snapshot => { current => 1, snap => 1 },
-    copy => { base => 1, current => 1, snap => 1 },
-    sparseinit => { base => 1, current => 1 },
-    template => { current => 1 },
-    clone => { base => 1 },
-    rename => { current => 1 },
-};
-
 sub volume_has_feature($class, $scfg, $feature, $storeid, $volname,
     $snap = undef, $running = undef, $options = {}, @) {
     my ($base, $is_base) = @{ disk($volname) }{qw(base is_base)};
-    my $kind = $snap ? 'snap' : $is_base ? 'base' : 'current';
-    my $formats = $options->{valid_target_formats};
-    return 0 if $feature eq 'template' && $base;
-    # Proxmox VE 8 would look for the snapshot inside of the qcow2 image.
-    return 0 if $feature eq 'copy' && $base && $snap && api() < API_OF_9;
-    return 0 if $feature eq 'clone' && $formats && !grep { /qcow2/ } @$formats;
-    return $features->{$feature}->{$kind};
+    my $formats = $options->{valid_target_formats} // ['qcow2'];
+    my %has = (
+        snapshot => $snap || !$is_base,
+        # Proxmox VE 8 would look for the snapshot inside of the qcow2 image.
+        copy => !$snap || !$base || api() >= API_OF_9,
+        sparseinit => !$snap,
+        rename => !$snap && !$is_base,
+        template => !$snap && !$is_base && !$base,
+        clone => !$snap && $is_base && any { /qcow2/ } @$formats,
+    );
+    return $has{$feature} ? 1 : 0;
 }
 
 # ------------------------------------------------------------------ templates
@@ -599,10 +587,9 @@ my %checked;
 # Proxmox VE calls this for all disks before it stops the guest.
 sub volume_rollback_is_possible($class, $scfg, $storeid, $volname, $snap, @) {
     take(disk($volname), '--need=copy', '--dry-run');
-    my $volumes = $checked{$storeid} //= {};
-    $volumes->{ volume($volname) } = 1;
+    $checked{$storeid}->{ volume($volname) } = 1;
     duetctl(qw(snapshot rollback --dry-run), $snap, volume($volname),
-        via_if_online(), '--volumes=' . join(',', keys %$volumes));
+        via_if_online(), map { "--volumes=$_" } keys %{ $checked{$storeid} });
     return 1;
 }
 
@@ -637,17 +624,15 @@ sub has_plugin($host) {
 sub warn_of_problems($storeid, @volumes) {
     my %names;
     for my $one (@volumes) {
-        push @{ $names{ $_->{text} } }, $one->{volume}
-            for @{ $one->{problems} };
+        push $names{ $_->{text} }->@*, $one->{volume} for $one->{problems}->@*;
     }
     warn_once("storage $storeid",
         map { "storage '$storeid' is degraded: @{ $names{$_} }: $_\n" }
         sort keys %names);
-    my @hosts = sort keys %{ PVE::Cluster::get_members() // {} };
     warn_once('hosts', map {
         "$_ lacks duet's plugin.  If you change any storage there, duet's "
             . "storages are erased.  Run on this host: duet-proxmox setup\n"
-    } grep { !has_plugin($_) } @hosts);
+    } grep { !has_plugin($_) } sort @{ PVE::Cluster::get_nodelist() });
 }
 
 # pvestatd calls this every ten seconds.  Each host tells the cluster how much

@@ -38,6 +38,8 @@ sub cfs_update {
 
 sub get_members { return $members }
 
+sub get_nodelist { return [keys %$members] }
+
 sub get_vmlist { return { ids => $guests } }
 
 sub remote_node_ip { return $addresses{ $_[0] } // die "no node $_[0]\n" }

@@ -23,6 +23,9 @@ sub cluster_lock_storage {
     return $result;
 }
 
+# Passes on the configuration, the volume and the snapshot.
+sub path { return $_[0]->filesystem_path(@_[1, 2, 4]) }
+
 # Returns the first unused disk name of the guest.
 sub find_free_diskname {
     my ($class, $storeid, $scfg, $vmid) = @_;
