@@ -22,7 +22,7 @@ beta_is_blocked ()
   await beta used "(.reason | test(\"$1.*witness recover\"))
                    and (.serving | not)"
   does alpha used 'write 1M 1M'
-  mend
+  repair_network
 }
 
 # repair TEXT: the problem is reported with TEXT, and is then repaired.
@@ -60,7 +60,7 @@ change_witness 'rm -r data'
 monitor_says beta 'etcd down: used: etcd has lost data'
 cut alpha beta
 all_have '(.serving | not) and (.reason | test("neither the peer nor etcd"))'
-mend
+repair_network
 repair 'has lost data'
 
 echo 'The files are restored, and only the outdated node reaches the witness'

@@ -26,7 +26,7 @@ cut alpha beta
 await beta used '.state == "solo"'
 await alpha idle '.state == "solo"'
 wait_written 20
-mend
+repair_network
 in_sync
 
 echo 'An isolated host acknowledges no write'
@@ -37,7 +37,7 @@ before=$(written)
 verify "$hosts_dir/alpha/disk/used.img"
 await beta used '.reason | test("neither the peer nor etcd")'
 [ "$(written)" = "$before" ] || fail 'the isolated host has written'
-mend
+repair_network
 in_sync
 wait_written 20
 stop_writer
@@ -74,7 +74,7 @@ await alpha used '(.reason | test("without this copy")) and (.serving | not)'
 
 echo 'A reinstalled host'
 cut_power alpha
-mend
+repair_network
 rm -r "$hosts_dir"/alpha/{upper/{etc/duet/*,var/lib/duet*},disk/*} \
   "$hosts_dir"/alpha/upper/etc/systemd/system/*.wants/duet*@*
 give_power alpha

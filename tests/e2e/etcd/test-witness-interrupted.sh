@@ -38,7 +38,7 @@ await beta used '.arbiter.reached'
 cut alpha beta
 await beta used '.state == "solo"'
 await alpha used '(.serving | not) and (.reason | test("key in etcd"))'
-mend
+repair_network
 
 echo 'The command is repeated'
 await alpha used '.peer.connected'

@@ -52,7 +52,7 @@ refused_at 1 'give one host' alpha witness add 'gamma; true' --yes
 refused_at 1 'nothing was changed' alpha witness add gamma
 cut beta gamma
 refused_at 1 'occurred on beta' alpha witness add gamma --yes
-mend
+repair_network
 cmp "$dir/pair.conf" "$etc/pair.conf"
 has_instances 0
 

@@ -46,7 +46,7 @@ echo "taken over after $(($(now_ms) - start_ms)) ms"
 ! grep -q 'failed' "$dir/said" || fail 'an error before the network is back'
 [ "$(grep -c wrote "$dir/said")" = 1 ] || fail 'both hosts write'
 
-mend
+repair_network
 wait_for 30 "grep -q 'write failed: Input/output error' '$dir/said'" ||
   fail "the old host: $(cat "$dir/said")"
 wait_insync 60

@@ -127,10 +127,14 @@ isolate ()
   cut "$*" "$others"
 }
 
-mend ()
+# Ends all cuts.
+repair_network ()
 {
   within switch nft flush set bridge duet cut
 }
+
+# The name that the files in tests/lint-exempt.txt use.
+mend () { repair_network; }
 
 # ------------------------------------------------------------------ etcd
 

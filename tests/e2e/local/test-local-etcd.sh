@@ -50,7 +50,7 @@ done
 isolate "$first"
 wait_state "$second" solo
 wait_answered "$pause"
-mend
+repair_network
 recover
 
 stop_loads

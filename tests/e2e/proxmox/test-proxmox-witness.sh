@@ -40,7 +40,7 @@ quorum {
 END
 cut beta gamma
 prints 'acknowledged writes are lost' setup
-mend
+repair_network
 prints 'The witness is root@192.0.2.3' setup
 ! grep 'no witness' "$dir/says" || fail 'the risk is reported'
 
