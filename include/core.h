@@ -765,8 +765,8 @@ bool core_may_serve (const struct core *core);
 /* Returns true if reads on open connections may bypass the core until the next
  * call of core_step.  The result is true only while this node is serving and no
  * write is in progress.  So such a read sees only data that is stored on all
- * up-to-date nodes (invariant I3 in docs/architecture.md).  Always false with
- * arbiter=etcd, where the right to serve can expire between events.
+ * up-to-date nodes (invariant I3 in docs/architecture.md).  The read must end
+ * before core_deadline, which is never later than the end of the lease.
  */
 bool core_reads_bypass (const struct core *core);
 

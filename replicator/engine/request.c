@@ -169,7 +169,7 @@ engine_count_request (struct engine *engine, enum engine_kind kind,
  *
  * A read that needs the disk goes through the core, so that the core can detect
  * a hung disk.  A read also goes through the core if the core's deadline has
- * passed, because this process may have been suspended for a long time.
+ * passed, because this process may have been suspended beyond its lease.
  *
  * The second load of fast_read_period must not be reordered before the read of
  * the data.  The kernel ensures this order: after it copies the data into

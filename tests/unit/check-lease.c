@@ -96,6 +96,32 @@ START_TEST (view_is_checked_after_the_read)
 }
 END_TEST
 
+START_TEST (reads_bypass_the_core_until_the_lease_ends)
+{
+  uint64_t ends_ms;
+
+  begin (ME);
+  join_up ();
+  ends_ms = w.now + LEASE;
+  ck_assert (!core_reads_bypass (w.core));
+  frame (WIRE_PONG, w.ping);
+  step ((struct core_event){ .type = EV_OPEN, .slot = 3 });
+  step ((struct core_event){
+    .type = EV_REQUEST,
+    .request = { .kind = REQ_READ, .conn = 3, .length = 4096 } });
+  step ((struct core_event){ .type = EV_LOCAL_DONE });
+  w.now = ends_ms - 1;
+  frame (WIRE_PONG, 0); /* extends no lease */
+  step ((struct core_event){ .type = EV_TICK });
+  ck_assert (core_reads_bypass (w.core));
+  ck_assert_uint_eq (core_deadline (w.core), ends_ms);
+  w.now = ends_ms;
+  step ((struct core_event){ .type = EV_TICK });
+  ck_assert (!core_reads_bypass (w.core));
+  end ();
+}
+END_TEST
+
 /* ------------------------------------------------------------- the pair */
 
 START_TEST (other_arbiter_is_refused)
@@ -245,6 +271,7 @@ main (void)
   tcase_add_test (lease, lease_is_of_one_link);
   tcase_add_test (lease, closing_ends_the_lease_first);
   tcase_add_test (lease, view_is_checked_after_the_read);
+  tcase_add_test (lease, reads_bypass_the_core_until_the_lease_ends);
   tcase_add_test (lease, target_has_no_lease);
   tcase_add_test (pair, other_arbiter_is_refused);
   tcase_add_test (pair, missing_key_is_written_by_the_pair);

@@ -431,8 +431,7 @@ core_waits_for_ack (const struct core *core, uint32_t slot)
 bool
 core_reads_bypass (const struct core *core)
 {
-  return core->config.arbiter == ARBITER_CLIENT && core->requests.writes == 0 &&
-    core->record.answered &&
+  return core->requests.writes == 0 && core->record.answered &&
     (core->record.idle == 0 || core->config.clients == CLIENTS_ONE) &&
     core->peering.switching == SWITCH_NONE &&
     (core->peering.relation != REL_SYNC || core->resync.phase == SYNC_OFF) &&

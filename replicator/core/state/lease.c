@@ -153,9 +153,12 @@ lease_wait_ms (const struct core *core)
     : 0;
 }
 
+/* Returns when lease_holds changes.  Reads that bypass the core rely on it. */
 uint64_t
 lease_deadline (const struct core *core)
 {
+  if (core->record.both && lease_left_ms (core) > 0)
+    return core->lease.ends_ms;
   return core_uses_etcd (core) && took_over (core) && !peer_is_target (core) &&
       lease_free_ms (core) > core->now_ms
     ? lease_free_ms (core)
