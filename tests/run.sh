@@ -184,7 +184,8 @@ for test in "$@"; do
     alone+=("$test")
   elif is_slow "$test"; then
     longest+=("$test")
-  elif [[ $text =~ /(hosts|guide|mirror|proxmox|setup|witness)-functions ]]; then
+  elif [[ $text =~ /(hosts|guide|mirror|proxmox|setup|witness)-functions ]]
+  then
     with_hosts+=("$test")
   elif [[ $test = *.sh ]]; then
     scripts+=("$test")
