@@ -28,8 +28,8 @@ access_key (const char *name, json_t **public_key)
   *public_key = fileio_commit (path) == 0 ? run_for_text (derive, "", 0) : NULL;
   if (*public_key != NULL)
     return conf_files_text (path);
-  complain ("%s cannot be created.  Install openssh-client.", path);
-  return NULL;
+  return fail_with (NULL, "%s cannot be created.  Install openssh-client.",
+                    path);
 }
 
 bool
@@ -39,15 +39,15 @@ access_authorize (const char *name, const char *public_key)
   const char *end = files_text (" duet-mirror-%s", name);
   const char *folder = files_text ("%s/.ssh", user != NULL ? user->pw_dir : "");
   const char *link = files_text ("%s/authorized_keys", folder);
-  CLEANUP_FREE char *text = NULL, *line = NULL;
+  CLEANUP_FREE char *text = format_text ("%s", ""), *line = NULL;
   char real[PATH_MAX];
   /* On Proxmox VE, the file is a link into the cluster's file system. */
   const char *path = realpath (link, real) != NULL ? real : link;
-  size_t length, room;
-  FILE *out = open_memstream (&text, &length), *in = fopen (path, "re");
+  size_t room;
+  FILE *in = fopen (path, "re");
   bool done = in != NULL || errno == ENOENT, had_key = false;
 
-  if (out == NULL || user == NULL)
+  if (user == NULL)
     abort ();
   while (in != NULL && getline (&line, &room, in) != -1) {
     size_t count = strcspn (line, "\n");
@@ -56,22 +56,20 @@ access_authorize (const char *name, const char *public_key)
     if (count >= strlen (end) && strcmp (line + count - strlen (end), end) == 0)
       had_key = true;
     else
-      fprintf (out, "%s\n", line);
+      format_append (&text, "%s\n", line);
   }
   done &= in == NULL || !ferror (in);
   if (in != NULL)
     fclose (in);
   if (public_key != NULL) {
     fileio_make_folder (folder, 0700);
-    fprintf (out,
-             "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s\n",
-             name, (int) strcspn (public_key, "\n"), public_key, end);
+    format_append (
+      &text, "restrict,command=\"duetctl mirror sync %s --second\" %.*s%s\n",
+      name, (int) strcspn (public_key, "\n"), public_key, end);
   }
-  fclose (out);
   if (!done)
-    complain ("%s cannot be read.", path);
-  return done &&
-    ((public_key == NULL && !had_key) || files_save_text (path, text, 0600));
+    return fail_with (false, "%s cannot be read.", path);
+  return (public_key == NULL && !had_key) || files_save_text (path, text, 0600);
 }
 
 json_t *
@@ -88,19 +86,14 @@ access_host_keys (void)
 bool
 access_save (const char *name, const json_t *key, const json_t *host_keys)
 {
-  CLEANUP_FREE char *text = NULL;
-  size_t length;
-  FILE *out = open_memstream (&text, &length);
+  CLEANUP_FREE char *text = format_text ("%s", "");
 
-  if (out == NULL)
-    abort ();
   list_foreach (keys, host_keys)
     list_foreach (one, keys)
       if (json_is_string (one))
-        fprintf (out, HOST_ALIAS " %.*s\n", keys_i,
-                 (int) strcspn (json_string_value (one), "\n"),
-                 json_string_value (one));
-  fclose (out);
+        format_append (&text, HOST_ALIAS " %.*s\n", keys_i,
+                       (int) strcspn (json_string_value (one), "\n"),
+                       json_string_value (one));
   return files_save_text (mirror_path (name, KEY_FILE), json_string_value (key),
                           0600) &&
     files_save_text (mirror_path (name, HOSTS_FILE), text, 0600);
@@ -120,10 +113,10 @@ access_check_host (const char *host)
   if (host[0] != '\0' && host[0] != '-' && textfile_is_utf8 (host) &&
       strpbrk (host, " \t\n,") == NULL)
     return true;
-  complain ("\"%s\": give one host as for ssh, such as gamma or "
-            "ssh://root@192.0.2.3:2222.",
-            host);
-  return false;
+  return fail_with (false,
+                    "\"%s\": give one host as for ssh, such as gamma or "
+                    "ssh://root@192.0.2.3:2222.",
+                    host);
 }
 
 struct line *

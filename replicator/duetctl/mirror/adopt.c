@@ -142,12 +142,12 @@ adopt_lock (struct mirror *mirror, bool wait)
 {
   if (!mirror_lock (mirror, wait))
     return false;
-  if (mirror->lacks_disk || mirror->catalog == NULL) {
-    complain (DATA_FOLDER " at the mirror has no states.  Mount its disk.  If "
-                          "the disk is new, run duetctl mirror add %s again.",
-              mirror->name);
-    return false;
-  }
+  if (mirror->lacks_disk || mirror->catalog == NULL)
+    return fail_with (false,
+                      DATA_FOLDER
+                      " at the mirror has no states.  Mount its disk.  If "
+                      "the disk is new, run duetctl mirror add %s again.",
+                      mirror->name);
   disk_migrate (mirror);
   adopt_copies (mirror, wait);
   json_auto_t *report = files_load (mirror_path (mirror->name, MIRRORS_REPORT));

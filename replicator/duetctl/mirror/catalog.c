@@ -3,9 +3,6 @@
  * catalog.c: follows the volumes of the pair, and adds states.  The pair is not
  * trusted: it can add states, but only expire.c removes them.
  */
-#include <time.h>
-
-#include "base/clock.h"
 #include "catalog.h"
 #include "retain.h"
 

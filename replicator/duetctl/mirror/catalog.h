@@ -178,6 +178,20 @@ bool sums_step (const struct mirror *mirror, json_t *entry);
  */
 int sums_verify (struct mirror *mirror, struct line *line);
 
+/* ----------------------------------------------------------------- round.c */
+
+/* Is a volume due whose newest state has this time? */
+bool round_is_due (const struct mirror *mirror, uint64_t newest);
+/* Runs a round at the mirror, and returns the request "end" with its result.
+ * LINE is that of a host that has connected.  If it is NULL, the mirror
+ * connects to the hosts.
+ */
+json_t *round_run (struct mirror *mirror, enum round_mode mode,
+                   struct line *line);
+
+/* In sync.c: connects, and runs a round.  Returns the exit status. */
+int sync_mirror (struct mirror *mirror, enum round_mode mode);
+
 /* --------------------------------------------------------------- promote.c */
 
 /* Records that the pair has the content of ENTRY's promoted volume, in the

@@ -40,9 +40,7 @@ copy_settings (void)
   if (!describe_node (text, COPY_LINES))
     return NULL;
   conf = conf_parse ("a copy", text, strlen (text), error);
-  if (conf == NULL)
-    complain ("%s", error);
-  return conf;
+  return conf != NULL ? conf : fail_with (NULL, "%s", error);
 }
 
 /* The node must not run, or its own ports would count as taken.  The saved

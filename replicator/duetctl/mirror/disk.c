@@ -85,11 +85,10 @@ disk_load_catalog (struct mirror *mirror)
   bool has_disk = files_exists (data_path (mirror, "")) ||
     ((has_role || mirror->settings == NULL) && has_states (mirror->name));
 
-  if (number_at (catalog, "format") > MIRROR_FORMAT) {
-    complain ("%s is from a newer version of duet.  Install that version.",
-              path);
-    return false;
-  }
+  if (number_at (catalog, "format") > MIRROR_FORMAT)
+    return fail_with (
+      false, "%s is from a newer version of duet.  Install that version.",
+      path);
   mirror->is_format_1 = number_at (role, "format") == 1 && is_whole (role) &&
     !files_exists (path);
   mirror->lacks_disk = has_role && !has_disk && !mirror->is_format_1;
@@ -211,11 +210,11 @@ disk_reserve (const struct mirror *mirror)
     for (size_t k = 0; k < sizeof bytes - 1; k++)
       bytes[k] |= bytes[k] == '\0';
     if (!has_room (2 * RESERVE_BYTES) ||
-        !files_save_text (reserve_path (mirror, i), bytes, 0600)) {
-      complain (DATA_FOLDER " is full at the mirror.  Enlarge it, or keep "
-                            "fewer states with --retain.");
-      return false;
-    }
+        !files_save_text (reserve_path (mirror, i), bytes, 0600))
+      return fail_with (false,
+                        DATA_FOLDER
+                        " is full at the mirror.  Enlarge it, or keep "
+                        "fewer states with --retain.");
   }
   return true;
 }

@@ -17,9 +17,9 @@
 #include <sys/wait.h>
 #include <zstd.h>
 
-#include "base/clock.h"
 #include "base/fileio.h"
 #include "format/little-endian.h"
+#include "format/zeros.h"
 #include "line.h"
 
 enum {
@@ -45,6 +45,7 @@ struct line {
   bool is_lost;
   bool has_begun; /* before the first message, a login script may print text */
   uint64_t silent_ms; /* when the other side counts as dead */
+  uint64_t until_ms;  /* the limit of the current message */
   uint64_t rate, due_us;
   bool (*must_end) (void *opaque);
   void *opaque;
@@ -52,8 +53,6 @@ struct line {
   pthread_mutex_t sending; /* held for a whole message */
   pthread_t heart;
   int stop[2]; /* a pipe that ends the thread */
-  ZSTD_CCtx *packer;
-  ZSTD_DCtx *unpacker;
   uint8_t packed[PACKED_MAX], payload[LINE_PAYLOAD];
   char text[TEXT_MAX];
 };
@@ -96,11 +95,8 @@ line_new (const char *host, int in, int out)
   line->out = out;
   line->messages = -1;
   line->silent_ms = clock_ms () + SILENCE_MS;
-  line->packer = ZSTD_createCCtx ();
-  line->unpacker = ZSTD_createDCtx ();
   pthread_mutex_init (&line->sending, NULL);
-  if (line->packer == NULL || line->unpacker == NULL ||
-      pthread_create (&line->heart, NULL, send_heartbeats, line) != 0)
+  if (pthread_create (&line->heart, NULL, send_heartbeats, line) != 0)
     abort ();
   return line;
 }
@@ -155,8 +151,10 @@ end_ssh (struct line *line)
 }
 
 void
-line_close (struct line *line)
+line_close (struct line **at)
 {
+  struct line *line = *at;
+
   close (line->stop[1]);
   pthread_join (line->heart, NULL);
   end_ssh (line);
@@ -166,8 +164,6 @@ line_close (struct line *line)
   if (line->messages != -1)
     close (line->messages);
   pthread_mutex_destroy (&line->sending);
-  ZSTD_freeCCtx (line->packer);
-  ZSTD_freeDCtx (line->unpacker);
   free (line);
 }
 
@@ -212,66 +208,59 @@ lose (struct line *line, const char *why)
     fileio_read_up_to (line->messages, said, sizeof said - 1, 0);
   said[strcspn (said, "\r")] = '\0'; /* ssh ends its own lines with CR LF */
   textfile_make_printable (said);
-  complain ("no connection to %s: %s", line->host,
-            said[0] != '\0' ? said : why);
-  return false;
+  return fail_with (false, "no connection to %s: %s", line->host,
+                    said[0] != '\0' ? said : why);
 }
 
 bool
 line_refuse (struct line *line, const char *what)
 {
   line->is_lost = true;
-  complain ("%s has sent %s.  Check that both sites have the same version of "
-            "duet.",
-            line->host, what);
-  return false;
+  return fail_with (
+    false,
+    "%s has sent %s.  Check that both sites have the same version of duet.",
+    line->host, what);
 }
 
 /* ------------------------------------------------------------------ bytes */
 
-/* Reads the bytes that have arrived.  Returns their number, or -1. */
-static ssize_t
-read_some (struct line *line, void *buffer, size_t length)
+/* Reads the bytes that have arrived, and adds their number to *DONE. */
+static bool
+read_some (struct line *line, uint8_t *buffer, size_t length, size_t *done)
 {
-  ssize_t count = read (line->in, buffer, length);
+  ssize_t count = read (line->in, buffer + *done, length - *done);
 
-  if (count > 0)
-    line->silent_ms = clock_ms () + SILENCE_MS;
-  else if (count == -1 && (errno == EAGAIN || errno == EINTR))
-    count = 0;
-  else {
-    lose (line, "it has closed the connection.");
-    count = -1;
-  }
-  return count;
+  if (count == -1 && (errno == EAGAIN || errno == EINTR))
+    return true;
+  if (count <= 0)
+    return lose (line, "it has closed the connection.");
+  line->silent_ms = clock_ms () + SILENCE_MS;
+  *done += (size_t) count;
+  return true;
 }
 
 /* Waits until bytes arrive, or until there is room if WRITES is true. */
 static bool
-await (struct line *line, bool writes, uint64_t until_ms)
+await (struct line *line, bool writes)
 {
   struct pollfd polled[] = { { line->in, POLLIN, 0 },
                              { line->out, POLLOUT, 0 } };
 
   if (clock_ms () >= line->silent_ms)
     return lose (line, "it does not answer.");
-  if (clock_ms () >= until_ms)
+  if (clock_ms () >= line->until_ms)
     return lose (line, "it makes no progress.");
   poll (polled, writes ? 2 : 1, GUARD_MS);
   return true;
 }
 
 static bool
-read_all (struct line *line, void *buffer, size_t length, uint64_t until_ms)
+read_all (struct line *line, void *buffer, size_t length)
 {
-  for (size_t done = 0; done < length;) {
-    ssize_t count = read_some (line, (uint8_t *) buffer + done, length - done);
-
-    if (count == -1 || !may_continue (line) ||
-        (count == 0 && !await (line, false, until_ms)))
+  for (size_t done = 0; done < length;)
+    if (!read_some (line, buffer, length, &done) || !may_continue (line) ||
+        (done < length && !await (line, false)))
       return false;
-    done += (size_t) count;
-  }
   return true;
 }
 
@@ -279,12 +268,10 @@ read_all (struct line *line, void *buffer, size_t length, uint64_t until_ms)
 static bool
 skip_heartbeats (struct line *line)
 {
-  static const uint8_t zeros[256];
-  uint8_t bytes[sizeof zeros];
-  ssize_t count = read_some (line, bytes, sizeof bytes);
+  uint8_t bytes[256] = { 0 };
 
-  return count != -1 &&
-    (memcmp (bytes, zeros, (size_t) count) == 0 ||
+  return read_some (line, bytes, sizeof bytes, &(size_t){ 0 }) &&
+    (is_zeros (bytes, sizeof bytes) ||
      line_refuse (line, "a message out of turn"));
 }
 
@@ -302,19 +289,17 @@ pace (struct line *line, size_t count)
 }
 
 static bool
-write_all (struct line *line, const void *buffer, size_t length,
-           uint64_t until_ms)
+write_all (struct line *line, const void *buffer, size_t length)
 {
   size_t slice = line->rate != 0 ? line->rate / SLICES_PER_S + 1 : length;
 
   for (size_t done = 0; done < length;) {
     ssize_t count = write (line->out, (const uint8_t *) buffer + done,
-                           length - done < slice ? length - done : slice);
+                           least (length - done, slice));
 
     if (count == -1 && errno != EAGAIN && errno != EINTR)
       return lose (line, "it has closed the connection.");
-    if (count == -1 &&
-        (!skip_heartbeats (line) || !await (line, true, until_ms)))
+    if (count == -1 && (!skip_heartbeats (line) || !await (line, true)))
       return false;
     if (!may_continue (line))
       return false;
@@ -332,82 +317,83 @@ line_send (struct line *line, json_t *message,
            const struct line_payload *payload)
 {
   CLEANUP_FREE char *text = json_dumps (message, JSON_COMPACT);
-  uint64_t until_ms = clock_ms () + MESSAGE_MS;
   uint8_t head[HEAD] = { 1 };
   size_t packed = 0;
   bool sent;
 
   json_decref (message);
   if (payload != NULL && payload->length > 0)
-    packed = ZSTD_compressCCtx (line->packer, line->packed, PACKED_MAX,
-                                payload->bytes, payload->length, PACKED_LEVEL);
+    packed = ZSTD_compress (line->packed, PACKED_MAX, payload->bytes,
+                            payload->length, PACKED_LEVEL);
   if (text == NULL || ZSTD_isError (packed))
     abort ();
   put_u32 (head + 1, (uint32_t) strlen (text));
   put_u32 (head + 5, (uint32_t) packed);
+  line->until_ms = clock_ms () + MESSAGE_MS;
   pthread_mutex_lock (&line->sending);
-  sent = !line->is_lost && write_all (line, head, HEAD, until_ms) &&
-    write_all (line, text, strlen (text), until_ms) &&
-    write_all (line, line->packed, packed, until_ms);
+  sent = !line->is_lost && write_all (line, head, HEAD) &&
+    write_all (line, text, strlen (text)) &&
+    write_all (line, line->packed, packed);
   pthread_mutex_unlock (&line->sending);
   return sent;
 }
 
 static bool
-read_head (struct line *line, uint8_t head[HEAD], uint64_t until_ms)
+read_head (struct line *line, uint8_t head[HEAD])
 {
   do
-    if (line->is_lost || !read_all (line, head, 1, until_ms))
+    if (line->is_lost || !read_all (line, head, 1))
       return false;
   while (line->has_begun ? head[0] == 0 : head[0] != 1);
   line->has_begun = true;
-  if (head[0] == 1 && !read_all (line, head + 1, HEAD - 1, until_ms))
+  if (head[0] == 1 && !read_all (line, head + 1, HEAD - 1))
     return false;
   return (head[0] == 1 && get_u32 (head + 1) <= TEXT_MAX &&
           get_u32 (head + 5) <= PACKED_MAX) ||
     line_refuse (line, "unexpected bytes");
 }
 
-static json_t *
-read_message (struct line *line, size_t *length)
-{
-  uint64_t until_ms = clock_ms () + MESSAGE_MS;
-  json_t *message = NULL;
-  uint8_t head[HEAD];
-
-  if (!read_head (line, head, until_ms))
-    return NULL;
-  size_t text_length = get_u32 (head + 1), packed = get_u32 (head + 5);
-
-  if (!read_all (line, line->text, text_length, until_ms) ||
-      !read_all (line, line->packed, packed, until_ms))
-    return NULL;
-  *length = ZSTD_decompressDCtx (line->unpacker, line->payload, LINE_PAYLOAD,
-                                 line->packed, packed);
-  if (!ZSTD_isError (*length))
-    message = json_loadb (line->text, text_length, 0, NULL);
-  if (message == NULL)
-    line_refuse (line, "a damaged message");
-  return message;
-}
-
 json_t *
 line_receive (struct line *line, struct line_payload *payload)
 {
-  size_t length = 0;
-  json_auto_t *message = read_message (line, &length);
-  json_auto_t *error = text_json (text_at (message, "error"));
+  json_auto_t *message = NULL, *error = NULL;
+  uint8_t head[HEAD];
 
-  if (payload != NULL)
+  line->until_ms = clock_ms () + MESSAGE_MS;
+  if (!read_head (line, head) ||
+      !read_all (line, line->text, get_u32 (head + 1)) ||
+      !read_all (line, line->packed, get_u32 (head + 5)))
+    return NULL;
+  size_t length = ZSTD_decompress (line->payload, LINE_PAYLOAD, line->packed,
+                                   get_u32 (head + 5));
+
+  if (!ZSTD_isError (length))
+    message = json_loadb (line->text, get_u32 (head + 1), 0, NULL);
+  if (message == NULL)
+    line_refuse (line, "a damaged message");
+  else if (payload != NULL)
     *payload = (struct line_payload){ line->payload, length };
   if (!has_key (message, "error"))
     return json_incref (message);
-  complain ("%s", json_string_value (error));
-  return NULL;
+  error = text_json (text_at (message, "error"));
+  return fail_with (NULL, "%s", json_string_value (error));
 }
 
 json_t *
 line_call (struct line *line, json_t *request)
 {
   return line_send (line, request, NULL) ? line_receive (line, NULL) : NULL;
+}
+
+enum round_mode
+line_receive_handshake (struct line *line)
+{
+  json_auto_t *hello = line_receive (line, NULL);
+  uint64_t mode = number_at (hello, "mode");
+  bool is_known = number_at (hello, "duet-mirror") == ROUND_PROTOCOL &&
+    mode < ROUND_MODES;
+
+  if (hello != NULL && !is_known)
+    line_refuse (line, "an unknown handshake");
+  return is_known ? (enum round_mode) mode : ROUND_MODES;
 }

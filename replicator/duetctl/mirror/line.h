@@ -10,6 +10,17 @@
 
 enum { LINE_PAYLOAD = 1024 * 1024 }; /* longest payload */
 
+enum { ROUND_PROTOCOL = 1 };
+
+/* The handshake tells the receiver which round the source asks for. */
+enum round_mode {
+  ROUND_SURVEY,    /* only list the volumes */
+  ROUND_SCHEDULED, /* the groups that are due */
+  ROUND_NOW,       /* all groups */
+  ROUND_VERIFY,    /* all groups, followed by a comparison of all data */
+  ROUND_MODES
+};
+
 struct line;
 
 struct line_payload {
@@ -24,7 +35,8 @@ struct line *line_connect (const char *const *options, const char *host,
                            const char *const *words);
 /* Uses standard input and output.  Other output then goes to standard error. */
 struct line *line_accept (void);
-void line_close (struct line *line);
+void line_close (struct line **at);
+#define line_auto_t struct line __attribute__ ((cleanup (line_close)))
 
 /* Limits the bytes per second that this side sends.  0 means no limit. */
 void line_set_rate (struct line *line, uint64_t rate);
@@ -46,6 +58,8 @@ bool line_send (struct line *line, json_t *message,
 json_t *line_receive (struct line *line, struct line_payload *payload);
 /* Sends REQUEST, frees it, and returns the answer. */
 json_t *line_call (struct line *line, json_t *request);
+/* Reads the first message.  Returns ROUND_MODES after printing an error. */
+enum round_mode line_receive_handshake (struct line *line);
 
 /* ---------------------------------------------------------------- access.c */
 
@@ -63,6 +77,8 @@ bool access_save (const char *name, const json_t *key, const json_t *host_keys);
 bool access_remove (const char *name);
 
 bool access_check_host (const char *host);
+#define access_count_hosts(mirror) \
+  json_array_size (json_object_get ((mirror)->settings, "hosts"))
 /* Connects to host number I of the mirror's settings. */
 struct line *access_connect (const struct mirror *mirror, size_t i);
 

@@ -4,7 +4,6 @@
  */
 #include <errno.h>
 #include <sys/file.h>
-#include <time.h>
 
 #include "catalog.h"
 
@@ -18,11 +17,10 @@ mirror_check_name (const char *name)
   if (conf_is_volume (name) && strlen (name) < MIRROR_NAME &&
       strchr (name, '.') == NULL)
     return true;
-  complain (
-    "\"%s\": the name of a mirror has at most %d letters, digits, _ and "
-    "-, such as offsite.",
-    name, MIRROR_NAME - 1);
-  return false;
+  return fail_with (false,
+                    "\"%s\": the name of a mirror has at most %d letters, "
+                    "digits, _ and -, such as offsite.",
+                    name, MIRROR_NAME - 1);
 }
 
 /* Damaged settings count as missing, so that they block no recovery. */
@@ -38,8 +36,7 @@ mirror_read (struct mirror *mirror, const char *name)
   mirror->settings = files_load (path);
   if (access (path, R_OK) == 0 || errno == ENOENT)
     return disk_load_catalog (mirror);
-  complain ("%s cannot be read: %s", path, strerror (errno));
-  return false;
+  return fail_with (false, "%s cannot be read: %s", path, strerror (errno));
 }
 
 bool
@@ -49,10 +46,10 @@ mirror_open (struct mirror *mirror, const char *name)
     return false;
   if (mirror->catalog != NULL || files_exists (mirror_path (name, "")))
     return true;
-  complain ("%s: there is no such mirror on this machine.  See: duetctl "
-            "mirror list",
-            name);
-  return false;
+  return fail_with (
+    false,
+    "%s: there is no such mirror on this machine.  See: duetctl mirror list",
+    name);
 }
 
 bool
@@ -80,6 +77,18 @@ mirror_save_report (const struct mirror *mirror, const json_t *report)
 {
   return !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)) ||
     files_publish (mirror_path (mirror->name, MIRRORS_REPORT), report);
+}
+
+void
+mirror_amend_report (const struct mirror *mirror, const char *key,
+                     const char *text)
+{
+  const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
+  json_auto_t *report = files_exists (path) ? files_load (path)
+                                            : json_pack ("{s:[]}", "volumes");
+
+  if (json_object_set_new (report, key, text_json (text)) == 0)
+    mirror_save_report (mirror, report);
 }
 
 /* ------------------------------------------------------------------- lock */

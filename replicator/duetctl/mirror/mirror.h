@@ -9,11 +9,11 @@
 #ifndef DUET_DUETCTL_MIRROR_H
 #define DUET_DUETCTL_MIRROR_H
 
+#include "base/clock.h"
 #include "conf/mirrors.h"
 #include "duetctl/duetctl.h"
 #include "duetctl/host/files.h"
 #include "duetctl/host/nbd-reader.h"
-#include "duetctl/volume/volumes.h"
 
 enum {
   MIRROR_NAME = 25,  /* longest name, with its zero byte */
@@ -51,8 +51,11 @@ bool mirror_read (struct mirror *mirror, const char *name);
 bool mirror_open (struct mirror *mirror, const char *name);
 bool mirror_open_catalog (struct mirror *mirror, const char *name);
 void mirror_close (struct mirror *mirror);
-/* Does nothing if the mirror was removed, even during this command. */
+/* These two do nothing if the mirror was removed, even during this command. */
 bool mirror_save_report (const struct mirror *mirror, const json_t *report);
+/* Adds TEXT to the last report, because no round can write a new one. */
+void mirror_amend_report (const struct mirror *mirror, const char *key,
+                          const char *text);
 
 /* One process at a time works on a mirror.  With WAIT, asks a running round to
  * stop, and waits for it.  Reads the files again.  If another process has the
@@ -88,6 +91,11 @@ int mirror_this_node (const char *volume);
 /* Connects to EXPORT at the node.  Returns NULL without a message. */
 struct nbd_handle *mirror_connect (const char *volume, const char *export);
 void mirror_disconnect (struct nbd_handle *nbd);
+/* Replaces PLAN by one for the range from BEGIN to END. */
+bool mirror_plan (struct plan *plan, struct nbd_handle *nbd,
+                  enum plan_kind kind, uint64_t begin, uint64_t end);
+/* Returns the first planned range from AT on.  At the end, its length is 0. */
+struct extent mirror_next_extent (const struct plan *plan, uint64_t at);
 bool mirror_has_peer (const char *volume);
 /* Checks that VOLUME has no client.  VIA reaches its peer, or is NULL. */
 bool mirror_check_idle (const char *volume, const char *via);

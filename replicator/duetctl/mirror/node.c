@@ -2,6 +2,7 @@
 /*
  * node.c: requests to the node of a volume, which is given by its name.
  */
+#include "duetctl/backup/snapshot.h"
 #include "duetctl/status/clients.h"
 #include "mirror.h"
 
@@ -38,13 +39,9 @@ mirror_connect (const char *volume, const char *export)
   int me = mirror_this_node (volume);
 
   if (me != -1 && nbd_reader_find_nodes (&nodes, NULL, volume) == EXIT_OK)
-    nbd = nbd_reader_connect (nodes.from[me]);
+    nbd = snapshot_open_at (nodes.from[me], "", export);
   nbd_reader_free_nodes (&nodes);
-  if (nbd == NULL ||
-      (nbd_set_export_name (nbd, export) == 0 && nbd_opt_go (nbd) == 0))
-    return nbd;
-  nbd_close (nbd);
-  return NULL;
+  return nbd;
 }
 
 void
@@ -53,6 +50,33 @@ mirror_disconnect (struct nbd_handle *nbd)
   if (nbd != NULL)
     nbd_shutdown (nbd, 0);
   nbd_close (nbd);
+}
+
+bool
+mirror_plan (struct plan *plan, struct nbd_handle *nbd, enum plan_kind kind,
+             uint64_t begin, uint64_t end)
+{
+  free (plan->list);
+  *plan = (struct plan){ .begin = begin, .size = end };
+  return nbd_reader_make_plan (plan, nbd, kind);
+}
+
+struct extent
+mirror_next_extent (const struct plan *plan, uint64_t at)
+{
+  struct extent next = { .offset = plan->size, .zero = true };
+
+  for (size_t low = 0, high = plan->count; low < high;) {
+    size_t middle = (low + high) / 2;
+
+    if (plan->list[middle].offset + plan->list[middle].length <= at)
+      low = middle + 1;
+    else
+      next = plan->list[high = middle];
+  }
+  uint64_t done = at > next.offset ? least (at - next.offset, next.length) : 0;
+
+  return (struct extent){ next.offset + done, next.length - done, next.zero };
 }
 
 json_t *
@@ -73,10 +97,7 @@ mirror_snapshots (const char *volume)
 bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
-  json_auto_t *answer = ask_volume (volume,
-                                    json_pack ("{s:s, s:s, s:s}", "command",
-                                               "snapshot", "do", what, "name",
-                                               name));
+  json_auto_t *answer = ask_volume (volume, snapshot_request (what, name));
 
   return answer != NULL;
 }

@@ -4,8 +4,6 @@
  * mirror.NAME.TIME.  A snapshot has content only while a round reads it.  Then
  * it is released, and only lists the later changes.
  */
-#include <time.h>
-
 #include "source.h"
 
 /* A round opens its snapshots within this time. */
@@ -53,8 +51,8 @@ own_tidy (const struct mirror *mirror, const char *volume, const json_t *keep,
   return done;
 }
 
-static bool
-tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t spared)
+bool
+own_tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t spared)
 {
   CLEANUP_VOLUMES struct volumes volumes = { .count = 0 };
   bool done = volumes_list (&volumes);
@@ -64,21 +62,4 @@ tidy_all (const struct mirror *mirror, const json_t *keep, uint64_t spared)
         mirrors_can_cover (volumes.list[i].conf))
       done &= own_tidy (mirror, volumes.list[i].name, keep, spared);
   return done;
-}
-
-void
-own_release_abandoned (const struct mirror *mirror)
-{
-  /* A node refuses to release a snapshot that is being read. */
-  complain_silence (true);
-  tidy_all (mirror, NULL, (uint64_t) time (NULL));
-  complain_silence (false);
-}
-
-bool
-own_delete_all (const struct mirror *mirror)
-{
-  json_auto_t *none = json_array ();
-
-  return tidy_all (mirror, none, 0);
 }

@@ -6,8 +6,6 @@
  *   to promote:  rollback (to "step_state"), rename, ordinary
  *   to go back:  copy, rename-back
  */
-#include <time.h>
-
 #include "catalog.h"
 #include "duetctl/commands.h"
 #include "duetctl/host/task.h"
@@ -90,13 +88,11 @@ run_steps (const struct mirror *mirror, json_t *entry)
          set_step (mirror, entry, "rename"))) ||
       (is_at_step (entry, "rename") &&
        !(rename_to (copy, name) && set_step (mirror, entry, "ordinary"))) ||
-      !copy_configure (name, 0, false)) {
-    complain (
-      "%s is not promoted yet.  Fix the error, and run the same command "
-      "again.",
+      !copy_configure (name, 0, false))
+    return fail_with (
+      false,
+      "%s is not promoted yet.  Fix the error, and run the same command again.",
       name);
-    return false;
-  }
   mirror_restore_template (name);
   if (!set_step (mirror, entry, NULL))
     return false;
@@ -194,10 +190,10 @@ choose_entries (const struct mirror *mirror, const char *volumes,
               state_until (one, until) != 0 ? "deleted; use --volumes"
                                             : "it has no such state");
   if (found && json_array_size (chosen) == 0)
-    complain (
-      "%s: the mirror has no such state.  See: duetctl mirror states %s",
+    return fail_with (
+      NULL, "%s: the mirror has no such state.  See: duetctl mirror states %s",
       mirror->name, mirror->name);
-  return found && json_array_size (chosen) > 0 ? json_incref (chosen) : NULL;
+  return found ? json_incref (chosen) : NULL;
 }
 
 /* Checks that the name of ENTRY is free, and that its state TIME is whole.
@@ -306,10 +302,9 @@ begin_undo (const struct mirror *mirror, json_t *entry)
 
   if (is_at_step (entry, "rollback"))
     return mirror_set_rollback (copy, "", 0) && end_promotion (mirror, entry);
-  if (mirror_has_peer (name)) {
-    complain ("%s has a second node now, so it stays promoted.", name);
-    return false;
-  }
+  if (mirror_has_peer (name))
+    return fail_with (false, "%s has a second node now, so it stays promoted.",
+                      name);
   return (!is_volume (name) || mirror_check_idle (name, NULL)) &&
     (!is_at_step (entry, "rename") || rename_to (copy, name)) &&
     json_object_set_new (entry, "step", json_string ("copy")) == 0;
@@ -346,10 +341,10 @@ read_time (const char *text)
     return mirror_time_of (text);
   if (end != NULL && *end == '\0' && mktime (&local) > 0)
     return (uint64_t) mktime (&local);
-  complain ("--state=%s: give the name of a state, or a local time such as "
-            "'2026-03-01 12:00'.",
-            text);
-  return 0;
+  return fail_with (0,
+                    "--state=%s: give the name of a state, or a local time "
+                    "such as '2026-03-01 12:00'.",
+                    text);
 }
 
 static int
@@ -382,10 +377,8 @@ promote_or_hold (const struct command_line *line, bool holds)
 int
 run_mirror_promote (const struct command_line *line)
 {
-  if (is_given (line, OPTION_UNDO) && is_given (line, OPTION_DRY_RUN)) {
-    complain ("give either --undo or --dry-run.");
-    return EXIT_USAGE;
-  }
+  if (is_given (line, OPTION_UNDO) && is_given (line, OPTION_DRY_RUN))
+    return fail_with (EXIT_USAGE, "give either --undo or --dry-run.");
   if (is_given (line, OPTION_UNDO) && !is_given (line, OPTION_YES) &&
       !terminal_confirm ("All writes to the promoted volumes are discarded."))
     return EXIT_REFUSED;

@@ -50,11 +50,11 @@ retain_parse (const char *text)
   }
   if (total <= MIRROR_STATES_MAX)
     return json_incref (rules);
-  complain ("--retain=%s: give counts for minutely, hourly, daily, weekly or "
-            "monthly,\nsuch as hourly=24,daily=14.  Their sum can be at most "
-            "%d.",
-            text, MIRROR_STATES_MAX);
-  return NULL;
+  return fail_with (
+    NULL,
+    "--retain=%s: give counts for minutely, hourly, daily, weekly or "
+    "monthly,\nsuch as hourly=24,daily=14.  Their sum can be at most %d.",
+    text, MIRROR_STATES_MAX);
 }
 
 /* Is the later STATE in the period that FIRST has begun?  If the clock was set

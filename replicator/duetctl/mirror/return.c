@@ -8,8 +8,6 @@
  * them as a rollback to a snapshot of its old content.  So clients never see a
  * part of the result, and that snapshot undoes the command.
  */
-#include <time.h>
-
 #include "catalog.h"
 #include "duetctl/commands.h"
 #include "source.h"
@@ -33,10 +31,10 @@ list_promoted (struct mirror *mirror)
     }
   if (json_array_size (list) > 0)
     return json_incref (list);
-  complain ("%s has no promoted volume.  First run at the mirror: duetctl "
-            "mirror promote %s",
-            mirror->name, mirror->name);
-  return NULL;
+  return fail_with (NULL,
+                    "%s has no promoted volume.  First run at the mirror: "
+                    "duetctl mirror promote %s",
+                    mirror->name, mirror->name);
 }
 
 /* RETURNED has the id that each volume has on the pair. */
@@ -68,17 +66,16 @@ static bool
 send_volumes (struct mirror *mirror, struct line *line)
 {
   struct source source = { mirror, line, list_promoted, NULL, NULL };
-  json_auto_t *result = NULL, *none = json_array ();
+  json_auto_t *result = source_serve (&source, ROUND_NOW);
   bool done;
 
-  result = source_serve (&source, ROUND_NOW);
   terminal_clear_line ();
   for (struct sending *one = source.sendings; one != NULL; one = one->next)
     note_return (mirror, one, json_object_get (result, "returned"));
   source_end (&source);
   catalog_foreach (mirror, entry)
     if (has_key (entry, "promoted") && is_volume (text_at (entry, "promoted")))
-      own_tidy (mirror, text_at (entry, "promoted"), none, 0);
+      own_tidy (mirror, text_at (entry, "promoted"), OWN_NONE, 0);
   done = promote_finish (mirror, false) && is_true (result, "complete");
   fflush (stdout);
   line_send (line, json_pack ("{s:b}", "complete", done), NULL);
@@ -131,14 +128,12 @@ receive_volume (struct transfer *transfer, json_t *settings, const char *via)
       take_over (name, via) && save_old (name, transfer->time, old, &resumes))
     while ((result = transfer_step (transfer)) == TRANSFER_CONTINUES)
       ;
-  transfer_end (transfer);
   terminal_clear_line ();
-  if (result != TRANSFER_DONE) {
-    complain ("%s was not returned.  Fix the error, and run the same command "
-              "again.",
-              name);
-    return NULL;
-  }
+  if (result != TRANSFER_DONE)
+    return fail_with (
+      NULL,
+      "%s was not returned.  Fix the error, and run the same command again.",
+      name);
   printf ("%s: returned; %s were written\n", name,
           format_size (transfer->written_bytes, size));
   settings_show_missing (name, settings);
@@ -170,7 +165,7 @@ static bool
 receive_volumes (struct line *line, const char *via)
 {
   uint64_t now = (uint64_t) time (NULL);
-  json_auto_t *survey = round_receive_hello (line) != ROUND_MODES
+  json_auto_t *survey = line_receive_handshake (line) != ROUND_MODES
     ? line_call (line, json_pack ("{s:s}", "do", "survey"))
     : NULL;
   json_t *volumes = json_object_get (survey, "volumes");
@@ -182,21 +177,19 @@ receive_volumes (struct line *line, const char *via)
 
   list_foreach (volume, taken != NULL ? volumes : NULL) {
     const char *id = text_at (volume, "id");
+    json_t *settings = json_object_get (volume, "settings");
     struct transfer transfer = {
       .line = line,
       .id = id,
       .volume = text_at (volume, "volume"),
       .time = now,
       .size = number_at (json_object_get (taken, id), "size"),
-      .segments = json_array (),
     };
 
     done &= !line_is_lost (line) && names_check_new (transfer.volume) &&
       json_object_set_new (returned, id,
-                           receive_volume (&transfer,
-                                           json_object_get (volume, "settings"),
-                                           via)) == 0;
-    json_decref (transfer.segments);
+                           receive_volume (&transfer, settings, via)) == 0;
+    transfer_end (&transfer);
   }
   answer = line_call (line,
                       json_pack ("{s:s, s:o, s:b}", "do", "end", "returned",
@@ -218,14 +211,12 @@ run_mirror_return (const struct command_line *line)
                           "--second",     sends ? "--from=-" : "--to=-",
                           line->words[0], NULL };
   mirror_auto_t mirror = { .name = NULL };
-  struct line *other;
 
   if (sends == is_given (line, OPTION_FROM) ||
-      (sends && is_given (line, OPTION_PEER_VIA))) {
-    complain ("give --to=HOST at the mirror, or --from=MIRROR on a host of the "
-              "pair.  --peer-via needs --from.");
-    return EXIT_USAGE;
-  }
+      (sends && is_given (line, OPTION_PEER_VIA)))
+    return fail_with (EXIT_USAGE,
+                      "give --to=HOST at the mirror, or --from=MIRROR on a "
+                      "host of the pair.  --peer-via needs --from.");
   if (!mirror_check_name (line->words[0]) ||
       (!is_second && !access_check_host (host)))
     return EXIT_USAGE;
@@ -234,10 +225,11 @@ run_mirror_return (const struct command_line *line)
         "The promoted volumes replace the pair's volumes of the "
         "same names."))
     return EXIT_REFUSED;
-  other = is_second ? line_accept () : line_connect (NULL, host, words);
+  line_auto_t *other = is_second ? line_accept ()
+                                 : line_connect (NULL, host, words);
+
   done = sends ? mirror_open_catalog (&mirror, line->words[0]) &&
       adopt_lock (&mirror, true) && send_volumes (&mirror, other)
                : receive_volumes (other, via != NULL ? via : "ssh");
-  line_close (other);
   return done ? EXIT_OK : EXIT_REFUSED;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-3-Clause */
 /*
- * round.c: the work of the mirror on one connection.  A job gives one group a
- * new state:
+ * round.c: the work of the mirror.  A job gives one group a new state:
  *
  *   the source creates a snapshot of all volumes of the group
  *   each copy is made equal to its snapshot, with checkpoints
@@ -12,12 +11,13 @@
  * The jobs take turns, and other groups start again when they are due.  So the
  * first transfer of a large volume does not delay all others for days.
  */
-#include <time.h>
-
-#include "base/clock.h"
 #include "catalog.h"
-#include "round.h"
 #include "transfer.h"
+
+/* Pause between reports during a long round.  An attempt to reach a host that
+ * is away stops the round for some seconds, so it is repeated less often.
+ */
+enum { REPORT_MS = 60 * 1000, REPORT_AWAY_MS = 10 * REPORT_MS };
 
 struct job {
   struct job *next;
@@ -31,28 +31,22 @@ struct job {
   struct transfer transfer;
 };
 
-struct work {
-  struct round *round;
+/* A round can use both hosts of the pair, one after the other. */
+struct round {
   struct mirror *mirror;
+  enum round_mode mode;
+  bool connects;            /* the mirror opens the connections */
+  json_t *done;             /* an array with the groups that have got a state */
+  uint64_t different_bytes; /* found and repaired by ROUND_VERIFY */
+  uint64_t report_ms;       /* when the other hosts get the next report */
+  /* The current connection. */
+  size_t host;
   struct line *line;
   struct job *jobs;
   json_t *tried;      /* for each group, the time of its last job */
   uint64_t pair_time; /* from the last survey */
   bool has_failed;    /* the catalog cannot be saved */
 };
-
-enum round_mode
-round_receive_hello (struct line *line)
-{
-  json_auto_t *hello = line_receive (line, NULL);
-  uint64_t mode = number_at (hello, "mode");
-  bool is_known = number_at (hello, "duet-mirror") == ROUND_PROTOCOL &&
-    mode < ROUND_MODES;
-
-  if (hello != NULL && !is_known)
-    line_refuse (line, "an unknown handshake");
-  return is_known ? (enum round_mode) mode : ROUND_MODES;
-}
 
 bool
 round_is_due (const struct mirror *mirror, uint64_t newest)
@@ -64,10 +58,10 @@ round_is_due (const struct mirror *mirror, uint64_t newest)
 }
 
 static bool
-save (struct work *work)
+save (struct round *round)
 {
-  work->has_failed |= !catalog_save (work->mirror);
-  return !work->has_failed;
+  round->has_failed |= !catalog_save (round->mirror);
+  return !round->has_failed;
 }
 
 /* ---------------------------------------------------------------- one job */
@@ -90,58 +84,49 @@ request_for (const struct job *job, const char *what)
 }
 
 static bool
-take_snapshots (struct work *work, struct job *job)
+take_snapshots (struct round *round, struct job *job)
 {
-  if (!disk_reserve (work->mirror))
+  if (!disk_reserve (round->mirror))
     return false;
-  job->time = catalog_name_state (work->mirror, job->entries, work->pair_time);
+  job->time = catalog_name_state (round->mirror, job->entries,
+                                  round->pair_time);
   job->made = (uint64_t) time (NULL);
   job->began_ms = clock_ms ();
-  job->taken = line_call (work->line, request_for (job, "snapshot"));
+  job->taken = line_call (round->line, request_for (job, "snapshot"));
   return job->taken != NULL;
 }
 
-static void
-end_transfer (struct job *job)
-{
-  transfer_end (&job->transfer);
-  json_decref (job->transfer.segments);
-  job->transfer = (struct transfer){ .line = NULL };
-}
-
 static bool
-begin_transfer (struct work *work, struct job *job, json_t *entry)
+begin_transfer (struct round *round, struct job *job, json_t *entry)
 {
   const char *id = text_at (entry, "id");
   uint64_t size = number_at (json_object_get (job->taken, id), "size");
 
   if (!copy_start (text_at (entry, "copy"), size) ||
-      !adopt_states (work->mirror, entry))
+      !adopt_states (round->mirror, entry))
     return false;
   if (json_array_size (json_object_get (entry, "segments")) == 0 ||
       job->verifies)
     json_object_set_new (entry, "compares", json_true ());
   json_object_set_new (entry, "writing", json_true ());
   job->transfer = (struct transfer){
-    .line = work->line,
+    .line = round->line,
     .id = id,
     .volume = text_at (entry, "copy"),
     .time = job->time,
     .size = size,
-    .segments = job->verifies
-      ? json_array ()
-      : json_incref (json_object_get (entry, "segments")),
+    .segments = job->verifies ? NULL : json_object_get (entry, "segments"),
   };
-  return save (work);
+  return save (round);
 }
 
 static enum transfer_result
-step_volume (struct work *work, struct job *job)
+step_volume (struct round *round, struct job *job)
 {
   json_t *entry = json_array_get (job->entries, job->index);
   struct transfer *transfer = &job->transfer;
   enum transfer_result result = transfer->line != NULL ||
-      begin_transfer (work, job, entry)
+      begin_transfer (round, job, entry)
     ? transfer_step (transfer)
     : TRANSFER_FAILED;
 
@@ -150,67 +135,64 @@ step_volume (struct work *work, struct job *job)
   if (result != TRANSFER_DONE)
     return result;
   if (job->verifies)
-    work->round->different_bytes += transfer->written_bytes;
-  end_transfer (job);
-  job->verifies = !job->verifies && work->round->mode == ROUND_VERIFY;
+    round->different_bytes += transfer->written_bytes;
+  transfer_end (&job->transfer);
+  job->verifies = !job->verifies && round->mode == ROUND_VERIFY;
   job->index += !job->verifies;
   return result;
 }
 
 static bool
-commit (struct work *work, struct job *job)
+commit (struct round *round, struct job *job)
 {
-  if (!catalog_add_state (work->mirror, job->entries, job->time, job->taken))
+  if (!catalog_add_state (round->mirror, job->entries, job->time, job->taken))
     return false;
   list_foreach (entry, job->entries) {
     /* The first transfer and a comparison say nothing about the interval. */
-    bool counts = has_key (entry, "took_s") &&
-      work->round->mode != ROUND_VERIFY;
+    bool counts = has_key (entry, "took_s") && round->mode != ROUND_VERIFY;
 
     set_number (entry, "made", job->made);
     set_number (entry, "took_s",
                 counts ? (clock_ms () - job->began_ms) / 1000 : 0);
   }
-  if (!list_has_text (work->round->done, json_string_value (job->name)))
-    json_array_append (work->round->done, job->name);
+  if (!list_has_text (round->done, json_string_value (job->name)))
+    json_array_append (round->done, job->name);
   return true;
 }
 
-/* Returns false when the job has ended, with or without a new state. */
-static bool
-step_job (struct work *work, struct job *job, bool *has_state)
+static enum transfer_result
+step_job (struct round *round, struct job *job)
 {
-  enum transfer_result result = job->taken != NULL || take_snapshots (work, job)
-    ? TRANSFER_DONE
-    : TRANSFER_FAILED;
+  enum transfer_result result = TRANSFER_DONE;
 
+  if (job->taken == NULL && !take_snapshots (round, job))
+    return TRANSFER_FAILED;
   while (result == TRANSFER_DONE && job->index < json_array_size (job->entries))
-    result = step_volume (work, job);
-  *has_state = result == TRANSFER_DONE && commit (work, job);
-  return result == TRANSFER_CONTINUES;
+    result = step_volume (round, job);
+  return result;
 }
 
 /* Rounds that fail also do this, because a full disk needs the room. */
 static void
-thin_out (struct work *work, const json_t *group)
+thin_out (struct round *round, const json_t *group)
 {
   list_foreach (entry, group)
-    if (catalog_newest (entry) != 0 && !mirror_is_wanted (work->mirror))
-      sums_step (work->mirror, entry);
-  expire_states (work->mirror, group);
-  if (save (work))
+    if (catalog_newest (entry) != 0 && !mirror_is_wanted (round->mirror))
+      sums_step (round->mirror, entry);
+  expire_states (round->mirror, group);
+  if (save (round))
     list_foreach (entry, group)
-      expire_delete_dropped (work->mirror, entry);
+      expire_delete_dropped (round->mirror, entry);
 }
 
 /* Records the result of the job at *AT, and frees the job. */
 static void
-end_job (struct work *work, struct job **at, bool has_state)
+end_job (struct round *round, struct job **at, bool has_state)
 {
   json_auto_t *error = complain_take ();
   struct job *job = *at;
 
-  end_transfer (job);
+  transfer_end (&job->transfer);
   list_foreach (entry, job->entries) {
     json_object_del (entry, "left_bytes");
     if (has_state)
@@ -220,12 +202,12 @@ end_job (struct work *work, struct job **at, bool has_state)
   }
   /* The source may drop a snapshot only if the saved catalog does not need it.
    */
-  if (save (work)) {
-    json_decref (line_call (work->line, request_for (job, "tidy")));
-    thin_out (work, job->entries);
+  if (save (round)) {
+    json_decref (line_call (round->line, request_for (job, "tidy")));
+    thin_out (round, job->entries);
   }
   /* The next job repeats a "tidy" that has failed. */
-  if (!work->has_failed && (has_state || !line_is_lost (work->line)))
+  if (!round->has_failed && (has_state || !line_is_lost (round->line)))
     json_decref (complain_take ());
   *at = job->next;
   json_decref (job->name);
@@ -237,9 +219,9 @@ end_job (struct work *work, struct job **at, bool has_state)
 /* --------------------------------------------------------------- all jobs */
 
 static bool
-has_job (const struct work *work, const json_t *entry)
+has_job (const struct round *round, const json_t *entry)
 {
-  for (const struct job *job = work->jobs; job != NULL; job = job->next)
+  for (const struct job *job = round->jobs; job != NULL; job = job->next)
     list_foreach (one, job->entries)
       if (one == entry ||
           json_equal (job->name, json_object_get (entry, "group")))
@@ -248,109 +230,151 @@ has_job (const struct work *work, const json_t *entry)
 }
 
 static bool
-is_due (const struct work *work, const json_t *entry)
+is_due (const struct round *round, const json_t *entry)
 {
   const char *group = text_at (entry, "group");
-  uint64_t tried = number_at (work->tried, group);
+  uint64_t tried = number_at (round->tried, group);
 
-  if (!catalog_is_mirrored (entry) || has_job (work, entry))
+  if (!catalog_is_mirrored (entry) || has_job (round, entry))
     return false;
   if (tried != 0)
-    return round_is_due (work->mirror, tried);
-  return work->round->mode == ROUND_SCHEDULED
-    ? round_is_due (work->mirror, catalog_made (entry))
-    : !list_has_text (work->round->done, group);
+    return round_is_due (round->mirror, tried);
+  return round->mode == ROUND_SCHEDULED
+    ? round_is_due (round->mirror, catalog_made (entry))
+    : !list_has_text (round->done, group);
 }
 
 static void
-add_job (struct work *work, json_t *name)
+add_job (struct round *round, json_t *name)
 {
-  struct job *job = calloc (1, sizeof *job), **last = &work->jobs;
+  struct job *job = calloc (1, sizeof *job), **last = &round->jobs;
 
   if (job == NULL)
     abort ();
   job->name = json_incref (name);
   job->entries = json_array ();
-  job->is_first = !has_key (work->tried, json_string_value (name));
-  catalog_foreach (work->mirror, entry)
-    if (catalog_is_mirrored (entry) && !has_job (work, entry) &&
+  job->is_first = !has_key (round->tried, json_string_value (name));
+  catalog_foreach (round->mirror, entry)
+    if (catalog_is_mirrored (entry) && !has_job (round, entry) &&
         json_equal (json_object_get (entry, "group"), name))
       json_array_append (job->entries, entry);
-  set_number (work->tried, json_string_value (name), (uint64_t) time (NULL));
+  set_number (round->tried, json_string_value (name), (uint64_t) time (NULL));
   while (*last != NULL)
     last = &(*last)->next;
   *last = job;
 }
 
-static bool
-survey (struct work *work)
+/* Returns the request WHAT, with the report. */
+static json_t *
+with_report (const struct round *round, const char *what)
 {
-  json_auto_t *answer = line_call (work->line,
-                                   json_pack ("{s:s, s:o}", "do", "survey",
-                                              "report",
-                                              catalog_report (work->mirror)));
-  json_t *volumes = json_object_get (answer, "volumes");
-  json_t *catalog = work->mirror->catalog;
-  bool is_ours = answer != NULL &&
-    (!is_true (catalog, "unconfirmed") ||
-     catalog_check_pair (work->mirror, volumes));
-
-  if (is_ours) {
-    json_object_del (catalog, "unconfirmed");
-    json_object_del (catalog, "error");
-    catalog_update (work->mirror, volumes);
-    work->pair_time = number_at (answer, "time");
-  }
-  return is_ours && save (work);
+  return json_pack ("{s:s, s:o}", "do", what, "report",
+                    catalog_report (round->mirror));
 }
 
 static bool
-can_continue (const struct work *work)
+survey (struct round *round)
 {
-  return !work->has_failed && !line_is_lost (work->line) &&
-    !mirror_is_wanted (work->mirror);
+  json_auto_t *answer = line_call (round->line, with_report (round, "survey"));
+  json_t *volumes = json_object_get (answer, "volumes");
+  json_t *catalog = round->mirror->catalog;
+
+  if (answer == NULL ||
+      (is_true (catalog, "unconfirmed") &&
+       !catalog_check_pair (round->mirror, volumes)))
+    return false;
+  json_object_del (catalog, "unconfirmed");
+  json_object_del (catalog, "error");
+  catalog_update (round->mirror, volumes);
+  round->pair_time = number_at (answer, "time");
+  return save (round);
+}
+
+static bool
+can_continue (const struct round *round)
+{
+  return !round->has_failed && !line_is_lost (round->line) &&
+    !mirror_is_wanted (round->mirror);
 }
 
 static void
-add_due_jobs (struct work *work)
+add_due_jobs (struct round *round)
 {
-  catalog_foreach (work->mirror, entry)
-    if (work->round->mode != ROUND_SURVEY && is_due (work, entry))
-      add_job (work, json_object_get (entry, "group"));
+  catalog_foreach (round->mirror, entry)
+    if (round->mode != ROUND_SURVEY && is_due (round, entry))
+      add_job (round, json_object_get (entry, "group"));
+}
+
+/* A round stops at its next checkpoint if another command waits for the lock.
+ * A pair that delays the checkpoint loses the line.
+ */
+static bool
+delays_command (void *mirror)
+{
+  static uint64_t since_ms;
+
+  if (!mirror_is_wanted (mirror))
+    since_ms = 0;
+  else if (since_ms == 0)
+    since_ms = clock_ms ();
+  if (since_ms == 0 || clock_ms () < since_ms + MIRROR_STEP_MS)
+    return false;
+  return fail_with (true, "another command has stopped the round.");
+}
+
+/* Sends the report to the hosts before END, except round->host.  Otherwise they
+ * would show old states, and send mails about them.
+ */
+static void
+report_to_others (struct round *round, size_t end)
+{
+  bool is_away = false;
+
+  complain_silence (true);
+  for (size_t i = 0; i < least (end, access_count_hosts (round->mirror)); i++)
+    if (i != round->host && !mirror_is_wanted (round->mirror)) {
+      line_auto_t *line = access_connect (round->mirror, i);
+
+      line_set_guard (line, delays_command, round->mirror);
+      is_away |= line_receive_handshake (line) == ROUND_MODES;
+      line_send (line, with_report (round, "end"), NULL);
+    }
+  complain_silence (false);
+  round->report_ms = clock_ms () + (is_away ? REPORT_AWAY_MS : REPORT_MS);
 }
 
 /* Saves and reports the progress, and starts the groups that have become due.
  */
 static bool
-checkpoint (struct work *work)
+checkpoint (struct round *round)
 {
   bool has_first_job = false;
 
-  if (!save (work) || !survey (work))
+  if (!save (round) || !survey (round))
     return false;
-  if (work->round->report_to_others != NULL &&
-      clock_ms () >= work->round->report_ms)
-    work->round->report_to_others (work->round, SIZE_MAX);
-  for (const struct job *job = work->jobs; job != NULL; job = job->next)
+  if (round->connects && clock_ms () >= round->report_ms)
+    report_to_others (round, SIZE_MAX);
+  for (const struct job *job = round->jobs; job != NULL; job = job->next)
     has_first_job |= job->is_first;
   if (has_first_job)
-    add_due_jobs (work);
+    add_due_jobs (round);
   return true;
 }
 
 /* Lets the jobs take turns.  Returns false if a survey has failed. */
 static bool
-run_jobs (struct work *work)
+run_jobs (struct round *round)
 {
-  struct job **at = &work->jobs;
-  bool has_state;
+  struct job **at = &round->jobs;
+  enum transfer_result result;
 
-  while (work->jobs != NULL && can_continue (work)) {
+  add_due_jobs (round);
+  while (round->jobs != NULL && can_continue (round)) {
     if (*at == NULL)
-      at = &work->jobs;
-    if (!step_job (work, *at, &has_state))
-      end_job (work, at, has_state);
-    else if (checkpoint (work))
+      at = &round->jobs;
+    if ((result = step_job (round, *at)) != TRANSFER_CONTINUES)
+      end_job (round, at, result == TRANSFER_DONE && commit (round, *at));
+    else if (checkpoint (round))
       at = &(*at)->next;
     else
       return false;
@@ -358,41 +382,42 @@ run_jobs (struct work *work)
   return true;
 }
 
-void
-round_run (struct round *round, struct line *line, bool is_new)
+/* Does what the host at LINE can do.  The catalog records all errors. */
+static void
+run_line (struct round *round, struct line *line)
 {
-  struct work work = { round, round->mirror, line, .tried = json_object () };
+  json_auto_t *tried = json_object ();
   uint64_t interval_s = number_at (round->mirror->settings, "interval_s");
   bool is_listed;
 
+  round->line = line;
+  round->tried = tried;
+  round->has_failed = false;
+  line_set_guard (line, delays_command, round->mirror);
   complain_collect (true);
-  is_listed = (!is_new || round_receive_hello (line) != ROUND_MODES) &&
-    survey (&work);
-  if (is_listed) {
-    add_due_jobs (&work);
-    is_listed = run_jobs (&work);
-  }
-  if (!is_listed || work.has_failed || line_is_lost (line))
-    json_object_set_new (work.mirror->catalog, "error", complain_take ());
-  while (work.jobs != NULL)
-    end_job (&work, &work.jobs, false);
+  is_listed = (!round->connects ||
+               line_receive_handshake (line) != ROUND_MODES) &&
+    survey (round) && run_jobs (round);
+  if (!is_listed || round->has_failed || line_is_lost (line))
+    json_object_set_new (round->mirror->catalog, "error", complain_take ());
+  while (round->jobs != NULL)
+    end_job (round, &round->jobs, false);
   /* Missing checksums get at most one interval of each round. */
   uint64_t until_ms = clock_ms () + 1000 * interval_s;
 
-  catalog_foreach (work.mirror, entry)
+  catalog_foreach (round->mirror, entry)
     while (is_listed && round->mode != ROUND_SURVEY &&
-           !has_key (entry, "promoted") && can_continue (&work) &&
-           clock_ms () < until_ms && sums_step (work.mirror, entry))
-      is_listed = checkpoint (&work);
+           !has_key (entry, "promoted") && can_continue (round) &&
+           clock_ms () < until_ms && sums_step (round->mirror, entry))
+      is_listed = checkpoint (round);
   complain_collect (false);
   if (is_listed)
-    expire_deleted (work.mirror);
-  json_decref (work.tried);
-  save (&work);
+    expire_deleted (round->mirror);
+  save (round);
 }
 
-json_t *
-round_result (const struct round *round)
+static json_t *
+result_of (const struct round *round)
 {
   const struct mirror *mirror = round->mirror;
   json_t *errors = json_array ();
@@ -419,4 +444,55 @@ round_result (const struct round *round)
   return json_pack ("{s:s, s:o, s:o, s:o}", "do", "end", "report",
                     catalog_report (mirror), "errors", errors,
                     "different_bytes", number_json (round->different_bytes));
+}
+
+/* Asks each host in turn.  Usually the first one has all volumes, and the other
+ * only gets the report.
+ */
+static void
+fetch_all (struct round *round)
+{
+  struct mirror *mirror = round->mirror;
+  size_t newest = 0;
+
+  for (;
+       round->host < access_count_hosts (mirror) && !mirror_is_wanted (mirror);
+       round->host++) {
+    size_t count = json_array_size (round->done);
+    line_auto_t *line = access_connect (mirror, round->host);
+
+    run_line (round, line);
+    line_send (line, result_of (round), NULL);
+    if (json_array_size (round->done) > count)
+      newest = round->host;
+  }
+  report_to_others (round, newest);
+}
+
+json_t *
+round_run (struct mirror *mirror, enum round_mode mode, struct line *line)
+{
+  json_auto_t *done = json_array (), *error = NULL;
+  struct round round = { mirror, mode, .connects = line == NULL, .done = done };
+  bool is_locked;
+
+  complain_collect (true);
+  is_locked = adopt_lock (mirror, mode != ROUND_SCHEDULED);
+  error = complain_take ();
+  complain_collect (false);
+  if (!is_locked && json_string_length (error) == 0)
+    return with_report (&round, "end");
+  if (!is_locked) {
+    mirror_amend_report (mirror, "warning", json_string_value (error));
+    return json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
+  }
+  /* A round that was killed has left its progress. */
+  catalog_foreach (mirror, entry)
+    json_object_del (entry, "left_bytes");
+  promote_finish (mirror, false);
+  if (line == NULL)
+    fetch_all (&round);
+  else
+    run_line (&round, line);
+  return result_of (&round);
 }

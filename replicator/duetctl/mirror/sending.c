@@ -6,7 +6,6 @@
  */
 #include <xxhash.h>
 
-#include "base/clock.h"
 #include "format/little-endian.h"
 #include "format/zeros.h"
 #include "source.h"
@@ -70,30 +69,25 @@ json_t *
 sending_plan (struct sending *sending, const json_t *request, const char *since)
 {
   struct snapshot_source changes = { .nodes = &sending->nodes };
+  uint64_t end = least (number_at (request, "end"), sending->size), bytes = 0;
   bool known, planned;
 
-  free (sending->plan.list);
-  sending->plan = (struct plan){
-    .begin = number_at (request, "offset"),
-    .size = least (number_at (request, "end"), sending->size),
-  };
-  sending->cursor = 0;
   snapshot_source_name (&changes, sending->snapshot, since);
   known = since != NULL && snapshot_source_open (&changes);
   /* The connection is old, and its node may have been restarted. */
-  planned = known
-    ? nbd_reader_make_plan (&sending->plan, changes.nbd, PLAN_CHANGED)
-    : snapshot_source_read (&sending->source, (char[1]){ 0 }, 1, 0) &&
-      nbd_reader_make_plan (&sending->plan, sending->source.nbd, PLAN_DATA);
+  planned = (known ||
+             snapshot_source_read (&sending->source, (char[1]){ 0 }, 1, 0)) &&
+    mirror_plan (&sending->plan, known ? changes.nbd : sending->source.nbd,
+                 known ? PLAN_CHANGED : PLAN_DATA,
+                 number_at (request, "offset"), end);
   snapshot_source_close (&changes);
-  sending->progress = (struct progress){ .since_ms = clock_ms () };
+  if (!planned)
+    return NULL;
   for (size_t i = 0; i < sending->plan.count; i++)
-    if (!sending->plan.list[i].zero)
-      sending->progress.total_bytes += sending->plan.list[i].length;
-  sending->progress.left_bytes = sending->progress.total_bytes;
-  return planned ? json_pack ("{s:b, s:o}", "compare", !known, "bytes",
-                              number_json (sending->progress.total_bytes))
-                 : NULL;
+    bytes += sending->plan.list[i].zero ? 0 : sending->plan.list[i].length;
+  sending->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
+  return json_pack ("{s:b, s:o}", "compare", !known, "bytes",
+                    number_json (bytes));
 }
 
 /* ------------------------------------------------------------ one answer */
@@ -108,6 +102,7 @@ struct stream {
   struct line *line;
   struct line_payload hashes; /* those that are not used yet */
   uint64_t at, end;
+  bool compares;
   /* The message that is being filled. */
   json_t *ranges;
   size_t length;
@@ -178,8 +173,7 @@ skip_to (struct stream *stream, uint64_t end)
 }
 
 static bool
-add_piece (struct stream *stream, const uint8_t *bytes, uint64_t length,
-           bool compares)
+add_piece (struct stream *stream, const uint8_t *bytes, uint64_t length)
 {
   const uint8_t *theirs = take_hash (stream, stream->at + length);
   uint8_t ours[PIECE_HASH];
@@ -187,7 +181,7 @@ add_piece (struct stream *stream, const uint8_t *bytes, uint64_t length,
 
   stream->at += length;
   if (is_zeros (bytes, length))
-    return (compares && theirs == NULL) ||
+    return (stream->compares && theirs == NULL) ||
       add_range (stream, offset, length, NULL);
   if (theirs == NULL)
     return add_range (stream, offset, length, bytes);
@@ -196,66 +190,49 @@ add_piece (struct stream *stream, const uint8_t *bytes, uint64_t length,
     add_range (stream, offset, length, bytes);
 }
 
-/* Sends the next part of EXTENT.  Data is sent in whole pieces. */
+/* Sends the next part of the plan.  Data is sent in whole pieces. */
 static bool
-add_extent (struct stream *stream, const struct extent *extent, bool compares)
+advance (struct stream *stream)
 {
   static uint8_t data[LINE_PAYLOAD];
-  uint64_t begin = stream->at, end = extent->offset + extent->length;
+  struct sending *sending = stream->sending;
+  struct extent next = mirror_next_extent (&sending->plan, stream->at);
+  uint64_t first = next.zero ? next.offset : next.offset / PIECE * PIECE;
+  uint64_t begin = stream->at, end = next.offset + next.length;
   bool added;
 
-  if (extent->zero) {
+  if (begin < first)
+    return skip_to (stream, least (first, stream->end));
+  if (next.zero) {
     stream->at = least (least (end, stream->end), begin + ZEROS_MAX);
     return add_range (stream, begin, stream->at - begin, NULL);
   }
   end = least (least ((end + PIECE - 1) / PIECE * PIECE, stream->end),
                begin / PIECE * PIECE + sizeof data);
-  added = snapshot_source_read (&stream->sending->source, data, end - begin,
-                                begin);
+  added = snapshot_source_read (&sending->source, data, end - begin, begin);
   while (added && stream->at < end)
     added = add_piece (stream, data + (stream->at - begin),
-                       least (PIECE - stream->at % PIECE, end - stream->at),
-                       compares);
-  stream->sending->progress.left_bytes -= least (
-    stream->sending->progress.left_bytes, end - begin);
+                       least (PIECE - stream->at % PIECE, end - stream->at));
+  sending->progress.left_bytes -= least (sending->progress.left_bytes,
+                                         end - begin);
   return added;
-}
-
-static bool
-advance (struct stream *stream, bool compares)
-{
-  struct sending *sending = stream->sending;
-  const struct extent *extent;
-  uint64_t begin;
-
-  if (sending->cursor == sending->plan.count)
-    return skip_to (stream, stream->end);
-  extent = &sending->plan.list[sending->cursor];
-  if (extent->offset + extent->length <= stream->at) {
-    sending->cursor++;
-    return true;
-  }
-  begin = extent->zero ? extent->offset : extent->offset / PIECE * PIECE;
-  return stream->at < begin ? skip_to (stream, least (begin, stream->end))
-                            : add_extent (stream, extent, compares);
 }
 
 json_t *
 sending_read (struct sending *sending, struct line *line, const json_t *request,
               struct line_payload hashes)
 {
-  struct stream stream = { sending,
-                           line,
-                           hashes,
-                           number_at (request, "offset"),
-                           least (number_at (request, "end"),
-                                  sending->plan.size),
-                           .ranges = json_array () };
+  uint64_t at = number_at (request, "offset");
+  uint64_t end = least (number_at (request, "end"), sending->plan.size);
+  bool compares = is_true (request, "compare");
+  struct stream stream = {
+    sending, line, hashes, at, end, compares, .ranges = json_array ()
+  };
   uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
   bool sent = true;
 
   while (sent && stream.at < stream.end && clock_ms () < until_ms)
-    sent = advance (&stream, is_true (request, "compare"));
+    sent = advance (&stream);
   sent = sent && send_ranges (&stream);
   json_decref (stream.ranges);
   progress_show (&sending->progress, files_text ("%.20s ", sending->volume));

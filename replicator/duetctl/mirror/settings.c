@@ -36,13 +36,12 @@ static bool
 configure (struct apply *pair, const char *name, json_t *lines)
 {
   static const char *const steps[] = { "stop", "conf", "start", "reload" };
-  char text[PATH_MAX] = INHERIT_COMMENT;
+  CLEANUP_FREE char *text = format_text ("%s", INHERIT_COMMENT);
   const char *key;
   json_t *value;
 
   json_object_foreach (lines, key, value)
-    strcpy (text,
-            files_text ("%s%s=%s\n", text, key, json_string_value (value)));
+    format_append (&text, "%s=%s\n", key, json_string_value (value));
   for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
     for (enum host host = HERE;
          host < (pair->nodes[THERE] != NULL ? HOSTS : THERE); host++)
@@ -90,12 +89,12 @@ settings_create (const char *name, uint64_t size, json_t *settings,
 
   values_size_text (size, bytes);
   /* The default pool may be too small, or may lack the encryption. */
-  if (has_pool && pair != NULL && pools_find (pair, pool) == NULL) {
-    complain ("%s was in the pool %s, which the pair lacks.  Add that pool, or "
-              "first run on the pair: duetctl create %s %s",
-              name, pool, name, bytes);
-    return false;
-  }
+  if (has_pool && pair != NULL && pools_find (pair, pool) == NULL)
+    return fail_with (
+      false,
+      "%s was in the pool %s, which the pair lacks.  Add that pool, or first "
+      "run on the pair: duetctl create %s %s",
+      name, pool, name, bytes);
   return mirror_duetctl ("create", name, bytes,
                          files_text ("--peer-via=%s", via),
                          has_pool ? files_text ("--pool=%s", pool) : NULL) &&

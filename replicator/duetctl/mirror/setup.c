@@ -25,6 +25,9 @@
 #include "retain.h"
 #include "source.h"
 
+#define node_of(host) \
+  (&(struct conf_node){ json_string_value (host), json_string_value (host), 0 })
+
 enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
 enum { ATTEMPTS_MAX = 45 }; /* of duetctl finish, which pauses for 20 s */
 
@@ -95,13 +98,11 @@ read_changes (const struct command_line *line)
 
   if (interval != NULL &&
       (values_time (interval, 1000, &ms) != NULL || ms % 60000 != 0 ||
-       ms / 1000 < INTERVAL_MIN_S || ms / 1000 > INTERVAL_MAX_S)) {
-    complain (
-      "--interval=%s: give whole minutes from 1min to 7d, such as 15min "
-      "or 1h.",
+       ms / 1000 < INTERVAL_MIN_S || ms / 1000 > INTERVAL_MAX_S))
+    return fail_with (
+      NULL,
+      "--interval=%s: give whole minutes from 1min to 7d, such as 15min or 1h.",
       interval);
-    return NULL;
-  }
   if (retain != NULL && (rules = retain_parse (retain)) == NULL)
     return NULL;
   return json_pack ("{s:o*, s:o*, s:o*, s:o*}", "interval_s",
@@ -156,10 +157,10 @@ check_at_mirror (const struct mirror *mirror, const json_t *order)
                        json_boolean (pair == NULL && !is_released));
   if (count == 0 || is_true (order, "yes"))
     return true;
-  complain ("%s: with these settings, %zu of the kept states expire.  If you "
-            "want that, add --yes.",
-            mirror->name, count);
-  return false;
+  return fail_with (false,
+                    "%s: with these settings, %zu of the kept states "
+                    "expire.  If you want that, add --yes.",
+                    mirror->name, count);
 }
 
 /* Completes the settings in ORDER, and checks that this machine can take it. */
@@ -173,12 +174,11 @@ check_order (const struct mirror *mirror, const json_t *order)
   update_settings (settings, json_object_get (order, "changes"));
   if (is_true (order, "is_mirror")
         ? mirror->catalog == NULL && mirror->settings != NULL
-        : mirror->catalog != NULL) {
-    complain ("%s: this machine is the other side of a mirror of this name.  "
-              "Choose another name.",
-              mirror->name);
-    return false;
-  }
+        : mirror->catalog != NULL)
+    return fail_with (false,
+                      "%s: this machine is the other side of a mirror of "
+                      "this name.  Choose another name.",
+                      mirror->name);
   return is_true (order, "is_mirror") ? check_at_mirror (mirror, order)
                                       : check_on_pair (mirror, settings);
 }
@@ -284,13 +284,11 @@ install_all (const char *name, json_t *hosts, json_t *order)
                        json_boolean (!is_true (order, "is_mirror")));
   json_object_set_new (theirs, "public_key", public_key);
   list_foreach (host, hosts) {
-    const struct conf_node node = { json_string_value (host),
-                                    json_string_value (host), 0 };
+    json_t *keys = done ? install_at (name, "ssh", node_of (host), theirs)
+                        : NULL;
 
-    done = done &&
-      json_array_append_new (host_keys,
-                             install_at (name, "ssh", &node, theirs)) == 0;
-    note_answer (order, json_array_get (host_keys, host_i));
+    done = json_array_append_new (host_keys, keys) == 0;
+    note_answer (order, keys);
   }
   json_object_set_new (order, "host_keys", host_keys);
   json_object_set (settings, "hosts", hosts);
@@ -428,9 +426,9 @@ remove_at (const char *name, const char *via, const struct conf_node *host)
 
   if (remote_run (via, host, words) == EXIT_OK)
     return true;
-  complain ("%s: not removed on %s.  Run this there: duetctl mirror remove %s",
-            name, host->name, name);
-  return false;
+  return fail_with (
+    false, "%s: not removed on %s.  Run this there: duetctl mirror remove %s",
+    name, host->name, name);
 }
 
 static bool
@@ -443,18 +441,18 @@ remove_on_pair (const struct mirror *mirror, const struct command_line *line)
   bool is_clean;
 
   complain_silence (true);
-  is_clean = own_delete_all (mirror);
+  is_clean = own_tidy_all (mirror, OWN_NONE, 0);
   complain_silence (false);
   /* A round may still read its snapshots until its next survey. */
   if (!is_clean)
     run_sleep_ms (2 * MIRROR_STEP_MS);
-  if (is_clean || own_delete_all (mirror))
+  if (is_clean || own_tidy_all (mirror, OWN_NONE, 0))
     return files_remove (files_text (MIRRORS_FOLDER "/%s", mirror->name)) &&
       at_peer;
-  complain ("%s: the mirror is stopped, but some of its snapshots remain.  Fix "
-            "the error, and run the same command again.",
-            mirror->name);
-  return false;
+  return fail_with (false,
+                    "%s: the mirror is stopped, but some of its snapshots "
+                    "remain.  Fix the error, and run the same command again.",
+                    mirror->name);
 }
 
 static bool
@@ -464,12 +462,8 @@ remove_at_mirror (struct mirror *mirror, bool with_data)
     json_object_get (mirror->settings, "hosts"));
   bool done = lock_any_disk (mirror), deleted = done;
 
-  list_foreach (one, hosts) {
-    const struct conf_node node = { json_string_value (one),
-                                    json_string_value (one), 0 };
-
-    done &= remove_at (mirror->name, "ssh", &node);
-  }
+  list_foreach (host, hosts)
+    done &= remove_at (mirror->name, "ssh", node_of (host));
   catalog_foreach (mirror, one)
     deleted = deleted && with_data && copy_delete (text_at (one, "copy"));
   if (with_data)
@@ -491,11 +485,10 @@ run_mirror_remove (const struct command_line *line)
     return EXIT_OK;
   if (!mirror_open (&mirror, name))
     return EXIT_REFUSED;
-  if (with_data && mirror.catalog == NULL) {
-    complain ("--data: the pair cannot delete the states.  Run the command at "
-              "the mirror.");
-    return EXIT_USAGE;
-  }
+  if (with_data && mirror.catalog == NULL)
+    return fail_with (EXIT_USAGE,
+                      "--data: the pair cannot delete the states.  Run the "
+                      "command at the mirror.");
   if (with_data && !is_given (line, OPTION_YES) &&
       !terminal_confirm ("Delete all states of this mirror?"))
     return EXIT_REFUSED;

@@ -3,8 +3,6 @@
  * source.c: answers the requests of the receiving side.  README.md lists them.
  * No request can write to a volume, or name a snapshot of a user.
  */
-#include <time.h>
-
 #include "base/free-space.h"
 #include "duetctl/backup/snapshot-group.h"
 #include "duetctl/host/thin-status.h"
@@ -71,22 +69,20 @@ source_list_pair (struct mirror *mirror)
   json_t *list;
 
   if (mirror->settings != NULL &&
-      !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS))) {
-    complain ("the pair has removed this mirror.");
-    return NULL;
-  }
+      !files_exists (mirror_path (mirror->name, MIRRORS_SETTINGS)))
+    return fail_with (NULL, "the pair has removed this mirror.");
   if (!volumes_list (&volumes))
     return NULL;
   list = json_array ();
-  for (size_t i = 0; i < volumes.count; i++) {
-    json_auto_t *volume = NULL;
+  for (size_t i = 0; i < volumes.count; i++)
+    if (mirrors_can_cover (volumes.list[i].conf)) {
 
-    if (!mirrors_can_cover (volumes.list[i].conf))
-      continue;
-    volume = source_volume (volumes.list[i].name, all ? NULL : "all");
-    if (all || is_chosen (mirror, volume))
-      json_array_append (list, volume);
-  }
+      json_auto_t *volume = source_volume (volumes.list[i].name,
+                                           all ? NULL : "all");
+
+      if (all || is_chosen (mirror, volume))
+        json_array_append (list, volume);
+    }
   return list;
 }
 
@@ -127,9 +123,8 @@ name_of (const struct source *source, const char *id)
 
   if (volume != NULL)
     return text_at (volume, "volume");
-  complain ("the volume was deleted, or its node was stopped, during the "
-            "round.");
-  return NULL;
+  return fail_with (
+    NULL, "the volume was deleted, or its node was stopped, during the round.");
 }
 
 /* Returns the pointer to the sending of volume ID, or the end of the list. */
@@ -198,14 +193,12 @@ check_volume (const struct source *source, const char *id)
   if (status == NULL)
     return NULL;
   if (strcmp (text_at (status, "volume"), id) != 0)
-    complain ("%s was replaced by another volume.", volume);
-  else if (json_is_string (json_object_get (
-             json_object_get (status, "snapshots"), "rollback")))
-    complain ("%s: a rollback is not finished: see duetctl status %s.", volume,
-              volume);
-  else
-    return json_incref (status);
-  return NULL;
+    return fail_with (NULL, "%s was replaced by another volume.", volume);
+  if (string_at (json_object_get (status, "snapshots"), "rollback") != NULL)
+    return fail_with (NULL,
+                      "%s: a rollback is not finished: see duetctl status %s.",
+                      volume, volume);
+  return json_incref (status);
 }
 
 /* Creates the snapshot NAME of the volumes whose ids are the keys of KEEP. */
@@ -213,24 +206,21 @@ static bool
 create_snapshots (const struct source *source, json_t *keep, const char *name)
 {
   json_auto_t *result = NULL;
-  json_t *times;
   CLEANUP_FREE char *names = NULL;
-  size_t length, count = 0;
-  FILE *out = open_memstream (&names, &length);
+  bool are_valid = json_object_size (keep) > 0;
   const char *id;
-  int status;
+  json_t *times;
 
-  if (out == NULL)
-    abort ();
   json_object_foreach (keep, id, times) {
     json_auto_t *node = check_volume (source, id);
 
+    are_valid &= node != NULL;
     if (node != NULL)
-      fprintf (out, "%s%s", count++ > 0 ? "," : "", name_of (source, id));
+      format_append (&names, names != NULL ? ",%s" : "%s",
+                     name_of (source, id));
   }
-  fclose (out);
-  if (count > 0 && count == json_object_size (keep))
-    result = snapshot_group_create (names, name, &status);
+  if (are_valid)
+    result = snapshot_group_create (names, name, &(int){ 0 });
   return result != NULL;
 }
 
@@ -288,8 +278,7 @@ answer_request (struct source *source, const json_t *request,
                          since != 0 ? own_name (source->mirror, since) : NULL);
   if (strcmp (what, "read") == 0 && sending != NULL)
     return sending_read (sending, source->line, request, payload);
-  complain ("this request is not allowed.");
-  return NULL;
+  return fail_with (NULL, "this request is not allowed.");
 }
 
 /* A round gives way if a disk or its thin pool is 90 % full, and if the round's

@@ -6,7 +6,7 @@
 #define DUET_DUETCTL_SOURCE_H
 
 #include "duetctl/backup/snapshot-source.h"
-#include "round.h"
+#include "line.h"
 
 /* ---------------------------------------------------------------- source.c */
 
@@ -51,6 +51,7 @@ void settings_show_missing (const char *name, json_t *settings);
 
 /* The snapshots that a mirror creates at the source. */
 enum { OWN_NAME = 64 };
+#define OWN_NONE json_null () /* for KEEP */
 #define own_name(mirror, time) \
   files_text ("mirror.%s.%s", (mirror)->name, mirror_time_text (time))
 /* Releases the snapshots of VOLUME whose times are in the array KEEP, and
@@ -59,9 +60,9 @@ enum { OWN_NAME = 64 };
  */
 bool own_tidy (const struct mirror *mirror, const char *volume,
                const json_t *keep, uint64_t spared);
-/* Releases the snapshots of all volumes that no round reads any more. */
-void own_release_abandoned (const struct mirror *mirror);
-bool own_delete_all (const struct mirror *mirror);
+/* The same for all volumes. */
+bool own_tidy_all (const struct mirror *mirror, const json_t *keep,
+                   uint64_t spared);
 
 /* --------------------------------------------------------------- sending.c */
 
@@ -78,11 +79,10 @@ struct sending {
   char id[ID_TEXT], volume[CONF_VOLUME], snapshot[OWN_NAME];
   char folder[POOL_PATH]; /* of the volume's pool */
   struct nbd_reader_backup_options nodes;
-  /* This connection also keeps own_release_abandoned away. */
+  /* While this connection is open, the timer cannot release the snapshot. */
   struct snapshot_source source;
   uint64_t size;
   struct plan plan;
-  size_t cursor; /* the first extent of the plan that is not done */
   struct progress progress;
 };
 

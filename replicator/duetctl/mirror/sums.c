@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <xxhash.h>
 
-#include "base/clock.h"
 #include "catalog.h"
 #include "format/zeros.h"
 #include "source.h"
@@ -42,28 +41,24 @@ add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
             uint64_t until_ms)
 {
   uint64_t size = (uint64_t) nbd_get_size (new);
-  struct plan plan = { .begin = sum->offset,
-                       .size = least (size, sum->offset + WINDOW) };
-  bool read = nbd_reader_make_plan (&plan, new,
-                                    old != NULL ? PLAN_CHANGED : PLAN_DATA);
-  size_t i = 0;
+  struct plan plan = { .list = NULL };
+  bool read = mirror_plan (&plan, new, old != NULL ? PLAN_CHANGED : PLAN_DATA,
+                           sum->offset, least (size, sum->offset + WINDOW));
+  struct extent next;
 
-  while (read && i < plan.count && clock_ms () < until_ms)
-    if (plan.list[i].offset + plan.list[i].length <= sum->offset)
-      i++;
-    else {
-      if (sum->offset < plan.list[i].offset)
-        sum->offset = plan.list[i].offset / PIECE * PIECE;
-      uint64_t length = least (PIECE, size - sum->offset);
+  while ((next = mirror_next_extent (&plan, sum->offset)).length > 0 && read &&
+         clock_ms () < until_ms) {
+    sum->offset = next.offset / PIECE * PIECE;
+    uint64_t length = least (PIECE, size - sum->offset);
 
-      read = add_piece (sum, new, length, 1) &&
-        (old == NULL || add_piece (sum, old, length, -1));
-      sum->offset += length;
-    }
+    read = add_piece (sum, new, length, 1) &&
+      (old == NULL || add_piece (sum, old, length, -1));
+    sum->offset += length;
+  }
   free (plan.list);
   if (!read)
     return nbd_get_errno () == EIO ? SUM_UNREADABLE : SUM_FAILED;
-  if (i == plan.count)
+  if (next.length == 0)
     sum->offset = plan.size;
   return sum->offset == size ? SUM_DONE : SUM_CONTINUES;
 }
@@ -79,17 +74,14 @@ advance (struct sum *sum, const char *volume)
   struct nbd_handle *old = sum->base != 0
     ? mirror_connect (volume, files_text ("snapshot%s", base))
     : NULL;
-  enum sum_result result = SUM_FAILED;
+  bool is_open = new != NULL &&
+    (sum->base == 0 ||
+     (old != NULL && nbd_get_size (old) == nbd_get_size (new)));
+  enum sum_result result = is_open ? SUM_CONTINUES : SUM_FAILED;
+  uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
 
-  if (new != NULL &&
-      (sum->base == 0 ||
-       (old != NULL && nbd_get_size (old) == nbd_get_size (new)))) {
-    uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
-
-    do
-      result = add_window (sum, new, old, until_ms);
-    while (result == SUM_CONTINUES && clock_ms () < until_ms);
-  }
+  while (result == SUM_CONTINUES && clock_ms () < until_ms)
+    result = add_window (sum, new, old, until_ms);
   mirror_disconnect (new);
   mirror_disconnect (old);
   if (result >= SUM_CONTINUES || sum->base == 0)
@@ -186,7 +178,8 @@ struct check {
   const struct mirror *mirror;
   struct line *line;
   struct sum last; /* of the previous state, as it was read */
-  unsigned good, damaged, unchecked;
+  unsigned good;
+  int status;
   bool has_changed; /* a state has got or lost its mark */
 };
 
@@ -213,17 +206,18 @@ check_state (struct check *check, const json_t *entry, uint64_t time)
   if (is_damaged != was_damaged)
     check->has_changed |= disk_write (mirror, entry, time, DISK_DAMAGED,
                                       is_damaged ? json_true () : NULL);
-  check->damaged += is_damaged;
   check->good += !is_damaged && result == SUM_DONE;
   if (is_damaged)
-    complain ("%s: the state %s is damaged.  Check the disks of the mirror.",
-              text_at (entry, "volume"), mirror_time_text (time));
+    check->status = fail_with (
+      EXIT_DIFFERENT,
+      "%s: the state %s is damaged.  Check the disks of the mirror.",
+      text_at (entry, "volume"), mirror_time_text (time));
   /* A state without this file is new, or has just expired. */
   else if (result != SUM_DONE && disk_has (mirror, entry, time, DISK_SUM)) {
     complain ("%s: the state %s cannot be checked: see duetctl status %s.",
               text_at (entry, "volume"), mirror_time_text (time),
               catalog_local_name (entry));
-    check->unchecked++;
+    check->status = check->status != EXIT_OK ? check->status : EXIT_REFUSED;
   }
 }
 
@@ -247,7 +241,5 @@ sums_verify (struct mirror *mirror, struct line *line)
   if (line == NULL)
     printf ("%s: %u of %zu states match their checksums\n", mirror->name,
             check.good, count);
-  return check.damaged > 0 ? EXIT_DIFFERENT
-    : check.unchecked > 0  ? EXIT_REFUSED
-                           : EXIT_OK;
+  return check.status;
 }

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <xxhash.h>
 
-#include "base/clock.h"
 #include "exportname.h"
 #include "format/zeros.h"
 #include "source.h"
@@ -19,37 +18,27 @@ enum { DISK_MS = 5 * 60 * 1000 }; /* limit for an answer of the node */
 static bool
 complain_of_volume (const struct transfer *transfer, int error)
 {
-  complain ("%s: %s: see duetctl status %s.", transfer->volume,
-            error != 0 ? strerror (error) : nbd_reader_connect_error (),
-            transfer->volume);
-  return false;
+  return fail_with (false, "%s: %s: see duetctl status %s.", transfer->volume,
+                    error != 0 ? strerror (error) : nbd_reader_connect_error (),
+                    transfer->volume);
 }
 
 /* ------------------------------------------------------------- the volume */
-
-/* Lists the data of the volume between two offsets in transfer->data. */
-static bool
-find_data (struct transfer *transfer, uint64_t begin, uint64_t end)
-{
-  free (transfer->data.list);
-  transfer->data = (struct plan){ .begin = begin, .size = end };
-  transfer->cursor = 0;
-  return nbd_reader_make_plan (&transfer->data, transfer->nbd, PLAN_DATA);
-}
 
 /* The part that a volume loses must read as zeros if it is added again. */
 static bool
 zero_rest (struct transfer *transfer, uint64_t old_size)
 {
-  if (!find_data (transfer, transfer->size, old_size))
-    return false;
-  for (size_t i = 0; i < transfer->data.count; i++) {
-    const struct extent *extent = &transfer->data.list[i];
+  struct extent next;
 
-    for (uint64_t done = 0; done < extent->length; done += ZEROS_MAX)
-      if (nbd_zero (transfer->nbd, least (ZEROS_MAX, extent->length - done),
-                    extent->offset + done, 0) == -1)
-        return complain_of_volume (transfer, nbd_get_errno ());
+  if (!mirror_plan (&transfer->data, transfer->nbd, PLAN_DATA, transfer->size,
+                    old_size))
+    return false;
+  for (uint64_t at = 0;
+       (next = mirror_next_extent (&transfer->data, at)).length > 0;) {
+    at = next.offset + least (ZEROS_MAX, next.length);
+    if (nbd_zero (transfer->nbd, at - next.offset, next.offset, 0) == -1)
+      return complain_of_volume (transfer, nbd_get_errno ());
   }
   return true;
 }
@@ -81,8 +70,7 @@ transfer_end (struct transfer *transfer)
 {
   mirror_disconnect (transfer->nbd);
   free (transfer->data.list);
-  transfer->nbd = NULL;
-  transfer->data.list = NULL;
+  *transfer = (struct transfer){ .line = NULL };
 }
 
 /* -------------------------------------------------------------- one batch */
@@ -125,19 +113,18 @@ note_error (void *first_error, int *error)
   return 1;
 }
 
-/* Writes all ranges at once, so that they share the syncs of the node.  If FROM
- * is NULL, reads the data ranges into TO instead.
+/* Writes all ranges at once, so that they share the syncs of the node.  Unless
+ * WRITES is true, reads the data ranges into DATA instead.
  */
 static bool
-run_ranges (struct transfer *transfer, const json_t *ranges,
-            const uint8_t *from, uint8_t *to)
+run_ranges (struct transfer *transfer, const json_t *ranges, uint8_t *data,
+            bool writes)
 {
   static int error; /* libnbd may call note_error until nbd_close */
   nbd_completion_callback done = { .callback = note_error,
                                    .user_data = &error };
   struct nbd_handle *nbd = transfer->nbd;
   int64_t r = 0;
-  size_t at = 0;
 
   error = 0;
   list_foreach (range, ranges) {
@@ -145,13 +132,13 @@ run_ranges (struct transfer *transfer, const json_t *ranges,
              length = list_number_at (range, 1);
     bool zero = json_is_true (json_array_get (range, 2));
 
-    if (r == -1 || (zero && from == NULL))
+    if (r == -1 || (zero && !writes))
       continue;
-    r = zero         ? nbd_aio_zero (nbd, length, offset, done, 0)
-      : from != NULL ? nbd_aio_pwrite (nbd, from + at, length, offset, done, 0)
-                     : nbd_aio_pread (nbd, to + at, length, offset, done, 0);
-    at += zero ? 0 : length;
-    transfer->written_bytes += from != NULL ? length : 0;
+    r = zero   ? nbd_aio_zero (nbd, length, offset, done, 0)
+      : writes ? nbd_aio_pwrite (nbd, data, length, offset, done, 0)
+               : nbd_aio_pread (nbd, data, length, offset, done, 0);
+    data += zero ? 0 : length;
+    transfer->written_bytes += writes ? length : 0;
   }
   while (r != -1 && nbd_aio_in_flight (nbd) > 0)
     if ((r = nbd_poll (nbd, DISK_MS)) == 0)
@@ -162,10 +149,11 @@ run_ranges (struct transfer *transfer, const json_t *ranges,
 static bool
 complain_of_memory (const struct transfer *transfer, const json_t *ranges)
 {
-  complain ("%s: the data at offset %" PRIu64 " has a wrong checksum.  If this "
-            "repeats, test the memory of both machines.",
-            transfer->volume, list_number_at (json_array_get (ranges, 0), 0));
-  return false;
+  return fail_with (
+    false,
+    "%s: the data at offset %" PRIu64 " has a wrong checksum.  If this "
+    "repeats, test the memory of both machines.",
+    transfer->volume, list_number_at (json_array_get (ranges, 0), 0));
 }
 
 /* Writes the batch, verifies it, and empties it. */
@@ -173,8 +161,8 @@ static bool
 write_batch (struct transfer *transfer, struct batch *batch)
 {
   static uint8_t stored[LINE_PAYLOAD];
-  bool written = run_ranges (transfer, batch->ranges, batch->data, NULL) &&
-    run_ranges (transfer, batch->ranges, NULL, stored) &&
+  bool written = run_ranges (transfer, batch->ranges, batch->data, true) &&
+    run_ranges (transfer, batch->ranges, stored, false) &&
     (memcmp (stored, batch->data, batch->length) == 0 ||
      complain_of_memory (transfer, batch->ranges));
 
@@ -200,8 +188,7 @@ add_message (struct transfer *transfer, struct batch *batch,
       !write_batch (transfer, batch))
     return false;
   json_array_extend (batch->ranges, ranges);
-  if (payload.length > 0)
-    memcpy (batch->data + batch->length, payload.bytes, payload.length);
+  memcpy (batch->data + batch->length, payload.bytes, payload.length);
   batch->length += payload.length;
   return true;
 }
@@ -216,22 +203,15 @@ list_hashes (struct transfer *transfer, struct line_payload *hashes,
              uint64_t *end)
 {
   static uint8_t list[HASHES_MAX * PIECE_HASH], piece[PIECE];
-  const struct plan *data = &transfer->data;
   uint64_t at = transfer->offset, length;
-  size_t count = 0;
 
   *hashes = (struct line_payload){ list, 0 };
-  for (size_t i = transfer->cursor; i < data->count && count < HASHES_MAX;) {
-    const struct extent *extent = &data->list[i];
+  for (size_t count = 0; count < HASHES_MAX; count++, at += length) {
+    struct extent next = mirror_next_extent (&transfer->data, at);
 
-    if (extent->offset + extent->length <= at) {
-      i++;
-      if (count == 0)
-        transfer->cursor = i;
-      continue;
-    }
-    if (at < extent->offset)
-      at = extent->offset / PIECE * PIECE;
+    if (next.length == 0)
+      return true;
+    at = next.offset / PIECE * PIECE;
     length = least (PIECE, *end - at);
     if (nbd_pread (transfer->nbd, piece, length, at, 0) == -1)
       return complain_of_volume (transfer, nbd_get_errno ());
@@ -239,10 +219,8 @@ list_hashes (struct transfer *transfer, struct line_payload *hashes,
       sending_hash (list + hashes->length, at, piece, length);
       hashes->length += PIECE_HASH;
     }
-    at += length;
-    if (++count == HASHES_MAX)
-      *end = at;
   }
+  *end = at;
   return true;
 }
 
@@ -316,7 +294,8 @@ begin_segment (struct transfer *transfer)
   transfer->progress = (struct progress){ bytes, bytes, clock_ms (), 0, 0 };
   return answer != NULL &&
     (!transfer->compares ||
-     find_data (transfer, transfer->offset, transfer->end));
+     mirror_plan (&transfer->data, transfer->nbd, PLAN_DATA, transfer->offset,
+                  transfer->end));
 }
 
 /* Records that the volume equals the snapshot up to END. */
@@ -339,7 +318,8 @@ set_segment (struct transfer *transfer, uint64_t end)
 static bool
 finish (struct transfer *transfer)
 {
-  transfer_end (transfer);
+  mirror_disconnect (transfer->nbd);
+  transfer->nbd = NULL;
   if ((transfer->shrinks || transfer->rollback != NULL) &&
       !mirror_set_rollback (transfer->volume, "", transfer->size))
     return false;

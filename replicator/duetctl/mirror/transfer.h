@@ -23,7 +23,7 @@ struct transfer {
    */
   const char *rollback;
   uint64_t time, size; /* of the snapshot at the source */
-  json_t *segments;    /* is updated; all that it describes is durable */
+  json_t *segments;    /* or NULL; is updated when the data is durable */
 
   uint64_t written_bytes;
   struct progress progress;
@@ -33,13 +33,13 @@ struct transfer {
   uint64_t offset, end; /* what remains of the current segment */
   bool compares;
   struct plan data; /* of this volume, for a comparison */
-  size_t cursor;
 };
 
 enum transfer_result { TRANSFER_FAILED, TRANSFER_CONTINUES, TRANSFER_DONE };
 
 /* Works for about MIRROR_STEP_MS. */
 enum transfer_result transfer_step (struct transfer *transfer);
+/* Sets all fields to zero. */
 void transfer_end (struct transfer *transfer);
 
 #endif /* DUET_DUETCTL_TRANSFER_H */
