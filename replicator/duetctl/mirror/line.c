@@ -181,16 +181,6 @@ line_set_guard (struct line *line, bool (*must_end) (void *opaque),
   line->opaque = opaque;
 }
 
-static bool
-may_continue (struct line *line)
-{
-  if (line->must_end != NULL && clock_ms () >= line->guard_ms) {
-    line->guard_ms = clock_ms () + GUARD_MS;
-    line->is_lost |= line->must_end (line->opaque);
-  }
-  return !line->is_lost;
-}
-
 bool
 line_is_lost (const struct line *line)
 {
@@ -224,6 +214,19 @@ line_refuse (struct line *line, const char *what)
 
 /* ------------------------------------------------------------------ bytes */
 
+static bool
+may_continue (struct line *line)
+{
+  if (clock_ms () >= line->until_ms)
+    return lose (line, "it makes no progress.");
+  if (clock_ms () >= line->guard_ms) {
+    line->guard_ms = clock_ms () + GUARD_MS;
+    watchdog_restart ();
+    line->is_lost |= line->must_end != NULL && line->must_end (line->opaque);
+  }
+  return !line->is_lost;
+}
+
 /* Reads the bytes that have arrived, and adds their number to *DONE. */
 static bool
 read_some (struct line *line, uint8_t *buffer, size_t length, size_t *done)
@@ -248,8 +251,6 @@ await (struct line *line, bool writes)
 
   if (clock_ms () >= line->silent_ms)
     return lose (line, "it does not answer.");
-  if (clock_ms () >= line->until_ms)
-    return lose (line, "it makes no progress.");
   poll (polled, writes ? 2 : 1, GUARD_MS);
   return true;
 }

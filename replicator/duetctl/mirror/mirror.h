@@ -25,6 +25,8 @@ enum {
   MIRROR_STEP_MS = 5000,   /* time between two checkpoints */
 };
 
+#define MIRROR_WINDOW (UINT64_C (4) << 30) /* bytes that are planned at once */
+
 /* A mirror, as one machine knows it. */
 struct mirror {
   const char *name;
@@ -82,6 +84,17 @@ int mirror_finish_promote (const char *name);
 int mirror_verify_all (void);
 /* Prints the age of each volume at each mirror, for duetctl list. */
 void mirror_show_ages (void);
+
+/* -------------------------------------------------------------- watchdog.c */
+
+/* Limits the time until the end of the scope, which uses the nodes of VOLUME. */
+#define WATCHDOG(volume)                                              \
+  const char *outer                                                   \
+    __attribute__ ((cleanup (watchdog_set), unused)) = watchdog_set ( \
+      &(const char *){ volume })
+const char *watchdog_set (const char *const *volume);
+/* Call this after progress, or during a wait that has its own limit. */
+void watchdog_restart (void);
 
 /* ------------------------------------------------------------------ node.c */
 

@@ -57,8 +57,15 @@ mirror_plan (struct plan *plan, struct nbd_handle *nbd, enum plan_kind kind,
              uint64_t begin, uint64_t end)
 {
   free (plan->list);
-  *plan = (struct plan){ .begin = begin, .size = end };
-  return nbd_reader_make_plan (plan, nbd, kind);
+  *plan = (struct plan){ .size = least (begin, end) };
+  while (plan->size < end) {
+    plan->begin = plan->size;
+    plan->size = least (end, plan->begin + MIRROR_WINDOW);
+    if (!nbd_reader_make_plan (plan, nbd, kind))
+      return false;
+    watchdog_restart ();
+  }
+  return true;
 }
 
 struct extent
@@ -97,6 +104,7 @@ mirror_snapshots (const char *volume)
 bool
 mirror_snapshot (const char *volume, const char *what, const char *name)
 {
+  WATCHDOG (volume);
   json_auto_t *answer = ask_volume (volume, snapshot_request (what, name));
 
   return answer != NULL;
@@ -105,6 +113,7 @@ mirror_snapshot (const char *volume, const char *what, const char *name)
 bool
 mirror_set_rollback (const char *volume, const char *name, uint64_t size)
 {
+  WATCHDOG (volume);
   json_auto_t *answer = ask_volume (
     volume,
     json_pack ("{s:s, s:s, s:s, s:o}", "command", "snapshot", "do", "rollback",

@@ -89,6 +89,7 @@ send_volumes (struct mirror *mirror, struct line *line)
 static bool
 take_over (const char *name, const char *via)
 {
+  WATCHDOG (name);
   json_auto_t *status = mirror_status (name);
 
   return status != NULL && mirror_check_idle (name, via) &&

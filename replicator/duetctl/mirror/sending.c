@@ -24,6 +24,7 @@ sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset, const uint8_t *bytes,
 struct sending *
 sending_open (const char *volume, const char *snapshot, const json_t *status)
 {
+  WATCHDOG (volume);
   struct sending *sending = calloc (1, sizeof *sending);
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (volume);
   int me = mirror_this_node (volume);
@@ -68,6 +69,7 @@ sending_close (struct sending **at)
 json_t *
 sending_plan (struct sending *sending, const json_t *request, const char *since)
 {
+  WATCHDOG (sending->volume);
   struct snapshot_source changes = { .nodes = &sending->nodes };
   uint64_t end = least (number_at (request, "end"), sending->size), bytes = 0;
   bool known, planned;
@@ -222,6 +224,7 @@ json_t *
 sending_read (struct sending *sending, struct line *line, const json_t *request,
               struct line_payload hashes)
 {
+  WATCHDOG (sending->volume);
   uint64_t at = number_at (request, "offset");
   uint64_t end = least (number_at (request, "end"), sending->plan.size);
   bool compares = is_true (request, "compare");

@@ -219,6 +219,7 @@ create_snapshots (const struct source *source, json_t *keep, const char *name)
       format_append (&names, names != NULL ? ",%s" : "%s",
                      name_of (source, id));
   }
+  WATCHDOG (names);
   if (are_valid)
     result = snapshot_group_create (names, name, &(int){ 0 });
   return result != NULL;

@@ -12,8 +12,6 @@
 #include "format/zeros.h"
 #include "source.h"
 
-#define WINDOW (UINT64_C (4) << 30) /* bytes that one plan covers */
-
 struct sum {
   uint64_t time, base;    /* a base of 0 means that all data is read */
   uint64_t offset, value; /* the progress */
@@ -43,7 +41,8 @@ add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
   uint64_t size = (uint64_t) nbd_get_size (new);
   struct plan plan = { .list = NULL };
   bool read = mirror_plan (&plan, new, old != NULL ? PLAN_CHANGED : PLAN_DATA,
-                           sum->offset, least (size, sum->offset + WINDOW));
+                           sum->offset,
+                           least (size, sum->offset + MIRROR_WINDOW));
   struct extent next;
 
   while ((next = mirror_next_extent (&plan, sum->offset)).length > 0 && read &&
@@ -66,6 +65,7 @@ add_window (struct sum *sum, struct nbd_handle *new, struct nbd_handle *old,
 static enum sum_result
 advance (struct sum *sum, const char *volume)
 {
+  WATCHDOG (volume);
   const char *base = sum->base != 0
     ? files_text ("/%s", mirror_time_text (sum->base))
     : "";

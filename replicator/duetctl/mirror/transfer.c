@@ -12,8 +12,7 @@
 #include "source.h"
 #include "transfer.h"
 
-enum { HASHES_MAX = 1024 };       /* in one request */
-enum { DISK_MS = 5 * 60 * 1000 }; /* limit for an answer of the node */
+enum { HASHES_MAX = 1024 }; /* in one request */
 
 static bool
 complain_of_volume (const struct transfer *transfer, int error)
@@ -37,6 +36,7 @@ zero_rest (struct transfer *transfer, uint64_t old_size)
   for (uint64_t at = 0;
        (next = mirror_next_extent (&transfer->data, at)).length > 0;) {
     at = next.offset + least (ZEROS_MAX, next.length);
+    watchdog_restart ();
     if (nbd_zero (transfer->nbd, at - next.offset, next.offset, 0) == -1)
       return complain_of_volume (transfer, nbd_get_errno ());
   }
@@ -68,6 +68,7 @@ open_volume (struct transfer *transfer)
 void
 transfer_end (struct transfer *transfer)
 {
+  WATCHDOG (transfer->volume);
   mirror_disconnect (transfer->nbd);
   free (transfer->data.list);
   *transfer = (struct transfer){ .line = NULL };
@@ -141,8 +142,7 @@ run_ranges (struct transfer *transfer, const json_t *ranges, uint8_t *data,
     transfer->written_bytes += writes ? length : 0;
   }
   while (r != -1 && nbd_aio_in_flight (nbd) > 0)
-    if ((r = nbd_poll (nbd, DISK_MS)) == 0)
-      return complain_of_volume (transfer, ETIMEDOUT);
+    r = nbd_poll (nbd, -1);
   return (r != -1 && error == 0) || complain_of_volume (transfer, error);
 }
 
@@ -331,6 +331,7 @@ finish (struct transfer *transfer)
 enum transfer_result
 transfer_step (struct transfer *transfer)
 {
+  WATCHDOG (transfer->volume);
   uint64_t until_ms = clock_ms () + MIRROR_STEP_MS;
 
   if (transfer->nbd == NULL && !open_volume (transfer))
