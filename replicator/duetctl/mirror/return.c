@@ -65,7 +65,7 @@ note_return (struct mirror *mirror, const struct sending *sending,
 static bool
 send_volumes (struct mirror *mirror, struct line *line)
 {
-  struct source source = { mirror, line, list_promoted, NULL, NULL };
+  struct source source = { mirror, line, list_promoted, .volumes = NULL };
   json_auto_t *result = source_serve (&source, ROUND_NOW);
   bool done;
 

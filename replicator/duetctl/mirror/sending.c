@@ -31,7 +31,8 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
 
   if (sending == NULL)
     abort ();
-  pools_data_folder (conf, pools_of_volume (conf), sending->folder);
+  snprintf (sending->pool, POOL_NAME, "%s", pools_of_volume (conf));
+  pools_data_folder (conf, sending->pool, sending->folder);
   snprintf (sending->id, ID_TEXT, "%s", text_at (status, "volume"));
   snprintf (sending->volume, CONF_VOLUME, "%s", volume);
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
@@ -194,7 +195,7 @@ add_piece (struct stream *stream, const uint8_t *bytes, uint64_t length)
 
 /* Sends the next part of the plan.  Data is sent in whole pieces. */
 static bool
-advance (struct stream *stream)
+advance (struct stream *stream, uint64_t until_ms)
 {
   static uint8_t data[LINE_PAYLOAD];
   struct sending *sending = stream->sending;
@@ -212,11 +213,13 @@ advance (struct stream *stream)
   end = least (least ((end + PIECE - 1) / PIECE * PIECE, stream->end),
                begin / PIECE * PIECE + sizeof data);
   added = snapshot_source_read (&sending->source, data, end - begin, begin);
-  while (added && stream->at < end)
+  /* A slow line must not delay the checkpoint, but each answer must advance. */
+  while (added && stream->at < end &&
+         (stream->at == begin || clock_ms () < until_ms))
     added = add_piece (stream, data + (stream->at - begin),
                        least (PIECE - stream->at % PIECE, end - stream->at));
   sending->progress.left_bytes -= least (sending->progress.left_bytes,
-                                         end - begin);
+                                         stream->at - begin);
   return added;
 }
 
@@ -235,7 +238,7 @@ sending_read (struct sending *sending, struct line *line, const json_t *request,
   bool sent = true;
 
   while (sent && stream.at < stream.end && clock_ms () < until_ms)
-    sent = advance (&stream);
+    sent = advance (&stream, until_ms);
   sent = sent && send_ranges (&stream);
   json_decref (stream.ranges);
   progress_show (&sending->progress, files_text ("%.20s ", sending->volume));

@@ -3,12 +3,12 @@
  * source.c: answers the requests of the receiving side.  README.md lists them.
  * No request can write to a volume, or name a snapshot of a user.
  */
-#include "base/free-space.h"
 #include "duetctl/backup/snapshot-group.h"
 #include "duetctl/host/thin-status.h"
 #include "source.h"
 
 enum { REPORT_MAX = 256 * 1024, GUEST_MAX = 256 * 1024 };
+enum { QUERY_MAX_MS = 120000, FASTEST_BYTES_PER_MS = 1 << 20 };
 
 /* ---------------------------------------------------------------- volumes */
 
@@ -114,6 +114,72 @@ guest_json (const char *volume)
   return guest;
 }
 
+/* ------------------------------------------------------------- free space */
+
+/* Each query is an ssh login.  So the next one is due when guests could have
+ * used up the free space.
+ */
+static void
+query_other_host (struct source *source)
+{
+  const char *words[] = { "pool", "list", "--json", NULL };
+  CLEANUP_CONF struct volume_conf *pair = volume_read_conf (PAIR_NAME);
+  const struct conf_node *peer = volume_other_node (pair);
+  const char *via = remote_default_via ();
+  uint64_t pause_ms = QUERY_MAX_MS;
+  json_auto_t *pools = NULL;
+
+  if (peer != NULL && (via == NULL || strcmp (via, "none") != 0))
+    pools = remote_ask_quietly (via != NULL ? via : "ssh -oBatchMode=yes", peer,
+                                words);
+  for (struct sending *one = source->sendings; one != NULL; one = one->next) {
+    json_t *hosts = json_object_get (list_find (pools, "pool", one->pool),
+                                     "hosts");
+    uint64_t left = number_at (json_array_get (hosts, 0), "free_bytes");
+    uint64_t total = number_at (json_array_get (hosts, 0), "total_bytes");
+
+    one->there = (struct free_space){ .free_bytes = left };
+    if (total > 0) {
+      one->there.used_percent = (unsigned) ((total - left) * 100 / total);
+      pause_ms = least (pause_ms, left / FASTEST_BYTES_PER_MS);
+    }
+  }
+  source->query_ms = clock_ms () + pause_ms;
+}
+
+/* A round gives way if a disk or its thin pool is 90 % full, and if the round's
+ * snapshots take more of it than is still free.  Both hosts keep the same data.
+ */
+static bool
+fills_disk (const struct source *source, bool is_here)
+{
+  uint64_t bytes = 0;
+
+  for (struct sending *one = source->sendings; one != NULL; one = one->next) {
+    struct free_space disk = one->there;
+
+    if ((is_here && !free_space_of_path (one->folder, &disk)) ||
+        disk.used_percent < 90)
+      continue;
+    json_auto_t *all = mirror_snapshots (one->volume);
+    const char *there = files_text ("the pool %s on the other host", one->pool);
+
+    bytes += number_at (list_find (all, "name", one->snapshot), "disk_bytes");
+    if (bytes > disk.free_bytes)
+      return fail_with (true,
+                        "the round has stopped, because its snapshots would "
+                        "fill %s.  Make room there, or use a faster line.",
+                        is_here ? one->folder : there);
+  }
+  return false;
+}
+
+static bool
+fills_host (void *source)
+{
+  return fills_disk (source, true) || fills_disk (source, false);
+}
+
 /* --------------------------------------------------------------- requests */
 
 static const char *
@@ -157,7 +223,10 @@ answer_survey (struct source *source, const json_t *request)
   if (source->volumes == NULL)
     return NULL;
   save_report (source, request);
-  thin_status_renew (); /* for fills_host; a survey follows each checkpoint */
+  /* For fills_host.  A survey follows each checkpoint. */
+  thin_status_renew ();
+  if (source->sendings != NULL && clock_ms () >= source->query_ms)
+    query_other_host (source);
   return json_pack ("{s:O, s:I}", "volumes", source->volumes, "time",
                     (json_int_t) time (NULL));
 }
@@ -280,32 +349,6 @@ answer_request (struct source *source, const json_t *request,
   if (strcmp (what, "read") == 0 && sending != NULL)
     return sending_read (sending, source->line, request, payload);
   return fail_with (NULL, "this request is not allowed.");
-}
-
-/* A round gives way if a disk or its thin pool is 90 % full, and if the round's
- * snapshots take more of it than is still free.
- */
-static bool
-fills_host (void *opaque)
-{
-  const struct source *source = opaque;
-  struct free_space disk;
-  uint64_t bytes = 0;
-
-  for (struct sending *one = source->sendings; one != NULL; one = one->next) {
-    if (!free_space_of_path (one->folder, &disk) || disk.used_percent < 90)
-      continue;
-    json_auto_t *all = mirror_snapshots (one->volume);
-
-    bytes += number_at (list_find (all, "name", one->snapshot), "disk_bytes");
-    if (bytes > disk.free_bytes) {
-      complain ("the round has stopped, because its snapshots would fill %s.  "
-                "Make room there, or use a faster line.",
-                one->folder);
-      return true;
-    }
-  }
-  return false;
 }
 
 json_t *

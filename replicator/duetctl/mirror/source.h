@@ -5,6 +5,7 @@
 #ifndef DUET_DUETCTL_SOURCE_H
 #define DUET_DUETCTL_SOURCE_H
 
+#include "base/free-space.h"
 #include "duetctl/backup/snapshot-source.h"
 #include "line.h"
 
@@ -19,6 +20,7 @@ struct source {
   json_t *(*list) (struct mirror *mirror);
   json_t *volumes; /* the last result of "list" */
   struct sending *sendings;
+  uint64_t query_ms; /* when the other host is next asked for its free space */
 };
 
 /* Answers requests.  Returns the last one, "end", or NULL if the line is lost.
@@ -77,7 +79,8 @@ void sending_hash (uint8_t entry[PIECE_HASH], uint64_t offset,
 struct sending {
   struct sending *next;
   char id[ID_TEXT], volume[CONF_VOLUME], snapshot[OWN_NAME];
-  char folder[POOL_PATH]; /* of the volume's pool */
+  char pool[POOL_NAME], folder[POOL_PATH];
+  struct free_space there; /* of that pool on the other host; zero: unknown */
   struct nbd_reader_backup_options nodes;
   /* While this connection is open, the timer cannot release the snapshot. */
   struct snapshot_source source;

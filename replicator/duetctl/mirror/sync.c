@@ -60,7 +60,7 @@ is_any_due (const struct mirror *mirror)
 static json_t *
 serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
 {
-  struct source source = { mirror, line, source_list_pair, NULL, NULL };
+  struct source source = { mirror, line, source_list_pair, .volumes = NULL };
   json_t *result;
 
   line_set_rate (line, number_at (mirror->settings, "rate"));
