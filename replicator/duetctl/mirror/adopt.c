@@ -14,6 +14,7 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
   json_t *states = json_array ();
   json_t *listed = json_object_get (entry, "states");
   size_t missing = json_array_size (listed);
+  uint64_t summed = 0;
 
   list_foreach (one, snapshots) {
     uint64_t time = mirror_time_of (text_at (one, "name"));
@@ -21,12 +22,20 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
     if (time == 0 || list_has_number (json_object_get (entry, "dropped"), time))
       continue;
     json_array_append_new (states, number_json (time));
-    missing -= list_has_number (listed, time);
+    if (list_has_number (listed, time))
+      missing--;
+    else if (disk_has (mirror, entry, time, DISK_SUM))
+      summed = time;
     if (strcmp (text_at (one, "state"), "kept") != 0 &&
         !disk_has (mirror, entry, time, DISK_DAMAGED))
       disk_write (mirror, entry, time, DISK_DAMAGED, json_true ());
   }
   if (!json_equal (states, listed)) {
+    /* The newest adopted state knows the names of those that have expired. */
+    json_auto_t *sum = disk_read (mirror, entry, summed, DISK_SUM);
+
+    json_array_extend (child_at (entry, "used", json_array ()),
+                       json_object_get (sum, "used"));
     json_array_clear (json_object_get (entry, "segments"));
     json_object_del (entry, "made");
   }

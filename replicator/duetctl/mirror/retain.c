@@ -127,7 +127,7 @@ retain_use_name (json_t *used, uint64_t time, uint64_t gap_s)
       json_array_set_new (span, 1, number_json (time));
       return;
     }
-  if (json_array_size (used) == SPANS_MAX)
+  while (json_array_size (used) >= SPANS_MAX)
     json_array_remove (used, 0);
   json_array_append_new (
     used, json_pack ("[o, o]", number_json (time), number_json (time)));

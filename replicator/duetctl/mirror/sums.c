@@ -104,15 +104,16 @@ load_sum (const struct mirror *mirror, const json_t *entry, uint64_t time,
 
 /* ------------------------------------------------------------- new states */
 
-/* The file also names the volume, so that adopt.c can rebuild the catalog. */
+/* With "used" and "origin", adopt.c can rebuild the catalog. */
 static bool
 save_sum (const struct mirror *mirror, const json_t *entry,
           const struct sum *sum)
 {
   json_auto_t *file = json_pack (
-    "{s:o, s:{s:s, s:s, s:s, s:O*}}", "sum", id_json (sum->value), "origin",
-    "id", text_at (entry, "id"), "volume", text_at (entry, "volume"), "group",
-    text_at (entry, "group"), "settings", json_object_get (entry, "settings"));
+    "{s:o, s:O*, s:{s:s, s:s, s:s, s:O*}}", "sum", id_json (sum->value), "used",
+    json_object_get (entry, "used"), "origin", "id", text_at (entry, "id"),
+    "volume", text_at (entry, "volume"), "group", text_at (entry, "group"),
+    "settings", json_object_get (entry, "settings"));
 
   return disk_write (mirror, entry, sum->time, DISK_SUM, file);
 }
