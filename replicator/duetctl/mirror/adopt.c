@@ -26,7 +26,7 @@ adopt_snapshots (const struct mirror *mirror, json_t *entry,
       missing--;
     else if (disk_has (mirror, entry, time, DISK_SUM))
       summed = time;
-    if (strcmp (text_at (one, "state"), "kept") != 0 &&
+    if (!text_is (one, "state", "kept") &&
         !disk_has (mirror, entry, time, DISK_DAMAGED))
       disk_write (mirror, entry, time, DISK_DAMAGED, json_true ());
   }

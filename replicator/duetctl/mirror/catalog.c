@@ -207,7 +207,7 @@ find_entry (const struct mirror *mirror, const json_t *volume)
 
   catalog_foreach (mirror, entry)
     if (text_at (entry, "id")[0] == '\0' &&
-        strcmp (text_at (entry, "volume"), text_at (volume, "volume")) == 0 &&
+        text_is (entry, "volume", text_at (volume, "volume")) &&
         catalog_newest (entry) >= catalog_newest (found))
       found = entry;
   return known != NULL ? known : found;

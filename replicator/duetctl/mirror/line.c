@@ -112,8 +112,8 @@ line_connect (const char *const *options, const char *host,
 
   if (socketpair (AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == -1)
     abort ();
-  ssh = remote_start (is_quiet ? options : (const char *[]){ "-T", NULL }, host,
-                      words, ends[1], messages);
+  ssh = remote_start (is_quiet ? options : WORDS ("-T"), host, words, ends[1],
+                      messages);
   close (ends[1]);
   line = line_new (host, ends[0], fcntl (ends[0], F_DUPFD_CLOEXEC, 0));
   line->ssh = ssh > 0 ? ssh : 0;

@@ -87,7 +87,7 @@ void mirror_show_ages (void);
 
 /* -------------------------------------------------------------- watchdog.c */
 
-/* Limits the time until the end of the scope, which uses the nodes of VOLUME. */
+/* Limits the waits for the nodes of VOLUME, until the end of the scope. */
 #define WATCHDOG(volume)                                              \
   const char *outer                                                   \
     __attribute__ ((cleanup (watchdog_set), unused)) = watchdog_set ( \
@@ -125,8 +125,8 @@ bool mirror_snapshot (const char *volume, const char *what, const char *name);
 bool mirror_set_rollback (const char *volume, const char *name, uint64_t size);
 /* Runs duetctl with these words on this machine, and shows only its errors. */
 #define mirror_duetctl(...)                                              \
-  (run_limited ((const char *[]){ "/proc/self/exe", __VA_ARGS__, NULL }, \
-                RUN_ERRORS, 0) == EXIT_OK)
+  (run_limited (WORDS ("/proc/self/exe", __VA_ARGS__), RUN_ERRORS, 0) == \
+   EXIT_OK)
 /* Creates the snapshot that the linked clones of a template need, if VOLUME is
  * a template of Proxmox VE.
  */

@@ -23,8 +23,8 @@ time_of (const struct mirror *mirror, const json_t *snapshot)
 static bool
 has_state (const json_t *snapshot, const char *state)
 {
-  return strcmp (text_at (snapshot, "state"), state) == 0 ||
-    strcmp (text_at (snapshot, "peer"), state) == 0;
+  return text_is (snapshot, "state", state) ||
+    text_is (snapshot, "peer", state);
 }
 
 bool

@@ -12,12 +12,6 @@
 
 #define RECOVERED "recovered"
 
-static bool
-is_at_step (const json_t *entry, const char *step)
-{
-  return strcmp (text_at (entry, "step"), step) == 0;
-}
-
 /* As long as a step is left, a task lets the next boot continue. */
 static bool
 save_steps (const struct mirror *mirror)
@@ -81,12 +75,12 @@ run_steps (const struct mirror *mirror, json_t *entry)
   uint64_t time = number_at (entry, "step_state");
   const char *state = mirror_time_text (time);
 
-  if ((is_at_step (entry, "rollback") &&
+  if ((text_is (entry, "step", "rollback") &&
        !(save_guest (mirror, entry, time) && copy_start (copy, 0) &&
          mirror_set_rollback (copy, state, 0) &&
          mirror_duetctl ("snapshot", "rollback", state, copy) &&
          set_step (mirror, entry, "rename"))) ||
-      (is_at_step (entry, "rename") &&
+      (text_is (entry, "step", "rename") &&
        !(rename_to (copy, name) && set_step (mirror, entry, "ordinary"))) ||
       !copy_configure (name, 0, false))
     return fail_with (
@@ -114,7 +108,7 @@ finish_return (const struct mirror *mirror, json_t *entry)
 {
   const char *name = text_at (entry, "promoted");
 
-  return (!is_at_step (entry, "copy") ||
+  return (!text_is (entry, "step", "copy") ||
           (save_steps (mirror) && copy_configure (name, 0, true) &&
            set_step (mirror, entry, "rename-back"))) &&
     rename_to (name, text_at (entry, "copy")) && end_promotion (mirror, entry);
@@ -156,8 +150,7 @@ find_named (const struct mirror *mirror, const char *name, uint64_t until)
   json_t *found = NULL;
 
   catalog_foreach (mirror, entry)
-    if ((strcmp (text_at (entry, "volume"), name) == 0 ||
-         strcmp (text_at (entry, "copy"), name) == 0) &&
+    if ((text_is (entry, "volume", name) || text_is (entry, "copy", name)) &&
         state_until (entry, until) != 0 &&
         (has_existed (entry, until) != has_existed (found, until)
            ? has_existed (entry, until)
@@ -300,13 +293,13 @@ begin_undo (const struct mirror *mirror, json_t *entry)
   const char *name = text_at (entry, "promoted");
   const char *copy = text_at (entry, "copy");
 
-  if (is_at_step (entry, "rollback"))
+  if (text_is (entry, "step", "rollback"))
     return mirror_set_rollback (copy, "", 0) && end_promotion (mirror, entry);
   if (mirror_has_peer (name))
     return fail_with (false, "%s has a second node now, so it stays promoted.",
                       name);
   return (!is_volume (name) || mirror_check_idle (name, NULL)) &&
-    (!is_at_step (entry, "rename") || rename_to (copy, name)) &&
+    (!text_is (entry, "step", "rename") || rename_to (copy, name)) &&
     json_object_set_new (entry, "step", json_string ("copy")) == 0;
 }
 
@@ -408,7 +401,8 @@ promote_finish (const struct mirror *mirror, bool all)
   bool done = true;
 
   catalog_foreach (mirror, entry)
-    if (is_at_step (entry, "copy") || is_at_step (entry, "rename-back"))
+    if (text_is (entry, "step", "copy") ||
+        text_is (entry, "step", "rename-back"))
       done &= finish_return (mirror, entry);
     else if (all && has_key (entry, "step"))
       done &= run_steps (mirror, entry);

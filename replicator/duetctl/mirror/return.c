@@ -121,7 +121,7 @@ receive_volume (struct transfer *transfer, json_t *settings, const char *via)
   const char *name = transfer->volume;
   bool is_new = !is_volume (name), resumes = false;
   enum transfer_result result = TRANSFER_FAILED;
-  char old[OWN_NAME], size[SIZE_TEXT];
+  char old[OWN_NAME];
   json_auto_t *status = NULL;
 
   transfer->rollback = old;
@@ -136,7 +136,7 @@ receive_volume (struct transfer *transfer, json_t *settings, const char *via)
       "%s was not returned.  Fix the error, and run the same command again.",
       name);
   printf ("%s: returned; %s were written\n", name,
-          format_size (transfer->written_bytes, size));
+          SIZE_OF (transfer->written_bytes));
   settings_show_missing (name, settings);
   if (is_new ||
       (transfer->written_bytes == 0 && !transfer->shrinks && !resumes))
@@ -208,9 +208,9 @@ run_mirror_return (const struct command_line *line)
   const char *host = line->options[sends ? OPTION_TO : OPTION_FROM];
   const char *via = line->peer_via;
   /* The other side runs the same command with the opposite direction. */
-  const char *words[] = { "mirror",       "return",
-                          "--second",     sends ? "--from=-" : "--to=-",
-                          line->words[0], NULL };
+  const char *const *words = WORDS ("mirror", "return", "--second",
+                                    sends ? "--from=-" : "--to=-",
+                                    line->words[0]);
   mirror_auto_t mirror = { .name = NULL };
 
   if (sends == is_given (line, OPTION_FROM) ||

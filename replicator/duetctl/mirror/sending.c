@@ -38,7 +38,7 @@ sending_open (const char *volume, const char *snapshot, const json_t *status)
   snprintf (sending->snapshot, OWN_NAME, "%s", snapshot);
   nbd_reader_find_nodes (&sending->nodes, NULL, volume);
   /* Each attempt to reach a host without power would take seconds. */
-  if (!is_true (json_object_get (status, "peer"), "connected") && me != -1 &&
+  if (!peer_is (status, "connected") && me != -1 &&
       sending->nodes.from_count == CONF_NODES)
     sending->nodes.from[1 - me] = sending->nodes.from[me];
   sending->source.nodes = &sending->nodes;

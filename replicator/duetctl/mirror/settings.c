@@ -37,10 +37,8 @@ configure (struct apply *pair, const char *name, json_t *lines)
 {
   static const char *const steps[] = { "stop", "conf", "start", "reload" };
   CLEANUP_FREE char *text = format_text ("%s", INHERIT_COMMENT);
-  const char *key;
-  json_t *value;
 
-  json_object_foreach (lines, key, value)
+  object_foreach (key, value, lines)
     format_append (&text, "%s=%s\n", key, json_string_value (value));
   for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
     for (enum host host = HERE;
@@ -105,13 +103,11 @@ void
 settings_show_missing (const char *name, json_t *settings)
 {
   CLEANUP_CONF struct volume_conf *conf = volume_read_conf (name);
-  const char *key;
-  json_t *value;
 
   if (!json_is_object (settings))
     printf ("%s: the mirror does not know its earlier pool and settings\n",
             name);
-  json_object_foreach (settings, key, value) {
+  object_foreach (key, value, settings) {
     const char *now = conf != NULL ? conf_value (conf, key) : NULL;
     char *line = files_text ("%s=%s", key, text_at (settings, key));
 

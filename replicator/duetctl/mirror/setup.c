@@ -25,6 +25,7 @@
 #include "retain.h"
 #include "source.h"
 
+#define service_of(name) files_text ("duet-mirror@%s.service", name)
 #define node_of(host) \
   (&(struct conf_node){ json_string_value (host), json_string_value (host), 0 })
 
@@ -32,20 +33,11 @@ enum { INTERVAL_MIN_S = 60, INTERVAL_MAX_S = 7 * 24 * 3600 };
 enum { ATTEMPTS_MAX = 45 }; /* of duetctl finish, which pauses for 20 s */
 
 static bool
-run_systemctl (const char *verb, const char *option, const char *name)
-{
-  const char *unit = files_text ("duet-mirror@%s.service", name);
-
-  return run_program (
-           (const char *[]){ "systemctl", verb, option, unit, NULL }) == 0;
-}
-
-static bool
 set_timer (const char *name, bool on)
 {
   const char *unit = files_text ("duet-mirror@%s.timer", name);
 
-  return units_set_enabled ((const char *[]){ unit, NULL }, on) &&
+  return units_set_enabled (WORDS (unit), on) &&
     (on ? units_start_if_inactive (unit) : units_stop_if_active (unit));
 }
 
@@ -137,10 +129,8 @@ check_on_pair (const struct mirror *mirror, json_t *settings)
                      json_object_get (mirror->settings, "ids"));
   else
     list_foreach (volume, volumes)
-      if (!is_volume (json_string_value (volume))) {
-        volume_report_missing (json_string_value (volume));
+      if (!volume_check_exists (json_string_value (volume)))
         return false;
-      }
   return true;
 }
 
@@ -335,7 +325,9 @@ start_mirror (const char *name)
     return EXIT_REFUSED;
   status = sync_mirror (&mirror, ROUND_SURVEY);
   mirror_unlock (&mirror);
-  if (status == EXIT_OK && run_systemctl ("start", "--no-block", name))
+  if (status == EXIT_OK &&
+      run_program (
+        WORDS ("systemctl", "start", "--no-block", service_of (name))) == 0)
     printf ("%s: the mirror is set up.  To follow it: duetctl mirror list\n",
             name);
   return status;
@@ -496,7 +488,9 @@ run_mirror_remove (const struct command_line *line)
   if (with_data)
     task_end (name, TASK_PROMOTE);
   /* A round that the other side has started ends at its next survey. */
-  if (!set_timer (name, false) || !run_systemctl ("stop", "--quiet", name) ||
+  if (!set_timer (name, false) ||
+      run_program (WORDS ("systemctl", "stop", "--quiet", service_of (name))) !=
+        0 ||
       !access_remove (name) ||
       !files_save (mirror_path (name, MIRRORS_SETTINGS), NULL) ||
       !files_save (mirror_path (name, MIRRORS_REPORT), NULL) ||

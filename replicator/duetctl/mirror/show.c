@@ -67,7 +67,7 @@ add_states (const struct mirror *mirror, json_t *list, const json_t *entry)
                    "size_bytes", json_object_get (snapshot, "size_bytes"),
                    "held", disk_has (mirror, entry, time, DISK_HELD), "damaged",
                    disk_has (mirror, entry, time, DISK_DAMAGED) ||
-                     strcmp (text_at (snapshot, "state"), "kept") != 0,
+                     !text_is (snapshot, "state", "kept"),
                    "copy", local, "uri",
                    json_sprintf ("nbd+unix:///snapshot/%s?socket=" PROXY_SOCKET,
                                  name, local)));
@@ -79,14 +79,12 @@ static void
 show_states (const json_t *list)
 {
   int width = width_of (list, "volume", "VOLUME");
-  char size[SIZE_TEXT];
 
   printf ("%-*s  %-20s  %10s  NOTE     URI\n", width, "VOLUME", "STATE",
           "SIZE");
   list_foreach (row, list)
     printf ("%-*s  %-20s  %10s  %-7s  %s\n", width, text_at (row, "volume"),
-            text_at (row, "state"),
-            format_size (number_at (row, "size_bytes"), size),
+            text_at (row, "state"), SIZE_AT (row, "size_bytes"),
             is_true (row, "damaged")  ? "damaged"
               : is_true (row, "held") ? "held"
                                       : "-",

@@ -3,7 +3,7 @@
  * source.c: answers the requests of the receiving side.  README.md lists them.
  * No request can write to a volume, or name a snapshot of a user.
  */
-#include "duetctl/backup/snapshot-group.h"
+#include "duetctl/backup/snapshot.h"
 #include "duetctl/host/thin-status.h"
 #include "source.h"
 
@@ -237,14 +237,12 @@ answer_survey (struct source *source, const json_t *request)
 static json_t *
 answer_tidy (struct source *source, const json_t *request)
 {
-  const char *id, *volume;
-  json_t *times, *keep = json_object_get (request, "keep");
-
-  json_object_foreach (keep, id, times) {
+  object_foreach (id, times, json_object_get (request, "keep")) {
     sending_close (find_sending (source, id));
     if (!json_is_array (times) || json_array_size (times) > MIRROR_SEGMENTS)
       return NULL;
-    volume = name_of (source, id);
+    const char *volume = name_of (source, id);
+
     if (volume != NULL)
       own_tidy (source->mirror, volume, times, 0);
   }
@@ -261,7 +259,7 @@ check_volume (const struct source *source, const char *id)
 
   if (status == NULL)
     return NULL;
-  if (strcmp (text_at (status, "volume"), id) != 0)
+  if (!text_is (status, "volume", id))
     return fail_with (NULL, "%s was replaced by another volume.", volume);
   if (string_at (json_object_get (status, "snapshots"), "rollback") != NULL)
     return fail_with (NULL,
@@ -277,10 +275,8 @@ create_snapshots (const struct source *source, json_t *keep, const char *name)
   json_auto_t *result = NULL;
   CLEANUP_FREE char *names = NULL;
   bool are_valid = json_object_size (keep) > 0;
-  const char *id;
-  json_t *times;
 
-  json_object_foreach (keep, id, times) {
+  object_foreach (id, times, keep) {
     json_auto_t *node = check_volume (source, id);
 
     are_valid &= node != NULL;
@@ -314,16 +310,16 @@ open_snapshot (struct source *source, const char *id, const char *name)
 static json_t *
 answer_snapshot (struct source *source, const json_t *request)
 {
-  json_t *keep = json_object_get (request, "keep"), *times;
+  json_t *keep = json_object_get (request, "keep");
   json_auto_t *answer = answer_tidy (source, request);
   uint64_t time = number_at (request, "time");
-  const char *id, *name = own_name (source->mirror, time);
+  const char *name = own_name (source->mirror, time);
   /* own.c must recognize the name. */
   bool done = answer != NULL && time != 0 &&
     mirror_time_of (mirror_time_text (time)) == time &&
     create_snapshots (source, keep, name);
 
-  json_object_foreach (keep, id, times)
+  object_foreach (id, times, keep)
     done = done &&
       json_object_set_new (answer, id, open_snapshot (source, id, name)) == 0;
   return done ? json_incref (answer) : NULL;
@@ -363,7 +359,7 @@ source_serve (struct source *source, enum round_mode mode)
     NULL);
   line_set_guard (source->line, fills_host, source);
   while ((request = line_receive (source->line, &payload)) != NULL &&
-         strcmp (text_at (request, "do"), "end") != 0) {
+         !text_is (request, "do", "end")) {
     complain_collect (true);
     answer = answer_request (source, request, payload);
     if (answer == NULL)

@@ -23,7 +23,6 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
     : json_array_size (errors) > 0 ? EXIT_REFUSED
     : different > 0                ? EXIT_DIFFERENT
                                    : EXIT_OK;
-  char size[SIZE_TEXT];
 
   terminal_clear_line ();
   list_foreach (error, errors) {
@@ -35,7 +34,7 @@ show_result (const struct mirror *mirror, enum round_mode mode, json_t *result)
   if (different > 0)
     complain ("%s: %s differed from the pair.  The new state is repaired, but "
               "older states may be damaged.  Check the disks of the mirror.",
-              mirror->name, format_size (different, size));
+              mirror->name, SIZE_OF (different));
   if (status == EXIT_OK && mode >= ROUND_NOW)
     printf ("%s: the mirror has a new state%s\n", mirror->name,
             mode == ROUND_VERIFY ? ", and all its data equals the pair's" : "");
