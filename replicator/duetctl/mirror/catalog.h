@@ -184,7 +184,7 @@ int sums_verify (struct mirror *mirror, struct line *line);
 bool round_is_due (const struct mirror *mirror, uint64_t newest);
 /* Runs a round at the mirror, and returns the request "end" with its result.
  * LINE is that of a host that has connected.  If it is NULL, the mirror
- * connects to the hosts.
+ * connects to the hosts.  The caller holds the lock.
  */
 json_t *round_run (struct mirror *mirror, enum round_mode mode,
                    struct line *line);

@@ -79,18 +79,6 @@ mirror_save_report (const struct mirror *mirror, const json_t *report)
     files_publish (mirror_path (mirror->name, MIRRORS_REPORT), report);
 }
 
-void
-mirror_amend_report (const struct mirror *mirror, const char *key,
-                     const char *text)
-{
-  const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
-  json_auto_t *report = files_exists (path) ? files_load (path)
-                                            : json_pack ("{s:[]}", "volumes");
-
-  if (json_object_set_new (report, key, text_json (text)) == 0)
-    mirror_save_report (mirror, report);
-}
-
 /* ------------------------------------------------------------------- lock */
 
 /* Returns false if another process has the lock. */

@@ -53,11 +53,8 @@ bool mirror_read (struct mirror *mirror, const char *name);
 bool mirror_open (struct mirror *mirror, const char *name);
 bool mirror_open_catalog (struct mirror *mirror, const char *name);
 void mirror_close (struct mirror *mirror);
-/* These two do nothing if the mirror was removed, even during this command. */
+/* Does nothing if the mirror was removed, even during this command. */
 bool mirror_save_report (const struct mirror *mirror, const json_t *report);
-/* Adds TEXT to the last report, because no round can write a new one. */
-void mirror_amend_report (const struct mirror *mirror, const char *key,
-                          const char *text);
 
 /* One process at a time works on a mirror.  With WAIT, asks a running round to
  * stop, and waits for it.  Reads the files again.  If another process has the

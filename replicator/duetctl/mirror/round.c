@@ -472,24 +472,12 @@ fetch_all (struct round *round)
 json_t *
 round_run (struct mirror *mirror, enum round_mode mode, struct line *line)
 {
-  json_auto_t *done = json_array (), *error = NULL;
+  json_auto_t *done = json_array ();
   struct round round = { mirror, mode, .connects = line == NULL, .done = done };
-  bool is_locked;
 
-  complain_collect (true);
-  is_locked = adopt_lock (mirror, mode != ROUND_SCHEDULED);
-  error = complain_take ();
-  complain_collect (false);
-  if (!is_locked && json_string_length (error) == 0)
-    return with_report (&round, "end");
-  if (!is_locked) {
-    mirror_amend_report (mirror, "warning", json_string_value (error));
-    return json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
-  }
   /* A round that was killed has left its progress. */
   catalog_foreach (mirror, entry)
     json_object_del (entry, "left_bytes");
-  promote_finish (mirror, false);
   if (line == NULL)
     fetch_all (&round);
   else

@@ -55,6 +55,38 @@ is_any_due (const struct mirror *mirror)
   return due;
 }
 
+/* Adds TEXT to the last report, because no round can write a new one. */
+static void
+amend_report (const struct mirror *mirror, const char *key, const char *text)
+{
+  const char *path = mirror_path (mirror->name, MIRRORS_REPORT);
+  json_auto_t *report = files_exists (path) ? files_load (path)
+                                            : json_pack ("{s:[]}", "volumes");
+
+  if (json_object_set_new (report, key, text_json (text)) == 0)
+    mirror_save_report (mirror, report);
+}
+
+/* Like round_run.  If another process has the lock, skips a scheduled round. */
+static json_t *
+lock_and_run (struct mirror *mirror, enum round_mode mode, struct line *line)
+{
+  complain_collect (true);
+  bool is_locked = adopt_lock (mirror, mode != ROUND_SCHEDULED);
+  json_auto_t *error = complain_take ();
+
+  complain_collect (false);
+  if (is_locked) {
+    promote_finish (mirror, false);
+    return round_run (mirror, mode, line);
+  }
+  if (json_string_length (error) == 0)
+    return json_pack ("{s:s, s:o}", "do", "end", "report",
+                      catalog_report (mirror));
+  amend_report (mirror, "warning", json_string_value (error));
+  return json_pack ("{s:s, s:[O]}", "do", "end", "errors", error);
+}
+
 /* Returns the result of the round, or NULL if the line is lost. */
 static json_t *
 serve_mirror (struct mirror *mirror, struct line *line, enum round_mode mode)
@@ -72,16 +104,15 @@ int
 sync_mirror (struct mirror *mirror, enum round_mode mode)
 {
   if (mirror->catalog != NULL)
-    return show_result (mirror, mode, round_run (mirror, mode, NULL));
+    return show_result (mirror, mode, lock_and_run (mirror, mode, NULL));
   line_auto_t *line = access_connect (mirror, 0);
   json_t *result = serve_mirror (mirror, line, mode);
 
   if (result == NULL)
-    mirror_amend_report (
-      mirror, "error",
-      files_text ("no connection to the mirror: journalctl -u "
-                  "duet-mirror@%s shows why",
-                  mirror->name));
+    amend_report (mirror, "error",
+                  files_text ("no connection to the mirror: journalctl -u "
+                              "duet-mirror@%s shows why",
+                              mirror->name));
   return show_result (mirror, mode, result);
 }
 
@@ -96,7 +127,7 @@ serve_pair (struct mirror *mirror, struct line *line)
   complain_collect (true);
   int status = mode == ROUND_VERIFY ? sums_verify (mirror, line) : EXIT_OK;
   json_auto_t *error = complain_take ();
-  json_t *result = round_run (mirror, mode, line);
+  json_t *result = lock_and_run (mirror, mode, line);
 
   if (status != EXIT_OK)
     json_array_append (json_object_get (result, "errors"), error);
