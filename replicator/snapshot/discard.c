@@ -105,6 +105,20 @@ has_time_locked (const struct job *job)
       pace->rested_us < now_us + (uint64_t) RESTS * BURST_US));
 }
 
+/* Zeroing requests take turns.  Otherwise, the thread that has just ended a step
+ * would begin the next one, and a request could wait for any number of later
+ * ones.  "lock" is held.
+ */
+static void
+wait_for_turn_locked (struct snapshots *snapshots)
+{
+  uint64_t turn = snapshots->zero_steps_queued++;
+
+  while (snapshots->pace.is_running || snapshots->zero_steps_begun != turn)
+    pthread_cond_wait (&snapshots->stepped, &snapshots->lock);
+  snapshots->zero_steps_begun++;
+}
+
 /* Waits until no other step runs.  Returns the size of this step in pieces, or
  * 0 if JOB has no time for it.
  */
@@ -120,12 +134,11 @@ begin_step (const struct job *job)
   uint32_t pieces = 0;
 
   pthread_mutex_lock (&snapshots->lock);
+  if (!job->request->may_leave_data)
+    wait_for_turn_locked (snapshots);
   while (pace->is_running && has_time_locked (job))
-    if (job->request->may_leave_data)
-      pthread_cond_clockwait (&snapshots->stepped, &snapshots->lock,
-                              CLOCK_MONOTONIC, &until);
-    else
-      pthread_cond_wait (&snapshots->stepped, &snapshots->lock);
+    pthread_cond_clockwait (&snapshots->stepped, &snapshots->lock,
+                            CLOCK_MONOTONIC, &until);
   if (!pace->is_running &&
       (pace->pieces == 0 || clock_us () > pace->ended_us + FORGET_US))
     *pace = (struct discard_pace){ .pieces = SMALLEST,

@@ -137,6 +137,7 @@ struct snapshots {
   /* The state of discard.c. */
   pthread_cond_t stepped;
   struct discard_pace pace;
+  uint64_t zero_steps_queued, zero_steps_begun;
 
   atomic_bool any;           /* see snapshots_any */
   _Atomic uint64_t progress; /* see snapshots_progress */
@@ -292,6 +293,8 @@ struct space {
 };
 /* Both fields are INT64_MAX if the space is unknown. */
 struct space space_measure (const struct snapshots *snapshots);
+/* Fails with ENOSPC if another piece would use the margin of the store. */
+int space_check_margin (const struct snapshots *snapshots);
 /* If the disk is full, must a write fail so that the snapshots stay?  False if
  * all of them belong to a mirror, because a mirror must not stop a guest.
  */

@@ -7,6 +7,7 @@
  * check the steps and the time limits, with a simulated clock and disk.
  */
 #include <linux/fs.h>
+#include <sched.h>
 #include <stdarg.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -15,7 +16,7 @@
 #include "check-store.h"
 #include "check-suite.h"
 #include "power-loss.h"
-#include "snapshot/snapshot.h"
+#include "snapshot/internal.h"
 #include "store/store-internal.h"
 
 enum { PIECE = SNAPSHOT_PIECE, PIECES = 48, SIZE = PIECES * PIECE - 1000 };
@@ -408,6 +409,62 @@ START_TEST (fast_zeroing_refuses_to_copy_much)
 }
 END_TEST
 
+enum { CLIENTS = 4, STEPS = 3 * CLIENTS };
+static uint64_t client_of_step[STEPS];
+static unsigned steps;
+
+static uint64_t
+waiting_clients (void)
+{
+  pthread_mutex_lock (&snapshots->lock);
+  uint64_t count = snapshots->zero_steps_queued - snapshots->zero_steps_begun;
+
+  pthread_mutex_unlock (&snapshots->lock);
+  return count;
+}
+
+/* Each of the first steps lasts until all other clients wait. */
+static int
+record_step (void *opaque, uint64_t offset, uint64_t length)
+{
+  (void) opaque;
+  (void) length;
+  if (steps == STEPS)
+    return 0;
+  client_of_step[steps++] = offset / (2 * GIB);
+  while (waiting_clients () < CLIENTS - 1)
+    sched_yield ();
+  return 0;
+}
+
+static void *
+run_client (void *request)
+{
+  ck_assert_int_eq (snapshots_discard (snapshots, request), 0);
+  return NULL;
+}
+
+START_TEST (zeroing_requests_take_turns)
+{
+  struct snapshot_discard requests[CLIENTS];
+  pthread_t threads[CLIENTS];
+
+  make_full_volume (true);
+  for (unsigned i = 0; i < CLIENTS; i++) {
+    requests[i] = (struct snapshot_discard){ .range = { 2 * GIB * i, 2 * GIB },
+                                             .run = record_step };
+    ck_assert_int_eq (
+      pthread_create (&threads[i], NULL, run_client, &requests[i]), 0);
+  }
+  for (unsigned i = 0; i < CLIENTS; i++)
+    pthread_join (threads[i], NULL);
+  ck_assert_uint_eq (steps, STEPS);
+  for (unsigned i = 0; i < STEPS; i++)
+    for (unsigned later = i + 1; later < least (i + CLIENTS, STEPS); later++)
+      ck_assert_uint_ne (client_of_step[i], client_of_step[later]);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -429,6 +486,7 @@ main (void)
   tcase_add_test (tests, a_snapshot_of_the_peer_limits_a_trim);
   tcase_add_test (tests, a_trim_without_time_frees_new_data);
   tcase_add_test (tests, fast_zeroing_refuses_to_copy_much);
+  tcase_add_test (tests, zeroing_requests_take_turns);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

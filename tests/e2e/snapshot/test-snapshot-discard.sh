@@ -8,8 +8,8 @@
 . tests/e2e/lib/volume-functions.sh
 . tests/e2e/lib/snapshot-functions.sh
 
-require_command mkfs.xfs xfs_io
-SIZE=32M
+require_command mkfs.xfs xfs_io qemu-io
+SIZE=96M
 mount_disk b 80M
 mkdir "$dir/a"
 truncate -s 300M "$dir/xfs"
@@ -51,6 +51,12 @@ cmp "$dir/a/img" "$dir/b/img"
 [ $(($(written) - before)) -le 8 ] ||
   fail "a has written $(($(written) - before)) MiB instead of sharing blocks"
 snapshot_contains b monday 0 "$(repeat 32 a)"
+
+# QEMU divides its zeroing, so one request has a limited amount to copy.
+lengths=$(qemu-io -f raw --trace nbd_send_request -c 'write -z -u 0 96M' \
+            "$proxy_uri" 2>&1 |
+          sed -En 's/.*\.len = ([0-9]+),.*write zeroes.*/\1/p' | sort -u)
+[ "$lengths" = $((32 << 20)) ] || fail "QEMU's zero requests have: $lengths"
 
 # Without its peer, node a cannot fetch the snapshot again.
 kill_node b
