@@ -162,6 +162,9 @@ add_piece (struct batch *batch, uint64_t piece, bool zeros)
     return -1;
   if (zeros && is_zeros (batch->buffer, SNAPSHOT_PIECE))
     return 0;
+  /* Zeroing frees as much space as its copy takes. */
+  if (!zeros && batch->content && space_check_margin (batch->snapshots) == -1)
+    return -1;
   piece_set_add (&batch->added, piece);
   return piece_file_put (batch->target->file, piece,
                          batch->content ? batch->buffer : NULL);

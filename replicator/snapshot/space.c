@@ -8,6 +8,7 @@
 
 #include "base/free-space.h"
 #include "internal.h"
+#include "store/store.h"
 
 enum { NEARLY_FULL_PART = 20 };
 
@@ -25,6 +26,15 @@ space_measure (const struct snapshots *snapshots)
     .free_bytes = disk.free_bytes,
     .spare_bytes = disk.free_bytes - margin,
   };
+}
+
+int
+space_check_margin (const struct snapshots *snapshots)
+{
+  bool fits = store_check_margin (snapshots->store, SNAPSHOT_PIECE) == 0 ||
+    !store_shares_disk (snapshots->store, snapshots->folder);
+
+  return result_of (fits ? 0 : ENOSPC);
 }
 
 bool

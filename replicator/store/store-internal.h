@@ -69,6 +69,7 @@ struct store {
   uint64_t old_size; /* size of the data file before store_open */
   char *meta_path;
   bool is_nfs;           /* the data is on NFS */
+  bool has_margin;       /* the data is on ZFS; see store-space.c */
   const char *in_memory; /* the path of the file that is in memory, or NULL */
   uint64_t file_size;    /* size of the data file or device */
   uint64_t align;        /* alignment for fallocate on a device */

@@ -2,11 +2,17 @@
 /*
  * store-space.c: the free space for the data file, and whether a disk that was
  * full has room again.
+ *
+ * A full ZFS refuses each write, also an overwrite of the metadata.  Two such
+ * nodes cannot record which of them continues, so all requests would wait.  ZFS
+ * cannot reserve space for a file either.  So there, a margin stays free, and a
+ * write that needs new space fails before ZFS is full.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/fileio.h"
@@ -19,6 +25,11 @@ enum {
   ROOM_PART = 16,
   ROOM_BYTES = 256 * 1024 * 1024,
   PROBE_BYTES = 64 * 1024,
+  /* The margin is this part of the file system.  It must exceed the writes that
+   * ZFS has accepted but not yet subtracted from the free space.  Near a quota,
+   * OpenZFS 2.3 limits these to about 1/600 of the quota.
+   */
+  MARGIN_PART = 128,
 };
 
 /* Opens the folder that really has the data file: file= may be a link. */
@@ -48,6 +59,28 @@ measure (const struct store *store, dev_t device, struct free_space *space)
   return known;
 }
 
+/* Returns the part of FREE_BYTES that is outside the margin. */
+static uint64_t
+without_margin (uint64_t free_bytes, uint64_t total_bytes)
+{
+  uint64_t margin = total_bytes / MARGIN_PART;
+
+  return free_bytes > margin ? free_bytes - margin : 0;
+}
+
+int
+store_check_margin (const struct store *store, uint64_t length)
+{
+  struct statvfs fs;
+
+  if (!store->has_margin || fstatvfs (store->fd, &fs) == -1 ||
+      without_margin ((uint64_t) fs.f_bavail * fs.f_frsize,
+                      (uint64_t) fs.f_blocks * fs.f_frsize) >= length)
+    return 0;
+  errno = ENOSPC;
+  return -1;
+}
+
 struct store_space
 store_space (const struct store *store)
 {
@@ -59,7 +92,9 @@ store_space (const struct store *store)
       !measure (store, st.st_dev, &disk))
     return space;
   space.used_bytes = (uint64_t) st.st_blocks * 512;
-  space.free_bytes = disk.free_bytes;
+  space.free_bytes = store->has_margin
+    ? without_margin (disk.free_bytes, disk.total_bytes)
+    : disk.free_bytes;
   space.size_bytes = disk.total_bytes;
   return space;
 }

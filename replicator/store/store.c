@@ -269,12 +269,26 @@ store_overwrite (struct store *store, const void *buffer, uint64_t offset,
   return r;
 }
 
+/* Only a write into a hole has to respect the margin.  An overwrite must
+ * succeed, because a proxy resends acknowledged writes after a failover.
+ */
+static bool
+has_room (struct store *store, uint64_t offset, uint64_t length)
+{
+  uint64_t end = offset + length;
+
+  return store->allocation == NULL ||
+    allocation_next_hole (store->allocation, offset, end) == end ||
+    store_check_margin (store, length) == 0 || make_room (store);
+}
+
 int
 store_write (struct store *store, const void *buffer, uint64_t offset,
              uint64_t length)
 {
   check_range (store, offset, length);
-  if (store_keep_old (store, offset, length, false) == -1 ||
+  if (!has_room (store, offset, length) ||
+      store_keep_old (store, offset, length, false) == -1 ||
       store_overwrite (store, buffer, offset, length) == -1)
     return -1;
   return unreadable_was_written (store, offset, length);

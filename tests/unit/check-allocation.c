@@ -2,8 +2,10 @@
 /*
  * check-allocation.c: the holes of a volume on ZFS.  There, SEEK_DATA and
  * SEEK_HOLE sync the whole pool, so no request may cause them.  This program
- * reports each file system as ZFS, and counts these calls.
+ * reports each file system as ZFS, and counts these calls.  It also checks the
+ * margin of free space that a node keeps on ZFS.
  */
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 
@@ -15,6 +17,9 @@
 
 enum { PIECE = SNAPSHOT_PIECE, PIECES = 200, SIZE = PIECES * PIECE - 1000 };
 
+enum { DISK_MIB = 128000, MARGIN_MIB = 1000 };
+
+static unsigned free_mib = DISK_MIB;
 static unsigned seeks;
 static useconds_t seek_us;
 static uint8_t now[SIZE], then[SIZE]; /* the volume, the snapshot */
@@ -26,6 +31,17 @@ fstatfs (int fd, struct statfs *fs)
 
   fs->f_type = 0x2fc12fc1;
   return r;
+}
+
+int
+fstatvfs (int fd, struct statvfs *fs)
+{
+  (void) fd;
+  *fs = (struct statvfs){ .f_frsize = MIB,
+                          .f_blocks = DISK_MIB,
+                          .f_bfree = free_mib,
+                          .f_bavail = free_mib };
+  return 0;
 }
 
 off_t
@@ -98,10 +114,19 @@ check_snapshot (struct snapshots *snapshots)
   ck_assert (memcmp (found, then, SIZE) == 0);
 }
 
+static void
+remove_snapshots (struct snapshots *snapshots)
+{
+  char command[2 * PATH_BYTES];
+
+  snapshots_close (snapshots);
+  snprintf (command, sizeof command, "rm -r '%s.snapshots'", file);
+  ck_assert_int_eq (system (command), 0);
+}
+
 START_TEST (no_request_syncs_the_pool)
 {
   uint64_t random = (uint64_t) _i;
-  char command[2 * PATH_BYTES];
 
   must_open (SIZE);
   change_at_random (&random, 30);
@@ -128,9 +153,7 @@ START_TEST (no_request_syncs_the_pool)
     continue;
   check_snapshot (snapshots);
   ck_assert_uint_eq (seeks, 0);
-  snapshots_close (snapshots);
-  snprintf (command, sizeof command, "rm -r '%s.snapshots'", file);
-  ck_assert_int_eq (system (command), 0);
+  remove_snapshots (snapshots);
 }
 END_TEST
 
@@ -204,6 +227,55 @@ START_TEST (ranges_are_added_and_removed)
 }
 END_TEST
 
+static void
+assert_no_room (uint64_t offset)
+{
+  ck_assert_int_eq (store_write (store, "xx", offset, 2), -1);
+  ck_assert_int_eq (errno, ENOSPC);
+}
+
+START_TEST (only_overwrites_use_the_margin)
+{
+  must_open (SIZE);
+  free_mib = MARGIN_MIB + 1;
+  fill (0, PIECE, 1);
+  free_mib = MARGIN_MIB;
+  fill (0, PIECE, 2);
+  /* The repetition of a refused write is no overwrite. */
+  assert_no_room (PIECE - 1);
+  assert_no_room (PIECE - 1);
+  assert_bytes (0, PIECE, 2);
+  ck_assert_uint_eq (store_space (store).free_bytes, 0);
+  ck_assert (!store_resume (store));
+  free_mib = MARGIN_MIB + 256;
+  ck_assert (store_resume (store));
+  fill (PIECE, PIECE, 3);
+}
+END_TEST
+
+START_TEST (a_snapshot_does_not_grow_into_the_margin)
+{
+  const struct snapshot_label label = { 1, 1, "monday" };
+
+  must_open (SIZE);
+  fill (0, 3 * PIECE, 1);
+  memset (then, 1, 3 * PIECE);
+  struct snapshots *snapshots = snapshots_open (
+    store, &(struct snapshots_config){ file, record.node, SNAPSHOT_FULL_KEEP },
+    message, sizeof message);
+
+  ck_assert_int_eq (snapshots_make (snapshots, &label), 0);
+  fill (0, 1, 2);
+  free_mib = MARGIN_MIB;
+  fill (0, PIECE, 3);
+  assert_no_room (PIECE);
+  assert_no_room (5 * PIECE);
+  ck_assert_int_eq (store_zero (store, 2 * PIECE, PIECE, true, false), 0);
+  check_snapshot (snapshots);
+  remove_snapshots (snapshots);
+}
+END_TEST
+
 int
 main (void)
 {
@@ -216,6 +288,8 @@ main (void)
   tcase_add_test (tests, a_resync_sees_the_data_of_another_program);
   tcase_add_test (tests, a_slow_scan_skips_only_holes);
   tcase_add_test (tests, ranges_are_added_and_removed);
+  tcase_add_test (tests, only_overwrites_use_the_margin);
+  tcase_add_test (tests, a_snapshot_does_not_grow_into_the_margin);
   suite_add_tcase (suite, tests);
   return run_suite (suite);
 }

@@ -27,10 +27,11 @@ expect_few_syncs ()
   ((txg - before <= 10)) || fail 'the requests sync the pool'
 }
 
-# Reduces the quota of DATASET to the space that it uses.
-exhaust_quota ()
+# leave_room DATASET MIB: reduces the quota, so that this much space is free.
+leave_room ()
 {
-  in_guest "zpool sync && zfs set quota=\$(zfs get -Hpo value used $1) $1"
+  in_guest "zpool sync && zfs get -Hpo value used $1"
+  in_guest "zfs set quota=$((said + ($2 << 20))) $1"
 }
 
 boot_disks
@@ -73,22 +74,26 @@ expect_few_syncs 'for n in range(300, 340): h.pwrite(b"y" * 4096, n << 16)'
 expect_few_syncs 'for n in range(64, 104): h.trim(1 << 16, n << 16)'
 
 echo "--- the backup's quota is full"
-exhaust_quota "rpool/${folder_of[$second]##*/}"
+leave_room "rpool/${folder_of[$second]##*/}" 0
 client 'fill(2, 10)'
 wait_state "$second" failed
 in_guest "zfs set quota=200M rpool/${folder_of[$second]##*/}"
 wait_insync
 identical
 
-echo '--- both quotas are full'
-exhaust_quota rpool/duet
-exhaust_quota rpool/beta
+echo '--- both quotas are reduced, and leave no margin'
+leave_room rpool/duet 0
+leave_room rpool/beta 0
 # ZFS needs room even for the metadata, so the client waits.
 client 'fill(4, 24)' &
 waiting=$!
 tracked+=("$waiting")
 wait_for 60 '[[ $(node_state a)$(node_state b) = *failed* ]]' ||
   fail 'no node reports the quota'
+for node in a b; do
+  wait_for 60 "node_status $node .reason | grep -E 'make room|raise'" ||
+    fail "$node: $(node_status $node .reason)"
+done
 is_alive $waiting || fail 'the client has ended'
 in_guest 'zfs set quota=200M rpool/duet rpool/beta'
 wait $waiting
@@ -96,5 +101,36 @@ wait_insync
 for node in a b; do
   nbdcopy "$(node_uri $node)/snapshot/monday" - | cmp - "$dir/monday"
 done
+stop_pair
+
+echo '--- a client fills both quotas'
+stop_nbdkit proxy
+for node in a b; do
+  # The margin is a part of the quota, and must hold some metadata.
+  in_guest "zfs set compression=off rpool/${folder_of[$node]##*/}"
+  in_guest "dd if=/dev/zero of=${folder_of[$node]}/other bs=1M count=40"
+  start_node $node when-full=keep-snapshots durability=flush
+done
+wait_insync
+start_patient_proxy
+leave_room rpool/duet 2
+leave_room rpool/beta 2
+client '
+import errno
+data, end = os.urandom(64 * KIB), 12 * MIB
+try:
+    while end < 18 * MIB:
+        h.pwrite(data, end)
+        end += len(data)
+    sys.exit("the quota has no effect")
+except nbd.Error as error:
+    assert error.errnum == errno.ENOSPC, error
+h.flush()
+assert end > 13 * MIB
+for offset in range(12 * MIB, end, len(data)):
+    assert h.pread(len(data), offset) == data
+h.pwrite(b"an overwrite", 12 * MIB)'
+in_guest 'zfs set quota=200M rpool/duet rpool/beta'
+client 'fill(1, 17)'
 stop_pair
 stop_guest
