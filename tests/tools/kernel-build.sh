@@ -187,6 +187,9 @@ add_zfs_and_lvm ()
   ln -s /run/fstab "$root/etc/fstab"
   ln -s /run/lvm.conf.d "$root/etc/lvm"
   cp "$zfs"/modules/*.ko "$root/usr/lib/modules/"
+  # zfs-build.sh gives the symbols of spl.ko no versions.  The kernel refuses a
+  # module with an incomplete list of versions, but accepts one without a list.
+  objcopy -R __versions "$root/usr/lib/modules/zfs.ko"
   add_modules "$root" dm-thin-pool zlib_deflate zlib_inflate
 }
 

@@ -68,7 +68,7 @@ compile ()
   sed -i "s, /usr/src/, $cache/source/usr/src/," "$headers/Makefile"
   # The build is faster without debug information, and with -O1.
   sed -i '/^CONFIG_DEBUG_INFO/d' "$headers/include/config/auto.conf"
-  # No other module uses the symbols of zfs.ko, so they need no versions.
+  # Versions of symbols take long to compute; kernel-build.sh removes them.
   ln -sf /bin/true "$headers/scripts/genksyms/genksyms"
   export KCFLAGS=-O1 CCACHE_DISABLE=1
   cd "$cache"/source/usr/src/zfs-*
